@@ -239,8 +239,8 @@ export function isUnspecified({ family, words }: IpAddress): boolean {
 }
 
 /**
- * The address a program means: as on Linux, the unspecified address as a destination is this host. Users paste the
- * address that a server prints.
+ * Resolves a destination: as on Linux, the unspecified address means this host. Users often paste that address from a
+ * server's output.
  * @param local - the address the program is bound to; null for any
  */
 export function destinationOf(remote: IpAddress, local: IpAddress | null): IpAddress {
@@ -250,8 +250,8 @@ export function destinationOf(remote: IpAddress, local: IpAddress | null): IpAdd
 }
 
 /**
- * Gives `address` the zone of `like`, an address on the same link, if both are link-local. If `like` is null, strips
- * the zone, for use on another machine.
+ * Gives a link-local `address` the zone of `like`, a link-local address on the same link.
+ * If `like` is null, strips the zone, so that the address can be used on another machine.
  */
 export function rezoned(address: IpAddress, like: IpAddress | null): IpAddress {
   const [w0, w1, w2, w3] = address.words

@@ -1,6 +1,6 @@
 /**
- * Integers in bytes: big-endian as on the wire, or little-endian where the name ends in `le`. Words are read as int32:
- * numbers beyond that would be allocated.
+ * Reads and writes integers: big-endian as on the wire, or little-endian where the name ends in `le`.
+ * 32-bit words are read as int32, because larger numbers would need a heap allocation.
  */
 import type { ReadonlyBytes } from './checksum.ts'
 

@@ -1,4 +1,4 @@
-/** Waiting and trying again, by a node's own timers: in a simulation they run in virtual time. */
+/** Delays and retries on a node's own timers, so that a simulation runs them in virtual time. */
 import { after, type Clock, milliseconds } from './time.ts'
 import { Timer, type Timers } from './timers.ts'
 
@@ -8,7 +8,7 @@ interface TimeSource {
   readonly timers: Timers
 }
 
-/** @param ms - with 0, it resolves when the timers are next served */
+/** @param ms - delay; with 0, the promise resolves the next time the timers run */
 export const delay = ({ clock, timers }: TimeSource, ms: number): Promise<void> =>
   new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(ms))))
 

@@ -60,7 +60,7 @@ export class StackError extends Error {
   override readonly name: string = 'StackError'
   /** Error code for programs to match on. It is stable even if the message is reworded. */
   readonly code: ErrorCode
-  /** The remedy. Only declared, so that an error without a hint is printed without `hint: undefined`. */
+  /** The remedy. The field uses `declare`, so that an error without a hint does not print `hint: undefined`. */
   declare readonly hint: string | undefined
 
   constructor(code: ErrorCode, message: string, options?: StackErrorOptions) {

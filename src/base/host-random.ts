@@ -1,4 +1,4 @@
-/** Unpredictable random numbers that differ in every run: the host's, fetched about a thousand at a time. */
+/** Unpredictable random numbers from the host, different in every run. Fetched about a thousand at a time. */
 import type { Random } from './prng.ts'
 
 export class HostRandom implements Random {

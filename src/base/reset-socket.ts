@@ -8,8 +8,9 @@ interface NodeSocket {
 }
 
 /**
- * While a socket's shutdown is pending, libuv refuses a reset (EINVAL), and Node then neither closes the socket nor
- * emits an event. `destroy` does both, and the kernel answers any later data from the peer with a reset.
+ * Uses `destroy` while a shutdown is pending: libuv then refuses a reset (EINVAL), and Node neither closes the socket
+ * nor emits an event.
+ * `destroy` does both, and the kernel answers any later data from the peer with a reset.
  */
 export function resetSocket(socket: NodeSocket): void {
   if (socket.writableEnded && !socket.writableFinished) socket.destroy()

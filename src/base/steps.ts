@@ -9,7 +9,7 @@ export type Steps<T> = Generator<void, T, void>
 const STEP_BYTES = 1024 * 1024
 /** Fixed cost per item, in bytes of work. */
 export const ITEM_BYTES = 256
-/** Pause between turns. Not zero, because such a timer could fire before any packet is read. */
+/** Pause between turns. Not zero, because a zero-delay timer could fire before any packet is read. */
 const PAUSE = milliseconds(1)
 /** Time budget per event loop turn. No new step starts once it is spent. */
 const TURN = milliseconds(2)
@@ -32,7 +32,7 @@ interface Time {
   readonly timers: Timers
 }
 
-/** Runs a node's computations round-robin, so that many of them delay the node no longer than one does. */
+/** Runs a node's computations round-robin, so that many computations block the node no longer than a single one. */
 export class Pacer {
   private static readonly ofNodes = new WeakMap<Timers, Pacer>()
   private readonly time: Time

@@ -1,6 +1,6 @@
 /**
- * Numbers of Ethernet, IP, TCP and UDP that several folders need. Sizes are in bytes, and a field is named by its offset
- * from the start of its header. `inet/wire` parses and writes the headers.
+ * Constants of Ethernet, IP, TCP and UDP that several folders need. Sizes are in bytes. A field's constant is its
+ * offset from the start of its header. `inet/wire` parses and writes the headers.
  */
 
 // Ethernet (RFC 894, RFC 2464) and ARP (RFC 826).

@@ -13,8 +13,8 @@ const LINK_GROUP_WORD = 0xff020000 | 0
 const INTERFACE_GROUP_WORD = 0xff010000 | 0
 
 /**
- * Most names, parsed from text or reported by the kernel, that are kept for printing. Beyond this the oldest is
- * dropped.
+ * Maximum number of zone names (parsed from text or reported by the kernel) kept for printing. The oldest is dropped
+ * first.
  */
 export const ZONE_NAMES_MAX = 4_096
 const NAME = /^[^\s/%]{1,15}$/
@@ -74,8 +74,8 @@ export function zoneName(number: number): string | null {
 }
 
 /**
- * The amount that the zones of two addresses add to a sum over their words; checksums must exclude it. @param at -
- * index of the first address
+ * The amount that the zones of two addresses add to a sum over their words. Checksums must exclude this amount.
+ * @param at - index of the first address
  */
 export function zoneSum(words: Int32Array, at: number, other: number): number {
   return (

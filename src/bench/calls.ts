@@ -24,7 +24,7 @@ export interface Calls {
 export const PORT_CALLS = 8_080
 const BODY = 'hello\n'
 
-/** Putnext's own calls need a socket host, even if it is the kernel's. */
+/** Uses the kernel's socket host if `host` is null and the kind is `rpc`: Putnext's RPC always needs a socket host. */
 export const socketHostOf = (kind: CallKind | undefined, host: SocketHost | null): SocketHost | null =>
   host === null && kind === 'rpc' ? kernelHost() : host
 
@@ -60,7 +60,7 @@ export async function serveCalls(kind: CallKind, host: SocketHost | null, addres
   }
 }
 
-/** @param isBlob - calls whose results are 1 MiB, instead of null calls @throws if no server is listening */
+/** @param isBlob - make calls with 1 MiB results instead of null calls @throws if no server is listening */
 export async function openCalls(
   kind: CallKind,
   host: SocketHost | null,

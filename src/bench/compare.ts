@@ -18,7 +18,7 @@ interface ComparedRow {
   readonly better: Better
   readonly a: Summary
   readonly b: Summary
-  /** Median of B divided by median of A. Null if A is 0 or negative, as noise around 0 can be. */
+  /** Median of B divided by median of A. Null if A's median is 0 or negative, which noise around 0 can cause. */
   readonly ratio: number | null
   /** The smallest and largest ratio consistent with the rounds. */
   readonly range: readonly [number, number] | null

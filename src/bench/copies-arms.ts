@@ -73,7 +73,7 @@ export function figuresOf(all: readonly EndUsed[]): Figures {
 }
 
 /**
- * A transfer driven by requests to our own program.
+ * A transfer that our own program runs on request.
  * @param beside - other processes whose resource usage counts
  * @param peers - processes that need the device
  */
@@ -129,7 +129,7 @@ export function inProcess(shared: CopiesSite, id: InProcessArm): ArmTransfer {
   )
 }
 
-/** `a` and `b`: the stack of `g` runs in its own process. The program runs in another, on the other end's processor. */
+/** Arms `a` and `b`: the stack of arm `g` and the program run in separate processes, each on its own processor. */
 export function behindPort(shared: CopiesSite, id: 'a' | 'b'): ArmTransfer {
   const { place, namespace, peers } = linkOf(shared, id)
   const port = { path: join(shared.directory, `${id}.sock`), isMapped: id === 'b' }

@@ -1,4 +1,4 @@
-/** Resources a process used during a transfer: read from inside, at two moments that several processes agree on. */
+/** Resources a process uses during a transfer. Each process samples itself, at start and end times common to all. */
 
 import { readFileSync } from 'node:fs'
 import { PerformanceObserver } from 'node:perf_hooks'
@@ -11,7 +11,7 @@ type CopiedBytes = Readonly<Record<string, number>>
 
 /** Resources used during the measurement window. */
 export interface Used {
-  /** Actual window length, on the clock all processes share, so that a late timer shows up. */
+  /** Actual window length, on the clock all processes share. Differs from the planned length if a timer was late. */
   readonly seconds: number
   readonly bytes: number
   readonly cpuUs: number
@@ -33,7 +33,7 @@ export interface Window {
 
 /** Heap sampling interval in ms. Memory collected between two samples is missed. */
 const LOOK_MS = 20
-/** Delay for the observer, which receives garbage collections one event loop turn late, in ms. */
+/** Time in ms to wait for the observer, which is notified of garbage collections one event loop turn late. */
 const OBSERVER_MS = 25
 
 interface Moment {

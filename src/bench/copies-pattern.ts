@@ -34,7 +34,7 @@ export function patternBytes(size: number, seed = SEED): Uint8Array {
 const blockBytes = (part: number): number =>
   [HEADER_BLOCK_BYTES, FRAME_BLOCK_BYTES].find(size => size >= part + HEADROOM_BYTES) ?? SUPER_BLOCK_BYTES
 
-/** Equal-sized messages prebuilt in arena blocks. Each is sent repeatedly as views. */
+/** Equal-sized messages prebuilt in arena blocks. Each is sent repeatedly as views (`dupb`), without copying. */
 export class MessagePool {
   private readonly blocks: readonly Mblk[]
   private readonly perMessage: number
@@ -82,7 +82,7 @@ export class MessagePool {
     return blocks.length === 0 ? null : new MessagePool(blocks, perMessage)
   }
 
-  /** The next message. @returns null if no view is left */
+  /** The next message. @returns null if `dupb` cannot allocate a view of its blocks */
   message(): Mblk | null {
     let first: Mblk | null = null
     let last: Mblk | null = null

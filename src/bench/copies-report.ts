@@ -32,10 +32,7 @@ import {
 import { roundsOf } from './tables.ts'
 
 export interface CopiesMeasured extends CopiesRun {
-  /**
-   * The scenario of each figure is its message size, or `turns`. Each way for the program to write also counts as an
-   * arm.
-   */
+  /** A figure's scenario is its message size, or `turns`. Each write method of the program counts as an arm too. */
   readonly figures: readonly BenchFigure[]
   readonly checks: ReadonlyMap<CopiesArmId, CopiesCheck>
   readonly modules: ModulesReport | null
@@ -223,7 +220,7 @@ function requirementsOf(
   ]
 }
 
-/** The reason, as far as the figures show it. */
+/** Explains why a comparison does not meet its requirement, as far as the figures show. */
 function whyNot({ ratio, user }: CopiesComparison): string {
   const spread = Math.round((ratio.max / ratio.min - 1) * 100)
   const rounds =

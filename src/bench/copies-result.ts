@@ -79,7 +79,7 @@ export interface CopiesSeries {
   readonly lines: readonly CopiesLine[]
 }
 
-/** The message size at which avoiding a copy becomes faster than copying. */
+/** The crossover: the message size at which avoiding a copy becomes faster than copying. */
 export interface CopiesCrossover {
   /** Smallest size from which no round favours copying. Null if no measured size qualifies. */
   readonly bytes: number | null
@@ -119,7 +119,7 @@ interface CopiesOperation {
 /** Metadata of a run. */
 export interface CopiesRun {
   readonly machine: MachineInfo
-  /** Commit of the working copy, if this is one and git is installed. */
+  /** Current git commit. Null unless the benchmark runs from a working copy and git is installed. */
   readonly commit: string | null
   /** Commands that repeat the measurement; the first is this run's. */
   readonly commands: readonly string[]

@@ -1,20 +1,23 @@
 /**
- * The arms of `bench copies`, and what each has that its neighbour has not.
- *
- * The same bytes go from a program through head, TCP, IP and link, with the module "copy" at the three boundaries between them. From
- * one arm to the next one thing changes:
- *
- * - `c`, `d`, `e`: no offload of any kind, on a link of {@link MTU_LARGE}, so that what crosses the boundaries is as large as the messages are. Segments are
- *   of one MSS, made by TCP, and their checksums are summed here. `c` copies at all three boundaries, `d` at the last (what is contiguous
- *   crosses the device as one piece), `e` nowhere: a packet is a chain of headers and views of the program's bytes.
- * - `f` is `e` on a link that finishes checksums. On TUN this also spares the kernel the sum at its end.
- * - `p` is `f` on a link of {@link MTU_DEFAULT}, as networks are: what each layer costs by packet is paid 45 times as often. TCP makes the segments itself
- *   (`Tcp.offload` is off): were IP to cut super-segments, the upper boundaries would be crossed seldom all the same.
- * - `q` is `p` with a copy at every boundary: what three copies matter where packets are small. It leads to no other arm.
- * - `g` is `p` on a link that cuts super-segments of up to 64 KiB. A device gives that only together with checksum offload, which `p` has.
- * - `h` is `g` with one copy at the last boundary: the control. If it is no slower than `g`, what `e` gains over `c` is not the copies.
- * - `own` is `g` with a module of the user's between IP and link, if one is given.
- * - `a` and `b` run on the stack of `g`, so that they differ from it by the way between program and stack, and by nothing else.
+ * The arms of `bench copies`, and how each differs from its neighbour.
+ * The same bytes go from a program through head, TCP, IP and link, with a "copy" module at each of the three
+ * boundaries. One thing changes from arm to arm:
+ * - `c`, `d`, `e`: no offload. The link has {@link MTU_LARGE}, so the data crosses the boundaries in message-sized
+ * pieces. TCP makes segments of one MSS, and the stack computes their checksums. `c` copies at all three boundaries.
+ * `d` copies at the last, so a packet crosses the device in one piece. `e` never copies: a packet is a chain of headers
+ * and views of the program's bytes.
+ * - `f` is `e` with checksum offload. On TUN this also saves the kernel the checksum at its end.
+ * - `p` is `f` with {@link MTU_DEFAULT}, as in real networks, so per-packet costs are paid 45 times as often. TCP makes
+ * the segments itself (`Tcp.offload` is off): if IP split super-segments, the upper boundaries would still be crossed
+ * only rarely.
+ * - `q` is `p` with a copy at every boundary. It shows the cost of three copies for small packets. No other arm builds
+ * on it.
+ * - `g` is `p` on a link that splits super-segments of up to 64 KiB. Devices offer that only together with checksum
+ * offload, which `p` has.
+ * - `h`, the control, is `g` with one copy at the last boundary. If it is no slower than `g`, copies do not explain the
+ * gain of `e` over `c`.
+ * - `own` is `g` with the user's module, if given, between IP and link.
+ * - `a` and `b` use the stack of `g`, so they differ from `g` only in the path between program and stack.
  */
 
 import { MTU_DEFAULT } from '../base/wire.ts'
@@ -34,7 +37,7 @@ export interface CopySteps {
   readonly mtu: number
 }
 
-/** The largest TUN MTU that IPv4 can fill with whole words. */
+/** The largest TUN MTU that is a whole number of words and that an IPv4 packet can fill. */
 const MTU_LARGE = 65_520
 
 const PASS = { head: 'pass', transport: 'pass', link: 'pass' } as const
@@ -57,7 +60,7 @@ export const IN_PROCESS = Object.keys(STEPS) as readonly InProcessArm[]
 /** `LINK_*` bits that the module on the link hides. */
 export function hiddenCapabilities(offload: Offload): number {
   const segmentation = LINK_TSO4 | LINK_TSO6 | LINK_USO
-  // A trusted link skips checksums too. Only the wire is trusted.
+  // Hide LINK_TRUSTED as well, because a trusted link also skips checksums. Only the in-process wire is trusted.
   if (offload === 'none') return segmentation | LINK_CSUM | LINK_TRUSTED
   return offload === 'checksum' ? segmentation : 0
 }

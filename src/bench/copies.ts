@@ -59,8 +59,8 @@ interface CopiesPlan {
   readonly sizes: readonly number[]
   readonly edgeSizes: readonly number[]
   /**
-   * Durations of: a load with messages of {@link MESSAGE_BYTES}, any other load, round trips, each point of
-   * `bench modules`.
+   * Durations, in field order: a load with messages of {@link MESSAGE_BYTES}, any other load, the round trips, and each
+   * point of `bench modules`.
    */
   readonly mainSeconds: number
   readonly seconds: number
@@ -139,7 +139,7 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
         beside.missing.push({ id, title: ARM_TEXTS[id].title, reason: make })
         return []
       })
-      // The user's module runs first, so that one that passes no data is reported at once.
+      // Run the user's module first, so that a module that passes no data is reported at once.
       .sort((one, other) => Number(other.name === 'own') - Number(one.name === 'own'))
     const times = { seconds: plan.mainSeconds, warmupSeconds: plan.warmupSeconds, signal, onProgress }
     const measured = await measure([{ name: 'copies', arms }], {
@@ -295,7 +295,9 @@ interface Beside {
   isLate: boolean
 }
 
-/** Builds an arm. One run yields many figures, so their names combine line, message size (or `turns`) and quantity. */
+/**
+ * Builds an arm. One run yields many figures, so each name combines plot line, message size (or `turns`) and quantity.
+ */
 function armOf(
   id: CopiesArmId,
   transfer: ArmTransfer,

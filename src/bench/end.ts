@@ -1,7 +1,7 @@
 /**
- * The measuring process: one end of the measurement, on a stack of ours, on one in another process, or on the kernel's
- * sockets of its namespace. It serves, and sends or calls on request. Started by `processes.ts` with its description as
- * the only argument.
+ * The measuring process: one end of a measurement. It uses its own Putnext stack, a stack in another process, or the
+ * kernel sockets of its namespace. It acts as a server, and sends or makes calls on request. Started by `processes.ts`
+ * with its options as the only argument.
  */
 import * as kernelNet from 'node:net'
 import { StackError } from '../base/errors.ts'
@@ -26,7 +26,7 @@ import { type BenchStack, openStack, type StackOptions } from './stack.ts'
 import { quantile } from './statistics.ts'
 
 export interface EndOptions {
-  /** Options of its own stack. Without them it uses the kernel's sockets, or attaches to a port. */
+  /** Options for the process's own stack. If unset, the process uses kernel sockets or attaches to a port. */
   readonly stack?: StackOptions
   /** IPC port. With `stack`, this process serves it; otherwise it attaches to another process's port. */
   readonly port?: { readonly path: string; readonly isMapped: boolean }
@@ -129,7 +129,7 @@ async function openProgram(
     if (head !== undefined) connection.stream.push(copyModule, { how: head })
     return connection
   }
-  // A wire passes blocks by reference, so each queued segment would pin a whole large block.
+  // Use packet-sized blocks on a wire: it passes blocks by reference, so each queued segment would pin a large block.
   const partBytes = on?.namespace === null ? FRAME_PART_BYTES : undefined
   return new MessageProgram(runtime.arena, connect, partBytes, isRepeated ? 1 : undefined)
 }

@@ -132,7 +132,7 @@ class CapacityFarm {
   async measure(): Promise<Capacity> {
     const { world } = this.farm
     const host = world.node('clients')
-    // Resolve the address first: only a few packets are queued while that is pending.
+    // Ping first to resolve the address, because only a few packets are queued while resolution is pending.
     await world.until(host.network.ping({ address: VIRTUAL, sequence: 1, bytes: 8, timeoutMs: 1_000 }))
     let answers = 0
     let isOver = false

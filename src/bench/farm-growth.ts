@@ -19,7 +19,7 @@ import { summarizeSamples } from './statistics.ts'
 
 export const SIZES = [1, 2, 4, 8, 16, 32, 64, 100] as const
 const MODES: Readonly<Record<FarmMode, string>> = { nat: 'translation', direct: 'direct return' }
-/** Least throughput that counts as linear growth, as a share of what the servers deliver on their own. */
+/** Minimum throughput that counts as linear growth, as a fraction of what the servers can deliver on their own. */
 const LINEAR = 0.95
 /** Utilization at which a part counts as saturated. */
 const FULL = 0.95

@@ -19,7 +19,7 @@ export interface HeapState {
 
 /** Heap growth in bytes per datagram or message. */
 export interface HeapGrowth {
-  /** Bytes still live after a collection, that is, unbounded growth. */
+  /** Bytes still live after a collection: these would accumulate without bound. */
   readonly keptPerPacket: number
   /** Bytes allocated. Exact if no collection ran, otherwise a lower bound. */
   readonly allocatedPerPacket: number
@@ -68,7 +68,7 @@ export class HeapWatch {
     return { usedBytes: getHeapStatistics().used_heap_size, collections: this.collections }
   }
 
-  /** The observer receives a garbage collection one event loop turn late. */
+  /** Waits for the observer, which is notified of a garbage collection one event loop turn late. */
   private observed(): Promise<void> {
     return delay(20)
   }

@@ -46,7 +46,8 @@ function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind:
     title,
     parts: kind === 'http1' ? [server] : [server, client],
     run: async times => {
-      // Concurrent load first: V8 keeps compiling for some ten thousand gRPC calls, too many for a serial warm-up.
+      // Run the concurrent load first: V8 needs some ten thousand gRPC calls to warm up, too many to make one at a
+      // time.
       const many = await load(MANY, times)
       return { [ONE_RATE]: await load(1, times), [MANY_RATE]: many }
     },

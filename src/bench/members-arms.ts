@@ -19,7 +19,7 @@ const MEMBERS = 3
 const CLIENTS = [1, 256, 1_000] as const
 export const ETCD_PORT = 23_790
 const ETCD_PEER_PORT = 23_800
-/** Leaders stopped per round. Each is stopped `BEFORE_MS` after its clients start, which run for `TRIAL_SECONDS`. */
+/** Trials per round. In each, the clients run for `TRIAL_SECONDS`, and the leader is stopped after `BEFORE_MS`. */
 const TRIALS = 10
 /** Failover trials per round, so that five rounds give 200. */
 const QUICK_TRIALS = 40
@@ -77,7 +77,7 @@ export interface Members {
   readonly place: MembersPlace
 }
 
-/** Our stores, each on a stack of its own, and their clients on another one. */
+/** Our stores, each on its own stack, and their clients on a separate stack. */
 export function storesOf(site: BenchSite, label: string, more: Partial<StoreEndOptions> = {}): Members {
   const place = memberSite(site, label)
   const numbers = Array.from({ length: MEMBERS }, (_, i) => i + 1)

@@ -45,7 +45,7 @@ function armOf(
 ): Arm {
   return {
     ...{ name, title, parts: [...members, caller] },
-    // Fix the leader: any member could win an election, and the winner determines the traffic through the router.
+    // Always use the same leader: any member could win an election, and traffic through the router depends on which.
     begin: () => caller.ask({ ask: 'lead', addresses }, READY_MS),
     run: async times => {
       await commits(caller, addresses, { ...times, seconds: WARM_SECONDS, warmupSeconds: 0 })
@@ -96,7 +96,10 @@ export function routedTunMembersArm(site: BenchSite): Arm {
   return armOf('tunrouted', `over TUN devices, ${ONE_BEHIND}`, [router, ...members], caller, addresses)
 }
 
-/** Joins a router to the kernel of a namespace. @param beyond - the destination that the kernel reaches through it */
+/**
+ * Options of a TUN link from a router to a namespace's kernel.
+ * @param beyond - the prefix that the kernel reaches through the router
+ */
 const tunTo = ({ namespace }: PeerSite, name: string, net: string, beyond: string) => ({
   ...{ name, driver: 'tun' as const, netns: namespace, addresses: [`${net}.2/24`] },
   kernel: { addresses: [`${net}.1/24`], routes: [{ to: beyond, via: `${net}.2` }] },

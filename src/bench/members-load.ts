@@ -107,7 +107,7 @@ export async function longestPause(call: OneCall, seconds: number): Promise<numb
   return longest
 }
 
-/** Puts through whichever member answers, as etcd's clients do. */
+/** Puts keys through whichever member answers, as etcd's clients do. */
 export function etcdPutsAnywhere(ports: readonly number[]): OneCall {
   const host = kernelHost()
   let [at, client] = [0, null as GrpcClient | null]

@@ -43,7 +43,7 @@ export interface ModulesReport {
   /** Nanoseconds per module: the slope of a line fitted to `points`, per round. */
   readonly slope: Summary
   readonly operations: readonly { readonly name: string; readonly nanoseconds: Summary }[]
-  /** The code that copies bytes: the shim from 256 bytes on, or portable code. */
+  /** Implementation that copies bytes: the native shim (for 256 bytes or more), or portable code. */
   readonly memory: 'shim' | 'portable'
   /** Heap growth with all 16 modules, per round. */
   readonly heap: readonly HeapGrowth[]
@@ -100,7 +100,7 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
       },
     }
     const times = { seconds, warmupSeconds: 0, stepSeconds: seconds, signal, onProgress }
-    // Warm up twice: V8 compiles for the first stream before the call sites have seen the other streams.
+    // Warm up twice: in the first pass, V8 optimizes for the first stream before it has seen the other streams.
     const warmUp = { ...times, rounds: 2, seconds: Math.min(WARMUP_SECONDS, seconds) }
     await measure([{ name: 'warm-up', arms }], warmUp)
     longest(heapMessages)

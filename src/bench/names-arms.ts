@@ -1,6 +1,6 @@
 /**
- * The arms of `bench names`: a node that has names and answers DNS, and dnsmasq. Both are reached over the same pair of
- * Ethernet devices.
+ * The arms of `bench names`: a node that answers DNS from its name store, and dnsmasq. Both are reached over the same
+ * pair of Ethernet devices.
  */
 
 import type { ChildProcess } from 'node:child_process'

@@ -1,4 +1,7 @@
-/** `putnext bench nfs`: `nfs-cp` copies a large file to our file server and to nfs-ganesha, and back. Needs root and a TUN device. */
+/**
+ * `putnext bench nfs`: `nfs-cp` copies a large file to and from our file server and nfs-ganesha. Needs root and a TUN
+ * device.
+ */
 import {
   closeSync,
   existsSync,
@@ -55,8 +58,8 @@ function processorMs(pid: number | 'self'): { readonly own: number; readonly chi
 }
 
 /**
- * Reserves memory for the next file until its copy starts. A hypervisor reclaims free memory and returns it page by
- * page, more slowly than any server writes.
+ * Holds the memory for the next file until its copy starts. Otherwise a hypervisor reclaims the free memory and gives
+ * it back page by page, more slowly than any server writes.
  */
 class Reserve {
   private readonly path: string
@@ -135,7 +138,7 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
         const before = await copied?.()
         const read = await timed('read', url('copy'), back, forBack, 'near', times)
         const after = await copied?.()
-        // Round to a thousandth, to hide the file handle that the server copies from each call.
+        // Round to a thousandth, so that the few bytes of file handle that the server copies per call do not show.
         const copies =
           before === undefined ? {} : { [COPIES]: Math.round((1_000 * (after! - before)) / bytes) / 1_000 }
         return { ...written, ...read, ...copies }

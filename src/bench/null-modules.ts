@@ -1,6 +1,6 @@
 /**
- * Sixteen no-op modules, each with its own code. V8 would inline shared code, whereas real modules need an indirect
- * call.
+ * Sixteen no-op modules, each with its own code, so that each needs an indirect call as real modules do.
+ * V8 would inline shared code.
  */
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyModule, PutProcedure } from '../streams/module.ts'

@@ -86,9 +86,7 @@ function dupChain(mp: Mblk, count: number): void {
   for (let i = 0; i < count; i++) freemsg(dupmsg(mp)!)
 }
 
-/**
- * Splits a block as TCP splits queued data: makes a view of the rest and trims both. Then frees the view to undo it.
- */
+/** Splits a block as TCP splits queued data: duplicates it (`dupb`) and trims both halves. Then undoes the split. */
 function split(mp: Mblk, count: number): void {
   const { wptr } = mp
   const middle = mp.rptr + (PAYLOAD_BYTES >> 1)
@@ -131,7 +129,7 @@ function pullUp(arena: Arena, count: number): void {
   for (let i = 0; i < count; i++) freemsg(pullupmsg(makeChain(arena), PAYLOAD_BYTES)!)
 }
 
-/** The queue's service procedure does not run here, because the runtime gets no turn. */
+/** Times `putq` and `getq` alone: the service procedure never runs, because the loop does not yield to the runtime. */
 function queueAndTake(stream: Stream, mp: Mblk, count: number): void {
   const q = stream.bottom
   for (let i = 0; i < count; i++) {

@@ -24,7 +24,7 @@ const BUILD_SCRIPT = 'scripts/build-peers'
 export const LINGER_US = 1.5 * SPIN_US
 
 const PEERS = ['udp-load', 'tun-echo', 'tcp-load', 'tun-tcp', 'syn-flood'] as const
-/** `rpc-load` needs libtirpc and `sqlite-load` SQLite, so their callers check that they exist. */
+/** `rpc-load` is built only with libtirpc and `sqlite-load` only with SQLite, so callers check that they exist. */
 export type PeerProgram = (typeof PEERS)[number] | 'rpc-load' | 'sqlite-load'
 
 export const peerPath = (name: PeerProgram): string => `${ROOT}build/peers-bin/${name}`
@@ -53,7 +53,7 @@ export interface PeerSite {
   readonly shim: Shim
   /** Path of a network namespace. */
   readonly namespace: string
-  /** The end whose processor it runs on; by default the scheduler decides. */
+  /** Pins the peer to the processor of this end. By default the scheduler decides. */
   readonly end?: End
 }
 

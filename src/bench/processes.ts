@@ -72,7 +72,7 @@ abstract class Process implements ArmProcess {
   }
 }
 
-/** Ends a child, by force if the signal does not; harmless if it has ended. */
+/** Signals a child process, and kills it if it does not exit in time. Does nothing if it has already exited. */
 export async function endChild(child: ChildProcess, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return
   const ended = once(child, 'exit')
@@ -100,7 +100,7 @@ abstract class AskedProcess<Question extends object | string> extends Process {
   }
 }
 
-/** A program in this folder, which gets its description as its only argument. */
+/** Runs a program of this folder, with its options as the only argument. */
 class MeasuringProcess<Question extends object> extends AskedProcess<Question> {
   private readonly place: PeerSite | null
   private readonly program: string
@@ -205,7 +205,7 @@ interface NodeProcessOptions {
   readonly directory: string
   /** Path of the CLI entry file. Default: this package's. */
   readonly program?: string
-  /** The end whose processor it runs on; by default the scheduler decides. */
+  /** Pins the node to the processor of this end. By default the scheduler decides. */
   readonly end?: End
 }
 

@@ -1,4 +1,4 @@
-/** Receives the progress of a long measurement: where it is, and how long it will take. */
+/** Tracks a long measurement and reports the current step and the estimated time left. */
 
 export type OnProgress = (text: string) => void
 

@@ -30,7 +30,7 @@ export function once(name: string, limit: Limit, unit: string, measured: number)
 }
 
 /**
- * A requirement decided by the median, for quantities with outliers, such as heap growth during compilation.
+ * A requirement decided by the median. For quantities with outliers, such as heap growth during compilation.
  * @param samples - one per round
  */
 export function byMedian(

@@ -13,9 +13,9 @@ const CLIENTS = 256
 const FILL = { keys: 250_000, valueBytes: 4_096 } as const
 /** Timeout in ms for filling the store, or for a member to catch up. */
 const LONG_MS = 300_000
-/** Seconds the member is down. Longer than the others keep history for a lagging member. */
+/** Seconds the member stays down. Exceeds the time for which the other members keep history for a lagging member. */
 const AWAY_SECONDS = 6
-/** Seconds of baseline. Several are needed, because a snapshot slows down the occasional second. */
+/** Baseline duration in seconds. Several are needed, because a snapshot occasionally slows one of them down. */
 const BEFORE_SECONDS = 8
 
 export function returnArm(site: BenchSite): Arm {

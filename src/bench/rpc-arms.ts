@@ -59,7 +59,7 @@ export function callsArm(
   }
   const blobs = async (times: LoadTimes): Promise<Figures> => {
     const before = await copies()
-    // Double the warm-up: a call runs few procedures, so the JIT needs several thousand calls.
+    // Double the warm-up: each call runs the code only a few times, so the JIT needs several thousand calls.
     const one = await ask<FlightResult>(1, { ...times, warmupSeconds: 2 * times.warmupSeconds })
     const several = await ask<FlightResult>(BLOBS_IN_FLIGHT, times)
     const after = await copies()

@@ -1,5 +1,6 @@
 /**
- * The benchmark's calls over `@grpc/grpc-js`, which is installed only in a clone. Uses raw bytes, not Protocol Buffers.
+ * The benchmark's calls over `@grpc/grpc-js`, which is installed only in a git clone of Putnext.
+ * Uses raw bytes, not Protocol Buffers.
  */
 import type { Server } from '@grpc/grpc-js'
 import { StackError } from '../base/errors.ts'
@@ -27,7 +28,7 @@ export async function hasGrpc(): Promise<boolean> {
   )
 }
 
-/** A server for null calls and blobs that is not listening yet. */
+/** Creates a server for null calls and blobs. The server is not listening yet. */
 export async function makeGrpcServer(): Promise<Server> {
   const { Server } = await import('@grpc/grpc-js')
   const blob = Buffer.alloc(BLOB_BYTES, 'x')

@@ -235,7 +235,7 @@ function ofCopies(result: CopiesResult): RunSummary {
   const byArm = arms.flatMap(({ id, figures }) =>
     Object.entries(figures).map(([name, summary]) => figure(main, id, name, summary)),
   )
-  // Avoid duplicates: at this size, an arm and its line report the same figures.
+  // Avoid duplicates: at this message size, an arm's own figures are also points of its line in the size plot.
   const isShown = (scenario: string, arm: string, name: string): boolean =>
     byArm.some(one => one.scenario === scenario && one.arm === arm && one.figure === name)
   const bySize = series

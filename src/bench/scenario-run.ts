@@ -25,7 +25,7 @@ export interface BenchScenario {
   readonly title: string
   /** Run this slow scenario only when it is requested by name. */
   readonly asked?: boolean
-  /** The kernel must send with CUBIC, which the system may not permit. */
+  /** Whether the kernel must send with CUBIC, which the system may not permit. */
   readonly needsCubic?: boolean
   /** Duration of each load, if the scenario sets its own. */
   readonly seconds?: number
@@ -158,7 +158,7 @@ function reportOf(
   const figures = all.filter(({ scenario }) => scenario === name)
   const rounds = (arm: string, figure: string): readonly number[] =>
     figures.find(one => one.arm === arm && one.figure === figure)?.rounds ?? []
-  // Skip, with a warning, demands that compare with an arm this machine cannot run.
+  // Skip a demand, with a warning, if it compares with an arm that this machine cannot run.
   const isThere = ({ against }: Demand): boolean =>
     against === undefined || arms.some(arm => arm.name === against)
   const met = demands.filter(isThere).map(demand => {

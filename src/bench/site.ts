@@ -1,5 +1,6 @@
 /**
- * Creates a measurement's namespaces and links. Removes them when it ends or fails, or else in the next measurement.
+ * Creates a measurement's namespaces and links, and removes them when it ends or fails.
+ * The next measurement removes any leftovers.
  */
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -89,7 +90,10 @@ export class BenchSite {
     }
   }
 
-  /** Gives the kernel its addresses on a TUN device that a peer has made. @param prefixes - with their lengths */
+  /**
+   * Assigns the kernel's addresses to a peer's TUN device and brings it up. @param prefixes - addresses with prefix
+   * lengths
+   */
   bringUp({ namespace }: PeerSite, ...prefixes: readonly string[]): void {
     this.control(namespace, control => {
       for (const prefix of prefixes) control.addAddress(TUN, prefix)

@@ -40,7 +40,7 @@ export class SocketProgram implements MeasuredProgram {
     let next = 0
     let stopped = false
     const more = (): void => {
-      // Bound the loop: if the reader keeps up, every write succeeds at once and it would never end.
+      // Bound the loop: if the reader keeps up, every write succeeds at once and the loop would never end.
       for (let left = TURN_BYTES; !stopped && left > 0; left -= bytes) {
         const taken = socket.write(all[next]!)
         if (++next === parts) next = 0

@@ -30,7 +30,7 @@ export interface StackOptions {
   /** Addresses of the stack and of its peer: the kernel, or the stack at the other end of the wire. */
   readonly address?: string
   readonly peer?: string
-  /** Whether the peer is its default gateway. */
+  /** Whether the peer is the stack's default gateway. */
   readonly isRouted?: boolean
   /** The device is an existing Ethernet interface that is up, and the stack resolves neighbours. */
   readonly isEthernet?: boolean
@@ -53,7 +53,7 @@ export interface BenchStack {
 }
 
 /**
- * @param arena - for a stack whose memory other processes map
+ * @param arena - given if other processes map the stack's memory
  * @returns once the links have reported that they are up
  */
 export async function openStack(options: StackOptions, arena = new Arena()): Promise<BenchStack> {
@@ -79,7 +79,7 @@ async function ownPushes(file: string, given?: unknown): Promise<OwnPush[]> {
   return modules.map(info => ({ info, options: given ?? open }))
 }
 
-/** Pushes the modules of the boundaries around `link`, and makes a stack on it. */
+/** Pushes the layer-boundary modules around `link`, and builds a stack on that link. */
 function buildStack(
   runtime: Runtime,
   link: Stream,

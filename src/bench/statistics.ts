@@ -45,7 +45,7 @@ export function quantile(sorted: ArrayLike<number>, part: number): number {
 /** One candidate's values divided by another's from the same rounds. */
 export interface Ratio {
   readonly ratioOfMedians: number
-  /** The decisive value: conditions vary between rounds, but within a round they are the same for both candidates. */
+  /** The value that decides, because both candidates ran under the same conditions only within a round. */
   readonly medianOfRatios: number
   readonly min: number
   readonly max: number

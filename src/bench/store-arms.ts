@@ -88,7 +88,7 @@ export function renewalsArm(site: BenchSite): Arm {
   return { name: 'store', title: 'lease renewals', parts, run }
 }
 
-/** @param name - `floor` measures only the protocol's unavoidable waits, without the protocol */
+/** @param name - `floor` skips the protocol and measures only its unavoidable round trips and disk syncs */
 export function togetherArm(site: BenchSite, name: 'store' | 'floor', title: string): Arm {
   const { parts, caller } = nodes(site, name)
   const run = async (given: LoadTimes): Promise<Figures> => {

@@ -1,4 +1,4 @@
-/** The calls that `bench store` makes to another node's store, and the waits of a transaction over two stores. */
+/** The calls that `bench store` makes to another node's store, and the unavoidable waits of a two-store transaction. */
 
 import { HostMachine } from '../machine/host.ts'
 import type { RpcClient } from '../rpc/client.ts'
@@ -65,7 +65,7 @@ export async function commitTurn(rpc: RpcClient, here: RpcClient, places: StoreA
   }
 }
 
-/** Two round trips and two synced writes, one after the other. */
+/** The minimum cost of a two-store transaction: two round trips and two synced writes, in sequence. */
 export async function floorTurn(rpc: RpcClient, folder: string): Promise<OneCall> {
   const { disk } = new HostMachine().beginLife()
   const file = await disk.open(`${folder}/floor-${process.pid}`, 'make')

@@ -75,7 +75,8 @@ export type StoreQuestion =
   /** Makes the first of our members the leader. */
   | { readonly ask: 'lead'; readonly addresses: readonly string[] }
   /**
-   * These requests wait until all members are in sync, find the leader, and measure the longest time without a reply.
+   * `settled` waits until all members are in sync, `leader` finds the leader, `pause` measures the longest time without
+   * a reply.
    */
   | ({ readonly ask: 'settled' | 'leader' } & MembersPlace)
   | ({ readonly ask: 'pause'; readonly seconds: number } & MembersPlace)

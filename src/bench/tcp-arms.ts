@@ -161,7 +161,7 @@ export function ceilingPairArm(site: BenchSite): Arm {
     name: 'ceiling',
     title: 'C to C over two TUN devices (ceiling)',
     parts: [far, near],
-    // Its rate covers its whole lifetime, including startup. That lowers it only slightly.
+    // The peer's rate covers its whole lifetime, including startup, which lowers the rate only slightly.
     run: async ({ seconds, warmupSeconds }) => {
       await delay((seconds + warmupSeconds) * 1_000)
       return { 'Gbit/s': Number((await near.stop())?.['gbitPerSecond']) }

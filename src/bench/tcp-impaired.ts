@@ -43,7 +43,7 @@ function makeLink(site: BenchSite, label: string, impairment: Impairment): Link 
   ) => ({
     name,
     driver: 'tun' as const,
-    // Merged packets would be dropped and delayed as one.
+    // Turn offload off: merged packets would be dropped and delayed as one.
     offload: 'off' as const,
     txqueuelen: 20_000,
     modules: [{ impair: { direction: 'out', delay: ONE_WAY, ...out } }],
@@ -121,7 +121,7 @@ const FAIRNESS = {
   kernel: ['8 streams of Linux', 0, FLOWS],
 } as const
 
-/** Runs eight of our streams, alone or beside eight kernel streams. The kernel streams alone are the run's baseline. */
+/** Runs eight Putnext streams, eight kernel streams, or both. The kernel streams alone are the baseline. */
 export function fairnessArm(site: BenchSite, name: keyof typeof FAIRNESS, given: Impairment): Arm {
   const [title, ownFlows, kernelFlows] = FAIRNESS[name]
   const { parts, fromStack, fromKernel } = makeLink(site, `fair${name}`, given)

@@ -47,7 +47,7 @@ export function churnArm(site: BenchSite, name: 'node' | 'kernel'): Arm {
   return { name, title: 'kernel sockets over veth', parts, run: churn(left, RIGHT_KERNEL) }
 }
 
-/** Holds idle connections. Measures their memory above an empty node's, and whether every echo returns. */
+/** Holds idle connections. Measures the memory they add to an empty node, and checks that every echo returns. */
 export function holdArm(site: BenchSite): Arm {
   const { node, place } = makeNode(site, 'hold')
   manyPorts(place)

@@ -112,7 +112,8 @@ export const SCENARIOS: readonly BenchScenario[] = [
   {
     name: 'fairness',
     title: '8 streams over 20 ms and 1 Gbit/s',
-    // At its fair share, a flow's window takes about six seconds to recover from a loss. Cover several such cycles.
+    // At its fair share, a flow's window takes about six seconds to recover from a loss, so run for several such
+    // cycles.
     seconds: 30,
     needsCubic: true,
     demands: [

@@ -1,4 +1,4 @@
-/** Places of a measurement: namespaces, and how the ends in them reach each other. */
+/** The network of a measurement: its namespaces, and how the ends in them reach each other. */
 import { readFileSync } from 'node:fs'
 import { StackError } from '../base/errors.ts'
 import { setSysctl } from '../host/sysctl.ts'
@@ -7,15 +7,15 @@ import { placementOf } from './placement.ts'
 import type { BenchSite } from './site.ts'
 import type { StackOptions } from './stack.ts'
 
-/** Configures the kernel as the peers' description specifies: no pacing, and windows large enough not to limit. */
+/** Configures the kernel as documented for the C peers: no pacing, and windows too large to limit throughput. */
 export function tuneKernel({ shim, namespace }: PeerSite, congestion: 'reno' | 'cubic' = 'reno'): void {
   setSysctl(shim, namespace, 'net.ipv4.tcp_congestion_control', congestion)
 }
 
 /**
- * Makes devices created from now on in this namespace steer packets to the processor of its end, as on a separate
- * machine. Otherwise the kernel handles packets on the sender's processor and frees retained buffers there, so the next
- * packets use cache-cold memory. Kernels before 6.3 lack this setting.
+ * Makes new devices in this namespace steer packets to the processor of the namespace's end, as on a separate machine.
+ * Otherwise the kernel handles packets on the sender's processor and frees retained buffers there, so the next packets
+ * use cache-cold memory. Kernels before 6.3 lack this setting.
  * @see Documentation/networking/scaling.rst, Receive Packet Steering
  */
 export function receiveAtEnd({ shim, namespace, end }: PeerSite): void {
@@ -33,10 +33,10 @@ export function receiveAtEnd({ shim, namespace, end }: PeerSite): void {
 const ALLOWED = '/proc/sys/net/ipv4/tcp_allowed_congestion_control'
 
 /**
- * Namespaces may only use algorithms that the initial namespace permits. That setting is machine-wide, so it is
- * reported rather than changed.
- * @param allowed - names separated by spaces
- * @throws StackError `ERR_PERMISSION` with the command that permits it
+ * Checks that CUBIC is permitted: a namespace may use only the algorithms that the initial namespace allows. That
+ * setting is machine-wide, so this does not change it.
+ * @param allowed - algorithm names separated by spaces
+ * @throws StackError `ERR_PERMISSION`, with the command that permits CUBIC
  */
 export function requireCubic(allowed: string = readFileSync(ALLOWED, 'utf8')): void {
   const names = allowed.trim().split(/\s+/)

@@ -1,4 +1,4 @@
-/** Echo between two stacks of this process, over a wire: what the stack costs by itself, without a kernel or a device. */
+/** Echo between two in-process stacks over a wire. Measures the stack's own cost, without a kernel or a device. */
 import { Prng } from '../base/prng.ts'
 import { instant } from '../base/time.ts'
 import { makeWire } from '../driver/wire.ts'

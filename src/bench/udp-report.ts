@@ -60,7 +60,7 @@ export interface UdpNamespaceReport {
   readonly window: number
   readonly family: 4 | 6
   readonly candidates: readonly CandidateReport[]
-  /** The node's values divided by those of the ceiling, the minimal C program. */
+  /** The node's values divided by those of the minimal C program, which is the upper bound. */
   readonly ratios: Ratios
   /** The node's values divided by those of the busy-polling C program. */
   readonly lingeringRatios: Ratios

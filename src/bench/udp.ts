@@ -225,9 +225,7 @@ async function counting<T>(node: NodeProcess, load: () => Promise<T>, counts: No
   return result
 }
 
-/**
- * Runs ping(8) floods on one more node, then consecutive loads on the same process to show long-term heap behaviour.
- */
+/** On an extra node, runs ping(8) floods, then consecutive loads without a restart to show long-term heap behaviour. */
 function lastNode(
   place: PeerSite,
   node: NodeProcess,

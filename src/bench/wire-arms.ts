@@ -81,7 +81,7 @@ export function routedArm(site: BenchSite): Arm {
     ...{ name: device, driver: 'ethernet' as const, netns: middle.namespace },
     ...{ memory: cables[i]!.far, addresses: [`${ROUTERS[i]!}/24`] },
   }))
-  // With only two processors, the router shares the receiver's, which is less busy than the sender's.
+  // With only two processors, the router shares the receiver's processor, which is less busy than the sender's.
   const end = availableParallelism() > 2 ? undefined : 'far'
   const router = new NodeProcess({
     directory: site.directory,

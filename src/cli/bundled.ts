@@ -1,6 +1,6 @@
 /**
- * Starts a command from only the bundle parts it needs, using V8's code cache. Loading individual modules takes several
- * times as long. `scripts/project/bundle.mjs` builds the parts.
+ * Starts a command from a bundle, loading only the parts that the command needs, with V8's code cache. Loading
+ * individual modules takes several times as long. `scripts/project/bundle.mjs` builds the parts.
  */
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -70,7 +70,7 @@ export function startBundled(words: readonly string[]): boolean {
   if (SHARING.has(group) || SHARING.has(`${group} ${command}`)) return false
   let first: Script | null
   try {
-    // Check for staleness only in a clone: file times in an installed package are arbitrary.
+    // Check for a stale bundle only in a git clone, because file times in an installed package are arbitrary.
     const made = new URL(FIRST, PLACE)
     if (existsSync(SETTINGS) && statSync(made).mtimeMs < statSync(new URL(import.meta.url)).mtimeMs)
       return false

@@ -1,6 +1,6 @@
 /**
- * Declarations of commands. One table of them drives parsing, usage errors, help, completion and the manual. An entry
- * is data only: a command's code is imported when it runs, so that startup stays fast.
+ * Types for declaring commands. A single command table drives parsing, usage errors, help, completion and the manual.
+ * An entry is data only: a command's code is imported when the command runs, so that startup stays fast.
  */
 
 import type { Arguments } from './arguments.ts'
@@ -30,7 +30,7 @@ export interface OptionSpec {
   readonly fallback?: string
 }
 
-/** Kinds of running things: nodes; all nodes of labs that have namespaces, including kernel hosts; labs. */
+/** Kinds of names that completion offers: running nodes; nodes and kernel hosts of labs with namespaces; labs. */
 export type NamesKind = 'nodes' | 'lab-nodes' | 'labs'
 
 export interface ArgumentSpec {
@@ -68,7 +68,7 @@ export type CommandRun = (invocation: Invocation) => Promise<number | undefined>
 export interface CommandSpec {
   /** One or two words: `ping`, `node run`. */
   readonly name: string
-  /** Sentence about all commands with this first word. One command of each group has it. */
+  /** Summary of the group of commands that share this first word. Set on one command per group. */
   readonly groupSummary?: string
   /** One line, no full stop. */
   readonly summary: string
@@ -78,8 +78,8 @@ export interface CommandSpec {
   readonly options?: Readonly<Record<string, OptionSpec>>
   readonly examples: readonly Example[]
   /**
-   * Name in the usage line, such as `COMMAND...`, for the words after `--`. They belong to another program; read them
-   * with `Arguments.rest`.
+   * Placeholder in the usage line, such as `COMMAND...`, for the words after `--`. Those words belong to another
+   * program; read them with `Arguments.rest`.
    */
   readonly passThrough?: string
   /** With `--json`, the command streams one JSON document per line instead of writing one at the end. */

@@ -1,4 +1,6 @@
-/** The exit codes of every command, in one table. 77 is what test harnesses read as "skipped", 78 is EX_CONFIG of sysexits(3). */
+/**
+ * The exit codes of every command, in one table. Test harnesses read 77 as "skipped"; 78 is EX_CONFIG of sysexits(3).
+ */
 import { type ErrorCode, StackError } from '../base/errors.ts'
 
 export const EXIT_DONE = 0

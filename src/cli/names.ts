@@ -22,8 +22,8 @@ export const names: CommandRun = async ({ args, out, host }) => {
 }
 
 /**
- * Lists lab nodes, including kernel hosts, which have no control socket. Single-process labs have no namespaces or
- * logs.
+ * Lists lab nodes, including kernel hosts, which have no control socket. Omits single-process labs, because they have
+ * no namespaces or logs.
  */
 function labNodes(state: string): string[] {
   const all = knownLabs(state).flatMap(lab => {

@@ -1,6 +1,6 @@
 /**
- * A command's output: data on stdout, messages on stderr. With `--json` stdout has exactly one document, an envelope
- * with the outcome, written when the command has ended.
+ * A command's output: data on stdout, messages on stderr. With `--json`, stdout gets exactly one document when the
+ * command ends: an envelope that holds the outcome.
  */
 
 import { styleText } from 'node:util'
@@ -126,8 +126,8 @@ export class Output {
   }
 
   /**
-   * Shows the current activity. On a terminal each text overwrites the last; elsewhere a line is printed now and then,
-   * or every one with `--verbose`. End with {@link progressDone}.
+   * Shows the current activity. On a terminal, each text overwrites the previous text. Otherwise only some texts are
+   * printed, or all with `--verbose`. End with {@link progressDone}.
    * @param isNews - never skip this text
    */
   progress(text: string, isNews = false): void {
@@ -143,16 +143,16 @@ export class Output {
     this.host.stderr.write(`\r\x1b[K${text}`)
   }
 
-  /** Clears the live line, and leaves `text` in its place if there is one. */
+  /** Clears the progress line, and prints `text`, if given, in its place. */
   progressDone(text?: string): void {
     this.clearLive()
     if (text !== undefined) this.note(text)
   }
 
   /**
-   * Shows what the command is waiting for once that takes longer than a moment. Only on a terminal.
+   * Shows what the command is waiting for, if the wait lasts longer than a moment. Only on a terminal.
    * @param pauseMs - an expected delay that does not count as waiting
-   * @returns a function that ends it; call it before writing to stdout other than through this class
+   * @returns a function that removes the message; call it before writing to stdout directly
    */
   waiting(text: string, pauseMs = 0): () => void {
     if (!this.live || this.quiet) return () => {}

@@ -50,7 +50,7 @@ export function resolveCommand(
   throw new UsageError(`there is no command "${first} ${second}"`, didYouMean(meant, known))
 }
 
-/** Synonyms from other programs; spelling alone would suggest "lab status" for "lab start". */
+/** Synonyms from other programs, for suggestions. By spelling alone, "lab start" would suggest "lab status". */
 const OTHER_WORDS: Readonly<Record<string, string>> = {
   ...{ start: 'up', create: 'up', stop: 'down', delete: 'down', remove: 'down', destroy: 'down' },
   ...{ list: 'status', ls: 'status', ps: 'status' },
@@ -100,7 +100,8 @@ export function parseArguments(args: readonly string[], command: CommandSpec | n
 }
 
 /**
- * Indexes of words such as `-5` that count as arguments, because no such option exists and an argument slot is free.
+ * Indexes of words such as `-5` that count as arguments: no option has that name, and the command accepts another
+ * argument.
  */
 function negativeNumbers(
   args: readonly string[],

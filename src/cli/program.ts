@@ -23,7 +23,7 @@ export function packageVersion(): string {
   return (JSON.parse(text) as { version: string }).version
 }
 
-/** Output as the global flags request it, for use before the command's own options can be parsed. */
+/** Builds the output from the global flags alone, for use before the command's own options can be parsed. */
 function earlyOutput(argv: readonly string[], host: CommandHost): Output {
   const end = argv.indexOf('--')
   const own = end < 0 ? argv : argv.slice(0, end)

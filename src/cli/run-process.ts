@@ -1,4 +1,4 @@
-/** Runs the `putnext` command: this process's words, streams and signals for {@link runCli}. */
+/** Runs the `putnext` command: passes this process's arguments, streams and signals to {@link runCli}. */
 import { setMaxListeners } from 'node:events'
 import { COMMANDS, GROUPS, INTERNAL_COMMANDS } from './commands.ts'
 import { EXIT_FAILED, EXIT_INTERRUPTED } from './exit-codes.ts'
@@ -18,7 +18,7 @@ process.on('SIGTERM', interrupted)
 // The terminal is gone.
 process.on('SIGHUP', interrupted)
 
-// The reader of our output may stop: `putnext capture n1 -w - | head`. There is then nowhere to report an error.
+// Exit silently if our output's reader quits, as in `putnext capture n1 -w - | head`: there is nowhere to report it.
 for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (error: NodeJS.ErrnoException) => {
     // Already shutting down, and the terminal may be gone.

@@ -10,14 +10,14 @@ export interface Taker {
 
 export interface Assigned {
   readonly name: string
-  /** Null unless its owner is a member that takes work. */
+  /** The owner's incarnation. Null if there is no owner, or the owner does not accept work. */
   readonly owner: bigint | null
 }
 
 /**
  * Assigns each piece to one of `takers`, which is never empty. The function must be deterministic and identical on all
  * members. It should move few pieces, because each move pauses the work.
- * @returns the owner's incarnation for each piece name; an omitted piece keeps its owner
+ * @returns the owner's incarnation (membership id) for each piece name; an omitted piece keeps its owner
  */
 export type AssignmentRule = (
   pieces: readonly Assigned[],
@@ -53,8 +53,8 @@ export const balanced: AssignmentRule = (pieces, takers) => {
 }
 
 /**
- * Pieces per member by weight. The remainder goes to the members furthest below their share, then to those that already
- * have more.
+ * Pieces per member by weight. The remainder goes to the members furthest below their share; in a tie, to those that
+ * already hold more pieces.
  */
 function quotasOf(
   count: number,

@@ -14,7 +14,7 @@ import {
 } from './member-types.ts'
 import { type ClusterKeys, textOfKey } from './names.ts'
 
-/** A registered member, whether or not it is in the view. */
+/** A registered member, whether or not it is in the view (the current list of admitted members). */
 export interface Present extends Presence {
   readonly name: string
   /** Unique id of this membership. It is never reused, even when the same member rejoins. */
@@ -28,7 +28,7 @@ export interface KnownPiece extends Piece {
   readonly revision: bigint
 }
 
-/** Maximum number of dropouts remembered until they are counted. */
+/** Maximum number of dropouts kept in `gone` while they wait to be counted in the store. */
 const GONE_MAX = 1_024
 
 export class Cluster {
@@ -48,7 +48,9 @@ export class Cluster {
   private readonly xdr: XdrBytes
   private readonly onUnreadable: (key: string) => void
 
-  /** @param onUnreadable - called for a value that no member wrote, which counts as missing */
+  /**
+   * @param onUnreadable - called for a value that cannot be decoded, so no member wrote it; the key counts as missing
+   */
   constructor(keys: ClusterKeys, xdr: XdrBytes, onUnreadable: (key: string) => void = () => {}) {
     this.keys = keys
     this.xdr = xdr

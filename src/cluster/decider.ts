@@ -1,6 +1,6 @@
 /**
- * Writes a member's decisions. A master assigns views and work, a delegate assigns its groups' work, and a successor
- * takes over.
+ * Writes a member's decisions. The master writes views (member lists) and assigns work. A delegate assigns the work of
+ * its groups. A successor takes over from a missing master.
  */
 import { between, type Instant } from '../base/time.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
@@ -16,7 +16,7 @@ import { doIf, ifUnchanged, put, remove, unchanged } from './steps.ts'
 import { delegated, hasMaster, nextView, successors } from './views.ts'
 import { changesOfWork, type PieceChange } from './work.ts'
 
-/** Number of successors that take over in turn. If those are dead too, all remaining successors try at once. */
+/** Number of successors that get their own turn to take over. If none does, all remaining successors try at once. */
 const TURNS_MAX = 2
 /** How long the store remembers a member's dropout, in heartbeats. */
 const DROPS_HEARTBEATS = 120
@@ -75,7 +75,7 @@ export class Decider {
     if (view === null) return
     const changes = changesOfWork(cluster, view, incarnation, rule)
     if (next !== null || changes.length > 0) {
-      // Whatever the outcome, check again unless a change arrives first.
+      // Whether or not the write succeeds, check again after a heartbeat, unless a change arrives first.
       this.again.in(heartbeatMs)
       await this.write(next, changes).catch(() => {})
     }
@@ -86,14 +86,14 @@ export class Decider {
     const { cluster } = this.place
     const next = nextView(cluster, this.seat.incarnation)
     const { view, viewRevision } = cluster
-    // Our resignation may still commit although its reason is gone. Write a competing view: only one of the two can
-    // win.
+    // Our resignation may still commit, although we no longer want to resign. Write a competing view: only one of the
+    // two writes can win.
     return next === null && viewRevision === this.resignedAt ? { ...view!, number: view!.number + 1 } : next
   }
 
   /**
-   * Whether this member may write the next view. Without a master, the first successor may at once, and each later one
-   * a heartbeat later.
+   * Whether this member may write the next view. If there is no master, the first successor may write at once, and each
+   * further successor one heartbeat after the previous.
    */
   private isTurn(): boolean {
     const { cluster, time, heartbeatMs } = this.place
@@ -110,7 +110,7 @@ export class Decider {
     return leftMs <= 0
   }
 
-  /** Commits the changes atomically, and only if the view is still the one they were decided in. */
+  /** Commits the changes atomically, and only if the view has not changed since they were decided. */
   private async write(next: View | null, changes: readonly PieceChange[]): Promise<boolean> {
     const { cluster, xdr } = this.place
     const { keys, view, viewRevision } = cluster

@@ -1,7 +1,7 @@
 /** Detects slow but live members by their heartbeat latency. */
 import type { Cluster, Present } from './cluster.ts'
 
-/** A member is slow if it takes this many times as long as the median member... */
+/** A member is slow only if its latency is this many times that of the median member. */
 const SLOW_TIMES = 4
 /** A slow member's latency must also be at least this fraction of the heartbeat interval. */
 const SLOW_SHARE = 0.1
@@ -9,7 +9,7 @@ const SLOW_SHARE = 0.1
 const NOISE_SHARE = 0.01
 /** Smoothing factor of the moving average, in which later heartbeats count more. */
 const SMOOTHING = 8
-/** Heartbeats before a change for the worse is reported, and for the better: occasional fast ones are no recovery. */
+/** Heartbeats before a worse latency is reported, and before a better one: a few fast heartbeats are not a recovery. */
 const WORSE_AFTER = 8
 const BETTER_AFTER = 64
 
@@ -17,7 +17,7 @@ const BETTER_AFTER = 64
 export interface Latency {
   readonly meanUs: number
   readonly toldUs: number
-  /** Consecutive heartbeats far from the reported latency: above 0 for worse, below for better. */
+  /** Number of consecutive heartbeats far from the reported latency: positive if slower, negative if faster. */
   readonly apart: number
 }
 

@@ -24,7 +24,7 @@ export function lateStore(
       } catch (error) {
         if (attempt === 1) onFailed(error)
         await delay(host.runtime, RETRY_MS)
-        // No caller is waiting any more.
+        // Never settle after closing, because no caller is waiting any more.
         if (isClosed) return new Promise(() => {})
       }
   })()
@@ -69,9 +69,9 @@ export const noStore =
     runtime.event('warn', event, message.startsWith(words) ? message : `${words}: ${message}`)
   }
 
-/** The one client that a node has of a store. */
+/** A node's single client for a store, shared by its services. */
 export class SharedStore {
-  /** Its `close` does nothing, since other services still use it. */
+  /** The client for services. Its `close` does nothing, because other services still use the client. */
   readonly client: StoreClient
   private readonly host: SocketHost
   private readonly owned: StoreClient

@@ -24,11 +24,11 @@ export interface MemberOptions {
   readonly name: string
   /** The member's address, published for other members. This library does not use it. */
   readonly address?: string
-  /** Interval between heartbeats; 500 by default. A member that misses nine has dropped out. */
+  /** Interval between heartbeats in ms; 500 by default. A member that misses nine heartbeats drops out. */
   readonly heartbeatMs?: number
-  /** The rule that assigns work; the same on all members. By default each gets a share by its weight. */
+  /** The rule that assigns work. Must be the same on all members. By default each member gets a share by its weight. */
   readonly assign?: AssignmentRule
-  /** Called for every view, in order. */
+  /** Called for every view (the cluster's member list and master), in order. */
   readonly onView?: (view: View) => void
   /** Called for events that should be logged. */
   readonly onEvent?: (level: 'info' | 'warn' | 'error', name: string, text: string) => void
@@ -98,7 +98,7 @@ export class Member {
     return this.cluster.view
   }
 
-  /** Id of this member since it last joined; null while it is out. */
+  /** Id of the current membership, which changes on every rejoin. Null while this member is not in the cluster. */
   get incarnation(): bigint | null {
     return this.place?.seat.incarnation ?? null
   }
@@ -109,7 +109,7 @@ export class Member {
   }
 
   /**
-   * Aborted when this member may no longer act, before others may take over. A new signal replaces it after a rejoin.
+   * Aborted when this member must stop acting, which is before other members may take over. Replaced after a rejoin.
    * @throws StackError `ERR_NOT_CONNECTED` if the member has dropped out
    */
   get signal(): AbortSignal {
@@ -152,10 +152,10 @@ export class Member {
   }
 
   /**
-   * Runs something as this member that is not a piece of work. This incarnation is not considered gone until `program`
-   * has returned or its time is over: stop when `act.signal` is aborted.
-   * @param program - its argument is like that of a piece; `number` is the incarnation
-   * @throws StackError `ERR_NOT_CONNECTED`, `ERR_TIMED_OUT` the member is out; and any error of `program`
+   * Runs an activity other than a piece of work as this member. Other members do not consider this incarnation gone
+   * until `program` has returned or the membership has expired. `program` must stop when `act.signal` is aborted.
+   * @param program - gets a `Piece` whose `number` is the incarnation
+   * @throws StackError `ERR_NOT_CONNECTED` or `ERR_TIMED_OUT` if the member has dropped out; any error of `program`
    */
   async act<T>(name: string, program: (act: Piece) => Promise<T>): Promise<T> {
     const seat = this.seat()
@@ -258,7 +258,7 @@ export class Member {
     this.options.onEvent?.(level, name, text)
   }
 
-  /** Joins the cluster, and rejoins whenever the seat is lost. */
+  /** Joins the cluster, and rejoins whenever this member drops out. */
   private async live(): Promise<void> {
     while (this.leaving === null) {
       const seat = await this.sit().catch(() => null)
@@ -268,7 +268,7 @@ export class Member {
       }
       if (this.leaving !== null) return void (await seat.release().catch(() => {}))
       const { decider, worker } = (this.place = this.placeOf(seat))
-      // It was asked to serve work while it was still joining.
+      // Publish again if `work()` was called while this member was still joining.
       if (seat.presence.serves !== this.serves) void seat.publish({ serves: this.serves }).catch(() => {})
       this.look()
       await anyAborted(seat.signal)
@@ -276,7 +276,7 @@ export class Member {
       this.place = null
       if (this.leaving !== null) return
       this.event('warn', 'member.out', `${this.name} dropped out: ${(seat.signal.reason as Error).message}`)
-      // Wait for our programs to return, so that others can take over before the lease expires in the store.
+      // Release the lease once our programs have returned, so that other members need not wait for it to expire.
       while ((worker.isBusy || this.acts.size > 0) && this.cluster.present.has(this.name))
         await this.changed()
       await seat.release().catch(() => {})
@@ -330,7 +330,7 @@ export class Member {
 
   private async end(): Promise<void> {
     const { place, time, heartbeatMs } = this
-    // Bound the wait: if the store is unreachable, the seat expires anyway.
+    // Bound the wait: if the store is unreachable, the membership expires anyway.
     if (place !== null)
       await Promise.race([this.giveUp(place).catch(() => {}), delay(time, heartbeatMs * LIFE_HEARTBEATS)])
     place?.seat.life.lose()

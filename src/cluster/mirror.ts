@@ -12,14 +12,15 @@ import type { ChangeOfKey, ChangesOfRevision, KeyValue } from '../store/protocol
 export interface Mirrored {
   readonly keys: { readonly prefix: string }
   load(values: readonly KeyValue[], revision: bigint): void
-  /** Gets each revision whole; one without changes only moves the revision on. */
+  /** Called with all changes of one revision. A revision without changes only advances the revision number. */
   apply(changes: ChangesOfRevision): void
   /** Longest time that the next request waits for a change, in ms; 5 seconds by default. */
   readonly waitMs?: number
   /**
-   * Called after each answer of the store; the next request waits for its promise.
-   * @param askedAt - the copy is at least as new as the store was then
-   * @param hasChanged - the answer ended with a whole revision, which the store may still be sending to other clients
+   * Called after each answer from the store. The next request waits for the returned promise.
+   * @param askedAt - time of the request; the copy is at least as new as the store was at that time
+   * @param hasChanged - the answer ended with a complete revision, which the store may still be sending to other
+   * clients
    */
   onAnswer?(askedAt: Instant, hasChanged: boolean): Promise<void>
 }
@@ -37,7 +38,7 @@ export class Mirror {
   private isOver = false
   /** Where the next changes begin; null if everything has to be read first. */
   private next: { readonly since: bigint; readonly skip: number } | null = null
-  /** Changes so far of a revision that arrives in parts. */
+  /** Changes received so far of a revision that arrives in several parts. */
   private begun: readonly ChangeOfKey[] = []
 
   constructor(store: StoreClient, time: LeaseTime, mirrored: Mirrored) {
@@ -46,12 +47,12 @@ export class Mirror {
     this.mirrored = mirrored
   }
 
-  /** Whether everything was read, and no change was missed since. */
+  /** Whether the mirror is complete: everything was read, and no change was missed after that read. */
   get isKnown(): boolean {
     return this.next !== null
   }
 
-  /** Calls back after each revision that changed something. @returns removes the listener */
+  /** Calls `listener` after each revision that changed something. @returns a function that removes the listener */
   listen(listener: () => void): () => void {
     this.listeners.add(listener)
     return () => void this.listeners.delete(listener)

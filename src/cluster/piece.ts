@@ -27,8 +27,8 @@ export class Piece {
   }
 
   /**
-   * Aborted when this piece is to move to another member: stop then. No other member begins before the program of this
-   * piece has returned, or its member has dropped out.
+   * Aborted when this piece must move to another member; the program should then stop. No other member starts the piece
+   * until the program has returned or this member has dropped out.
    */
   get signal(): AbortSignal {
     return this.controller.signal
@@ -40,8 +40,8 @@ export class Piece {
   }
 
   /**
-   * Call it right before an action that only one member may take. A program that was suspended learns here that others
-   * have its work, before {@link signal} is aborted.
+   * Checks that this member still owns the piece. Call it right before an action that only one member may take: a
+   * program that was suspended may have lost its work before {@link signal} is aborted.
    * @throws StackError `ERR_TIMED_OUT`, `ERR_CONFLICT`
    */
   check(): void {

@@ -1,7 +1,7 @@
 /**
- * One incarnation of a member, from its registration in the store until it is no longer renewed. It renews two leases:
- * the short one is the pulse, which shows others that it is healthy; the long one is its life. While that lasts, no
- * other member gets what it owns.
+ * One incarnation of a member, from its registration in the store until its renewals stop. It renews two leases. The
+ * short "pulse" lease shows other members that this member is healthy. While the long "life" lease lasts, no other
+ * member gets this member's work.
  */
 import { delay } from '../base/delay.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
@@ -13,7 +13,7 @@ import { type Presence, presenceXdr } from './member-types.ts'
 import type { ClusterKeys } from './names.ts'
 import { doIf, madeAt, put, unchanged } from './steps.ts'
 
-/** Missed heartbeats until others suspect a member. A lease is renewed three times while it lasts. */
+/** Missed heartbeats until other members suspect a member. Thus the pulse lease is renewed three times per TTL. */
 const PULSE_HEARTBEATS = 3
 /** Missed heartbeats until a member drops out. */
 export const LIFE_HEARTBEATS = 9
@@ -46,7 +46,7 @@ export class MemberSeat {
     this.store = place.store.under(life.grant)
   }
 
-  /** @returns null if the name is taken @throws StackError the store does not answer */
+  /** @returns null if the name is taken @throws StackError if the store does not answer */
   static async take(place: SeatPlace, presence: Presence): Promise<MemberSeat | null> {
     const { store, time, keys, xdr, name } = place
     const askedAt = time.clock.now()
@@ -73,7 +73,7 @@ export class MemberSeat {
     return this.life.signal
   }
 
-  /** Keeps the pulse lease alive for the life of the seat, and reacquires it if it is lost. */
+  /** Renews the short (pulse) lease until this incarnation ends, and reacquires the lease if it is lost. */
   private async beat(): Promise<void> {
     const { time, keys, name, store } = this.place
     const { heartbeatMs } = this.presence
@@ -116,7 +116,7 @@ export class MemberSeat {
   /** Releases the seat, so that others can take over its work at once. Call it only after all its work has stopped. */
   async release(): Promise<void> {
     if (!this.signal.aborted) return this.life.release()
-    // The lease has expired by our clock, but perhaps not by the store's.
+    // Release the lease in the store anyway: it has expired by our clock, but perhaps not by the store's.
     await this.place.store.api.release(this.life.grant)
   }
 }

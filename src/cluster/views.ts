@@ -1,4 +1,4 @@
-/** Computes the next view, its members and its master, from the store's data. */
+/** Computes the next view (member list and master) from the store's data. */
 import type { Cluster, Present } from './cluster.ts'
 import { slowOnes } from './health.ts'
 import { type Delegate, MEMBERS, type Seat, type View } from './member-types.ts'

@@ -91,8 +91,8 @@ function changesOfGroup(
     }
     const to = wanted.get(before.name)
     if (to === undefined || !takes.has(to)) continue
-    // A live owner must stop first and hand the piece over itself. The current revision is a safe fencing number, since
-    // all later ones are larger.
+    // Assign directly only if the piece has no live owner: an owner must stop and hand the piece over itself. The
+    // current revision is a safe fencing number, because all later revisions are larger.
     if (!isOwned)
       changes.push({ before, now: { owner: to, number: cluster.revision, next: 0n, isOver: false } })
     else if (before.next !== (to === before.owner ? 0n : to))

@@ -21,8 +21,8 @@ export interface WorkerContext {
   /** The program for each group. */
   readonly programs: ReadonlyMap<string, Program>
   /**
-   * Runs on this member by GROUP/NAME, including those of former incarnations: a piece starts only after its former run
-   * has stopped.
+   * This member's runs, keyed by GROUP/NAME. Includes runs of former incarnations, because a piece may start only after
+   * its previous run has stopped.
    */
   readonly running: Map<string, PieceRun>
   readonly onFailed: (piece: Piece, error: unknown) => void
@@ -57,7 +57,7 @@ export class PieceWorker {
   /** Starts and stops pieces after a change. */
   look(): void {
     const { cluster, running } = this.place
-    // After a stall, the member may not have been notified yet that its time is over.
+    // Check the lease directly: after a stall, it may have expired before the member was notified.
     if (this.isClosed || this.seat.life.remainingMs === 0) return
     for (const [key, piece] of cluster.pieces) {
       if (piece.owner !== this.seat.incarnation) continue

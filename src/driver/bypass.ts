@@ -1,8 +1,10 @@
 /**
- * The module "bypass", right above a device that carries Ethernet frames to another process of this host. Large frames pass in memory that both map, and
- * the device carries a note of where they are. So they stay in order with all others, a cable that is cut stops them, and a frame is copied once:
- * nodes on its way that route or switch pass the same memory on. While a tool such as tcpdump captures either end of
- * the link, all frames take the device.
+ * The "bypass" module sits right above a device that carries Ethernet frames to another process on this host. Large
+ * frames go through memory that both processes map, and the device carries only a "note", a small frame that says where
+ * they are.
+ * Large frames thus stay in order with all other frames, and a cut cable stops them too. Each is copied only once,
+ * because routers and switches on the path pass the same memory on.
+ * While a tool such as tcpdump captures either end of the link, all frames go through the device.
  */
 
 import { i32le, putI32le } from '../base/bytes.ts'
@@ -29,7 +31,7 @@ import { readVirtioHeader, VIRTIO_DROPS, VIRTIO_HEADER_SIZE, writeVirtioHeader }
 
 /** Smallest frame, in bytes, sent through shared memory. Below this, the kernel's copies cost less than a note. */
 const LARGE_BYTES = 4_096
-/** Time between two checks for a capture. Each wakes an idle node. */
+/** Interval between checks for a packet capture. Each check wakes an idle node. */
 const CAPTURE_CHECK = milliseconds(500)
 
 const TYPE = 12
@@ -40,7 +42,7 @@ const NOTE_TYPE_LOW = 0xb5
 const FRAMES_MAX = 16
 /** Maximum notes processed per batch. */
 const NOTES_MAX = 4
-// Fields of each frame's entry, after the note's header: memory and slot, the frame's number, its size.
+// Offsets in each frame's entry, which follows the note's header: place (file and slot), frame number, frame size.
 const PLACE = 0
 const NUMBER = 4
 const SIZE = 8
@@ -69,7 +71,7 @@ export interface BypassOptions {
 /** The mapped files of one folder, by number. */
 class Memories {
   readonly all: (Slots | undefined)[] = []
-  /** Frees a slot. `place` is in the form of a block's `cookie`. */
+  /** Frees a slot. `place` is file number * SLOTS + slot, as stored in a block's `cookie`. */
   readonly release = (_bytes: Uint8Array, place: number): void =>
     this.all[Math.floor(place / SLOTS)]!.giveBack(place % SLOTS)
   private readonly files: SharedFiles
@@ -120,7 +122,7 @@ class Bypass {
     this.incoming.open()
   }
 
-  /** Each end checks its own device, and leaves the result where the other end reads it. */
+  /** Checks whether this end's device is being captured, and stores the result in shared memory for the other end. */
   private checkCapture(q: Queue<Bypass>): void {
     const { clock, timers } = q.stream.runtime
     this.incoming.isCaptured = this.watch?.isCaptured() ?? false
@@ -145,11 +147,11 @@ export function bypassModule(files: SharedFiles, watchOf: WatchOf = () => null):
   const folders = new Map<string, Memories>()
   return {
     name: 'bypass',
-    // Room for a full burst from another bypass link, for a node that forwards it.
+    // Room for a full burst from another bypass link, in case this node forwards that burst.
     hiwat: 2 * SLOTS * SLOT_BYTES,
     lowat: SLOTS * SLOT_BYTES,
     open: (q, given) => {
-      // Taking frames from memory is a device's work: the frames taken before are handled first.
+      // Schedule this queue like a device, so that frames already read from memory are handled before more are read.
       q.level = q.scheduler.devices
       const options = checkOptions(given)
       const memories = folders.get(options.folder) ?? new Memories(files, options.folder)
@@ -265,7 +267,8 @@ function postNote(q: Queue<Bypass>, note: UniqueMblk, mp: Mblk): boolean {
 }
 
 /**
- * Copies a frame after its virtio header. @param mp - stays the caller's, but its offload fields are no longer valid
+ * Copies a frame into a slot, behind a virtio header.
+ * @param mp - stays the caller's, but its offload fields are no longer valid
  */
 function fill(q: Queue<Bypass>, slot: number, mp: Mblk): void {
   const { bytes } = q.state.outgoing
@@ -281,8 +284,9 @@ function fill(q: Queue<Bypass>, slot: number, mp: Mblk): void {
 }
 
 /**
- * The place of a frame that arrived on another link, if all of it but its first headers is still there and it is not
- * shared. @returns -1 otherwise
+ * Returns the place (file and slot) of a frame that arrived on another link, if the frame is unshared and still in that
+ * slot, except for its first headers.
+ * @returns -1 otherwise
  */
 function placeOf(memories: Memories, mp: Mblk): number {
   const body = mp.cont ?? mp
@@ -320,8 +324,8 @@ function readPut(q: Queue<Bypass>, mp: Mblk): void {
 }
 
 /**
- * Takes the frames of a few notes at a time. Their resulting output leaves before the next ones are read, so that all
- * nodes on the path work in parallel; and a node that is behind acknowledges, and notifies the next one, less often.
+ * Reads the frames of only a few notes at a time. The resulting output is sent before more are read, so that all nodes
+ * on the path work in parallel. A node that lags thus sends fewer acknowledgements, and fewer notes to the next node.
  */
 function readService(q: Queue<Bypass>): void {
   let notes = 0

@@ -18,8 +18,8 @@ import {
 } from '../streams/index.ts'
 
 /**
- * Handles a message that came down and that this driver does not send: M_FLUSH is obeyed and turned round, a link query
- * is answered, an unknown request is refused, everything else is freed.
+ * Handles a downstream message that is not a packet: performs and reflects M_FLUSH, answers a link query, refuses an
+ * unknown request, and frees everything else.
  * @param q - the driver's write queue
  * @param mp - consumed
  * @param info - the link's properties, for answering a query

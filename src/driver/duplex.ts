@@ -93,7 +93,7 @@ export function makeDuplexDriver(duplex: Duplex, options: DuplexOptions = {}): A
     close: ({ state }) => {
       state.gone = true
       state.detach()
-      // It may still fail while it is torn down, and there is no other error listener.
+      // Ignore errors: the duplex may still emit one while it is destroyed, and no other listener is left.
       duplex.on('error', () => {})
       duplex.destroy()
     },

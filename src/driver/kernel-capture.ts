@@ -79,7 +79,7 @@ export function startKernelCapture(options: KernelCaptureOptions): KernelCapture
     settle = resolve
     fail = reject
   })
-  // A caller that only uses `stop` gets the failure there.
+  // Avoid an unhandled rejection: a caller that ignores `done` gets the failure from `stop`.
   done.catch(() => {})
   let running = true
   const stop = (): CaptureTotals => {
@@ -161,7 +161,7 @@ function openSocket(options: KernelCaptureOptions, packet: Buffer): CapSocket {
   return socket
 }
 
-/** libpcap reports errors only as text. */
+/** Classifies a libpcap error by its message, because libpcap reports errors only as text. */
 function refusal(name: string, cause: Error): StackError {
   const text = `capture on ${name}: ${cause.message}`
   if (/permi/i.test(cause.message))

@@ -1,7 +1,8 @@
 /**
- * The kernel also leaves checksums and segmentation open inside tunnels and VLANs, and in SCTP. The virtio header only
- * says where the innermost checksum begins, so no device could finish such a packet for us later. The driver finishes
- * it as it arrives. Above the driver, offload therefore always concerns TCP or UDP right behind the first IP header.
+ * The kernel also leaves checksums and segmentation unfinished inside tunnels and VLANs, and in SCTP. The virtio header
+ * says only where the innermost checksum begins, so no device could finish such a packet for us later. The driver
+ * therefore finishes the packet on arrival. Above the driver, offload always applies to TCP or UDP right behind the
+ * first IP header.
  */
 
 import { putU16, u16 } from '../base/bytes.ts'
@@ -172,7 +173,7 @@ export class NestedOffload {
     const field = transport + segment.csumOffset
     const pseudo = fold(u16(bytes, field) + (0xffff - shorter))
     putU16(bytes, field, pseudo)
-    // This is what the transport's bytes will sum to once checksummed, so outer checksums need not read the payload.
+    // Once checksummed, the transport's bytes will sum to this value, so outer checksums need not read the payload.
     const transportSum = ~pseudo & 0xffff
     for (let layer = this.layers - 1; layer >= 0; layer--) {
       const at = rptr + this.starts[layer]!
@@ -210,8 +211,8 @@ const isExtension = (protocol: number): boolean =>
   protocol === NH_HOP_BY_HOP || protocol === NH_ROUTING || protocol === NH_DESTINATION
 
 /**
- * Clears the checksum field, then checksums the bytes from `start` to `end`. @param sum - partial sum of other covered
- * data
+ * Clears the checksum field, then checksums the bytes from `start` to `end`.
+ * @param sum - partial sum of any other data that the checksum covers
  */
 function checksumOf(bytes: Uint8Array, start: number, field: number, end: number, sum: number): number {
   putU16(bytes, start + field, 0)

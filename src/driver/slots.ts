@@ -1,7 +1,7 @@
 /**
- * Memory shared by processes of one host, holding the frames that one of them has sent on one link, one per slot. The
- * sender fills a free slot and announces its number. The receiver owns the slot until its last reader is done, or
- * passes it on unchanged to the next node.
+ * Memory shared by processes of one host. It holds the frames that one process has sent on one link, a frame per slot.
+ * The sender fills a free slot and announces its number. The receiver owns the slot until the frame's last reader is
+ * done, or passes the slot on unchanged to the next node.
  */
 
 /** Most files in one folder: one for each end of a link. */
@@ -10,13 +10,13 @@ export const FILES_MAX = 65_536
 export const SLOTS = 128
 /** Slot size in bytes: a virtio header plus the largest frame. */
 export const SLOT_BYTES = 68 * 1024
-/** Words per cache line. Each slot's state gets its own line, because several processes write them. */
+/** Words per cache line. Each slot's state gets its own cache line, because several processes write the states. */
 const WORDS_A_LINE = 16
 const READER = 0
-/** 1 while the reader's end of the link is captured with the kernel's tools. */
+/** Index of the word that is 1 while a kernel tool such as tcpdump captures the reader's end of the link. */
 const CAPTURED = 1
 const FIRST_STATE = WORDS_A_LINE
-/** Word offset, within a state's cache line, of the number that the frame was sent with. */
+/** Word offset of the frame's number within a slot's cache line. */
 const NUMBER = 1
 const FIRST_SLOT = 12 * 1024
 export const SLOTS_BYTES = FIRST_SLOT + SLOTS * SLOT_BYTES
@@ -25,8 +25,8 @@ export const SLOTS_BYTES = FIRST_SLOT + SLOTS * SLOT_BYTES
 const FREE = 0
 const NUMBERS = 0x3fff_ffff
 /**
- * Time after which a frame that was not taken counts as lost; also the interval between checks for holders that have
- * ended. In microseconds.
+ * Time in microseconds after which a frame that no receiver took counts as lost. Also the interval between checks for
+ * slots held by dead processes.
  */
 const LOST_US = 1_000_000
 
@@ -113,7 +113,10 @@ export class Slots {
     return this.number
   }
 
-  /** @returns false if there is no such frame: it was given up, or another sender announced it */
+  /**
+   * Claims a sent frame. @returns false if there is no such frame: it was given up as lost, or another sender announced
+   * it
+   */
   take(slot: number, number: number): boolean {
     if (slot < 0 || slot >= SLOTS || number <= 0) return false
     return Atomics.compareExchange(this.words, stateOf(slot), number, -this.processes.own) === number

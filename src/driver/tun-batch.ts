@@ -1,6 +1,6 @@
 /**
- * The two batches of an exchange: fragments of packets to write, and blocks to read into. All arrays are allocated
- * once. See `src/host/shim.ts` for the layout of the descriptor array.
+ * The two batches of an exchange (one native call that writes and reads): packet fragments to write, and blocks to read
+ * into. All arrays are allocated once. See `src/host/shim.ts` for the layout of the descriptor array.
  */
 import {
   DESC_HEAD_CAPACITY,
@@ -35,8 +35,8 @@ export const BATCH_PACKETS = 64
 /** Number of large blocks offered for the tails of long packets. Limits the super-segments read per exchange. */
 const SPILL_BLOCKS = 32
 /**
- * Maximum packets read from a socket per exchange. Each needs a large block, which a node with several devices offers
- * again in every exchange.
+ * Maximum packets read from a socket per exchange. Each packet needs a large block, and a node with several devices
+ * must offer those blocks again in every exchange.
  */
 const SOCKET_PACKETS = 16
 const HEAD_CAPACITY = FRAME_BLOCK_BYTES - HEADROOM_BYTES
@@ -48,14 +48,14 @@ const TX_BASE = TAG_BASE + BATCH_PACKETS
 const PACKET_WORDS_MAX = 1 + 3 * FRAGMENT_MAX
 const DESC_SIZE = TX_BASE + BATCH_PACKETS * 7 + PACKET_WORDS_MAX
 
-/** Read buffers shared by all devices of an arena: only one reads at a time, and a switch has hundreds. */
+/** Read buffers shared by all devices of an arena: only one device reads at a time, and a switch has hundreds. */
 class ReadBlocks {
   readonly heads: (Mblk | null)[] = new Array(BATCH_PACKETS).fill(null)
   readonly spills: (Mblk | null)[] = new Array(SPILL_BLOCKS).fill(null)
   /** Number of blocks that the last exchange consumed. Blocks below these indices must be replaced. */
   headsUsed = BATCH_PACKETS
   spillsUsed = SPILL_BLOCKS
-  /** The batch whose descriptor array has their offsets. */
+  /** The batch whose descriptor array currently holds the offsets of these blocks. */
   reader: TunBatch | null = null
   devices = 0
 
@@ -113,7 +113,7 @@ export class TunBatch {
     desc[DESC_SOCKET] = isSocket ? 1 : 0
   }
 
-  /** Sets the attached port, on which foreign memory is pinned. */
+  /** Sets the shim port on which memory from outside the arena is pinned. */
   use(port: number): void {
     this.port = port
   }

@@ -35,7 +35,7 @@ import { restoreTag } from './vlan.ts'
 
 const { EAGAIN, EINTR, EINVAL, EIO, ENETDOWN, ENOBUFS, ENOMEM, ENXIO } = ERRNO
 
-/** A packet up to this many bytes is assumed to be a request or reply, or its last part. */
+/** Packets up to this size in bytes are assumed to be a whole request or reply, or the last part of one. */
 const SHORT_BYTES = 1_400
 
 /** Services that the driver needs from its process. */
@@ -89,9 +89,12 @@ export class Tun {
   capabilities: number
   gone = false
   waitingToWrite = false
-  /** An exchange has moved a packet since the loop last began to poll: more may follow soon. */
+  /** Whether an exchange has moved a packet since the loop last began to poll. If so, more may follow soon. */
   active = false
-  /** The last exchange emptied the device and read one packet at most: the next one probably comes alone, too. */
+  /**
+   * Whether the last exchange emptied the device and read at most one packet. If so, the next packet probably comes
+   * alone.
+   */
   sparse = true
 
   constructor(q: Queue<Tun>, host: TunHost, kind: DeviceKind, options: TunOpenOptions) {
@@ -136,8 +139,8 @@ export class Tun {
   }
 
   private ready(q: Queue<Tun>, status: number): void {
-    // libuv reports any socket error as EBADF, even when the interface is only temporarily down: a read shows which it
-    // is.
+    // libuv reports every socket error as EBADF, even if the interface is only down for now. A later read shows the
+    // cause.
     if (status < 0 && this.kind === 'ethernet') this.rest(q)
     else if (status < 0) this.fail(q, -status)
     if (this.waitingToWrite) {
@@ -244,7 +247,7 @@ function sendLinkInfo(q: Queue<Tun>): void {
   if (mp !== null) qreply(q, mp)
 }
 
-/** One exchange with the kernel; enabled again while packets are left to write or to read. */
+/** Runs one exchange with the kernel, and re-enables the queue while packets are left to write or read. */
 function service(q: Queue<Tun>): void {
   const tun = q.state
   if (tun.gone) {
@@ -266,14 +269,15 @@ function service(q: Queue<Tun>): void {
   if (written + got > 0) tun.active = true
   const ended = batch.rxErrno
   if (ended !== 0 && ended !== EAGAIN && ended !== EINTR) return readFailed(q, tun, ended)
-  // After a lone short packet, the exchange that sends its answer reads on. Without an answer, the next poll does.
+  // After a lone short packet, do not read again now. The exchange that sends the answer, or else the next poll, reads.
   const readsOn = got > 0 && got === rxMax && !(readsOne && batch.rxBytes <= SHORT_BYTES)
   if ((readsOn || q.first !== null) && !tun.waitingToWrite) qenable(q)
 }
 
 /**
- * Whether to stop after one packet, so that its answer does not wait for a read that finds nothing. Never on a socket,
- * where one call reads all; and never before a timer fires, which must see all input first.
+ * Whether to stop reading after one packet, so that the answer is not delayed by a read that finds nothing.
+ * False on a socket, where one call reads all packets, and when a timer is due, because timers must see all input
+ * first.
  */
 function expectsOne(q: Queue<Tun>, { batch, kind, sparse }: Tun): boolean {
   const { timers, recent } = q.stream.runtime

@@ -1,7 +1,7 @@
 /**
- * The virtio-net header before each packet of a device. It is validated once, here, and converted to the message's
- * offload fields. See linux/virtio_net.h and wireguard-go's checks of the same header. Its fields are in host byte
- * order, which is little-endian on every machine the shim supports.
+ * The virtio-net header in front of each packet of a device. It is validated once, here, and converted to the message's
+ * offload fields. The header's fields are in host byte order, which is little-endian on every machine the shim
+ * supports. See linux/virtio_net.h and wireguard-go's checks of the same header.
  */
 
 import { putU16le } from '../base/bytes.ts'

@@ -1,7 +1,7 @@
 /**
- * Driver "wire": a link whose two ends are streams of one process, in one runtime or two. Messages written at one end
- * wait on the read queue of the other until that end's run queue serves it: no call goes from stack to stack. Flow
- * control reaches across: a far end that is full stops the near writer, and enables it again when it drains.
+ * The "wire" driver: a link between two streams of one process, in one runtime or two. Messages written at one end wait
+ * on the other end's read queue until that end's run queue serves it, so one stack never calls into the other. Flow
+ * control spans the wire: a full far end stops the writer, and enables the writer again after draining.
  */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
@@ -60,13 +60,14 @@ export interface WireOptions {
   /** `LINK_*` bits reported to both ends; {@link WIRE_CAPABILITIES} by default. */
   readonly capabilities?: number
   /**
-   * An end is up whether or not the other is open, as behind a switch: one may be closed and reopened, and the other
-   * merely receives nothing. By default a link is up while both are open, and hangs up when the first closes.
+   * Keep each end up even while the other end is closed, as behind a switch. An end may then be closed and reopened;
+   * its peer merely receives nothing meanwhile. By default the link is up while both ends are open, and hangs up when
+   * either closes.
    */
   readonly alwaysUp?: boolean
   /**
-   * Called before an end hands up a packet, for receivers that need time for each. If it returns false, the packet
-   * stays, and the callback's owner must enable the queue later. By default all packets go up at once.
+   * Called before an end passes a packet up, for receivers that need time per packet. If it returns false, the packet
+   * stays queued, and the callback's owner must enable the queue later. By default all packets go up at once.
    */
   readonly takes?: (q: AnyQueue) => boolean
 }
@@ -79,7 +80,7 @@ const COUNTERS = [
   'dropped-no-buffers',
 ] as const
 
-/** One end; lives as long as the wire, whether open or not. */
+/** One end of a wire. It exists as long as the wire does, whether or not it is open. */
 export interface WireEnd {
   /** The read queue while this end is open. */
   q: Queue<WireEnd> | null
@@ -98,9 +99,9 @@ export interface WireEnd {
 }
 
 /**
- * Makes a wire. Each of the two drivers opens one end, once at a time. Between runtimes that share an arena, messages
- * pass without a copy. Otherwise each is copied into the receiver's memory, so that a receiver that does not read ties
- * up only its own.
+ * Makes a wire. Each of the two drivers opens one end, for one stream at a time. Between runtimes that share an arena,
+ * messages pass without a copy. Otherwise each message is copied into the receiver's arena, so that a receiver that
+ * does not read ties up only its own memory.
  * @throws StackError `ERR_BAD_CONFIG` for an MTU out of range
  */
 export function makeWire(options: WireOptions = {}): readonly [AnyDriver, AnyDriver] {
@@ -175,7 +176,7 @@ function closeEnd(end: WireEnd): void {
   enableWriter(end.peer!)
 }
 
-/** Queues a message for an end; its own run queue hands it up. */
+/** Queues a message on an end's read queue. That end's run queue passes the message up later. */
 function sendUp(far: Queue<WireEnd>, mp: Mblk | null): void {
   if (mp !== null) putq(far, mp)
 }
@@ -243,7 +244,7 @@ function readService(q: Queue<WireEnd>): void {
   enableWriter(q.state.peer!)
 }
 
-/** Back-enables the writer across the wire, if the far queue's band that it waits for has drained. */
+/** Back-enables this end's writer if the band that it waits for has drained in the far queue. */
 function enableWriter(end: WireEnd): void {
   const far = end.peer!.q
   const waiting = end.q?.other.first ?? null

@@ -9,7 +9,7 @@ const itself = (fd = -1): string => `/proc/self/fd/${fd}`
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
 const below = (fd: number | undefined, name: string): Buffer =>
   bytes(name === '' ? itself(fd) : `${itself(fd)}/${name}`)
-/** Resolves a descriptor's real path, for calls that would handle its /proc symbolic link wrongly. */
+/** Resolves a descriptor's real path, for calls that would mishandle the descriptor's symbolic link in /proc. */
 const pathOf = (fd?: number): Buffer => fs.readlinkSync(itself(fd), 'buffer')
 
 /**

@@ -4,8 +4,8 @@ import { processGroupOf, shellExitCode } from './processes.ts'
 
 /**
  * Detects whether a signal went to our whole process group, as terminal signals do, or only to this process. The kernel
- * does not report that, so an idle `cat` runs in the group: if it still echoes afterwards, only we got the signal.
- * Create the witness before starting the program.
+ * does not report that, so an idle `cat` runs in the group: if `cat` still echoes after the signal, only this process
+ * got the signal. Create the witness before starting the program.
  */
 export class SignalWitness {
   private readonly cat = spawn('cat', [], { stdio: ['pipe', 'pipe', 'ignore'] })

@@ -45,9 +45,9 @@ export class GuardedPrograms {
   private last = 0
 
   /**
-   * @param earlyMs - programs are ended this long before their time is over; the guard is sent the remaining time twice
-   * per `earlyMs`
-   * @param streams - standard input, output and error of the only program, which runs in the foreground
+   * @param earlyMs - programs are ended this many ms before their deadline; the guard gets an update every
+   * `earlyMs / 2`
+   * @param streams - stdin, stdout and stderr; if given, only one program runs, in the foreground
    */
   constructor(earlyMs: number, streams: readonly number[] | null = null) {
     this.earlyMs = earlyMs
@@ -89,13 +89,16 @@ export class GuardedPrograms {
   }
 
   /**
-   * A reader follows an output, and has everything before `from`. The program pauses rather than lose any later output.
+   * Tells the guard that a reader follows an output and has everything before `from`. The program is paused if later
+   * output would otherwise be lost.
    */
   asked(path: string, reader: number, from: number): void {
     this.order({ kind: 'asked', path, reader, from })
   }
 
-  /** Computes the deadline. Reads the clock first, so that a stall between the two reads can only make it earlier. */
+  /**
+   * Computes the deadline. Reads the clock before `remainingMs`, so that a stall in between can only make it earlier.
+   */
   private untilUs({ remainingMs }: ProgramLeash): number {
     const now = sharedNowUs()
     return now + (remainingMs() - this.earlyMs) * 1_000
@@ -109,8 +112,8 @@ export class GuardedPrograms {
     delete env['NODE_OPTIONS']
     const { streams } = this
     if (streams === null) withholdDescriptors()
-    // Ctrl-C is not for the guard. The guard of a foreground program leaves our process group once it has started the
-    // program.
+    // Detach the guard, so that it does not get Ctrl-C. The guard of a foreground program instead leaves our process
+    // group after starting the program.
     const guard = spawn(process.execPath, [GUARD], {
       env,
       detached: streams === null,
@@ -144,7 +147,7 @@ export class GuardedPrograms {
 
   private killFamily(pid: number | null): void {
     if (pid === null) return
-    // The guard of a foreground program has adopted its orphans.
+    // For a foreground program, start from the guard, which has adopted the program's orphans.
     const root = this.streams === null ? pid : (this.guard?.pid ?? pid)
     for (const one of [-pid, ...descendantsOf(root), ...(root === pid ? [pid] : [])])
       sendSignal(one, 'SIGKILL')

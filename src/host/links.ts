@@ -40,10 +40,10 @@ import type { ShimNamespaces, ShimPorts } from './shim.ts'
 
 /** Size in bytes of the largest dump datagram that the kernel sends. */
 const REPLY_BYTES = 65_536
-/** On a busy machine a list may change while it is read. If it does so this many times, something is wrong. */
+/** Maximum attempts to read a list, which may change meanwhile on a busy machine. More would indicate a fault. */
 const LIST_TRIES = 20
 const NOTHING = new Uint8Array(0)
-/** Shared by all: a reply is copied out before the next request can be made. */
+/** Reply buffer shared by all instances. That is safe because a reply is copied out before the next request. */
 const REPLY = new Uint8Array(REPLY_BYTES)
 /** Maximum routes per request. At 64 bytes each, they fit easily in the socket buffer. */
 const ROUTES_AT_ONCE = 256

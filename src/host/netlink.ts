@@ -115,7 +115,7 @@ export class NetlinkWriter {
   }
 }
 
-/** One message of a received datagram; views the datagram's memory. */
+/** One message of a received datagram. It shares the datagram's memory instead of copying it. */
 export interface NetlinkMessage {
   readonly type: number
   readonly flags: number

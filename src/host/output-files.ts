@@ -1,7 +1,7 @@
 /**
- * Keeps the latest part of an output in files of one size: `NAME.0` has its first bytes, and the oldest file is removed
- * when there are too many. While a reader is on the oldest, no more output is accepted, and the program waits as it
- * does for a slow pipe.
+ * Keeps the latest part of an output in files of equal size, starting with `NAME.0`. The oldest file is removed when
+ * there are too many. While a reader still needs the oldest file, no more output is accepted, so the program waits as
+ * it would for a slow pipe.
  */
 
 import { type FileHandle, open, rm } from 'node:fs/promises'
@@ -12,7 +12,7 @@ export interface OutputLimits {
   readonly segments: number
   /** A reader that is idle for this long counts as gone. */
   readonly readerMs: number
-  /** A reader is about to read from the beginning. */
+  /** Whether a reader is expected to start at the beginning of the output. */
   readonly isFollowed: boolean
 }
 
@@ -34,7 +34,7 @@ export class OutputFiles {
   private offset = 0
   private oldest = 0
   private isEnding = false
-  /** Error code that made the rest of the output get lost, such as `ENOSPC`. Null if nothing was lost. */
+  /** Code of the error, such as `ENOSPC`, after which the remaining output was discarded. Null if nothing was lost. */
   trouble: string | null = null
 
   constructor(path: string, limits: OutputLimits) {
@@ -44,8 +44,8 @@ export class OutputFiles {
   }
 
   /**
-   * A program that writes faster than the disk has to wait. After a disk error the rest is read and discarded, so that
-   * the program goes on.
+   * Stores all output. A program that writes faster than the disk has to wait. After a disk error, the remaining output
+   * is read and discarded, so that the program keeps running.
    */
   async takeAll(output: AsyncIterable<Uint8Array>): Promise<void> {
     try {
@@ -66,7 +66,7 @@ export class OutputFiles {
     this.readers.set(reader, { from, untilMs: performance.now() + this.limits.readerMs })
   }
 
-  /** The program has ended: little output is left, and it no longer waits for readers. */
+  /** Called when the program has ended. The little output that remains is written without waiting for readers. */
   end(): void {
     this.isEnding = true
   }

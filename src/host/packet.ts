@@ -1,6 +1,6 @@
 /**
- * Packet sockets, which make an existing interface usable like a TAP device. The interface accepts a second MAC
- * address, and the kernel keeps using it with its own.
+ * Packet sockets, which make an existing interface usable like a TAP device. The interface accepts a second MAC address
+ * for the node, while the kernel keeps using the interface with the original address.
  * @see packet(7)
  */
 import { StackError } from '../base/errors.ts'
@@ -11,7 +11,7 @@ import { ARPHRD_ETHER, type KernelLink } from './rtnetlink.ts'
 import { type Shim, type ShimPacket, shimHint } from './shim.ts'
 import { OFFLOAD_CSUM, OFFLOAD_TSO4, OFFLOAD_TSO6, type TunDevice, VNET_HEADER_SIZE } from './tun.ts'
 
-/** Size of the kernel's buffer for the node: some super-packets of 64 KiB, and their answers. */
+/** Size in bytes of the socket's receive buffer: room for several 64 KiB super-packets and their answers. */
 const BUFFER_BYTES = 4 * 1024 * 1024
 
 // Levels and options of setsockopt(2), and types of memberships.
@@ -67,7 +67,7 @@ export function openPacketSocket(shim: Shim, options: PacketOptions): PacketDevi
   const { index, mtu } = ethernetInterface(shim, namespace, name)
   const fd = orThrow(shim.packetOpen(namespace), `open a packet socket for ${name}`, ADVICE)
   try {
-    // Kernels before 4.20 lack this option. There, the module above drops its own outgoing frames.
+    // Ignore failure: kernels before 4.20 lack this option, and the module above then drops our own outgoing frames.
     shim.packetOption(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, 1)
     // Without CAP_NET_ADMIN the kernel gives no more than net.core.rmem_max.
     if (shim.packetOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, BUFFER_BYTES) < 0)

@@ -1,6 +1,6 @@
 /**
- * Starts programs with pipes as their standard streams. Node would give them sockets, which Linux does not open by name:
- * `echo > /dev/stderr` and `cat /dev/stdin` fail there.
+ * Starts programs with pipes as their standard streams. Node would use sockets, which Linux cannot open by path, so
+ * `echo > /dev/stderr` and `cat /dev/stdin` would fail.
  */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -40,7 +40,7 @@ export function spawnPiped(file: string, args: readonly string[], options: Piped
     const [output, errors] = [makePipe(shim, open), makePipe(shim, open)]
     const child = spawn(file, args, { ...rest, stdio: [input?.read ?? 'ignore', output.write, errors.write] })
     const stdin = input === null ? null : keep(input.write, false)
-    // As Node does: a writer must not wait for a program that has ended.
+    // Destroy stdin when the program ends, as Node does, so that a writer does not wait for ever.
     for (const event of ['exit', 'error']) child.once(event, () => stdin?.destroy())
     return { child, stdin, stdout: keep(output.read, true), stderr: keep(errors.read, true) }
   } finally {

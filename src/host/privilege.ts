@@ -29,7 +29,7 @@ export interface TunNode {
 export interface Privileges {
   readonly uid: number
   readonly capabilities: readonly Capability[]
-  /** This process is in a user namespace that is not the machine's own; its capabilities count only inside. */
+  /** Whether this process is outside the initial user namespace. Its capabilities then apply only within its own. */
   readonly inUserNamespace: boolean
   /** The kernel setting that keeps an ordinary user from `unshare -Urn`; '' if none is found. */
   readonly userNamespacesBarredBy: string
@@ -49,7 +49,7 @@ export function parseCapabilities(status: string): Capability[] {
 
 /**
  * @param uidMap - text of `/proc/self/uid_map`
- * @returns false for the machine's own user namespace, which maps every id to itself
+ * @returns false for the initial user namespace, which maps every id to itself
  */
 export function isOwnUserNamespace(uidMap: string): boolean {
   return !/^\s*0\s+0\s+4294967295\s*$/.test(uidMap)

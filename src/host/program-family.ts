@@ -37,9 +37,9 @@ export function startPiped({
 }
 
 /**
- * Starts a guard's only program. It stays in the command's process group, so it keeps the terminal. The guard leaves
- * that group to avoid Ctrl-Z and group signals, and adopts all orphans so that it tracks daemons too. Without the
- * native shim, the program gets its own process group and no controlling terminal.
+ * Starts a guard's only program. The program stays in the command's process group, so it keeps the terminal. The guard
+ * leaves that group to avoid Ctrl-Z and group signals, and adopts all orphans in order to track daemons too. Without
+ * the native shim, the program gets its own process group and no controlling terminal.
  */
 export function startInForeground({ command, cwd, env }: ProgramStart): ProcessFamily {
   const shim = tryShim()

@@ -1,9 +1,8 @@
 /**
- * A process between programs and their owner, which is a node that runs jobs or a command that holds a lease. It kills
- * the programs and their descendants when their deadline passes, even if the owner is stopped, and when the owner dies.
- * The kernel would leave them running in these cases.
- *
- * It also stores the output of jobs in files of bounded size.
+ * The guard: a process between programs and their owner (a node that runs jobs, or a command that holds a lease). It
+ * kills the programs and their descendants when the owner dies, or when their deadline passes, even if the owner is
+ * stopped. The kernel would leave them running in both cases.
+ * The guard also stores the output of jobs in files of bounded size.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { OutputFiles, type OutputLimits } from './output-files.ts'
@@ -43,7 +42,7 @@ export type GuardNews =
   | {
       readonly kind: 'ended'
       readonly id: number
-      /** As a shell reports it. */
+      /** Exit code, as a shell reports it. */
       readonly exitCode: number
       readonly by: EndedBy
       /** Why output was lost; null if none was. */
@@ -135,8 +134,8 @@ async function run(id: number, program: GuardedProgram, untilUs: number): Promis
 }
 
 /**
- * Ends a program's leftover processes. For a job the wait is bounded, because init may never reap its orphans. For a
- * lease it is not: the lease is held while any process remains.
+ * Ends a program's leftover processes. For a job, the wait is bounded, because init may never reap orphans. For a
+ * lease, the wait is unbounded, because the lease is held while any process remains.
  */
 async function endRest(one: Running): Promise<void> {
   const { family, program } = one

@@ -100,7 +100,7 @@ function linkAttributes(writer: NetlinkWriter, change: LinkChange): NetlinkWrite
   if (change.name !== undefined) writer.string(IFLA_IFNAME, change.name)
   if (change.mtu !== undefined) writer.u32(IFLA_MTU, change.mtu)
   if (change.transmitQueueLength !== undefined) writer.u32(IFLA_TXQLEN, change.transmitQueueLength)
-  // Without the zero byte, so that an empty alias is empty and clears the old one.
+  // Omit the terminating zero byte, so that an empty alias has length 0 and clears the old alias.
   if (change.alias !== undefined) writer.bytes(IFLA_IFALIAS, new TextEncoder().encode(change.alias))
   if (change.master !== undefined) writer.u32(IFLA_MASTER, change.master)
   if (change.namespaceFd !== undefined) writer.u32(IFLA_NET_NS_FD, change.namespaceFd)

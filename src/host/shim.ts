@@ -11,7 +11,7 @@ import { createRequire } from 'node:module'
 import { StackError } from '../base/errors.ts'
 import { PACKAGE_ROOT } from './package-path.ts'
 
-/** A port number from {@link ShimPorts.attach}. It stays invalid (`-EBADF`) after the port is detached. */
+/** A handle from {@link ShimPorts.attach}. Once the port is detached, the handle stays invalid (`-EBADF`). */
 export type PortId = number
 
 /**
@@ -42,9 +42,9 @@ export interface ShimPorts {
    */
   pin(port: PortId, slot: number, bytes: Uint8Array): number
   /**
-   * Writes `txCount` packets, then reads up to `rxMax` until nothing is left; if nothing was read and `timeoutUs` is
-   * not 0, waits that long for something to read (also for room to write, if writing stopped with EAGAIN) and reads
-   * again. The results are in the descriptor array.
+   * Writes `txCount` packets, then reads up to `rxMax` packets, stopping early if none is left. If nothing was read and
+   * `timeoutUs` is not 0, waits up to that long for input and reads again. If writing stopped with EAGAIN, room to
+   * write also ends the wait. The results are in the descriptor array.
    * @param timeoutUs - 0 never waits, -1 waits without limit and blocks this thread
    * @returns packets read; `-EINVAL` for a descriptor outside its memory, `-EBADF` no such port
    */
@@ -132,7 +132,9 @@ export interface ShimNamespaces {
   nsEnter(path: string): number
   /** Makes a directory a shared mount, as ip-netns(8) does with `/run/netns`. */
   nsShareDirectory(path: string): number
-  /** One read (`write` 0) or write (1) of a file opened inside a namespace, as those under `/proc/sys/net`. */
+  /**
+   * Reads (`write` = 0) or writes (`write` = 1) a file once inside a namespace, such as a file under `/proc/sys/net`.
+   */
   nsFile(namespace: string, file: string, bytes: Uint8Array, write: 0 | 1): number
   netlinkOpen(namespace: string, protocol: number): number
   /** Sends a request (none if empty) and receives one datagram without waiting (`-EAGAIN`: no more). */
@@ -169,7 +171,10 @@ export interface ShimProcesses {
   closeOnExec(fd: number): number
   /** Descendants whose parent ends become children of this process (prctl(2), PR_SET_CHILD_SUBREAPER). */
   adoptOrphans(): number
-  /** @returns the child that was reaped; 0 if none has ended, or `except` is next; `-ECHILD` without children */
+  /**
+   * @returns the reaped child's pid; 0 if no child has ended or the next to reap is `except`; `-ECHILD` without
+   * children
+   */
   reapChild(except: number): number
   /** setsid(2). */
   newSession(): number
@@ -225,7 +230,7 @@ export const DESC_SOCKET = 12
 export const DESC_TAG_BASE = 13
 /** Words 14 and 15 are reserved; the areas start at or after this index. */
 export const DESC_WORDS = 16
-/** Means that each packet continues in the spill block with the same index. */
+/** Value of {@link DESC_SPILL_USED} when each packet continues in the spill block with the same index. */
 export const SPILL_PAIRED = -1
 
 /** Number of regions that a fragment can refer to. Region 0 is the arena; the others are pinned. */

@@ -48,7 +48,7 @@ export async function makeSocketFile<T>(path: string, listen: () => T): Promise<
   }
 }
 
-/** Lets only the owner connect, even where no mask could be set. */
+/** Restricts the socket to its owner, even if the umask could not be set. */
 export const closeToOthers = (path: string): void => chmodSync(path, MODE)
 
 /** Listens on a socket file. @throws StackError as {@link makeSocketFile} */

@@ -5,8 +5,8 @@ import { hostname } from 'node:os'
 import { formatMac, localMac } from '../base/mac.ts'
 
 /**
- * A unique address, derived from this machine, the network namespace, the device and the node. @param namespace - its
- * path, '' for the current one
+ * A unique MAC address, derived from this machine, the network namespace, the device and the node.
+ * @param namespace - path of the namespace, or '' for the current one
  */
 export function stableMac(namespace: string, device: string, node: string): string {
   // A missing namespace is reported by the code that opens it.

@@ -49,8 +49,8 @@ export function setSysctl(
 }
 
 /**
- * Explains a refused congestion control. These are kernel modules: ENOENT means that one is missing, EPERM that only
- * the initial namespace may select it.
+ * Explains why a congestion control algorithm was refused. Algorithms are kernel modules: ENOENT means that the module
+ * is missing, EPERM that only the initial namespace may select it.
  * @see tcp_set_default_congestion_control, net/ipv4/tcp_cong.c
  * @throws StackError `ERR_NOT_SUPPORTED` in those cases
  */

@@ -42,7 +42,7 @@ export function readTextFile(file: string, options: TextFileOptions = {}): strin
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException
     if (code === 'ENOENT' || code === 'ENOTDIR') {
-      // Example paths are written relative to the root of a clone.
+      // Also look in the package, because example paths are written relative to the root of a git clone.
       const brought = !isAbsolute(file) && existsSync(`${PACKAGE_ROOT}${file}`)
       const hint = brought ? { hint: `the package brings ${packagePath(file)}` } : similarFileHint(file)
       throw new StackError('ERR_NOT_FOUND', `there is no file ${file}`, { cause, ...hint })
@@ -70,7 +70,8 @@ export function similarFileHint(file: string): { readonly hint?: string } {
 
 /**
  * Decodes bytes to text without a byte-order mark, with lines ended by `\n` or `\r\n`. Invalid bytes become
- * {@link UNREADABLE}: harmless in a comment, while elsewhere the parser refuses it and reports its position.
+ * {@link UNREADABLE}. That character is harmless in a comment; elsewhere the parser refuses it and reports its
+ * position.
  */
 export function decodeText(bytes: Uint8Array): string {
   const mark = MARKS.find(([, start]) => start.every((byte, at) => bytes[at] === byte))

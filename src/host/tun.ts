@@ -92,8 +92,8 @@ const OPEN_ADVICE: Advice = {
 }
 
 /**
- * EPERM from open(2) means a device cgroup, from TUNSETIFF a missing capability. So if the node can be opened, it is
- * the capability.
+ * Picks the advice for EPERM, which has two causes: a device cgroup (from open(2)) or a missing capability (from
+ * TUNSETIFF). If /dev/net/tun can be opened, the cause is the capability.
  */
 function adviceFor(inspect: () => TunNode): Advice {
   const node = inspect()
@@ -158,9 +158,10 @@ function openFd(
 }
 
 /**
- * Opens a TUN or TAP device. The interface is down and without address: see `links.ts`.
- * @throws {@link StackError} `ERR_NOT_FOUND` no device node, `ERR_ACCESS` its mode, `ERR_PERMISSION` CAP_NET_ADMIN,
- * `ERR_BUSY` name in use, `ERR_BAD_ARGUMENT` name or flag; each with a hint
+ * Opens a TUN or TAP device. The interface is down and has no address: see `links.ts`.
+ * @throws {@link StackError} with a hint: `ERR_NOT_FOUND` without a device node, `ERR_ACCESS` if its file mode forbids
+ * access, `ERR_PERMISSION` without CAP_NET_ADMIN, `ERR_BUSY` if the name is in use, `ERR_BAD_ARGUMENT` for a bad name
+ * or flag
  * @param inspect - examines the device node when the kernel refuses, to explain why
  */
 export function openTun(

@@ -2,7 +2,9 @@
 
 /** Listens for uncaught errors and rejections in this process, until {@link forget}. */
 export class Uncaught {
-  /** Receives errors that are not known. Without it, the process ends as if there were no listener. */
+  /**
+   * Receives errors for which `isKnown` is false. If null, such an error ends the process as if there were no listener.
+   */
   others: ((error: unknown) => void) | null = null
   private readonly isKnown: (error: unknown, isRejection: boolean) => boolean
   private readonly onError = (error: unknown): void => this.onUncaught(error, false)

@@ -1,9 +1,12 @@
-/** The host's clock without the shim. Node's own stops while the machine sleeps; the uptime shows how long that was. */
+/**
+ * The host's clock without the shim. Node's clock stops while the machine is suspended, so the suspended time is
+ * derived from the system uptime.
+ */
 import { uptime } from 'node:os'
 import { type Clock, type Instant, instant } from '../base/time.ts'
 
 /**
- * Shortest suspend that is detected, in ms. On some systems the uptime is no more precise, and it costs a system call.
+ * Shortest suspend that is detected, in ms. Uptime is this coarse on some systems, and reading it costs a system call.
  */
 const SLEPT_MS_MIN = 2_000
 

@@ -1,6 +1,6 @@
 /**
- * A node's guard while the node is alive: a shell that waits for EOF on stdin, then execs the program that answers for
- * the dead node. A second Node.js process per node would cost gigabytes in a lab of 256 nodes.
+ * The guard that waits while its node is alive. It is only a shell: on EOF on stdin, it execs the program that answers
+ * for the dead node. A second Node.js process per node would cost gigabytes in a lab of 256 nodes.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'

@@ -245,7 +245,7 @@ export class InetStack {
   }
 
   /**
-   * How much data, on connections that programs have ended in order, has not reached the peers yet. See
+   * Amount of data not yet acknowledged on connections that their programs closed gracefully. See
    * `tcp/close/unfinished.ts`.
    */
   get unfinished(): number {
@@ -303,8 +303,8 @@ export class InetStack {
   }
 
   /**
-   * Closes the stack: connections are reset, endpoints and listeners get a hangup; the streams of links stay open, and
-   * are the caller's. Calling it twice is harmless.
+   * Closes the stack: resets connections, and sends a hangup to endpoints and listeners. The links' streams stay open
+   * and belong to the caller. Calling it twice is harmless.
    */
   close(): void {
     if (this.closed) return

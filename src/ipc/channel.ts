@@ -57,7 +57,8 @@ export interface Channel {
   /** Makes {@link serve} check whether it can receive or send, for callers that cannot wait for the event loop. */
   look(): void
   /**
-   * Receives nothing while it is on, so the sender has to wait. The end of the other process is noticed all the same.
+   * Stops or resumes receiving, so that the sender has to wait. A paused channel still detects that the other process
+   * ended.
    */
   pause(on: boolean): void
   /** Sets whether the channel keeps the process running. */

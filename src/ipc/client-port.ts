@@ -131,7 +131,7 @@ export class ClientPort implements ChannelUser {
     this.send(stream, kind, detail, mp)
   }
 
-  /** Whether data should wait; the stream is notified when it need not. */
+  /** Whether the channel is full. If so, calls the stream's `drained` once there is room. */
   isFull(stream: RemoteStream): boolean {
     if (this.channel?.isFull !== true) return false
     this.waiting.add(stream)
@@ -145,7 +145,8 @@ export class ClientPort implements ChannelUser {
       const stream = this.streams.get(id)
       if (stream !== undefined) stream.frame(kind, detail, mp)
       else {
-        // The stream was closed while this frame was in flight. Abort an announced connection, or it would stay open.
+        // The stream closed while this frame was in flight. If the frame announces a connection, abort it, or it would
+        // stay open.
         if (kind === INCOMING) this.send(detail, ABORT, 0, null)
         if (mp !== null) freemsg(mp)
       }

@@ -27,10 +27,7 @@ const BELL_ARENA_BYTES = 1024 * 1024
 const TIMEOUT_MS = 5_000
 /** Longest delay of a timer. */
 const TIMEOUT_MS_MAX = 0x7fff_ffff
-/**
- * Budget for connections' data in flight beyond their first credit: a fraction of the memory, or of the memory that the
- * node lends.
- */
+/** Divisor for the credit budget: the share of own or node-lent memory for data in flight beyond the initial credit. */
 const CREDITS_PART = 8
 const MAPPED_CREDITS_BYTES = 4 * 1024 * 1024
 
@@ -96,7 +93,7 @@ class Client implements IpcClient, Leaver {
     port.onDown = null
     this.closeStreams()
     this.loop.run()
-    // Data left by streams that were closed in order is sent as the node accepts it.
+    // Wait while the node accepts the remaining data of gracefully closed streams.
     for (const patience = new LeaveDeadline(); patience.waits(this.left); this.loop.run()) await delay(1)
     detached(this)
     shut(this.loop, port, channel)
@@ -140,9 +137,9 @@ function shut(loop: ClientLoop, port: ClientPort, channel: Channel | null): void
 /**
  * Attaches to a node's IPC port.
  * @param path - the port's path: `putnext node run FILE --ipc PATH`
- * @throws StackError `ERR_BAD_ARGUMENT` an option is invalid; `ERR_NOT_FOUND` nothing listens, `ERR_ACCESS` another
- * user's, `ERR_NOT_SUPPORTED` a node that maps nothing, `ERR_BUSY` too many clients, `ERR_TIMED_OUT`, `ERR_PROTOCOL` no
- * port of this version, `ERR_SHIM_MISSING`
+ * @throws StackError `ERR_BAD_ARGUMENT` for an invalid option, `ERR_NOT_FOUND` if nothing listens, `ERR_ACCESS` for
+ * another user's node, `ERR_NOT_SUPPORTED` if the node shares no memory, `ERR_BUSY` for too many clients,
+ * `ERR_TIMED_OUT`, `ERR_PROTOCOL` if the socket is not a port of this version, `ERR_SHIM_MISSING`
  */
 export async function attach(path: string, options: AttachOptions = {}): Promise<IpcClient> {
   assertOptions(path, options)

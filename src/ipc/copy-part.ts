@@ -1,4 +1,4 @@
-/** Copying for a mapped port, of memory that the other process does not map. */
+/** Copies data that lies outside a mapped port's shared memory into it. */
 import { allocb } from '../streams/mblk/alloc.ts'
 import { type Arena, SUPER_BLOCK_BYTES } from '../streams/mblk/arena.ts'
 import { copyBytes } from '../streams/mblk/copy.ts'

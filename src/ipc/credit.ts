@@ -1,6 +1,6 @@
 /**
- * Credit for data, as its receiver grants it. A stream begins with a little and gets more while its data is consumed,
- * so that unread streams hold little of the memory that all streams of a port share.
+ * Flow control: the receiver grants credit for data. A stream starts with little credit and gets more as its data is
+ * consumed, so that unread streams hold little of the port's shared memory.
  */
 import { CREDIT_BYTES, FIRST_CREDIT_BYTES } from './protocol.ts'
 

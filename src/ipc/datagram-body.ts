@@ -42,7 +42,7 @@ export function unitdataOf(arena: Arena, mp: Mblk): Mblk | null {
 }
 
 /**
- * The same, with an unshared control block.
+ * Like {@link unitdataOf}, but always allocates a new, unshared control block.
  * @param mp - consumed
  * @returns null when no block is left
  */

@@ -83,7 +83,8 @@ export class IpcFrameReader {
       return true
     }
     const { last } = this
-    // Extend the previous view. Views are shared by the whole stack, so trickling bytes must not take one each.
+    // Extend the previous view if possible: the whole stack shares one pool of views, which trickling bytes could
+    // exhaust.
     if (last !== null && last.dblk === block.dblk && last.wptr === at) {
       last.wptr += part
       return true

@@ -23,13 +23,13 @@ export interface AttachOptions {
 }
 
 /**
- * Traffic through the port so far, at this end. Bytes of copies are in `runtime.arena.copies` (`ipc`, `ipc-kernel`).
+ * Traffic counters for this end of the port. Copied bytes are counted in `runtime.arena.copies` (`ipc`, `ipc-kernel`).
  */
 export interface PortCounters {
   /** Number of write and read system calls. 0 for a mapped port. */
   readonly writes: number
   readonly reads: number
-  /** How often the other process had to be woken, a system call each; for a mapped port. */
+  /** Mapped ports only: number of times the other process was woken, at one system call each. */
   readonly wakes: number
   readonly 'frames-out': number
   readonly 'frames-in': number
@@ -54,12 +54,11 @@ export interface IpcClient extends AsyncDisposable {
   readonly node: { readonly name: string; readonly version: string; readonly pid: number }
   readonly counters: PortCounters
   /**
-   * Finds the addresses of a name as the node does: in its table of hosts, or by its DNS servers. Sockets and clients
-   * of RPC use it.
-   * @returns none if there is no such name; null if there is no answer
+   * Resolves a name through the node's hosts table or DNS servers. Used by sockets and RPC clients.
+   * @returns an empty list if the name does not exist; null if there is no answer
    */
   findName?(name: string, family?: 0 | 4 | 6): Promise<readonly string[] | null>
-  /** Called once if the port breaks off: the node ended, or ended this client. Its streams get `ERR_CONN_RESET`. */
+  /** Called once if the node exits or disconnects this client. The client's streams get `ERR_CONN_RESET`. */
   onDown: ((error: StackError) => void) | null
   /** Counts sockets that keep the program running. */
   readonly keepalive: Keepalive

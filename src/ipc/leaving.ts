@@ -10,10 +10,7 @@ const LOOK_MS = 1
 
 /** A client that still has data to hand over to its node. */
 export interface Leaver {
-  /**
-   * Closes all streams, and sends as much as it can now. For a process that exits and has no event loop to report
-   * input.
-   */
+  /** Closes all streams and sends as much as possible now. Used at process exit, when no event loop reports input. */
   leave(): void
   /** Amount still to be flushed. Decreases as the node accepts data, down to 0. */
   readonly left: number

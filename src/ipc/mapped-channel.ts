@@ -1,7 +1,7 @@
 /**
  * The mapped channel: two rings of descriptors in memory that both processes map. Each side interprets the descriptors
- * (`mapped-node.ts`, `mapped-client.ts`); this file handles order, room, sleeping and waking. The Unix socket is the
- * bell.
+ * (`mapped-node.ts`, `mapped-client.ts`); this file handles order, room, sleeping and waking. The Unix socket (the
+ * "bell") carries only wake-ups.
  */
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
@@ -60,21 +60,21 @@ const RETRY = milliseconds(5)
 /** One side's bookkeeping of shared blocks. */
 export interface BlockSide {
   /**
-   * Describes the next block of a body at word `entry`.
-   * @param bp - a single block, not empty; consumed if all its bytes are described, otherwise the described part is cut
-   * off
-   * @param stream - the stream that sends it
-   * @returns bytes described (the entry is no source for this, since the other side can write it); 0 if it cannot now:
-   * it is tried again when blocks have come back
+   * Writes a descriptor for the next block of a body into the ring entry at word `entry`.
+   * @param bp - a single non-empty block; consumed if all its bytes are described, otherwise the described part is
+   * trimmed off
+   * @param stream - the sending stream
+   * @returns bytes described, or 0 to retry once blocks are returned. Do not read the count from the entry, which the
+   * other side can overwrite
    */
   describe(bp: Mblk, entry: number, stream: number): number
   /** @returns the block that an entry describes, or null if the entry is invalid */
   resolve(space: number, number: number, offset: number, length: number, tag: number): Mblk | null
   /** Handles a block returned by the other side. @returns false if that side did not hold it */
   returned(number: number): boolean
-  /** Takes the next number to be given back to the other side; -1 if there is none. */
+  /** Dequeues the number of the next block to return to the other side; -1 if there is none. */
   nextReturn(): number
-  /** Whether so many blocks are out that data should wait. */
+  /** Whether the other side holds so many blocks that data should wait. */
   readonly isStrained: boolean
   /** Whether blocks stay valid when the other side is gone. */
   readonly mayReadOn: boolean
@@ -284,7 +284,7 @@ export class MappedChannel implements Channel, ChannelUser {
       else if (credits.count > 0) this.putCredit()
       else if (this.rest !== null) {
         if (this.putBlock(this.rest)) continue
-        // A free block may not be signalled, since the memory is not this client's alone: retry by timer.
+        // Retry by timer: other users of the shared memory free blocks without signalling this channel.
         timers.arm(this.retry, after(clock.now(), RETRY))
         break
       } else if (queue.count > 0) this.begin()

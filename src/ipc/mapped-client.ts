@@ -10,8 +10,8 @@ import { TAGS_MAX } from './protocol.ts'
 import type { SendMemory } from './send-data.ts'
 
 /**
- * Share of the large blocks that one connection may hold. It is less than the node keeps in place (`mapped-node.ts`),
- * so that a single connection's data is never copied.
+ * Share of the large blocks that one connection may hold. It is below the share that the node may keep without copying
+ * (`mapped-node.ts`), so a single connection's data is never copied.
  */
 const SHARE = 1 / 2
 

@@ -1,6 +1,6 @@
 /**
- * The node's account of a mapped client: which of its blocks the client has (lent, to be read), and which it may fill
- * (granted). The client's messages are checked against it; when the client is gone, all blocks are reclaimed.
+ * The node's bookkeeping for a mapped client: blocks lent to the client to read, and blocks granted to it to fill. The
+ * client's messages are checked against these lists. All blocks are reclaimed when the client is gone.
  */
 import { allocb, dupb, freeb } from '../streams/mblk/alloc.ts'
 import {
@@ -220,7 +220,7 @@ export class MappedNodeSide implements BlockSide {
     return this.toReturn[this.returned_++]!
   }
 
-  /** The client is gone. Its blocks that the stack is still sending stay until they are sent. */
+  /** Frees a departed client's blocks. Blocks that the stack is still sending are freed once they are sent. */
   close(): void {
     if (this.closed) return
     this.closed = true
@@ -239,8 +239,9 @@ export class MappedNodeSide implements BlockSide {
 }
 
 /**
- * A block that only the client has is charged in full. A shared block may be lent as many views, each a segment between
- * two programs of this node: these are charged by their bytes, or by a fraction of the block if they are tiny.
+ * The cost of lending a block to the client. An unshared block costs its full size. A shared block may be lent as many
+ * views (segments between two programs of this node), so each view costs its bytes, but at least a fixed fraction of
+ * the block.
  */
 function costOfLoan({ dblk, rptr, wptr }: Mblk): number {
   const whole = dblk.lim - dblk.base

@@ -8,7 +8,7 @@ export interface NameQuestion {
   readonly family: 0 | 4 | 6
 }
 
-/** None if there is no such name; null if there is no answer. */
+/** Addresses of a name: empty if the name does not exist; null if there is no answer. */
 export type FoundAddresses = readonly string[] | null
 
 /** Maximum pending name queries per program. The node answers further ones with null. */

@@ -63,8 +63,8 @@ import { bodyCost } from './send-data.ts'
 /** Limit on unread bytes at the stream head. Small, because all connections share this memory. */
 const HEAD_BYTES = 128 * 1024
 /**
- * Bytes that may be sent beyond the credit. The node tolerates one extra body, and a copied block may exceed this
- * limit.
+ * Bytes that may be sent beyond the credit: the one extra body that the node tolerates, less a margin for a copied
+ * block.
  */
 const LAST_BYTES = BODY_BYTES_MAX - SUPER_BLOCK_BYTES
 
@@ -191,7 +191,10 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     if (mp !== null) freemsg(mp)
   }
 
-  /** Applies the node's names and settings. They were sent before the node received the program's later changes. */
+  /**
+   * Applies the addresses and settings that the node reported, keeping any settings that the program has changed
+   * meanwhile.
+   */
   private named({ local, remote, settings }: StreamNames): void {
     this.local = local
     this.remote = remote
@@ -218,7 +221,8 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     putnext(this.q, mp)
     if (this.isOver) return
     const { read } = this
-    // The credit may grow only if the program has read since, not just the stream head.
+    // Grow the credit only if the program has read data since the last grant. Data that only reached the stream head
+    // does not count.
     const given = this.giver.took(cost, read !== this.readThen)
     if (given === 0) return
     this.readThen = read
@@ -304,8 +308,8 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   }
 
   /**
-   * Bytes that a connection closed by its program may still send. It waits for no credit, as far as the node can hold
-   * more than it granted.
+   * Bytes that may still be sent after the program closed the connection: the credit plus the excess that the node
+   * tolerates.
    */
   private get lastBytes(): number {
     return this.credit + LAST_BYTES

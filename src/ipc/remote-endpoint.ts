@@ -1,8 +1,8 @@
 /**
- * A datagram endpoint whose UDP is in another process: the state of the queue pair of a client's driver `udp`.
- * Datagrams without credit from the node, or room in the channel, wait on the write queue, which is full then. Incoming
- * ones are bounded by this side's credit: the rest wait in the node's endpoint, or are dropped and counted there if it
- * is full (`receive-full`), as in any socket's buffer.
+ * A datagram endpoint whose UDP is in another process: the state of the queue pair of a client's `udp` driver. Outgoing
+ * datagrams that lack credit or room in the channel wait on the write queue, which then counts as full. Incoming
+ * datagrams beyond this side's credit wait in the node's endpoint, which drops and counts any overflow
+ * (`receive-full`), like any socket's buffer.
  */
 import { type Counters, makeCounters } from '../base/counters.ts'
 import type { StackError } from '../base/errors.ts'
@@ -62,7 +62,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
   private handedOn = 0
   private isOver = false
   private error: StackError | null = null
-  /** The program has not been notified of the end yet: no block was left. */
+  /** The end of the stream has not been reported to the program yet, because no block was free. */
   private unreported = false
   private silent = false
 
@@ -204,7 +204,8 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
     strip(request)
     this.credit -= costOf(messageBytes(request))
     this.port.send(this.id, DATAGRAM, 0, request)
-    // This way a writer that checks for room before it allocates a block will find one.
+    // Block the write queue while blocks are scarce, so that a writer that checks for room first can always allocate
+    // one.
     if (this.q.stream.runtime.arena.spares(FRAME_BLOCK_BYTES)) return null
     holdq(this.q.other)
     this.port.waitForBlocks(this)

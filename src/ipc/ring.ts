@@ -1,7 +1,7 @@
 /**
  * A ring of descriptors in memory that two processes map: one writes, one reads, and neither calls the kernel. An entry
- * has eight int32 words. A side that sleeps marks that in the ring; the other then rings the bell, which is not part of
- * this file.
+ * has eight int32 words. A side sets a flag in the ring before it sleeps; the other side then wakes it ("rings the
+ * bell") by means outside this file.
  */
 
 /** Entries per ring. A power of two. */

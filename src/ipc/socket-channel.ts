@@ -1,7 +1,6 @@
 /**
- * The plain channel: a Unix stream socket. One writev(2) sends the frames of a turn from where they lie, one readv(2)
- * fills large blocks; see `frame-reader.ts` for their parsing. The socket's copies are counted at the place
- * `ipc-kernel`.
+ * The plain channel: a Unix stream socket. One writev(2) sends a turn's frames directly from their blocks, and one
+ * readv(2) fills large blocks, which `frame-reader.ts` parses. The socket's copies are counted as `ipc-kernel`.
  */
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
@@ -62,7 +61,7 @@ export class SocketChannel implements Channel {
   private readonly runtime: Runtime
   private readonly run: () => void
   private readonly q: AnyQueue
-  /** The receiver of its events. A mapped channel takes the port's place once its rings exist. */
+  /** Receives the channel's events: the port, or a mapped channel once its rings exist. */
   user: ChannelUser
   private readonly port: number
   private readonly desc = new Int32Array(DESC_WORDS + 3 * STREAM_FRAGMENT_MAX)
@@ -85,7 +84,7 @@ export class SocketChannel implements Channel {
   private paused = false
   /** The other process has finished sending. Its remaining data is read to the end, even if reading is paused. */
   private isLast = false
-  /** The other process closed its end: nothing reaches it, and no poll reports the data that it left. */
+  /** The other process closed its end. Nothing more can be sent, and polling no longer reports its remaining data. */
   private isGone = false
   private wasFull = false
   isCut = false
@@ -205,7 +204,7 @@ export class SocketChannel implements Channel {
     if (this.readable) {
       this.readable = false
       this.readAll()
-      // Send the resulting output after the queues that this input has enabled have run.
+      // Defer sending until the queues that this input enabled have run and added their output.
       if (!this.closed && this.queue.count > 0 && !this.blocked) qenable(this.q)
       return
     }
@@ -314,7 +313,7 @@ export class SocketChannel implements Channel {
       if (got < offered && !this.isGone) return
       left -= got
     }
-    // While polling works, it reports further data. Once the other end is gone it does not, so wake ourselves.
+    // Polling stops reporting data once the other end is gone, so schedule the next read ourselves.
     if (this.isGone && !this.closed) this.wake()
   }
 
@@ -343,8 +342,8 @@ export class SocketChannel implements Channel {
   }
 
   /**
-   * Programs that read nothing may hold all large blocks. Input here may free them, or be a greeting, so only data
-   * waits for the last small ones.
+   * Reads into a small block, since programs that do not read may hold all large ones. Program data must leave the last
+   * small blocks for other frames, which may free blocks or be a greeting.
    */
   private offerSmall(): void {
     const { arena } = this.runtime
@@ -380,8 +379,8 @@ export class SocketChannel implements Channel {
     }
     const [first] = blocks
     if (first === undefined || first.dblk.ref > 1) return
-    // The block is unreferenced: reuse it from the start, while it is still in the cache. A small one was only a
-    // stopgap.
+    // The first block is unreferenced, so reuse it from the start while it is in the cache. Free it if it is only a
+    // small fallback block.
     if (first.dblk.lim - first.dblk.base < SUPER_BLOCK_BYTES) freeb(blocks.shift()!)
     if (blocks.length > 0) this.fill = blocks[0]!.dblk.base
   }

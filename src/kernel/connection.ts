@@ -68,7 +68,8 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   private readonly socket: Socket
   private readonly outbox: KernelConnectionOutbox
   /**
-   * Data that was read when no block was free. It follows the read queue, and is limited to what Node had already read.
+   * Data that Node read while no block was free. It is delivered after the read queue, and limited to what Node had
+   * already read.
    */
   private readonly unwrapped: Buffer[] = []
   private paused = false
@@ -81,7 +82,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   private closing = false
   /** The program closed the connection with unread data. */
   losesData = false
-  /** Primitives to be delivered after the data; 0 for the end. */
+  /** Primitives to be delivered after the data. 0 stands for the disconnect indication. */
   private readonly ends: number[] = []
 
   constructor(
@@ -148,7 +149,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
       putq(q, mp)
       this.pause()
     }
-    // Stop reading until there is room: the data that the kernel then holds closes the window.
+    // Stop reading until there is room, so that the kernel's buffer fills and closes the window.
     if (!this.paused && !canputnext(q)) this.pause()
   }
 
@@ -377,8 +378,9 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   }
 
   /**
-   * Resets a connection with unread data (RFC 2525 §2.17), but only after our writes, since the peer discards data that
-   * a reset overtakes. After a shutdown libuv cannot send the reset, but the kernel does if it has unread data.
+   * Resets a connection that has unread data (RFC 2525 §2.17). Waits for our writes first, since the peer discards data
+   * that a reset overtakes. After a shutdown libuv cannot send a reset, but the kernel sends one on close if it has
+   * unread data.
    */
   private resetLast(): void {
     const { socket } = this

@@ -181,7 +181,7 @@ export class DatagramOutbox {
     words[at + KIND] = ERROR_IND
     words[at + ERROR_CODE] = code
     words[at + ERROR_MTU] = 0
-    // The kernel reports an unreachable port on the next send; that error came from the peer.
+    // "Port unreachable" came from the peer, though the kernel reports it on the next send. Other errors are local.
     words[at + FLAGS] = code === ERROR_PORT_UNREACHABLE ? 0 : UD_REFUSED_HERE
     if (canputnext(q)) putnext(q, mp)
     else freemsg(mp)

@@ -126,7 +126,7 @@ export class KernelEndpoint implements DatagramEnd {
     }
   }
 
-  /** An IPv4 address at an endpoint of family 6 is shown v4-mapped, as everywhere. */
+  /** The socket name for an address and port. An endpoint of family 6 shows an IPv4 address as v4-mapped. */
   private nameOf(address: IpAddress | null, port: number): SocketName | null {
     if (address === null) return null
     return { address: this.textOf(address), family: this.family, port }
@@ -163,8 +163,8 @@ export class KernelEndpoint implements DatagramEnd {
   }
 
   /**
-   * The local address of a datagram that arrived at no address with its own socket: the one that the machine has gained
-   * since, if that can be determined.
+   * Guesses the local address of a datagram that arrived on the wildcard socket. If a rescan finds exactly one new
+   * address of the machine in that family, the datagram was sent to that address.
    */
   private calledAddress({ family }: IpAddress): IpAddress | null {
     if (this.remote !== null) return this.local
@@ -195,7 +195,7 @@ export class KernelEndpoint implements DatagramEnd {
     return mp
   }
 
-  /** The kernel reports that a datagram did not arrive: usually an ICMP error at a connected endpoint. */
+  /** Passes a kernel error, usually from ICMP, up to a connected endpoint as an ERROR_IND. */
   private indicate(error: Error): void {
     if (this.closed || this.remote === null) return
     const mp = this.control(ERROR_IND, this.remote, this.remotePort, this.local)
@@ -233,8 +233,9 @@ export class KernelEndpoint implements DatagramEnd {
   }
 
   /**
-   * @param address - null for any
-   * @param isCalled - the endpoint is a server, so with the wildcard, replies must come from the address that the
+   * Binds the endpoint.
+   * @param address - null for the wildcard
+   * @param isCalled - the endpoint is a server: if bound to the wildcard, it must reply from the address that the
    * client used
    * @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_BAD_ARGUMENT` …
    */
@@ -248,7 +249,7 @@ export class KernelEndpoint implements DatagramEnd {
         if (isCalled && (address === null || isUnspecified(address))) this.bindLocals(text)
         break
       } catch (error) {
-        // Another socket took the port that the kernel chose for us, between two calls.
+        // Retry if another socket took the kernel-chosen port between our two bind calls.
         if (port !== 0 || left === 0) throw error
       }
     }
@@ -305,12 +306,12 @@ export class KernelEndpoint implements DatagramEnd {
     this.locals?.close()
     this.call(() => this.main.socket.connect(port, this.textOf(address), ignore))
     if (!this.isConnected())
-      // Node reports the reason a tick later, too late for a caller that opens a connected endpoint.
+      // Throw a generic error: Node reports the real reason a tick later, too late for the caller.
       throw new StackError(
         'ERR_NETWORK_UNREACHABLE',
         `connect: no way to ${this.textOf(address)} port ${port}`,
       )
-    // Let the kernel resolve 0.0.0.0 and a link-local address without a zone.
+    // Read the peer back from the kernel, which resolves 0.0.0.0 and link-local addresses without a zone.
     const peer = this.main.socket.remoteAddress()
     this.remote = this.peers.parse(peer.address)
     this.remotePort = peer.port

@@ -19,7 +19,9 @@ export function hostLinks(): string[] {
   }
 }
 
-/** Whether the zone of an address, as text, is a link of this machine, as far as the host reports its links. */
+/**
+ * Whether an address's zone names a link of this machine. Also true without a zone, or if the host reports no links.
+ */
 export function isHostZone(text: string): boolean {
   const percent = text.indexOf('%')
   const links = hostLinks()

@@ -74,7 +74,7 @@ export class KernelListening implements ListeningEnd {
 
   private arrived(socket: Socket): void {
     const { counters } = this.sockets
-    // Until it has a stream, there is no other listener for its errors.
+    // Ignore the socket's errors for now: it has no error listener until it gets a stream.
     socket.on('error', ignore)
     if (this.closed || this.arrivals.count >= this.backlog) {
       counters['backlog-overflows']++
@@ -101,7 +101,7 @@ export class KernelListening implements ListeningEnd {
     return arrivals.hasNext
   }
 
-  /** Takes the next connection; from now on its reader is notified of its end. */
+  /** Dequeues the next pending connection. From now on the caller must handle its end. */
   take(): Socket | null {
     return this.hasNext ? this.arrivals.take() : null
   }

@@ -1,7 +1,7 @@
 /**
- * In addition to a socket bound to any address, one for each address of the machine. Node reports a datagram's sender
- * but not its destination, and a socket bound to any address answers from whichever the routes choose. ntpd, BIND and
- * rpcbind have a socket for each address for the same reason.
+ * One socket per address of the machine, in addition to the wildcard socket, so that replies have the right source.
+ * Node does not report a datagram's destination, and a wildcard socket replies from whichever address routing picks.
+ * ntpd, BIND and rpcbind do the same.
  */
 
 import type { DatagramLine } from './datagram-line.ts'
@@ -34,7 +34,7 @@ export class LocalLines {
   }
 
   /**
-   * Rescans the machine's addresses, after a datagram arrived for one without a socket.
+   * Rescans the machine's addresses. Called when a datagram arrives for an address that has no socket.
    * @returns the newly opened sockets
    */
   follow(): readonly DatagramLine[] {
@@ -73,7 +73,7 @@ export class LocalLines {
     this.shut(line)
   }
 
-  /** Closes all of them; {@link follow} opens them again. */
+  /** Closes all per-address sockets; {@link follow} reopens them. */
   close(): void {
     for (const [key, line] of this.lines) this.drop(key, line)
     this.followedAt = Number.NEGATIVE_INFINITY

@@ -1,6 +1,6 @@
 /**
- * Drives the run queue above the kernel's sockets from Node's callbacks for them. A callback's input is handed up,
- * answered and written before it returns; work that programs start elsewhere runs after the pending promises.
+ * Drives the run queue from Node's callbacks for kernel sockets. Input is passed up, answered and written before the
+ * callback returns. Work that programs start elsewhere runs after the pending promises.
  */
 import { HostMachine } from '../machine/host.ts'
 import { TICKS_MAX, TickLoop } from '../machine/tick-loop.ts'

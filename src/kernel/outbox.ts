@@ -1,4 +1,7 @@
-/** A connection's output: the messages of a turn, and those that Node holds and the kernel has not taken yet. */
+/**
+ * A connection's outgoing messages: those added in this turn, and those passed to Node but not yet accepted by the
+ * kernel.
+ */
 import type { Socket } from 'node:net'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'

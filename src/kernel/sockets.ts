@@ -52,7 +52,10 @@ export class KernelSockets {
     this.retry = new Timer(() => this.feed())
   }
 
-  /** The socket's stream, or its user, keeps the program running; the socket itself does so only while it writes. */
+  /**
+   * Tracks a socket and unrefs it. Its stream or user keeps the program running; the socket does so only while it
+   * writes.
+   */
   add(handle: SocketHandle): void {
     this.open.add(handle)
     handle.unref()

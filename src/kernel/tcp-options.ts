@@ -33,7 +33,10 @@ const SUPPORTED: ReadonlySet<string> = new Set([
   'troubleReports',
 ])
 
-/** The `keepAlive` probes that libuv has the kernel send. A request for exactly these values is satisfied. */
+/**
+ * The keep-alive interval and probe count that libuv sets in the kernel. A request for exactly these values is
+ * accepted.
+ */
 const KEPT_ALIVE: Partial<ConnectionSettings> = { keepIntervalMs: 1_000, keepProbes: 10 }
 
 export interface KernelConnect {
@@ -78,7 +81,7 @@ export function readKernelListen(options: unknown): KernelListen {
   }
 }
 
-/** An address from text; a v4-mapped one is the IPv4 address that it maps. @throws StackError `ERR_BAD_ADDRESS` */
+/** Parses an address, converting a v4-mapped one to IPv4. @throws StackError `ERR_BAD_ADDRESS` */
 export function kernelAddress(command: string, text: unknown): IpAddress {
   const address = typeof text === 'string' ? parseAddress(text) : null
   if (address === null)

@@ -1,6 +1,6 @@
 /**
- * The actions of a lab's events, and how each is written. To add one, give it a row here and a case where it is played:
- * in `InprocLab.play`, or in `Simulation.players` if it needs virtual time.
+ * The actions of lab events and their syntax. To add one, add a row here and a case in `InprocLab.play`, or in
+ * `Simulation.players` if it needs virtual time.
  */
 
 export interface ActionRules<Name = LabAction> {
@@ -8,22 +8,22 @@ export interface ActionRules<Name = LabAction> {
   readonly targets: readonly ['link' | 'node' | 'nodes' | 'groups', number]
   /** Its options, each with the form of its value. */
   readonly options?: Readonly<Record<string, RegExp>>
-  /** Action that undoes it after `for=`. */
+  /** The action that undoes this one once the `for=` time has passed. */
   readonly undo?: Name
-  /** A program on its nodes performs it. */
+  /** The action is performed by a program on the target nodes. */
   readonly isProgram?: boolean
 }
 
 const LINK = ['link', 1] as const
 const NODE = ['node', 1] as const
 const PAIR = ['node', 2] as const
-/** Form of a value that `events.ts` checks, with a message of its own. */
+/** Matches any value. For options that `events.ts` checks itself, with its own message. */
 const ANY = /^/
 
 const ROWS = {
   cut: { targets: LINK, options: { from: ANY }, undo: 'join' },
   join: { targets: LINK },
-  // It has the options of the module `impair`.
+  // Takes the options of the `impair` module.
   impair: { targets: LINK, undo: 'clear' },
   clear: { targets: LINK },
   partition: { targets: ['groups', 1], undo: 'heal' },
@@ -50,7 +50,7 @@ const ROWS = {
   },
   ping: { targets: PAIR, options: { every: ANY }, isProgram: true },
   call: { targets: PAIR, options: { every: ANY }, isProgram: true },
-  // It ends by itself after `for=`.
+  // Needs no `undo`: iperf ends by itself after the `for=` time.
   iperf: { targets: PAIR, isProgram: true },
   hold: { targets: PAIR, options: { as: ANY }, isProgram: true },
   commit: { targets: ['nodes', 2], options: { by: ANY }, isProgram: true },

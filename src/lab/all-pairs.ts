@@ -18,8 +18,8 @@ const TIMEOUT_MS = 2_000
 const TRIES_MORE = 8
 const TRY_EVERY_MS = 100
 /**
- * Nodes that ping at the same time. Each has to resolve its neighbours, and all nodes receive those requests: with
- * hundreds at once, no answer would come in time.
+ * Maximum nodes that ping at the same time. Their neighbour requests reach all nodes, so with hundreds at once no
+ * answer would come in time.
  */
 const ASKERS = 4
 
@@ -32,7 +32,7 @@ export interface Reached {
   readonly milliseconds: number | null
   /** Pings without an answer. */
   readonly lost: number
-  /** The one of the two that is not running, so that no ping was sent; null if both run. */
+  /** Name of the source or target node if it is not running, in which case no ping was sent; null if both run. */
   readonly stopped: string | null
 }
 

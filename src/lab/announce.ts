@@ -1,6 +1,6 @@
 /**
- * A new kernel host may have the address of a removed node, whose hardware address its neighbours still remember. Linux
- * notifies them when it is given a hardware address, even the one it already has: RFC 5227 §2.3, RFC 4861 §7.2.6.
+ * A new kernel host may reuse a removed node's IP address while the neighbours still cache the old MAC address. Setting
+ * a MAC address, even the current one, makes Linux announce it (RFC 5227 §2.3, RFC 4861 §7.2.6).
  */
 import { netnsPath } from '../host/namespace.ts'
 import { macOfEnd } from './end-mac.ts'

@@ -1,6 +1,6 @@
 /**
- * On an Ethernet, the addresses that a lab file gives to nodes are placed on their links. Neighbouring nodes share a
- * subnet, like machines on one switch.
+ * Assigns the node addresses from a lab file to Ethernet links. Neighbouring nodes share a subnet, like machines on one
+ * switch.
  */
 import {
   cidrAddress,
@@ -56,7 +56,8 @@ export function placeAddresses(
     for (const end of addressedEnds(link, own, here, numbers, refuse)) ends.set(end.before, end.after)
   }
   const links = topology.links.map(link => {
-    // Among links joined by switches, one has the subnets, perhaps one between two switches.
+    // Find this link's segment by a shared end, or by a shared subnet, since a link between two switches may hold the
+    // subnets.
     const whole = routed.links.find(
       one =>
         one.ends.some(end => link.ends.includes(end)) ||
@@ -79,8 +80,8 @@ export function placeAddresses(
 }
 
 /**
- * Assigns subnets to links. A subnet named by two neighbours goes to their link, any other to the first link without
- * one.
+ * Assigns subnets to links. A subnet named by two neighbours goes to the link between them; any other goes to the first
+ * link that has no subnet.
  * @returns the subnets of each link
  */
 function chooseLinks(

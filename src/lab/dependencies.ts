@@ -38,14 +38,14 @@ export function startingWaves(nodes: readonly LabNode[]): LabNode[][] {
 }
 
 /**
- * The order in which nodes end, lowest number first. A node that uses another node's store removes its entries there,
- * such as names, and services with their state. That needs the store and the path to it.
+ * A node's rank in the shutdown order, lowest first. Nodes that use another node's store end early: they need the
+ * store, and the path to it, to remove their entries (such as names and service state).
  */
 export function endingTurn({ services, cluster }: Pick<LabNode, 'services' | 'cluster'>): 0 | 1 | 2 {
   const usesStore =
     (cluster !== undefined && anyService(services, 'usesClusterStore')) ||
     Object.values(services).some(service => typeof service === 'object' && Object.hasOwn(service, 'store'))
   if (!usesStore) return 2
-  // Other nodes may depend on this node's store.
+  // A node that also hosts a store ends later, since other nodes may depend on it.
   return Object.hasOwn(services, 'store') ? 1 : 0
 }

@@ -1,6 +1,6 @@
 /**
- * Labs in namespaces whose links carry frames directly between the stacks, with the kernel's devices as mere cables. So
- * modules that need a peer work on a link, and stacks do the routing.
+ * Ethernet labs in namespaces: links carry frames directly between the stacks, and kernel devices act only as cables.
+ * The stacks do the routing, and modules that need a peer work on a link.
  */
 import type { NodeConfigInput } from '../node/config-schema.ts'
 import { asHostRoute, cidrAddress } from './addressing.ts'

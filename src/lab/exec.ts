@@ -13,7 +13,7 @@ export interface ExecOptions {
   readonly env?: Readonly<Record<string, string>>
 }
 
-/** Advice for a user who looks for the network in that namespace; null if programs have it there. */
+/** Advice for a user whose program finds no network in a node's namespace; null if the namespace has one. */
 export function kernelAdvice(lab: RunningLab, name: string): string | null {
   const { kind } = lab.node(name)
   if (lab.topology.ethernet !== true || kind === 'linux') return null

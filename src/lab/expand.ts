@@ -45,7 +45,8 @@ interface Expanded {
 
 /**
  * Expands a lab and collects complaints. The topology is valid only if there are none.
- * @param before - numbering of the running lab, which its nodes and links keep unless it conflicts with the new file
+ * @param before - numbering of the running lab; nodes and links keep their numbers unless that conflicts with the new
+ * file
  */
 export function expandLab(input: LabInput, mode: LabMode, before?: GivenNumbers): Expanded {
   const anew = expand(input, mode, new Numbers())
@@ -115,7 +116,7 @@ function expand(input: LabInput, mode: LabMode, numbers: Numbers): Expanded {
 
 /**
  * @param number - index of the node's subnets in the pools. Starts at 1 for readability; the last node gets 0, so that
- * a pool of 256 fits 256
+ * a pool of 256 subnets fits 256 nodes
  */
 function expandNode(
   input: LabInput,

@@ -1,4 +1,4 @@
-/** Subjects of a lab's event `believe`: the fallacies of distributed computing, each with the nodes of its story. */
+/** The fallacies of distributed computing that the lab event `believe` can play, each with the roles of its nodes. */
 export const FALLACIES = {
   reliable: ['a client', 'a server'],
   latency: ['a client', 'a store'],

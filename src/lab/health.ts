@@ -1,4 +1,4 @@
-/** Whether a node is healthy: its control port answers, and its addresses do. */
+/** Health checks: a node is healthy if its control port and its addresses answer. */
 
 import { existsSync } from 'node:fs'
 import { request } from 'node:http'
@@ -11,8 +11,8 @@ import { findUnreachable } from './reach.ts'
 import { type LabNode, namespaceName } from './topology.ts'
 
 /**
- * How long one node may take from its own start. A node that exits is noticed at once, so this is for one that hangs,
- * on a busy machine.
+ * Time in ms that a node may take to become healthy, from its own start. Only a hung node reaches it, since an exit is
+ * noticed at once; it is long to allow for a busy machine.
  */
 export const HEALTH_TIMEOUT_MS = 60_000
 const POLL_MS = 20
@@ -61,7 +61,7 @@ export async function untilHealthy(
     if (performance.now() > deadline) throw failed(place, node, 'does not answer on its control port')
     await delay(POLL_MS)
   }
-  // On an Ethernet, the kernel of its namespace cannot reach the node.
+  // Skip the address check on an Ethernet, where the namespace's kernel cannot reach the node.
   if (place.topology.ethernet === true) return
   const path = netnsPath(namespaceName(place.topology.name, node.name), place.site.directory)
   const missing = await findUnreachable(

@@ -2,7 +2,7 @@
 import { cidrAddress } from './addressing.ts'
 import type { LabNode, Topology } from './topology.ts'
 
-/** The lab's hosts in the form of a node file. Each name may also be qualified with the lab's. */
+/** The lab's hosts table, in node file format. Each node is listed as `NODE` and as `NODE.LAB`. */
 export function hostsOf({ name: lab, nodes }: Topology): Record<string, string[]> {
   const hosts: Record<string, string[]> = {}
   for (const { name, addresses } of nodes)

@@ -1,14 +1,14 @@
 /**
- * Decides which stack applies which impairment. A lab's links are veth pairs, which never delay or drop. So the
- * `impair` module on each stack's TUN link does that, for the addresses routed over the impaired link. A stack's
- * packets are impaired as they leave it, a kernel's packets as they arrive at a stack.
+ * Decides which stack applies which impairment. A lab's links are veth pairs, which never delay or drop. Instead, the
+ * `impair` module on each stack's TUN link impairs the addresses routed over an impaired link. A stack's packets are
+ * impaired as they leave it, a kernel's packets as they arrive at a stack.
  */
 import { asHostRoute } from './addressing.ts'
 import { pathsFrom, prefixesOf } from './routes.ts'
 import type { ImpairInput } from './schema.ts'
 import type { LabLink, LabNode, Topology } from './topology.ts'
 
-/** Prefix of the journal key, followed by a link's name, that stores the link's impairment as changed at run time. */
+/** Prefix of the journal key for a link's impairment as changed at run time. The link's name follows it. */
 export const IMPAIR_FAULT = 'impair '
 
 /** One instance of `impair`, with the link's options from the file and the addresses that it applies to. */
@@ -40,7 +40,7 @@ export function behindLink(
   }
 }
 
-/** The modules for one link on a stack's TUN link; none if no node is reached over it. */
+/** The `impair` instances that a stack's TUN link needs for one lab link; none if no node is reached over that link. */
 function modulesForLink(
   topology: Topology,
   node: LabNode,

@@ -213,7 +213,10 @@ export class InprocLab implements LiveLab {
     return this.endNode(name, () => this.place.stop(name))
   }
 
-  /** Ends one node without warning. It has no guard here, so its peers are not notified. */
+  /**
+   * Ends one node abruptly. In-process nodes have no guard process to reset their connections, so peers are not
+   * notified.
+   */
   killNode(name: string): Promise<void> {
     return this.endNode(name, () => this.place.kill(name))
   }

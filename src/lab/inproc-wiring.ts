@@ -20,7 +20,7 @@ export interface PlannedWire {
 /** The link that has a node's own addresses: a wire whose other end is unused. */
 const SELF_LINK = 'self'
 
-/** Memory for the packets of all nodes, and the least and the most for one. No node can use up another's. */
+/** Total packet memory for all nodes, then the minimum and maximum per node. Each node has its own arena. */
 const ARENAS_BYTES = 512 * 1024 * 1024
 const ARENA_BYTES_MIN = 8 * 1024 * 1024
 const ARENA_BYTES_MAX = 64 * 1024 * 1024
@@ -39,8 +39,8 @@ export function wiresOf(topology: Topology): PlannedWire[] {
 }
 
 /**
- * A node's name for a wire: the interface of the lab file, numbered where a segment needs several.
- * @param wires - the node's, or all
+ * A node's link name for a wire: the interface name from the lab file, with a number if a segment needs several wires.
+ * @param wires - this node's wires, or all wires of the lab
  */
 export function wireLinkName(wires: readonly PlannedWire[], wire: PlannedWire, node: string): string {
   const name = wire.link.ends.find(end => end.node === node)!.interface

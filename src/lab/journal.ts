@@ -1,7 +1,6 @@
 /**
- * The journal of a lab: each thing is recorded before it is made. A command that finds a lab half made, or left by a
- * killed command, learns from it where to look. Anything found there is removed only if it also bears the lab's mark
- * (`marks.ts`).
+ * A lab's journal, which records each object before it is created. A later command uses it to find the parts of a
+ * half-made or abandoned lab, and removes only those that also carry the lab's mark (`marks.ts`).
  */
 import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { cableEnds, type LabPiece, pieceKey } from './pieces.ts'
@@ -49,7 +48,7 @@ export type JournalEntry =
   /** A link was cut or joined on purpose, a node paused, an impairment changed. Shown by `lab status`. */
   | { readonly kind: 'fault'; readonly what: string; readonly value: unknown }
 
-/** The settings that a node is started with; other changes reach it while it runs. */
+/** The settings that take effect only when a node starts. Other changes are applied to the running node. */
 export type NodeStart = Omit<LabNode, 'dependsOn'>
 
 /** Called after each entry is written, so that a test can kill the command there. */
@@ -126,7 +125,7 @@ export interface JournalSummary {
   readonly links: readonly { readonly namespace: string; readonly name: string }[]
   /** The existing pieces, by key. */
   readonly pieces: ReadonlyMap<string, LabPiece>
-  /** Links announced after the last completed piece. */
+  /** Links recorded after the last completed piece, which may be only partly created. */
   readonly halfMade: readonly { readonly namespace: string; readonly name: string }[]
   /** The number of each link's memory. */
   readonly memories: ReadonlyMap<string, number>

@@ -138,7 +138,7 @@ export class LabDirectory {
     return join(MEMORY_DIRECTORY, `putnext-lab-${name}`)
   }
 
-  /** Makes the folder, empty. If that fails, nodes do without. */
+  /** Creates the shared-memory folder, empty. If that fails, the nodes run without shared memory. */
   makeMemory(): void {
     try {
       rmSync(this.memory, { recursive: true, force: true })

@@ -72,9 +72,9 @@ export function readLab(path: string, options: LabFileOptions = {}): Topology {
 }
 
 /**
- * Loads the services of a user's that a lab file names, and checks their options.
+ * Loads the user-defined services that a lab file names, and checks their options.
  * @param topology - as read from that file
- * @throws {@link ConfigError} for options that are wrong; StackError for a file that does not load
+ * @throws {@link ConfigError} for invalid options; StackError for a file that does not load
  */
 export async function checkOwnOptions(path: string, { nodes }: Topology): Promise<void> {
   const complaints: Complaint[] = []
@@ -84,7 +84,7 @@ export async function checkOwnOptions(path: string, { nodes }: Topology): Promis
   if (complaints.length > 0) refuse(new ConfigFile(path, readTextFile(path)), complaints)
 }
 
-/** A node without services of its own has those under `defaults`, so that is where their mistakes stand. */
+/** Reports complaints at their place in the file: under `defaults` for services that a node inherits from there. */
 function refuse(file: ConfigFile, complaints: readonly Complaint[]): void {
   const { nodes } = file.value as LabInput
   file.refuse(

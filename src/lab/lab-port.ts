@@ -13,7 +13,7 @@ import type { WireStatus } from './wire-faults.ts'
 /** The interface of a single-process lab for other commands. */
 export interface LiveLab {
   readonly topology: Topology
-  /** The current effect of its wires on packets. */
+  /** The current impairments, cuts and partition of the lab's wires. */
   linkStatus(): WireStatus
   /**
    * Executes an event now.

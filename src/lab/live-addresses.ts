@@ -25,7 +25,7 @@ export function nodeAddressesNow(topology: Topology, node: LabNode, live: LiveAd
   ]
 }
 
-/** The current addresses of each end. Without Ethernet a kernel has them. */
+/** The current addresses at each end of a link. Without Ethernet, they belong to the kernel. */
 export const linkAddressesNow = (
   { ethernet }: Topology,
   { ends }: LabLink,

@@ -13,7 +13,10 @@ import type { ImpairInput } from './schema.ts'
 import { findLink, type LabLink, type LabModule, type LabNode, type Topology } from './topology.ts'
 
 const IMPAIR = 'impair'
-/** The "bypass" module counts as part of the cable. Below it, notes replace the large frames. */
+/**
+ * The "bypass" module counts as part of the cable: impairments go above it, since below it large frames are replaced by
+ * notes.
+ */
 const BYPASS = 'bypass'
 /** Matches the labels of "impair" instances. The second is `impair#2`. */
 const IMPAIR_LABEL = /^impair(?:#\d+)?$/
@@ -66,7 +69,8 @@ async function changeStacks(lab: RunningLab, link: LabLink, impair: ImpairInput 
 }
 
 /**
- * Changes the impairment at each end of an Ethernet link. The lab's instance is the lowest; others may sit above it.
+ * Changes the impairment at each end of an Ethernet link. The lab's `impair` instance is the lowest; others may sit
+ * above it.
  */
 async function changeEnds(lab: RunningLab, link: LabLink, impair: ImpairInput | null): Promise<void> {
   const { topology } = lab
@@ -104,8 +108,8 @@ const countLast = <T>(list: readonly T[], is: (one: T) => boolean): number =>
   list.length - 1 - list.findLastIndex(one => !is(one))
 
 /**
- * Gives a stack the impairments of another topology, or of changed links. Without Ethernet they list all destinations
- * behind a link.
+ * Updates a stack's impairments for a new topology or changed links. Without Ethernet, each lists all destinations
+ * behind its link.
  * @param before - null if the node's current state is unknown
  */
 export async function matchImpairments(

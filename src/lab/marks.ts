@@ -82,8 +82,8 @@ export function guardedBy({ pid }: ProcessRecord): number | null {
 }
 
 /**
- * Finds processes by namespace, because servers such as sshd overwrite their environment, and the mark, with their
- * title.
+ * Finds processes by namespace. The lab's mark is not enough: servers such as sshd overwrite their environment with
+ * their title.
  * @param namespaces - identities, see `namespaceIdentity`
  */
 export function processesInside(namespaces: ReadonlySet<string>): ProcessRecord[] {

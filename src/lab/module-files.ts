@@ -1,4 +1,4 @@
-/** Checks that the user's module files load, before any node is stopped for them. */
+/** Checks that the user's module files load, before any node is stopped in order to use them. */
 
 import { isAbsolute } from 'node:path'
 import { checkModules } from '../node/check-modules.ts'

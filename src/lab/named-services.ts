@@ -6,7 +6,10 @@ import type { LabNode } from './topology.ts'
 /** Timeout in ms for a store that does not answer. */
 const STORE_MS = 5_000
 
-/** @param nodes - running nodes, whose stores' nodes run too. One that fails or is late does not hold up the others. */
+/**
+ * Waits until the nodes have announced their services. A node that fails or is late does not delay the others.
+ * @param nodes - running nodes; the nodes with their stores must run too
+ */
 export async function untilAnnounced(directory: LabDirectory, nodes: readonly LabNode[]): Promise<void> {
   const announcing = nodes.filter(
     ({ services: { names } }) => typeof names === 'object' && 'announce' in names,

@@ -33,8 +33,9 @@ export interface Seen {
 }
 
 /**
- * @returns the command that runs `command` with the node's view; `command` itself if unshare(1) is missing, or if there
- * is no such program, so that spawning it reports the error
+ * Wraps `command` so that it sees the node's devices, host name and name servers.
+ * @returns `command` unchanged if unshare(1) is missing, or if the program does not exist, so that spawning it reports
+ * the error
  */
 export function withNodeView(
   { lab, node, hosts, resolv }: Seen,

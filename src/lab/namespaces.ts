@@ -57,7 +57,10 @@ export function using<T>(site: NamespaceSite, name: string, act: (control: LinkC
   }
 }
 
-/** A private folder is not made a mount: outside the user namespace it could be neither seen nor removed. */
+/**
+ * Creates a network namespace. A private folder is not turned into a mount, which could be neither seen nor removed
+ * from outside the user namespace.
+ */
 function create(site: NamespaceSite, name: string): string {
   if (site.directory === NETNS_DIRECTORY) return createNamespace(site.shim, name)
   mkdirSync(site.directory, { recursive: true, mode: 0o700 })
@@ -155,10 +158,11 @@ function makePort(site: NamespaceSite, journal: Journal, piece: PieceOf<'port'>)
  */
 function finishEnd(site: NamespaceSite, end: CableEnd): void {
   const { namespace, interface: device, addresses, isSilent } = end
-  // A kernel that uses the link needs a link-local address, as the source of solicitations for packets from elsewhere.
+  // If the kernel uses the link, it needs a link-local address to send solicitations for the packets that it forwards.
   const [setting, value] = isSilent ? (['disable_ipv6', 1] as const) : (['addr_gen_mode', 0] as const)
   setIfThere(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/${setting}`, value)
-  // A stack at the other end has a packet socket, which cannot receive super-packets of SCTP.
+  // Turn off SCTP segmentation offload: a stack at the other end has a packet socket, which cannot receive SCTP
+  // super-packets.
   if (!isSilent)
     turnOffFeature(site.shim, netnsPath(namespace, site.directory), device, 'tx-sctp-segmentation')
   const mac = isSilent ? null : macOfEnd(addresses)
@@ -215,8 +219,8 @@ export async function makePieces(
 }
 
 /**
- * The lab file's addresses are known to be free, so they skipped duplicate detection. A kernel host does run it for
- * those that a user adds later.
+ * Turns duplicate address detection on for addresses that a user adds to a kernel host later. The lab file's addresses
+ * are known to be free, and skipped it.
  */
 const detectDuplicates = (site: NamespaceSite, { namespace, interface: device }: CableEnd): void =>
   setIfThere(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/accept_dad`, 1)
@@ -248,7 +252,7 @@ function ownerOf(site: NamespaceSite, name: string): NamespaceOwner {
       const links = control.list()
       const alias = links.find(link => link.name === 'lo')?.alias ?? ''
       if (alias === site.mark) return 'ours'
-      // The command was killed between making and marking it, and it is untouched since.
+      // An unused, unmarked namespace is left over from a command that was killed before it could set the mark.
       const untouched = alias === '' && links.length === 1 && !links[0]!.up
       return untouched && namespacePids(name, site.directory).length === 0 ? 'unmarked' : 'other'
     })
@@ -281,9 +285,8 @@ function removeLinks(site: NamespaceSite, name: string): void {
 }
 
 /**
- * Removes a namespace that the journal names, with its links: those end at once, the namespace when the last process in
- * it has ended.
- * @returns false if it is not this lab's and stays
+ * Removes a namespace that the journal names. Its links go at once; the namespace goes when its last process exits.
+ * @returns false if the namespace is not this lab's and was left alone
  */
 export function removeNamespace(site: NamespaceSite, name: string): boolean {
   const owner = ownerOf(site, name)

@@ -1,6 +1,5 @@
 /**
- * Checks that a lab file's settings for a node make a node that starts. Errors are reported at their place in the lab
- * file.
+ * Checks that each node can start with its settings from the lab file. Errors are reported at their place in that file.
  */
 
 import { TEXT_BYTES_MAX } from '../host/text-file.ts'
@@ -51,7 +50,7 @@ function checkWires(topology: Topology, node: LabNode): Complaint | null {
   return { path: ['nodes', node.name], message }
 }
 
-/** Also checks the node file's size, since its modules list every address behind each impaired link. */
+/** Validates a node file, including its size, which grows with every address behind an impaired link. */
 function checkedFile(input: NodeConfigInput): NodeConfig {
   const config = checkNodeConfig(input)
   if (config.links[0]!.modules.length > 0 && JSON.stringify(input, null, 2).length > TEXT_BYTES_MAX)

@@ -18,7 +18,7 @@ function running(lab: RunningLab, node: LabNode): ProcessRecord {
 }
 
 /**
- * Ends a node gracefully, or like a crash, after which its guard resets its connections.
+ * Ends a node gracefully, or kills it like a crash, in which case its guard process resets its connections.
  * @param orderly - send SIGTERM first, and SIGKILL after two seconds
  */
 export async function killNode(lab: RunningLab, name: string, orderly = false): Promise<void> {
@@ -64,7 +64,7 @@ export function continueNode(lab: RunningLab, name: string): void {
   signalProcess(running(lab, lab.stackNode(name)), 'SIGCONT')
 }
 
-/** The state of a node's process; `stopped` on purpose, `dead` by itself or killed from outside. */
+/** The state of a node's process. `stopped`: ended on purpose. `dead`: exited by itself or killed from outside. */
 export type ProcessState = 'running' | 'paused' | 'stopped' | 'dead'
 
 export function processState(lab: RunningLab, node: string): ProcessState {

@@ -36,10 +36,7 @@ export interface NodeSockets {
   readonly ipc: string
 }
 
-/**
- * A node's settings from the lab file in the form of a node file: the modules that it loads and pushes by itself, its
- * DNS servers and its cluster.
- */
+/** Converts a node's lab file settings to node file format: loaded and auto-pushed modules, DNS servers and cluster. */
 export function inheritedConfig({
   load,
   autopush,

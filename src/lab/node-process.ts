@@ -149,7 +149,7 @@ export function logTail(directory: LabDirectory, node: string): string {
  * @throws StackError `ERR_HOST` at the first that fails
  */
 export async function runCommands(place: LabPlace, node: LabNode, signal?: AbortSignal): Promise<void> {
-  // A command may leave a daemon behind.
+  // Do not pass on our descriptors: a command may leave a daemon behind that would hold them open.
   withholdDescriptors()
   for (const command of node.exec) {
     signal?.throwIfAborted()

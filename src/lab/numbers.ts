@@ -27,9 +27,9 @@ export class Numbers {
   }
 
   /**
-   * The number that one of the names has, or else the first free one.
-   * @param names - names of one and the same thing
-   * @param isFree - whether the file does not explicitly give the number to something else
+   * Returns the number already assigned to one of the names, or else assigns the first free number.
+   * @param names - aliases of the same thing
+   * @param isFree - false for a number that the file explicitly assigns to something else
    */
   give(
     what: string,

@@ -1,4 +1,4 @@
-/** Which addresses a node has itself: its stack, or for a kernel host the kernel. */
+/** A node's own addresses, held by its stack or, for a kernel host, by the kernel. */
 import { cidrAddress } from './addressing.ts'
 import { type LabNode, linksOf, type Topology } from './topology.ts'
 

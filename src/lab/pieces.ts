@@ -72,8 +72,8 @@ export function cableEnds(piece: LabPiece): readonly CableEnd[] {
 }
 
 /**
- * The bridge port of a segment's member, named by its number in the segment, since an interface's name has 15 bytes.
- * Segments with long names that begin alike are distinguished by their number in the lab.
+ * Names the bridge port of a segment's member. Uses the member's number, since interface names are limited to 15 bytes.
+ * A long segment name is shortened, and the segment's number is added to keep it unique.
  */
 export function portName({ numbers }: Topology, { name }: LabLink, node: string): string {
   const member = numbers![hostsOfSegment(name)]![node]! - 1

@@ -1,6 +1,6 @@
 /**
- * The output of `lab up` while nodes start: a line for each in a small lab, a count in a large one, and the nodes that
- * it waits for.
+ * The output of `lab up` while nodes start: one line per node in a small lab, a count in a large one, and the pending
+ * nodes.
  */
 
 /** Largest lab in which each node gets its own progress line. */

@@ -6,7 +6,7 @@ import { createSocket, type Socket } from 'node:dgram'
 import { insideNamespace } from '../host/namespace.ts'
 import type { Shim } from '../host/shim.ts'
 
-/** RFC 6335: port 9 discards and answers nothing; the port of traceroute has no listener. */
+/** The traceroute port, which has no listener. Port 9 (RFC 6335) would not do: it discards without answering. */
 const PROBE_PORT = 33_434
 const RETRY_MS = 50
 
@@ -26,7 +26,7 @@ function openProbe(address: string): Socket {
 interface Question {
   readonly address: string
   readonly deadlineMs: number
-  /** The probe is repeated, so it is unknown which one was answered. */
+  /** Whether to resend the probe until it is answered. It is then unknown which probe the answer belongs to. */
   readonly repeats: boolean
   readonly signal: AbortSignal | undefined
 }

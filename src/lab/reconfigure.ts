@@ -81,8 +81,8 @@ export function previewChange(lab: RunningLab, asked: Topology): { nodes: NodeCh
 const namesOf = (nodes: readonly LabNode[]): string => nodes.map(({ name }) => name).join(', ')
 
 /**
- * Names a difference in the parts that are made first, and cannot change under running nodes. @returns null if there is
- * none
+ * Finds a difference that requires rebuilding the whole lab, because it cannot change under running nodes.
+ * @returns the reason, or null if there is none
  */
 function wholeReason(before: Topology, after: Topology, { summary, difference }: ChangePlan): string | null {
   for (const key of ['seed', 'mode', 'ethernet', 'uplink'] as const)
@@ -94,7 +94,7 @@ function wholeReason(before: Topology, after: Topology, { summary, difference }:
   return null
 }
 
-/** A node that keeps running must be notified of its new neighbours. */
+/** Refuses the change if a node that keeps running is paused, since it could not be notified of its new neighbours. */
 function refusePaused({ name: lab }: RunningLab, { summary, running }: ChangePlan): void {
   const paused = running.find(({ name }) => isPaused(summary.processes.get(name)!))
   if (paused === undefined) return
@@ -103,7 +103,7 @@ function refusePaused({ name: lab }: RunningLab, { summary, running }: ChangePla
   })
 }
 
-/** If several commands begin at the same time, the first in the journal goes on. */
+/** Claims the change for this command. If several commands start at once, the first in the journal wins. */
 function claimChange({ name, directory }: RunningLab, journal: Journal): void {
   journal.write({ kind: 'change', ...recordOf(process.pid)! })
   const entries = readJournal(directory.journal)

@@ -35,8 +35,8 @@ function livingProcesses(
 }
 
 /**
- * The processes to end next. The holder comes last: a command that resumes an interrupted removal finds the namespaces
- * through it.
+ * The processes to end next. The user namespace's holder comes last, since resuming an interrupted removal needs it to
+ * find the namespaces.
  */
 function nextToEnd(
   living: readonly ProcessRecord[],

@@ -1,10 +1,9 @@
 /**
- * Few routes instead of one for each destination: neighbouring destinations that are reached by the same link share
- * one. A stack searches its routes one by one and accepts 1,024, and a lab may have thousands of destinations.
- *
- * A shared route also covers unused addresses between its destinations. Every node sends such a packet towards the
- * first destination in the smallest common prefix; the node there has no route that covers its own prefix, so it
- * answers "unreachable", and no packet loops.
+ * Aggregates routes: adjacent destinations that are reached over the same link share one route. A stack searches its
+ * routes one by one and accepts 1,024, while a lab may have thousands of destinations.
+ * An aggregated route also covers unused addresses between its destinations, but packets to these do not loop. Every
+ * node forwards them towards the first destination in the smallest common prefix. The node there has no route that
+ * covers its own prefix, so it answers "unreachable".
  */
 import { type NumberedPrefix, numberPrefix, prefixStart, prefixText } from './addressing.ts'
 

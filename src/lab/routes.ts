@@ -50,7 +50,9 @@ export function pathsFrom(
 const deadEnds = ({ nodes }: Topology): ReadonlySet<string> =>
   new Set(nodes.flatMap(({ name, forward }) => (forward === false ? [name] : [])))
 
-/** The prefixes at which a node is reached beyond its links: the subnets of a stack, the addresses of a kernel host. */
+/**
+ * The prefixes that other nodes route to a node, excluding its links: a stack's subnets, or a kernel host's addresses.
+ */
 export function prefixesOf(node: LabNode): readonly string[] {
   let prefixes = prefixesMade.get(node)
   if (prefixes === undefined) {
@@ -92,8 +94,8 @@ export function routesOf(lab: Topology, start: LabNode): PlannedRoute[] {
 }
 
 /**
- * The first hop towards a link's subnet, through its nearest forwarding end. If no end forwards, only that end itself
- * is reachable.
+ * The first hop towards a link's subnet, through its nearest forwarding end. If no end forwards, uses the nearest end,
+ * and only that end is reachable.
  */
 function firstHopTowards(paths: Paths, link: LabLink, deadEnds: ReadonlySet<string>): Hop | undefined {
   const ways = link.ends.flatMap(end => {

@@ -72,7 +72,10 @@ const autopush = v.pipe(
   ),
 )
 
-/** Try the list type first, as for a balancer's farms. A list would also match the record type and be converted. */
+/**
+ * The array type comes before the record type, which would also match a list (such as a balancer's farms) and convert
+ * it.
+ */
 const serviceMap = v.record(
   v.string(),
   v.union([v.boolean(), v.string(), v.array(v.unknown()), v.record(v.string(), v.unknown())]),

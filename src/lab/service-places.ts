@@ -1,4 +1,4 @@
-/** Completes the options of services that name nodes, folders or files, as their declarations say under `inLab`. */
+/** Resolves service options that name nodes, folders or files. Each service declares these options under `inLab`. */
 
 import { resolve } from 'node:path'
 import { DECLARED } from '../node/config-services.ts'
@@ -12,11 +12,13 @@ import type { LabNode, Topology } from './topology.ts'
 type Services = LabNode['services']
 type Replace = (text: string, path: LabKeyPath) => string
 
-/** Whether one of these services has a flag of its declaration set. */
+/** Whether any of these services has `flag` set in its declaration. */
 export const anyService = (services: Services, flag: keyof ServiceInfo): boolean =>
   DECLARED.some(([name, info]) => info[flag] === true && Boolean(services[name]))
 
-/** A copy of a value, with the texts at a pattern of keys replaced. Values of a wrong shape are reported later. */
+/**
+ * Copies a value, replacing each string whose key path matches `pattern`. Values of the wrong shape are reported later.
+ */
 function replaceAt(value: unknown, pattern: readonly string[], path: LabKeyPath, replace: Replace): unknown {
   if (Array.isArray(value)) return value.map((item, i) => replaceAt(item, pattern, [...path, i], replace))
   const [first, ...rest] = pattern
@@ -29,7 +31,7 @@ function replaceAt(value: unknown, pattern: readonly string[], path: LabKeyPath,
   return Object.fromEntries(entries)
 }
 
-/** The services of a node, with all options of one meaning replaced. */
+/** A node's services, with `replace` applied to every option that `inLab` declares as `meaning`. */
 export function replaceOptions({ name, services }: LabNode, meaning: LabMeaning, replace: Replace): Services {
   let replaced: unknown = services
   for (const [service, { inLab = {} }] of DECLARED)
@@ -39,7 +41,7 @@ export function replaceOptions({ name, services }: LabNode, meaning: LabMeaning,
   return replaced as Services
 }
 
-/** The files of a user's that the services of a node name. */
+/** The user's module files that a node's services refer to. */
 export function serviceFiles(node: LabNode): string[] {
   const files: string[] = []
   replaceOptions(node, 'module', file => {
@@ -50,8 +52,8 @@ export function serviceFiles(node: LabNode): string[] {
 }
 
 /**
- * The nodes of a lab with their cluster, addresses in place of the names of nodes, and whole paths, since a node's file
- * is written elsewhere than the lab's.
+ * Returns the lab's nodes with their cluster filled in, node names replaced by addresses, and paths made absolute,
+ * since node files are written to another folder than the lab file.
  */
 export function placeServices(
   input: LabInput,

@@ -1,4 +1,4 @@
-/** How a stack on an Ethernet reaches the kernel beside it, which leads out of the lab. */
+/** The uplink of a stack on an Ethernet: its link to the kernel in its namespace, which routes out of the lab. */
 import { nodeOf, type Topology } from './topology.ts'
 
 /**

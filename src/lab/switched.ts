@@ -46,10 +46,10 @@ const inSubnets = (link: LabLink, subnets: readonly string[], numbers: Numbers):
 })
 
 /**
- * Gives nodes that switches join addresses in one subnet.
- * @param numbers - the numbers of the whole lab
- * @param subnetsOf - the subnets of a group of switches or a segment, by its number
- * @param onLoop - called for each link between switches that are joined already: broadcast frames would loop
+ * Puts the nodes that are connected through switches into one subnet.
+ * @param numbers - the numbering of the whole lab
+ * @param subnetsOf - returns the subnets of a switch group or segment, by its number
+ * @param onLoop - called for each link between switches that are already connected, where broadcast frames would loop
  */
 export function joinSwitched(
   links: ReadonlyMap<LabLink, number>,

@@ -65,8 +65,9 @@ export async function bringUp(asked: Topology, options: UpOptions): Promise<'up'
 }
 
 /**
- * Handles a name that is taken: by this lab, by another, by a running command, or by a dead command's leftovers, which
- * it removes.
+ * Handles a lab name that is taken. Removes a dead command's leftovers; throws for a different lab or a running
+ * command.
+ * @returns true if this same lab is already up
  */
 async function alreadyUp(directory: LabDirectory, topology: Topology, options: UpOptions): Promise<boolean> {
   const summary = summarize(readJournal(directory.journal))

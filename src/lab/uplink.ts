@@ -1,6 +1,6 @@
 /**
- * A lab's uplink: from one node's namespace to this host, which forwards the packets from its own address. nftables
- * does NAT on both sides, so the host sees one address for the whole lab.
+ * A lab's uplink from one node's namespace to this host, which forwards the packets with its own address as the source.
+ * nftables does NAT on both sides, so the host sees one address for the whole lab.
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync, rmSync, writeFileSync } from 'node:fs'

@@ -26,7 +26,7 @@ export class WireFaults {
   /** Cut links by name, each with the node whose packets are dropped, or null for all. */
   private readonly down = new Map<string, string | null>()
   private partition: Partition | null = null
-  /** The read queue of the instance that {@link applyTo} left at each end; null for none. */
+  /** For each wire end, the read queue of the `impair` instance that {@link applyTo} installed; null for none. */
   private readonly instances = new WeakMap<Stream, AnyQueue | null>()
 
   /** @param nodeOf - finds a node by name; null if it is not running */
@@ -101,8 +101,8 @@ export class WireFaults {
   }
 
   /**
-   * Finds the lab's "impair" instance at an end; the user may have pushed others. It is the lowest, so nothing bypasses
-   * it.
+   * Finds the lab's own "impair" instance at a wire end, among any that the user pushed. The lab's is the lowest, so no
+   * packet bypasses it.
    */
   private instanceAt(stream: Stream, { link }: PlannedWire): AnyQueue | null {
     const known = this.instances.get(stream)

@@ -22,8 +22,8 @@ export class Deadline {
   }
 
   /**
-   * Updates the alarm. Call it after each run of the stack. An early alarm is kept, because deadlines move with every
-   * call and setting one is expensive.
+   * Updates the alarm. Call it after each run of the stack. An alarm that is too early is left alone, because deadlines
+   * move constantly and setting an alarm is expensive.
    */
   set(): void {
     if (this.timers.idle || this.closed) return

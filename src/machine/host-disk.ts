@@ -17,8 +17,8 @@ const FLAGS: Readonly<Record<OpenMode, number>> = {
 const FILE_MODE = 0o600
 const FOLDER_MODE = 0o700
 /**
- * Synced writes faster than this many ms run synchronously, which saves some 50 us per thread pool call. Slower ones
- * use the pool, so that they do not block everything else.
+ * Synced writes run synchronously while they take less than this many ms, saving a thread pool call (about 50 us).
+ * Slower ones use the pool, so that they do not block the event loop.
  */
 const SPOT_MS_MAX = 0.4
 
@@ -130,7 +130,10 @@ class HostFile implements DiskFile {
   private lastMs = 0
   private beforeMs = 0
   private readonly isWritable: boolean
-  /** Number of operations in progress. The system gives a closed descriptor to the next file that is opened. */
+  /**
+   * Number of operations in progress. `close` waits for them, since the descriptor's number could be reused for another
+   * file.
+   */
   private uses = 0
   private isClosed = false
   private unused: (() => void) | null = null

@@ -12,7 +12,7 @@ import type { Disk } from './disk.ts'
 export interface Life {
   /** Unique for each start on any machine. Part of every identity that must not outlive the node. */
   readonly number: number
-  /** Randomness that no other life repeats: for client ids, secrets and ports. */
+  /** Random numbers that differ on every start of a node: for client ids, secrets and ports. */
   readonly identity: Random
   /** Randomness that another run may repeat: for losses on a link. */
   readonly random: Random
@@ -48,8 +48,8 @@ export interface Machine {
   nextTurn<T>(callback: (of: T) => void, of: T): void
 
   /**
-   * Resolves when nothing else is due at this instant. A node awaits it before importing code, because only the first
-   * import takes real time, and that must not reorder a simulation. Real machines omit it.
+   * Resolves when nothing else is due at this virtual instant. A node awaits it before importing code: only the first
+   * import takes real time, which could otherwise reorder a simulation. Real machines omit it.
    */
   atRest?(): Promise<void>
 

@@ -1,7 +1,6 @@
 /**
- * Drives a stack between the callbacks in which Node reports events of its own sockets. Work that programs start
- * elsewhere runs after all due promises, so that their writes travel together, without a turn of the event loop in
- * between.
+ * Drives a stack outside Node's socket callbacks. Work that programs start runs after all pending promises but before
+ * the next turn of the event loop, so that their writes are batched.
  */
 import { HostRandom } from '../base/host-random.ts'
 import type { Arena } from '../streams/mblk/arena.ts'

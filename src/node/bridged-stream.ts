@@ -1,10 +1,8 @@
 /**
- * A connection of a node's stack as seen from another process: a `Duplex` over the control port's socket. Frames carry
- * two things that a bare socket could not distinguish: the end of one direction, and a reset with its reason.
- *
- * A frame is a kind (1 byte), a length (4 bytes, big-endian) and that many bytes: data, nothing for the end of the
- * sender's data, or `{"code", "message"}` for a reset, after which nothing follows. Backpressure comes from the
- * carrier.
+ * A connection on a node's stack, as a `Duplex` in another process. It is carried over the control port's socket (the
+ * carrier), in frames that distinguish the end of one direction from a reset with its reason.
+ * A frame is a kind (1 byte), a length (4 bytes, big-endian) and that many bytes. A data frame holds data, an end frame
+ * is empty, and a reset frame holds `{"code", "message"}` and is the last frame. Backpressure comes from the carrier.
  */
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
@@ -46,7 +44,7 @@ function header(kind: number, length: number): Buffer {
  * happens on {@link BridgedStream.resetAndDestroy}, or when the process dies.
  */
 export class BridgedStream extends Duplex {
-  /** Called when the other process ends its data and then closes. If unset, that is an error. */
+  /** Called when the other process ends its data and then closes. Without this handler, such a close is an error. */
   onHangUp: (() => void) | null = null
   private readonly carrier: Duplex
   private readonly head = Buffer.alloc(HEADER_BYTES)

@@ -15,7 +15,7 @@ const POLLS_SKIPPED = 256
 export class BusyPoll {
   /** The node's devices. With several there is no polling: it would keep the others waiting. */
   readonly devices: Queue<Tun>[] = []
-  /** Other sources of input. Each returns whether it has some, and has then enabled its queue. */
+  /** Pollers for other sources of input. Each returns true if it found input and has enabled its queue. */
   readonly others = new Set<() => boolean>()
   private readonly spinUs: number
   /** While negative, the number of polls that are still to be skipped. */
@@ -26,7 +26,7 @@ export class BusyPoll {
     this.spinUs = spinUs
   }
 
-  /** Whether the next packet may come soon. */
+  /** Whether polling is worthwhile, because the next packet may arrive soon. */
   get isWanted(): boolean {
     if (this.spinUs === 0 || this.devices.length !== 1) return false
     const tun = this.devices[0]!.state

@@ -43,7 +43,7 @@ const NO_SERVER_NAME = { servername: '' }
 const ANSWER_MS = 5_000
 /** A node that answered within this time, in ms, is assumed not to hang. */
 const FRESH_MS = 1_000
-/** Time in ms to wait for a killed process's socket to close, which happens after its connections do. */
+/** Time in ms to wait for a killed node's listening socket to close. It closes later than the node's connections. */
 const DYING_MS = 100
 
 export interface PlumbingView {
@@ -75,7 +75,10 @@ export class ControlClient {
     return this.json('GET', '/status')
   }
 
-  /** Checks that the node responds before a request that may take long: the status is late only if the node hangs. */
+  /**
+   * Detects a hung node before a request that may take long, by asking for the status, which a healthy node returns at
+   * once.
+   */
   private async checkAnswers(): Promise<void> {
     if (performance.now() - this.answeredMs > FRESH_MS) await this.status()
   }
@@ -124,7 +127,7 @@ export class ControlClient {
     return this.json('GET', '/copies')
   }
 
-  /** Puts packets on a joint of the plumbing. @param request - packets as Base64 */
+  /** Injects packets at a point in a stream. @param request - packets as Base64 */
   inject(request: InjectRequest): Promise<Injected> {
     return this.json('POST', '/inject', request)
   }
@@ -376,7 +379,7 @@ async function* chunks(
   try {
     for await (const chunk of response) yield chunk as string
   } catch (error) {
-    // An abort also shows up only as a cut-off response, so check the signal first.
+    // Check the signal first: an abort looks the same as a response that the node cut off.
     signal?.throwIfAborted()
     throw (error as NodeJS.ErrnoException).code === 'ECONNRESET' ? gone(path, error) : error
   }

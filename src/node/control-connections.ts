@@ -1,11 +1,14 @@
 /**
  * The connections of a control port. When there are too many, the one that has been idle longest is closed. If all are
- * active, new ones get the answer that the node is busy.
+ * active, new connections get a "busy" response.
  */
 import type { Duplex } from 'node:stream'
 import { type LimitReporter, ServiceLimit } from '../service/service-limit.ts'
 
-/** Maximum active connections: commands that follow events, capture, serve or carry a connection. */
+/**
+ * Maximum active connections, such as commands that follow events, capture packets, serve files or relay a TCP
+ * connection.
+ */
 export const CONNECTIONS_MAX = 64
 /** Most connections that are being sent the "port is full" answer at once. Further ones are closed without it. */
 export const REFUSALS_MAX = 16
@@ -34,7 +37,7 @@ export class ControlConnections {
     socket.on('close', () => this.working.delete(socket))
   }
 
-  /** Counts a connection that the server closed because there were too many to send a refusal to. */
+  /** Counts a connection that was closed without a response, because too many refusals were already in progress. */
   dropped(): void {
     this.limit.refuse()
   }

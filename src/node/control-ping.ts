@@ -64,7 +64,7 @@ export async function postReach({ node, body, signal }: ControlContext): Promise
       const question = { address: addresses[at]!, sequence: 1, bytes: 56, timeoutMs, signal }
       const result = await node.network.ping(question).catch((error: StackError) => {
         if (error.code === 'ERR_BAD_ADDRESS') throw error
-        // The outgoing queue is full.
+        // The outgoing queue is full: count the ping as unanswered.
         return { kind: 'timeout' } as const
       })
       answers[at] = result.kind === 'reply' ? result.milliseconds : null

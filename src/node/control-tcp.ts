@@ -66,8 +66,8 @@ async function connect(
   const { to, toPort, port, address, timeoutMs } = request
   const gone = new AbortController()
   const hangUp = (): void => gone.abort()
-  // Only reading reveals that the client has gone. It should send nothing before the response; if it does, the data is
-  // kept for later.
+  // Read from the socket to detect a client that leaves. Keep any data that the client sends early, before the
+  // response.
   const early: Buffer[] = []
   const onChunk = (chunk: Buffer): void => {
     early.push(chunk)
@@ -130,7 +130,7 @@ function announce(node: Node, socket: StreamSocket): number | null {
   }
   const timer = setTimeout(forget, UNTAKEN_MS)
   waiting.set(id, { socket, timer })
-  // The socket has no other error listener until it is accepted.
+  // Ignore errors for now: the socket has no other error listener until it is accepted.
   socket.on('error', () => {})
   return id
 }

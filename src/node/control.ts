@@ -103,8 +103,8 @@ export class ControlPort {
     this.captures.close()
     for (const socket of this.upgraded) socket.destroy()
     const closed = new Promise<void>(resolve => this.server.close(() => resolve()))
-    // The response to a shutdown request may still be in flight, so close only idle connections now and the rest when
-    // done.
+    // The response to a shutdown request may still be in flight, so close only idle connections now, and the rest
+    // within a second.
     this.server.closeIdleConnections()
     const late = setTimeout(() => this.server.closeAllConnections(), 1_000)
     await closed
@@ -117,7 +117,7 @@ export class ControlPort {
     const hangUp = (): void => gone.abort()
     response.on('close', hangUp)
     response.on('error', hangUp)
-    // A streaming response ends when its client is gone, and a client process that died shows up only as an end.
+    // Treat the socket's end as a hangup, to stop a streaming response: it is the only sign that a client process died.
     socket.on('end', hangUp)
     response.on('close', () => {
       socket.off('end', hangUp)
@@ -163,7 +163,7 @@ export class ControlPort {
       this.node.events.add('error', 'control.fault', String((error as Error).stack ?? error))
     if (response.destroyed) return
     if (error instanceof PortFull) response.setHeader('connection', 'close')
-    // A response that has begun can only be cut off, or report the error in its last line.
+    // Once the response has begun, its status cannot change, so report the error in its last line.
     if (response.headersSent) response.end(`${JSON.stringify(document)}\n`)
     else sendJson(response, status, document)
   }
@@ -173,7 +173,7 @@ export class ControlPort {
     this.upgraded.add(socket)
     this.connections.began(socket)
     socket.on('close', () => this.upgraded.delete(socket))
-    // No caller catches errors here: an exception outside `begin` would end the node.
+    // Do all the work inside `begin`: no caller catches errors here, so an exception outside it would end the node.
     const begin = async (): Promise<void> => {
       if (this.connections.isRefused(socket)) throw new PortFull()
       const url = urlOf(request)

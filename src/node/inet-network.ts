@@ -25,7 +25,10 @@ import type {
 } from './network.ts'
 import type { PartCounters } from './node-metrics.ts'
 
-/** Fraction of the fragment memory limit that eviction reduces usage to, and that one sender may use. */
+/**
+ * Fraction of the fragment memory limit. Eviction reduces usage to this level, and one sender may use at most this
+ * much.
+ */
 const REASSEMBLY_SHARE = 0.75
 
 export const inetNetwork: NetworkFactory = (runtime, config) => new InetNetwork(runtime, config)

@@ -1,4 +1,4 @@
-/** Packets from outside, put on a stream as if a neighbour there had sent them. */
+/** Injects packets from outside into a stream, as if a neighbouring module had sent them. */
 import { StackError } from '../base/errors.ts'
 import { canput, messageFrom, put, type Runtime } from '../streams/index.ts'
 import type { InjectRequest } from './control-requests.ts'
@@ -10,7 +10,7 @@ export interface Injected {
   readonly refused: number
 }
 
-/** @throws StackError `ERR_NOT_FOUND`, `ERR_PLUMBING` for an invalid joint */
+/** @throws StackError `ERR_NOT_FOUND`, `ERR_PLUMBING` for an invalid injection point */
 export function injectPackets(runtime: Runtime, request: InjectRequest): Injected {
   const { stream, module = 'head', direction, packets } = request
   const above = instanceBelow(findStream(runtime, stream), module)

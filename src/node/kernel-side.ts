@@ -56,8 +56,8 @@ export function setUpKernelSide(
 }
 
 /**
- * Adds a device to a bridge and pins the bridge's MAC address. Otherwise the bridge borrows its lowest port's address.
- * If that were a node's, it would change when the node ends, and other nodes would use the old one for half a minute.
+ * Adds a device to a bridge and pins the bridge's MAC address. An unpinned bridge borrows its lowest port's address, so
+ * the address would change when that port's node ends, and other nodes would use the old one for half a minute.
  */
 function joinBridge(control: LinkControl, device: string, bridge: string): void {
   const before = control.find(bridge)?.hardwareAddress
@@ -75,8 +75,8 @@ export function prefixOf(to: string, via: string | undefined): string {
 }
 
 /**
- * Another interface with the same subnet diverts the node's packets: the kernel uses the longest route, and the oldest
- * among equal ones. There is no error then, just no answer.
+ * Finds node addresses whose packets the kernel would silently send to another interface with the same subnet. The
+ * kernel uses the longest prefix, and the oldest route among equal ones.
  * @returns a sentence for each affected address of the node
  */
 export function takenAddresses(control: LinkControl, device: string, config: DeviceLinkConfig): string[] {

@@ -126,8 +126,8 @@ function deviceOptions(config: DeviceLinkConfig | EthernetLinkConfig) {
 }
 
 /**
- * Names that the guard of a dead node must not hold when this link opens: the link's place on a device, and the first
- * subnet of each family on the kernel's side, or else the link's first address.
+ * The names that this link claims from a dead node's guard when it opens: its place on a device, and the first
+ * kernel-side subnet of each family, or else the link's first address.
  */
 export function claimedNames(config: LinkConfig, node: string): { namespace: string; names: string[] } {
   if (config.driver === 'wire') return { namespace: '', names: [] }
@@ -182,12 +182,12 @@ function openEthernetLink(config: EthernetLinkConfig, { runtime, shim, node }: L
   if (shim === null) throw noShim('an Ethernet interface')
   const { device, namespace, options } = deviceOptions(config)
   const mac = config.mac ?? stableMac(namespace, device, node.name)
-  // A switch receives the frames for all hosts behind it.
+  // A switch sets no MAC address, since it receives the frames for all hosts behind it.
   const receives = node.kind === 'switch' ? options : { ...options, mac }
   const stream = Stream.open(runtime, 'ethernet', { name: config.name, options: receives })
   try {
     if (node.kind === 'host') pushEther(stream, config, mac, node.name)
-    // Goes below all other modules, so that they see whole frames.
+    // Insert "bypass" below all other modules, so that they see whole frames.
     if (config.memory !== undefined) stream.insert('bypass', config.memory, stream.bottom.next!)
   } catch (error) {
     stream.close()

@@ -55,16 +55,16 @@ export interface NodeLoopOptions {
 }
 
 /**
- * Polling time in µs: as long as a wake-up across cores takes, or a little longer. Polling that long costs at most
- * twice as much as the best choice in hindsight. A peer that answers thirty-two calls at once takes some 50 µs; see
+ * Polling time in µs: the time of a wake-up across cores, or a little more. Polling that long costs at most twice as
+ * much as the optimal choice between polling and sleeping. A peer takes about 50 µs to answer a batch of 32 calls; see
  * docs/benchmarks.md.
  */
 export const SPIN_US = 100
 /** Time after which the event loop gets its turn in any case, in µs. */
 const HOLD_US = 2_000
 /**
- * Procedures between two checks of the time. A device's procedure moves 64 packets, which can take milliseconds on a
- * busy machine: a whole run queue of them would hold the event loop for seconds.
+ * Procedures run between two checks of the time. One device procedure moves 64 packets, which can take milliseconds on
+ * a busy machine, so running the whole queue could block the event loop for seconds.
  */
 const TURN_BUDGET = 16
 
@@ -75,7 +75,10 @@ export class NodeLoop {
   readonly arenaId: number
   /** References that keep the program running; the device and deadlines never do. */
   readonly holds: ProgramHold
-  /** Called while the loop polls for the next packet. Each returns whether it has input, and has then enabled its queue. */
+  /**
+   * Extra pollers, called while the loop polls for the next packet. Each returns true if it found input and has enabled
+   * its queue.
+   */
   readonly pollers: Set<() => boolean>
   private readonly machine: Machine
   private readonly deadline: Deadline
@@ -83,7 +86,9 @@ export class NodeLoop {
   private held = 0
   /** `due`: a tick will start a turn. */
   private state: 'asleep' | 'due' | 'running' | 'closed' = 'asleep'
-  /** An immediate will start a turn. Those that programs have scheduled may not have run either. */
+  /**
+   * An immediate is pending that will start a turn. Until it runs, the programs' own immediates may also be pending.
+   */
   private scheduled = false
   /** Time until which a tick may start a turn, in µs. */
   private tickUntil = 0
@@ -168,7 +173,7 @@ export class NodeLoop {
     } finally {
       if (this.state === 'running') this.state = 'asleep'
     }
-    // ...and sleep. Work that is left continues after the pending events, and their answers leave with it.
+    // ...and sleep. Remaining work resumes after the pending events, so that their replies are sent together with it.
     if (!scheduler.idle) this.tickUntil = 0
     if (!scheduler.idle || (!polls && busyPoll.isWanted)) this.schedule()
     this.deadline.set()
@@ -182,9 +187,9 @@ export class NodeLoop {
   }
 
   /**
-   * Runs a turn and delivers its first event directly, which saves that event an immediate. Must be the last action of
-   * a callback of the event loop.
-   * @returns whether there was such an event
+   * Runs a turn and delivers its first event directly instead of through an immediate. Must be the last action of an
+   * event loop callback.
+   * @returns whether an event was delivered
    */
   private runAndDeliver(): boolean {
     const { scheduler } = this.runtime
@@ -225,12 +230,12 @@ export class NodeLoop {
     this.machine.nextTurn(turnCameOf, this)
   }
 
-  /** The immediate of {@link schedule}. For the event loop only. */
+  /** Called by the immediate that {@link schedule} sets. For the event loop only. */
   turnCame(): void {
     this.scheduled = false
     const { scheduler } = this.runtime
     if (!scheduler.idle || !this.busyPoll.isWanted || scheduler.programEvents > 0) this.run()
-    // Immediates of programs may wait behind this one: poll after them.
+    // Programs' immediates may be queued behind this one, so poll only after they have run.
     else this.machine.nextTurn(settledOf, this)
   }
 
@@ -238,7 +243,8 @@ export class NodeLoop {
   settled(): void {
     // A program has written again meanwhile.
     if (this.scheduled) this.run(false)
-    // The event loop reports devices before it runs the immediates that this event's handler schedules.
+    // After delivering an event, schedule an immediate: otherwise device events could overtake the immediates that its
+    // handler scheduled.
     else if (this.runAndDeliver()) this.schedule()
   }
 
@@ -267,7 +273,10 @@ export class NodeLoop {
 }
 
 const tickOf = (loop: NodeLoop): void => loop.tick()
-/** After a directly delivered event: the ticks that Node has queued behind the write must not wait for a poll. */
+/**
+ * The turn that follows a directly delivered event. It does not poll, which would delay the ticks that Node queued
+ * after the program's write.
+ */
 const answerOf = (loop: NodeLoop): void => loop.tick(false)
 const turnCameOf = (loop: NodeLoop): void => loop.turnCame()
 const settledOf = (loop: NodeLoop): void => loop.settled()

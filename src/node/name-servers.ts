@@ -5,7 +5,7 @@ import { SEARCH_MAX } from '../inet/wire/domain-names.ts'
 import type { NodeConfig } from './config.ts'
 import type { NodeLink } from './links.ts'
 
-/** Most name servers taken from links, so that a lookup ends. */
+/** Most name servers taken from links, to bound the time of a lookup. */
 const SERVERS_MAX = 8
 
 export function nameServersOf({ dns }: NodeConfig, links: Iterable<NodeLink>): NameServers {

@@ -16,7 +16,7 @@ export interface AttachOptions {
   readonly name: string
   /** Addresses with their prefix lengths. */
   readonly addresses: readonly string[]
-  /** Addresses that it accepts packets for while another node answers for them. */
+  /** Addresses for which the node accepts packets, while another node answers neighbour requests for them. */
   readonly silent?: readonly string[] | undefined
 }
 
@@ -103,7 +103,7 @@ export interface Network extends StreamNetwork {
   releaseAddress?(address: string): void
   /** For the node's guard: see `InetStack.mirrorTo`. */
   mirrorTo?: InetStack['mirrorTo']
-  /** Makes this network a load balancer in front of other nodes, once. */
+  /** Makes this network a load balancer in front of other nodes. Call it only once. */
   balance?(): Promise<PacketBalancer>
   /**
    * Starts echo, discard, chargen, files, iperf and rpcbind. Without this method the node starts them itself.

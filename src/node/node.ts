@@ -125,13 +125,13 @@ export class Node {
   /** Queries the name servers from the configuration, or those that the links have learned. */
   private readonly resolver = new DnsResolver(this, () => nameServersOf(this.config, this.open.values()))
   private port: IpcPort | null = null
-  /** Null where the node can have no devices. */
+  /** The guard process, which resets connections if the node dies. Null if the node cannot have devices. */
   private guard: NodeGuard | null = null
   private kernel: KernelServices | null = null
   private started = false
   private closing: Promise<CloseReport> | null = null
   private readonly delivered: () => void
-  /** Bounds the wait for peers of connections that the program leaves open when it exits. */
+  /** Limits how long an exiting program waits for the peers of its open connections. */
   private patience: LeaveDeadline | null = null
 
   private constructor(config: NodeConfig, options: NodeOptions) {
@@ -182,7 +182,7 @@ export class Node {
   private async setUp({ directory, signal }: NodeOptions): Promise<void> {
     const { config, runtime } = this
     const { shim } = this.loop
-    // The shim binary in build/ may be older than the sources.
+    // Check for `abstractListen`, which an outdated shim binary in build/ lacks.
     if (shim?.abstractListen !== undefined && this.network.mirrorTo !== undefined)
       this.guard = new (await import('./guard/node-guard.ts')).NodeGuard(this, shim)
     for (const link of await this.own.setUp(config, directory)) this.addLink(link)
@@ -196,7 +196,7 @@ export class Node {
     }
     await this.services.start(config.services, resolve(directory ?? '.'), signal)
     await this.kernel?.opened(this.services.find)
-    // The far end of a wire notices this end in the next turn of its loop; only then is the path to it up.
+    // Wait one turn: the far end of a wire notices this end only then, and the path is not up before that.
     await turnOf(this.machine)
     if (config.ipc !== undefined) this.port = await this.openPort(config.ipc)
     this.started = true
@@ -412,8 +412,8 @@ export class Node {
   }
 
   /**
-   * Checked before the process exits. Closed connections finish by themselves; open ones delay the exit as long as
-   * their peers accept data.
+   * Whether the process must delay its exit. Closed connections finish by themselves; open ones delay the exit as long
+   * as their peers accept data.
    */
   private isDelivering(): boolean {
     if (this.network.isDelivering?.()) return true
@@ -423,7 +423,7 @@ export class Node {
     return this.patience?.waits(left) === true
   }
 
-  /** Amount that programs have written and ended but that is not delivered yet; 0 once all links have hung up. */
+  /** Amount of data on closed connections that is not delivered yet; 0 once all links have hung up. */
   private owes(): number {
     const links = [...this.open.values()]
     if (links.length > 0 && links.every(({ stream }) => stream.poll().hangup)) return 0

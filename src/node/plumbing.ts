@@ -177,14 +177,14 @@ export function insertModule(
   mustHaveStayed(target, module, before)
 }
 
-/** The registry also holds drivers and multiplexors, which cannot be pushed: only modules are suggested. */
+/** Throws for an unknown module name. The hint suggests only pushable modules, not drivers or multiplexors. */
 function mustBePushable(runtime: Runtime, module: string): void {
   const names = pushableModules(runtime)
   if (names.includes(module) || runtime.registry.names().includes(module)) return
   throw new StackError('ERR_NOT_FOUND', `no module named "${module}"`, { hint: didYouMean(module, names) })
 }
 
-/** Throws if a module just pushed is already gone: it may get a message at once, throw, and be removed. */
+/** Throws if a module that was just pushed is already gone, because it threw on its first message and was removed. */
 function mustHaveStayed(target: Stream, module: string, before: number): void {
   if (target.modules.length > before) return
   throw new StackError('ERR_MODULE_FAULT', `${module} threw at its first message, and was taken off`, {
@@ -241,8 +241,8 @@ interface Asker {
 }
 
 /**
- * A module pushed for the duration of one request. A linked stream has no head to send the request from, and the
- * multiplexor above does not expect our replies.
+ * A temporary module that sends one request and catches its reply. It is needed because a linked stream has no head to
+ * send from, and the multiplexor above does not expect the reply.
  */
 function askerModule(asker: Asker, id: number): ModuleInfo<Asker> {
   return {
@@ -299,7 +299,7 @@ export async function requestOf(
   const answered = new Promise<unknown>((resolve, reject) => {
     asker.answer = ({ error, value }) => (error === null ? resolve(value) : reject(error))
   })
-  // If sending the request fails, this promise is never awaited.
+  // Avoid an unhandled rejection: if sending the request fails, this promise is never awaited.
   answered.catch(() => {})
   const late = new Timer(() => {
     const error = new StackError('ERR_TIMED_OUT', `no module answered the request "${command}"`)

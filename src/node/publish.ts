@@ -33,8 +33,9 @@ export function forwardConnections(server: Server, target: () => Node | null, po
 }
 
 /**
- * Returns the address that serves a node's port: that of the farm the node balances on that port, else the node's own,
- * which also reaches wildcard listeners. Skips direct-return farms, which do not reply to their balancer.
+ * The address to forward a port to: the virtual address if the node balances a farm on that port, else the node's own
+ * address, which also reaches wildcard listeners. Skips direct-return farms, whose backends do not reply to the
+ * balancer.
  */
 export function publishedHost(node: Pick<Node, 'config' | 'network'>, port: number): string {
   const { balancer } = node.config.services

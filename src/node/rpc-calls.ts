@@ -113,7 +113,7 @@ export async function rpcCalls(
   }
 }
 
-/** Adds to a "connection refused" error which server refused. */
+/** Adds the server that refused to a "connection refused" error. */
 function withPlace(error: unknown, { address, port, transport, program }: RpcCallsRequest): unknown {
   if (!(error instanceof StackError) || error.code !== 'ERR_CONN_REFUSED') return error
   const explained = (message: string, hint: string) =>
@@ -178,7 +178,8 @@ function rawProcedure(request: RpcCallsRequest): RpcProcedure<Uint8Array, Uint8A
     program,
     version,
     procedure,
-    // The procedure's effect is unknown, so it is resent only where the transport works by retransmission.
+    // Assume that only the NULL procedure is idempotent. Other calls are resent only by a transport that relies on
+    // retransmission.
     isIdempotent: procedure === 0,
     argument: {
       encode: (xdr, bytes) => xdr.putOpaqueFixed('args', bytes, bytes.length),

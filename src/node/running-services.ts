@@ -98,7 +98,7 @@ export class RunningServices {
   async close(): Promise<void> {
     for (const { name, running } of this.lastFirst())
       try {
-        // The clients end their sessions, which may be in the node's own store.
+        // Close the store clients first: they end their sessions, which may be in the node's own store.
         if (name === 'store') await this.closeStores()
         await running.close?.()
       } catch (error) {

@@ -29,10 +29,10 @@ export function knownKeys(schema: unknown, path: KeyPath): string[] {
 const takesKey = (schema: unknown, path: KeyPath, key: string): boolean =>
   formsAt(schema, path).some(({ type, entries }) => type === 'record' || Object.hasOwn(entries ?? {}, key))
 
-/** A key that is a sibling of the key it probably belongs under. */
+/** A key that was written beside its intended parent instead of under it. */
 export interface Misplaced {
   readonly path: KeyPath
-  /** The empty preceding key that it probably belongs under. */
+  /** The intended parent: a preceding key with an empty value. */
   readonly below: string
 }
 

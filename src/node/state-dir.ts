@@ -7,9 +7,7 @@ import { isListening } from '../host/socket-file.ts'
 import { didYouMean } from './did-you-mean.ts'
 
 const SOCKET_SUFFIX = '.sock'
-/**
- * File suffix of the ports for programs in other processes, where the configuration enables a port without naming it.
- */
+/** File suffix of a node's IPC socket, if the configuration enables the port without giving a path. */
 export const PORT_SUFFIX = '.ipc'
 
 /** Age at which an unanswered socket file is stale, in ms. A starting node briefly has the file before it listens. */

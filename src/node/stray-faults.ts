@@ -42,8 +42,8 @@ export function blameModules(error: unknown, isRejection: boolean): boolean {
   const named = [...loaded].filter(({ names }) =>
     names.some(name => frames.some(frame => frame.includes(`${name}:`))),
   )
-  // A call into Node that is not awaited leaves no trace of its caller. Putnext awaits its own calls, so a module made
-  // this one.
+  // A rejected Node call that was not awaited has no caller in its stack trace. Putnext awaits its own calls, so
+  // suspect all modules.
   const suspects = named.length === 0 && isRejection && frames.every(isNodes) ? [...loaded] : named
   const isSure = new Set(suspects.map(({ names }) => names[0])).size === 1
   for (const runtime of new Set(suspects.map(suspect => suspect.runtime))) {

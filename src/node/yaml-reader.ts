@@ -104,7 +104,7 @@ export class ConfigFile {
           (last && atKey) || valueNode?.range == null || isMap(valueNode) ? keyOffset : valueNode.range[0]
         node = valueNode
       } else if (isSeq(node)) {
-        // A list of names may stand for a mapping.
+        // A list of names may be shorthand for a mapping, so also look the key up as an item.
         node = node.items[Number(key)] ?? node.items.find(item => isScalar(item) && item.value === key)
         if (node === undefined) break
         offset = (node as Node).range?.[0] ?? offset
@@ -210,7 +210,8 @@ function meantForm(issue: v.BaseIssue<unknown>): readonly v.BaseIssue<unknown>[]
   if (isList || inner.some(one => depth(one) === 0 && one.type === 'array')) return inside
   const [nearest] = inside.sort((a, b) => depth(b) - depth(a) || Number(isOfKey(a)) - Number(isOfKey(b)))
   if (nearest === undefined) return []
-  // Every mapping allowed here lacks its key. Prefer the schema's own message, if any, which names all those keys.
+  // If the value lacks a required key for every allowed form, prefer the schema's own message, if any, which names all
+  // those keys.
   const isUnclear = isOfKey(nearest) && inside.filter(isMissing).length > 1
   return isUnclear && !isStandard(issue) ? [] : [nearest]
 }
@@ -242,7 +243,7 @@ export function messageOf(issue: v.BaseIssue<unknown>, path: ConfigPath, schema:
   return tooManyText(issue) ?? rangeText(issue) ?? issue.message
 }
 
-/** Renames valibot's types, but not quoted values. */
+/** Replaces valibot's type names with YAML terms ("a mapping", "a list"), except inside quoted values. */
 const inYamlWords = (types: string): string =>
   types.replace(/".*"|Object|Array/gs, word =>
     word === 'Object' ? 'a mapping' : word === 'Array' ? 'a list' : word,

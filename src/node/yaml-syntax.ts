@@ -43,7 +43,8 @@ class BoundedParser extends Parser {
 }
 
 /**
- * Duplicate keys are left to the code that reads the values: the YAML parser would compare each key with all others.
+ * Parses YAML without checking for duplicate keys, which is quadratic in the parser. The code that reads the values
+ * checks them.
  */
 export function parseYaml(text: string): YamlSyntax {
   const lines = new LineCounter()
@@ -132,7 +133,7 @@ const UNSEEN: readonly (readonly [RegExp, string])[] = [
 const LINK_WITH_SETTINGS =
   /^ *- +([^\s#]+?) *-- *([^\s#]+) *(?:#.*)?(?=\r?\n(?: *(?:#.*)?\r?\n)* +(impair|modules|mtu):)/gm
 
-/** The YAML parser reports where it failed, which may be several lines after the cause. */
+/** Finds likely causes of syntax errors. The parser reports only where it failed, which may be several lines later. */
 function likelyCauses(text: string): YamlFault[] {
   const unseen = UNSEEN.flatMap(([pattern, message]) => {
     const match = pattern.exec(text)
@@ -146,8 +147,8 @@ function likelyCauses(text: string): YamlFault[] {
 }
 
 /**
- * Merges known causes with the parser's faults. If the parser also failed on a cause's line, drops its faults from
- * there on: they stem from the same mistake.
+ * Merges known causes with the parser's faults. If the parser also failed on a cause's line, drops the parser's faults
+ * from that line on, since they stem from the same mistake.
  */
 function withCauses(
   causes: readonly YamlFault[],

@@ -23,7 +23,7 @@ import { DEPTH_MAX, PROBLEMS_MAX, type YamlFault } from './yaml-syntax.ts'
 /** Prefix of keys that are left out everywhere: users keep comments and anchors under them. */
 const EXTENSION_PREFIX = 'x-'
 
-/** Most values that the aliases of a file may stand for together. Settings shared by 256 nodes are a few thousand. */
+/** Most values that all aliases in a file may expand to. Settings shared by 256 nodes need a few thousand. */
 const REPEATED_MAX = 250_000
 
 type Report = (at: number, message: string) => void
@@ -38,7 +38,7 @@ export function readValues(parsed: Document): {
   const report: Report = (offset, message) => {
     if (faults.length < PROBLEMS_MAX) faults.push({ offset, message })
   }
-  // The original keeps its aliases, so that later messages point to where a value is used.
+  // Work on a copy: the original keeps its aliases, so that later messages point to where a value is used.
   const document = parsed.clone()
   for (const node of replaceAliases(document, report))
     if (isMap(node)) checkKeys(node, report)
@@ -50,7 +50,7 @@ export function readValues(parsed: Document): {
   return { value: document.toJS({ reviver }), faults }
 }
 
-/** Puts in place of each alias the node that it names. @returns each node once */
+/** Replaces each alias with the node that it names. @returns the set of all nodes */
 function replaceAliases(document: Document, report: Report): Set<Node> {
   const nodes = new Set<Node>()
   const anchors = new Map<string, Node>()

@@ -1,7 +1,7 @@
 /**
- * Replies to calls that stepped aside. An event that many calls wait for completes them all at once, and each reply
- * holds a block until its client has read it. So these replies are held back while blocks are scarce; there is at most
- * one for each call.
+ * Replies to "aside" calls, whose procedures block by design. One event may complete many such calls at once, and each
+ * reply holds a block until its client reads it. So these replies, at most one per call, are held back while blocks are
+ * scarce.
  */
 import { after, milliseconds } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'

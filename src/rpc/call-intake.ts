@@ -129,9 +129,8 @@ export class CallIntake {
   }
 
   /**
-   * Handles a call received over a connection. A connection delivers each call once, so a duplicate arrives on another
-   * connection, from any port of the same address. The peer does not retransmit while it waits, so no call is dropped
-   * here.
+   * Handles a call received over a connection. A duplicate can come only on another connection, from any port of the
+   * same address. No call is dropped here, because the peer would not retransmit it.
    */
   private takeOfStream(from: CallChannel, body: Mblk, size: number, entry: ServerEntry, now: number): void {
     const { header, cache } = this
@@ -249,8 +248,8 @@ export class CallIntake {
   }
 
   /**
-   * Longest time a call may wait, in µs. In a queue that never empties, the head has always waited this long. If that
-   * were the caller's whole timeout, every started call would finish too late, and no refusal would arrive in time.
+   * Longest time that a call may wait in the queue, in µs: half of the caller's remaining time, if known. Under
+   * overload every call waits this long, so with the whole timeout, neither replies nor refusals would arrive in time.
    */
   private patience(call: ServerCall, now: number): number {
     return this.auth.session === null ? UNSAID_WAIT_US : (call.deadlineAt - now) / 2

@@ -75,7 +75,7 @@ export class ClientCall extends CallSlot {
   epoch = NO_EPOCH
   /** Whether the call was encoded under a session, which makes the server keep its reply. */
   inSession = false
-  /** The xid that its header gives as the client's oldest call, if the header has one. */
+  /** The xid that this call's header reports as the client's oldest outstanding call, if the header has that field. */
   oldestSaid = 0
   /** Whether this call is a session request. */
   asksForSession = false

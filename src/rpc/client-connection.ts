@@ -46,7 +46,7 @@ export class ClientConnection {
   private readonly timer: Timer
   private state: State = 'down'
   private backOffUs = 0
-  /** Number of the current attempt: a channel that an earlier attempt delivers late is closed. */
+  /** Number of the current attempt to open a channel. A channel that arrives late from an earlier attempt is closed. */
   private attempt = 0
 
   constructor(runtime: Runtime, source: ChannelSource, settings: ClientSettings, owner: ConnectionOwner) {

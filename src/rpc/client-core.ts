@@ -13,7 +13,7 @@ export const FREE = 0
 export const WAITING = 1
 export const SENT = 2
 
-/** Maximum calls per client that step aside (see {@link CallSlot.isAside}). Each uses about 1 KiB. */
+/** Maximum calls per client whose procedures block by design (see {@link CallSlot.isAside}). Each uses about 1 KiB. */
 export const ASIDE_MAX = 131_072
 
 /** Reusable slot for one call. Times are microseconds on the runtime's clock. */
@@ -114,7 +114,7 @@ export class ClientCore<C extends CallSlot> {
   private readonly spare: C[] = []
   private nextXid: number
   private readonly firstXid: number
-  /** Number of calls that step aside: in total, and already sent. */
+  /** Number of calls with {@link CallSlot.isAside} set: in total, and already sent. */
   private aside = 0
   private asideSent = 0
 

@@ -27,8 +27,8 @@ import { AUTH_ERROR, AUTH_REJECTEDCRED, MSG_DENIED } from './status.ts'
 import type { XdrDecoderOptions } from './xdr/index.ts'
 
 /**
- * Most session rejections per call: if a server issues sessions but recognizes none, the call then fails with its
- * answer.
+ * Maximum session rejections per call, after which it fails with the server's answer. Guards against a server that
+ * issues sessions but recognizes none.
  */
 const REJECTIONS_MAX = 4
 
@@ -91,7 +91,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   /** Submits a call that has been started and encoded. */
   submit(): void {
     if (this.sender.isEncoding) return
-    // The call that was just begun is the only one.
+    // If no other call is outstanding, a UDP client may have been idle so long that its session needs renewing.
     if (!this.isStream && this.core.outstanding === 1) this.session.renewAfterSilence(this.runtime.recent[0]!)
     this.flowOn()
   }
@@ -167,7 +167,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     if (error.code !== 'ERR_CONN_REFUSED' || this.isStream) return
     if (this.isLookedUp) return this.connection.renew(error)
     if (this.settings.persistent) return
-    // No server is listening. If only one datagram was sent, no server can have received the call earlier.
+    // No server is listening. If the only call in flight was sent just once, it cannot have run, so fail it as refused.
     const only = this.core.inFlight === 1 ? this.core.firstSent() : null
     if (only?.transmissions === 1)
       this.fail(only, refused(error.code, only.procedure.name, error.message, error))
@@ -299,7 +299,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   private timeIsUp(now: Instant): void {
     this.core.due(now, this)
     this.sender.tryMemoryAgain()
-    // There is memory again, or calls that held up the window are gone.
+    // Retry the waiting calls: memory may be free again, or expired calls may have made room in the window.
     if (this.core.waiting > 0) this.flowOn()
     else this.setTimer()
   }

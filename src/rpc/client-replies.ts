@@ -8,7 +8,7 @@ import type { ClientCore } from './client-core.ts'
 import { type ReplyFault, ReplyHeader, readReply } from './message.ts'
 import { XdrDecoder, type XdrDecoderOptions } from './xdr/index.ts'
 
-/** Receives each outstanding call for which a reply arrived; each method ends the call or has it resent. */
+/** Receives each outstanding call whose reply has arrived. Each method either ends the call or resends it. */
 export interface ReplySink {
   results(call: ClientCall, value: unknown, verifier: OpaqueAuth): void
   /** The reply reports success, but its result cannot be decoded. */
@@ -67,7 +67,7 @@ export class ReplyReader {
       value = call.procedure.result.decode(decoder)
       if (decoder.leave() > 0) this.counters['results-longer']++
     } catch (error) {
-      // Aborting frees the views created so far.
+      // `abort` frees the `XdrOpaque` values decoded so far.
       decoder.abort()
       freemsg(mp)
       this.counters['results-undecodable']++

@@ -51,7 +51,7 @@ export class ClientSender {
   private blocked = false
   /** No block was available; sending is retried when the timer fires. */
   private isShort = false
-  /** The latest session request. Its slot may since have been reused for an ordinary call. */
+  /** The call that last requested a session. Call objects are pooled, so it may now be an ordinary call. */
   private asking: ClientCall | null = null
 
   /** @param failed - ends a call that cannot be sent */
@@ -125,7 +125,7 @@ export class ClientSender {
     this.blocked = false
   }
 
-  /** Retries after the delay, since there is no notification when memory is available. */
+  /** Ends a pause caused by lack of memory. Called from the timer, since freeing memory sends no notification. */
   tryMemoryAgain(): void {
     if (this.isShort) this.blocked = false
     this.isShort = false
@@ -223,7 +223,7 @@ export class ClientSender {
     if (call.asksForSession || (call.transmissions > 0 && !call.procedure.isIdempotent)) return
     const { session, core } = this
     const now = this.runtime.recent[0]!
-    // If the window moved while the call waited, its header must say so: the server decides by the header.
+    // If the xid window moved while the call waited, rewrite the header: the server reads the window from it.
     const isBeyond = ((call.xid - call.oldestSaid) | 0) >= session.windowCalls
     const isStale = call.inSession && (isBeyond || now - call.beganAt > STALE_US)
     if (call.epoch === session.epoch && !isStale) return
@@ -239,7 +239,10 @@ export class ClientSender {
     return false
   }
 
-  /** @param error - the channel is going down, which its `onClosed` will report; or no block was left */
+  /**
+   * Handles a failed send.
+   * @param error - the channel is going down (its `onClosed` will report that), or no block was left
+   */
   private notSent(call: ClientCall, again: boolean, error: unknown): boolean {
     if (!(error instanceof StackError)) throw error
     if (error.code === 'ERR_NO_BUFFERS') return this.outOfMemory()

@@ -118,9 +118,8 @@ export class RpcClientSession {
   }
 
   /**
-   * Called before a call on a UDP client with no calls outstanding. A call that the server rejects for an unknown
-   * session may still have run, because the network may have duplicated it. So a client that was idle for long asks for
-   * a session first.
+   * Marks the session for renewal after a long idle time. Called before a UDP call when none is outstanding. A call
+   * rejected for an unknown session may still have run, because the network may have duplicated it.
    * @param now - microseconds
    */
   renewAfterSilence(now: number): void {

@@ -1,4 +1,4 @@
-/** Where a client's channels come from: TCP or UDP to an address, the port given or looked up. */
+/** Opens a client's TCP or UDP channels to an address. The port is either given or looked up. */
 import { parseAddress } from '../base/address.ts'
 import { StackError } from '../base/errors.ts'
 import type { SocketHost } from '../socket/host.ts'

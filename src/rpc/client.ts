@@ -35,7 +35,7 @@ export class RpcClient implements RpcCaller {
   private readonly engine: ClientEngine
   private readonly settings: ClientSettings
   private readonly host: SocketHost
-  /** Expected location of the server, if known. */
+  /** The server's expected address, for error messages; empty if unknown. */
   private readonly place: string
   private holdsRef = false
 
@@ -217,8 +217,8 @@ export class RpcClient implements RpcCaller {
 const NO_OPTIONS: RpcCallOptions = {}
 
 /**
- * The executor is a closure because it gets inlined: 10% cheaper than a shared executor that stores the functions in
- * variables.
+ * Creates a call's promise. The executor is a closure because that gets inlined: 10% cheaper than a shared executor
+ * that stores `resolve` and `reject` in variables.
  */
 function promiseOf<R>(call: ClientCall): Promise<R> {
   return new Promise<R>((resolve, reject) => {

@@ -47,7 +47,7 @@ export class CachedCall implements KeptCall {
 class CachedPeer {
   readonly name: string
   calls = 0
-  /** Its calls that have ended, in the order in which they ended. */
+  /** This peer's ended calls, in the order in which they ended. */
   readonly ended = new Set<CachedCall>()
   readonly order = new XidOrder()
   /** Lower edge of the window: calls at or below it are dropped until {@link floorUntil}. */
@@ -82,7 +82,7 @@ export class XidOrder {
     return this.kind === 'known' && this.ups >= SURE_CALLS
   }
 
-  /** Where an xid is in the peer's order. */
+  /** Returns an xid's position in the peer's sequence, undoing any byte swap. */
   place(xid: number): number {
     return this.isSwapped ? swap32(xid) : xid
   }
@@ -179,7 +179,7 @@ export class DuplicateCache {
     if (from !== undefined && this.isBelowFloor(from, xid, now)) return 'stale'
     if (!this.hasRoom() && !this.makeRoom(from)) return 'beyond'
     if (from === undefined && this.peers.size >= 2 * this.limits.maxCalls) return 'beyond'
-    // Making room may have raised this peer's floor above the call.
+    // Check again: making room may have raised this peer's floor (the lower edge of its window) above this xid.
     const caller = this.peers.get(peer) ?? this.addPeer(peer)
     if (this.isBelowFloor(caller, xid, now)) return this.release(caller, now)
     caller.order.see(xid)
@@ -277,15 +277,15 @@ export class DuplicateCache {
   }
 
   /**
-   * Forgets a peer that has no state left to keep.
-   * @returns `stale`, for callers of this method that drop the peer's call
+   * Forgets a peer if it has no state left to keep.
+   * @returns always `stale`, the verdict for dropping the peer's call
    */
   private release(peer: CachedPeer, now: number): 'stale' {
     if (peer.calls === 0 && !(peer.hasFloor && peer.floorUntil > now)) this.peers.delete(peer.name)
     return 'stale'
   }
 
-  /** Expires peers that are kept only for their floor; there are at most as many as calls can be cached. */
+  /** Expires peers that have no calls and are kept only for their `floor`. There are at most `maxCalls` such peers. */
   private expirePeers(now: number): number | null {
     let next: number | null = null
     for (const peer of this.peers.values()) {
@@ -312,8 +312,8 @@ export class DuplicateCache {
   }
 
   /**
-   * Evicts calls from the caller's own window first, so that other peers' calls cannot lock it out; else the oldest
-   * calls of any peer whose calls form a window.
+   * Evicts one of this peer's own calls first, so that other peers cannot lock it out. Otherwise evicts the oldest
+   * calls of any peer whose xids increase.
    */
   private makeRoom(from: CachedPeer | undefined): boolean {
     if (from?.order.isSure && this.makeRoomIn(from.ended)) return true

@@ -3,7 +3,7 @@
  * procedure. Peers control how often a handler throws, so more warnings would let them flood the log.
  */
 
-/** Most procedures that get a warning. */
+/** Maximum number of procedures for which a warning is emitted. */
 const REPORTED_MAX = 64
 
 /** @returns a default `onError` for a server */

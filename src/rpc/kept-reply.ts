@@ -24,9 +24,8 @@ export interface KeptCall {
 }
 
 /**
- * Memory that all kept replies may hold, in bytes of the blocks that they pin. With holders, half of it is first come,
- * first served, and the other half is divided among the holders, so that one holder's replies cannot crowd out all
- * others.
+ * Memory budget for all kept replies, in bytes of the blocks they pin. If there are holders (sessions), half is first
+ * come, first served, and half is divided among the holders, so that no holder can crowd out all others.
  */
 export class ReplyBudget {
   /** Bytes that may be held beyond the holders' own shares. */
@@ -65,8 +64,8 @@ export function replyBytes(mp: BorrowedMblk): number {
 const LOOSE_RATIO = 4
 
 /**
- * Returns a reply in the form to keep: a view, or a compact copy (counted under `stack`) if its blocks are much larger
- * than its data. A reply is kept for minutes, and a few kilobytes could pin a 64 KiB block.
+ * Returns the reply to keep: a `dupmsg` reference, or a compact copy (counted under `stack`) if its blocks are much
+ * larger than its data. A reply is kept for minutes, and a few kilobytes could pin a 64 KiB block.
  * @param reply - borrowed
  * @returns owned; null if no view or block is available
  */

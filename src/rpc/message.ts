@@ -1,9 +1,8 @@
 /**
- * The headers of calls and replies (RFC 5531 §9), which precede arguments and results in the same message: the same
- * decoder or encoder continues after the header.
- *
- * Bad input from a peer never throws here: it yields a named fault, for a counter, and the fault identifies the reply
- * if the RFC defines one.
+ * The headers of calls and replies (RFC 5531 §9). Arguments or results follow in the same message, and use the same
+ * decoder or encoder.
+ * Bad input from a peer never throws here. It yields a named fault, which is counted and selects the error reply, if
+ * the RFC defines one.
  */
 import { AUTH_MAX_BYTES, AUTH_NONE, NO_AUTH, type OpaqueAuth } from './auth.ts'
 import {
@@ -79,7 +78,7 @@ export class ReplyHeader {
   reply = MSG_ACCEPTED
   /** The verifier of an accepted reply. */
   verifier: OpaqueAuth = NO_AUTH
-  /** The `accept_stat` or the `reject_stat`, whichever {@link reply} says. */
+  /** The `accept_stat` if {@link reply} is `MSG_ACCEPTED`, otherwise the `reject_stat`. */
   status = SUCCESS
   /** The reason for an AUTH_ERROR. */
   authStatus = AUTH_OK
@@ -121,10 +120,10 @@ export function readCall(xdr: XdrDecoder, call: CallHeader): CallFault | null {
 }
 
 /**
- * Reads the header of a reply; results come next if it {@link ReplyHeader.isSuccess}.
+ * Reads the header of a reply. Results follow if {@link ReplyHeader.isSuccess} is true.
  * @param xdr - started with the message
  * @param reply - filled as far as the message goes
- * @returns null, or what is wrong
+ * @returns null, or the fault
  */
 export function readReply(xdr: XdrDecoder, reply: ReplyHeader): ReplyFault | null {
   reply.hasXid = xdr.left >= 4

@@ -73,7 +73,7 @@ const MISFIT = 'nothing was sent: the argument does not match the interface file
 const ASK =
   'it may have run: ask the server for the state before calling again, mark the procedure @idempotent, or connect with atMostOnce and a longer timeoutMs'
 
-/** Explanation and hint for each way in which a server's bytes can fail to be acceptable records. */
+/** Explanation and hint for each record-marking fault in a server's replies. */
 const RECORD_MEANING: Readonly<Record<RecordFault, readonly [why: string, hint: string]>> = {
   'record-long': [
     'the record is too long',
@@ -123,7 +123,7 @@ function hintOf(code: ErrorCode, cause: unknown): string {
   return cause instanceof StackError && cause.code === 'ERR_CONN_REFUSED' ? NOBODY : AGAIN
 }
 
-/** The fault for which rpcmod ended a connection: its error message has it after the module's name. */
+/** Returns the record fault that made rpcmod end a connection, parsed from the error message `rpcmod: FAULT`. */
 function recordFault(cause: unknown): RecordFault | null {
   if (!(cause instanceof StackError) || cause.code !== 'ERR_PROTOCOL') return null
   return RECORD_FAULTS.find(fault => cause.message === `rpcmod: ${fault}`) ?? null

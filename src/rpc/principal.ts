@@ -6,7 +6,7 @@ import type { SysCredentials } from './auth.ts'
  * just the caller's claim.
  */
 export interface RpcPrincipal {
-  /** Flavor of the credentials it came from; for a session, of those that requested the session. */
+  /** Flavor of the call's credentials. In a session, the flavor of the credentials that requested the session. */
   readonly flavor: number
   /** The AUTH_SYS credentials; null for other flavors. */
   readonly sys: SysCredentials | null

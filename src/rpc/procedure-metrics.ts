@@ -28,8 +28,9 @@ export class LatencyHistogram {
   }
 
   /**
+   * Returns a quantile of the recorded durations.
    * @param share - 0.5 for the median, 0.99 for the 99th percentile
-   * @returns microseconds that this share of all durations did not exceed, at most an eighth too large; 0 if there is none
+   * @returns the duration in µs, at most an eighth too large; 0 if nothing was recorded
    */
   quantile(share: number): number {
     const wanted = Math.max(1, Math.ceil(share * this.count))

@@ -1,10 +1,10 @@
 /**
- * Record marking (RFC 5531 §11): delimits messages on a byte stream. Each fragment starts with a word that holds its
- * length, with the highest bit set on a record's last fragment.
- *
- * Data is not copied: a record is returned in the blocks it arrived in, without the marks. One exception bounds memory
- * by the record's size, whatever a peer does. Loose pieces, which pin far more memory than their length, may together
- * hold {@link RecordSplitter.looseMax} for the unfinished record; further ones are copied (counted under `stack`).
+ * Record marking (RFC 5531 §11): delimits messages on a byte stream. Each fragment starts with a mark: a word that
+ * holds its length, with the highest bit set on a record's last fragment.
+ * Data is not copied: a record is returned in the blocks it arrived in, without the marks. The exception is "loose"
+ * pieces, which pin far more memory than their length. Those of an unfinished record may pin
+ * {@link RecordSplitter.looseMax} bytes in total; further ones are copied (counted under `stack`). So memory use is
+ * bounded by the record's size, whatever a peer does.
  */
 import { assert } from '../base/assert.ts'
 import { i32, putI32 } from '../base/bytes.ts'
@@ -19,7 +19,7 @@ const LAST_FRAGMENT = 0x8000_0000
 const LENGTH_MASK = 0x7fff_ffff
 /** A piece is loose if its block is at least this many times the piece's size. */
 const LOOSE_RATIO = 4
-/** Bytes that the loose pieces of one unfinished record may always hold. */
+/** Bytes that an unfinished record's loose pieces (small pieces of large blocks) may always pin. */
 export const LOOSE_BYTES = 256 * 1024
 /**
  * Limit on loose bytes when memory is plentiful. Covers the pieces that arrive while a sender's congestion window
@@ -28,8 +28,8 @@ export const LOOSE_BYTES = 256 * 1024
 export const LOOSE_BYTES_AMPLE = 4 * 1024 * 1024
 
 /**
- * Maximum small pieces of an unfinished record held in foreign memory, such as that from kernel sockets. The number of
- * live foreign blocks is limited across all connections, however small they are.
+ * Maximum small pieces that an unfinished record may keep in foreign (non-arena) memory, such as kernel socket buffers.
+ * All connections share a limit on the number of foreign blocks, whatever their size.
  */
 export const FOREIGN_PIECES = 8
 
@@ -39,7 +39,7 @@ export const RECORD_FAULTS = [
   'record-long',
   /** More fragments than a record may have. */
   'record-fragments',
-  /** An empty fragment, other than the last of a non-empty record. Such fragments could continue forever. */
+  /** An empty fragment that does not end a non-empty record. A peer could send such fragments forever. */
   'record-empty',
   /** No view or block is available to continue. */
   'record-no-buffers',
@@ -67,8 +67,8 @@ export class RecordSplitter {
   fragments = 0
   readonly limits: Required<RecordLimits>
   /**
-   * Bytes that the loose pieces of the unfinished record may hold. Set by the caller, which knows about the other
-   * streams.
+   * Bytes that the unfinished record's loose pieces (small pieces of large blocks) may pin. Set by the caller, which
+   * knows what the other streams use.
    */
   looseMax = LOOSE_BYTES
   private readonly maxRecordBytes: number
@@ -107,7 +107,7 @@ export class RecordSplitter {
     else linkb(this.input, mp)
   }
 
-  /** @returns an owned record without its marks, of one byte at least; null if none is complete, or on a {@link fault} */
+  /** @returns an owned, non-empty record without its marks; null if no record is complete, or on a {@link fault} */
   next(): Mblk | null {
     for (;;) {
       const bp = this.input
@@ -175,7 +175,7 @@ export class RecordSplitter {
     return null
   }
 
-  /** Moves the first block's part of the fragment to the record. @returns false if out of memory */
+  /** Moves the fragment bytes in the first input block to the record. @returns false if out of memory */
   private takePiece(bp: Mblk): boolean {
     const have = bp.wptr - bp.rptr
     const part = Math.min(have, this.fragmentLeft)

@@ -1,9 +1,8 @@
 /**
- * A checksum that distinguishes requests with the same number. It is no defence against an attacker, who could forge
- * calls without a collision.
- *
- * All bytes go into an Internet checksum, computed by the memory's own fast routine; the first bytes, where most
- * requests differ, go into another 32 bits.
+ * A checksum that distinguishes requests with the same xid. It is no defence against an attacker, who could forge calls
+ * without a collision.
+ * An Internet checksum covers all bytes, using the memory's own fast routine. A 32-bit hash also covers the first
+ * bytes, where most requests differ.
  */
 import type { BorrowedMblk } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'

@@ -31,7 +31,7 @@ import {
 
 /** Records up to this size, in bytes, are copied into a shared block. */
 const GATHER_BYTES = 512
-/** Fewest records that are worth copying together: TCP coalesces fewer as well, each in its own blocks. */
+/** Minimum number of records worth copying into one block. Fewer keep their own blocks, and TCP coalesces them. */
 const GATHER_RECORDS = 8
 /**
  * Size of a block that records are gathered in, in bytes: about one Ethernet frame, so that output is not delayed by
@@ -169,7 +169,7 @@ function readService(q: Queue<Rpcmod>): void {
 function take(q: Queue<Rpcmod>, mp: Mblk): void {
   const { splitter, counters, broken } = q.state
   if (mp.type !== M_DATA) {
-    // A message that ends the data cuts off an unfinished record.
+    // A non-data message here ends the data, so count an unfinished record as cut off.
     if (!splitter.isBetween) counters['record-cut-off']++
     return putnext(q, mp)
   }
@@ -266,7 +266,7 @@ function passDown(q: Queue<Rpcmod>, mp: Mblk, size: number): void {
   putnext(q, marked)
 }
 
-/** Ends the stream: a record that is not sent would leave a gap that goes unnoticed. */
+/** Ends the stream when a record cannot be sent. Otherwise the peer would not notice the missing record. */
 function breakOff(q: Queue<Rpcmod>): void {
   q.state.counters['out-no-buffers']++
   q.state.broken = true

@@ -39,7 +39,7 @@ export class ServerCall implements RpcContext, QueueEntry {
   verifier: OpaqueAuth = NO_AUTH
   /** The call's arguments, while it is queued. */
   mp: Mblk | null = null
-  /** Its at-most-once record, if it must not run twice. */
+  /** The call's at-most-once record, if the call must not run twice. */
   session: SessionRecord | null = null
   cached: CachedCall | null = null
   /** Times in µs. {@link deadlineAt} and {@link waitUntil} are Infinity for never. */
@@ -47,11 +47,11 @@ export class ServerCall implements RpcContext, QueueEntry {
   deadlineAt = NEVER
   waitUntil = NEVER
   isMeasured = false
-  /** Views to free when the reply is sent. */
+  /** `XdrOpaque` values to free when the reply is sent. */
   views: readonly XdrOpaque[] | null = null
   private moreViews: XdrOpaque[] | null = null
   isCancelled = false
-  /** Whether the call has stepped aside: it waits without occupying a slot in its queue. */
+  /** Whether the handler called `stepAside`: the call waits without occupying a slot in its queue. */
   isAside = false
   /** Links in the connection's list of calls whose handler promise is pending. */
   prevRunning: ServerCall | null = null
@@ -116,7 +116,7 @@ export class ServerCall implements RpcContext, QueueEntry {
     this.controller?.abort()
   }
 
-  /** Frees the views once the reply is encoded. */
+  /** Frees the call's `XdrOpaque` values once the reply is encoded. */
   freeViews(): void {
     if (this.views !== null) for (const view of this.views) view.free()
     if (this.moreViews !== null) for (const view of this.moreViews) view.free()

@@ -30,9 +30,9 @@ export interface ChannelOwner<C extends Call<C>> {
   spoke(channel: ServerChannel<C>): void
   /** The channel is no longer usable. */
   gone(channel: ServerChannel<C>): void
-  /** A reply is queued while memory is low. */
+  /** Called when a reply has to be queued while memory is low. */
   isShort(): void
-  /** The channel's calls that were held back by unsent replies may start now. */
+  /** Calls that were paused because the channel had unsent replies may start now. */
   released(channel: ServerChannel<C>): void
 }
 
@@ -66,8 +66,8 @@ export class ServerChannel<C extends Call<C>> {
   /** Total size of the unsent replies, in bytes. */
   waitingBytes = 0
   /**
-   * Lower bound on when the oldest unsent reply was queued, in µs. Reset to now once all replies queued at that time
-   * are sent.
+   * Lower bound on when the oldest unsent reply was queued, in µs. Advanced to the current time once the replies that
+   * were waiting at the previous update have been sent.
    */
   lateSince = 0
   private lateBytes = 0
@@ -92,7 +92,7 @@ export class ServerChannel<C extends Call<C>> {
     channel.onReadable = this.readMore
   }
 
-  /** Returns this channel's lane in `queue`. */
+  /** Returns this channel's lane in `queue`: its own list of calls there. */
   laneOf(queue: ServiceQueue<C>): Lane<C> {
     if (queue === this.lastQueue) return this.lastLane!
     let lane = this.lanes.find(one => one[0] === queue)?.[1]
@@ -164,7 +164,7 @@ export class ServerChannel<C extends Call<C>> {
     } catch (error) {
       if (!(error instanceof StackError)) throw error
       if (this.isStream) {
-        // The channel would report its end only after calls that will never be read, so close it here.
+        // Abort now: the channel would report its end only after its remaining calls were read, which will not happen.
         this.owner.counters['connection-gone']++
         this.abort()
       } else this.owner.counters.trouble++
@@ -242,7 +242,7 @@ export class ServerChannel<C extends Call<C>> {
     if (!this.isOver && !this.isStopping) this.channel.onReadable = this.readMore
   }
 
-  /** Only connections have a stall timer: a blocked datagram is due to the device, a blocked connection to its peer. */
+  /** Arms or cancels the stall timer. Only for connections: a datagram is blocked by the device, not by the peer. */
   private watch(): void {
     if (!this.isStream) return
     const { timers, clock } = this.channel.runtime

@@ -65,10 +65,7 @@ export class ServerChannels implements Iterable<CallChannel> {
     return false
   }
 
-  /**
-   * A client that does not read its replies must not pin memory that other replies need: closes the one that holds the
-   * most.
-   */
+  /** Closes the connection with the most unread replies, so that it does not pin memory that other replies need. */
   relieve(): void {
     const now = this.runtime.clock.now()
     if (now < this.relieveAt) return

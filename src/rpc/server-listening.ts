@@ -41,7 +41,7 @@ interface DoorEvents {
   down(error: StackError | null): void
 }
 
-/** Maximum attempts to find a port: one that TCP picked may be in use on UDP. */
+/** Maximum attempts to find a port that is free for both TCP and UDP. */
 const PORT_TRIES = 16
 
 /** @throws StackError if the stack refuses to listen; nothing is left open then */

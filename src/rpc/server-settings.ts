@@ -24,8 +24,8 @@ export interface AtMostOnceOptions {
    */
   readonly maxKeptBytes?: number
   /**
-   * Maximum cached datagram calls without a session. Default: 4,096. Their replies of up to 256 bytes are exempt from
-   * all byte limits.
+   * Maximum cached datagram calls without a session. Default: 4,096. Replies of up to 256 bytes to such calls are
+   * exempt from all byte limits.
    */
   readonly maxCalls?: number
   /**
@@ -33,9 +33,9 @@ export interface AtMostOnceOptions {
    */
   readonly retentionMs?: number
   /**
-   * Whether calls over connections without a session are remembered too, false by default. A client whose connection
-   * broke may then resend them over another one from the same address. A call still runs if there is no room to
-   * remember it.
+   * Whether to also cache calls that arrive over connections without a session. Default: false. A client whose
+   * connection broke may then resend its calls over a new connection from the same address. A call still runs if the
+   * cache is full.
    */
   readonly streams?: boolean
 }
@@ -82,8 +82,8 @@ export interface RpcServerOptions {
   /** Called for each call that ends. */
   readonly trace?: RpcTrace
   /**
-   * Called with a handler's exception that is not a status, and the procedure's name; peers never see the exception. By
-   * default the first one of each procedure becomes a process warning.
+   * Called with a handler's exception (other than an `RpcStatusError`) and the procedure's name. Peers never see the
+   * exception. By default, each procedure's first exception becomes a process warning.
    */
   readonly onError?: (error: unknown, where: string) => void
   /** Returns 32 unpredictable bits, as an int32, for session handles. From the runtime's `identity` by default. */
@@ -179,7 +179,7 @@ export const SERVER_COUNTERS = [
   'duplicate-in-progress',
   'duplicate-answered',
   'duplicate-unkept',
-  /** Duplicates refused because the original was. */
+  /** Duplicates that were refused because the original call was refused. */
   'duplicate-shed',
   /**
    * Calls dropped without being run. In order: the client has the reply or gave up; the xid belongs to another call;
@@ -207,7 +207,7 @@ export const SERVER_COUNTERS = [
   'record-faults',
   /** Times that reading a connection was paused because of unsent replies. */
   'reading-held',
-  /** A datagram did not arrive. */
+  /** Errors in sending or delivering a datagram. */
   'trouble',
 ] as const
 

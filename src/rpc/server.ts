@@ -210,9 +210,9 @@ export class RpcServer {
   }
 
   /**
-   * Serves a channel.
-   * @param channel - owned by the server from now on. At the connection limit, it displaces the oldest connection that
-   * has sent no call. It is reset if there is none, or if the server is stopping
+   * Serves a channel. At the connection limit, it displaces the oldest connection that has sent no call. The new
+   * channel is reset if there is no such connection, or if the server is stopping.
+   * @param channel - owned by the server from now on
    */
   accept(channel: RpcChannel): void {
     if (this.stopping !== null || (channel.isStream && !this.channels.makeRoom())) {
@@ -323,11 +323,11 @@ export class RpcServer {
         if (call.channel !== channel && !call.channel!.isOver) this.move(call, queue)
         else this.forget(call)
       }
-      // The calls that were held back are gone, so others can run.
+      // This channel's queued calls are gone, so other calls may be able to run.
       this.runner.pumpLater(queue)
     }
     for (let call = channel.firstRunning; call !== null; call = call.nextRunning) {
-      // A session's client may reconnect for the reply.
+      // Let a session call keep running: its client may reconnect for the reply.
       if (call.session === null || this.stopping !== null) call.cancel()
       // Free the envelope now: the handler may never finish, and no reply can be sent on that channel.
       if (call.envelope !== null && call.channel!.isOver) {
@@ -339,7 +339,7 @@ export class RpcServer {
   }
 
   /**
-   * Moves a queued call to the connection on which its client returned before the first connection was found closed.
+   * Moves a queued call to its client's new connection, if the client reconnected before the old one was seen to close.
    */
   private move(call: ServerCall, queue: ServerQueue): void {
     const to = call.channel!

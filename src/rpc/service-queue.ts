@@ -72,7 +72,7 @@ function bad(name: string, value: unknown, hint = 'a whole number'): StackError 
 /** An entry of a queue; an object can be in only one queue at a time. */
 export interface QueueEntry {
   next: QueueEntry | null
-  /** Bytes that it holds while it waits. */
+  /** Bytes that the entry holds while queued. */
   waitingBytes: number
 }
 
@@ -237,7 +237,7 @@ export class ServiceQueue<C extends QueueEntry> {
     this.ringLast = lane
   }
 
-  /** Skips lanes that are held or whose calls were removed: no call would ever be started from them. */
+  /** Whether any lane has a call that can start. Removes paused and empty lanes from the front of the ring. */
   private isAnyReady(): boolean {
     while (this.ringFirst !== null && !isReady(this.ringFirst)) this.shift()
     return this.ringFirst !== null
@@ -255,8 +255,8 @@ export class ServiceQueue<C extends QueueEntry> {
 }
 
 /**
- * @param held - how much of the capacity a connection already holds
- * @returns the limit on total use that applies when this connection takes more
+ * Returns how full the queue may get when this connection adds a call. The reserve is for connections that hold little.
+ * @param held - how much of the capacity the connection already holds
  */
 function placesFor(held: number, all: number): number {
   return held * FEW_PART < all ? all : all - Math.floor(all / RESERVED_PART)

@@ -38,10 +38,7 @@ export interface OpenSession {
 const SECRET_WORDS = 4
 /** When the table is full, a session may be evicted after the idle timeout divided by this. */
 const IDLE_PART = 4
-/**
- * Like `IDLE_PART`, for a session with no calls yet. Its client is about to call, so it gets 10 s of the default 5
- * minutes.
- */
+/** Like `IDLE_PART`, for a session with no calls yet: 10 s of the default 5 minutes, as its first call is due soon. */
 const UNUSED_PART = 30
 
 export class SessionTable {
@@ -194,9 +191,9 @@ export class SessionTable {
   }
 
   /**
-   * A session that was idle for a fraction of the idle timeout may be evicted for a new one; its client, if alive, gets
-   * another. Sessions that never had a call are evicted first, and sooner, so a flood of session requests evicts its
-   * own sessions.
+   * Makes room by evicting a session that was idle for a fraction of the idle timeout; a live client then requests a
+   * new one. Sessions that never had a call go first, and sooner, so a flood of session requests evicts its own
+   * sessions.
    */
   private makeRoom(now: number): boolean {
     this.expire(now)

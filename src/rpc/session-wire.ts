@@ -89,8 +89,8 @@ export interface SessionHandle {
   readonly serverBootLow: number
   readonly session: number
   /**
-   * Window size. The client sends no call whose xid is this far or further ahead of its oldest unanswered one; such
-   * calls would be shed.
+   * Window size: a call's xid must be less than this far ahead of the client's oldest unanswered xid. Calls beyond that
+   * would be shed, so the client does not send them.
    */
   readonly windowCalls: number
   /** 128 unpredictable bits. */
@@ -131,7 +131,10 @@ export const NO_DEADLINE = 0xffff_ffff
 
 /** The body of a call's verifier. One object is reused for all calls. */
 export class SessionCall {
-  /** The client's oldest xid that is neither answered nor given up, an int32: replies of older ones may be forgotten, and older calls must not run. */
+  /**
+   * The client's oldest xid that is neither answered nor abandoned, an int32. Older calls must not run, and their
+   * replies may be dropped.
+   */
   oldestXid = 0
   /** Time left until the caller gives up, as of sending; {@link NO_DEADLINE} for never. */
   millisecondsLeft = NO_DEADLINE

@@ -35,7 +35,7 @@ export type CallVerdict =
   | 'beyond'
 
 export interface SessionLimits {
-  /** How far a call's xid may be beyond the client's oldest. */
+  /** How far a call's xid may be ahead of the client's oldest outstanding xid. */
   readonly windowCalls: number
   /** Most bytes that the replies of one session may hold. */
   readonly maxReplyBytes: number
@@ -177,7 +177,7 @@ export class RpcSession {
 
   /**
    * Restores the result of {@link save}.
-   * @param replyOf - returns the reply of a call, which is consumed; null if there is none
+   * @param replyOf - returns a call's reply, or null if it has none. The returned reply is consumed
    */
   restore(
     oldest: number | null,

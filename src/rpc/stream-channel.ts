@@ -134,10 +134,7 @@ export class ChannelListener {
   }
 }
 
-/**
- * Disables Nagle's algorithm by default: calls and replies are already batched here, so it would only delay a waiting
- * caller.
- */
+/** Disables Nagle's algorithm by default. Calls and replies are already batched here, so Nagle would only add delay. */
 function atOnce<T extends TcpConnectOptions | TcpListenOptions>(options: T): T {
   return { ...options, settings: { noDelay: true, ...options.settings } }
 }

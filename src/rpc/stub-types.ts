@@ -26,7 +26,10 @@ export interface RpcProcedure<A, R> {
 export interface RpcCallOptions {
   /** Timeout in ms, including retransmissions. Default: the client's timeout. */
   readonly timeoutMs?: number
-  /** Ends the call when it aborts: as `refused` if it was not sent, else as `unknown`. The error's `cause` is the signal's reason. */
+  /**
+   * Aborting this signal ends the call: as `refused` if it was not sent, else as `unknown`. The error's `cause` is the
+   * signal's reason.
+   */
   readonly signal?: AbortSignal
   /**
    * Set for a procedure that blocks until an event and calls {@link RpcContext.stepAside}. The call does not count
@@ -66,11 +69,13 @@ export interface RpcContext {
    * (unless it has a session, and may come back for the reply), or the server stops. Created on first access.
    */
   readonly signal: AbortSignal
-  /** Frees a view once the reply is sent. Use it for a view that the program owns and returns in the reply. */
+  /**
+   * Frees `view` once the reply is sent. Use this for an `XdrOpaque` that the program owns and returns in the reply.
+   */
   freeWithAnswer(view: XdrOpaque): void
   /**
-   * Releases the call's slot in its queue, so that it holds up no other call. For a procedure that from now on only
-   * waits for an event or for {@link signal}. The handler must bound how many calls wait.
+   * Releases the call's slot in its queue, so that it blocks no other call. Use this when the procedure will only wait
+   * for an event or for {@link signal}. The handler must limit how many calls wait.
    */
   stepAside(): void
 }

@@ -18,7 +18,7 @@ type AnyProcedure = RpcProcedure<unknown, unknown>
 type Procedures = Readonly<Record<string, AnyProcedure>>
 type Method = (...values: unknown[]) => unknown
 
-/** The procedures of one version of a program, from a row for each method. */
+/** Builds the procedures of one version of a program from a table with one row per method. */
 export function rpcProcedures<Rows extends Readonly<Record<string, RpcProcedureRow>>>(
   program: number,
   version: number,
@@ -93,7 +93,7 @@ function handlerOf(
   }
 }
 
-/** Several arguments are one tuple, whose codec (`xdr.arguments`) has their count. */
+/** Returns the number of arguments. Several arguments form a tuple, whose codec (`xdr.arguments`) has a `count`. */
 function argumentCount({ argument }: AnyProcedure): number {
   if (argument === xdrVoid) return 0
   return 'count' in argument ? (argument.count as number) : 1

@@ -9,12 +9,18 @@ export interface RpcTraceEvent {
   readonly xid: number
   /** The peer that the call went to or came from. */
   readonly peer: string
-  /** Microseconds on the runtime's clock: when the program called, or the call came in; and when it ended. */
+  /**
+   * Start and end times, in µs on the runtime's clock. The start is when the client called or the server received the
+   * call.
+   */
   readonly beganAt: number
   readonly endedAt: number
   /** Number of times the client sent the call; always 1 on a server. */
   readonly transmissions: number
-  /** `ok`; at a client an outcome and why (`unknown ERR_TIMED_OUT`, `answered PROG_UNAVAIL`); at a server a status or the name of a counter. */
+  /**
+   * `ok` on success. Otherwise, on a client: the outcome and reason (`unknown ERR_TIMED_OUT`, `answered PROG_UNAVAIL`).
+   * On a server: a status or a counter name.
+   */
   readonly result: string
 }
 

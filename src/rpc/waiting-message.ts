@@ -1,6 +1,6 @@
 /**
- * Keeps the message of a sent call for retransmission. A reply may take a minute, as for a watch, and thousands of such
- * messages would use up all blocks.
+ * Moves a sent call's message, kept for retransmission, out of the arena. A reply may take a minute, as for a watch,
+ * and thousands of waiting messages would use up all blocks.
  */
 import { esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
@@ -11,7 +11,7 @@ import { readMessage } from '../streams/mblk/pullup.ts'
 /** Arena usage, in percent, below which messages are not copied. */
 const ROOMY = 50
 
-/** @param mp - consumed @returns the same bytes, in memory of their own if the arena is getting full */
+/** @param mp - consumed @returns `mp`, or a copy outside the arena if the arena is getting full */
 export function keptOutside(arena: Arena, mp: Mblk): Mblk {
   if (mp.dblk.sizeClass === null || arena.fullness < ROOMY) return mp
   const size = messageBytes(mp)

@@ -1,4 +1,4 @@
-/** The key `cluster` of a node file, and the options by which a service names another store than the cluster's. */
+/** The `cluster` key of a node file, and the options that point a service at a store other than the cluster's. */
 
 import * as v from 'valibot'
 import { NAME_BYTES } from '../cluster/member-types.ts'
@@ -35,7 +35,7 @@ export const clusterSchema = v.pipe(
   v.description('The cluster of the node, whose store its services use: {name: NAME, store: ADDRESS}'),
 )
 
-/** Left out, they are an empty list and 0, which {@link locateStore} replaces. */
+/** The options `store` and `port`. If omitted, they are [] and 0, which {@link locateStore} replaces with defaults. */
 export const storeKeys = {
   store: v.pipe(
     v.optional(addresses, () => undefined),
@@ -49,7 +49,9 @@ export const storeKeys = {
   ),
 }
 
-/** For a service that also works without a store: `true` is an empty list, which {@link locateStore} replaces. */
+/**
+ * The `store` option of a service that also works without one. `true` becomes [], which {@link locateStore} replaces.
+ */
 export const optionalStore = (text: string) =>
   v.pipe(
     v.optional(

@@ -112,9 +112,9 @@ export interface NodeOutline {
 }
 
 /**
- * The meaning of an option in a lab file. `node`: the name of a node becomes its address. `path`: it is relative to
- * the lab file. `own-folder`: the same, and each node gets a folder of its own there. `module`: it is a file or package
- * of a user's.
+ * How a lab file interprets an option. `node`: a node's name, which is replaced by its address. `path`: a path relative
+ * to the lab file. `own-folder`: such a path, under which each node gets its own folder. `module`: a user's file or
+ * package.
  */
 export type LabMeaning = 'node' | 'path' | 'own-folder' | 'module'
 
@@ -128,36 +128,40 @@ export interface ServiceInfo<
    * are generated from it.
    */
   readonly options: v.GenericSchema<Input, Options | null>
-  /**
-   * Description and example of the required option. A service without one can be enabled by name in a list of services.
-   */
+  /** Description and example of the service's required option. A service that has none can be enabled by name alone. */
   readonly required?: readonly [what: string, example: string]
   /**
-   * Services that this one depends on, each with the error message for a file that lacks it. They come earlier in the
-   * service list.
+   * Services that this one depends on, each with the error message shown if a node file omits it. They come earlier in
+   * the service list.
    */
   readonly needs?: Readonly<Record<string, string>>
-  /** Its counters go into the part `services` of a node's counters, and a network with `startServices` starts it. */
+  /**
+   * Whether the service belongs to the network: its counters appear under `services`, and a network that has
+   * `startServices` starts it instead of the node.
+   */
   readonly belongsToNetwork?: boolean
-  /** Options that a lab file completes, by their paths: `*` stands for any key, and lists are passed through. */
+  /** How a lab file interprets options, by option path. In a path, `*` matches any key, and lists are traversed. */
   readonly inLab?: Readonly<Record<string, LabMeaning>>
-  /** It uses the cluster's store unasked, so a lab ends its node before the nodes of the store. */
+  /** Whether the service uses the cluster's store by default. If so, a lab stops its node before the store's nodes. */
   readonly usesClusterStore?: boolean
-  /** It passes on packets, so a lab lets its node forward. */
+  /** Whether the service forwards packets. If so, a lab enables forwarding on its node. */
   readonly forwards?: boolean
-  /** It also opens its TCP ports on UDP, so `kernel: true` moves those too. */
+  /** Whether the service opens its TCP ports on UDP too. If so, `kernel: true` applies to both. */
   readonly usesUdpToo?: boolean
   /** Whether the service needs the host's files or streams. Labs in virtual time then leave it out. */
   readonly needsRealTime?: boolean
   ports?(options: NoInfer<Options>): readonly ServicePort[]
   /** Details that `putnext node status` shows in addition to its ports. */
   describe?(options: NoInfer<Options>): readonly string[]
-  /** Completes its options from the key `cluster` of the node file. */
+  /** Fills in the service's options from the `cluster` key of the node file. */
   inCluster?(options: NoInfer<Options>, cluster: ClusterConfig): NoInfer<Options>
   check?(options: NoInfer<Options>, node: NodeOutline): OptionProblem | null
   /** @throws StackError; the node then closes the services that run already */
   start(options: Options, context: ServiceContext): Running | Promise<Running>
-  /** With `kernel: true`, it starts on the node all the same; this then opens its port on the kernel's sockets too. */
+  /**
+   * Also opens the service's port on the kernel's sockets, for `kernel: true`. The service itself still starts on the
+   * node.
+   */
   listenAgain?(options: NoInfer<Options>, running: NoInfer<Running>): Promise<unknown>
 }
 

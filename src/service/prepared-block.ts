@@ -1,6 +1,6 @@
 /**
- * Bytes that are made once and sent again and again: every message is another view of the same memory, so a sender of
- * bulk data neither generates nor copies anything.
+ * Bytes that are built once and sent repeatedly. All messages share the same memory, so a bulk sender neither generates
+ * nor copies data.
  */
 import { assert } from '../base/assert.ts'
 import { allocb, dupb, freemsg } from '../streams/mblk/alloc.ts'

@@ -1,6 +1,6 @@
 /**
- * A limit of a service. Requests beyond it are refused and counted; that is logged at most once a minute, not for each
- * peer.
+ * A limit of a service. Excess requests are refused and counted. Refusals are logged at most once a minute, not once
+ * per peer.
  */
 const REPORT_MS = 60_000
 

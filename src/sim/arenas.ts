@@ -1,6 +1,6 @@
 /**
- * Memory of nodes that ended, reused for those that start next, in the same world or another one. Allocating it anew
- * costs more than a whole short run. Its old content is never seen: a node reads only what it wrote.
+ * Arenas of ended nodes, reused by later nodes in any world: allocating an arena costs more than a whole short run. Old
+ * content is never seen, since a node reads only what it wrote.
  */
 import { Arena } from '../streams/index.ts'
 

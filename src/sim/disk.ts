@@ -24,9 +24,7 @@ export type DiskOperation =
 
 /** A fault that hits one operation, instead of or in addition to its normal effect. */
 export type DiskFault =
-  /**
-   * The device refuses. Any part of a write may be stored; after a sync the data is lost, though reads still show it.
-   */
+  /** An I/O error. A failed write may be stored in part. A failed sync loses the data, though reads still show it. */
   | { readonly kind: 'error' }
   | { readonly kind: 'full' }
   /** The operation takes `ms` longer. */
@@ -75,16 +73,14 @@ export class VirtualDisk {
     this.random = random
   }
 
-  /**
-   * The disk as the next program sees it. The previous program has ended: its pending requests are never carried out.
-   */
+  /** Mounts the disk for a new program. The previous program's pending requests are never carried out. */
   mount(): Disk {
     this.unmount()
     this.program = new ProgramDisk(this, this.time, this.random)
     return this.program
   }
 
-  /** The disk as a program on another machine sees it, where both share it. */
+  /** Mounts the disk for a program on another machine, which shares it with this one. */
   share(): Disk {
     const guest = new ProgramDisk(this, this.time, this.random)
     this.guests.add(guest)

@@ -37,7 +37,7 @@ export class LabCommits {
     this.say = say
   }
 
-  /** A program on the first node changes a key on all of them. */
+  /** Starts a transaction from the first node that changes a key in the stores of all the named nodes. */
   begin(names: readonly string[], protocol: CommitProtocol): void {
     const commit = { number: this.begun.length + 1, protocol, names }
     this.begun.push(commit)
@@ -67,7 +67,7 @@ export class LabCommits {
     }
   }
 
-  /** Asks each node for what its own store has. */
+  /** Reports the outcome of each commit, by checking each node's own store. */
   async reports(): Promise<CommitReport[]> {
     const reports: CommitReport[] = []
     for (const { names, ...commit } of this.begun) {
@@ -79,8 +79,8 @@ export class LabCommits {
   }
 
   /**
-   * @returns whether the key exists; null if the store does not answer, because its node is dead or it is waiting for a
-   * decision
+   * @returns whether the key exists; null if the store does not answer (its node is dead, or the store awaits a commit
+   * decision)
    */
   private async look(name: string, key: string): Promise<boolean | null> {
     if (!this.lab.names.includes(name)) return null

@@ -45,7 +45,7 @@ class OneStore implements Way {
   }
 }
 
-/** The approach of systems that assume that an unresponsive node is dead. */
+/** One store per node, with the number copied between them, as in systems that treat an unresponsive node as dead. */
 class CopiedStores implements Way {
   private static readonly TIMEOUT_MS = 300
   private readonly node: Node

@@ -1,6 +1,6 @@
 /**
- * Stories in a simulated lab: a program that assumes a fallacy of distributed computing does a job, and then ours does
- * the same job.
+ * Demonstrations in a simulated lab: a naive program that believes a fallacy of distributed computing does a job, then
+ * a Putnext program does the same job.
  */
 import { cidrAddress } from '../lab/addressing.ts'
 import type { FallacyName } from '../lab/fallacies.ts'
@@ -65,7 +65,7 @@ export class LabFallacies {
     this.reported.push({ that, sentence, naive: first, ours: second })
   }
 
-  /** @returns null if a node died, something did not answer, or it takes too long */
+  /** @returns null if a node died, a request went unanswered, or the time limit was reached */
   private async play(who: string, act: (scene: Scene) => Promise<Ending>, scene: () => Scene) {
     if (this.isStuck) return null
     try {

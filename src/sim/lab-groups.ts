@@ -32,7 +32,7 @@ export function loggingWorld(seed: number, say: (text: string) => void): World {
     seed,
     onEvent: (node, { name, text }) => {
       const what = name === 'store.leads' ? 'leads' : name === 'store.follows' ? 'leads no more' : null
-      // Skip the event that a stopping node also emits.
+      // A node that is stopping emits this event too: do not report that.
       const isRunning = world.nodes.some(one => one.name === node)
       if (what !== null && isRunning) say(`${(world.nowMs / 1_000).toFixed(3)} s: ${node} ${what}: ${text}`)
     },
@@ -52,7 +52,7 @@ export class LabGroups {
     this.say = say
   }
 
-  /** @param device - the node whose witness is their quorum device */
+  /** @param device - the node whose witness serves as the store's quorum device */
   found(names: readonly string[], device?: string): void {
     const places = names.map(name => ({ address: this.addressOf(name), port: STORE_PORT }))
     const [first, ...others] = places as [(typeof places)[0], ...typeof places]

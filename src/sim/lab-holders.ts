@@ -9,7 +9,7 @@ import { Leases } from '../store/lease/leases.ts'
 import { StoreRefusal } from '../store/protocol/refusal.ts'
 import { runSimProgram, type SimProgram, type SimProgramContext } from './lab-programs.ts'
 
-/** Name of the resource that they take turns at. */
+/** Name of the resource that the programs take turns using. */
 const NAME = 'printer'
 /** Number of changes per turn, and the interval between them. */
 const CHANGES = 10

@@ -52,7 +52,7 @@ export class LabMembers {
     }
   }
 
-  /** All members report the same views, so each is shown once. */
+  /** Prints membership events. All members report the same membership views, so each view is printed once. */
   private onEvent(event: string, text: string): void {
     if (!['member.view', 'member.out'].includes(event) || this.reported.has(text) || this.isOver) return
     if (event === 'member.view') this.reported.add(text)

@@ -17,7 +17,7 @@ export interface SimProgram {
   live(node: Node): Promise<void>
 }
 
-/** Runs a program until it is over. */
+/** Runs a program until `isOver` is set, and starts it again whenever its node restarts. */
 export async function runSimProgram(
   { world, lab, from }: SimProgramContext,
   program: SimProgram,

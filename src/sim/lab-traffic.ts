@@ -37,7 +37,7 @@ class Flow {
   private readonly lab: InprocLab
   private readonly address: string
   private client: RpcClient | null = null
-  /** The node that the client belongs to: a restarted node needs a new one. */
+  /** The node on which the client was created. A restarted node needs a new client. */
   private clientOf: Node | null = null
   private sumMs = 0
 

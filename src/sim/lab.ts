@@ -1,6 +1,6 @@
 /**
- * A lab in virtual time: its nodes run as in one process, the events of its file are played, and pings and calls show
- * the effects. It runs to its end at once, or at a pace at which other commands can take part.
+ * A lab in virtual time: its nodes run in one process, the events of its file are played, and pings and calls show the
+ * effects. The lab runs either as fast as possible, or paced by real time so that other commands can interact with it.
  */
 
 import { StackError } from '../base/errors.ts'
@@ -31,8 +31,8 @@ import type { World } from './world.ts'
 
 export interface SimulationOptions {
   /**
-   * Seconds of virtual time to run. Default: until five seconds after the last event or, with `pace`, until its
-   * `signal`.
+   * Seconds of virtual time to run. Default: until five seconds after the last event; with `pace`, until `pace.signal`
+   * aborts.
    */
   readonly seconds?: number
   /** Called with one line of text for each event. */
@@ -61,19 +61,19 @@ export interface SimulationReport {
   readonly elections: readonly ElectionStep[]
   /** Reports of programs that count in a store. */
   readonly counts: readonly CountReport[]
-  /** Reports of programs that believed a fallacy, and of ours. */
+  /** Results of the fallacy demonstrations, for the naive program and for Putnext's. */
   readonly beliefs: readonly BeliefReport[]
   readonly packets: number
   /** A hash over every packet and event: the same for the same lab and seed. */
   readonly trace: string
-  /** The events caused by commands, for the `events` of a lab file that repeats the run. */
+  /** The events that commands caused. Put them in a lab file's `events` to repeat the run. */
   readonly commands: readonly string[]
 }
 
 const AFTER_LAST_MS = 5_000
 /** Interval between checks of the real clock, in ms. */
 const LOOK_MS = 5
-/** Most real time that is caught up at once, in ms: a machine that is too slow lets the virtual clock fall behind. */
+/** Maximum real time to catch up in one step, in ms. On a machine that is too slow, the virtual clock falls behind. */
 const CATCH_UP_MS = 50
 /**
  * Services left out of simulations. They need the host's files and Node's streams, whose ordering differs between
@@ -240,7 +240,7 @@ export class Simulation implements LiveLab {
       const event = this.events.shift()!
       await this.world.run(Math.max(0, event.atMs - this.world.nowMs))
       if (!this.mayPlay(event)) continue
-      // An event may fail because a command already did the same, or removed something it needs.
+      // An event may fail because a command already did the same thing, or removed something that the event needs.
       await this.play(event).catch(error => {
         if (!(error instanceof StackError)) throw error
         this.say(error.message)
@@ -283,7 +283,7 @@ export class Simulation implements LiveLab {
       this.plan(faultEnd(event, this.topology))
   }
 
-  /** Actions that only a simulation has, or that do more there. The lab plays the others. */
+  /** Handlers for actions that exist only in a simulation, or do more in one. The lab plays all other actions. */
   private readonly players: Partial<Record<LabAction, (first: string, event: LabEvent) => unknown>> = {
     ping: (from, { targets, options }) => this.traffic.begin('ping', from, targets[1]!, options['every']),
     call: (from, { targets, options }) => this.traffic.begin('call', from, targets[1]!, options['every']),

@@ -1,4 +1,4 @@
-/** The machine faults of a lab file: bad clocks and bad disks; and the end of any fault. */
+/** Applies a lab file's clock and disk faults, and builds the event that ends a fault of any kind. */
 import type { Random } from '../base/prng.ts'
 import { ACTIONS } from '../lab/actions.ts'
 import { readTimeMs } from '../lab/events.ts'
@@ -35,7 +35,7 @@ export function spoilDisk({ disk }: VirtualMachine, options: LabEvent['options']
 export function faultEnd({ action, targets, atMs, forMs }: LabEvent, topology: Topology): LabEvent {
   const end = { atMs: atMs + forMs!, targets: action === 'partition' ? [] : targets, options: {} }
   const impair = action === 'impair' ? findLink(topology, targets[0]!)!.impair : null
-  // The module accepts the file's values as they are, strings or numbers.
+  // The `impair` module accepts the lab file's values unconverted, whether strings or numbers.
   return impair === null
     ? { ...end, action: ACTIONS[action].undo! }
     : { ...end, action: 'impair', options: impair as LabEvent['options'] }

@@ -1,4 +1,7 @@
-/** The durable state of a virtual disk, and the newer state that reads show: files by sectors, names by folders. */
+/**
+ * A virtual disk's contents: the durable state, and the newer state that reads show. Data becomes durable per sector,
+ * names per folder.
+ */
 import { posix } from 'node:path'
 import { StackError } from '../base/errors.ts'
 import type { Random } from '../base/prng.ts'
@@ -10,7 +13,7 @@ const ROOTS: readonly string[] = ['/', '.']
 /** The data that a sync has to make durable. */
 export interface SyncRequest {
   readonly size: number
-  /** Runs of adjacent sectors, by position. A new segment of a journal is one run of 32,768. */
+  /** Runs of adjacent sectors, by position. A new journal segment is one run of 32,768 sectors. */
   readonly runs: ReadonlyMap<number, Uint8Array>
 }
 
@@ -92,7 +95,7 @@ export class Inode {
       const data = this.bytes.subarray(at, Math.min(size, at + SECTOR_BYTES))
       const fate = random.below(4)
       if (at >= size || fate === 0) continue
-      // Half of these sectors are written whole. The rest are torn at a random byte, keeping either part.
+      // A third of the surviving sectors are written whole. The rest are torn at a random byte, keeping either part.
       const tear = random.below(data.length + 1)
       const [from, to] = fate === 1 ? [0, tear] : fate === 2 ? [tear, data.length] : [0, data.length]
       this.stable.set(data.subarray(from, to), at + from)
@@ -236,7 +239,7 @@ export class Platter {
     })
   }
 
-  /** A copy of the state that reads show now. A file with two names becomes two. */
+  /** Copies the state that reads show now. A file with two names becomes two files. */
   copy(): Platter {
     const copy = new Platter()
     for (const [path, entry] of this.names) {

@@ -41,7 +41,7 @@ export class VirtualProcessor {
 
   /**
    * @param q - a link's queue, with a packet to pass up
-   * @returns whether it may do so now; if not, the queue is enabled when it may
+   * @returns whether the packet may be passed up now; if not, the queue is enabled once the packet is processed
    */
   takes(q: AnyQueue): boolean {
     if (this.packetUs === 0 || this.links.get(q) === true) {

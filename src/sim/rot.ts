@@ -30,8 +30,8 @@ const filesOn = ({ files }: Platter, isWanted: (name: string) => boolean): Journ
     })
 
 /**
- * Flips one bit of a log, in a part that a later flush or the mark proves durable. Does nothing if there is no such
- * log.
+ * Flips one bit of a log, in a part that a later flush or the mark file (the log's end when last idle) proves durable.
+ * Does nothing if no log has such a part.
  */
 export function rotLog(platter: Platter, random: Random): void {
   const [mark] = filesOn(platter, name => name === MARK)
@@ -45,7 +45,7 @@ export function rotLog(platter: Platter, random: Random): void {
   inode.rot(random, start, end)
 }
 
-/** @param marked - for the last segment, the sequence number after the records that the mark covers; otherwise null */
+/** @param marked - for the last segment, the next sequence number according to the mark file; otherwise null */
 function provenOf(
   { inode, bytes }: Journaled,
   marked: number | null,
@@ -61,7 +61,7 @@ function provenOf(
   return { inode, start: found.next, end: marked === null || marked > last.sequence ? at : flushAt }
 }
 
-/** The members of a store, according to one of their disks; null if it names none. */
+/** Reads a store's members from one member's disk; null if the disk lists none. */
 export function membersOn(platter: Platter): Members | null {
   const found = new MembersFound()
   for (const { name, bytes } of journalOn(platter)) {

@@ -120,7 +120,7 @@ export class World {
     this.running.delete(name)
     machine.disk.unmount()
     const ended = node.kill()
-    // Safe to resume: the remaining tasks have nothing left to do.
+    // Unpausing is safe: the killed node's remaining tasks do nothing.
     machine.isPaused = false
     this.ended(node, await this.still(ended))
   }
@@ -184,7 +184,7 @@ export class World {
     return promise
   }
 
-  /** Goes to the next deadline, and does what is due there. @returns false if there is none until `end` */
+  /** Advances to the next deadline, and runs the work due then. @returns false if no deadline falls by `end` */
   private async next(end: Instant): Promise<boolean> {
     const at = this.time.pollAt()
     if (at === null || at > end) return false
@@ -193,7 +193,7 @@ export class World {
     return true
   }
 
-  /** Runs all due work, and after each step the promises that it settled. */
+  /** Runs all due work. After each step, runs the callbacks of the promises that the step settled. */
   private async rest(): Promise<void> {
     await settled()
     for (let left = STEPS_MAX; this.time.step(); left--) {
@@ -228,7 +228,7 @@ function watch(promise: Promise<unknown>): { settled: boolean } {
   return state
 }
 
-/** Wires whose ends can come and go, and which add every packet to the trace. */
+/** Wires whose ends can be attached and detached, and which add every packet to the trace. */
 class TracedWires extends Wires {
   private readonly trace: Trace
   private made = 0

@@ -10,7 +10,7 @@ export function boundClass<A extends unknown[], T extends object>(
 ) => T {
   const bound: object = new Proxy(Class, {
     apply: (_class, _this, args: A) => new Class(host, ...args),
-    // With the class itself as the target, V8 gives all its objects one hidden class.
+    // Pass `Class` rather than the proxy as `new.target`, so that V8 gives all instances one hidden class.
     construct: (_class, args, target): T =>
       Reflect.construct(Class, [host, ...args], target === bound ? Class : target) as T,
   })

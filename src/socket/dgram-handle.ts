@@ -1,6 +1,7 @@
 /**
- * The handle below a datagram socket: the methods that node:dgram calls on libuv's UDP handle, over a stream of our
- * stack. Where libuv returns an error number, these throw the finished error, which has the stack's reason as `cause`.
+ * The handle below a datagram socket: implements the methods that node:dgram calls on libuv's UDP handle, over a stream
+ * of our stack. Where libuv returns an error number, these methods throw the complete error, with the stack's error as
+ * `cause`.
  */
 import { type BlockList, isIP } from 'node:net'
 import { StackError } from '../base/errors.ts'
@@ -29,7 +30,7 @@ const isListed = (list: BlockList | undefined, address: string): boolean =>
 
 /** The socket above a handle. */
 export interface UdpHandleOwner extends Omit<DatagramReceiver, 'onRefused'> {
-  /** Receives the result of a request about a group, which another process answers after the call has returned. */
+  /** Receives the result of a multicast request that a node in another process answered after the call had returned. */
   onLateAnswer(error: Error | null): void
   /** The stream broke, or the stack was closed. */
   onDown(error: Error | null): void
@@ -110,8 +111,9 @@ export class UdpHandle extends ClosedHandle {
   // ---- bind and connect
 
   /**
-   * Node expects `bind` and `connect` to answer at once, and a node in another process cannot. But Node calls both
-   * first thing after a lookup. So they throw a {@link Suspension}, and `next` runs again when the stack has answered.
+   * Node expects `bind` and `connect` to complete synchronously, which is impossible if the stack is in another
+   * process. But Node calls them first thing in the lookup's callback, `next`. So they throw a {@link Suspension}, and
+   * `next` runs again once the stack has answered.
    */
   lookup(name: string | undefined, next: AfterLookup): void {
     this.find(name || (this.family === 4 ? '127.0.0.1' : '::1'), this.family, (error, address) => {
@@ -124,7 +126,7 @@ export class UdpHandle extends ClosedHandle {
     })
   }
 
-  /** Node passes on any value as the port; libuv's handle reads a number. */
+  /** Node passes the port unconverted, so convert it to a number as libuv's handle does. */
   bind(_address: string, port: unknown): number {
     return this.suspend('bind', Number(port))
   }
@@ -210,7 +212,7 @@ export class UdpHandle extends ClosedHandle {
 
   // ---- data
 
-  /** A connected socket passes no port and no address. The sender calls the program's callback in any case. */
+  /** Node passes no port or address for a connected socket. The program's callback is always called, by `sender`. */
   send(
     request: SendRequest,
     list: ArrayBufferView[],
@@ -275,7 +277,7 @@ export class UdpHandle extends ClosedHandle {
   private set(call: string, settings: object): number {
     if (!this.isBound) throw systemError('EBADF', call)
     this.sender.verdicts?.reset()
-    // Values were checked; nothing is left to refuse.
+    // The values were already validated, so the stack cannot refuse them.
     this.stream.ioctl('udp.set', settings).catch(() => {})
     return 0
   }
@@ -307,13 +309,15 @@ export class UdpHandle extends ClosedHandle {
 
   private membership(call: string, command: string, group: string, at?: string, source?: string): number {
     const request = groupRequest(call, this.family, group, at, source)
-    // As in libuv, a socket that is not bound gets a port for its group, and cannot be bound after that.
+    // As in libuv, a multicast call binds an unbound socket to a free port; the socket cannot be bound again.
     if (!this.isBound) this.request(call, 'udp.bind', { port: 0 }, names => this.named(names))
     this.isBound = true
     return this.request(call, command, request)
   }
 
-  /** @throws SystemCallError; the answer of another process goes to {@link UdpHandleOwner.onLateAnswer} */
+  /**
+   * @throws SystemCallError. If the node is in another process, its answer goes to {@link UdpHandleOwner.onLateAnswer}
+   */
   private request(call: string, command: string, argument: object, done?: (answer: unknown) => void): number {
     const failed = (error: unknown): Error =>
       systemError(errnoNameOf(error), call, undefined, undefined, error)

@@ -140,7 +140,10 @@ export class DgramSender {
     else if (one.callback !== undefined) process.nextTick(one.callback, null, one.size)
   }
 
-  /** The stack's immediate refusal of the request that was just put, if any; its errors are last in the queue. */
+  /**
+   * Returns the errno name if the stack refused this request at once, else null. Such a refusal is last in the read
+   * queue.
+   */
   private refusal(tag: number): string | null {
     const { top } = this.stream
     const mp = top.last

@@ -7,7 +7,7 @@ import type { Stream } from '../streams/stream.ts'
 import { BARRIER_REQUEST } from '../transport/datagram-end.ts'
 import type { UdpError } from './endpoint.ts'
 
-/** How long the last address that the node accepted is trusted without another check. */
+/** How long after the node accepted a datagram further ones to the same address are assumed to be accepted. */
 const ACCEPTED_FOR = milliseconds(1_000)
 
 interface PendingDatagram {
@@ -28,7 +28,10 @@ export class DgramVerdicts {
     this.stream = stream
   }
 
-  /** False if the node has just accepted this address, and no earlier callback has to come first. */
+  /**
+   * Whether a send's callback must wait for the node. Not if the node just accepted this address and no send is
+   * pending.
+   */
   mustWait(to: string | null): boolean {
     const { accepted } = this
     return this.pending.size > 0 || accepted?.to !== to || this.stream.runtime.clock.now() >= accepted.until

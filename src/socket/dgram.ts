@@ -61,7 +61,7 @@ export class DatagramSocket extends NodeSocket {
     listener?: (data: Buffer, remote: RemoteInfo) => void,
   ) {
     const options: SocketOptions = typeof type === 'object' && type !== null ? type : { type }
-    // The handle applies these lists, since Node 20 does not know them.
+    // Validate the block lists here: Node 20 does not support them, so our handle applies them.
     for (const name of ['sendBlockList', 'receiveBlockList'] as const)
       if (options[name]) checkBlockList(options[name], name)
     super(options, listener)
@@ -94,7 +94,7 @@ export class DatagramSocket extends NodeSocket {
     return this.#handle.stream
   }
 
-  /** Handles another process's answer about a group, which arrives long after the call returned. */
+  /** Handles the late answer to a multicast request, from a node in another process. */
   protected answeredLate(error: Error | null): void {
     if (error !== null && !this.closed) this.emit('error', error)
   }
@@ -117,18 +117,20 @@ export class DatagramSocket extends NodeSocket {
         ? first
         : { port: typeof first === 'function' ? 0 : first, address: typeof second === 'string' ? second : '' }
     ) as dgram.BindOptions
-    // Exclusive and without `fd`: otherwise Node would use a socket of the kernel, or ask a cluster's primary for one.
+    // Pass `exclusive` and omit `fd`; otherwise Node would use a kernel socket, or ask a cluster's primary for one.
     return super.bind({ port, address, exclusive: true }, args.at(-1) as () => void)
   }
 
   override close(callback?: () => void): this {
-    // Node queues this call behind a bind, and forgets it if the bind fails.
+    // Node queues `close` behind a pending bind, and drops it if the bind fails. So close again after the error.
     if (dgramStateOf<NodeState>(this).queue !== undefined)
       this.once(errorMonitor as never, () => process.nextTick(() => this.closed || this.close()))
     return super.close(callback)
   }
 
-  /** Bytes of datagrams that wait for room. Unlike Node's, it also works in the callbacks that `close` cancels. */
+  /**
+   * Bytes of queued datagrams. Unlike Node's method, this also works in the callback of a send that `close` cancelled.
+   */
   override getSendQueueSize(): number {
     return this.#state.handle?.sender.waitingBytes ?? 0
   }
@@ -190,9 +192,9 @@ export function createSocket(
   return new DatagramSocket(host, type, listener)
 }
 
-/** The part of node:dgram that programs use, for one stack: what is handed to a library in the place of the module. */
+/** The commonly used part of node:dgram, bound to one stack. Pass it to a library in place of the module. */
 export interface Dgram {
-  /** To be extended, and asked with `instanceof`. */
+  /** Supports `extends` and `instanceof`. */
   readonly Socket: new (
     type: SocketType | SocketOptions,
     listener?: (data: Buffer, remote: RemoteInfo) => void,

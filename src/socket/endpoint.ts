@@ -107,7 +107,7 @@ function addressAt(mp: BorrowedMblk, field: number): IpAddress {
 }
 
 export class UdpEndpoint {
-  /** For plumbing: modules may be pushed on it. */
+  /** The underlying stream. Modules may be pushed on it. */
   readonly stream: Stream
   private readonly end: DatagramEnd
   private receiver: ((mp: Mblk) => void) | null = null
@@ -121,9 +121,8 @@ export class UdpEndpoint {
   }
 
   /**
-   * Opens an endpoint; `bind` and `connect` in the options take effect at once. Over a port to another process
-   * (`putnext/ipc`) they are requests to the node: a refusal is reported by `stream.onDown`, and thrown by each later
-   * call.
+   * Opens an endpoint; `bind` and `connect` in the options take effect at once. If the node is in another process
+   * (`putnext/ipc`), they are asynchronous: a refusal is reported by `stream.onDown`, and thrown by each later call.
    * @throws StackError the error from binding or connecting; nothing stays open then
    */
   static open(runtime: Runtime, options: EndpointOptions = {}, name = 'udp'): UdpEndpoint {

@@ -11,13 +11,13 @@ type Protocol = 'tcp' | 'udp'
 
 const drivers = new WeakMap<Runtime, Map<string, ListenDriver>>()
 
-/** Servers that open this port from now on get that driver and address. */
+/** Makes servers that open this port from now on use the driver and address in `to`. */
 export function setListenDriver(runtime: Runtime, protocol: Protocol, port: number, to: ListenDriver): void {
   if (!drivers.has(runtime)) drivers.set(runtime, new Map())
   drivers.get(runtime)!.set(`${protocol} ${port}`, to)
 }
 
-/** @returns null to use the runtime's own driver, which is also the case for a server at a different address */
+/** @returns null to use the runtime's own driver: the port is not redirected, or the server has a different address */
 export function listenDriver(
   runtime: Runtime,
   protocol: Protocol,

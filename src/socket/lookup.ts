@@ -4,7 +4,7 @@ import { addressesOfHost, isLocalhost } from '../base/hosts.ts'
 import type { Lookup } from './dgram-types.ts'
 import type { Hosts, SocketHost } from './host.ts'
 
-/** Resolves an address to itself. The only name it knows is this host's. */
+/** Resolves a numeric address to itself, and `localhost` to the loopback address. Other names fail. */
 function findAddress(
   name: string,
   family: 4 | 6,
@@ -98,7 +98,7 @@ function answer(
   else process.nextTick(callback, null, first.address, first.family)
 }
 
-/** The lookup of a stack's datagram sockets: the stack's own if it has one, otherwise {@link findAddress}. */
+/** The lookup function for a host's datagram sockets: the host's own if it has one, otherwise {@link findAddress}. */
 export function finderOf(host: SocketHost): Lookup {
   if (host.lookup === undefined && host.hosts === undefined) return findAddress
   const lookup = lookupOf(host)

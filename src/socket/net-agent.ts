@@ -14,14 +14,14 @@ import { SECURE, Socket } from './net-socket.ts'
 import { checkStack } from './net-stack.ts'
 import { nextBuffer, type OnRead, readOnread } from './net-types.ts'
 
-/** An agent's options for a new connection; not all may be passed to a socket: `path` is the URL's. */
+/** An agent's options for a new connection. Not all suit a socket: `path`, for example, is the URL's path. */
 interface AgentRequest {
   readonly host?: string | null | undefined
   readonly hostname?: string | null | undefined
   readonly port?: number | string | null | undefined
   readonly socketPath?: string | null | undefined
   readonly signal?: AbortSignal | null | undefined
-  /** A connection that is there already, such as a tunnel through a proxy. */
+  /** An existing connection, such as a tunnel through a proxy. */
   readonly socket?: unknown
   readonly onread?: net.OnReadOpts | undefined
 }
@@ -32,7 +32,7 @@ const SOCKET_FIELDS = [
   ...['signal', 'allowHalfOpen'],
 ] as const
 
-/** A socket on its way to where a request goes. Nothing is opened before the next turn. */
+/** Creates a socket that connects to a request's destination. Nothing is opened before the next event loop turn. */
 function open(host: SocketHost, request: AgentRequest): Socket {
   const all = request as Record<string, unknown>
   const options: Record<string, unknown> = {}
@@ -47,14 +47,14 @@ function open(host: SocketHost, request: AgentRequest): Socket {
   return socket.connect(options as unknown as net.SocketConnectOpts)
 }
 
-/** Events that a TLS socket emits when it connects by itself, other than `connect`, which Node passes on. */
+/** Events that a TLS socket emits when it opens its own connection. Omits `connect`, which Node already forwards. */
 const CONNECT_EVENTS = [
   ...(['lookup', 'ready', 'connectionAttempt', 'connectionAttemptFailed'] as const),
   ...(['connectionAttemptTimeout'] as const),
 ]
 
 /**
- * TLS over a socket that it owns exclusively: if TLS refuses its options, no connection is opened.
+ * Starts TLS over a new socket that only TLS uses. If the TLS options are invalid, no connection is opened.
  * @param start - `tls.connect` or a function that calls it
  */
 function openSecure(
@@ -79,7 +79,7 @@ function openSecure(
   return secure
 }
 
-/** Node's TLS ignores `onread` over a socket that it was given, so the program's buffer is filled from the stream. */
+/** Implements `onread` by copying from the stream, since Node's TLS ignores that option over a socket passed to it. */
 function readInto(secure: net.Socket, onread: OnRead | null): void {
   if (onread === null) return
   nextBuffer(onread)
@@ -96,12 +96,12 @@ function readInto(secure: net.Socket, onread: OnRead | null): void {
   })
 }
 
-/** Node's own `createConnection` of an agent for https: sessions are its business. */
+/** Node's own `https.Agent` `createConnection`, reused because it manages TLS sessions. */
 const { createConnection: connectAgent } = https.Agent.prototype as unknown as {
   createConnection(request: object): net.Socket
 }
 
-/** One class for each stack, as Node has one: what a program changes on its prototype holds for all agents. */
+/** Caches one class per stack, so that a change to its prototype applies to all of that stack's agents, as in Node. */
 function forEachStack<Class>(make: (host: SocketHost) => Class): (host: SocketHost) => Class {
   const made = new WeakMap<SocketHost, Class>()
   return host => {
@@ -112,8 +112,8 @@ function forEachStack<Class>(make: (host: SocketHost) => Class): (host: SocketHo
 }
 
 /**
- * The agent class of one stack. Node creates another instance of the same class, without arguments, for a request with
- * `agent: false`; the constructor also accepts the stack as its first argument.
+ * Returns the agent class of a stack. The class is bound to the stack, since for `agent: false` Node constructs it
+ * without arguments. The constructor also accepts the stack as its first argument.
  */
 const agentOf = forEachStack(
   (host): (new (options?: http.AgentOptions) => http.Agent) =>
@@ -122,7 +122,7 @@ const agentOf = forEachStack(
         super(args.find(arg => arg !== host) as http.AgentOptions)
       }
 
-      /** As `net.createConnection`, whose arguments programs give it too. */
+      /** Accepts the same arguments as `net.createConnection`, since programs call it that way too. */
       override createConnection(...args: readonly unknown[]): Socket {
         const { options, callback } = readCall<AgentRequest>(args)
         const socket = open(host, options)
@@ -158,14 +158,14 @@ export function createAgent(host: SocketHost, options?: http.AgentOptions): http
   return new (agentOf(checkStack(host, 'createAgent')))(options)
 }
 
-/** The same for `https.request`. */
+/** Like {@link createAgent}, for `https.request`. */
 export function createSecureAgent(host: SocketHost, options?: https.AgentOptions): https.Agent {
   return new (secureAgentOf(checkStack(host, 'createSecureAgent')))(options)
 }
 
 /**
  * `tls.connect` over a connection on a stack: to `options.host` and `options.port`, or over `options.socket`.
- * @returns Node's own socket of TLS
+ * @returns Node's own `TLSSocket`
  * @throws what `tls.connect` throws; nothing was opened then
  */
 export function connectTls(
@@ -189,7 +189,7 @@ export interface UndiciConnectOptions {
   readonly port: string
   readonly servername?: string
   readonly localAddress?: string | null
-  /** A socket that is there already, through a proxy: TLS goes on top of it. */
+  /** An existing connection through a proxy, over which TLS is started. */
   readonly httpSocket?: net.Socket
 }
 
@@ -198,7 +198,7 @@ export type UndiciCallback = (
 ) => void
 
 export interface UndiciConnectorOptions extends tls.SecureContextOptions {
-  /** Milliseconds until a connection must be there, TLS included; 10,000 by default, 0 for ever. */
+  /** Connect timeout in ms, including the TLS handshake. Default: 10,000; 0 for none. */
   readonly timeout?: number
   readonly allowH2?: boolean
   readonly rejectUnauthorized?: boolean
@@ -212,12 +212,12 @@ export interface UndiciConnectorOptions extends tls.SecureContextOptions {
 
 const CONNECT_MS = 10_000
 const KEEPALIVE_MS = 60_000
-/** TLS sessions that are kept, one for each name. */
+/** Maximum cached TLS sessions, one per server name. */
 const SESSIONS_MAX = 100
 
 /**
- * A connector for undici: `new Agent({ connect: createUndiciConnector(stack) })`, for `Client` and `Pool` too, and with that
- * agent for the global `fetch`.
+ * A connector for undici: `new Agent({ connect: createUndiciConnector(stack) })`. It also works for `Client` and
+ * `Pool`, and through that agent for the global `fetch`.
  */
 export function createUndiciConnector(
   host: SocketHost,
@@ -263,7 +263,7 @@ function secure(
   })
 }
 
-/** Tells how it went, once; never within the call, which undici does not expect. */
+/** Reports the outcome of connecting to `callback`, once. Never synchronously: undici does not expect that. */
 function settle(socket: net.Socket, event: string, timeout: number, callback: UndiciCallback): void {
   const tell = (...args: Parameters<UndiciCallback>): void => {
     clearTimeout(timer)
@@ -275,7 +275,7 @@ function settle(socket: net.Socket, event: string, timeout: number, callback: Un
   const late = (): void => {
     const error = coded(Error, 'UND_ERR_CONNECT_TIMEOUT', `Connect Timeout Error (timeout: ${timeout}ms)`)
     error.name = 'ConnectTimeoutError'
-    // From here on the socket has no other error listener.
+    // Ignore later errors, since the socket's only other error listener is about to be removed.
     socket.on('error', () => {}).destroy()
     tell(error, null)
   }

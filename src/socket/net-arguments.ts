@@ -9,7 +9,7 @@ export interface NetCall<Options> {
   readonly callback: Callback | null
 }
 
-/** A number, or a text that is one, and not negative. */
+/** Returns a non-negative number or numeric string as a number; otherwise false. */
 export function countOf(value: unknown): number | false {
   const count = Number(value)
   return count >= 0 ? count : false
@@ -18,7 +18,7 @@ export function countOf(value: unknown): number | false {
 export const isPath = (value: unknown): value is string =>
   typeof value === 'string' && countOf(value) === false
 
-/** `(options[, cb])`, `(path[, cb])`, `([port][, host][, cb])`. The options are the caller's own object where it gave one. */
+/** Parses `(options[, cb])`, `(path[, cb])` or `([port][, host][, cb])`. An options object is returned uncopied. */
 export function readCall<Options extends object>(args: readonly unknown[]): NetCall<Options> {
   const [first, second] = args
   const last = args[args.length - 1]

@@ -1,4 +1,7 @@
-/** Additions to Node's own `connect`: the stack's names, its reasons for errors, and a second try for slow addresses. */
+/**
+ * Additions to Node's own `connect`: name lookup on the stack, the stack's error details, and a retry of slow
+ * addresses.
+ */
 import dns from 'node:dns'
 import net, { type BlockList, isIP, type LookupFunction, type TcpSocketConnectOpts } from 'node:net'
 import { StackError } from '../base/errors.ts'
@@ -14,13 +17,13 @@ export interface ConnectOptions extends TcpSocketConnectOpts {
   readonly blockList?: BlockList | undefined
 }
 
-/** The options for Node, which would otherwise ask the host's resolver. */
+/** Adds the stack's lookup to the options, since Node would otherwise use the host's resolver. */
 export function withLookup(host: SocketHost, options: ConnectOptions): ConnectOptions {
   if (options.lookup != null || (typeof options.host === 'string' && isIP(options.host))) return options
   const lookup: LookupFunction = (name, asked, callback) => {
-    // For an address, Node's lookup sends no query but validates the options.
+    // Call Node's lookup only to validate the options: for a numeric address it sends no query.
     dns.lookup('127.0.0.1', { family: asked.family, hints: options.hints } as dns.LookupOptions, () => {})
-    // Node's default hint, ADDRCONFIG, is about the addresses of the host.
+    // Override Node's default hint, ADDRCONFIG, which refers to the host's addresses rather than the stack's.
     lookupOf(host)(name, { ...asked, hints: options.hints || 0 }, callback)
   }
   return changed(options, { lookup })
@@ -29,7 +32,9 @@ export function withLookup(host: SocketHost, options: ConnectOptions): ConnectOp
 /** One call of `connect`, until it has succeeded or failed. */
 export class Connecting {
   private readonly options: ConnectOptions
-  /** Addresses whose attempts were too slow. Null with a `lookup` of the program, which gets no second try. */
+  /**
+   * Addresses whose attempts timed out, to be retried. Null if the program supplied a `lookup`: then there is no retry.
+   */
   private readonly slow: string[] | null
   /** Errors of all attempts, if there are several. */
   private readonly errors: Error[] = []
@@ -48,7 +53,7 @@ export class Connecting {
     const all = (error instanceof AggregateError ? error.errors : [error]) as SystemCallError[]
     if (!all.some(each => each?.syscall === 'connect')) return error
     errors.push(...all.map(each => explained(each, handle.failures?.get(each.address!))))
-    // The last attempt had no time limit.
+    // Queue timed-out addresses for a retry, except the last one: its attempt had no time limit.
     for (const { code, address } of all.slice(0, -1)) if (code === 'ETIMEDOUT') slow?.push(address!)
     const host = slow?.shift()
     if (host === undefined) return errors.length === 1 ? errors[0]! : attemptsError(errors)
@@ -60,7 +65,10 @@ export class Connecting {
   }
 }
 
-/** @param reason - the stack's error, or one that replaces Node's */
+/**
+ * Adds a failure's reason to Node's error. @param reason - a StackError becomes the `cause`; another Error replaces
+ * Node's
+ */
 function explained(error: Error, reason: unknown): Error {
   if (!(reason instanceof StackError)) return reason instanceof Error ? reason : error
   error.message += moreOf(reason)

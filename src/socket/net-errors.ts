@@ -1,4 +1,4 @@
-/** Errors of node:net: those of the system as Node words them, and the `ERR_*` errors of wrong calls. */
+/** Errors of node:net: system errors in Node's wording, and the `ERR_*` errors for invalid calls. */
 import { constants } from 'node:os'
 import { getSystemErrorMap, inspect } from 'node:util'
 import { StackError } from '../base/errors.ts'
@@ -6,10 +6,10 @@ import { type CodedError, coded, received, type SystemCallError } from './errors
 
 export const closedError = (): CodedError => coded(Error, 'ERR_SOCKET_CLOSED', 'Socket is closed')
 
-/** Characters of a value that a message shows. */
+/** Maximum characters of a value shown in an error message. */
 const SHOWN = 128
 
-/** @param reason - how the sentence goes on after the name */
+/** @param reason - the text that follows the name in the message */
 export function argumentValueError(name: string, value: unknown, reason = 'is invalid'): CodedError {
   const text = inspect(value)
   const shown = text.length > SHOWN ? `${text.slice(0, SHOWN)}...` : text
@@ -25,7 +25,7 @@ export function portRangeError(name: string, value: unknown): CodedError {
 export const moreOf = (cause: unknown): string =>
   cause instanceof StackError && cause.code === 'ERR_NETWORK_DOWN' ? ` (${cause.message})` : ''
 
-/** `listen` failed: Node says in words what the code means. */
+/** The error for a failed `listen`. As in Node, the message describes the code in words. */
 export function listenError(
   code: string,
   address: string | undefined,
@@ -48,7 +48,7 @@ export function attemptsError(errors: readonly Error[]): AggregateError & { code
   return Object.assign(new AggregateError(errors), { code })
 }
 
-/** Descriptors and UNIX paths are the kernel's. */
+/** The error for a file descriptor or UNIX path, which only the kernel supports. */
 export function descriptorError(name: string, value: unknown): CodedError {
   return argumentValueError(name, value, "names something of the kernel's, which this stack does not have")
 }

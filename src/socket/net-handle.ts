@@ -1,7 +1,8 @@
 /**
- * A connection like the handle below a node:net Socket. Each event is delivered in its own turn of the event loop, in
- * the async context in which the connection was opened, so that work a listener deferred (`process.nextTick`, promises)
- * is done before the next event: programs rely on both. Input that is not being read is not examined, not even its end.
+ * A connection that behaves like the handle below a node:net Socket. Each event is delivered in its own event loop
+ * turn, so work that a listener deferred (`process.nextTick`, promises) is done before the next event. Events run in
+ * the async context in which the connection was opened. Programs rely on both. While reading is stopped, not even the
+ * end of the input is reported.
  */
 import { AsyncResource } from 'node:async_hooks'
 import { StackError } from '../base/errors.ts'
@@ -99,8 +100,8 @@ export class TcpHandle extends AsyncResource {
     if (connecting)
       connection.onConnect = () => {
         this.connected = true
-        // Over the kernel's loopback the server is notified first, so a program may close the server as soon as it is
-        // connected.
+        // On a local connection, let the server be notified first, as on the kernel's loopback: a program may close the
+        // server as soon as its client connects.
         if (connection.local.address === connection.remote.address) setImmediate(() => this.wake())
         else this.wake()
       }
@@ -283,7 +284,7 @@ export class TcpHandle extends AsyncResource {
       if (state === 'no-memory') setTimeout(() => this.writeAgain(), NO_MEMORY_MS)
       return 'later'
     } catch (error) {
-      // The error is known here before onClosed reports it, which waits until the remaining data is read.
+      // Record the error now: `onClosed` reports it only after the remaining data is read.
       if (error instanceof StackError) this.error ??= error
       this.outbox.clear()
       return 'failed'
@@ -296,7 +297,8 @@ export class TcpHandle extends AsyncResource {
   }
 
   /**
-   * Whether a message may bypass the writes: none is pending. Otherwise {@link HandleOwner.room} is called when it may.
+   * Whether a zero-copy message may be sent now: only if no write is pending. If not, {@link HandleOwner.room} is
+   * called once it may.
    */
   maySend(): boolean {
     if (this.writeDone === null) return true
@@ -341,7 +343,7 @@ export class TcpHandle extends AsyncResource {
       setTimeout(() => this.shutdownNow(), NO_MEMORY_MS)
       return
     }
-    // libuv reports it before the event loop runs immediates, but after ticks and promises.
+    // Like libuv, report the completed shutdown after ticks and promises, but before immediates.
     queueMicrotask(() => process.nextTick(finishShutdown, this))
   }
 
@@ -388,8 +390,8 @@ export class TcpHandle extends AsyncResource {
   }
 
   /**
-   * Like a libuv handle, it keeps the program running while it reads, unless the program called `unref()`. A pending
-   * connect, write or shutdown does so in any case.
+   * Updates the keepalive. As in libuv, reading keeps the program running unless it called `unref()`; a pending
+   * connect, write or shutdown always does.
    */
   private hold(): void {
     const { keepalive } = this

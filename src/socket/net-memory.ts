@@ -1,19 +1,19 @@
 /**
  * Tunes a process's memory for many chunks. A program may keep a chunk, so each is new memory from the C library, and
- * soon garbage. By default glibc returns freed pages to the kernel, which clears them for the next chunk (250 page
- * faults a megabyte), and V8, which counts 30 MB of chunks against a heap of 8 MB, marks the whole heap again and
- * again. Both cost several times as much as the copy. A process that moves much data is therefore prepared once.
- *
- * Chunks cut from slabs would cost as many collections, and a program could not transfer `data.buffer`. A
- * `FinalizationRegistry` learns of garbage only when V8 marks the whole heap, and memory of which the program still
- * holds a `subarray` would be reused.
+ * soon garbage. This has two costs, each several times that of the copy. By default glibc returns freed pages to the
+ * kernel, which clears them for the next chunk (250 page faults a megabyte). And V8 counts 30 MB of chunks against a
+ * heap of 8 MB, so it marks the whole heap again and again. A process that moves much data is therefore tuned, once.
+ * The alternatives fail. Chunks cut from slabs would cause as many collections, and a program could not transfer
+ * `data.buffer`. A `FinalizationRegistry` learns of garbage only when V8 marks the whole heap, and would reuse memory
+ * of which the program still holds a `subarray`.
  */
 
 /** Total chunk bytes after which tuning pays off. */
 const MUCH_BYTES = 64 * 1024 * 1024
 /**
- * Freeing a block of this size, just below glibc's DEFAULT_MMAP_THRESHOLD_MAX, raises its mmap threshold to it and its trim threshold to
- * twice that: smaller blocks stay in the process (mallopt(3), "dynamic mmap threshold"). Its pages are never touched.
+ * Just below glibc's DEFAULT_MMAP_THRESHOLD_MAX. Freeing a block of this size raises glibc's mmap threshold to this
+ * size and its trim threshold to twice that, so smaller blocks stay in the process (mallopt(3), "dynamic mmap
+ * threshold"). The block's pages are never touched.
  */
 const UNMAPPED_BYTES = 32 * 1024 * 1024 - 64 * 1024
 /** Heap size at which V8 collects young garbage in time, without marking the whole heap. */

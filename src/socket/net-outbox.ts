@@ -1,6 +1,6 @@
 /**
- * A program's writes on their way into the stack: copied once, since the program may change the data as soon as the
- * write completes, and gathered into large blocks, however small the pieces of one `_writev` are.
+ * A program's writes on their way into the stack. Data is copied once, since the program may change it as soon as the
+ * write completes. The pieces of one `_writev`, however small, are gathered into large blocks.
  */
 import { allocb, freemsg } from '../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../streams/mblk/arena.ts'
@@ -24,13 +24,13 @@ export interface Piece {
   readonly encoding: BufferEncoding
 }
 
-/** Returns the encoding to use for encoding in place; null if that is not supported. */
+/** Normalizes an encoding in which strings can be written directly into a block; null for other encodings. */
 function placedAs(encoding: BufferEncoding): 'latin1' | 'utf8' | null {
   if (encoding === 'latin1' || encoding === 'binary') return 'latin1'
   return encoding === 'utf8' || encoding === 'utf-8' ? 'utf8' : null
 }
 
-/** Buffer over the arena that was last written to, for encoding text. */
+/** A Buffer over the most recently used arena, for encoding strings into it. */
 let text: Buffer = Buffer.alloc(0)
 function textOf({ bytes }: Arena): Buffer {
   if (text.buffer !== bytes.buffer || text.byteOffset !== bytes.byteOffset)

@@ -24,10 +24,9 @@ export interface ConnectionInjector {
 }
 
 /**
- * Puts a server on the stack of a listener: the server serves the connections that the listener accepts. From then on
- * the server's own `listen`, `close`, `address`, `listening`, `getConnections`, `ref` and `unref` are the listener's,
- * so code that uses the server need not know. The listener takes over the server's settings for sockets; one that is
- * already listening serves at once.
+ * Makes a server serve the connections that a listener on our stack accepts. The server's `listen`, `close`, `address`,
+ * `listening`, `getConnections`, `ref` and `unref` are redirected to the listener, so code that uses the server needs
+ * no change. The listener adopts the server's socket settings. If it is already listening, serving starts at once.
  * @returns the server
  */
 export function serve<S extends net.Server | ConnectionInjector>(server: S, listener: Server): S {
@@ -46,7 +45,7 @@ export function serve<S extends net.Server | ConnectionInjector>(server: S, list
   return server
 }
 
-/** A setting made on either of them applies; if it is made on both, the listener's wins. */
+/** Copies the server's socket settings to the listener, except those already set on the listener. */
 function copySettings(from: SocketSettings, to: Server): void {
   const usual = new net.Server() as SocketSettings
   to.allowHalfOpen ||= from.allowHalfOpen === true

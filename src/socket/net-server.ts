@@ -27,7 +27,7 @@ class ListenerHandle extends ClosedHandle {
   private readonly take: (connection: TcpConnection) => void
   private isClosed = false
   private holdsRef = false
-  /** A turn of the event loop was asked for. */
+  /** Whether a turn of the event loop is scheduled. */
   private due = false
 
   constructor(host: SocketHost, server: net.Server, listener: TcpListener, take: ListenerHandle['take']) {
@@ -55,7 +55,7 @@ class ListenerHandle extends ClosedHandle {
     try {
       connection = this.listener.accept()
     } catch (error) {
-      // A module that is pushed on every connection refused this one.
+      // An autopushed module refused this connection. Report the error, and go on accepting.
       this.wake()
       return this.report(systemError(errnoNameOf(error), 'accept', undefined, undefined, error))
     }
@@ -108,10 +108,10 @@ interface NodeServer extends net.Server {
   /** Seconds. */
   keepAliveInitialDelay: number
   highWaterMark: number
-  /** Where it listens; null if it does not. */
+  /** The address that the server listens on; null if it is not listening. */
   address(): net.AddressInfo | null
   getConnections(callback: (error: Error | null, count: number) => void): this
-  /** Called by `listen` when it has checked its arguments. Makes a handle of libuv unless the server has one. */
+  /** Called by `listen` after checking its arguments. Creates a libuv handle unless the server already has a handle. */
   _listen2(address: string | null, port: number, family: number, backlog: number): void
   _emitCloseIfDrained(): void
 }
@@ -121,7 +121,7 @@ const NodeServer = net.Server as unknown as new (options: unknown, listener: unk
 export class Server extends NodeServer {
   readonly #host: SocketHost
   readonly #blockList: BlockList | undefined
-  /** The options of the latest `listen`; null after `close`. A lookup for an earlier one is stale. */
+  /** The options of the latest `listen`; null after `close`. Used to detect the stale lookup of an earlier `listen`. */
   #asked: net.ListenOptions | null = null
 
   /** @throws TypeError with Node's codes for options that are wrong */
@@ -154,7 +154,7 @@ export class Server extends NodeServer {
     const isAnyPort =
       args.length === 0 || typeof args[0] === 'function' || (port == null && 'port' in options)
     const isValid = isAnyPort || typeof port === 'number' || typeof port === 'string' || isPath(path)
-    // Node throws, and its message shows the options as they were given.
+    // Let Node throw the error, with the original arguments, since its message shows them.
     if (!isValid || this.listening) return super.listen(...(args as [unknown]))
     this.#asked = changed(options, {})
     // Otherwise Node would ask the host's resolver for the name, and a cluster's primary for a socket of the kernel.
@@ -198,7 +198,7 @@ export class Server extends NodeServer {
       else if (this._handle === handle) super._listen2(address, port, listener.local.family, 0)
     }
     listener.onDown = error => process.nextTick(() => this.#fail(handle, errorOf(error)))
-    // Over a port to another process the answer is still to come.
+    // If the stack is in another process, the listener opens asynchronously.
     if (listener.isOpen) opened(null)
     else listener.onOpen = opened
   }
@@ -220,7 +220,10 @@ export class Server extends NodeServer {
     process.nextTick(() => this.emit('error', error))
   }
 
-  /** Node's own `onconnection` would make a plain `net.Socket`. */
+  /**
+   * Creates the socket for an accepted connection. Replaces Node's `onconnection`, which would make a plain
+   * `net.Socket`.
+   */
   #take(connection: TcpConnection, mapped: boolean): void {
     const { address, family } = connection.remote
     const isBlocked = this.#blockList?.check(address, `ipv${family}`) === true

@@ -1,6 +1,7 @@
 /**
- * The `_handle` of a stream socket: the methods that node:net and Node's C++ side call on libuv's TCP handle. It lasts
- * through all attempts to connect, since TLS may hold it already. Each attempt has a {@link TcpHandle} for its events.
+ * The `_handle` of a stream socket: the methods that node:net and Node's C++ side call on libuv's TCP handle. One
+ * handle serves all attempts to connect, since TLS may already hold a reference to it. Each attempt has its own
+ * {@link TcpHandle} for events.
  */
 import { AsyncResource } from 'node:async_hooks'
 import { type BlockList, isIP, type Socket } from 'node:net'
@@ -15,10 +16,12 @@ import { extendJsStream, JsStream } from './net-stream-base.ts'
 import { infoOf, nextBuffer, type OnRead } from './net-types.ts'
 import { TcpConnection } from './tcp-endpoint.ts'
 
-/** A flowing stream gets all that waits; one that is read piece by piece gets no more than from node:net. */
+/** Target chunk size for a flowing stream, in bytes. Other streams get `PIECE_BYTES`, no more than from node:net. */
 const FLOWING_BYTES = 256 * 1024
 const PIECE_BYTES = 64 * 1024
-/** Data on its way to a consumer in C++. One serves all handles: it is free again when `readBuffer` returns. */
+/**
+ * Buffer for passing data to a C++ consumer. All handles share it, since it is free again when `readBuffer` returns.
+ */
 const piece = new Uint8Array(PIECE_BYTES)
 
 /** The most that a connection takes. Node reports no error for more, so more counts as this. */
@@ -55,10 +58,10 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   socket!: HandleSocket
   /** Null before and between attempts, and after the end. */
   tcp: TcpHandle | null = null
-  /** The program's own ways to read, if it has any. */
+  /** The program's alternatives to reading through the Duplex, if it uses any. */
   onMessages: (() => void) | null = null
   userBuffer: OnRead | null = null
-  /** Applied here, since Node 20 does not know it. */
+  /** The block list is applied here, since Node 20 does not support it. */
   blockList: BlockList | undefined
   /** Reasons why attempts failed, by address: Node only passes on error numbers. */
   failures: Map<string, unknown> | null = null
@@ -72,14 +75,14 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   #onread!: JsStream['onread']
   #request: ConnectRequest | null = null
   #bound: { readonly address: string; readonly port: number } | null = null
-  /** IPv4 addresses are shown v4-mapped: the server or the program uses IPv6. */
+  /** Whether IPv4 addresses are shown v4-mapped, because the server or the program uses IPv6. */
   #mapped = false
   /** Settings made so far, for the connection of a later attempt. */
   #settings: Partial<ConnectionSettings> | null = null
   #wantsRef = true
   /** A write of the C++ side is pending. */
   #isWriting = false
-  /** A shutdown waits for that write. */
+  /** Callback of a shutdown that waits for the C++ side's pending write. */
   #shutdownDone: (() => void) | null = null
 
   constructor(host: SocketHost) {
@@ -89,7 +92,9 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     super.onread = readUnconsumed
   }
 
-  /** The handle of an accepted connection. As in node:net, it is in no async context of the program's. */
+  /**
+   * Creates the handle of an accepted connection. As in node:net, it belongs to none of the program's async contexts.
+   */
   static accepted(host: SocketHost, connection: TcpConnection, mapped: boolean): NetSocketHandle {
     return root.runInAsyncScope(() => {
       const handle = new NetSocketHandle(host)
@@ -108,7 +113,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
 
   // ---- connecting
 
-  /** The stack binds when it connects, so this only notes the name. */
+  /** Only records the address and port: the stack binds when it connects. */
   bind(address: string, port = 0, _flags?: number, family = 4): number {
     this.#bound = { address, port }
     return isIP(address) === family ? 0 : statusOf('EINVAL')
@@ -171,7 +176,9 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     this.#onread = callback
   }
 
-  /** A consumer reads this property just before it starts consuming the stream. */
+  /**
+   * Sets `isConsumed` as a side effect: a C++ consumer reads this property just before it starts consuming the stream.
+   */
   get isStreamBase(): boolean {
     this.isConsumed = true
     return true
@@ -181,7 +188,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     return this.tcp?.isReading === true
   }
 
-  /** Node sets it before it calls `readStart` or `readStop`. */
+  /** Ignored: Node calls `readStart` or `readStop` right after setting it. */
   set reading(_on: boolean) {}
 
   readStart(): number {
@@ -194,7 +201,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     return 0
   }
 
-  /** Node has got the first buffer of the option `onread`. */
+  /** Node calls this with the first buffer of the `onread` option. */
   useUserBuffer(buffer: Uint8Array): void {
     this.userBuffer!.buffer = buffer
   }
@@ -284,14 +291,14 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     this.#isWriting = false
     this.lastWaiting = 0
     this.socket._unrefTimer()
-    // The layer above already has the socket's error, and ends with its `close`: a write that failed for that reason
-    // is not a second error.
+    // If the socket is destroyed, delay the failure until `close`. The layer above already has the socket's error, and
+    // must not get this failed write as a second one.
     if (code !== null && this.socket.destroyed) this.socket.once('close', finish)
     else finish()
     this.#shutdownNow()
   }
 
-  /** The socket's program wrote before it handed the connection on: that goes first. */
+  /** Queues a C++ consumer's write behind the data that the program wrote before handing over the socket. */
   #writeBehind(request: object, chunks: readonly Uint8Array[]): number {
     this.socket.write(new Uint8Array(0), error => {
       const status = error ? statusOf('ECANCELED') : this.onwrite(request, chunks)
@@ -314,7 +321,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     if (this.tcp?.shutdown(finish) !== true) finish()
   }
 
-  /** In a turn of the event loop of its own, before the stack waits for the next packet. */
+  /** Runs `action` in its own event loop turn, before the stack waits for the next packet. */
   #later(action: () => void): void {
     const { scheduler } = this.#host.runtime
     scheduler.programEvents++
@@ -326,7 +333,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
 
   // ---- the end
 
-  /** @returns 1 if it is done within the call */
+  /** @returns 1 if the shutdown completed synchronously */
   shutdown(request: { oncomplete(status: number): void }): number {
     const done = (): void => request.oncomplete(0)
     if (this.#isWriting) this.#shutdownDone = done
@@ -334,7 +341,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     return 0
   }
 
-  /** @param closed - Node passes none if it only gives up an attempt to connect */
+  /** @param closed - omitted when Node only abandons an attempt to connect */
   close(closed: () => void = () => {}, reset = false): void {
     const { tcp } = this
     this.tcp = null

@@ -41,7 +41,7 @@ interface NodeSocket extends HandleSocket {
   blockList?: net.BlockList
   resetAndClosing?: boolean
   timeout?: number
-  /** The forms of Node 24. */
+  /** The overloads of Node 24. */
   setKeepAlive(options: KeepAliveOptions): this
   setKeepAlive(on?: boolean, delayMs?: number, intervalMs?: number, count?: number): this
   _writeGeneric(isList: boolean, data: unknown, encoding: BufferEncoding, done: Done): void
@@ -52,7 +52,7 @@ interface NodeSocket extends HandleSocket {
 
 const NodeSocket = net.Socket as unknown as new (options?: SocketOptions) => NodeSocket
 
-/** The property for a TLS socket that has this one to itself, and gets its errors. */
+/** Key of the TLS socket that uses a socket exclusively, and receives its errors. */
 export const SECURE: unique symbol = Symbol('secure')
 
 export class Socket extends NodeSocket {
@@ -60,20 +60,21 @@ export class Socket extends NodeSocket {
   readonly #onread: OnRead | null
   #onMessages: (() => void) | null = null
   #connecting: Connecting | null = null
-  /** Duration of Node's idle timer, which stays while `timeout` is 0. 0 without one. */
+  /** Duration of Node's idle timer, in ms; 0 if there is no timer. The timer is kept while `timeout` is 0. */
   #timerMs = 0
   /** The callback of the pending write. */
   #writeDone: Done | null = null
   readonly #onWritten = (code: string | null): void => this.#written(code);
   [SECURE]: net.Socket | null = null
 
-  /** @throws TypeError with Node's codes for options that are wrong, or that name something of the kernel's */
+  /** @throws TypeError with Node's codes for invalid options, or for a kernel descriptor or handle */
   constructor(host: SocketHost, options?: SocketOptions) {
     checkStack(host, 'Socket')
     const { fd, handle } = (typeof options === 'number' ? { fd: options } : (options ?? {})) as KernelOptions
     if (fd !== undefined) throw descriptorError('options.fd', fd)
     if (handle && !(handle instanceof NetSocketHandle)) throw descriptorError('options.handle', handle)
-    // Node copies the options and sets these fields. Adding them to its copy would cost a tenth of a short connection.
+    // Preset the fields that Node sets on its copy of the options: adding them later costs a tenth of a short
+    // connection's time.
     const preset = { allowHalfOpen: false, emitClose: false, autoDestroy: true, decodeStrings: false }
     super(Object.assign(preset, options))
     this.#host = host
@@ -86,7 +87,7 @@ export class Socket extends NodeSocket {
     return super._handle
   }
 
-  /** Node makes a handle of libuv for each attempt to connect. That one is closed before it has a descriptor. */
+  /** Node assigns a new libuv handle for each attempt to connect. Close that handle before it gets a descriptor. */
   override set _handle(handle: NetSocketHandle | null) {
     // Node takes the handle of a live socket away only to send it to another process.
     if (handle === null && !this.destroyed)
@@ -122,14 +123,14 @@ export class Socket extends NodeSocket {
     return this
   }
 
-  /** Node also calls it between attempts, where it would forget an `end()` that waits for the connection. */
+  /** Skipped while connecting: Node also calls this between attempts, which would lose a pending `end()`. */
   override _undestroy(): void {
     if (!this.connecting) super._undestroy()
   }
 
   // ---- writing
 
-  /** Node's own reads the result of a write from memory that only its C++ side can set. */
+  /** Replaces Node's method, which reads a write's result from memory that only Node's C++ side can set. */
   override _writeGeneric(isList: boolean, data: unknown, encoding: BufferEncoding, done: Done): void {
     const handle = this._handle
     if (this.connecting || handle === null) return super._writeGeneric(isList, data, encoding, done)
@@ -164,7 +165,10 @@ export class Socket extends NodeSocket {
 
   // ---- the idle timer
 
-  /** The HTTP server stops the timer for each request and sets it again. Node's own would make a new one each time. */
+  /**
+   * Reuses the idle timer, which the HTTP server stops and restarts for each request. Node's method would create a new
+   * one each time.
+   */
   override setTimeout(ms: number, callback?: () => void): this {
     if (callback !== undefined || this.#timerMs === 0 || (ms !== 0 && ms !== this.#timerMs)) {
       super.setTimeout(ms, callback)
@@ -194,10 +198,10 @@ export class Socket extends NodeSocket {
   // ---- without copies
 
   /**
-   * Takes what comes in as messages from now on, in place of `data`: `callback` is called when some wait, and takes them with
-   * {@link getmsg}, or leaves them where they are, which slows the peer down. `end`, `error` and `close` come as ever. It wins over
-   * `data`, `read`, pipes and `onread`: they get what the Duplex had buffered before, and nothing more.
-   * @throws TypeError `ERR_INVALID_ARG_TYPE` without a function
+   * Switches to zero-copy reading. `callback` is called when messages are waiting. It takes them with {@link getmsg},
+   * or leaves them queued, which slows the peer down. `end`, `error` and `close` are emitted as usual. `data`, `read`,
+   * pipes and `onread` get only what the Duplex had already buffered.
+   * @throws TypeError `ERR_INVALID_ARG_TYPE` if `callback` is not a function
    */
   takeMessages(callback: () => void): this {
     if (typeof callback !== 'function') throw argumentTypeError('callback', 'of type function', callback)
@@ -208,16 +212,16 @@ export class Socket extends NodeSocket {
     return this
   }
 
-  /** @returns the next message, without a copy: to be freed or sent on by the program; null if none waits */
+  /** @returns the next message, without a copy, which the program must free or send on; null if none is waiting */
   getmsg(): Mblk | null {
     return this._handle?.tcp?.connection.getmsg() ?? null
   }
 
   /**
-   * Sends a message, without a copy, behind what was written.
-   * @param mp - consumed if the answer is true; still the caller's if it is false: wait for `drain`
-   * @throws TypeError `ERR_INVALID_ARG_TYPE` for what is no message; Error `ERR_SOCKET_CLOSED` (`mp` stays the caller's); StackError
-   * if the connection is over (`mp` is freed)
+   * Sends a message without copying, after the data already written.
+   * @param mp - consumed if the result is true. If false, the caller keeps it and waits for `drain`
+   * @throws TypeError `ERR_INVALID_ARG_TYPE` if `mp` is not a message; Error `ERR_SOCKET_CLOSED` (the caller keeps
+   * `mp`); StackError if the connection has ended (`mp` is freed)
    */
   putmsg(mp: Mblk): boolean {
     checkMessage(mp)
@@ -225,8 +229,9 @@ export class Socket extends NodeSocket {
   }
 
   /**
-   * Sends the caller's memory, without a copy, behind what was written.
-   * @param bytes - not to be changed until `onReleased` was called, when the peer has them; it must not throw
+   * Sends the caller's memory without copying, after the data already written.
+   * @param bytes - must not change until `onReleased` is called
+   * @param onReleased - called when the peer has the bytes. Must not throw
    * @returns false if there is no room: wait for `drain`, and try again
    * @throws as {@link putmsg}
    */
@@ -251,7 +256,7 @@ export class Socket extends NodeSocket {
 
   // ---- the end
 
-  /** Node's own insists on a handle of libuv. */
+  /** Replaces Node's method, which requires a libuv handle. */
   override resetAndDestroy(): this {
     if (this._handle === null) return this.destroy(closedError())
     return this.connecting ? this.once('connect', () => this._reset()) : this._reset()
@@ -263,20 +268,21 @@ export class Socket extends NodeSocket {
   }
 
   override destroy(error?: Error): this {
-    // An aborted signal destroys the socket within Node's constructor.
+    // Our fields may not exist yet: an aborted signal destroys the socket within Node's constructor.
     if (!error || !(#connecting in this)) return super.destroy(error)
     const handle = this._handle
     const isOpening = this.#connecting !== null && handle?.hasConnected === false
     const reported = isOpening ? this.#connecting!.failed(this, handle, error) : error
     if (reported === null) return this
-    // TLS then destroys this socket. Over a socket that it did not create, it would close as if there had been no error.
+    // Destroy the TLS socket, which then destroys this one. Otherwise TLS would close without an error, since it did
+    // not create this socket.
     if (this[SECURE]?.destroyed === false) this[SECURE].destroy(reported)
     else super.destroy(reported)
     return this
   }
 }
 
-/** Options of node:net's sockets that name something of the kernel's. */
+/** Socket options of node:net that refer to kernel objects. */
 interface KernelOptions {
   readonly fd?: unknown
   readonly handle?: unknown

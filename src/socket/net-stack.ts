@@ -1,4 +1,7 @@
-/** Checks the first argument of `putnext/net`: code written as for node:net omits it, and gets an error at the call. */
+/**
+ * Checks the stack argument of `putnext/net` functions, so that code written for node:net, which omits it, fails at the
+ * call.
+ */
 import { coded, received } from './errors.ts'
 import type { SocketHost } from './host.ts'
 

@@ -1,6 +1,7 @@
 /**
- * Node's `JSStream`: a stream for its C++ side whose ends are in JavaScript. TLS, HTTP/2 and the HTTP server read and
- * write `socket._handle` directly if it is one. Otherwise they would wrap the socket, and lose its settings and names.
+ * Node's `JSStream`: a stream that is implemented in JavaScript and used by Node's C++ side. If `socket._handle` is a
+ * `JSStream`, then TLS, HTTP/2 and the HTTP server use it directly. Otherwise they would wrap the socket, and lose its
+ * settings and addresses.
  */
 import { Duplex } from 'node:stream'
 import tls from 'node:tls'
@@ -17,13 +18,16 @@ export interface JsStream {
   finishShutdown(request: object, status: number): void
 }
 
-/** A placeholder to extend. Finding the real class starts OpenSSL, so {@link extendJsStream} does that on first use. */
+/**
+ * A placeholder base class. Finding the real class starts OpenSSL, so {@link extendJsStream} defers that until first
+ * use.
+ */
 export const JsStream = Object as unknown as new () => JsStream
 
 /** Puts Node's class in the place of {@link JsStream} as the base of `Class`. */
 export function extendJsStream(Class: { readonly prototype: JsStream }): void {
   if (Object.getPrototypeOf(Class) !== JsStream) return
-  // Node does not export the class, but a TLS socket over any Duplex has one below.
+  // Node does not export the class, so get it from the handle below a TLS socket over a dummy Duplex.
   const secureContext = tls.createSecureContext({ ca: [] })
   const probe = new tls.TLSSocket(new Duplex({ read() {} }), { secureContext })
   const { _handle } = probe as unknown as { _handle?: { _parent?: object } }

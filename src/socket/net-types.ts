@@ -48,16 +48,16 @@ export interface ServerOptions extends ServerOpts {
 export interface AcceptOptions {
   readonly allowHalfOpen: boolean
   readonly highWaterMark: number
-  /** The program is to call `resume` first. */
+  /** Whether the socket starts paused, until the program calls `resume`. */
   readonly paused: boolean
   readonly noDelay: boolean
   readonly keepAlive: boolean
   readonly keepIdleSeconds: number
-  /** IPv4 addresses are shown v4-mapped, since the server has IPv6. */
+  /** Whether IPv4 addresses are shown v4-mapped, because the server listens on IPv6. */
   readonly mapped: boolean
 }
 
-/** @param mapped - show IPv4 v4-mapped */
+/** @param mapped - show an IPv4 address in its v4-mapped IPv6 form */
 export function infoOf({ address, family, port }: SocketName, mapped: boolean): AddressInfo {
   if (family === 6) return { address, family: 'IPv6', port }
   return mapped ? { address: `::ffff:${address}`, family: 'IPv6', port } : { address, family: 'IPv4', port }
@@ -66,12 +66,12 @@ export function infoOf({ address, family, port }: SocketName, mapped: boolean): 
 /** The program's own receive buffer, and the callback for its data. */
 export interface OnRead {
   buffer: Uint8Array | null
-  /** Gives the next piece of memory. */
+  /** Returns the buffer for the next read. */
   readonly next: (() => unknown) | null
   readonly callback: (size: number, buffer: Uint8Array) => unknown
 }
 
-/** @returns null for what Node ignores */
+/** @returns null for an invalid `onread` option, which Node ignores too */
 export function readOnread(value: unknown, socket: object): OnRead | null {
   if (typeof value !== 'object' || value === null) return null
   const { buffer, callback } = value as { buffer?: unknown; callback?: unknown }
@@ -81,7 +81,7 @@ export function readOnread(value: unknown, socket: object): OnRead | null {
   return isUint8Array(buffer) ? { buffer, next: null, callback: told } : null
 }
 
-/** Asks for the next piece, if the program gives a new one each time. */
+/** Gets the buffer for the next read, if the program supplies a new one each time. */
 export function nextBuffer(onread: OnRead): void {
   if (onread.next === null) return
   const next = onread.next()

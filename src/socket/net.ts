@@ -1,7 +1,7 @@
 /// <reference types="node" preserve="true" />
 /**
- * `putnext/net`: stream sockets of our stack in the place of node:net's. {@link netOn} makes the module for one stack, to
- * be handed to a library; the functions here take the stack first.
+ * `putnext/net`: a replacement for node:net on our stack. The functions here take the stack as their first argument.
+ * {@link netOn} returns a module bound to one stack, to pass to a library.
  */
 import net from 'node:net'
 import { boundClass } from './bound-class.ts'
@@ -77,8 +77,7 @@ export interface Net
 export function netOn(host: SocketHost): Net {
   checkStack(host, 'netOn')
   const BoundSocket = boundClass(Socket, host)
-  // Leave out Node's `BoundSocket`, which is bound on the kernel and not on this stack, so that a check for the class
-  // finds none.
+  // Omit Node's `BoundSocket`, which binds on the kernel and not on this stack, so that feature checks do not find it.
   const { BoundSocket: _, ...shared } = net as typeof net & { BoundSocket?: unknown }
   return {
     ...shared,

@@ -1,6 +1,6 @@
 /**
- * Decides whether a stack keeps a program running, as Node does for its own sockets: while something is open that waits
- * for a peer, and no longer. Devices, ports and deadlines of a stack do not keep it running.
+ * Decides whether a stack keeps a program running. As with Node's sockets, it does so only while an open socket or
+ * stream waits for a peer. The stack's devices, ports and timers do not count.
  */
 import type { Keepalive } from '../streams/runtime.ts'
 
@@ -10,7 +10,7 @@ const FOREVER_MS = 2 ** 31 - 1
 const DELIVERY_MS = 5
 
 export class ProgramHold {
-  /** Keepalive for sockets that report themselves when they are waiting: `net`, `dgram` and RPC. */
+  /** Keepalive for sockets that call `ref` and `unref` themselves while they wait: `net`, `dgram` and RPC. */
   readonly sockets: Keepalive = { ref: () => this.count(1, 0), unref: () => this.count(-1, 0) }
   /** Keepalive for lower-level streams that a program opened directly. */
   readonly streams: Keepalive = { ref: () => this.count(0, 1), unref: () => this.count(0, -1) }
@@ -73,7 +73,7 @@ function beforeExit(): void {
 }
 
 /**
- * Delays the process's exit until closed connections have delivered their data, since no kernel will do so afterwards.
+ * Delays the process's exit until closed connections have delivered their data, since the stack dies with the process.
  * @param isDelivering - polled every few milliseconds when the process would exit; must eventually return false
  * @returns a function that removes the check
  */

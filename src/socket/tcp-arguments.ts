@@ -1,7 +1,4 @@
-/**
- * Checks the arguments of the calls without copies: a wrong argument is reported at the call, whatever the state of the
- * connection.
- */
+/** Checks the arguments of the zero-copy calls, so that an invalid argument throws at once in any connection state. */
 import { types } from 'node:util'
 import { Mblk } from '../streams/mblk/mblk.ts'
 import { argumentTypeError } from './errors.ts'

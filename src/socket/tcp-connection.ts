@@ -47,7 +47,7 @@ const WRITE_BYTES = 64 * 1024
 const PROGRAM: Holder = { holderName: 'a program that took it with getmsg' }
 
 export class TcpConnection implements Program {
-  /** For plumbing: modules may be pushed on it while it lives. */
+  /** The underlying stream. Modules may be pushed on it while it is open. */
   readonly stream: Stream
   /** Bytes read through {@link getmsg} and {@link fill}. */
   bytesRead = 0
@@ -148,8 +148,7 @@ export class TcpConnection implements Program {
     }
     const mp = getq(top)
     if (mp === null) return null
-    // A reader that takes a fixed number may stop at the last message without asking for another: the next message must
-    // wake it.
+    // If the queue is now empty, request a wake-up for the next message: the reader may stop without calling again.
     if (top.first === null) top.wantsReader = true
     this.bytesRead += messageBytes(mp)
     for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bp.at = PROGRAM
@@ -179,7 +178,7 @@ export class TcpConnection implements Program {
     return done
   }
 
-  /** Bytes that are still to be read until the end of the peer's urgent data; 0 if none is announced (RFC 9293 MUST-33). */
+  /** Bytes left to read up to the end of the peer's urgent data; 0 if none is announced (RFC 9293 MUST-33). */
   get urgentAhead(): number {
     return this.connection.urgentAhead
   }

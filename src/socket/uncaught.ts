@@ -1,5 +1,6 @@
 /**
- * Rethrows an exception from a program's callback: it surfaces as from any callback of Node's, and the stack continues.
+ * Rethrows an exception from a program's callback on the next tick. It becomes an uncaught exception, as in Node,
+ * without interrupting the stack.
  */
 export function rethrow(error: unknown): void {
   process.nextTick(() => {

@@ -1,4 +1,4 @@
-/** M_ERROR and M_HANGUP: what goes up a stream when something below is broken or gone. */
+/** M_ERROR and M_HANGUP: the messages sent upstream when a module or driver below has failed or is gone. */
 import { ERROR_CODES, type ErrorCode, StackError } from '../base/errors.ts'
 import { allocb } from './mblk/alloc.ts'
 import type { Arena } from './mblk/arena.ts'

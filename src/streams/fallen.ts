@@ -8,7 +8,7 @@ const FALLEN_MAX = 24
 const NONE: readonly AnyQueue[] = []
 const fallen = new WeakMap<Stream, readonly AnyQueue[]>()
 
-/** @returns their read queues, in the order in which they threw */
+/** @returns the read queues of the stream's failed modules, in the order in which they threw */
 export function fallenOn(stream: Stream): readonly AnyQueue[] {
   return fallen.get(stream) ?? NONE
 }
@@ -27,7 +27,10 @@ export function forgetFallen(stream: Stream, isGone: (read: AnyQueue) => boolean
     )
 }
 
-/** The queue now above an instance's position: the original one may have been removed or replaced since. */
+/**
+ * The queue that is now above a removed instance's position. Its original neighbour may have been removed or replaced
+ * too.
+ */
 export function standingAbove(read: AnyQueue): AnyQueue {
   let above = read.next!
   while (above.removed) above = above.next!

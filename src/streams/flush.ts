@@ -18,7 +18,8 @@ export function makeFlush(arena: Arena, flags: number, band = -1): Mblk | null {
 }
 
 /**
- * Flushes the queues of this instance that an M_FLUSH names. A module that queues does this, then passes the message on.
+ * Flushes those queues of this instance that an M_FLUSH names. A module that queues messages calls this, then passes
+ * the M_FLUSH on.
  * @param q - either queue of the pair
  * @param mp - borrowed
  */
@@ -29,7 +30,10 @@ export function flushAsAsked(q: AnyQueue, mp: BorrowedMblk): void {
   if ((flags & FLUSHW) !== 0) flushq(WR(q), FLUSHDATA, band)
 }
 
-/** Handles an M_FLUSH in a driver's write put: flushes, then turns it round for the read side. @param mp - consumed */
+/**
+ * Handles an M_FLUSH in a driver's write put: flushes, then sends it back up if it names the read side. @param mp -
+ * consumed
+ */
 export function driverFlush(q: AnyQueue, mp: Mblk): void {
   flushAsAsked(q, mp)
   const flags = mp.bytes[mp.rptr]!
@@ -41,7 +45,7 @@ export function driverFlush(q: AnyQueue, mp: Mblk): void {
   qreply(q, mp)
 }
 
-/** Handles an M_FLUSH that came up, in a stream head's read put: as {@link driverFlush}, mirrored. */
+/** Handles an M_FLUSH in a stream head's read put: the mirror image of {@link driverFlush}. */
 export function headFlush(q: AnyQueue, mp: Mblk): void {
   flushAsAsked(q, mp)
   const flags = mp.bytes[mp.rptr]!

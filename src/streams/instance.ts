@@ -29,7 +29,7 @@ export function closeModule(read: AnyQueue): void {
   }
 }
 
-/** Closes a successor that will not take over. */
+/** Closes a replacement instance that will not be used after all. */
 export function dismiss(read: AnyQueue): void {
   closeModule(read)
   retire(read)

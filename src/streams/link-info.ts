@@ -1,7 +1,7 @@
 /**
- * A link's report of its properties: an M_CTL that travels up when an M_CTL travelling down requests it, and again when
- * something changes. Modules in between pass both on; one that cannot handle super-segments clears the bits on the way
- * up. It plays the part of DL_INFO_ACK and DL_NOTE_* in DLPI.
+ * A link reports its properties in an M_CTL that travels up: when a query M_CTL comes down, and whenever they change.
+ * Modules in between pass both messages on. A module that cannot handle super-segments clears those capability bits in
+ * the report. This corresponds to DL_INFO_ACK and DL_NOTE_* in DLPI.
  */
 
 import { i32, putI32 } from '../base/bytes.ts'
@@ -10,7 +10,7 @@ import type { Arena } from './mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from './mblk/mblk.ts'
 import { M_CTL } from './mblk/types.ts'
 
-/** First word of every M_CTL: which kind. Values below 0x100 belong to links, from 0x100 on to the network layer. */
+/** The first word of every M_CTL gives its kind. Values below 0x100 belong to links, the rest to the network layer. */
 export const CTL_LINK_QUERY = 1
 export const CTL_LINK_INFO = 2
 

@@ -32,7 +32,7 @@ export class Lockstep {
     throw new Error(`the stacks do not come to rest at ${this.clock.now()} us`)
   }
 
-  /** @returns whether work is left; a later stack may have given an earlier one more */
+  /** @returns whether work is left. A stack that has had its turn may have got new work from a later one */
   private turn(): boolean {
     const { runtimes } = this
     let more = false
@@ -46,7 +46,7 @@ export class Lockstep {
     return Math.min(...this.runtimes.map(({ timers }) => timers.pollAt() ?? Number.POSITIVE_INFINITY))
   }
 
-  /** Goes to the next deadline, and does what is due there. @returns false if there is none until `end` */
+  /** Advances to the next deadline, and runs the work due then. @returns false if no deadline falls by `end` */
   step(end: number = Number.MAX_VALUE): boolean {
     const at = this.nextDeadline()
     if (at > end) return false
@@ -54,7 +54,7 @@ export class Lockstep {
     return true
   }
 
-  /** Lets time pass, with every deadline on the way. */
+  /** Advances time by `delay`, running the work of every deadline on the way. */
   advance(delay: Duration): void {
     const end = this.clock.now() + delay
     while (this.step(end));
@@ -67,7 +67,7 @@ export class Lockstep {
     this.settle()
   }
 
-  /** Closes every stream that is open, those that are linked too. */
+  /** Closes all open streams, including those linked below a multiplexer. */
   close(): void {
     for (const { streams } of this.runtimes) {
       for (const stream of streams) for (const id of stream.linked.keys()) stream.unlink(id)

@@ -1,11 +1,11 @@
 /**
- * Detects that a stack's memory stays full, and names the holder. Nothing else would explain why packets no longer
- * pass.
+ * Detects that a stack's memory stays full, and names its main holder. Otherwise packets would stop without
+ * explanation.
  */
 import type { Arena } from './mblk/arena.ts'
 
 const LOOK_EVERY_US = 1_000_000
-/** How long memory must stay full to not count as a burst, in µs. */
+/** How long memory must stay full before it is reported, in µs. Anything shorter counts as a burst. */
 const BURST_US = 5_000_000
 /** Minimum interval between reports, in µs. */
 const QUIET_US = 60_000_000

@@ -35,7 +35,7 @@ export interface ModuleInfo<S = unknown> {
   open(q: Queue<S>, options?: unknown, former?: unknown): S
   /**
    * Returns the state that a new version of the module needs from this instance, such as counters, keys and sequence
-   * numbers. The instance must keep all its state: it has to continue if the new version does not open.
+   * numbers. Must leave the instance's own state intact, since the instance continues if the new version fails to open.
    */
   handOver?(q: Queue<S>): unknown
   /** Called after the last message, with the read queue: frees what the state holds. */

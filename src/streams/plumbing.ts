@@ -76,7 +76,7 @@ export abstract class Plumbing {
     return streamName === undefined || state === undefined ? info.name : streamName.call(info, state)
   }
 
-  /** Whether the stream was opened with its own name, as links and services are, unlike short-lived connections. */
+  /** Whether the stream was given a name when opened. Links and services are; short-lived connections are not. */
   get isNamed(): boolean {
     return this.givenName !== null
   }
@@ -148,8 +148,8 @@ export abstract class Plumbing {
   private place(read: AnyQueue, below: AnyQueue, above: AnyQueue): void {
     this.join(below, read)
     this.join(read, above)
-    // A queue that found a queue beyond the new module full now depends on the new module for back-enabling. The new
-    // module does not know that, so the queue has to check again.
+    // Wake the queues that feed the new module. They may be waiting for a full queue beyond it, which would now
+    // back-enable the new module instead of them.
     for (const q of [read, read.other]) if (q.back !== null) qenable(q.back)
   }
 
@@ -176,7 +176,9 @@ export abstract class Plumbing {
     }
   }
 
-  /** Puts a successor in its place, and closes the old instance. Messages on its queues go to the successor. */
+  /**
+   * Replaces the instance `old` with its successor, and closes `old`. Messages on the old queues go to the successor.
+   */
   takeOver(old: AnyQueue, read: AnyQueue): void {
     const hasFallen = fallenOn(this.self).includes(old)
     if (old.removed && !hasFallen) return dismiss(read)
@@ -208,8 +210,8 @@ export abstract class Plumbing {
   }
 
   /**
-   * Removes a module from any position. Messages that its service procedures can still send go on; those left on its
-   * queues are freed and counted. A module that was already removed is left alone.
+   * Removes a module from any position. Its service procedures first pass on what they can; messages still queued are
+   * then freed and counted. Does nothing if the module was already removed.
    */
   remove(q: AnyQueue): void {
     const read = q.isRead ? q : q.other
@@ -261,10 +263,10 @@ export abstract class Plumbing {
   }
 
   /**
-   * A procedure of a module on this stream threw: the module is removed and the head is notified. A driver cannot be
-   * removed, so the head is only notified. A fault in a head or in a multiplexor's lower side goes to the runtime's
-   * listener. The messages that the module held are lost, so a byte stream has a hole from then on: TCP resets the
-   * connection that the module was on.
+   * Handles an exception from a procedure on this stream. A module is removed, and the head is notified. A driver
+   * cannot be removed, so the head is only notified. A fault in a head or in a multiplexor's lower side goes to the
+   * runtime's listener. The module's messages are lost, which leaves a hole in a byte stream, so TCP resets the
+   * affected connection.
    */
   moduleFault(q: AnyQueue, error: unknown): void {
     const read = q.isRead ? q : q.other
@@ -320,8 +322,8 @@ export abstract class Plumbing {
     this.links ??= new Map()
     this.links.set(id, { lower, queue: q })
     info.changed?.(q)
-    // Messages queued at the head now belong to the multiplexor. It may queue them again, so pass on only the current
-    // number.
+    // Pass the messages queued at the head to the multiplexor. Limit the loop to their current count, since it may
+    // queue them again.
     for (let left = q.zero.messages; left > 0 && q.first !== null; left--) put(q, getq(q)!)
     return id
   }

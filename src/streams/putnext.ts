@@ -63,8 +63,9 @@ export function qreply(q: AnyQueue, mp: Mblk): void {
 }
 
 /**
- * A procedure of the queue's module threw. The message that it still held is freed, and its stream removes the module.
- * @param mp - the message that it was given, or null when its service procedure threw
+ * Handles an exception from a queue's procedure: frees the message if the module still held it, and has the stream
+ * remove the module.
+ * @param mp - the message passed to the put procedure; null if the service procedure threw
  */
 export function fault(q: AnyQueue, mp: Mblk | null, error: unknown): void {
   if (mp?.live && mp.at === q && !mp.queued) freemsg(mp)

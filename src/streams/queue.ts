@@ -66,7 +66,10 @@ export class Queue<S = unknown> implements Holder, Band {
   wantsReader = true
   /** Set by `noenable(9F)`: only high-priority messages enable the service procedure. */
   quiet = false
-  /** Messages that arrived too deep in the call chain; the run queue hands them over in order. */
+  /**
+   * First of the messages deferred because `putnext` calls were nested too deeply. The run queue delivers them in
+   * order.
+   */
   deferredFirst: Mblk | null = null
   deferredLast: Mblk | null = null
   /** Whether the queue has been removed from its stream. */
@@ -312,8 +315,8 @@ function backenable(q: AnyQueue): void {
 }
 
 /**
- * Whether the queue that will hold the message, at or after `q`, has room in band 0. If not, the caller is back-enabled
- * when there is.
+ * Whether band 0 has room in the queue that would hold a message put to `q`. If not, the caller is back-enabled once it
+ * has.
  * @see canput(9F)
  */
 export function canput(q: AnyQueue): boolean {

@@ -59,7 +59,7 @@ export class Registry {
     return [...this.modules.keys()].sort()
   }
 
-  /** Sets what is pushed, first to last, when a driver of that name opens. An empty list undoes it. */
+  /** Sets the modules that are pushed, in order, whenever this driver opens. An empty list clears the setting. */
   setAutopush(driver: string, specs: readonly PushSpec[]): void {
     if (specs.length === 0) this.autopushes.delete(driver)
     else this.autopushes.set(driver, specs)

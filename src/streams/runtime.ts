@@ -42,11 +42,11 @@ export interface Keepalive {
 export interface RuntimeOptions {
   readonly arena: Arena
   readonly clock: Clock
-  /** Randomness that another run may repeat, such as losses on a link: a configured seed makes it repeatable. */
+  /** Randomness that may repeat between runs, as for packet loss on a link. A configured seed makes it reproducible. */
   readonly random: Random
   /**
-   * Randomness that must never repeat, see {@link Runtime.identity}: the host's by default. Only a run that is to
-   * repeat as a whole (a simulation, a test) passes a generator here, a different one for each start of each stack.
+   * Randomness that must never repeat; see {@link Runtime.identity}. Default: the host's. Only fully reproducible runs
+   * (simulations, tests) pass a generator here, a different one for each start of each stack.
    */
   readonly identity?: Random
   /** The time of day in milliseconds since 1970, UTC; the host's by default. */
@@ -63,23 +63,24 @@ export class Runtime {
   readonly clock: Clock
   readonly random: Random
   /**
-   * The source of all values that identify this stack to others, or that they must not guess: client ids, epochs, call
-   * numbers, secrets of sequence numbers and hash tables, ports, fragment ids. A restarted stack, or a neighbour with
-   * the same seed, has a different identity.
+   * Random source for all values that identify this stack to others, or that others must not guess: client ids, epochs,
+   * call numbers, secrets of sequence numbers and hash tables, ports, fragment ids. It differs for a restarted stack,
+   * and for a neighbour with the same seed.
    */
   readonly identity: Random
   /** Wall-clock time in ms since 1970, UTC. It may jump, so use it only for display and certificates. */
   readonly wallMs: () => number
   /**
-   * Returns CPU usage. Null in simulations, where computing takes no time, so code that runs until a deadline must wait
-   * in between.
+   * Returns CPU usage. Null in simulations: computing takes no time there, so a loop that runs until a deadline must
+   * sleep for time to pass.
    */
   readonly processorUsage: (() => ProcessorUsage) | null
   readonly scheduler: Scheduler
   readonly timers: Timers
   /**
-   * Timers at which rights expire. A stack that was stalled has to notice that before it handles the input that arrived
-   * meanwhile, so these are checked first. They do not wake the stack: {@link timers} must have the same deadline.
+   * Timers for the expiry of leases. They are checked first in a turn, so that a stalled stack notices an expiry before
+   * it handles the input that arrived meanwhile. They do not wake the stack: arm one of {@link timers} for the same
+   * deadline.
    */
   readonly rights = new Timers(() => {})
   /**
@@ -94,12 +95,13 @@ export class Runtime {
   readonly counters: Counters<'module-faults' | 'messages-flushed-by-pop' | 'messages-reclaimed'> =
     makeCounters(['module-faults', 'messages-flushed-by-pop', 'messages-reclaimed'])
   /**
-   * Called when the stack has ended and its streams are closed: for code that waits for a timer, which will never fire.
+   * Callbacks run when the stack has ended and its streams are closed. They release code that waits for a timer, since
+   * timers no longer fire.
    */
   readonly ends = new Set<() => void>()
   /** The permanent error for opening anything, once this stack's node is gone; otherwise null. */
   gone: StackError | null = null
-  /** Keeps the program running while a program's stream is open; null where nothing does, as in simulations. */
+  /** Keeps the program running while it has an open stream; null if the stack does not do that, as in simulations. */
   keepalive: Keepalive | null = null
   /** Queues whose module failed. The messages they were processing are freed once no procedure is running. */
   private readonly failed: AnyQueue[] = []
@@ -139,7 +141,7 @@ export class Runtime {
     if (this.failed.length > 0) this.reclaim()
     if (this.recent[0]! >= this.memory.lookAt) this.lookAtMemory()
     if (this.rights.isDue(this.recent[0]!)) this.rights.expire(this.recent[0]! as Instant)
-    // Input first: a timer must not fire for lack of something that has arrived but is not handled yet.
+    // Handle input first, so that no timeout fires for a reply that has already arrived.
     this.scheduler.run(budget)
     if (this.timers.isDue(this.recent[0]!)) {
       this.timers.expire(this.recent[0]! as Instant)
@@ -153,7 +155,7 @@ export class Runtime {
     this.recent[0] = this.clock.now()
   }
 
-  /** A timer on behalf of a queue: if its callback throws, only the queue's module is at fault. */
+  /** Creates a timer for a queue. An exception from its callback counts as a fault of that queue's module only. */
   timer(q: AnyQueue, callback: (now: Instant) => void): Timer {
     return new Timer(now => {
       try {

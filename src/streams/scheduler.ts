@@ -16,18 +16,21 @@ export const RUN_BUDGET = 4_096
  */
 const HURRIED_BUDGET = 16
 
-/** Procedures that may overtake a waiting flush or device. Then both join the first level, so that no level starves. */
+/**
+ * Maximum procedures that may overtake a waiting flush or device. After that, waiting flushes and devices move to the
+ * first level, so that no level starves.
+ */
 const OVERTAKES_MAX = 8
 
 /**
- * Number of consecutive events after which their replies are sent. One device exchange serves them all, and no peer
+ * Maximum consecutive program events before their replies are sent. The replies share one device exchange, yet no peer
  * waits long.
  */
 const EVENTS_TOGETHER = 8
 
 /** An event that the host's event loop delivers to a program. */
 export interface ProgramEvent {
-  /** Delivers it. */
+  /** Delivers the event. */
   step(): void
 }
 
@@ -60,7 +63,7 @@ export class RunLevel {
 export class Scheduler {
   /** The first level, and the default of `Queue.level`: modules and programs. */
   readonly modules = new RunLevel()
-  /** The second level: transports, which send what the first level left them. */
+  /** The second level: transports, which send the output that the first level has queued. */
   readonly flushes = new RunLevel()
   /** The last level: devices, which write all output at once and read the next input. */
   readonly devices = new RunLevel()
@@ -76,31 +79,34 @@ export class Scheduler {
    * the run queue and its driver yield to the event loop soon.
    */
   programEvents = 0
-  /** The loop will call {@link deliverEvent}: a first pending event may be left in {@link event} instead of an immediate. */
+  /**
+   * Whether the loop is about to call {@link deliverEvent}. If so, the first pending event may be stored in
+   * {@link event} instead of scheduled with `setImmediate`.
+   */
   takesEvent = false
   /** The event that the loop is about to deliver directly, or is delivering. */
   event: ProgramEvent | null = null
 
   private reporting = false
-  /** Events delivered since the answers to the previous ones were sent. */
+  /** Number of events delivered since replies were last sent. */
   private reported = 0
 
   constructor(wake: () => void) {
     this.wake = wake
   }
 
-  /** Whether more events follow the one being delivered now: its answer can wait for theirs. */
+  /** Whether more events follow the one being delivered, so that its reply can be sent together with theirs. */
   get gathersAnswers(): boolean {
     return this.reporting && this.programEvents > 0
   }
 
-  /** One of {@link programEvents} is being delivered, by a caller that cannot report when it ends. */
+  /** Call when delivering one of {@link programEvents}, if the caller cannot call {@link endEvent} afterwards. */
   eventDue(): void {
     this.programEvents--
     if (this.programEvents === 0 && !this.idle && !this.running) this.wake()
   }
 
-  /** One of {@link programEvents} is being delivered, until {@link endEvent}. */
+  /** Call when starting to deliver one of {@link programEvents}; call {@link endEvent} afterwards. */
   beginEvent(): void {
     this.programEvents--
     this.reporting = true
@@ -141,7 +147,7 @@ export class Scheduler {
     if (!this.running) this.wake()
   }
 
-  /** Keeps a message that arrived too deep in the call chain, to be handed over in order. */
+  /** Defers a message because `putnext` calls are nested too deeply. Deferred messages are delivered in order. */
   defer(q: AnyQueue, mp: Mblk): void {
     mp.next = null
     if (q.deferredLast === null) q.deferredFirst = mp
@@ -222,7 +228,8 @@ function handOver(q: AnyQueue): void {
 }
 
 /**
- * Returns the queue that gets a removed queue's messages: the one it led to. They go nowhere if the stream is closed.
+ * Returns the queue that gets a removed queue's messages: the next one still on the stream. On a closed stream they are
+ * lost.
  */
 function successor(q: AnyQueue): AnyQueue {
   while (q.removed && q.next !== null) q = q.next

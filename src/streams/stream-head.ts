@@ -122,7 +122,8 @@ function readPut(q: Queue<Head>, mp: Mblk): void {
     case M_CTL:
       return deliverControl(head.program, mp)
     default:
-      // A head in error takes no more data; the high-priority queue is bounded like the rest.
+      // Drop data after an error. Drop high-priority messages too if the queue is full, since flow control does not
+      // stop them.
       if (head.error !== null || q.removed || (isHighPriority(mp) && q.zero.full)) return freemsg(mp)
       putq(q, mp)
   }

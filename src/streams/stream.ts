@@ -114,8 +114,7 @@ export class Stream extends Plumbing {
    */
   getmsg(): Mblk | null {
     const mp = getq(this.top)
-    // A reader that takes a fixed number may stop at the last message without asking for another: the next message must
-    // wake it.
+    // If the queue is now empty, request a wake-up for the next message: the reader may stop without calling again.
     if (this.top.first === null) this.top.wantsReader = true
     if (mp === null && this.head.error !== null) throw this.head.error
     return mp
@@ -217,9 +216,7 @@ export class Stream extends Plumbing {
     this.runtime.keepalive?.ref()
   }
 
-  /**
-   * Lets the program end although the stream is open: its user keeps the program running by other means, or not at all.
-   */
+  /** Stops this stream from keeping the program running. Any keepalive is then up to the stream's user. */
   release(): void {
     if (!this.holdsProgram) return
     this.holdsProgram = false

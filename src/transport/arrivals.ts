@@ -1,12 +1,13 @@
 /**
- * The queue of a listener whose TCP is outside this stack (a port to another process, the kernel): waiting connections,
- * and the primitives that announce them. A primitive for which no block is left waits here until there is one.
+ * The accept queue of a listener whose TCP runs outside this stack (in another process, or the kernel). It holds the
+ * waiting connections, and sends the primitives that announce them. If no block is left for a primitive, it is sent
+ * later.
  */
 import type { AnyQueue } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import { CONN_CON, CONN_IND, makeDisconnect, makePrimitive } from './primitives.ts'
 
-/** Stands in place of a primitive's number to mark the listener's end. */
+/** Placeholder primitive number, meaning that the listener has ended. */
 const END = 0
 
 export class Arrivals<T> {
@@ -30,7 +31,7 @@ export class Arrivals<T> {
     return this.waiting.length
   }
 
-  /** Whether a connection waits; if not, a CONN_IND comes up when one does. */
+  /** Whether a connection is waiting. If not, a CONN_IND is sent upstream when one arrives. */
   get hasNext(): boolean {
     if (this.waiting.length === 0) this.reported = false
     return this.waiting.length > 0

@@ -5,7 +5,7 @@ import { errorMeaning } from './path-errors.ts'
 export type CloseReason =
   /** Both directions closed gracefully. */
   | 'done'
-  /** There is no listener at that address, or the peer reset the opening. */
+  /** There is no listener at that address, or the peer reset the connection during the handshake. */
   | 'refused'
   /** The peer reset it. */
   | 'reset'
@@ -21,7 +21,7 @@ export type CloseReason =
 /**
  * The error that a program sees for a close reason.
  * @param softError - the last ICMP error that concerned the connection, 0 if none did
- * @returns null if it ended in order
+ * @returns null for a graceful close
  */
 export function closeError(reason: CloseReason, softError: number): StackError | null {
   switch (reason) {

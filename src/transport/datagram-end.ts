@@ -1,8 +1,8 @@
 /**
- * The interface that a program's side needs from the driver's end of a datagram stream, in addition to messages
- * (`unitdata.ts`) and the requests `udp.bind`, `udp.connect`, `udp.disconnect`, `udp.name` and `udp.set`. It is
- * implemented by this stack's UDP (`inet/udp/endpoint.ts`), and by any other driver that is registered as `udp`. A
- * driver that needs a control stream first has a different state for that stream.
+ * The calls that a program needs from the driver of a datagram stream, besides messages (`unitdata.ts`) and the requests
+ * `udp.bind`, `udp.connect`, `udp.disconnect`, `udp.name` and `udp.set`. Implemented by this stack's UDP
+ * (`inet/udp/endpoint.ts`), and by any other driver registered as `udp`. If a driver needs a control stream opened
+ * first, that stream's state does not implement it.
  */
 import type { SocketName } from './names.ts'
 
@@ -24,7 +24,7 @@ export interface DatagramEnd {
 /** A request without effect. Its answer arrives after the refusals of all datagrams sent before it. */
 export const BARRIER_REQUEST = 'udp.name'
 
-/** Whether a driver's state is an endpoint's; a control stream's is not. */
+/** Whether a driver's state belongs to an endpoint, rather than to a control stream. */
 export function isDatagramEnd(state: unknown): state is DatagramEnd {
   return typeof state === 'object' && state !== null && 'names' in state
 }

@@ -1,7 +1,7 @@
 /**
- * The interface that a program's side needs from the driver's end of its stream, in addition to messages. It is
- * implemented by this stack's TCP (`connection.ts`, `listening.ts`), and by a port to a stack in another process. Such
- * a port learns some values only later, names above all.
+ * The calls that a program needs from the driver of a TCP stream, besides messages. Implemented by this stack's TCP
+ * (`connection.ts`, `listening.ts`), and by the IPC port to a stack in another process. The IPC port learns some values
+ * late, especially addresses and ports.
  */
 import type { StackError } from '../base/errors.ts'
 import type { AnyQueue } from '../streams/module.ts'
@@ -18,7 +18,7 @@ export interface ConnectionEnd {
   readonly remote: SocketName
   /** Why the connection ended; null while it is open. */
   readonly reason: CloseReason | null
-  /** The error that a program sees for that reason; null while it lives, or if it ended in order. */
+  /** The error that a program sees for `reason`; null while the connection is open, or after a graceful close. */
   readonly error: StackError | null
   /** Bytes still to be read until the end of urgent data. */
   readonly urgentAhead: number
@@ -26,7 +26,8 @@ export interface ConnectionEnd {
   /** If true, no more messages are sent upstream. */
   silent: boolean
   /**
-   * Some data delivered to its program will not be read, though nothing is queued here: the data is in another process.
+   * Whether the program leaves received data unread in another process. Closing then resets the connection, even if
+   * nothing is queued here.
    */
   losesData?: boolean
   /** Changes settings. @throws StackError `ERR_BAD_ARGUMENT` */
@@ -56,7 +57,7 @@ export interface ListeningEnd {
   readonly isOpen: boolean
   /** Why the listener is not open. */
   readonly error: StackError | null
-  /** Whether a connection waits; if not, a CONN_IND comes up when one does. */
+  /** Whether a connection is waiting. If not, a CONN_IND is sent upstream when one arrives. */
   readonly hasNext: boolean
   /** Changes the settings for future replies and future connections. @throws StackError `ERR_BAD_ARGUMENT` */
   change(settings: Partial<ConnectionSettings>): void

@@ -1,4 +1,4 @@
-/** Membership of multicast groups, as a transport asks IP for it. */
+/** Multicast group memberships, which a transport requests from IP. */
 import type { AddressWords, IpAddress } from '../base/address.ts'
 
 /** An endpoint's membership in a group on one link. The endpoint owns it, and IP reads it. */

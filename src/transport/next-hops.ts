@@ -1,4 +1,4 @@
-/** A limit of IP that the check of a balancer's options needs, too. */
+/** An IP limit, kept here because the validation of a balancer's options needs it too. */
 
-/** Most next hops beside those of routes; a balancer has one for each backend. */
+/** Maximum next hops in addition to those of routes. A balancer uses one per backend. */
 export const HOPS_MAX = 1_024

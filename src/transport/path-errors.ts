@@ -1,7 +1,7 @@
 /**
- * Errors that ICMP, or IP itself, reports to a transport: one small number for both families, in the word `ERROR_CODE`
- * of a control block. This file has their meaning for programs; `inet/icmp/errors.ts` has their types and codes on the
- * wire.
+ * Errors that ICMP, or IP itself, reports to a transport. Each is a small number, the same for both families, in the
+ * `ERROR_CODE` word of a control block. This file gives their meaning for programs; `inet/icmp/errors.ts` gives their
+ * ICMP types and codes.
  */
 import type { ErrorCode } from '../base/errors.ts'
 
@@ -23,7 +23,7 @@ export const ERROR_OPTION = 11
 export const ERROR_SOURCE_ROUTE = 12
 /** IPv6: a first fragment without all its headers (RFC 7112). */
 export const ERROR_HEADER_CHAIN = 13
-/** IPv4: as {@link ERROR_PROHIBITED}, which Linux reports to IPv4 programs as an unreachable host. */
+/** IPv4's form of {@link ERROR_PROHIBITED}. Linux reports it to programs as an unreachable host. */
 export const ERROR_FILTERED = 14
 
 /** Codes from here on are IP's local refusals of a request, and never appear on the wire. */

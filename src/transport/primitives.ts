@@ -1,6 +1,7 @@
 /**
- * Control messages between TCP and the program: an M_PROTO of a word or two, in order with the data, in the manner of
- * TPI (T_CONN_IND, T_CONN_CON, T_ORDREL_IND, T_ORDREL_REQ, T_DISCON_IND). Modules pass on those they do not know.
+ * Control messages between TCP and the program, modelled on TPI (T_CONN_IND, T_CONN_CON, T_ORDREL_IND, T_ORDREL_REQ,
+ * T_DISCON_IND). Each is an M_PROTO of one or two words, sent in order with the data. Modules pass on those they do not
+ * know.
  */
 import { allocb } from '../streams/mblk/alloc.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
@@ -8,7 +9,7 @@ import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
 import { M_PCPROTO, M_PROTO } from '../streams/mblk/types.ts'
 import type { CloseReason } from './close-reason.ts'
 
-/** Up a listener's stream: connections wait to be accepted. Sent again only after the program has found none left. */
+/** Upstream, to a listener: connections are waiting. Sent again only after the program has found the queue empty. */
 export const CONN_IND = 0x101
 /** Upstream: the requested connection is established. */
 export const CONN_CON = 0x102

@@ -27,8 +27,8 @@ export interface TcpSettings {
   synRetries: number
   synAckRetries: number
   /**
-   * R1 and R2 of RFC 9293 §3.8.3: timeouts before the path is suspected and the program notified, milliseconds before
-   * the connection ends.
+   * R1 and R2 of RFC 9293 §3.8.3. R1: retransmission timeouts before the path is suspected and the program notified.
+   * R2: time in ms before the connection is aborted.
    */
   r1Retries: number
   r2Ms: number
@@ -62,8 +62,7 @@ export interface TcpSettings {
   /** RFC 4821/8899: 0 off, 1 when a black hole is suspected, 2 always. */
   mtuProbing: 0 | 1 | 2
   /**
-   * 0 sends as the windows allow. 1 paces over the round trip: at 1.2 times `cwnd / srtt`, and twice in slow start
-   * (`pacing.ts`).
+   * 0 sends as fast as the windows allow. 1 paces at 1.2 times `cwnd / srtt`, or 2 times in slow start (`pacing.ts`).
    */
   pacing: 0 | 1
   portFirst: number
@@ -135,8 +134,8 @@ export interface ConnectionSettings {
   /** Fixed receive buffer size; 0 for auto-tuning. */
   readonly receiveBytes: number
   /**
-   * Initial buffer size for auto-tuning, if larger than the stack's: for programs that read large messages whole. A
-   * nearby sender would otherwise stop at each window and wait for an acknowledgment.
+   * Initial receive buffer size for auto-tuning, if larger than the stack's. For programs that read large messages
+   * whole: a nearby sender would otherwise stall after each window, waiting for an acknowledgment.
    */
   readonly firstReceiveBytes: number
   /**
@@ -153,8 +152,8 @@ export interface ConnectionSettings {
 }
 
 /**
- * The IP header fields that the settings give every segment, in one word, for segments without a control block: the TTL
- * in the low byte, the traffic class without its ECN bits in the next.
+ * Packs the TTL (low byte) and the traffic class without its ECN bits (next byte) into one word, for segments that have
+ * no control block.
  */
 export const ipMarks = ({ ttl, trafficClass }: ConnectionSettings): number =>
   ttl | ((trafficClass & 0xfc) << 8)

@@ -1,4 +1,7 @@
-/** Connection states (RFC 9293 §3.3.2). LISTEN, passive SYN-RECEIVED and TIME-WAIT are records of their own, not a {@link Tcb}. */
+/**
+ * Connection states (RFC 9293 §3.3.2). LISTEN, passive SYN-RECEIVED and TIME-WAIT use their own record types instead of
+ * a {@link Tcb}.
+ */
 export const CLOSED = 0
 export const SYN_SENT = 1
 /** Only for a simultaneous open; a listener's half-open connections are in `half-open.ts`. */

@@ -1,10 +1,9 @@
-/** How a program opens a connection or a listener: the options `connect` and `listen` of a stream of `tcp`. */
+/** The `connect` and `listen` options of a `tcp` stream, with which a program opens a connection or a listener. */
 import type { ConnectionSettings } from './settings.ts'
 
 export interface TcpConnectOptions {
   /**
-   * An IP address; names are not resolved here. A v4-mapped address is the IPv4 address that it maps; 0.0.0.0 and ::
-   * are this host.
+   * An IP address; names are not resolved here. A v4-mapped address is treated as IPv4. 0.0.0.0 and :: mean this host.
    */
   readonly address: string
   readonly port: number

@@ -53,7 +53,7 @@ export const SETTINGS = [
 
 const OPEN_OPTIONS = ['family', 'reuseAddress', 'ipv6Only', 'bind', 'connect', ...SETTINGS]
 
-/** The options that an endpoint is opened with; its settings are still to be checked. @throws StackError `ERR_BAD_ARGUMENT` */
+/** Validates an endpoint's open options, except for its settings. @throws StackError `ERR_BAD_ARGUMENT` */
 export function readOpen(options: unknown): EndpointOptions & { readonly family: 4 | 6 } {
   const given = fields('udp', options, OPEN_OPTIONS)
   const family = given['family'] === undefined ? 6 : integer('udp', 'family', given['family'], 4, 6)

@@ -1,8 +1,8 @@
 /**
- * The control block in front of every datagram between IP, the transports and the programs: an M_PROTO whose fields are
- * native int32 words of the arena (no parsing, no allocation). One block serves a datagram all the way: IP
- * makes it on input and UDP fills in the ports; a program that answers turns it round ({@link turnRound}) and sends it
- * down with the reply. In the manner of TPI's T_UNITDATA_IND and T_UNITDATA_REQ.
+ * The control block in front of every datagram between IP, the transports and the programs, modelled on TPI's
+ * T_UNITDATA_IND and T_UNITDATA_REQ. It is an M_PROTO whose fields are native int32 words in the arena, so it needs no
+ * parsing or allocation. One block serves a datagram all the way: IP creates it on input, UDP fills in the ports, and a
+ * program can reuse it for its reply ({@link turnRound}).
  */
 import { allocb } from '../streams/mblk/alloc.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
@@ -15,8 +15,8 @@ export const UNITDATA_IND = 2
 /** An ICMP error for the receiver, with no data after it. Word {@link ERROR_CODE} says which error. */
 export const ERROR_IND = 3
 /**
- * From a transport to IP: an indication, turned round, whose datagram has no receiver; the data is as it was indicated.
- * IP answers the sender with the ICMP error {@link ERROR_CODE} if it may, and frees the message.
+ * From a transport to IP: returns a received datagram, unchanged, because it has no receiver. IP sends the ICMP error
+ * {@link ERROR_CODE} to its source if that is allowed, and frees the message.
  */
 export const REJECT_REQ = 4
 
@@ -59,7 +59,7 @@ export const UNITDATA_BYTES = 4 * UNITDATA_WORDS
 
 /** The packet was addressed to a broadcast or multicast address. */
 export const UD_NOT_UNICAST = 0x01
-/** Request: do not fragment; too big is an error to the sender. */
+/** Request: do not fragment. A datagram that is too big causes an error for the sender. */
 export const UD_DONT_FRAGMENT = 0x02
 /** Request: the program allowed broadcast. */
 export const UD_BROADCAST = 0x04

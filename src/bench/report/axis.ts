@@ -99,7 +99,9 @@ function roundSteps(low: number, high: number): number[] {
   )
 }
 
-/** Blanks labels that would overlap, keeping powers of ten and 0 first. On a vertical axis a label needs one line. */
+/**
+ * Blanks labels that would overlap; 0 and powers of ten have priority. On a vertical axis each label takes one line.
+ */
 function thinned(ticks: readonly Tick[], [from, to]: Span): Tick[] {
   const room = ({ text }: Tick): number =>
     (to < from ? TICK_FONT_SIZE : textWidth(text, TICK_FONT_SIZE)) + TEXT_GAP

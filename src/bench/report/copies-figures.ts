@@ -1,4 +1,6 @@
-/** The figures of `bench copies`: plots, and the tables that they were drawn from. Only measured quantities get one. */
+/**
+ * The plots of `bench copies`, each with the table it was drawn from. Quantities that were not measured are omitted.
+ */
 import type { CopiesFigure, CopiesResult, CopiesSeries } from '../copies-result.ts'
 import { figureName } from '../figures.ts'
 import { armLabel, type BenchRun, runOf } from '../run.ts'
@@ -111,7 +113,7 @@ function stepsFigure({ arms, comparisons }: CopiesResult): ReportFigure {
   }
 }
 
-/** One figure against the size of a message, or the number of modules. */
+/** Plots one quantity against the message size or the number of modules. */
 function seriesFigure({ id, title, x, figure, lines }: CopiesSeries): ReportFigure {
   const isSize = x.scale === 'log'
   const xs = [...new Set(lines.flatMap(({ points }) => points.map(point => point.x)))].sort((a, b) => a - b)

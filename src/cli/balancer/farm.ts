@@ -53,8 +53,8 @@ export const farm: CommandRun = async invocation => {
 }
 
 /**
- * Resolves a backend's address. If a lab node's name has several addresses, prefers the one already serving, then one
- * of the farm's address family.
+ * Resolves a backend's address. If a lab node has several addresses, prefers an address that is already serving, then
+ * an address of the farm's family.
  */
 async function placeOf(client: ControlClient, backend: string): Promise<string> {
   const [, name = '', port = ''] = /^([^:]+)(:\d+)?$/.exec(backend) ?? []
@@ -85,7 +85,7 @@ export function statusText({ counters, farms, serves }: BalancerStatus): string 
   return [...farms.map(farmText), ...trouble].join('\n')
 }
 
-/** Problems that a health check misses, because it uses the backend's own address. */
+/** Warnings for backends that pass health checks but answer no client. A check uses only the backend's own address. */
 const muteTexts = ({ address, backends, mode }: FarmView): string[] =>
   backends
     .filter(({ isMute, state }) => isMute && state === 'well')

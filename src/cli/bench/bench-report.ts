@@ -77,7 +77,7 @@ export async function writePage(file: string, page: string): Promise<void> {
 function readJson(file: string): unknown {
   const text = readTextFile(file, { maxBytes: REPORT_BYTES_MAX })
   if (text.trim() === '') throw new StackError('ERR_BAD_ARGUMENT', `${file} is empty`)
-  // Figure names contain characters such as µ. If garbled, they would not match those in the other run.
+  // Reject undecodable text: garbled figure names (many contain µ) would not match those of the other run.
   if (text.includes(UNREADABLE))
     throw new StackError('ERR_BAD_ARGUMENT', `${file} has characters that are not readable`, {
       hint: 'save it as UTF-8',

@@ -23,7 +23,7 @@ interface Given extends Readonly<Partial<Record<(typeof NUMBERS)[number], number
 
 type Measure = () => Promise<{ run(options: Given): Promise<BenchReport> }>
 
-/** The path of the module file. It is loaded here, so that a mistake is reported before anything is measured. */
+/** Resolves the module file's path. Also loads the file, so that a mistake is reported before anything is measured. */
 async function ownModule(name: string | undefined): Promise<string | null> {
   if (name === undefined) return null
   const { loadModuleFile } = await import('../../node/module-loader.ts')
@@ -35,7 +35,7 @@ async function ownModule(name: string | undefined): Promise<string | null> {
 const bench =
   (load: Measure): CommandRun =>
   async ({ args, out, signal }) => {
-    // Just loading the code takes seconds on a busy machine.
+    // Report progress first, because loading the code alone takes seconds on a busy machine.
     out.progress('preparing the measurement')
     const { run } = await load()
     const file = args.string('output')

@@ -3,8 +3,9 @@ import { StackError } from '../../base/errors.ts'
 import { MemberStage, type MembersTold } from '../../store/protocol/store-types.ts'
 
 /**
+ * Checks that a node is still waiting to join a store.
  * @param first - the node that would found the store
- * @throws StackError `ERR_NOT_SUPPORTED` if `node` has a standalone store, `ERR_ALREADY` if it already shares one
+ * @throws StackError `ERR_NOT_SUPPORTED` if `node` has a standalone store, `ERR_ALREADY` if it already shares a store
  */
 export function checkWaits(node: string, { stage }: MembersTold, first: string): void {
   if (stage === MemberStage.ALONE) throw hasItAlone(node)
@@ -34,7 +35,7 @@ export const hasItAlone = (node: string): StackError =>
     hint: 'write "replicated: true" and a new directory in services.store of its configuration, and start it again',
   })
 
-/** Advice for an even number of votes without a quorum device, or an odd number with one; otherwise null. */
+/** Advice if the number of votes is even without a quorum device, or odd with a quorum device. Otherwise null. */
 export function ofVotes(votes: number, hasDevice: boolean): string | null {
   if (votes % 2 === 1 && hasDevice)
     return `a store with ${votes === 1 ? 'one member' : `${votes} members`} does not need its quorum device, which helps an even number of them. "putnext cluster witness NODE none" takes it away`

@@ -65,7 +65,7 @@ export const clusterRemove: CommandRun = invocation =>
 export const clusterTransfer: CommandRun = invocation =>
   changed(invocation, group => group.lead(memberOf(invocation)))
 
-/** A user who names a lab's node as LAB/NODE may name the member that way too. */
+/** Returns the MEMBER argument. If NODE was given as LAB/NODE, MEMBER may have the same prefix, which is removed. */
 function memberOf({ args }: Invocation): string {
   const node = args.required('NODE')
   const member = args.required('MEMBER')

@@ -18,7 +18,7 @@ import { findSoon } from '../remote/young-node.ts'
 /** Maximum pieces of work listed per member. */
 const WORK_SHOWN = 8
 const STORE_HINT = "the cluster's store is where cluster.store or services.member.store of the node says"
-/** Time in ms to wait for a member to join. It keeps retrying, because the store may start after it. */
+/** Time in ms to wait for a member to join. The member keeps retrying, because its store may start later. */
 const JOIN_MS = 10_000
 const HOW_TO_JOIN =
   'a node joins one if its file has cluster: {name: NAME, store: ADDRESS} and services: [member]'

@@ -39,7 +39,7 @@ function placeOfWitness(node: string, { links, services }: Pick<NodeStatus, 'lin
   return `${host.includes(':') ? `[${host}]` : host}:${services.witness.port}`
 }
 
-/** Rethrows the members' refusal of a quorum device with its location added, which their message omits. */
+/** Rethrows the members' refusal of a quorum device, adding the device's location, which their message omits. */
 export function refusedAt(place: string, error: unknown): never {
   if (!(error instanceof StoreRefusal) || !error.reason.startsWith('witness-')) throw error
   const { code, message, hint } = error

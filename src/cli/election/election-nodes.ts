@@ -18,7 +18,7 @@ const WAIT_MS = 30_000
 const LOOK_MS = 100
 /** Timeout in ms after which a node counts as stalled. */
 const ANSWER_MS = 1_000
-/** Time allowed for members to learn the winner once there is one. */
+/** Time in ms allowed for all members to learn the winner after it is elected. */
 const NEWS_MS = 2_000
 const HINT = 'a node is a member if its file has services: {election: {members: {n1: ADDRESS, n2: ADDRESS}}}'
 
@@ -75,7 +75,7 @@ class Watch {
       isWon ||= isKnown
       const isOver = all.length > 0 && all.every(one => one.election >= election && knows(one))
       const lateMs = performance.now() - endsAt
-      // The latest steps are held back for one more round of questions.
+      // Keep polling while the timeline holds back its latest steps, which it does until the next round of queries.
       const isReported = !this.timeline.isWaiting || lateMs >= NEWS_MS
       if (signal.aborted || ((isOver || lateMs >= 0) && isReported)) return answers
       if (!isOver) await delay(LOOK_MS, undefined, { signal }).catch(() => {})

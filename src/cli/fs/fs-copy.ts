@@ -9,7 +9,9 @@ import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { FileServers } from './fs-server.ts'
 
-/** Delay before a copy shows its progress, and the interval between updates. They are rarer without a terminal. */
+/**
+ * Delay in ms before a copy shows progress, and the interval between updates. Without a terminal, updates are rarer.
+ */
 const EVERY_MS = 1_000
 
 export const fsCopy: CommandRun = invocation => {

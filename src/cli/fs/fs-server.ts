@@ -97,7 +97,7 @@ function placeOf(url: string): FilesPlace {
   }
 }
 
-/** Attaches to a node. Every node opens its port for programs on request. */
+/** Attaches to a node's stack. The node opens its IPC port for programs on request. */
 async function attachTo(invocation: Invocation, node: string): Promise<Awaited<ReturnType<typeof attach>>> {
   const client = nodeClient(invocation, node)
   return attach(await client.programs(portPathBeside(client.path)))

@@ -32,7 +32,7 @@ function jobsOf(invocation: Invocation, signal = invocation.signal): Jobs {
     timeoutMs: (procedure: string) =>
       WAITS.has(procedure) ? WAIT_MS : procedure === 'JOBS_REQUEST' ? SUBMIT_MS : undefined,
   }
-  // Control ports are always local sockets.
+  // Pass `true`: the node is on this machine, because control ports are always local sockets.
   return new Jobs(throughNode(nodeClient(invocation), service, signal), () => {}, true)
 }
 
@@ -118,7 +118,9 @@ function sendProgress({ out, signal }: Invocation): (sending: Sending) => void {
   }
 }
 
-/** Says that the job was accepted: a user who mistook this for a refusal would submit it again. */
+/**
+ * The error when a job's output cannot be followed. It says that the job was accepted, so the user does not resubmit.
+ */
 export const lostSight = (cause: StackError, node: string, id: number): StackError =>
   new ExitError(
     EXIT_FAILED,
@@ -164,7 +166,7 @@ function printer({ out, host }: Invocation): (printed: Printed) => Promise<void>
 
 /** Fails if output was lost: a user who saves it must know that it is incomplete. @returns the exit code */
 function checkWhole({ out }: Invocation, { id, job }: KnownJob, missing: number): number {
-  // If a task exited with 0, its only possible trouble is lost output.
+  // For a task that exited with 0, `trouble` can only mean lost output.
   const isCut = job.tasks.some(({ exitCode, trouble }) => exitCode === 0 && trouble !== '')
   if (missing === 0 && !isCut) return 0
   const message = `job ${id} succeeded, but part of its output is lost`
@@ -198,7 +200,7 @@ export const jobList: CommandRun = async invocation => {
   ])
   const jobs = own.status === 'fulfilled' ? own.value : []
   if (own.status === 'rejected') {
-    // A node may not run programs but still have MapReduce jobs to list.
+    // A node without the job service refuses the connection, but may still have MapReduce jobs to list.
     const isWithout = own.reason instanceof StackError && own.reason.code === 'ERR_CONN_REFUSED'
     if (!isWithout || (others.status === 'fulfilled' && others.value === null)) throw own.reason
     if (others.status === 'rejected') throw others.reason

@@ -17,7 +17,7 @@ export interface Backup {
   close(): Promise<void> | void
 }
 
-/** Page size of reads, in bytes. A limit on keys would make the store count all remaining keys for each page. */
+/** Page size of reads, in bytes. Limiting by key count would make the store count all remaining keys for each page. */
 const PAGE_BYTES = 512 * 1024
 const HINT = 'name a folder of "putnext kv save", or a file of "etcdctl snapshot save"'
 

@@ -75,9 +75,9 @@ async function refuseIfUsed(store: StoreClient): Promise<void> {
 }
 
 /**
- * Advances the store past every revision that a client may have seen. A backup does not record how far its store got
- * afterwards, or whether it was loaded before. So use the current time in microseconds: no store creates revisions
- * faster than that.
+ * Advances the store past every revision that a client may have seen. A backup does not record which revision its store
+ * reached later, or whether the backup was already loaded once. So use the current time in microseconds: no store
+ * creates more than one revision per microsecond.
  * @returns the revision before the first key is loaded
  */
 async function jump(store: StoreClient, backup: Backup, out: Output): Promise<bigint> {
@@ -100,7 +100,7 @@ async function jump(store: StoreClient, backup: Backup, out: Output): Promise<bi
   return own
 }
 
-/** Removes the keys without a lease that were not written since a revision. */
+/** Removes the keys that have no lease and were not written after `revision`. */
 async function removeOlder(store: StoreClient, revision: bigint): Promise<void> {
   const removal = ({ key, modRevision }: KeyValue) => ({
     compares: [
@@ -129,7 +129,7 @@ async function removeOlder(store: StoreClient, revision: bigint): Promise<void> 
 const change = (store: StoreClient, success: readonly Operation[]): Promise<unknown> =>
   store.txn({ compares: [], success, failure: [] })
 
-/** Skips keys that have a lease, because the copy has no holder for it. @returns the number of keys copied */
+/** Copies keys, except those with a lease: no client would hold the lease in the copy. @returns the number copied */
 async function copyKeys(
   from: AsyncIterable<SavedKey> | Iterable<SavedKey>,
   to: StoreClient,

@@ -101,7 +101,7 @@ export const labExec: CommandRun = async ({ args, out, signal, host }) => {
   if (isShell && advice !== null) out.note(advice)
   const stdio = out.json ? (['inherit', 2, 2] as const) : 'inherit'
   const exitCode = await execInNode(running, name, command, signal, { stdio: stdio as StdioOptions })
-  // Most failures here come from programs that tried to use the network.
+  // Show the network advice on any failure: most programs that fail here tried to use the network.
   if (!isShell && exitCode !== EXIT_DONE && advice !== null) out.note(advice)
   out.report({ lab, node: name, command, exitCode })
   return exitCode

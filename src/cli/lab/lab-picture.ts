@@ -1,4 +1,4 @@
-/** `lab new`, `lab draw`, `lab ping`: a first file, a picture, and which nodes reach each other. */
+/** `lab new`, `lab draw`, `lab ping`: write a starter lab file, draw a lab, and show which nodes reach each other. */
 import { existsSync } from 'node:fs'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'

@@ -49,7 +49,7 @@ export const labUp: CommandRun = async invocation => {
   const topology = readLab(file, {
     // Keep the running lab's addresses where the file does not specify any.
     running: name => new LabDirectory(name).readTopology(),
-    // When running inside, the same command has already printed the warnings.
+    // Skip warnings when this command was re-run inside the lab: the outer command has already printed them.
     ...(isInside() ? {} : { warn: text => out.warn(text) }),
     ...(mode === undefined ? {} : { mode }),
     ...(seed === undefined ? {} : { seed }),
@@ -78,7 +78,7 @@ export const labUp: CommandRun = async invocation => {
   if (topology.mode === 'sim') return await simulate(topology, invocation)
   const isThere = new LabDirectory(topology.name).exists
   const changes = args.flag('reconfigure') && isThere
-  // A non-root user's lab keeps its network namespaces inside its own user namespace.
+  // Re-run inside the lab if needed: a non-root user's lab keeps its network namespaces in its own user namespace.
   const inLab = changes ? runInLab(topology.name, signal) : null
   if (inLab !== null) {
     out.handOver()
@@ -142,7 +142,7 @@ async function simulate(topology: Topology, { args, out, signal }: Invocation): 
   return EXIT_DONE
 }
 
-/** If a lab is starting or being changed, interrupt that first. */
+/** Interrupts the process, if any, that is starting or changing the lab. */
 async function interruptOwner(directory: LabDirectory, out: Output): Promise<void> {
   const summary = summarize(readJournal(directory.journal))
   const owner = summary.up ? summary.changer : summary.owner

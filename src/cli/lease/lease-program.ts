@@ -19,7 +19,9 @@ export interface HeldLeases {
   readonly ttlMs: number
   /** The lease that the user named. An operator may revoke it at any time. */
   readonly named: Lease
-  /** A second lease that blocks the next program until this one has ended, even after a revocation. */
+  /**
+   * A second lease that keeps the next program from starting until this program has ended, even if `named` is revoked.
+   */
   readonly running: Lease
 }
 

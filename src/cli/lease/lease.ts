@@ -7,7 +7,7 @@ import { chosen, inLine, keyText, leaderApi } from '../remote/node-store.ts'
 
 const idOf = ({ lease }: LeaseTold): string => lease.toString(16).padStart(16, '0')
 
-/** Hides the internal second lease of `lease run`, which ends with the first. */
+/** Hides the internal second lease of `lease run`, which ends together with the lease that the user named. */
 const isListed = ({ keys }: LeaseTold): boolean => keys.length !== 1 || !keys[0]!.startsWith(RUNNING_ROOT)
 
 export const leaseList: CommandRun = async invocation => {

@@ -1,4 +1,4 @@
-/** The final notes of `putnext mapreduce` about inputs that it skipped, or that may not be what the user expects. */
+/** The notes that `putnext mapreduce` prints last, about inputs that it skipped or that may surprise the user. */
 import { counted } from '../../base/counted.ts'
 import { kindOf, type LeftOut } from '../../service/mapreduce/inputs.ts'
 import type { InputFile } from '../../service/mapreduce/splits.ts'

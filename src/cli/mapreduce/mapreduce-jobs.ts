@@ -39,8 +39,8 @@ async function find(invocation: Invocation, job: string): Promise<Cluster & { re
 }
 
 /**
- * @returns null if the node is no member of a cluster
- * @throws StackError the store does not answer
+ * @returns null if the node is not a member of a cluster
+ * @throws StackError if the store does not answer
  */
 export async function listed(invocation: Invocation): Promise<ListedJob[] | null> {
   // Time out, because listing ordinary jobs does not need the store and must not wait for it.

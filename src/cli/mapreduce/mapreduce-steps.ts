@@ -10,7 +10,7 @@ import { type JobSpec, type Step, StepKind } from '../../service/mapreduce/mapre
 import { isProgram } from '../../service/mapreduce/program.ts'
 
 /**
- * Checks locally, since workers see the same files and programs.
+ * Checks the steps on this machine, since workers see the same files and programs.
  * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, `ERR_BAD_ARGUMENT`
  */
 export async function checkSteps(spec: JobSpec): Promise<void> {
@@ -22,11 +22,11 @@ export async function checkSteps(spec: JobSpec): Promise<void> {
   await loadSteps(spec)
 }
 
-/** Loads a module. `importFile` reports the line of a failure, but has to start a thread first. */
+/** Loads a module. Uses `importFile` only after a failure: it reports the failing line, but has to start a thread. */
 const load = (path: string, folder: string): Promise<unknown> =>
   import(pathToFileURL(path).href).catch(() => importFile(path, folder))
 
-/** The default reduce step: the one that map's module exports. */
+/** Returns the default reduce step: the map module's own `reduce` export, if it has one. */
 export async function ownReduce({ map, folder }: JobSpec): Promise<Step | null> {
   if (map.kind !== StepKind.MODULE) return null
   const { reduce } = (await load(map.what, folder)) as Functions

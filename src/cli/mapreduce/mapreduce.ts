@@ -83,7 +83,7 @@ async function follow({ args, out, signal }: Invocation, given: GivenJob): Promi
       () => true,
       () => false,
     )
-  // The watch ends when the job is gone.
+  // Cancel by removing the job, which also ends the watch.
   const cancel = (): void => void remove()
   signal.addEventListener('abort', cancel, { once: true })
   if (signal.aborted) cancel()
@@ -92,7 +92,7 @@ async function follow({ args, out, signal }: Invocation, given: GivenJob): Promi
     for await (const state of statesOf(given, { out, signal })) {
       if (!isOver(state)) out.progress(progressText(state))
       const { problems } = state.progress
-      // The problem that failed the job is reported as its error instead.
+      // Skip the problem that failed the job: it is reported as the job's error.
       for (const problem of problems)
         if (!reported.includes(problem) && problem !== state.problem) out.warn(problem)
       reported = problems
@@ -136,8 +136,8 @@ export async function* statesOf(
 }
 
 /**
- * Hints for problems; the first match is used. A record is quoted, so its text cannot be mistaken for the message after
- * it.
+ * Hints for problems; the first match is used. Some patterns start with the closing quote of the record, so that text
+ * inside the record cannot match.
  */
 const HINTS: readonly (readonly [problem: RegExp, hint: string])[] = [
   [/": sum adds whole numbers/, 'emit cents for an amount, or write a reduce function'],

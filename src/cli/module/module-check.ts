@@ -37,7 +37,7 @@ interface CaseResult {
   readonly ok: boolean
   /** Description of the failure; '' if there is none. */
   readonly problem: string
-  /** Advice in case the module's behaviour is intended; '' if it cannot be. */
+  /** Advice in case the module's behaviour is intended; '' if the behaviour is always a bug. */
   readonly hint: string
 }
 
@@ -75,7 +75,7 @@ function checkModule({ args, out }: Invocation, info: AnyModule, options: Compli
     if (problem !== '') out.line(`       ${problem}`)
     if (hint !== '' && results.every(one => one.hint === '')) out.line(`       ${hint}`)
     results.push({ module: info.name, rule, ok: problem === '', problem, hint })
-    // The module was interrupted mid-execution, and would probably loop again.
+    // Stop after a timeout: the module was interrupted mid-execution, and would probably loop again.
     if (found === null) break
   }
   return results

@@ -128,8 +128,9 @@ test('drops every third packet on its way up, and none on its way down', () => {
 `
 
 /**
- * The module uses the Putnext of the project that installs it. Putnext is in no registry, so the peer dependency is
- * optional to stop npm from fetching it. For development, the module's folder links to Putnext.
+ * The generated module uses the Putnext of the project that installs the module. The peer dependency is optional so
+ * that npm does not try to fetch Putnext, which is in no registry. For development, the module's folder links to
+ * Putnext.
  */
 const putnextNeed = (version: string, place: string | null): object => ({
   peerDependencies: { putnext: `>=${version}` },

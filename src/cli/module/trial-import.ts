@@ -12,7 +12,7 @@ const WAIT_FACTOR = 6
 const POLL_MS = 100
 
 /**
- * Other failures are left to the real import, which reports their line.
+ * Checks only that the import finishes. Other failures are left to the real import, which reports the failing line.
  * @throws StackError `ERR_BAD_CONFIG` if the import does not finish; or the abort reason of `signal`
  */
 export async function trialImport(file: string, timeoutMs: number, signal: AbortSignal): Promise<void> {

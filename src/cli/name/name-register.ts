@@ -29,7 +29,7 @@ export const nameRegister: CommandRun = async invocation => {
     command !== undefined
       ? () => succeeds(command, signal)
       : () => (protocol === 'udp' ? Promise.resolve(true) : answers(client, addresses[0]!, port))
-  // Fails at once if there is no store; a registration would wait for it.
+  // Query the status to fail fast if there is no store. A registration would wait for the store.
   await (await namesStore(invocation)).api.status()
   let health: 'well' | 'ill' = (await check()) ? 'well' : 'ill'
   const names = await openNames(invocation, { onEvent: (_, __, event) => out.note(event) })

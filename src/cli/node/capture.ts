@@ -1,4 +1,7 @@
-/** `putnext capture`: writes packets as pcapng, from a joint in a live node's plumbing or from a kernel interface. */
+/**
+ * `putnext capture`: writes packets as pcapng, from a joint (a point between a live node's modules) or a kernel
+ * interface.
+ */
 import { createWriteStream, openSync } from 'node:fs'
 import type { Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
@@ -82,7 +85,7 @@ async function captureKernel(invocation: Invocation, file: string): Promise<Capt
   const [count, filter] = [args.number('count'), args.string('filter')]
   const capture = startKernelCapture({
     interface: args.required('NODE'),
-    // The bytes are valid only during the call.
+    // Copy the bytes, because they are valid only during the call.
     sink: { startedAtUs: Date.now() * 1_000, write: bytes => void writable.write(bytes.slice()) },
     snaplen: Math.min(args.number('snaplen') ?? KERNEL_SNAPLEN_MAX, KERNEL_SNAPLEN_MAX),
     ...(count === undefined ? {} : { packets: count }),

@@ -1,4 +1,4 @@
-/** How soon V8 compiles what a node runs: see {@link compileSooner}. */
+/** Makes V8 compile a node's code sooner: see {@link compileSooner}. */
 import { setFlagsFromString } from 'node:v8'
 
 /**
@@ -11,9 +11,9 @@ const FLAGS: Readonly<Record<number, string>> = {
 }
 
 /**
- * Makes V8 compile a function after a few hundred calls instead of thousands. A call passes through many small
- * functions of the stack, and each is ten times slower when interpreted: a new node answered only a few hundred calls a
- * second, for seconds. The compiled code is as fast as before.
+ * Makes V8 compile a function after a few hundred calls instead of thousands. A request passes through many small
+ * functions of the stack, each ten times slower when interpreted. Without this, a new node answered only a few hundred
+ * requests per second during its first seconds. The compiled code is no slower.
  */
 export function compileSooner(version = process.versions.node): void {
   const flags = FLAGS[Number.parseInt(version, 10)]

@@ -48,7 +48,7 @@ export const copies: CommandRun = async invocation => {
 }
 
 function between(before: Sample | null, now: Sample): CopyLine {
-  // A node of an earlier version does not report all places.
+  // Default to 0, because older nodes do not report all places.
   const total = (sample: Sample | null, place: Place): number => sample?.copies[place]?.bytes ?? 0
   const copied = (place: Place): number => total(now, place) - total(before, place)
   const copiedBytes = Object.fromEntries(PLACES.map(([place]) => [place, copied(place)])) as Record<

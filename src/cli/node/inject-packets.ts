@@ -1,4 +1,6 @@
-/** The packets that `putnext inject` sends from a capture, in the form that the joint accepts. */
+/**
+ * Reads the packets that `putnext inject` sends from a capture, and converts them for the injection point (the joint).
+ */
 import { readFileSync, statSync } from 'node:fs'
 import { u16 } from '../../base/bytes.ts'
 import { StackError } from '../../base/errors.ts'

@@ -1,4 +1,6 @@
-/** `putnext inject`: injects packets from a capture or from hex text at a joint in a live node's plumbing. */
+/**
+ * `putnext inject`: injects packets from a capture or from hex text at a joint (a point between a live node's modules).
+ */
 import { setTimeout as delay } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'

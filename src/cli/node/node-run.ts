@@ -51,7 +51,7 @@ export const nodeRun: CommandRun = async invocation => {
     )
     return EXIT_DONE
   }
-  // Except on MapReduce workers: V8 optimizes their long loops better after more profiling.
+  // Compile early, except on MapReduce workers: V8 optimizes their long loops better after more profiling.
   if (config.services.mapreduce === null) compileSooner()
   const events = new EventLog()
   events.listen(event => printEvent(invocation, event))
@@ -112,7 +112,10 @@ async function readConfig(file: string): Promise<NodeConfig> {
   return parseNodeConfig(text, file)
 }
 
-/** @returns undefined for text that may be hand-written: duplicate keys, which JSON accepts, have to be reported */
+/**
+ * Parses JSON that a program generated.
+ * @returns undefined if the text may be hand-written: such text needs the YAML parser, which reports duplicate keys
+ */
 function writtenByProgram(text: string): unknown {
   if (!text.startsWith('{')) return undefined
   try {

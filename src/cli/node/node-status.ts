@@ -52,7 +52,7 @@ async function allNodes({ out, host }: Invocation): Promise<void> {
       const status = await new ControlClient(resolveNode(name, host.env)).status()
       return { name, alive: true, status, trouble: null }
     } catch (error) {
-      // It may be busy, paused, or another user's: a node is dead only if nothing listens on its socket.
+      // The node may be busy, paused, or owned by another user. It is dead only if nothing listens on its socket.
       const alive = !DEAD.includes((error as StackError).code)
       return { name, alive, status: null, trouble: (error as Error).message }
     }

@@ -39,7 +39,7 @@ export async function reload(
         for (const one of await once()) out.line(reloadedText(one))
         reloads++
       } catch (error) {
-        // An error in the file can be fixed. If the node is gone, this throws.
+        // Keep watching, since the user can fix an error in the file. But if the node is gone, `status` throws.
         await client.status()
         out.warn((error as Error).message)
       }
@@ -53,7 +53,7 @@ export async function reload(
 function reloadedText({ module, instances, current, restored, fallen }: Reloaded): string {
   const done = [
     instances > 0 ? `${counted(instances, 'instance')} replaced` : '',
-    // A node of an earlier version does not report these.
+    // Older nodes do not report `restored`.
     restored > 0 ? `${counted(restored, 'instance')} put back, with the options that it had` : '',
   ].filter(Boolean)
   if (done.length > 0) return `${module}: ${done.join(', ')}`
@@ -63,7 +63,7 @@ function reloadedText({ module, instances, current, restored, fallen }: Reloaded
   return `${module}: loaded; none of it runs`
 }
 
-/** The node's reports of modules that threw, as far as this file caused them. */
+/** Collects the node's reports of exceptions thrown by the modules of this file. */
 class Faults {
   private readonly client: ControlClient
   private readonly file: string

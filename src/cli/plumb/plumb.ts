@@ -51,7 +51,7 @@ export const plumb: CommandRun = async invocation => {
   out.report({ stream }, changed ?? streamLines(out, stream, null).join('\n'))
 }
 
-/** Current values of the driver settings that were changed. The tree does not show them, since there are many. */
+/** Formats the current values of the changed driver settings. The tree omits driver settings, since there are many. */
 function driverLine(stream: StreamView, request: PlumbingRequest): string | null {
   if (request.op !== 'configure') return null
   const reported = stream.instances.find(
@@ -158,7 +158,8 @@ async function moduleName(word: string, client: ControlClient): Promise<string> 
 async function labelFor(client: ControlClient, name: string, key: string): Promise<string> {
   const { streams } = await client.plumbing()
   const instances = streams.find(stream => stream.name === name)?.instances ?? []
-  // The node reports an unknown stream name. A stream with only a driver, such as tcp, has its settings in the driver.
+  // Return the name if the stream is unknown (the node reports that) or has only a driver, which holds its settings (as
+  // tcp does).
   if (instances.length === 0 || instances.at(-1)!.label === name) return name
   const labels = instances
     .filter(({ kind, settings }) => kind === 'module' && settings !== null)
@@ -240,8 +241,8 @@ async function show(
 }
 
 /**
- * One line for a stream that has only a head and a driver. @param reported - driver texts already printed, which are not
- * repeated
+ * One line for a stream that has only a head and a driver.
+ * @param reported - driver texts that were already printed and are not repeated
  */
 function plainLine(out: Output, stream: StreamView, reported: Set<string>): string {
   const driver = stream.instances[1]!
@@ -276,7 +277,7 @@ function instanceText(out: Output, instance: InstanceView): string {
     read.bytes > 0 ? `${read.bytes} B wait up` : '',
     write.bytes > 0 ? `${write.bytes} B wait down` : '',
   ]
-  // A driver's settings, such as all those of TCP, are long.
+  // Show a driver's settings only with --verbose: they can be long, as TCP's are.
   const isReported = settings !== null && (kind === 'module' || (kind === 'driver' && out.verbose))
   const reported = isReported ? out.style('dim', settingsText(out, settings)) : ''
   return [counted.join(', '), ...waits, reported].filter(text => text !== '').join('  ')

@@ -31,8 +31,8 @@ export function portsOf(text: string | undefined): number[] {
 }
 
 /**
- * The same through a node, which may know the name, as the nodes of a lab know each other. @throws StackError
- * `ERR_NOT_FOUND`
+ * Resolves a host name through a node, which may know more names, such as those of its lab's other nodes.
+ * @throws StackError `ERR_NOT_FOUND`
  */
 export async function addressFrom(
   client: ControlClient,
@@ -61,7 +61,7 @@ export async function addressFrom(
 
 const unbracketed = (name: string): string => name.replace(/^\[(.*)\]$/, '$1')
 
-/** Resolves a name as the node's own sockets would, with no other source. */
+/** Resolves a name as the node's own sockets would, without falling back to this machine's resolver. */
 async function foundBy(
   client: ControlClient,
   name: string,

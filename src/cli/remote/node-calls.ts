@@ -7,7 +7,7 @@ import type { RpcCaller } from '../../rpc/stub-types.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { addressFrom } from './host-port.ts'
 
-/** The node itself, inside its stack. */
+/** The node's own address, as seen from its stack. */
 const HERE = '127.0.0.1'
 /** Longest wait for an answer, in ms. */
 export const CALL_MS = 10_000
@@ -28,7 +28,7 @@ export interface NodeService {
 
 /** @param signal - aborts calls */
 export function throughNode(control: ControlClient, service: NodeService, signal: AbortSignal): RpcCaller {
-  // Each pending call adds a listener.
+  // Lift the listener limit, because each pending call adds a listener.
   setMaxListeners(0, signal)
   const xdr = new XdrBytes()
   return {

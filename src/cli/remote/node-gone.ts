@@ -10,8 +10,8 @@ const LOOK_MS = 500
 const GONE_MS = 10_000
 
 /**
- * Aborted when the node is gone for good: with its lab, or because it was not restarted.
- * @param enough - stops the watching
+ * Returns a signal that is aborted when the node is gone for good: its lab went down, or it was not restarted.
+ * @param enough - stops watching the node
  */
 export function whenGone({ path }: ControlClient, enough: AbortSignal, goneMs = GONE_MS): AbortSignal {
   const gone = new AbortController()

@@ -13,13 +13,14 @@ import { StoreV1Client, storeV1Procedures } from '../../store/protocol/store-typ
 import { type NodeService, throughNode, UnansweredCall } from './node-calls.ts'
 import { type StoreAddress, throughKernel } from './store-address.ts'
 
-/** Time allowed for an answer beyond the time that a watch waits. */
+/** Timeout in ms of a watch call. Longer than the time for which the store holds a watch open. */
 const WATCH_MS = 45_000
-/** Pause between two queries for the leader, and how long they are repeated. */
+/** Pause between two queries for the leader, and the total time for which they are repeated, in ms. */
 const PAUSE_MS = 100
 const LEADERLESS_MS = 5_000
 /**
- * Queries that find no leader before a membership change is given up: longer than "cluster members" looks for a leader.
+ * Maximum queries that find no leader before a membership change fails. They take longer than the search for a leader
+ * in "cluster members".
  */
 const LEADERLESS_LOOKS = 60
 /** Interval between queries for the leader while a watch waits for changes, and the timeout of each. */
@@ -46,7 +47,7 @@ export class NodeStoreCaller implements RpcCaller {
   private readonly control: ControlClient | null
   private readonly signal: AbortSignal
   private readonly places: readonly NodeService[]
-  /** The member that is asked first: the node itself, or a member that it knows. */
+  /** The member that is asked first: the named node, or the first listed member that answered. */
   private home: NodeService
   /** Whether one of several members has answered. */
   private isFound: boolean
@@ -84,10 +85,10 @@ export class NodeStoreCaller implements RpcCaller {
   }
 
   /**
-   * If the leader was unreachable, assumes that another member leads by now.
+   * Prepares a retry after a failed call: forgets an unreachable leader, since another member may lead by now.
    * @param mayRepeat - also retry a call that was already sent
-   * @param mayMove - another member may become the one that is asked first
-   * @throws the error of any other call
+   * @param mayMove - another member may replace `home`
+   * @throws `error` if the call cannot be retried
    */
   private goOn(error: unknown, mayRepeat: boolean, mayMove: boolean): void {
     const isFinal = error instanceof UnansweredCall && !mayRepeat
@@ -121,7 +122,7 @@ export class NodeStoreCaller implements RpcCaller {
       this.leader = { ...STORE, address, port }
       return
     }
-    // A removed member never learns the leader.
+    // Forget the cached leader and ask `home` next: a member that was removed never learns the new leader.
     if (address === '') this.leader = null
     await delay(PAUSE_MS)
   }
@@ -167,8 +168,8 @@ export class NodeStoreCaller implements RpcCaller {
   }
 
   /**
-   * A dead or disconnected leader looks the same as one with nothing to report. So ask `home` whether another member
-   * leads.
+   * Asks `home` whether another member leads. To a waiting call, a dead or disconnected leader looks the same as a
+   * leader with nothing to report.
    */
   private async look(place: NodeService, leave: AbortController, isRenewal: boolean): Promise<void> {
     const { home } = this

@@ -59,8 +59,8 @@ export function valueText(value: Uint8Array): string {
 export const keyText = (key: string): string => valueText(keyBytes(key))
 
 /**
- * Characters that end a line, move a terminal's cursor or are invisible. Two joiners are exempt: they are parts of
- * words and of emoji.
+ * Characters that end a line, move a terminal's cursor or are invisible. Excludes the zero-width joiner and non-joiner,
+ * which occur in words and emoji.
  */
 const HIDDEN = /[\p{Cc}\p{Zl}\p{Zp}]|(?![\u200c\u200d])\p{Cf}/gu
 const escaped = (hidden: string): string =>

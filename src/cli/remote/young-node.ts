@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../base/errors.ts'
 
-/** Age by which a node, and those that started with it, have finished registering with the store. */
+/** Uptime in ms by which a node, and the nodes started with it, have finished registering with the store. */
 const YOUNG_MS = 4_000
 const LOOK_MS = 50
 

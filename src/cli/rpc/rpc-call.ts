@@ -66,7 +66,7 @@ export const rpcCall: CommandRun = async invocation => {
   return EXIT_DONE
 }
 
-/** The raw caller knows only numbers, so put the procedure's name into its message. */
+/** Puts the procedure's name into a failure message, because the low-level caller knows only numbers. */
 function withName(line: RpcCallLine, { name }: Target): RpcCallLine {
   if (line.kind !== 'failed') return line
   return { ...line, message: line.message.replace(/^procedure \d+ of program \d+ version \d+/, name) }

@@ -8,7 +8,7 @@ import { type CallBase, callBase, callMaker, callOnce, parseVersion, programOf }
 
 const COUNT = 4
 const INTERVAL_MS = 1_000
-/** No program has this version, so the reply lists the versions that exist. */
+/** A version that no program has. Calling it makes the server reply with the versions that exist. */
 const NO_VERSION = 0xffff_ffff
 
 export const rpcPing: CommandRun = async invocation => {

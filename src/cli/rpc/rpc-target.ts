@@ -1,4 +1,4 @@
-/** Finds from a command line which stack makes remote calls, and their destination. */
+/** Determines from a command line which stack makes the remote calls, and where they go. */
 import { StackError } from '../../base/errors.ts'
 import { kernelHost } from '../../kernel/index.ts'
 import { ControlClient } from '../../node/control-client.ts'
@@ -69,7 +69,7 @@ function waitText({ address, port, transport, program, timeoutMs }: RpcCallsRequ
   return `waiting for ${whom} to answer: ${timeoutMs / 1_000} s at most (--wait)`
 }
 
-/** Adapts hints that are written for programs, or that name a command which also needs the stack. */
+/** Adapts hints for the CLI: rewords those meant for API users, and adds the stack option to suggested commands. */
 function helpful(stack: string, make: CallMaker): CallMaker {
   const adapted = (hint: string | undefined): string | undefined =>
     hint?.includes('atMostOnce')

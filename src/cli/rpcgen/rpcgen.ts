@@ -72,7 +72,7 @@ function findIncluded(name: string, directories: readonly string[]): InterfaceTe
     try {
       return readInterfaceText(join(directory, name))
     } catch {
-      // The next directory may have it; if none does, that is reported.
+      // Try the next directory. An error is reported if no directory has the file.
     }
   }
   return null

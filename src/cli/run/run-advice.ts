@@ -1,4 +1,4 @@
-/** Advice from `putnext run` about a program that it cannot help: only sockets that Node opens go through the node. */
+/** Advice from `putnext run` for programs that are not run by Node.js. Only Node.js sockets go through the node. */
 import { closeSync, openSync, readSync, realpathSync } from 'node:fs'
 import { basename } from 'node:path'
 import { findProgram } from '../../host/privilege.ts'
@@ -6,7 +6,7 @@ import { findProgram } from '../../host/privilege.ts'
 /** Bytes read from a script to find the name of its interpreter. */
 const FIRST_LINE_BYTES = 256
 const NODE = /^node/
-/** Programs that start others, which may well be run by Node. */
+/** Programs that launch other programs, which may be Node.js programs. */
 const STARTERS = new Set(
   [
     'sh bash dash zsh ksh fish ash busybox env make ninja time timeout nice nohup setsid sudo doas su runuser setpriv',

@@ -49,7 +49,7 @@ export const run: CommandRun = async invocation => {
   return exitCode
 }
 
-/** The sockets that programs not run by Node will use. */
+/** Returns where the sockets of non-Node programs will be opened. */
 function socketsOf(inside: { readonly lab: RunningLab; readonly name: string } | null): OtherSockets {
   if (inside === null) return 'host'
   return kernelAdvice(inside.lab, inside.name) === null ? 'namespace' : 'namespace without links'

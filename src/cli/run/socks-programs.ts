@@ -21,12 +21,15 @@ function sshOptions(port: number): string[] {
   return ['-o', 'ControlPath=none', '-o', `ProxyCommand=${proxy}`]
 }
 
-/** Variables that would make some requests bypass the proxy. npm and pip prefer their own to the standard ones. */
+/**
+ * Variables that would make some requests bypass the proxy. npm and pip prefer their own variables to the standard
+ * ones.
+ */
 const OTHER_PROXIES =
   /^(?:(?:all|https?|ftps?|wss?|socks|grpc|no|no_grpc)_proxy|npm_config_(?:https?[_-]|no[_-]?)?proxy|pip_proxy|yarn_https?_proxy)$/i
 /** curl prefers these to ALL_PROXY. */
 const HTTP_PROXIES = ['http_proxy', 'https_proxy', 'HTTP_PROXY', 'HTTPS_PROXY']
-/** These also overrule a proxy in the user's .npmrc and pip.conf. */
+/** Proxy variables of npm and pip. They also override a proxy in the user's .npmrc and pip.conf. */
 const OWN_PROXIES = ['npm_config_proxy', 'npm_config_https_proxy', 'PIP_PROXY']
 
 const allSet = (names: readonly string[], value: string): Record<string, string> =>
@@ -42,8 +45,8 @@ export interface ProxiedCommand {
 }
 
 /**
- * Prepares a command to use the SOCKS port. git, rsync and scripts run ssh from PATH with their own options, so this
- * puts a wrapper in PATH that adds ours.
+ * Prepares a command to use the SOCKS port. git, rsync and scripts run the ssh in PATH with their own options, so this
+ * puts an ssh wrapper in PATH that adds our options.
  */
 export function throughSocks([program = '', ...rest]: readonly string[], port: number): ProxiedCommand {
   const proxy = `socks5h://127.0.0.1:${port}`
@@ -61,7 +64,7 @@ export function throughSocks([program = '', ...rest]: readonly string[], port: n
     return isRunnable(join(folder, name))
   }
   const isSshFound = SSH_PROGRAMS.map(name => wrap(name, '', options)).every(Boolean)
-  // Keep curl on SOCKS: its bytes pass unchanged, and a refused connection is an error instead of a 502 page.
+  // Keep curl on SOCKS, not the HTTP proxy: bytes pass unchanged, and a refused connection is an error, not a 502 page.
   wrap('curl', HTTP_PROXIES.map(name => `[ "$${name}" = ${httpProxy} ] && unset ${name}\n`).join(''), [])
   const isCurlByPath = program !== 'curl' && basename(program) === 'curl'
   return {

@@ -1,4 +1,4 @@
-/** `putnext service`: services that one of several nodes runs. */
+/** `putnext service`: services that run on one node out of several. */
 
 import { listServices, moveService, type ServiceView } from '../../service/moving/move.ts'
 import { labelOf } from '../../service/naming/start.ts'

@@ -27,7 +27,10 @@ export function readUrl(given: string): URL {
   return url
 }
 
-/** Takes the user and password out of a URL, so that no message shows them. @returns `NAME:PASSWORD`; undefined if it has none */
+/**
+ * Removes the user and password from a URL, so that no message shows them.
+ * @returns `NAME:PASSWORD`, or undefined if the URL has neither
+ */
 export function takeUser(url: URL): string | undefined {
   if (url.username === '' && url.password === '') return undefined
   const user = `${percentDecoded(url.username)}:${percentDecoded(url.password)}`
@@ -68,7 +71,7 @@ export interface RequestParts {
   readonly body: Uint8Array | null
 }
 
-/** RFC 9110 §8.6: all other methods should send Content-Length: 0 if they have no body. */
+/** Methods that send no Content-Length without a body. All others should send Content-Length: 0 (RFC 9110 §8.6). */
 const WITHOUT_CONTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'DELETE'])
 
 /** All headers of a request: those from -H, plus our defaults unless -H overrides them. */

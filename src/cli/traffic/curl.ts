@@ -248,7 +248,7 @@ async function openFile(path: string): Promise<ReturnType<FileHandle['createWrit
   }
 }
 
-/** The failure, worded for the user. A connection's error says more than that of the request that needed it. */
+/** Words a failure for the user. Prefers the connection's error, which is more specific than the request's. */
 function asFailure(error: unknown, url: URL, { failure }: NodeConnections): Error {
   const cause = failure ?? (error as Error)
   if (cause instanceof StackError || cause instanceof UsageError) return cause

@@ -1,7 +1,7 @@
 /**
- * HTTP/1.1 requests over connections that the caller supplies: `node:http` with an agent that keeps them for the next
- * request. A server may close a kept connection at any time, so a request that gets no answer on one is sent again on a
- * new one.
+ * HTTP/1.1 requests over connections that the caller supplies, using `node:http` with a keep-alive agent. A server may
+ * close an idle connection at any time, so a request that gets no answer on a reused connection is resent on a new
+ * connection.
  */
 import { Agent, type ClientRequestArgs, type IncomingMessage, request } from 'node:http'
 import type { Duplex } from 'node:stream'

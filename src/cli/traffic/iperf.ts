@@ -33,7 +33,7 @@ export const iperf: CommandRun = async invocation => {
   const options = name === undefined ? serverOptions(invocation) : await clientOptions(invocation, name)
   const raw = args.flag('iperf3-json')
   const test = new ShownTest(invocation, raw)
-  // The results of the other side come some time after the last interval.
+  // Show a waiting message: the other side's results arrive some time after the last interval.
   let stopWaiting = out.waiting(name === undefined ? 'waiting for the node' : `waiting for ${name}`)
   try {
     for await (const line of nodeClient(invocation).iperf(options, signal)) {

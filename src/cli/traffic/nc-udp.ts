@@ -107,6 +107,6 @@ async function receive(
       }
     }
   } catch {
-    // We closed the socket, on idle timeout or interrupt.
+    // The read fails once we close the socket, after an idle timeout or an interrupt.
   }
 }

@@ -27,7 +27,7 @@ export class Backends {
   readonly versions = new Int32Array(BACKENDS_MAX)
   /** 1 if the backend is known to be dead, so its connections are lost. */
   readonly dead = new Uint8Array(BACKENDS_MAX + 1)
-  /** 1 if the backend has not answered recently while others have. */
+  /** 1 if the backend has not answered recently, although other backends have. */
   readonly doubted = new Uint8Array(BACKENDS_MAX)
   /** Per backend, the number of connections that went unanswered and were moved to another. */
   readonly unanswered = new Int32Array(BACKENDS_MAX)

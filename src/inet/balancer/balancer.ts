@@ -1,8 +1,8 @@
 /**
- * The front-end switch: packets to a virtual address go to one of several backends, those of a connection always to the
- * same. It sits where IP would hand a datagram to this stack's own transports, so fragments are already reassembled.
- * Packets that it does not take, such as a connection while no backend is healthy, go on to these transports, which
- * refuse them at once.
+ * The load balancer: packets to a virtual address go to one of several backends, always the same backend for one
+ * connection. It sits where IP would hand a datagram to this stack's own transports, so fragments are already
+ * reassembled. Packets that the balancer does not take go on to those transports, which refuse them at once. This
+ * happens to a new connection while no backend is healthy, for example.
  */
 
 import { i32 } from '../../base/bytes.ts'
@@ -45,7 +45,7 @@ export const FLOWS_DEFAULT = 131_072
 export const SERVICES_MAX = 256
 /** Flows scanned per expiry pass. */
 const TEND_FLOWS = 8_192
-/** Time in ms after which an unanswered connection is not retried on the same backend. */
+/** Time in ms that a backend gets to answer a new connection. After that, a retry goes to another backend. */
 const ANSWER_MS = 200
 /** Lowest source port used towards backends. Lower ports belong to services. */
 const PORT_FIRST = 1_024
@@ -64,7 +64,7 @@ export class Balancer implements FrontEnd {
   private readonly resets: Resets
   /** Scratch addresses for a packet other than the current one. */
   private readonly other = new PacketAddresses()
-  /** Indexed by an address's last byte: whether this stack answers for any virtual address that ends in it. */
+  /** Indexed by an address's last byte: whether this stack answers for any virtual address with that last byte. */
   private readonly held = new Uint8Array(256)
   /** Version of the addresses that {@link held} is from. */
   private heldVersion = 0
@@ -126,7 +126,7 @@ export class Balancer implements FrontEnd {
 
   adoptFlows(shared: readonly SharedFlow[]): number {
     const count = adoptFlows(this, shared)
-    // Some adopted connections may have ended, or belong to backends known to be dead.
+    // Probe the adopted connections: some may have ended, or belong to backends known to be dead.
     if (count > 0) this.resets.begin(true)
     return count
   }
@@ -158,7 +158,7 @@ export class Balancer implements FrontEnd {
 
   /**
    * Answers for a virtual address from now on, and announces it to neighbours at once.
-   * @throws StackError `ERR_ADDR_IN_USE` if an own address of this stack is the same, `ERR_NETWORK_UNREACHABLE` without
+   * @throws StackError `ERR_ADDR_IN_USE` if it is one of this stack's own addresses, `ERR_NETWORK_UNREACHABLE` without
    * a link
    */
   hold(text: string): void {
@@ -254,7 +254,8 @@ export class Balancer implements FrontEnd {
       const isNew = protocol === IPPROTO_UDP || isFirst(control)
       const state = words[flow + STATE]!
       const isLate = ((now - words[flow + SINCE]!) | 0) >= ANSWER_MS
-      // A backend that lacks the virtual address may forward the packet back to this balancer.
+      // A SYN with a lower TTL also counts as unanswered: a backend without the virtual address may have forwarded it
+      // back.
       const isDoubted = this.backends.doubted[backend] === 1 || this.openings.isSending
       const isUnanswered =
         state === OPENING && (isLate || isDoubted || (isNew && hops < this.openings.hopsOf(flow)))
@@ -367,8 +368,8 @@ export class Balancer implements FrontEnd {
   }
 
   /**
-   * Routers report oversized or undeliverable packets to the virtual address. The error must reach the backend that
-   * sent them.
+   * Forwards an ICMP error to the backend that sent the quoted packet. Routers report oversized or undeliverable
+   * packets to the virtual address.
    */
   takeError(
     _from: IpInterface,

@@ -12,7 +12,7 @@ const COUNTERS = [
   'broken',
   /** Connections evicted because the table was full. */
   'evicted',
-  /** Translation found no port. */
+  /** Translated connections for which no source port was free. */
   'ports-exhausted',
   /** ICMP errors forwarded to a backend or a client. */
   'errors-passed',

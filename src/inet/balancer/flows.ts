@@ -67,7 +67,10 @@ export class Flows {
   private readonly buckets: Int32Array
   /** Offset of the next flow in the same bucket or free list. Kept separately because most packets do not need it. */
   private readonly next: Int32Array
-  /** By flow: 0 while its sender may send, then `SENT_FIN` or `ABORTED`. With direct return, the backend's FIN is never seen. */
+  /**
+   * Per flow: 0 while its sender may still send, then `SENT_FIN` or `ABORTED`.
+   * With direct return, the balancer never sees the backend's FIN.
+   */
   private readonly finished: Uint8Array
   private readonly seed: number
   private free = 0
@@ -160,7 +163,9 @@ export class Flows {
     return at
   }
 
-  /** Pairs two flows as the directions of one connection. Each is translated to the other's ports, reversed. */
+  /**
+   * Pairs two flows as the two directions of a connection. Each flow's new ports are the other flow's ports, swapped.
+   */
   join(at: number, back: number): void {
     const { words } = this
     const [ports, backPorts] = [words[at + PORTS]!, words[back + PORTS]!]
@@ -271,7 +276,8 @@ export class Flows {
   }
 
   /**
-   * Time in ms by which a flow has exceeded its idle timeout. At 0 or more, it is kept only while the table has room.
+   * Time in ms by which a flow has exceeded its idle timeout. At 0 or more, the flow stays only while the table has
+   * room.
    */
   overdue(at: number, now: number): number {
     return this.idleFor(at, now) - IDLE_MS[this.words[at + STATE]!]!

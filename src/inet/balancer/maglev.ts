@@ -1,16 +1,16 @@
 /**
- * Which backend a new connection goes to: the lookup table of Maglev (Eisenbud et al., NSDI 2016, §3.4), with weights.
- * The table depends on names, weights and shares alone, so two balancers with the same farm have the same table,
- * whatever happened before.
- *
- * Slots are dealt twice. First all members take slots, healthy or not. Then members with a reduced share (zero if
- * unhealthy) give slots back, and the others take these. So only their slots move.
+ * Maps new connections to backends: the lookup table of Maglev (Eisenbud et al., NSDI 2016, §3.4), with weights. The
+ * table depends only on names, weights and shares, not on history, so two balancers with the same farm have the same
+ * table.
+ * Slots are assigned in two passes. First all members get slots, healthy or not. Then members with a reduced share
+ * (zero if unhealthy) give slots back, and the other members take those. So only the slots given back move.
  */
 
 /**
- * Number of slots: a prime, 128 times the maximum number of backends, so that shares match weights. When one backend
- * joins 100, 1.5 times its share of slots moves, which affects only connections that no balancer tracks. Ten times as
- * many slots would make that 1.1, but packets wait during a rebuild, which already takes a few milliseconds.
+ * Number of slots: a prime, 128 times the maximum number of backends, so that shares match weights.
+ * When a backend joins 100 others, 1.5 times as many slots move as the new backend gets. That affects only connections
+ * that no balancer tracks. A table ten times as large would lower the factor to 1.1, but packets wait during a rebuild,
+ * which already takes a few milliseconds.
  */
 export const TABLE_SIZE = 65_537
 /** Maximum backends per service. */

@@ -1,7 +1,7 @@
 /**
  * Holds the first segment of each connection that no backend has answered yet. If the backend is unresponsive or
- * refuses, the balancer resends the segment to another one; the client would retry only after a second, or give up.
- * Segments are copied outside the stack's memory, so they hold no blocks.
+ * refuses, the balancer resends the segment to another backend. The client itself would retry only after a second, or
+ * give up. Segments are copied out of the stack's memory, so they hold no blocks.
  */
 
 import { u16 } from '../../base/bytes.ts'
@@ -26,7 +26,10 @@ const SLOT_BYTES = 128
 /** Time in ms to hold a segment. After that the client retransmits it. */
 const HOLD_MS = 1_000
 const LOOK_MS = 25
-/** A backend that has not answered for this long, nor answered any other connection since, should be checked. */
+/**
+ * Time in ms after which an unanswered segment gets its backend checked, unless the backend has answered another
+ * connection meanwhile.
+ */
 const SILENT_MS = 50
 /** After this many backends have refused a connection, the client gets the refusal. */
 const REFUSALS_MAX = 3
@@ -45,7 +48,7 @@ const CSUM_OFFSET = 5
 const AT = 6
 const NEWS = 7
 
-/** The silence of its backend has been reported. */
+/** Marks a held segment whose unresponsive backend has already been reported. */
 const REPORTED = 1
 const REFUSED = 2
 
@@ -109,7 +112,7 @@ export class Openings {
 
   private look(): void {
     const { now } = this
-    // A resent segment is held again, after the current end.
+    // Read `end` first: a resent segment is appended again, and must not be checked twice in this pass.
     const { end } = this
     for (let i = this.first; i < end; i++) this.lookAt(i & (HELD_MAX - 1), now)
     while (this.first < this.end && this.words[(this.first & (HELD_MAX - 1)) * SLOT_WORDS + SIZE] === 0)

@@ -64,7 +64,10 @@ export class Passage {
     return null
   }
 
-  /** Caches the route to a backend until routes change. In the shared route cache, clients would evict it. */
+  /**
+   * Caches the route to a backend until routes change. The shared route cache will not do: clients would evict the
+   * entry.
+   */
   private lookUp(backend: number): void {
     const { backends, ip } = this
     const { destinations } = ip

@@ -1,10 +1,11 @@
 /**
- * Resets connections whose backend is dead or gone: a client that is only waiting for an answer sends nothing, and
- * would wait for ever. So the balancer resets them from the virtual address. RFC 5961 §3.2: a client accepts a reset
- * with exactly the sequence number that it expects next, which is the one it last acknowledged. A client that was not
- * reached, or has sent this balancer nothing yet, gets a segment that every client answers (§4.2), and the answer is
- * reset like any stray segment. The same probe shows which connections of another balancer still exist: a client
- * without the connection answers with a reset.
+ * Resets connections whose backend is dead or removed, because a client that only waits for an answer would wait for
+ * ever. The resets come from the virtual address.
+ * A client accepts a reset only with exactly the sequence number that it expects next, which is the number it last
+ * acknowledged (RFC 5961 §3.2). If a reset did not reach a client, or the client has sent this balancer nothing yet,
+ * the client gets a probe segment that every client answers (§4.2). The answer is then reset like any stray segment.
+ * The same probe shows which connections of another balancer still exist: a client without the connection answers with
+ * a reset.
  */
 import { isMapped } from '../../base/address.ts'
 import { putU16 } from '../../base/bytes.ts'
@@ -100,7 +101,8 @@ export class Resets {
       const backend = words[at + BACKEND]!
       const state = words[at + STATE]!
       if ((state !== OPEN && state !== CLOSING) || backend < 0) continue
-      // With direct return, every finished connection looks half-closed. Resets for old ones would delay the others.
+      // Skip expired flows: with direct return every finished connection looks half-closed, and would delay the other
+      // resets.
       if (state === CLOSING && words[at + PARTNER]! < 0 && flows.overdue(at, now) >= 0) continue
       const isLost = backends.dead[backend] === 1
       const isKnown = words[at + ACKED] !== 0

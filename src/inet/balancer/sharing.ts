@@ -1,8 +1,8 @@
 /**
- * State that another balancer with the same farm cannot derive: connections that are not where the table puts them, and
- * all translated ones. For the rest it knows the backend, but not that they exist, so it could not notify waiting
- * clients that their backend died. The state is shared in pages of the flow table, and only changed pages are written
- * again.
+ * Shares connections with another balancer of the same farm. That balancer cannot derive the backend of translated
+ * connections, or of connections that are not on the backend that the Maglev table picks. For all other connections it
+ * can derive the backend, but does not know that they exist, so it could not notify waiting clients that their backend
+ * died. The state is shared in pages of the flow table, and only changed pages are written again.
  */
 
 import { IPPROTO_UDP } from '../../base/wire.ts'
@@ -68,8 +68,8 @@ export function takeChangedPages({ flows }: Sharer): number[] {
 }
 
 /**
- * @param isPlaced - list the open flows that are where the table puts them, instead of those that the table does not
- * predict
+ * @param isPlaced - list the open flows that are on the backend that the Maglev table picks, instead of the flows that
+ * the table does not predict
  */
 export function sharedFlows(balancer: Sharer, page: number, isPlaced: boolean): SharedFlow[] {
   const { words } = balancer.flows

@@ -69,7 +69,7 @@ export class VirtualService {
   onSilent: (address: string, port: number) => void = () => {}
 
   /**
-   * @param onChange - called with whether connections may have lost their backend
+   * @param onChange - called on changes; its argument says whether connections may have lost their backend
    * @throws StackError `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`
    */
   constructor(

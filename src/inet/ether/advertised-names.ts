@@ -1,7 +1,7 @@
 /** Name servers and domains that routers advertise on a link, each with its own lifetime: RFC 8106 §5. */
 import type { TimedName } from '../wire/router.ts'
 
-/** Most names of each kind; the one that expires first makes room. */
+/** Maximum names of each kind. When the list is full, the name that expires first is evicted. */
 const NAMES_MAX = 8
 const SECOND = 1_000_000
 

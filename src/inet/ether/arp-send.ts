@@ -6,7 +6,8 @@ import type { FrameLink } from './frame-link.ts'
 
 /**
  * Asks for the hardware address of `target`.
- * @param sender - our address; 0 for a probe, which does not reveal it; `target` itself for an announcement
+ * @param sender - our IP address; 0 for a probe, which must not reveal our address; equal to `target` for an
+ * announcement
  * @param to - the destination's hardware address
  */
 export function sendArpRequest(link: FrameLink, sender: number, target: number, to: MacAddress): void {
@@ -18,7 +19,10 @@ export function sendArpRequest(link: FrameLink, sender: number, target: number, 
   link.send(mp, to.high, to.low, ETHERTYPE_ARP)
 }
 
-/** Replies that `sender` is ours. @param target - the requester's address, followed by its hardware address */
+/**
+ * Replies that `sender` is ours. @param target - the requester's IP address; the next parameters are its hardware
+ * address
+ */
 export function sendArpReply(
   link: FrameLink,
   sender: number,

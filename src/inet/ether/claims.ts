@@ -1,6 +1,7 @@
 /**
  * The link's own addresses: probing for duplicates, announcing and defending them. RFC 5227 for IPv4, RFC 4862 §5.4 for
- * IPv6. A core without I/O, like `neighbours.ts`. An address is used from the start, while it is still being probed.
+ * IPv6. A state machine without I/O, like `neighbours.ts`. An address is used from the start, while it is still being
+ * probed.
  */
 import type { IpAddress } from '../../base/address.ts'
 import type { Random } from '../../base/prng.ts'
@@ -17,24 +18,24 @@ export interface AddressClaim {
   due: number
   /** When it was last defended. */
   defended: number
-  /** The step that precedes the usual probing, if the address is to be announced early. */
+  /** Next step of an early announcement: `asks` probes, `tells` announces. Null once the usual probing applies. */
   eager: 'asks' | 'tells' | null
 }
 
 /**
- * `taken`: the address comes from another node, so it is announced at once, without probing. `eager`: it is announced
- * as soon as a first probe goes unanswered. Otherwise neighbours that remember another host there would send to it
- * until probing is over.
+ * `taken`: the address was taken over from another node, so it is announced at once, without probing.
+ * `eager`: the address is announced as soon as a first probe goes unanswered. Otherwise, neighbours that remember
+ * another host at this address would keep sending to that host until probing ends.
  */
 export type ClaimManner = 'usual' | 'eager' | 'taken'
 
-/** Services that the core needs from its link. */
+/** Services that {@link Claims} needs from its link. */
 export interface ClaimHost {
   /** Asks whether another host has the address, without claiming it. */
   probe(address: IpAddress): void
   /** Announces to all neighbours that the address is ours. */
   announce(address: IpAddress): void
-  /** Another host had the address first: it must be removed. */
+  /** Another host had the address first, so the address must be removed. */
   lost(address: IpAddress, macHigh: number, macLow: number): void
   /** Another host uses an address of ours, or wants to, and we have defended it. */
   defended(address: IpAddress, macHigh: number, macLow: number): void
@@ -51,7 +52,7 @@ const PROBES4 = 3
 const PROBE_MIN = SECOND
 const PROBE_MAX = 2 * SECOND
 const ANNOUNCE_WAIT = 2 * SECOND
-// Also used for IPv6, where RFC 4861 §7.2.6 allows three. Two, because one may be lost.
+// Two announcements, because one may be lost. Also used for IPv6, where RFC 4861 §7.2.6 allows three.
 const ANNOUNCEMENTS = 2
 const ANNOUNCE_INTERVAL = 2 * SECOND
 const DEFEND_INTERVAL = 10 * SECOND

@@ -24,7 +24,7 @@ interface DeadGateway {
 
 export class DeadGateways {
   private readonly ether: GatewayLink
-  /** Dead gateways. Each had a route at its last probe, so the number of routes bounds this list. */
+  /** Dead gateways. The list is bounded by the number of routes, because each entry had a route at its last probe. */
   private dead: DeadGateway[] = []
 
   constructor(ether: GatewayLink) {
@@ -47,7 +47,9 @@ export class DeadGateways {
     return true
   }
 
-  /** A neighbour has sent something. Only an answer proves that it receives our packets too, so it is probed. */
+  /**
+   * Probes a dead gateway that has sent something. Only an answer to a probe proves that it receives our packets too.
+   */
   noteReachable(address: AddressWords, now: number): void {
     const gateway = this.dead.find(each => isSame(each.address, address))
     if (gateway === undefined) return
@@ -65,7 +67,7 @@ export class DeadGateways {
     this.report('info', 'ether.router-back', address, 'answers again')
   }
 
-  /** Probes those that are due. @returns when to call again, or -1 */
+  /** Probes the gateways that are due. @returns when to call again, or -1 */
   expire(now: number): number {
     const { ip, link, neighbours } = this.ether
     this.dead = this.dead.filter(

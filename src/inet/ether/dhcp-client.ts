@@ -1,4 +1,4 @@
-/** A DHCP client (RFC 2131 §4.4). A core without I/O, like `neighbours.ts`. */
+/** A DHCP client (RFC 2131 §4.4). A state machine without I/O, like `neighbours.ts`. */
 import { isLoopbackV4, isMulticastV4, isReservedV4, isThisNetworkV4 } from '../../base/address.ts'
 import type { Random } from '../../base/prng.ts'
 import {
@@ -14,7 +14,7 @@ import {
 
 export type DhcpState = 'idle' | 'selecting' | 'requesting' | 'bound' | 'renewing' | 'rebinding'
 
-/** Services that the core needs from its link. */
+/** Services that {@link DhcpClient} needs from its link. */
 export interface DhcpHost {
   /** @param to - the server's address; 0 for a broadcast */
   send(request: DhcpRequest, to: number): void

@@ -1,6 +1,6 @@
 /**
- * Applies a DHCP lease (`dhcp-client.ts`) to IP, and carries the DHCP packets. They pass here and not through UDP,
- * since a host without an address can neither send nor receive there.
+ * Applies a DHCP lease (`dhcp-client.ts`) to IP, and sends and receives the DHCP packets. These bypass the UDP module,
+ * which a host without an address cannot use.
  */
 import { formatAddress, formatV4Word, fromV4Word, LIMITED_BROADCAST } from '../../base/address.ts'
 import { putU16 } from '../../base/bytes.ts'

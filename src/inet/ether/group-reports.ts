@@ -1,13 +1,14 @@
 /**
- * Reports a link's groups to routers and snooping switches, so that they forward them: the host's part of IGMP (RFC
- * 1112, 2236, 3376 §5) and of MLD (RFC 2710, 3810 §6), one core for each. Like `neighbours.ts`, it has no I/O. Reports
- * of other hosts do not suppress ours: a snooping switch needs one from each port.
+ * Reports a link's multicast groups, so that routers and snooping switches forward their traffic. This is the host's
+ * part of IGMP (RFC 1112, 2236, 3376 §5) and MLD (RFC 2710, 3810 §6), with one instance per protocol. Like
+ * `neighbours.ts`, it has no I/O. Reports of other hosts do not suppress ours, because a snooping switch needs a report
+ * from each port.
  */
 import type { AddressWords } from '../../base/address.ts'
 import type { Random } from '../../base/prng.ts'
 import type { GroupQuery, GroupRecord } from '../wire/group-records.ts'
 
-/** Services that the core needs from its link. */
+/** Services that {@link GroupReports} needs from its link. */
 export interface GroupReportHost {
   /**
    * @param version - the version that the querier understands, as {@link GroupQuery.version}
@@ -29,7 +30,7 @@ const OLD_QUERIER = 260 * SECOND
 
 interface Entry extends GroupRecord {
   sources: readonly AddressWords[] | null
-  /** How many more times its last change is to be reported, and when next; -1 for never. */
+  /** Remaining reports of the group's last change, and the time of the next report (-1 for never). */
   changes: number
   changeAt: number
   /** When to answer a query for this group; -1 for never. */

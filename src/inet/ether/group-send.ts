@@ -1,4 +1,7 @@
-/** IGMP and MLD messages that we send: to all listeners for reports, or in old versions to the group itself. */
+/**
+ * Sends IGMP and MLD messages. Reports go to the address of all report listeners, or in old versions to the group
+ * itself.
+ */
 import type { AddressWords } from '../../base/address.ts'
 import { fold } from '../../base/checksum.ts'
 import {

@@ -72,9 +72,7 @@ function readPut(q: Queue<Ether>, mp: Mblk): void {
   putnext(q, mp)
 }
 
-/**
- * Above this module the link carries packets. Below it must carry frames, or no receiver would understand what is sent.
- */
+/** Reports a packet link to the modules above. The link below must carry frames, or no receiver would understand us. */
 function sendInfo(q: Queue<Ether>, mp: Mblk): void {
   const info = readLinkInfo(mp)
   if (info?.up === true && (info.capabilities & LINK_FRAMES) === 0) {

@@ -39,7 +39,7 @@ const groupMac = (group: AddressWords): MacAddress => ({ high: GROUP6_HIGH, low:
 /**
  * Asks for the hardware address of `target`.
  * @param source - our address; null probes whether any host has the target, without identifying us (RFC 4862 §5.4.2)
- * @param mac - the neighbour's, if it is known; null for all hosts that may have the address
+ * @param mac - the neighbour's MAC address, if known; null sends to all hosts that may have the target address
  */
 export function sendSolicitation(
   link: FrameLink,

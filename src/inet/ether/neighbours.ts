@@ -1,6 +1,6 @@
 /**
  * The neighbour cache of one link: MAC addresses and reachability. ARP and neighbour discovery share the states of RFC
- * 4861 §7.3. A core without I/O: callers pass in the time, and {@link NeighbourHost} performs all actions.
+ * 4861 §7.3. It has no I/O: callers pass in the time, and {@link NeighbourHost} performs all actions.
  */
 import type { AddressWords } from '../../base/address.ts'
 import type { Random } from '../../base/prng.ts'
@@ -146,7 +146,8 @@ export class Neighbours {
     if (state === STATE_REACHABLE && now < until) return true
     if (state === STATE_INCOMPLETE) return false
     if (state === STATE_PROBE || (state === STATE_DELAY && !hasFallback)) return true
-    // RFC 4861 §7.3.3: the first packet to a stale neighbour gives the layers above time to confirm it.
+    // RFC 4861 §7.3.3: after the first packet to a stale neighbour, delay the probe so that upper layers can confirm
+    // it.
     this.enter(entry, STATE_DELAY, hasFallback ? now : now + DELAY_FIRST_PROBE_US)
     return true
   }
@@ -173,9 +174,9 @@ export class Neighbours {
   }
 
   /**
-   * A neighbour sent us a request, or an announcement (RFC 4861 §7.2.3, RFC 826). This does not show that it receives
-   * our packets.
-   * @param add - remember it even if it has no entry yet
+   * Handles a neighbour's request or announcement (RFC 4861 §7.2.3, RFC 826). Neither proves that the neighbour
+   * receives our packets.
+   * @param add - create an entry if the neighbour has none yet
    */
   noteReachable(
     w0: number,
@@ -199,9 +200,9 @@ export class Neighbours {
   }
 
   /**
-   * A neighbour has advertised its address (RFC 4861 §7.2.5). One that we never asked for is not remembered.
-   * @param solicited - in answer to us, so it is reachable
-   * @param override - the address replaces another one
+   * Handles a neighbour's advertisement (RFC 4861 §7.2.5). A neighbour that we never asked for is not remembered.
+   * @param solicited - the advertisement answers our request, so the neighbour is reachable
+   * @param override - the advertised MAC address replaces a cached one
    */
   advertised(
     entry: number,
@@ -214,7 +215,8 @@ export class Neighbours {
     const state = this.state(entry)
     const changed = state === STATE_INCOMPLETE || !this.hasMac(entry, high, low)
     if (changed && !override && state !== STATE_INCOMPLETE) {
-      // Another host claims the address: the next packet will find out which is right.
+      // Another host claims the address. Mark the entry stale, so that the next packet checks which MAC address is
+      // right.
       if (state === STATE_REACHABLE) this.enter(entry, STATE_STALE, now + FORGET_US)
       return
     }
@@ -308,7 +310,9 @@ export class Neighbours {
     return entry
   }
 
-  /** RFC 6583 §6.1: a scan of the subnet through us evicts its own pending entries first, not real neighbours. */
+  /**
+   * Evicts unresolved entries first, so that a subnet scan through us does not evict real neighbours (RFC 6583 §6.1).
+   */
   private evict(): void {
     let victim = 0
     for (let entry = 1; entry < NEIGHBOURS_MAX; entry++) if (this.goesBefore(entry, victim)) victim = entry

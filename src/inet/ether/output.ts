@@ -37,8 +37,8 @@ export function reroute(ether: Ether, mp: Mblk): boolean {
   if (mp.nextHop <= 0 || out === null || routes.isDead(out, nextHop)) return false
   if (out === ether.link && nextHop === mp.nextHop) return false
   mp.nextHop = nextHop
-  // The packet fits only this link's MTU and offloads. Drop it silently: an error would abort connections that moved to
-  // another link.
+  // If the new route uses another link, drop the packet: it was built for this link's MTU and offloads. Send no error,
+  // which would abort connections that have moved to the other link.
   if (out === ether.link) packetOutput(ether, mp)
   else ether.drop(mp, 'waiting-dropped')
   return true

@@ -1,6 +1,6 @@
 /**
  * Router advertisements on a link (RFC 4861 §6.3), and the addresses that a host derives from them (RFC 4862 §5.5). A
- * core without I/O, like `neighbours.ts`.
+ * state machine without I/O, like `neighbours.ts`.
  */
 import { type AddressWords, isLinkLocalV6, isMulticastV6 } from '../../base/address.ts'
 import type { Random } from '../../base/prng.ts'
@@ -22,7 +22,7 @@ const TWO_HOURS = 7_200 * SECOND
 /** RFC 4291 §2.5.1: an interface identifier has 64 bits. */
 const PREFIX_LENGTH = 64
 
-/** Services that the core needs from its link. */
+/** Services that {@link Routers} needs from its link. */
 export interface RouterHost {
   solicitRouters(): void
   /** Called when a route through a router is added. @param slot - the route's index, stable while it exists */
@@ -79,7 +79,7 @@ export class Routers {
   advertised(router: AddressWords, advertisement: Advertisement, now: number): void {
     const { lifetimeSeconds: seconds, preference, prefixes, routes } = advertisement
     this.askAt = -1
-    // RFC 4191 §3.1: an option for ::/0 replaces what the header says.
+    // RFC 4191 §3.1: a route option for ::/0 overrides the router lifetime and preference in the header.
     if (!routes.some(({ length }) => length === 0))
       this.route(router, { words: [0, 0, 0, 0], length: 0, preference, seconds }, now)
     for (const route of routes) this.route(router, route, now)

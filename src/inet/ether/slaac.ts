@@ -113,7 +113,7 @@ export class Slaac implements RouterHost, RouterListener {
     for (let slot = 0; slot < PREFIXES_MAX; slot++) {
       const own = this.addresses[slot]
       if (own?.[0] !== address[0] || own[1] !== address[1]) continue
-      // Routers have link-local addresses, which differ in their last 64 bits.
+      // Compare only the last 64 bits: router addresses are link-local, so they differ only there.
       for (const router of this.advertisers[slot]!)
         if (router[2] === words[4 * nextHop + 2] && router[3] === words[4 * nextHop + 3]) return true
     }
@@ -126,7 +126,7 @@ export class Slaac implements RouterHost, RouterListener {
 
   solicitRouters(): void {
     const { claims } = this.ether
-    // RFC 4861 §6.1.1: not from an address that may belong to another host.
+    // RFC 4861 §6.1.1: do not send from an address that is still being probed, since it may belong to another host.
     const held = claims.all.find(
       ({ address, phase }) =>
         address.family === 6 && address.words[0] === LINK_LOCAL_WORD && phase !== 'probing',
@@ -222,12 +222,12 @@ export class Slaac implements RouterHost, RouterListener {
       ip.destinations.invalidate()
   }
 
-  /** Advertised IPv4 routes came from DHCP. */
+  /** Whether SLAAC added this route. Advertised IPv4 routes do not count: they came from DHCP. */
   private owns(route: IpRoute): boolean {
     return route.interface === this.link && route.origin === 'advertised' && route.prefix.address.family === 6
   }
 
-  /** A table is full, or the same was configured by hand. */
+  /** Logs why an address or route was not added: a table is full, or it was already configured by hand. */
   private reportError(error: unknown): void {
     if (!(error instanceof StackError)) throw error
     this.ether.ip.runtime.event('warn', 'ether.not-configured', `${this.link?.name}: ${error.message}`)

@@ -1,12 +1,12 @@
 /**
- * The multiplexor "icmp": echo endpoints above, one stream of IP below that has protocols 1 and 58. The first stream
- * opened is for control (`{ control: true }`): IP is linked below it. Every other one is an endpoint with an identifier
- * of its own.
- *
- * An endpoint sends an UNITDATA_REQ with FAMILY, REMOTE and, in REMOTE_PORT, the sequence number, in front of the
- * payload; the module makes the echo request. It receives an UNITDATA_IND with the same fields in front of the reply's
- * payload, or an ERROR_IND that names the sequence number in REMOTE_PORT. LOCAL_PORT is always the identifier. Echo
- * requests to this stack never come here: IP answers them.
+ * The "icmp" multiplexor. Above it are echo endpoints; below it is one IP stream for protocols 1 and 58. The first
+ * stream opened is for control (`{ control: true }`), and IP is linked below that stream. Every other stream is an
+ * endpoint with its own identifier.
+ * An endpoint sends an UNITDATA_REQ followed by the payload, and the module builds the echo request. The request sets
+ * FAMILY and REMOTE, and has the sequence number in REMOTE_PORT. The endpoint receives either an UNITDATA_IND with the
+ * same fields followed by the reply's payload, or an ERROR_IND with the sequence number in REMOTE_PORT. LOCAL_PORT is
+ * always the identifier.
+ * Echo requests to this stack never come here: IP answers them.
  */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
@@ -114,7 +114,7 @@ function open(icmp: IcmpState, q: Queue<Endpoint>, options: unknown): Endpoint {
   return { identifier: chosen }
 }
 
-/** Random, so that an attacker who cannot see our packets cannot forge replies. */
+/** Picks an unused identifier at random, so that an attacker who cannot see our packets cannot forge replies. */
 function freeIdentifier(icmp: IcmpState): number {
   for (;;) {
     const identifier = icmp.runtime.identity.below(IDENTIFIERS)
@@ -138,7 +138,7 @@ function writePut(icmp: IcmpState, q: Queue<Endpoint>, mp: Mblk): void {
   request(icmp, q.state.identifier, mp)
 }
 
-/** A separate function, because its closure would make the caller allocate a context on every call. */
+/** Answers an ioctl. Kept separate, because the closure would make the caller allocate a V8 context on every call. */
 function answerRequest(q: Queue<Endpoint>, mp: Mblk): void {
   const { command } = readIoctl(mp)
   answerIoctl(q, mp, () => {

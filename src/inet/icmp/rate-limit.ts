@@ -66,8 +66,7 @@ export class RateLimit {
     this.look(BUCKETS, perSecond, burst, now)
     if (this.tokens[group]! < 1 || this.tokens[BUCKETS]! < 1) return false
     this.tokens[group]!--
-    // A shared limit that can be measured from outside reveals which ports are open (CVE-2020-25705), so it is
-    // randomized.
+    // Randomize the cost of each error: a measurable shared limit reveals which ports are open (CVE-2020-25705).
     this.tokens[BUCKETS]! -= 1 + 0.5 * this.random.unit()
     return true
   }

@@ -1,6 +1,6 @@
 /**
- * A received ICMP error: which packet it quotes, what that means for the path, and which transport is notified. RFC
- * 1122 §3.2.2, RFC 1191, RFC 8201 §4, RFC 4443 §2.4; its claims are trusted only as far as RFC 5927 advises.
+ * Handles a received ICMP error: finds the quoted packet, updates the path, and notifies the transport. RFC 1122
+ * §3.2.2, RFC 1191, RFC 8201 §4, RFC 4443 §2.4. The error is trusted only as far as RFC 5927 advises.
  */
 
 import { MAPPED_WORD } from '../../base/address.ts'
@@ -211,7 +211,7 @@ function claimedMtu(mp: Mblk, family: number, headerBytes: number): number {
 }
 
 /**
- * Checks that a smaller path MTU is plausible: the quoted packet must have been larger, and to a recent destination.
+ * Checks that a smaller path MTU is plausible: the quoted packet must exceed it, and go to a recently used destination.
  * @returns why the error is not trusted, or null
  */
 function mtuFault(ip: Ip, claimed: number): IpCounter | null {

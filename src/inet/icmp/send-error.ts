@@ -144,7 +144,8 @@ function concernsError6(mp: Mblk): boolean {
 }
 
 /**
- * Finds the route back to the sender and the error's source address, which is the packet's destination if that is ours.
+ * Finds the route back to the sender, and the error's source address: the packet's destination, if that address is
+ * ours.
  * @param multicastToo - this kind of error is also sent for multicast packets (RFC 4443 §2.4 e.3)
  */
 function findPath(ip: Ip, multicastToo: boolean): boolean {

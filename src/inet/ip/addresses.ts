@@ -34,7 +34,7 @@ export const ADDRESSES_MAX = 1_024
 export const KIND_UNREACHABLE = 0
 /** One of our own addresses. */
 export const KIND_LOCAL = 1
-/** Another host's, and there is a route. */
+/** Another host's address, with a route to it. */
 export const KIND_UNICAST = 2
 /** The limited broadcast address, or the broadcast address of one of our subnets. */
 export const KIND_BROADCAST = 3
@@ -50,9 +50,10 @@ export const KIND_INVALID = 7
 export const KIND_ZONE_UNKNOWN = 8
 
 /**
- * `own`: announced to neighbours, and used as the source of our packets. `virtual`: announced at once, since another
- * node may have had it. `silent`: not announced, since another node answers for it. The last two are the source only of
- * replies to packets that were sent to them.
+ * `own`: announced to neighbours, and used as the source of our packets.
+ * `virtual`: announced at once, because another node may have had the address.
+ * `silent`: not announced, because another node answers for the address.
+ * A `virtual` or `silent` address is used as a source only in replies to packets sent to that address.
  */
 export type AddressRole = 'own' | 'virtual' | 'silent'
 

@@ -1,4 +1,4 @@
-/** Transport checksums that were left unfinished, and offload fields that must fit their packet. */
+/** Finishes offloaded transport checksums, and checks that offload fields are consistent with their packet. */
 
 import { putU16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'

@@ -1,6 +1,4 @@
-/**
- * Checked changes to a live IP by users and configurations, and views of its state. Nothing here is on the data path.
- */
+/** Validated changes to a running IP instance, and reports of its state. Nothing here is on the data path. */
 
 import {
   formatAddress,
@@ -229,7 +227,8 @@ function zoneInterface(ip: Ip, address: IpAddress): IpInterface {
 }
 
 /**
- * Adds the zone to a link-local address that has none, using the link that has the address or leads to it.
+ * Adds the zone to a link-local address that has none. Uses the link that has the address, or that leads to the
+ * address.
  * @throws StackError `ERR_BAD_ADDRESS` if the zone names no link of this stack
  */
 export function withZone(ip: Ip, address: IpAddress): IpAddress {

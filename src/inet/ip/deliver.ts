@@ -81,8 +81,8 @@ export function indicate(
   words[at + TAG + 1] = 0
   words[at + TAG + 2] = 0
   mp.rptr += headerBytes
-  // A packet with an unfinished checksum came from this host, so there is nothing to verify; the device's other flags
-  // are kept.
+  // Keep the device's offload flags. An unfinished checksum needs no verification, because the packet came from this
+  // host.
   if ((mp.offload & OFFLOAD_CSUM_NEEDED) !== 0) mp.csumStart -= headerBytes
   else mp.csumStart = 0
   control.cont = mp

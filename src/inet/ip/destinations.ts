@@ -45,7 +45,8 @@ export const DEST_HOP = 14
 /** Set once a packet was sent to the address. Only then is an ICMP error about it plausible. */
 export const SENT = 1
 /**
- * Last identification used for an unfragmented IPv4 packet. RFC 6864 allows any value, but merging needs them in order.
+ * Last identification used for an unfragmented IPv4 packet. RFC 6864 allows any value, but merging packets needs
+ * consecutive values.
  */
 export const DEST_ID = 15
 
@@ -67,7 +68,7 @@ export interface RoutingTables {
 export const nextHopOf = (table: Int32Array, at: number): number => table[at + DEST_HOP]! >> 1
 
 export class Destinations {
-  /** The entries; callers read `table[entry + DEST_*]` before they look up another. */
+  /** The entries. Callers must read `table[entry + DEST_*]` before the next lookup, which may overwrite the entry. */
   readonly table = new Int32Array(ENTRIES * ENTRY_WORDS)
   private generation = 1
   private readonly tables: RoutingTables
@@ -148,7 +149,7 @@ export class Destinations {
       table[at + ADDRESS + 1] === w1 &&
       table[at + ADDRESS] === w0 &&
       table[at + SCOPE] === 0
-    // No generation has this number.
+    // Generation 0 is never current, so this invalidates the entry.
     if (holds) table[at + GENERATION] = 0
   }
 
@@ -275,7 +276,8 @@ export class Destinations {
     const { words } = source.prefix.address
     for (let i = 0; i < 4; i++) table[at + DEST_SOURCE + i] = words[i]!
     if (words[0] !== LINK_LOCAL_WORD) return
-    // A packet to an address of our own has that address as its source, even if another link has the same one.
+    // A packet to one of our own link-local addresses gets that address and zone as its source, even if another link
+    // has the same address.
     const toItself = out.loopback && w1 !== 0 && wanted[0] === LINK_LOCAL_WORD
     table[at + DEST_SOURCE + 1] = toItself ? w1 : source.interface.zone
   }

@@ -140,8 +140,8 @@ function checkHopByHop(ip: Ip, mp: Mblk, size: number): Mblk | null {
 }
 
 /**
- * An unfinished checksum must be where the offload fields say. A super-packet with extension headers is refused, since
- * it could not be segmented.
+ * Whether a packet's offload state allows forwarding. An unfinished checksum must be where the offload fields say. A
+ * super-packet with extension headers is refused, because it could not be segmented.
  */
 function offloadCanPass(mp: Mblk, family: number, headerBytes: number, size: number): boolean {
   const { bytes, rptr, offload } = mp

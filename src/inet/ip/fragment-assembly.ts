@@ -24,13 +24,13 @@ import { adjmsg, dropEmptyHead } from '../../streams/mblk/message.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
 import type { FragmentFields } from './fragment-check.ts'
 
-/** A fragment that waits. Only the one at offset 0 still has its headers. */
+/** A fragment that waits for reassembly. Only the fragment at offset 0 still has its headers. */
 export interface HeldFragment {
   readonly mp: Mblk
   readonly fields: FragmentFields
 }
 
-/** Headers of a fragment that is copied into smaller blocks have to fit the first of them. */
+/** Usable bytes per block when a fragment is copied into smaller blocks. Its headers must fit in the first block. */
 export const COMPACT_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
 
 /** Memory that a message pins: all of each block, however little of it is used. */
@@ -142,7 +142,7 @@ export function repairHeader6(
   return removeFragmentHeader(head, first, dataBytes)
 }
 
-/** Moves the headers before the fragment header over it. @param mp - consumed */
+/** Removes the fragment header by moving the preceding headers forward over it. @param mp - consumed */
 export function removeFragmentHeader(mp: UniqueMblk, first: FragmentFields, dataBytes: number): Mblk {
   const { fragmentHeaderAt, nextHeaderAt, nextHeader } = first
   const bytes = mp.dblk.bytes

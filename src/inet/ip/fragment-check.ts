@@ -70,7 +70,10 @@ const TRANSPORT_HEADER_SIZE: Readonly<Record<number, number>> = {
 export class FragmentFields {
   /** Identity of the datagram: addresses, identification, and for IPv4 the protocol. */
   key = ''
-  /** Sender that is charged: an IPv4 address, or an IPv6 /64, since a host with one address in it can use them all. */
+  /**
+   * The sender charged for the memory: an IPv4 address, or an IPv6 /64, because one host can use all addresses of a
+   * /64.
+   */
   sender = ''
   /** Bytes before the data: the IP header, and for IPv6 all headers through the fragment header. */
   headerBytes = 0

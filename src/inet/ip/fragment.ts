@@ -1,6 +1,6 @@
 /**
  * Fragments a packet that is too big for its link: RFC 791 §3.2, RFC 8200 §4.5. The payload is not copied: each
- * fragment is a new header followed by views of the packet's blocks.
+ * fragment is a new header followed by views (references into the packet's blocks).
  */
 import { assert } from '../../base/assert.ts'
 import { putU16, u16 } from '../../base/bytes.ts'
@@ -171,7 +171,7 @@ function rewind(mp: BorrowedMblk): void {
   plan.place = plan.headerBytes
 }
 
-/** Chains views of the next `length` bytes of payload. @returns false when no view is left */
+/** Appends views of the next `length` bytes of payload. @returns false if no view can be allocated */
 function appendViews(header: Mblk, length: number): boolean {
   let tail = header
   while (length > 0) {

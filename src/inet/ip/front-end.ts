@@ -1,6 +1,6 @@
 /**
- * The hook that takes packets to an address shared by several backends, before this stack's transports see them:
- * `../balancer/balancer.ts`.
+ * The load balancer's hook into IP (`../balancer/balancer.ts`). It takes packets for an address that several backends
+ * share, before this stack's transports see them.
  */
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Quote } from '../icmp/quote.ts'
@@ -8,10 +8,11 @@ import type { IpInterface } from './interfaces.ts'
 
 export interface FrontEnd {
   /**
-   * Offers an unfragmented packet, whatever its destination; its names are in `ip.packet`. Packets of open connections
-   * are taken here, before any address lookup: their addresses were valid when the connection began.
+   * Offers an unfragmented packet, whatever its destination; its addresses are in `ip.packet`. Packets of open
+   * connections are taken here, before any address lookup, because their addresses were valid when the connection
+   * began.
    * @param mp - consumed if it is taken
-   * @param headerBytes - from the IP header to the transport's
+   * @param headerBytes - offset of the transport header from the IP header
    * @returns whether it was taken
    */
   takeKnown(mp: Mblk, family: number, protocol: number, headerBytes: number, size: number): boolean

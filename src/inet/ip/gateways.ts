@@ -1,4 +1,4 @@
-/** The next hops of routes, numbered, so that a packet can carry its own as one small number. */
+/** Numbers the next hops of routes, so that a packet can carry its next hop as one small number. */
 import type { AddressWords, IpAddress } from '../../base/address.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 

@@ -15,7 +15,7 @@ import { transmit } from './transmit.ts'
 export function transmitToGroup(ip: Ip, out: IpInterface, mp: Mblk, size: number): void {
   const { destinations, loopback, request } = ip
   const { family, flags, mtu, remote0, remote1, remote2, remote3 } = request
-  // A datagram sent on the loopback comes back by itself.
+  // Make no extra copy on the loopback, where a sent datagram is received anyway.
   if ((flags & UD_GROUP_NO_LOOP) === 0 && !out.loopback && loopback !== null) {
     const at = destinations.find(remote0, remote1, remote2, remote3, out.index)
     if (destinations.table[at + DEST_KIND] === KIND_MEMBER) loopBack(ip, loopback, out, mp, family, size)

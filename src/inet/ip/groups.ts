@@ -8,7 +8,9 @@ import type { GroupMember } from '../../transport/groups.ts'
 
 /** Maximum groups per stack. A group counts once for each link. */
 export const GROUPS_MAX = 1_024
-/** Most sources of a group that a link reports; with more it asks for all, and endpoints filter. */
+/**
+ * Maximum sources that a link reports per group. Beyond that, the link asks for all sources and the endpoints filter.
+ */
 export const LINK_SOURCES_MAX = 64
 
 /** A group on one link. */

@@ -113,7 +113,7 @@ function setZones(packet: PacketAddresses, from: IpInterface): boolean {
   )
 }
 
-/** Code that compares words would mistake an IPv4-mapped address on the wire for the IPv4 address. */
+/** An IPv4-mapped address on the wire. It needs its own kind, because comparing words would mistake it for IPv4. */
 const KIND_MAPPED = -1
 
 function kindOf(ip: Ip, w0: number, w1: number, w2: number, w3: number): number {

@@ -29,11 +29,11 @@ export interface InterfaceOptions {
   readonly loopback?: boolean
 }
 
-/** A module on a link with neighbours, to which it announces the link's addresses. */
+/** A module that announces a link's addresses to the neighbours on that link. */
 export interface AddressKeeper {
   /** The link's own hardware address. */
   readonly mac: MacAddress
-  /** @param isTaken - the address comes from another node: announce it at once */
+  /** @param isTaken - the address was taken over from another node, so announce it at once */
   addressAdded(address: IpAddress, isTaken: boolean): void
   addressRemoved(address: IpAddress): void
   /**
@@ -53,7 +53,7 @@ export class IpInterface {
   /** Interface number used in control blocks, starting at 1. */
   readonly index: number
   readonly name: string
-  /** Number of its zone, in link-local addresses (`../../base/zone.ts`). */
+  /** Zone number that this link's link-local addresses carry (`../../base/zone.ts`). */
   readonly zone: number
   readonly loopback: boolean
   /** Write queue of the multiplexor's lower side: `putnext(out, mp)` sends. */
@@ -89,7 +89,8 @@ export class IpInterface {
   }
 
   /**
-   * Returns the second word of an address sent on this link, without the zone. A group's zone only selects the link.
+   * Returns the second word of an address sent on this link, without the zone. A multicast group's zone serves only to
+   * select the link, so it is removed even on the loopback.
    */
   wireWord(w0: number, w1: number): number {
     return hasZone(w0) && (!this.loopback || w0 !== LINK_LOCAL_WORD) ? 0 : w1

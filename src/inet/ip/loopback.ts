@@ -23,7 +23,7 @@ import type { DriverInfo } from '../../streams/module.ts'
 import { putnext, qreply } from '../../streams/putnext.ts'
 import { canputnext, getq, putbq, putq, type Queue } from '../../streams/queue.ts'
 
-/** Most packets looped back in one run, as many as a device's driver moves, so that other work does not wait long. */
+/** Maximum packets looped back per run, so that other work does not wait long. Equals a device driver's batch size. */
 const BURST_PACKETS = 64
 /** The loopback needs no checksums, segmentation or reassembly. */
 const CAPABILITIES = LINK_CSUM | LINK_TSO4 | LINK_TSO6 | LINK_USO | LINK_TRUSTED
@@ -52,7 +52,7 @@ function writePut(q: Queue<null>, mp: Mblk): void {
   freemsg(mp)
 }
 
-/** Loops back the packets that are queued now; any that they cause wait for the next run. */
+/** Loops back the packets that are queued now. Packets sent in response wait for the next run. */
 function writeService(q: Queue<null>): void {
   for (let left = Math.min(q.zero.messages, BURST_PACKETS); left > 0; left--) {
     if (!canputnext(q.other)) return

@@ -103,7 +103,7 @@ function writePut(ip: Ip, q: Queue<Upper>, mp: Mblk): void {
   }
 }
 
-/** A separate function, because its closure would make the caller allocate a context on every call. */
+/** Answers an ioctl. Kept separate, because the closure would make the caller allocate a V8 context on every call. */
 function answerControl(ip: Ip, q: Queue<Upper>, mp: Mblk): void {
   const { command } = readIoctl(mp)
   answerIoctl(q, mp, () => {

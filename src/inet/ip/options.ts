@@ -8,8 +8,8 @@ const OPTION_LOOSE_SOURCE_ROUTE = 131
 const OPTION_STRICT_SOURCE_ROUTE = 137
 
 /**
- * Checks the options of a header. All are ignored but source routes: those are refused, even at their last hop (RFC
- * 7126 §4.3, §4.4), since no legitimate sender uses them.
+ * Checks a header's options. Source routes are refused, even at their last hop (RFC 7126 §4.3, §4.4), because no
+ * legitimate sender uses them. All other options are ignored.
  * @param start - where the options begin
  * @param end - where the header ends
  * @returns why the packet has to be dropped, or null

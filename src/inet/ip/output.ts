@@ -86,9 +86,9 @@ import { transmit } from './transmit.ts'
 
 /**
  * Sends a transport's datagram, or reports an error to the transport.
- * @param q - write queue that the request came down
- * @param mp - consumed if the answer is true: an UNITDATA_REQ and the transport's message
- * @returns false if the link is full: queue it, the link's queue enables `q` again
+ * @param q - write queue on which the request arrived
+ * @param mp - an UNITDATA_REQ and the transport's message; consumed if the result is true
+ * @returns false if the link is full; the caller then queues `mp`, and the link's queue enables `q` again later
  */
 export function output(ip: Ip, q: AnyQueue, mp: Mblk): boolean {
   const data = mp.cont
@@ -251,7 +251,7 @@ function emitHeader4(ip: Ip, packet: UniqueMblk): void {
   const { bytes } = packet.dblk
   const at = packet.rptr
   const size = IPV4_HEADER_SIZE + request.payloadBytes
-  // RFC 1191: a packet that fits the path has DF set. One that must be fragmented may be fragmented again, and gets an
+  // RFC 1191: set DF on a packet that fits the path. Any other packet may be fragmented again on its way, and gets an
   // unpredictable identification (RFC 7739).
   const fits = request.largestBytes <= request.mtu && request.mtu > PATH_MTU_MIN4
   const fragment = fits ? IPV4_DF : 0

@@ -7,8 +7,8 @@ import { formatAddress, fromWords, isMapped } from '../../base/address.ts'
 /** Cache capacity. The entry closest to expiry is evicted first. */
 export const PATH_MTU_ENTRIES = 256
 /**
- * Smallest IPv4 path MTU that is accepted: a smaller claim is an attempt to make us send only headers. Packets on such
- * a path may be fragmented on the way, in case the claim is true.
+ * Smallest accepted IPv4 path MTU. A smaller claim is treated as an attempt to make us send only headers. In case the
+ * claim is true, routers may fragment our packets on such a path.
  */
 export const PATH_MTU_MIN4 = 552
 const WAYS = 4

@@ -1,14 +1,12 @@
 /**
- * Reassembly of IPv4 and IPv6 datagrams, a pure core. Read first: RFC 791 §3.2, RFC 8200 §4.5, RFC 5722, RFC 6946, RFC
+ * Reassembly of IPv4 and IPv6 datagrams, without I/O. Read first: RFC 791 §3.2, RFC 8200 §4.5, RFC 5722, RFC 6946, RFC
  * 8021, RFC 7112, RFC 1858, RFC 3128, RFC 3168 §5.3, RFC 1122 §3.3.2, and the cause of CVE-2018-5391.
- *
- * Nothing is copied: the data blocks of the fragments are chained, and each is charged for the memory that it pins, not
- * for its data. Two fragments that overlap discard their datagram, in
- * both families: no legitimate sender makes them, and preferring either one would disagree with some other system.
- *
- * Fragments are rare, so unlike the rest of IP this allocates a few small objects for each. Senders choose the keys of
- * both maps. The keys are strings, which V8 hashes with a secret (numbers it does not), and `limits.datagrams` bounds
- * each map, and so the cost of a lookup.
+ * Nothing is copied: the fragments' data blocks are chained. Each fragment is charged for the memory that it pins, not
+ * for its data. In both families, overlapping fragments discard their datagram: no legitimate sender makes them, and
+ * preferring either fragment would disagree with some other system.
+ * Fragments are rare, so unlike the rest of IP, this code allocates a few small objects per fragment. Senders choose
+ * the keys of both maps. The keys are therefore strings, which V8 hashes with a secret, unlike numbers.
+ * `limits.datagrams` bounds the size of each map, and thus the cost of a lookup.
  */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
@@ -42,8 +40,8 @@ import {
 import { type FragmentFault, FragmentFields, readFragment4, readFragment6 } from './fragment-check.ts'
 
 /**
- * Counters. Every incoming fragment ends up in one of those marked with a dot or in `fragments-reassembled`, or is
- * still waiting. Those named `datagrams-` count events, not fragments.
+ * Counters. Every incoming fragment that is no longer waiting is counted once: in a counter marked with a dot, or in
+ * `fragments-reassembled`. Counters named `datagrams-` count events, not fragments.
  */
 export const REASSEMBLY_COUNTERS = [
   'fragments-in',
@@ -273,7 +271,10 @@ export class Reassembly {
     return null
   }
 
-  /** The datagram stays, empty, until it expires: RFC 5722 §4 wants that fragments not yet received are dropped too. */
+  /**
+   * Frees a datagram's fragments, but keeps its entry until it expires, so that later fragments are dropped (RFC 5722
+   * §4).
+   */
   private discard(datagram: Datagram): void {
     this.counters['datagrams-discarded']++
     this.counters['fragments-discarded'] += datagram.pieces.length
@@ -293,7 +294,7 @@ export class Reassembly {
     const before = pieces[positionOf(pieces, end) - 1]
     if (before === undefined || before.fields.end <= start)
       return pieces.length >= this.limits.fragments ? 'fragment-too-many' : null
-    // RFC 8200 §4.5: an exact duplicate may be dropped alone. The same place with other bytes is an overlap.
+    // RFC 8200 §4.5: drop an exact duplicate, but keep its datagram. The same range with different bytes is an overlap.
     const isDuplicate =
       before.fields.start === start &&
       before.fields.end === end &&
@@ -316,7 +317,7 @@ export class Reassembly {
     piece.csumStart = 0
     piece.csumOffset = 0
     const data = fields.start === 0 ? piece : withoutHeader(piece, fields.headerBytes)
-    // A queued fragment has no current holder, so it is not freed with a module that fails meanwhile.
+    // Clear the fragment's holder, so that it is not freed if the module that last held it fails.
     data.at = null
     const pinned = pinnedBytes(data)
     if (pinned > this.limits.sourceBytes) return this.drop(data, 'fragment-memory')
@@ -332,7 +333,7 @@ export class Reassembly {
     return datagram
   }
 
-  /** Evicts datagrams until one more fragment fits. A sender that has used its share loses its own first. */
+  /** Evicts datagrams until one more fragment fits. If the sender has used up its share, its own datagrams go first. */
   private makeRoom(sender: Sender | undefined, pinned: number, isNew: boolean): void {
     const { limits, waiting } = this
     const isOverShare = ({ bytes, datagrams }: Sender): boolean =>
@@ -356,8 +357,8 @@ export class Reassembly {
   }
 
   /**
-   * Copies a small fragment out of the large blocks in which it came, when those would use up the limits. A device
-   * that reads every packet into a block for super-packets makes that necessary.
+   * Copies a small fragment out of its large blocks, which would otherwise use up the limits. Needed for devices that
+   * read every packet into a block sized for super-packets.
    * @param mp - consumed
    */
   private compact(mp: Mblk, fields: FragmentFields): Mblk | null {
@@ -376,7 +377,7 @@ export class Reassembly {
     const { pieces, end } = datagram
     const codepoint = combineCodepoints(datagram.codepoints)
     if (codepoint === ECN_CONFLICT) return this.fail(datagram, 'fragment-ecn')
-    // Only now is the first fragment's header, which determines the total length, certain to be known.
+    // Check the total length now: it depends on the first fragment's header, which may have arrived last.
     const first = pieces[0]!.fields
     const ahead = family === 4 ? first.headerBytes : first.fragmentHeaderAt - IPV6_HEADER_SIZE
     if (ahead + end > PACKET_BYTES_MAX) return this.fail(datagram, 'fragment-too-long')
@@ -412,7 +413,10 @@ export class Reassembly {
   }
 }
 
-/** Number of pieces that begin before `offset`. A binary search: the sender chooses the order (CVE-2018-5391). */
+/**
+ * Number of pieces that begin before `offset`. Uses binary search, because the sender controls the order
+ * (CVE-2018-5391).
+ */
 function positionOf(pieces: readonly HeldFragment[], offset: number): number {
   let low = 0
   for (let high = pieces.length; low < high; ) {

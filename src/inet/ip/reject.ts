@@ -1,7 +1,4 @@
-/**
- * A datagram that a transport hands back because no endpoint wants it: its sender is notified by ICMP (RFC 1122
- * §4.1.3.1).
- */
+/** Sends an ICMP error for a datagram that a transport hands back because no endpoint wants it (RFC 1122 §4.1.3.1). */
 
 import { IPV4_HEADER_SIZE, IPV6_HEADER_SIZE } from '../../base/wire.ts'
 import { LINK_LOCAL_WORD } from '../../base/zone.ts'
@@ -15,7 +12,7 @@ import { ipv6DestinationWord, ipv6SourceWord } from '../wire/ipv6.ts'
 import { drop } from './deliver.ts'
 import type { Ip } from './ip.ts'
 
-/** @param mp - consumed: a REJECT_REQ with the datagram as it was indicated */
+/** @param mp - consumed: a REJECT_REQ with the datagram as IP delivered it */
 export function reject(ip: Ip, mp: Mblk): void {
   const data = mp.cont
   if (!isUnitdata(mp) || data === null) return drop(ip, mp, 'request-malformed')
@@ -32,10 +29,7 @@ export function reject(ip: Ip, mp: Mblk): void {
   sendIcmpError(ip, data, error, error === ERROR_NEXT_HEADER ? 6 : 0, zone)
 }
 
-/**
- * Whether the IP header still lies in front of the data: a module on the way may have moved the datagram, and then
- * those bytes could be anything.
- */
+/** Whether the IP header still precedes the data. If a module moved the datagram, those bytes could be anything. */
 function headerIsThere(words: Int32Array, at: number, data: Mblk, headerBytes: number): boolean {
   const family = words[at + FAMILY]!
   const least = family === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE

@@ -29,7 +29,7 @@ export interface IpRoute {
   /** The next hop on a link with neighbours; on a point-to-point link it is only displayed. */
   readonly gateway: IpAddress | null
   readonly metric: number
-  /** Whether it came with an address, was added by hand, or was advertised by a router. */
+  /** `connected`: added with an address. `static`: added by hand. `advertised`: learned from the network. */
   readonly origin: 'connected' | 'static' | 'advertised'
 }
 
@@ -46,7 +46,7 @@ export interface PlacedRoute extends IpRoute {
 
 export class RouteTable {
   private list: PlacedRoute[] = []
-  /** Backends of a balancer are next hops, too. */
+  /** The gateway table, with extra room for a balancer's backends, which are next hops too. */
   readonly gateways = new Gateways(ROUTES_MAX + HOPS_MAX)
 
   /**
@@ -83,7 +83,7 @@ export class RouteTable {
     return removed.length
   }
 
-  /** Whether another route could replace one through this gateway. Cheap enough for each packet. */
+  /** Whether another route could replace a route through this gateway. Cheap enough to call per packet. */
   hasFallback(nextHop: number): boolean {
     if (this.fallbacks[nextHop] === 0) this.fallbacks[nextHop] = this.findsFallback(nextHop) ? 1 : -1
     return this.fallbacks[nextHop] === 1

@@ -106,7 +106,8 @@ function isBetter(
   if (scopeB < scopeA) return scopeB < wanted
   // Rule 5: prefer the outgoing interface.
   if ((a.interface === out) !== (b.interface === out)) return a.interface === out
-  // Rule 5.5: prefer a prefix that the next hop advertised. Another router may have no route back to it (RFC 8028).
+  // Rule 5.5: prefer a prefix that the next hop advertised. It may have no route back to another router's prefix (RFC
+  // 8028).
   if (family === 6 && nextHop > 0 && out.keeper !== null) {
     const isAdvertised = out.keeper.isAdvertisedBy(of, nextHop)
     if (isAdvertised !== out.keeper.isAdvertisedBy(other, nextHop)) return isAdvertised

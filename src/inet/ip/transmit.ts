@@ -78,7 +78,7 @@ function transmitWithWork(
   size: number,
   mtu: number,
 ): void {
-  // A device's verification on input means nothing on output.
+  // Clear the "checksum valid" flag that a device set on input: it means nothing on output.
   mp.offload &= OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO
   const gso = mp.offload & OFFLOAD_GSO
   if (gso !== 0) {
@@ -93,7 +93,7 @@ function transmitWithWork(
   if (size <= mtu) return sendOut(ip, out, finished)
   ip.counters['datagrams-fragmented']++
   ip.pieceOut = out
-  // RFC 7739: unpredictable. An IPv4 packet already has its identification in its header.
+  // IPv6 gets an unpredictable identification (RFC 7739). An IPv4 packet already has one in its header.
   const id = family === 4 ? ipv4Id(finished.bytes, finished.rptr) : ip.random.int32()
   const count = fragment(finished, family as 4 | 6, mtu, id, ip.emitPiece)
   ip.counters['fragments-out'] += count
@@ -101,8 +101,8 @@ function transmitWithWork(
 }
 
 /**
- * Whether a TCP super-segment is only one segment, as it would have been without the offload too. Fitting the MTU does
- * not prove that: a peer may accept less (RFC 9293 MUST-16).
+ * Whether a TCP super-segment holds only one segment, and so needs no splitting. Fitting the MTU is not enough, because
+ * the peer's MSS may be smaller (RFC 9293 MUST-16).
  */
 function isOneSegment(mp: Mblk, size: number): boolean {
   const header = segmentHeaderBytes(mp, mp.csumStart)

@@ -1,4 +1,4 @@
-/** Addresses that move between nodes: the node that currently serves answers for them. */
+/** Addresses that move between nodes. Only the node that currently provides the service answers for them. */
 import { parseAddress, sameAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { addAddress, removeAddress } from './control.ts'
@@ -6,7 +6,7 @@ import type { Ip } from './ip.ts'
 
 /**
  * Answers for an address from now on, and announces it to neighbours at once.
- * @throws StackError `ERR_ADDR_IN_USE` if an own address of this stack is the same, `ERR_NETWORK_UNREACHABLE` without a
+ * @throws StackError `ERR_ADDR_IN_USE` if it is one of this stack's own addresses, `ERR_NETWORK_UNREACHABLE` without a
  * link
  */
 export function holdAddress(ip: Ip, text: string): void {

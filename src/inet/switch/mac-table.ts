@@ -1,4 +1,4 @@
-/** A switch's table from MAC address to port: IEEE 802.1D §7.8 and §7.9. A core without I/O. */
+/** A switch's table from MAC address to port: IEEE 802.1D §7.8 and §7.9. It has no I/O. */
 
 /** Table capacity. While the table is full, frames for unlearnt addresses are flooded to all ports. */
 export const MAC_TABLE_SIZE = 8_192
@@ -7,7 +7,9 @@ const AGE_US = 300_000_000
 /** Shortest time between two searches of a full table for aged addresses, in µs. */
 const SWEEP_US = 1_000_000
 
-/** A hash table with chains. Entries are numbered from 1 on; 0 ends a chain. `high` may carry a VLAN above its 16 bits. */
+/**
+ * A chained hash table. Entries are numbered from 1; 0 ends a chain. `high` may have a VLAN ID in its upper 16 bits.
+ */
 export class MacTable {
   private readonly buckets = new Int32Array(2 * MAC_TABLE_SIZE)
   private readonly next = new Int32Array(MAC_TABLE_SIZE + 1)

@@ -60,7 +60,10 @@ export class Switch {
   readonly table: MacTable
   /** Ports by number, starting at 1. */
   readonly ports: (Port | null)[] = [null]
-  /** Floods in the second that began at `times[0]`; `times[1]` is when too many were last reported. */
+  /**
+   * Number of floods in the second that began at `times[0]`. `times[1]` is the time of the last report of excess
+   * floods.
+   */
   private floods = 0
   private readonly times = new Float64Array([0, -REPORT_AGAIN])
 
@@ -124,7 +127,7 @@ function upperPut(q: Queue<Switch>, mp: Mblk): void {
   else freemsg(mp)
 }
 
-/** A separate function, because its closure would make the caller allocate a context on every call. */
+/** Answers an ioctl. Kept separate, because the closure would make the caller allocate a V8 context on every call. */
 function answerRequest(q: Queue<Switch>, mp: Mblk): void {
   const { command } = readIoctl(mp)
   answerIoctl(q, mp, () => {

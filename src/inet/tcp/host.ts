@@ -1,6 +1,6 @@
 /**
- * The interface that the core needs from its driver: the module of a stack, the script door, a test. No method may call
- * back into the core, except where stated.
+ * The interface that the TCP core needs from its driver: a stack's module, `putnext tcp script`, or a test. No method
+ * may call back into the core, except where stated.
  */
 
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -11,8 +11,9 @@ import type { Tcb } from './tcb.ts'
 
 export interface TcpHost {
   /**
-   * Sends a segment: an UNITDATA_REQ of `transport/unitdata.ts` (addresses, traffic class) with TCP header and payload
-   * behind it, checksum left to IP, a super-segment marked with `OFFLOAD_GSO_TCP4/6` and `gsoSize`.
+   * Sends a segment. The message is an UNITDATA_REQ of `transport/unitdata.ts` (addresses, traffic class), followed by
+   * the TCP header and payload. The checksum is left to IP. A super-segment is marked with `OFFLOAD_GSO_TCP4/6` and
+   * `gsoSize`.
    * @param mp - consumed
    */
   transmit(mp: Mblk): void
@@ -40,7 +41,7 @@ export interface TcpHost {
    * @param code - code of an ICMP error (`transport/path-errors.ts`); 0: repeated retransmissions (R1)
    */
   trouble(tcb: Tcb, code: number): void
-  /** The peer announced urgent data (RFC 6093); for programs that ask. */
+  /** The peer announced urgent data (RFC 6093). Meant for programs that asked to be notified. */
   urgent(tcb: Tcb): void
   /** A connection waits in `listener`'s accept queue. */
   acceptable(listener: Listener): void

@@ -20,7 +20,7 @@ const OVERDRAWN = 112.5
 
 /** Memory use in per cent: of TCP's budget or of the stack's shared blocks, whichever is higher. */
 export function memoryInUse({ memoryUsed, settings, arena }: Tcp): number {
-  // The last eighth of the blocks is for devices and protocols, see `Arena.spares`.
+  // Scale by 8/7: the last eighth of the blocks is reserved for devices and protocols; see `Arena.spares`.
   return Math.max((100 * memoryUsed) / settings.memoryBytes, (8 * arena.fullness) / 7) | 0
 }
 

@@ -5,7 +5,7 @@ import type { Mblk } from '../../streams/mblk/mblk.ts'
 export const SACK_BLOCKS_MAX = 4
 
 export class Segment {
-  /** Index of the first word of its control block (`transport/unitdata.ts`); ports are filled in. */
+  /** Word index of the segment's control block (`transport/unitdata.ts`), which has its ports filled in. */
   at = 0
   words: Int32Array = NO_WORDS
   family = 4

@@ -48,7 +48,7 @@ export const F_WINDOW_LIMITED = 1 << 17
 export const F_APP_LIMITED = 1 << 18
 /** The program closed with unread data. Send a reset once all written data is acknowledged (`close.ts`). */
 export const F_RESET_LAST = 1 << 19
-/** Urgent data: `rcvUp` / `sndUp` of intake and flight are valid (RFC 6093). */
+/** Urgent data is pending: the intake's `rcvUp` (in) or the flight's `sndUp` (out) is valid (RFC 6093). */
 export const F_URGENT_IN = 1 << 20
 export const F_URGENT_OUT = 1 << 21
 /** The user asked to be notified when there is room for more to send. */
@@ -59,7 +59,9 @@ export const F_PUSH = 1 << 23
 export const F_REORDERING = 1 << 24
 /** The connection is counted among the zero-window connections of its peer's address (`zero-window.ts`). */
 export const F_ZERO_WINDOW = 1 << 25
-/** The path silently dropped packets of the size that IP knows: larger ones are tried one at a time (RFC 8899 §4.3). */
+/**
+ * The path silently dropped packets that fit IP's path MTU, so larger sizes are probed one at a time (RFC 8899 §4.3).
+ */
 export const F_BLACK_HOLE = 1 << 26
 /** Repeated retransmissions (`trouble.ts`) or an ICMP error were reported to the program since the peer's last ACK. */
 export const F_TROUBLE_REPORTED = 1 << 27
@@ -79,7 +81,7 @@ export const T_KEEP = 1 << 4
 export const T_PACE = 1 << 5
 /** Nothing was in flight for a while: the flight record goes back to the pool. Shares `retransmitAt`. */
 export const T_IDLE = 1 << 6
-/** Corked data is sent after all (`cork.ts`); the deadline is the flight's `corkAtMs`. */
+/** Deadline for sending corked data (`cork.ts`), stored in the flight's `corkAtMs`. */
 export const T_CORK = 1 << 7
 
 /** Bit in `shape` that marks an IPv6 connection, above the window scales. */
@@ -168,7 +170,7 @@ export class Tcb {
   wheelEntry = 0
   /** Packs {@link backoff}, {@link probes} and {@link softError}, one byte each, lowest first. */
   private patience = 0
-  /** Time of the last progress of outstanding or window-blocked data. Used for R2 and the user timeout. */
+  /** When unacknowledged or window-blocked data last made progress. Used for R2 and the user timeout. */
   troubleAt = 0
   lastInAt = 0
   lastOutAt = 0
@@ -189,7 +191,8 @@ export class Tcb {
     return this.ports & 0xffff
   }
 
-  // Small or rarely used fields share words: eight bytes each add up over 100,000 idle connections.
+  // Small or rarely used fields are packed together: a separate field costs eight bytes in each of 100,000 idle
+  // connections.
 
   get family(): 4 | 6 {
     return (this.shape & IPV6) === 0 ? 4 : 6

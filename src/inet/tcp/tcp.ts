@@ -1,8 +1,8 @@
 /**
- * State shared by all connections of one stack. The core around it is functions over a {@link Tcp} and a {@link Tcb}:
- * `input.ts`, `output.ts`, `timers.ts` and their neighbours. It does no I/O and reads no clock: segments and user calls
- * come in after {@link Tcp.setNow}, segments and events leave by the {@link TcpHost}, and `timers.ts` says when to come
- * back.
+ * State shared by all connections of one stack. The TCP core consists of functions on a {@link Tcp} and a {@link Tcb}
+ * (`input.ts`, `output.ts`, `timers.ts` and others). It does no I/O and reads no clock: call {@link Tcp.setNow} before
+ * passing in segments or user calls. Segments and events go out through the {@link TcpHost}, and `timers.ts` reports
+ * the next deadline.
  */
 import type { Random } from '../../base/prng.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
@@ -82,7 +82,7 @@ export class Tcp {
   dirtyLast: Tcb | null = null
   /** Id for the next listener. Half-open connections refer to their listener by id. */
   nextListenerId = 1
-  /** False once the device refused a super-segment: from then on one segment at a time. */
+  /** Whether to send super-segments. Cleared once the device refuses one. */
   offload = true
 
   /** @param secret - {@link SECRET_WORDS} int32 from a CSPRNG */

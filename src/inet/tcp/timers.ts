@@ -58,7 +58,8 @@ function earlier(a: number | null, b: number | null): number | null {
 /** Handles a connection's due deadlines and re-arms its wheel entry for the rest. */
 function fire(tcp: Tcp, tcb: Tcb): void {
   const now = tcp.nowMs
-  // Every send sets a timer, so this check runs long before sequence numbers wrap.
+  // Clear F_YOUNG once a full window is acknowledged. Every send sets a timer, so this runs long before sequence
+  // numbers wrap.
   const acked = (tcb.sndUna - tcb.firstAck) | 0
   if (acked < 0 || acked > tcb.sndWndMax) tcb.flags &= ~F_YOUNG
   if ((tcb.timers & T_DELAYED_ACK) !== 0 && ((tcb.delackAt - now) | 0) <= 0) {
@@ -89,7 +90,7 @@ function fire(tcp: Tcp, tcb: Tcb): void {
 function fireShared(tcp: Tcp, tcb: Tcb, bit: number): void {
   const { flight } = tcb
   if (bit === T_IDLE) {
-    // RFC 7661: what was learnt of the path stays in the control block.
+    // Release the idle flight record. The path's measurements stay in the control block (RFC 7661).
     if (flight !== null && flight.board.count === 0 && flight.queue.bytes === 0) releaseFlight(tcp, tcb)
   } else if (isPatienceOver(tcp, tcb, bit)) {
     if (tcb.state >= ESTABLISHED) emitTcbReset(tcp, tcb)
@@ -103,8 +104,8 @@ function fireShared(tcp: Tcp, tcb: Tcb, bit: number): void {
 }
 
 /**
- * Keep-alive (RFC 9293 §3.8.4: MUST-24 to 29, off unless asked for), and the end of FIN-WAIT-2 for orphans. The
- * deadline is lazy: input moves it only here, not on arrival.
+ * Handles the keep-alive timer (RFC 9293 §3.8.4: MUST-24 to 29, off by default) and the FIN-WAIT-2 timeout of orphans.
+ * Arriving segments do not move the deadline; this function postpones it when the timer fires.
  */
 function onKeepAlive(tcp: Tcp, tcb: Tcb): void {
   if (tcb.state === FIN_WAIT_2 && (tcb.flags & F_ORPHAN) !== 0) {

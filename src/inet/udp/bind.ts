@@ -77,9 +77,9 @@ export function bindEphemeral(udp: Udp, e: UdpState): boolean {
 }
 
 /**
- * From now on the endpoint accepts datagrams and errors from this peer alone, and sends to it when no destination is
- * given. Connecting again changes the peer.
- * @param given - 0.0.0.0 and :: are this host
+ * Connects the endpoint: it accepts datagrams and errors only from this peer, and sends there by default. Connecting
+ * again changes the peer.
+ * @param given - 0.0.0.0 and :: mean this host
  * @throws StackError `ERR_BAD_ADDRESS`, `ERR_NETWORK_UNREACHABLE`, and the errors of {@link bind}
  */
 export function connect(udp: Udp, e: UdpState, given: IpAddress, port: number): void {

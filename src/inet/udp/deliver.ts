@@ -1,7 +1,6 @@
 /**
- * The last step up: into the program's queue, if it has room. A program that falls behind loses only its own datagrams:
- * its backlog is bounded in bytes and messages, kept in blocks no larger than needed, and shortened first when the
- * arena runs low.
+ * Puts datagrams on the program's queue, if it has room. A slow program loses only its own datagrams: its backlog is
+ * limited in bytes and messages, uses blocks no larger than needed, and is cut first when the arena runs low.
  */
 import { allocb, dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../streams/mblk/arena.ts'

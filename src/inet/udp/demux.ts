@@ -184,7 +184,10 @@ function scoreOf(e: UdpState, words: Int32Array, at: number, v4: boolean): numbe
   return (accept === ACCEPT_EXACT ? 4 : 0) + (v4 && e.family === 4 ? 2 : 1)
 }
 
-/** Whether two endpoints conflict on a port: their families and addresses overlap, and not both set `reuseAddress`. */
+/**
+ * Whether two endpoints conflict on a port: their families and addresses overlap, and at least one lacks
+ * `reuseAddress`.
+ */
 function inTheWay(a: UdpState, b: UdpState): boolean {
   if (a === b || (a.reuseAddress && b.reuseAddress)) return false
   const both4 = a.accept4 !== ACCEPT_NONE && b.accept4 !== ACCEPT_NONE
@@ -197,7 +200,7 @@ function sameLocal(a: UdpState, b: UdpState): boolean {
   return a.local0 === b.local0 && a.local1 === b.local1 && a.local2 === b.local2 && a.local3 === b.local3
 }
 
-/** The list without one of its members. */
+/** Removes `e` from a list and returns the new head. */
 function without(first: UdpState | null, e: UdpState): UdpState | null {
   if (first === e) return e.nextOnPort
   for (let each = first; each !== null; each = each.nextOnPort) {

@@ -61,11 +61,11 @@ export class UdpState implements DatagramEnd {
   trafficClass = 0
   broadcast = false
   dontFragment = false
-  /** The multicast groups that it is in. */
+  /** The multicast groups that the endpoint has joined. */
   groups: readonly GroupMember[] = []
   /** TTL or hop limit of multicast datagrams. With 0 they do not leave this stack. */
   multicastTtl = 1
-  /** Datagrams that it sends to groups are looped back to this stack. */
+  /** Whether the endpoint's multicast datagrams are looped back to this stack. */
   multicastLoopback = true
   /** Outgoing link for multicast (0 lets routing choose), and the IPv4 address that selected it (0 for none). */
   multicastLink = 0
@@ -127,7 +127,7 @@ export class UdpState implements DatagramEnd {
     this.remote0 = this.remote1 = this.remote2 = this.remote3 = 0
   }
 
-  /** The address that it is bound to; null for any, or while it is not bound. */
+  /** The bound address; null if the endpoint is unbound or bound to the wildcard. */
   get localAddress(): IpAddress | null {
     if (!this.hasLocalAddress) return null
     return fromWords(
@@ -139,12 +139,12 @@ export class UdpState implements DatagramEnd {
     )
   }
 
-  /** Whether it is bound to one address. */
+  /** Whether the endpoint is bound to a specific address. */
   get hasLocalAddress(): boolean {
     return this.accept4 === ACCEPT_EXACT || this.accept6 === ACCEPT_EXACT
   }
 
-  /** Whether the address that it is bound to is a group. */
+  /** Whether the endpoint is bound to a multicast address. */
   get isInGroup(): boolean {
     return this.accept4 === ACCEPT_EXACT ? isMulticastV4(this.local3) : isMulticastV6(this.local0)
   }
@@ -158,7 +158,7 @@ export class UdpState implements DatagramEnd {
     )
   }
 
-  /** Whether it accepts a control block's local address, family aside. */
+  /** Whether the endpoint accepts the local address in a control block of the family that `v4` selects. */
   takes(words: Int32Array, at: number, v4: boolean): boolean {
     const accept = v4 ? this.accept4 : this.accept6
     return accept === ACCEPT_ANY || (accept === ACCEPT_EXACT && this.isLocal(words, at))

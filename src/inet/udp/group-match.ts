@@ -40,7 +40,7 @@ function hasSource(sources: readonly AddressWords[], words: Int32Array, at: numb
   for (let i = 0; i < sources.length; i++) {
     const source = sources[i]!
     if (source[3] !== words[at + REMOTE + 3] || source[2] !== words[at + REMOTE + 2]) continue
-    // A link-local source without a zone is the one on the group's link.
+    // A link-local source listed without a zone matches that address on the group's link.
     if (source[0] === words[at + REMOTE] && (source[1] === words[at + REMOTE + 1] || source[1] === 0))
       return true
   }

@@ -50,9 +50,9 @@ const wordsOf = ({ family, words }: IpAddress): AddressWords =>
   family === 6 && hasZone(words[0]) ? [words[0], 0, words[2], words[3]] : words
 
 /**
- * Receives datagrams to a group from now on: from all sources, or from one more.
- * @throws StackError `ERR_DEVICE_GONE` without such a link, `ERR_ADDR_IN_USE` if it is in the group,
- * `ERR_ADDR_NOT_AVAILABLE` if it has the source, `ERR_NO_BUFFERS` at a limit, `ERR_BAD_ADDRESS`
+ * Joins a multicast group for all sources, or adds one source.
+ * @throws StackError `ERR_DEVICE_GONE` for an unknown link, `ERR_ADDR_IN_USE` if already joined,
+ * `ERR_ADDR_NOT_AVAILABLE` if the source is already listed, `ERR_NO_BUFFERS` at a limit, `ERR_BAD_ADDRESS`
  */
 export function join(udp: Udp, e: UdpState, argument: Fields): void {
   const { at, group, groups, source } = read(udp, e, 'join', argument)

@@ -1,7 +1,7 @@
 /**
- * Datagrams and errors on their way up: checking, finding the endpoint, removing the header (RFC 768; RFC 1122 §4.1;
- * RFC 8200 §8.1). The input is IP's control block followed by the IP payload; the program gets the same block,
- * completed, with the data.
+ * Checks incoming datagrams and errors, finds their endpoint and strips the header (RFC 768; RFC 1122 §4.1; RFC 8200
+ * §8.1). The input is IP's control block followed by the IP payload. The program gets the same control block, filled
+ * in, followed by the data.
  */
 
 import { UDP_HEADER_SIZE } from '../../base/wire.ts'
@@ -78,7 +78,7 @@ export function datagramIn(udp: Udp, mp: Mblk): void {
   deliverSuper(udp, e, mp, segmentBytes)
 }
 
-/** IP makes the header contiguous; a module between may have undone that. */
+/** Makes the UDP header contiguous again, in case a module between IP and UDP has split it. */
 function pullUpHeader(mp: Mblk): boolean {
   const data = pullupmsg(mp.cont!, UDP_HEADER_SIZE)
   mp.cont = data
@@ -159,9 +159,8 @@ function refuse(udp: Udp, mp: Mblk): void {
 }
 
 /**
- * An error reaches the endpoint whose tuple it quotes, and only if that is connected to the peer: no other endpoint
- * could have sent the datagram, and a forger has to know the tuple. This stack's own error for a request goes to the
- * endpoint that made it.
+ * Delivers an error. An ICMP error goes only to the connected endpoint whose tuple it quotes, so a forger must know the
+ * tuple. An error that this stack raised for a request goes to the endpoint that sent the request.
  * @param mp - consumed: an ERROR_IND
  */
 export function errorIn(udp: Udp, mp: Mblk): void {

@@ -29,7 +29,7 @@ import { type SourceChoice, Udp } from './state.ts'
 /** High-water mark in bytes for requests queued on an endpoint while IP is full. */
 const SEND_HIWAT = 256 * 1024
 const SEND_LOWAT = 64 * 1024
-/** Requests that one endpoint sends before the next in line has its turn. */
+/** Maximum requests that one endpoint sends before the next waiting endpoint is served. */
 const TURN_MESSAGES = 16
 
 /** State of the control stream. */
@@ -138,7 +138,7 @@ function endpointPut(udp: Udp, q: Queue<UdpStream>, e: UdpState, mp: Mblk): void
   switch (mp.type) {
     case M_PROTO:
     case M_DATA:
-      // Queued datagrams go first; with nothing below there is nothing to wait for.
+      // Send at once only if no datagram is queued, and IP either has room or is not linked.
       if (q.first === null && (udp.lower === null || canputnext(udp.lower))) return datagramOut(udp, e, mp)
       udp.counters['send-waited']++
       putq(q, mp)
@@ -208,7 +208,7 @@ function linkIp(udp: Udp, upper: AnyQueue, q: AnyQueue, options: UdpLinkOptions 
   udp.groups = options?.groups ?? null
 }
 
-/** Nothing is below the endpoints any more: from now on their datagrams are refused. */
+/** Detaches UDP from IP. The endpoints' datagrams are refused from then on. */
 function unlinkIp(udp: Udp): void {
   udp.lower = null
   udp.sources = null

@@ -57,7 +57,7 @@ import type { Udp } from './state.ts'
 import { SEGMENTS_OUT_MAX } from './super-datagram.ts'
 
 /**
- * Sends what a program put: an UNITDATA_REQ with data, or data alone to the peer of a connected endpoint.
+ * Sends a program's datagram: an UNITDATA_REQ with data, or plain data for the peer of a connected endpoint.
  * @param mp - consumed
  */
 export function datagramOut(udp: Udp, e: UdpState, mp: Mblk): void {
@@ -217,7 +217,7 @@ function emit(udp: Udp, e: UdpState, mp: Mblk): void {
 /** Completes a request to a group. @returns the `UD_GROUP*` bits */
 function groupFlags(e: UdpState, words: Int32Array, at: number): number {
   const isV4 = words[at + FAMILY] === 4
-  // A zone in the group's address names the link already.
+  // Use the endpoint's multicast link, unless the request or the zone of the group address already names a link.
   if (
     words[at + INTERFACE] === 0 &&
     (isV4 || !hasZone(words[at + REMOTE]!) || words[at + REMOTE + 1] === 0)

@@ -4,7 +4,7 @@ import type { Random } from '../../base/prng.ts'
 /** Linux's ephemeral range. It starts below IANA's dynamic range, for more entropy (RFC 6056 §3.2). */
 export const EPHEMERAL_FIRST = 32_768
 export const EPHEMERAL_LAST = 60_999
-/** Random tries before the range is searched through from a random start. */
+/** Number of random ports tried before the range is scanned from a random start. */
 const TRIES_MAX = 16
 
 export interface PortRange {

@@ -16,12 +16,12 @@ export const SEGMENTS_IN_MAX = 128
 export const SEGMENTS_OUT_MAX = 64
 
 /**
- * Whether a device's description of a super-datagram is plausible: it may be false.
+ * Whether the offload fields of a super-datagram are plausible. A device may report wrong values.
  * @param data - borrowed: header and data
  * @param payload - bytes after the UDP header
  */
 export function isSuperDatagram(data: Mblk, payload: number): boolean {
-  // The individual checksums are not computed yet. Only the local kernel can deliver such a packet.
+  // Accept only a super-datagram whose checksums are still to be computed, which only the local kernel can deliver.
   if ((data.offload & OFFLOAD_GSO) !== OFFLOAD_GSO_UDP || (data.offload & OFFLOAD_CSUM_NEEDED) === 0)
     return false
   const size = data.gsoSize

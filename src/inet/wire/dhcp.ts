@@ -214,7 +214,7 @@ function readField(options: Options, bytes: ReadonlyBytes, at: number, end: numb
 const words = (option: Uint8Array = new Uint8Array()): number[] =>
   Array.from({ length: option.length >> 2 }, (_, i) => i32(option, 4 * i))
 
-/** Some servers pad address lists with 0.0.0.0. */
+/** Whether an address can be a host's. Filters out 0.0.0.0, with which some servers pad address lists. */
 const isHost = (word: number): boolean =>
   !isThisNetworkV4(word) && !isMulticastV4(word) && !isReservedV4(word) && word !== LIMITED_BROADCAST
 

@@ -22,7 +22,7 @@ const MODE_IS_EXCLUDE = 2
 const CHANGE_TO_INCLUDE = 3
 const CHANGE_TO_EXCLUDE = 4
 
-/** A change is reported as the complete new state, so that each report is sufficient even if another was lost. */
+/** The record type for a group. A change reports the complete new state, so a lost earlier report does not matter. */
 export function recordType(sources: readonly AddressWords[] | null, isChange: boolean): number {
   if (sources === null) return isChange ? CHANGE_TO_EXCLUDE : MODE_IS_EXCLUDE
   return isChange ? CHANGE_TO_INCLUDE : MODE_IS_INCLUDE

@@ -79,7 +79,10 @@ export function isIcmp4Error(type: number): boolean {
   )
 }
 
-/** RFC 4443 §2.1: errors have a type below 128; a redirect never causes an error either (§2.4 e.2). */
+/**
+ * Whether an ICMPv6 type must not be answered with an error: errors (below 128, RFC 4443 §2.1) and redirects (§2.4
+ * e.2).
+ */
 export function isIcmp6Error(type: number): boolean {
   return type < 128 || type === ICMP6_REDIRECT
 }

@@ -49,7 +49,7 @@ export const setIpv6HopLimit = (bytes: Uint8Array, at: number, hopLimit: number)
 export const setIpv6PayloadLength = (bytes: Uint8Array, at: number, length: number): void =>
   putU16(bytes, at + IPV6_PAYLOAD_LENGTH, length)
 
-/** Writes a header with flow label 0, except for the addresses. */
+/** Writes all header fields except the addresses. The flow label is 0. */
 export function emitIpv6(
   bytes: Uint8Array,
   at: number,

@@ -25,8 +25,8 @@ export const URGENT = 18
 export type TcpDrop = 'header-truncated' | 'data-offset-short' | 'data-offset-beyond'
 
 /**
- * Checks that the header is complete. Pull up 60 bytes first: a non-contiguous header is reported as `header-truncated`
- * only if `total` is too short.
+ * Validates the header's size. The caller must pull up the header (at most 60 bytes) first: fewer than 20 contiguous
+ * bytes give `header-truncated`.
  * @param at - first byte of the header
  * @param end - one past the last contiguous byte
  * @param total - bytes of header and data in all blocks
@@ -74,8 +74,9 @@ export const tcpSequence = (bytes: ReadonlyBytes, at: number): number => i32(byt
 export const tcpAcknowledgment = (bytes: ReadonlyBytes, at: number): number => i32(bytes, at + ACKNOWLEDGMENT)
 
 /**
- * The sum of the pseudo-header (RFC 9293 §3.1) of what a control block describes.
- * @param at - index of the control block's first word; @param length - bytes of header and data
+ * The sum of the pseudo-header (RFC 9293 §3.1) for the addresses in a control block.
+ * @param at - index of the control block's first word
+ * @param length - bytes of header and data
  */
 export function tcpPseudoHeaderSum(words: Int32Array, at: number, length: number): number {
   let sum = IPPROTO_TCP + (length >>> 16) + (length & 0xffff)

@@ -59,7 +59,7 @@ export interface AgentHome extends LingerHome {
 /** Maximum cost of a client's data queued for TCP. Above it, reading from the client pauses. */
 const HELD_MAX = 8 * 1024 * 1024
 /**
- * The part of that for data in flight beyond the connections' first credit; the rest is for many stalled connections.
+ * The part of {@link HELD_MAX} for data in flight beyond the initial credit. The rest covers many stalled connections.
  */
 const CREDITS_BYTES = 3 * 1024 * 1024
 
@@ -70,7 +70,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
   private readonly streams = new Map<number, IpcStream>()
   private readonly waiting = new Set<IpcStream>()
   private greeted = false
-  /** Number of its name queries in progress. */
+  /** Number of the client's name queries in progress. */
   private questions = 0
   private nextId = 2
   /** The highest stream number that the client has used. */
@@ -127,7 +127,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
     else if (mp !== null) freemsg(mp)
   }
 
-  /** If there is no memory for the message, the client is ended: it would wait for ever. */
+  /** Sends a JSON frame. If there is no memory for it, disconnects the client, which would otherwise wait forever. */
   sendText(stream: number, kind: number, detail: number, value: unknown): void {
     const mp = textMessage(this.home.runtime.arena, value)
     if (mp === null) return this.end('overrun')

@@ -62,7 +62,7 @@ export class IpcConnection implements IpcStream {
   private readonly giver: CreditGiver
   /** Bytes that went to the client. */
   private sent = 0
-  /** Data that waits for room in TCP, with SHUTDOWN, URGENT_DATA and CLOSE in their places. */
+  /** Data that waits for room in TCP, interleaved in order with SHUTDOWN, URGENT_DATA and CLOSE markers. */
   private readonly waiting: (Mblk | number)[] = []
   /** The client has closed the connection and gets no more frames. */
   private left = false
@@ -173,8 +173,8 @@ export class IpcConnection implements IpcStream {
   }
 
   /**
-   * Queues a marker after the data. A repeat in the same place is dropped: it adds nothing, and credit bounds only
-   * data.
+   * Queues a marker after the data. Drops a marker repeated without data in between, since credit does not limit
+   * markers.
    */
   private inPlace(kind: number): void {
     const { waiting } = this
@@ -264,7 +264,7 @@ export class IpcConnection implements IpcStream {
     try {
       this.connection.shutdown()
     } catch {
-      // No block is left to notify a module: better an abrupt end than none.
+      // No block is left to notify a module of the end, so abort instead of leaving the connection open.
       this.abort()
     }
   }
@@ -288,9 +288,9 @@ export class IpcConnection implements IpcStream {
   // ---- the end
 
   /**
-   * The client is gone. Its written data is still sent, as a kernel does for a killed process; a reset follows if the
-   * program may have written more. If this node ended the client, only connections that the client had ended itself are
-   * sent, and all others are reset.
+   * Handles the client's departure. Written data is still sent, as a kernel does for a killed process, followed by a
+   * reset if the program may have written more. If this node disconnected the client, the connection is reset instead,
+   * unless the client had already shut it down or closed it.
    */
   abandon(): void {
     if (this.over) return

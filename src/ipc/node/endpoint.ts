@@ -42,8 +42,8 @@ export class IpcEndpoint implements IpcStream {
   /** Remaining credit for datagrams sent to the client. */
   private credit = DATAGRAM_CREDIT_BYTES
   /**
-   * Cost of the client's datagrams that UDP has not taken, and of those that it took but that were not yet reported to
-   * the client.
+   * Cost of the client's datagrams that UDP has not accepted yet, or whose acceptance is not yet reported to the
+   * client.
    */
   private underWay = 0
   private taken = 0

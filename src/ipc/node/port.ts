@@ -28,7 +28,7 @@ const HELLO_MS = 5_000
 const LINGER_COST_MAX = 4 * 1024 * 1024
 const LINGER_TICKS = 60
 const LINGER_TICK_MS = 1_000
-/** Consecutive checks without a frame from any program after which a stopping node no longer waits. */
+/** A stopping node waits for its programs until this many consecutive checks find no new frame. */
 const SILENT_LOOKS = 25
 
 const COUNTERS = [
@@ -104,7 +104,7 @@ export class IpcPort implements AgentHome {
   private lingeringCost = 0
   private lingerTimer: NodeJS.Timeout | null = null
   private isShut = false
-  /** See {@link listenOn}. */
+  /** Total frames received from all clients at the last {@link listenOn} call. */
   private framesHeard = -1
   private silentLooks = 0
   private closed = false
@@ -237,7 +237,7 @@ export class IpcPort implements AgentHome {
     this.counters[`ended-${why}`]++
     if (why === 'malformed' || why === 'overrun')
       this.runtime.event('warn', 'ipc.client-ended', `the client of process ${agent.pid} was ended: ${why}`)
-    // Close later, because this call may come from that very stream.
+    // Close the client's stream later, because this call may come from inside that stream.
     setImmediate(() => client.stream.close())
   }
 

@@ -1,4 +1,4 @@
-/** Keeps the threads and processes that a program starts on its node, whatever environment it gives them. */
+/** Keeps a program's threads and child processes on the same node, whatever environment the program gives them. */
 import { ChildProcess } from 'node:child_process'
 import { syncBuiltinESMExports } from 'node:module'
 import threads, { type WorkerOptions } from 'node:worker_threads'
@@ -18,7 +18,8 @@ export function leadChildren(onChild: (child: ChildProcess) => void): void {
   let hasWarned = false
 
   /**
-   * An environment that already names a port keeps it, whether another node's or an empty one for the host's network.
+   * Adds the node's variables to an environment, unless it already names a port (another node's, or empty for the
+   * host's network).
    */
   const complete = (env: Environment): Environment =>
     env['PUTNEXT_PORT'] === ''

@@ -62,7 +62,8 @@ export class ConnectionRelay {
       // Fall back to the kernel's loopback, where a non-Node helper such as a browser or database may listen.
       const helper = await this.open(new kernelNet.Socket(HALF_OPEN), order).catch(() => null)
       if (helper === null) throw refusal
-      // `localhost` has two addresses. A server on the node wins over the helper, whichever of them is tried first.
+      // `localhost` has two addresses. Try the other one on the node too, so that a server on the node always wins over
+      // the helper.
       const own = await onNode(atOtherLoopback(order)).catch(() => null)
       const isWanted = this.all.has(order.id)
       if (own !== null || !isWanted) helper.destroy()
@@ -73,7 +74,7 @@ export class ConnectionRelay {
     }
   }
 
-  /** Rejects also when the program closes the socket meanwhile. */
+  /** Connects the socket. Also rejects if the program closes the socket meanwhile. */
   private open(socket: FarEnd, { id, to, from, family }: Connect): Promise<FarEnd> {
     const bound = from === null ? {} : { localAddress: from.address, localPort: from.port }
     this.all.set(id, socket)
@@ -150,8 +151,8 @@ export class ConnectionRelay {
   }
 
   /**
-   * The program ends. Resolves when all that it wrote has left.
-   * @param taken - number of connections that it was notified of; it will never close the others
+   * Called when the program exits. Resolves once all its written data is sent.
+   * @param taken - number of connections that the program was notified of; it will never close the others
    */
   async finish(taken: number): Promise<void> {
     const known = [...this.all.values()].filter(socket => (this.announced.get(socket) ?? taken) < taken)

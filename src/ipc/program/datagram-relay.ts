@@ -196,7 +196,7 @@ async function open(client: IpcClient, id: number, bound: Bound): Promise<Progra
   }
 }
 
-/** Keeps the last value of each setting, and the groups that were not left. */
+/** Adds a setting to the list, keeping only the last value of each option and the groups that are still joined. */
 function remember(settings: readonly Setting[], setting: Setting): Setting[] {
   const keyOf = ({ name, args }: Setting): string =>
     name.startsWith('set') ? name : name.replace('drop', 'add') + JSON.stringify(args)

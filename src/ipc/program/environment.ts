@@ -17,7 +17,7 @@ export function withPreload(options: unknown): string {
   return ANY_PRELOAD.test(text) ? text : `${text} ${PRELOAD_OPTION}`.trimStart()
 }
 
-/** A shell or `env` changes the environment where the preload cannot see it. @returns a warning, or null */
+/** Detects a shell or `env` command that would drop the preload from the environment. @returns a warning, or null */
 export function dropsPreload(words: readonly string[]): string | null {
   if (!SHELLS_AND_ENV.test(basename(String(words[0])))) return null
   const line = words.join(' ')

@@ -1,7 +1,7 @@
 /**
- * Passes sockets between processes, for `child.send(message, socket)` and `node:cluster`, which builds on it. A
- * connection has a descriptor that Node sends. It arrives as a pipe, so its addresses are sent ahead of it. A server or
- * UDP socket has no descriptor, so a description is sent, and the receiver shares it on the node.
+ * Passes sockets between processes, for `child.send(message, socket)` and `node:cluster`, which builds on it. For a
+ * connection, Node sends the descriptor; the receiver sees only a pipe, so the addresses are sent first. A server or
+ * UDP socket has no descriptor, so the receiver gets a description and shares the socket on the node.
  */
 import type { EventEmitter } from 'node:events'
 import { Server, Socket } from 'node:net'
@@ -84,7 +84,8 @@ function sendHandles(peer: Peer, { tcp, udp }: Sockets): void {
   }
 
   peer._send = (message, sent, options, callback) => {
-    // Node refuses other message types, and calls `_send` again for a message that it queued.
+    // Intercept only a message that Node would send now: Node refuses other types, and calls `_send` again for queued
+    // messages.
     const isDue =
       peer._handleQueue === null && ['string', 'object', 'number', 'boolean'].includes(typeof message)
     const handle = isDue ? handleOf(sent) : null

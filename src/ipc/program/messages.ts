@@ -46,7 +46,7 @@ export const UDP_REUSEADDR = 4
 /** Word offsets in a UDP socket's shared memory: the cost of datagrams queued for the program, and its limit. */
 export const QUEUED = 0
 export const QUEUED_MAX = 1
-/** The cost of a waiting datagram, in bytes. The addition also bounds the number of small ones. */
+/** The cost of a queued datagram in bytes. The fixed 256 bytes limit the number of small datagrams. */
 export const queuedCost = (data: Uint8Array): number => data.length + 256
 
 export interface Listen {
@@ -108,7 +108,7 @@ export type RelayQuestion =
   | { readonly kind: 'sort'; readonly addresses: readonly string[]; readonly onlyConfigured: boolean }
   /** Asks for a port on this host's loopback that forwards to a name server. */
   | { readonly kind: 'askServer'; readonly server: AddressAndPort }
-  /** The program ends. `taken` counts the connections that it was notified of. */
+  /** The program is exiting. `taken` counts the connections that the program was notified of. */
   | { readonly kind: 'end'; readonly taken: number }
   | { readonly kind: 'links' | 'names' }
 

@@ -91,7 +91,7 @@ export class NameRelay {
     own.on('error', () => {})
     own.on('message', (question, { port }) => {
       if (question.length < HEADER_BYTES) return
-      // The resolver learns of the failure when it retries over TCP.
+      // To refuse, send a truncated answer: the resolver then retries over TCP and sees the failure there.
       const refuse = (): void => own.send(cutAnswer(question), port, LOOPBACK)
       if (this.client === null) return refuse()
       const asker = askerAt(this.client, port)

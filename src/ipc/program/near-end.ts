@@ -32,7 +32,7 @@ export class NearEnd extends Socket {
         this.rest.push(part.subarray(0, count))
       }
     } catch {
-      // The other end was closed with data unread, which is reported after the last byte.
+      // Expected if the program closed its end with unread data: the read after the last byte then fails.
     }
   }
 }

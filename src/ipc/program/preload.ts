@@ -1,7 +1,7 @@
 /**
- * Loaded by Node before an unchanged program (`node --require`): from then on, its sockets are those of a node.
- * PUTNEXT_PORT names the node's port for programs, PUTNEXT_CONTROL its control port, which has the names.
- * PUTNEXT_LATE_MS says how long the node may be away before servers and sockets get an error.
+ * Preload for an unmodified program (`node --require`) that moves its sockets to a node. PUTNEXT_PORT names the node's
+ * port for programs, and PUTNEXT_CONTROL its control port, which supplies the name lookup settings. PUTNEXT_LATE_MS
+ * says how long the node may be down before servers and sockets get an error.
  */
 import { warnOfAddOns } from './add-ons.ts'
 import { leadChildren } from './children.ts'

@@ -66,7 +66,7 @@ class Relay {
   }
 
   /**
-   * Handles the node's exit. Its connections fail on their own; servers and UDP sockets are rebound when it is back.
+   * Handles the node's exit. Connections fail on their own; servers and UDP sockets are rebound once the node restarts.
    */
   private async lost(old: IpcClient): Promise<void> {
     const { name } = old.node

@@ -25,14 +25,14 @@ interface State {
   isListening: boolean
   typeOfService: number
   /**
-   * Whether it keeps the program running: until it has a descriptor, or for ever if it listens, unless it is
-   * unreferenced.
+   * Whether the handle keeps the program running: until it has a descriptor, or for as long as it listens. `unref()`
+   * turns this off.
    */
   holds: boolean
   isRefed: boolean
   /** Completion callback of a pending connect. */
   done: ((status: number) => void) | null
-  /** Keeps the port of a server open that is shared with another process; null if it is not shared. */
+  /** Keeps the port open while the server is shared with another process; null if it is not shared. */
   reservation: Reservation | null
 }
 

@@ -1,4 +1,4 @@
-/** UDP of an unchanged program: Node's sockets keep their handles, and none of these has a descriptor. */
+/** UDP for an unmodified program. Node's sockets keep their handles, but the handles have no descriptors. */
 import { ERRNO } from '../../host/host-error.ts'
 import { UDP_PAYLOAD_MAX_V4, UDP_PAYLOAD_MAX_V6 } from '../../transport/unitdata.ts'
 import type { RelayLink } from './link.ts'
@@ -72,7 +72,7 @@ const SEND_BYTES_MIN = 4_608
 const BUFFER_BYTES_MAX = 64 * 1024 * 1024
 const INT_MAX = 0x7fff_ffff
 const GROUPS: ReadonlySet<UdpOption> = new Set(GROUP_OPTIONS)
-/** Added to the length, it signals to Node that a datagram was sent within the call. */
+/** Added to the length that a send returns, to signal to Node that the datagram was sent synchronously. */
 const SENT = 1
 /** Time in ms for which a destination that the node accepted is cached, and the size of that cache. */
 const ACCEPTED_MS = 1_000
@@ -156,7 +156,7 @@ export function leadUdp(link: RelayLink): UdpPart {
     if (status === 0) accepted.set(key, performance.now() + ACCEPTED_MS)
     return status
   }
-  /** @param rest - port and address unless it is connected, then whether the program gave a callback */
+  /** @param rest - port and address (omitted for a connected socket), then whether the program gave a callback */
   const sendUpTo = (most: number) =>
     function (
       this: NodeUdpHandle,
@@ -170,7 +170,7 @@ export function leadUdp(link: RelayLink): UdpPart {
       const [port, address] = rest as [unknown, string]
       const to = typeof port === 'number' ? { address, port } : null
       const order: Send = { kind: 'send', id: stateOf(this).id, data, to }
-      // Without a callback Node reports no failure.
+      // Wait for the result only if the program gave a callback; without one, Node reports no failure.
       if (rest.at(-1) === true) return sendChecked(order) || data.length + SENT
       link.post(order)
       return data.length + SENT
@@ -256,7 +256,8 @@ export function leadUdp(link: RelayLink): UdpPart {
       )
       if (isReceive) Atomics.store(state.queue, QUEUED_MAX, size)
       else state.sendBytes = size
-      // The buffers between relay and node never shrink: they would lose bursts that Linux does not lose.
+      // Never shrink the buffers between relay and node below the default, or they would drop bursts that Linux
+      // accepts.
       set(isReceive ? 'setRecvBufferSize' : 'setSendBufferSize').call(this, Math.max(size, BUFFER_BYTES))
       return bytes
     },

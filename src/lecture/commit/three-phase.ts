@@ -1,10 +1,9 @@
 /**
- * Textbook three-phase commit: ask for conflicts, prepare, commit. A site that loses the coordinator elects another
- * among the sites that it reaches, which finishes: it commits if any site was prepared, and aborts otherwise.
- *
- * It never blocks, and that is its flaw: it assumes that a site that does not answer is dead. If a link was cut
- * instead, one side may commit while the other aborts. So this is for teaching; E3PC is for real use. See Skeen,
- * "Nonblocking commit protocols" (1981).
+ * Textbook three-phase commit: ask for conflicts, prepare, commit. A site that loses the coordinator elects a new one
+ * among the sites that it reaches. The new coordinator commits if any site was prepared, and aborts otherwise.
+ * The protocol never blocks, because it assumes that a site that does not answer is dead. If a link was cut instead,
+ * one side may commit while the other aborts. So this is for teaching; E3PC is for real use. See Skeen, "Nonblocking
+ * commit protocols" (1981).
  */
 import { unreachable } from '../../base/assert.ts'
 import {
@@ -51,13 +50,13 @@ interface Task {
 export interface ThreePhaseSite {
   readonly self: number
   readonly count: number
-  /** Its vote: whether its part can be done. */
+  /** The site's vote: whether it can do its part of the transaction. */
   readonly isWilling: boolean
   readonly kept: ThreePhasePhase
   /** Whether the site crashed mid-protocol, and so does not know what the others agreed meanwhile. */
   readonly wasDead: boolean
   readonly reached: SiteSet
-  /** The coordinator that it follows. A later coordinator has a higher number. */
+  /** The coordinator that this site follows. A later coordinator has a higher number. */
   readonly coordinator: number
   readonly task: Task | null
 }

@@ -1,17 +1,14 @@
 /**
- * Election by nomination: members agree on one of them, however links and members fail.
- *
- * 1. Members broadcast nominations. 2. All judge them by one rule. 3. After a while each acknowledges the best that it
- * saw. 4. A member with the acknowledgments of a majority announces the winner. 5. Members that receive this in time
+ * Election by nomination: the members agree on one winner, despite failures of links and members.
+ * 1. Members broadcast nominations. 2. All rank them by the same rule. 3. After a wait, each acknowledges the best that
+ * it saw. 4. A member acknowledged by a majority announces the winner. 5. Members that receive the announcement in time
  * agree. 6. When a majority agrees, the election is over.
- *
- * A round that does not finish is followed by another. Two promises keep their winners the same. A member that
- * acknowledges a nomination acknowledges no other in this round, so only one member can announce. And it no longer
- * agrees to an announcement of an earlier round, but reports the last one that it agreed to: that may have ended the
- * election already, so it is announced again.
- *
- * A nomination counts for the members that its sender hears, once a majority and the sender hear each other: a member
- * that cannot receive answers cannot win, and does not block others.
+ * A round that does not finish is followed by another. Two promises ensure that all rounds have the same winner. First,
+ * a member acknowledges only one nomination per round, so only one member can announce. Second, after acknowledging, it
+ * rejects announcements from earlier rounds and reports the last one that it agreed to. That announcement may already
+ * have ended the election, so its winner is announced again.
+ * A nomination counts only once its sender and a majority hear each other, and only at members that the sender hears.
+ * So a member that cannot receive answers can neither win nor block others.
  */
 import { unreachable } from '../../base/assert.ts'
 import {
@@ -49,7 +46,7 @@ export type ElectionMessage =
   | { readonly kind: 'elected'; readonly winner: number }
 
 export interface ElectionRecord {
-  /** The latest round that it knows of; 0 before the first. */
+  /** The latest round that the member knows of; 0 before the first. */
   readonly round: number
   /** The nomination acknowledged in this round. */
   readonly acknowledged: Nomination | null
@@ -61,18 +58,21 @@ export interface ElectionRecord {
 /** A member's state for one round, discarded when the round ends. */
 export interface Round {
   readonly hears: SiteSet
-  /** Members that it hears and that hear it. */
+  /** Members with which this member has two-way contact. */
   readonly reaches: SiteSet
   /** Members that have stopped waiting in this round. */
   readonly over: SiteSet
   readonly best: Nomination | null
-  /** Members that acknowledged its nomination, and the last announcement that any of them had agreed to. */
+  /** Members that acknowledged this member's nomination, and the last announcement that any of them had agreed to. */
   readonly acknowledgedBy: SiteSet
   readonly latest: Announcement | null
-  /** The winner that it announced, and the members that agree. */
+  /** The winner that this member announced, and the members that agree. */
   readonly announced: number | null
   readonly agreedBy: SiteSet
-  /** It restarted in this round. Any earlier announcement is forgotten, so it must not make another. */
+  /**
+   * The member restarted in this round. It may have announced a winner and forgotten that, so it must not announce
+   * again.
+   */
   readonly isResting: boolean
 }
 
@@ -82,7 +82,7 @@ export interface ElectionMember extends Round {
   /** Number of members needed for a decision; any two such groups overlap. */
   readonly quorum: number
   readonly rule: Rule
-  /** Its nominee, if any: itself, or a member that it reaches. */
+  /** The member's nominee, if any: itself, or a member that it reaches. */
   readonly nominee: number | null
   readonly kept: ElectionRecord
 }
@@ -166,7 +166,7 @@ export function judgeElection(member: ElectionMember): Result {
 }
 
 /**
- * This member gives up on the round. The next one begins when a majority has done so: an isolated member cannot disturb
+ * Gives up on the round. The next round begins only when a majority has given up, so an isolated member cannot disturb
  * the others.
  */
 export const giveUp = (member: ElectionMember): Result =>

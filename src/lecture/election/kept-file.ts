@@ -1,4 +1,4 @@
-/** The promises of an election member, in a small file: one line that identifies it, and one of JSON. */
+/** Stores an election member's promises in a small file: a header line and a line of JSON. */
 import { crc32c } from '../../base/crc32c.ts'
 import { StackError } from '../../base/errors.ts'
 import type { Disk, DiskLock } from '../../machine/disk.ts'
@@ -49,7 +49,7 @@ export class KeptFile {
     try {
       await removeRest(disk, `${folder}/${temporaryName(NAME)}`)
       if (names?.includes(NAME) !== true) await file.write(first)
-      // A previous run may have ended before its last promise was durable under this name.
+      // Sync the folder: a previous run may have ended before the file with its last promise was durable.
       else await disk.syncFolder(folder)
       return file
     } catch (error) {

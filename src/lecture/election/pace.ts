@@ -35,7 +35,7 @@ export interface Paced {
 }
 
 export interface PacedStep {
-  /** As of {@link SiteStep}: the member's `kept` comes first. */
+  /** As in {@link SiteStep}: save the member's `kept` before sending the messages. */
   readonly paced: Paced
   readonly sendAfterKept: readonly Envelope<ElectionMessage>[]
 }

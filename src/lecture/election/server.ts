@@ -1,9 +1,8 @@
 /**
- * A node as a member of elections: the core with a clock, a disk and links. Each step is durable before its messages
- * are sent.
- *
- * Members use datagrams, so that even a one-way link is of use. Nothing waits for an answer: all messages are repeated
- * until the election is over.
+ * Runs an election member on a node, adding a clock, a disk and links to the core. Each step is durable before its
+ * messages are sent.
+ * Members use datagrams, so that even a one-way link is useful. No sender waits for an answer: all messages are
+ * repeated until the election is over.
  */
 import { crc32c } from '../../base/crc32c.ts'
 import { StackError } from '../../base/errors.ts'
@@ -128,7 +127,7 @@ export class ElectionServer {
       this.record(election, [{ kind: StepKind.GOES_ON, round, who: NOBODY, by: NOBODY, members: 0 }])
       void this.change(state => this.onTime(state))
     }
-    // A member that missed an election learns its result this way.
+    // Ask the other members for the result, in case this member missed an election.
     else this.ask()
   }
 
@@ -180,7 +179,9 @@ export class ElectionServer {
     this.arm()
   }
 
-  /** A step that could not be saved was not sent either: the member keeps its state, and tries again. */
+  /**
+   * Handles a step that could not be saved. Its messages were not sent, so the member keeps its old state and retries.
+   */
   private failed(error: Error): void {
     this.logEvent('error', 'election.not-saved', error.message)
     this.arm(RETRY_MS)
@@ -226,7 +227,7 @@ export class ElectionServer {
     const { winner } = state.paced.member.kept
     const unchanged = { ...state, sendAfterKept: [] }
     if (vote.election < state.election) {
-      // A later election has begun; a member still in an earlier one is sent the result.
+      // The sender is still in an earlier election, so send it the current winner, if there is one.
       const message = { kind: 'elected' as const, winner: winner ?? 0 }
       return winner === null
         ? unchanged

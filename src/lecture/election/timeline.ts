@@ -9,15 +9,15 @@ export class Timeline {
   private waiting: Step[] = []
 
   /**
-   * Begins a round of questions, one to each member. A member that receives one writes no further step with this time
-   * or a smaller one.
+   * Begins a round of queries, one per member. After receiving its query, a member stamps all new steps with a later
+   * time.
    */
   ask(): (member: string) => Question {
     this.asked = this.time
     return member => ({ time: this.asked, after: this.last.get(member) ?? 0 })
   }
 
-  /** @returns steps that no other step can still precede, except from members that did not answer */
+  /** @returns the steps whose order is final, unless a member that did not answer has earlier ones */
   take(answers: ReadonlyMap<string, Progress>): readonly Step[] {
     for (const [member, { steps }] of answers) {
       const last = steps.at(-1)

@@ -23,10 +23,7 @@ function film(screen: RpcClient): Promise<void> {
   return screen.call(SHOW, PICTURE)
 }
 
-/**
- * Client options that fix the same program: calls that would be queued are refused, so the next picture sent is a fresh
- * one.
- */
+/** Client options that fix the naive program: calls are refused instead of queued, so each picture sent is fresh. */
 const NO_QUEUE = { maxInFlight: 2, maxWaiting: 0 }
 
 async function show(scene: Scene, options: Partial<RpcConnectOptions>): Promise<Ending> {

@@ -45,7 +45,7 @@ async function sendNaively(server: RpcClient): Promise<void> {
   for (const reading of READINGS) await server.call(RAW, inMemory(reading))
 }
 
-/** An older server refuses, and says which versions it has. */
+/** Tries the new interface first. An older server refuses it and reports the versions that it supports. */
 async function send(server: RpcClient): Promise<void> {
   try {
     await server.call(RECORD_ALL, READINGS)

@@ -69,8 +69,8 @@ const REFUSED: Readonly<Record<string, string>> = {
 const ARITHMETIC = /[[\]<>=+*%]|(?<!&)&(?!&)|(?<!\|)\|(?!\|)/
 
 /**
- * The qualifiers of an address or a port: `udp dst port`. A bare value after "and" or "or" inherits those of the one
- * before.
+ * The qualifiers of an address or a port: `udp dst port`. A bare value after "and" or "or" inherits the previous
+ * value's qualifiers.
  */
 interface Qualifiers {
   readonly family: string | null

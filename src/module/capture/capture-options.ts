@@ -3,7 +3,7 @@ import { StackError } from '../../base/errors.ts'
 import { type PacketFilter, parseCaptureFilter } from './capture-filter.ts'
 
 export interface CaptureOptions {
-  /** A file to write; opened by the code that made the module. */
+  /** Path of the file to write, opened by the `openFile` that was passed to `makeCaptureModule`. */
   readonly file: string | null
   /** A sink given in code, instead of a file. */
   readonly sink: CaptureSink | null

@@ -119,7 +119,9 @@ export class CaptureRecording {
     this.writeLater()
   }
 
-  /** Uses the finer clock until it diverges from the wall clock: after a sleep, or when the clock was set. */
+  /**
+   * A packet's timestamp. Uses the finer runtime clock, realigned with the wall clock after a suspend or clock change.
+   */
   private timeUs(): number {
     const now = this.runtime.clock.now()
     const wall = this.sink.wallClockUs?.() ?? now + this.offsetUs
@@ -175,7 +177,7 @@ export class CaptureRecording {
 
   private failed(error: unknown): void {
     this.full = true
-    // The module ends the capture when the timer calls.
+    // Fire the timer now, so that the module ends the capture.
     if (!this.stopped) this.runtime.timers.arm(this.timer, this.runtime.clock.now())
     this.runtime.event('error', 'capture.sink-failed', error instanceof Error ? error.message : String(error))
   }
@@ -186,7 +188,7 @@ function commentFor(mp: BorrowedMblk): Uint8Array | null {
   return (mp.offload & OFFLOAD_CSUM_NEEDED) !== 0 ? COMMENTS.checksum : null
 }
 
-/** Finishes, in the recorded copy only, a checksum that was left to the link (RFC 1071; RFC 768 for UDP's 0). */
+/** Completes an offloaded checksum in the recorded copy only (RFC 1071; RFC 768 for a UDP checksum of 0). */
 function finishCopy(mp: BorrowedMblk, to: Uint8Array, at: number, size: number): void {
   const { csumStart, csumOffset } = mp
   const field = csumStart + csumOffset

@@ -1,7 +1,7 @@
 /**
- * The "capture" module writes the packets that pass a joint of the plumbing to a pcapng file. It always forwards
- * messages at once. If its buffer is full, a packet is counted as not recorded, never delayed. An offloaded checksum is
- * finished in the recorded copy if the whole packet is recorded.
+ * The "capture" module writes the packets that pass a point in a stream to a pcapng file. It always forwards messages
+ * at once. If its buffer is full, a packet is counted as not recorded, never delayed. An offloaded checksum is
+ * completed in the recorded copy if the whole packet is recorded.
  */
 import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
@@ -46,7 +46,7 @@ export function makeCaptureModule(openFile: OpenCaptureFile | null = null): Modu
     open: (q, options) => {
       const parsed = parseCaptureOptions(options)
       const capture: Capture = { recording: null, totals: noTotals() }
-      // Set the state early: the queues would get it only after this returns, but starting needs it.
+      // Set `q.state` now: `start` needs it, and it would otherwise be set only after this function returns.
       q.state = capture
       start(q, parsed)
       return capture
@@ -92,7 +92,7 @@ function writePut(
   putnext(q, mp)
 }
 
-/** Starts a capture. Ends the running one, unless the new one fails to start. */
+/** Starts a capture, replacing the running one. If the new capture fails to start, the old one continues. */
 function begin(q: Queue<Capture>, options: CaptureOptions, openFile: OpenCaptureFile | null): void {
   const capture = q.state
   const { file } = options

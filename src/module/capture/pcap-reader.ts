@@ -49,6 +49,6 @@ export function readPcap(bytes: Uint8Array): PcapFile {
     packets.push({ original: view.getUint32(at + 12, little), bytes: bytes.subarray(start, start + size) })
     at = start + size
   }
-  // The upper bits describe checksums at the end of frames.
+  // Mask off the upper bits of the link type field, which describe the checksums at the end of frames.
   return { linkType: view.getUint32(20, little) & 0xffff, packets, isCut: at < bytes.length }
 }

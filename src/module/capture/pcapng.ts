@@ -110,7 +110,7 @@ export function putPacketBlock(to: Uint8Array, at: number, fields: PacketFields)
   return put32(to, end, size)
 }
 
-/** Builds an infrequent block from its type, body and options. */
+/** Builds a block from its type, body and options. For the rare blocks that are not packets. */
 function block(
   type: number,
   body: Uint8Array,

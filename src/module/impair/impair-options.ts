@@ -37,7 +37,7 @@ export interface ImpairOptions {
   readonly match: readonly IpPrefix[]
   /** Only incoming Ethernet frames from these senders are impaired; all if the list is empty. */
   readonly from: readonly MacAddress[]
-  /** Seed of this instance's own random numbers; null takes them from the runtime's. */
+  /** Seed for this instance's random numbers; null to draw them from the runtime's generator. */
   readonly seed: number | null
 }
 
@@ -191,8 +191,9 @@ function readFrom(value: unknown): MacAddress[] {
 
 /**
  * Parses options from a configuration or a command line.
- * @param value - keys of {@link ImpairSettings} for the directions that `direction` names (both by default), the same
- * keys under `out` and `in` for one direction, `match`, `from`, `seed`, and `reset: true` to ignore `base`
+ * @param value - keys of {@link ImpairSettings}, which apply to the directions that `direction` names (both by
+ * default), or to one direction if placed under `out` or `in`. Also `match`, `from`, `seed`, and `reset: true` to
+ * ignore `base`
  * @param base - values for omitted keys
  * @throws StackError `ERR_BAD_CONFIG`, naming the key
  */
@@ -228,7 +229,7 @@ export function isHarmless(settings: ImpairSettings): boolean {
   return delay + jitter + loss + duplicate + reorder + corrupt + rate === 0 && !partition
 }
 
-/** Whether the effect differs from packet to packet, so that a super-packet must not be treated as one. */
+/** Whether the effect differs from packet to packet, so that a super-packet must not be treated as a single packet. */
 export function actsPerPacket(settings: ImpairSettings): boolean {
   const { jitter, loss, duplicate, reorder, corrupt, rate } = settings
   return jitter + loss + duplicate + reorder + corrupt + rate > 0

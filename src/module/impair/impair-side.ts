@@ -95,8 +95,8 @@ export class ImpairSide {
   }
 
   private corrupt(mp: Mblk, now: Instant): void {
-    // Drop a super-packet as if the damage were detected. Its receiver would split it into packets with valid
-    // checksums.
+    // Drop a super-packet instead of corrupting it: its receiver would split it into packets with valid checksums,
+    // hiding the damage.
     if ((mp.offload & OFFLOAD_GSO) !== 0) return this.drop(mp, 'dropped-corrupt-super')
     const broken = corruptPacket(mp, this.random)
     if (broken === null) {
@@ -169,7 +169,7 @@ export class ImpairSide {
     if (this.held !== null && (all || this.heldLeft <= 0 || this.heldUntil <= now)) this.releaseHeld()
   }
 
-  /** When {@link expire} should be called; null for never, or not before the queue has drained. */
+  /** When to call {@link expire} next; null if no packet is waiting, or while the module's queue is full. */
   pollAt(): Instant | null {
     const due = this.line.firstDue
     const first = due !== null && bcanput(this.q, this.line.firstBand) ? due : null

@@ -1,8 +1,8 @@
 /**
- * How a starting node reclaims a device or an address from a dead node's guard. Each has two abstract Unix sockets in
- * the device's network namespace. Only the node holds the first, so it shows whether the node is alive. The guard also
- * holds the second, and exits when a node connects to it. Neither leaves a file behind.
- *
+ * How a starting node reclaims a device or an address from a dead node's guard. Each device or address has two abstract
+ * Unix sockets in the device's network namespace. Only the node holds the first socket, which thus shows whether the
+ * node is alive. The guard also holds the second socket, and exits when a node connects to it. Neither leaves a file
+ * behind.
  * The guard hands its devices over. If they were recreated instead, a reconnecting client would briefly find no route,
  * and many clients then give up.
  */

@@ -1,4 +1,7 @@
-/** The guard of a node that has died: it takes the node's devices from the mailbox, and answers on them until the node is back. */
+/**
+ * The guard process. When its node dies, it takes the node's devices from the mailbox (a Unix socket pair) and answers
+ * on them until the node is back.
+ */
 import { existsSync, writevSync } from 'node:fs'
 import {
   DESC_HEAD_CAPACITY,
@@ -20,7 +23,7 @@ const ROUNDS_MS = [0, 600, 1_800, 4_200, 9_000, 18_600]
 /** SYNs sent between two polls of the devices, and packets read per poll. */
 const PROBES = 64
 const READS = 256
-/** Time in ms, from its start, that a guard asked to exit still waits for peers that have not answered. */
+/** A guard that is asked to exit still waits for unanswered SYNs until this many ms after its start. */
 const GRACE_MS = 1_000
 const TICK_MS = 1_000
 
@@ -33,7 +36,7 @@ const shim = loadShim()
 const buffer = Buffer.alloc(66 * 1024)
 const arena = shim.bindArena(buffer)
 
-// All ports share the descriptor array: each exchange reads one packet, to the start of the buffer.
+// All ports share one descriptor array: each exchange reads one packet into the start of the buffer.
 const [SIZE, TAG] = [DESC_WORDS, DESC_WORDS + 1]
 const desc = new Int32Array(DESC_WORDS + 2)
 for (const base of [DESC_TX_BASE, DESC_RX_BASE, DESC_SPILL_BASE]) desc[base] = SIZE
@@ -136,7 +139,7 @@ class Guard {
       const { namespace } = this.plan.links[link]!
       // An open device would keep a deleted namespace alive.
       if (namespace !== '' && !existsSync(namespace)) this.close(link)
-      // Polling stops when an interface goes down.
+      // Restart polling, which stops when an interface goes down.
       else shim.pollStart(port, POLL_READABLE)
     }
     this.advance()

@@ -22,7 +22,7 @@ const MAPPED = 0xffffn << 32n
 export const isV4 = (address: Address): boolean => address >> 32n === 0xffffn
 export const isUnspecified = (address: Address): boolean => address === 0n || address === MAPPED
 
-/** Neither unspecified, nor a group, nor the limited broadcast. */
+/** Whether an address is unicast: not unspecified, multicast or the limited broadcast. */
 export const isUnicast = (address: Address): boolean =>
   !isUnspecified(address) && (isV4(address) ? address - MAPPED < 0xe0000000n : address >> 120n !== 0xffn)
 

@@ -1,9 +1,9 @@
 /**
- * Answers for a dead node as a kernel does for a dead process. A core without I/O.
- *
+ * Answers for a dead node as a kernel does for a dead process. Does no I/O itself.
  * Every segment gets a reset (RFC 9293 §3.10.7.1). An idle peer sends no segments, and accepts a reset only with the
- * exact sequence number, which the node would have to publish per packet. So the guard sends it a SYN. The peer replies
- * with an ACK that contains the number, and that ACK gets the reset (RFC 9293 §3.5.1, RFC 5961 §4).
+ * exact sequence number, which the guard does not know: the node would have to publish it per packet. So the guard
+ * sends the peer a SYN. The peer replies with an ACK that contains the number, and that ACK gets the reset (RFC 9293
+ * §3.5.1, RFC 5961 §4).
  */
 
 import {
@@ -71,7 +71,9 @@ export class Responder {
   private readonly open = new Map<string, Peer>()
   /** The open connections whose peer has not answered a SYN. */
   private readonly silent = new Set<Peer>()
-  /** Links on which the node was used as a router. Neighbours there must detect it as dead and pick another. */
+  /**
+   * Links on which the node was used as a router. Neighbours there must detect that it is dead and pick another router.
+   */
   private readonly routing = new Set<number>()
   private due: Peer[] = []
   private errorsLeft = ERRORS_MAX
@@ -150,7 +152,7 @@ export class Responder {
   }
 
   private askFor({ link, address }: Hop, local: Address): void {
-    // A request sent from a shared address would steal that address back from its new owner.
+    // Never ask from a shared address: the request would steal that address back from its new owner.
     const usable = this.plan.addresses.filter(own => !own.shared && isV4(own.address) === isV4(address))
     const from = (usable.find(own => own.link === link) ?? usable.find(own => own.address === local))?.address
     if (from !== undefined && !this.replaced)
@@ -229,7 +231,8 @@ export class Responder {
     const key = keyOf(destination, source, ports)
     const peer = this.open.get(key)
     if (peer !== undefined) {
-      // A segment sent before our SYN may carry an outdated acknowledgment number, so its reset may not be accepted.
+      // Count the peer as answered only after our SYN or on its own RST: an earlier segment may carry an outdated
+      // acknowledgment number, so our reset may be ignored.
       if (peer.probed || (flags & RST) !== 0) this.silent.delete(peer)
       if ((flags & (RST | SYN)) !== 0 && !this.silent.has(peer)) this.open.delete(key)
     }

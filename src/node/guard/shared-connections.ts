@@ -15,8 +15,8 @@ import {
 const BUCKETS = 65_536
 
 /**
- * Slots are identified by their first word's index, so 0 means none. They are found by hash, since a `Tcb` has no room
- * for the index.
+ * A slot's id is the index of its first word, so 0 means none. Slots are found by hash, since a `Tcb` has no room for
+ * the id.
  */
 export class SharedConnections implements ConnectionMirror {
   size = 0

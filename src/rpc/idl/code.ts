@@ -35,7 +35,7 @@ export function object(head: string, properties: readonly string[], tail = '', i
   return bracketed(head, '{', properties, '}', tail, indent)
 }
 
-/** `head[a, b]tail`, or an element a line. */
+/** Formats `head[a, b]tail`, with one element per line if it is too long. */
 export function array(head: string, elements: readonly string[], tail = '', indent = ''): string {
   return bracketed(head, '[', elements, ']', tail, indent)
 }
@@ -46,8 +46,8 @@ export function assigned(head: string, value: string): string {
 }
 
 /**
- * `import { a, b } from 'file'`, or the same with `export`; nothing without names.
- * @param names - with `type` in front of those that are only types
+ * Formats `import { a, b } from 'file'`, or the same with `export`. Returns '' if there are no names.
+ * @param names - type-only names have the prefix `type `
  */
 export function namesLine(word: 'import' | 'export', from: string, names: Iterable<string>): string {
   const bare = (name: string) => name.replace(/^type /, '')

@@ -18,7 +18,7 @@ const LIMIT = 1n << 70n
 /** Maximum length of a chain of constants defined by other constants. Evaluation is recursive. */
 const MAX_CHAIN = 1_000
 
-/** All names with a value; each is computed when it is first asked for, so the order in the file does not matter. */
+/** All named constants. Each is evaluated on first use, so the order in the file does not matter. */
 export class Constants {
   readonly #problems: Problems
   readonly #entries = new Map<string, Entry>()
@@ -39,7 +39,9 @@ export class Constants {
     }
   }
 
-  /** @returns false if the name is taken; that is reported unless one of the two declarations is passed through to C */
+  /**
+   * @returns false if the name is already declared. That is reported, unless either declaration is passed through to C
+   */
   declare(name: Identifier, expression: Expression, passedThrough: boolean): boolean {
     return this.#add(name, passedThrough, () => this.#evaluate(expression))
   }

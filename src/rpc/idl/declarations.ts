@@ -17,7 +17,7 @@ import { parsePrimitive } from './type-syntax.ts'
 /** Maximum nesting depth of types. Deeper types would be unreadable anyway. */
 const MAX_NESTING = 40
 
-/** Calls `one` until a `}` or the end of input, skipping statements that fail to parse. */
+/** Calls the statement parser `one` until a `}` or the end of input, skipping statements that fail to parse. */
 export function statements(reader: TokenReader, one: () => void): void {
   while (!reader.isAtEnd && !reader.is('}')) {
     try {

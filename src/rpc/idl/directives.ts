@@ -107,7 +107,7 @@ export class Directives {
     let strange = false
     const scanner = new Scanner(file, { error: () => (strange = true) } as never, from, to)
     while (!scanner.isAtEnd) scanner.takeToken({ push: token => void tokens.push(token) }, true)
-    // A continued line has backslashes in the file, but not in the blanked text.
+    // Tolerate scan errors in a continued line: the file still has the backslashes that `text` has blanked out.
     if (strange && text.trim() !== '')
       return tokens.length > 0 && file.text.slice(from, to).includes('\\') ? tokens : null
     return tokens

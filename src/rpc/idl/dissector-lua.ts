@@ -1,4 +1,4 @@
-/** The part of a dissector that is the same for every interface: it reads RPC messages (RFC 5531 §9) and values by tables. */
+/** The Lua code common to all dissectors: reads RPC messages (RFC 5531 §9), and decodes values from tables. */
 export const DISSECTOR_LUA = `
 local proto = Proto(NAME, TITLE)
 local STATUS = {[0] = "SUCCESS", [1] = "PROG_UNAVAIL", [2] = "PROG_MISMATCH", [3] = "PROC_UNAVAIL", [4] = "GARBAGE_ARGS", [5] = "SYSTEM_ERR"}

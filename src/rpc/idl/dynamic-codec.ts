@@ -1,6 +1,7 @@
 /**
- * Tables for the codecs of ../xdr/table.ts, straight from an interface: for tools that are given a `.x` file at run time. Values are as the
- * generated code has them, but fields are called as in the file, hypers are always bigints and opaques always copies.
+ * Builds the codec tables of ../xdr/table.ts from an interface, for tools that load a `.x` file at run time. Values are
+ * as in generated code, except that fields keep their original names, hypers are always bigints, and opaques are always
+ * copied.
  */
 import { type XdrCodec, type XdrFieldTable, xdr } from '../xdr/index.ts'
 import { PRIMITIVES } from './emit-codecs.ts'

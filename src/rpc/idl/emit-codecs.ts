@@ -1,4 +1,4 @@
-/** The codec of each type: a call of `putnext/xdr`, which gets a table for a struct or a union. */
+/** Emits each type's codec as a call to `putnext/xdr`. Structs and unions are passed as tables. */
 import { assigned, object, quoted, WIDTH } from './code.ts'
 import type { IdlField, NamedType, WireType } from './model.ts'
 import type { FileScope } from './scope.ts'

@@ -1,4 +1,4 @@
-/** For each version of a program: the table of its procedures, and the types of the stubs that are made of it. */
+/** Emits, for each version of a program, its procedure table and the types of the stubs built from that table. */
 import { array, call, quoted, tsdoc } from './code.ts'
 import { codecText } from './emit-codecs.ts'
 import type { IdlInterface, IdlProgram, ResolvedProcedure, ResolvedVersion } from './model.ts'
@@ -17,7 +17,7 @@ interface Version {
   readonly methods: ReadonlyMap<string, string>
 }
 
-/** Names that the methods use for themselves, or that no parameter may have. */
+/** Names that a parameter must not have: reserved words, and names that the generated methods use. */
 const NO_PARAMETER: ReadonlySet<string> = new Set(
   (
     'options context arguments eval await yield this let static default delete new class function in if ' +

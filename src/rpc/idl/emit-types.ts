@@ -1,4 +1,7 @@
-/** Constants and types: enums as objects of numbers, structs as interfaces, unions as unions, each with its codec. */
+/**
+ * Emits constants and types, each type with its codec. Enums become objects of numbers, structs become interfaces, and
+ * unions become union types.
+ */
 import { assigned, quoted, tsdoc, WIDTH } from './code.ts'
 import { emitCodec } from './emit-codecs.ts'
 import type { Constant, IdlField, IdlInterface, NamedType, TypeBody, WireType } from './model.ts'
@@ -15,7 +18,7 @@ export function emitTypes(from: IdlInterface, scope: FileScope): string[] {
   ]
 }
 
-/** A typedef and a union's discriminant use other codecs when the file is loaded, so those come first. */
+/** Sorts types so that the codecs a typedef or a union's discriminant needs at load time come first. */
 function inOrder(types: readonly NamedType[]): NamedType[] {
   const ordered = new Set<NamedType>()
   const place = (type: NamedType): void => {

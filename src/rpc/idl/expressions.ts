@@ -5,10 +5,10 @@ import { shown, type TokenReader } from './token-reader.ts'
 
 const LEVELS: readonly (readonly string[])[] = [['|'], ['&'], ['<<', '>>'], ['+', '-'], ['*', '/']]
 const MAX_NESTING = 60
-/** More digits than any number of XDR has. */
+/** Maximum digits in a number: more than any XDR number has. */
 const MAX_DIGITS = 40
 
-/** A size may be followed by `>`, which is not an operator: there are no comparisons. */
+/** Parses an expression. There are no comparison operators, since `>` may close a size bound. */
 export function parseExpression(reader: TokenReader, level = 0, nesting = 0): Expression {
   const operators = LEVELS[level]
   if (operators === undefined) return unary(reader, nesting)

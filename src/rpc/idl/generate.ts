@@ -13,7 +13,7 @@ interface GenerateOptions {
   readonly imports?: '.ts' | '.js'
   /** Module specifiers of the runtime. Default: `putnext/xdr` and `putnext/rpc`. */
   readonly specifiers?: Partial<Specifiers>
-  /** Only `F-types.ts`, which has everything, without the files that export parts of it again. */
+  /** Generate only `F-types.ts`, which contains everything, and omit the files that re-export parts of it. */
   readonly oneFile?: boolean
   /** Whether to also generate a Wireshark dissector, in Lua. */
   readonly wireshark?: boolean

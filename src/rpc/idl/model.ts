@@ -65,8 +65,8 @@ export interface NamedType {
   /** Set once, when all names are known. */
   body: TypeBody
   /**
-   * Whether this struct is a linked-list node: its last field points to the next node, and it has no other use. Becomes
-   * an array in TypeScript.
+   * Whether this struct is a linked-list node: its last field points to the next node, and the struct is used only in
+   * lists. The list becomes an array in TypeScript.
    */
   isListEntry: boolean
 }

@@ -63,7 +63,7 @@ function usable(made: string, original: string): string {
   return RESERVED.has(name) ? `${name}_` : name
 }
 
-/** @returns the converted form of each name; the original name if its form collides with another or is taken */
+/** @returns the converted form of each name, or the original name if that form is a duplicate or is in `taken` */
 export function formsOf(
   names: readonly string[],
   form: (name: string) => string,

@@ -20,7 +20,7 @@ export function parseInterface(tokens: readonly Token[], problems: Problems): De
       if (found !== null) definitions.push(found)
     })
     if (!reader.is('}')) continue
-    // An error inside braces leaves the closing brace behind; without an error, this brace is unmatched.
+    // A syntax error inside braces leaves their `}` unread. Report this `}` as unmatched only if there was no error.
     const { place } = reader.take()
     if (problems.errorCount === before) problems.error(place, 'this closes nothing')
     if (reader.is(';') || reader.is('=')) reader.skipStatement()

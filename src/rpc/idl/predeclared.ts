@@ -1,6 +1,5 @@
 /**
- * Declarations that C programs get from `<rpc/rpc.h>` of libtirpc, so that interface files use them without declaring
- * them.
+ * Declarations that C programs get from libtirpc's `<rpc/rpc.h>`. Interface files may use these without declaring them.
  */
 export const PREDECLARED = `
 const MAX_NETOBJ_SZ = 1024; const MAXNETNAMELEN = 255; const MAX_AUTH_BYTES = 400;

@@ -125,7 +125,7 @@ export class IdlResolver {
     const isUnion = (type: NamedType) => this.#unions.has(type)
     const types = [...this.types.values()]
     for (const type of types) if (!isUnion(type)) type.body = this.#waiting.get(type)!()
-    // Cases are compared with the members of enums, which are known by now.
+    // Resolve unions last: their cases are checked against enum members, which are known by now.
     for (const type of types) if (isUnion(type)) type.body = this.#waiting.get(type)!()
   }
 

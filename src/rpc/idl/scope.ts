@@ -3,18 +3,18 @@ import { namesLine, order } from './code.ts'
 import type { IdlInterface, WireType } from './model.ts'
 import { TypeScriptNames, typeText } from './typescript-names.ts'
 
-/** Where generated files find what they stand on. */
+/** Module specifiers from which generated files import the runtime. */
 export interface Specifiers {
   readonly xdr: string
   readonly rpc: string
 }
 
-/** The files that export a part of the names again. */
+/** The generated files that each re-export some of the names. */
 type ExportPart = 'codecs' | 'procedures' | 'client' | 'server'
 
 export class FileScope {
   readonly names: TypeScriptNames
-  /** For each part, its items of an `export { … }`. */
+  /** The items of each re-exporting file's `export { … }`. */
   readonly exports: Readonly<Record<ExportPart, Set<string>>> = {
     codecs: new Set(),
     procedures: new Set(),
@@ -67,7 +67,7 @@ export class FileScope {
     return (order(specifiers.rpc, specifiers.xdr) < 0 ? lines : lines.reverse()).join('')
   }
 
-  /** The interface's own constants and types keep their names; any other name gets a `_` while it is taken. */
+  /** Returns a unique local name, appending `_` as needed. The interface's own constants and types keep their names. */
   #local(origin: string, name: string): string {
     const key = `${origin} ${name}`
     let local = this.#locals.get(key)

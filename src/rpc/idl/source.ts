@@ -67,7 +67,7 @@ function countLines(text: string, from: number, to: number): number {
 /** Maximum columns shown of a source line. A longer line is cropped around the problem. */
 const SHOWN_COLUMNS = 100
 
-/** `F.x:3:5: error: ...`, the line, a caret under the place, and the hint. */
+/** Formats a problem: `F.x:3:5: error: ...`, the source line, a caret under the position, and the hint. */
 export function formatProblem({ severity, message, hint, place }: Problem): string {
   const { file, line, column, text } = locate(place)
   const skipped = column > SHOWN_COLUMNS ? column - SHOWN_COLUMNS / 2 : 0

@@ -47,7 +47,7 @@ export class TokenReader {
   /** @param purpose - context for the error message, such as `behind a definition` */
   expect(text: string, purpose: string): Token {
     if (this.is(text)) return this.take()
-    // Report a token missing at the end of a line there, not at the beginning of the next line.
+    // If a token is missing at the end of a line, report it there, not at the start of the next line.
     const before = this.#tokens[this.#at - 1]
     const next = this.peek()
     const atEnd = before !== undefined && before.line !== next.line && before.place.file === next.place.file
@@ -79,7 +79,7 @@ export class TokenReader {
     throw new ParseFailure()
   }
 
-  /** Skips past the next `;`, or up to an unmatched `}`. Consumes at least one token. */
+  /** Skips past the next `;`, or up to an unmatched `}`, which is left unread. */
   skipStatement(): void {
     for (let depth = 0; !this.isAtEnd; ) {
       if (depth === 0 && this.is('}')) return

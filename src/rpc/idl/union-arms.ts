@@ -18,8 +18,8 @@ interface UnionText {
   /** The last arm, which covers all other values. */
   readonly rest: ArmText | null
   /**
-   * Whether the discriminant is a number. TypeScript cannot exclude values from `number`, so `rest` includes all of
-   * them.
+   * Whether the discriminant is a number. TypeScript cannot exclude values from `number`, so the type of `rest` then
+   * includes the other arms' values.
    */
   readonly isNumber: boolean
 }
@@ -68,7 +68,7 @@ function valueText(value: number, name: string | null, { type }: IdlField, names
 
 const BY_VALUE = new WeakMap<readonly IdlEnumMember[], ReadonlyMap<number, readonly IdlEnumMember[]>>()
 
-/** Among the members with this value, the one with this name, else the first. */
+/** Returns the enum member with this value and name, or else the first member with this value. */
 function memberOf(members: readonly IdlEnumMember[], value: number, name: string | null): IdlEnumMember {
   let byValue = BY_VALUE.get(members)
   if (byValue === undefined) {

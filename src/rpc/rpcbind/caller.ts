@@ -6,10 +6,7 @@ import type { Netid } from './netid.ts'
 export interface RpcbindCaller {
   /** The transport that the call arrived on. */
   readonly netid: Netid
-  /**
-   * Whether the caller is on this machine: it called from one of the machine's own addresses, which IP does not accept
-   * as a source from outside.
-   */
+  /** Whether the call came from one of this machine's own addresses. IP rejects such sources from outside. */
   readonly isLocal: boolean
   /** Destination address of the call; null if it is unknown or cannot be replied from. */
   readonly local: IpAddress | null

@@ -64,8 +64,8 @@ export class RpcbindClient implements RegistrationTarget {
 
   /**
    * Finds a program's address for a transport, in the address family used to reach rpcbind.
-   * @param isExact - match only this version; otherwise the result may be another version's address, where calls get
-   * PROG_MISMATCH
+   * @param isExact - match only this version. If false, another version's address may be returned, and calls to that
+   * address get PROG_MISMATCH
    * @returns null if the program is not registered
    * @throws RpcError
    */
@@ -105,8 +105,9 @@ export class RpcbindClient implements RegistrationTarget {
   }
 
   /**
-   * All entries.
-   * @returns also the protocol version that supplied them; the port mapper (2) has no owners and no IPv6
+   * Lists all entries.
+   * @returns the entries, and the protocol version that supplied them. Version 2 (the port mapper) has no owners and no
+   * IPv6
    */
   async dump(): Promise<{ readonly version: number; readonly entries: readonly RpcbindEntry[] }> {
     const caller = await this.caller('tcp')
@@ -137,7 +138,7 @@ export class RpcbindClient implements RegistrationTarget {
     return list.map(({ entry }) => entry)
   }
 
-  /** rpcbind's request statistics for versions 2, 3 and 4 (a call of version 4). */
+  /** Returns rpcbind's request statistics for versions 2, 3 and 4. Uses rpcbind version 4. */
   async statistics(): Promise<RpcbStatByvers> {
     return (await this.caller('tcp')).call(rpcbindV4Procedures.getstat, undefined)
   }
@@ -181,7 +182,7 @@ export class RpcbindClient implements RegistrationTarget {
     this.clients.clear()
   }
 
-  /** RFC 1833 §2.2.1: an address for a transport must be queried over that transport. */
+  /** Returns the client for a transport. RFC 1833 §2.2.1: a transport's address must be queried over that transport. */
   private caller(transport: NetidTransport): Promise<RpcClient> {
     let client = this.clients.get(transport)
     if (client === undefined) {
@@ -225,8 +226,8 @@ function fromRpcb({ prog, vers, netid, address, owner }: Rpcb): RpcbindEntry {
 }
 
 /**
- * The port lookup for `RpcClient`: queries the rpcbind of the server's machine. Nothing is cached: it is queried for
- * each new connection, so the answer is no older than the connection.
+ * The port lookup for `RpcClient`. Queries the rpcbind on the server's machine for each new connection, without
+ * caching.
  */
 export function rpcbindLookup(host: SocketHost, options: RpcbindClientOptions): RpcLookup {
   return async (program, version, transport) => {

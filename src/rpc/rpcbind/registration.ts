@@ -1,7 +1,7 @@
 /**
- * Registers a server with an rpcbind: sets its entries at start, renews them while it runs, and unsets them when it
- * closes. The entries thus survive a restart of rpcbind. If rpcbind supports leases (ours does), they do not outlive
- * the server.
+ * Registers a server with an rpcbind: sets the entries at start, renews them periodically, and unsets them on close.
+ * Renewal lets the entries survive a restart of rpcbind. If rpcbind supports leases (ours does), the entries do not
+ * outlive the server.
  */
 
 import { type IpAddress, isUnspecified, parseAddress, UNSPECIFIED_V4 } from '../../base/address.ts'
@@ -92,8 +92,8 @@ export class RpcRegistration {
   }
 
   /**
-   * Registers a server, replacing entries left by an earlier run of it.
-   * @param places - the result of its `listen`
+   * Registers a server, replacing entries left by its earlier run.
+   * @param places - the result of the server's `listen`
    * @throws StackError `ERR_BUSY` if an entry has another owner, or the reason why rpcbind cannot be reached. Nothing
    * stays registered then
    */

@@ -116,8 +116,8 @@ export class Registrations {
   }
 
   /**
-   * The entry of that version, or else of another one: a call to it gets the list of supported versions
-   * (PROG_MISMATCH).
+   * Returns this version's entry, or else another version's. A client that calls there gets PROG_MISMATCH, which lists
+   * the supported versions.
    */
   findAnyVersion(program: number, version: number, netid: string, now: Instant): RpcbindEntry | null {
     const exact = this.find(program, version, netid, now)

@@ -29,7 +29,7 @@ export interface RpcbindServerOptions {
   readonly address?: string
   /** Callers from which SET and UNSET are accepted: those on this machine (the default), or all. */
   readonly changes?: 'local' | 'anyone'
-  /** Whether to send lists in reply to remote datagrams, whose source may be forged. */
+  /** Whether to send lists in reply to datagrams from other machines. A forged source allows amplification attacks. */
   readonly amplifies?: boolean
   /** Maximum number of entries. Default: 1,024. */
   readonly maxEntries?: number

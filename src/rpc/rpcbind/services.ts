@@ -236,7 +236,10 @@ export class RpcbindServices {
     return found
   }
 
-  /** 27: prevents amplification, where a small request causes a long reply to a forged source. */
+  /**
+   * Refuses to send a list over UDP to another machine. This prevents amplification (27): a long reply to a small
+   * request with a forged source.
+   */
   private mayList(context: RpcContext): void {
     const { netid, isLocal } = this.options.callerOf(context)
     if (netid.transport === 'tcp' || isLocal || this.options.amplifies === true) return
@@ -250,7 +253,7 @@ export class RpcbindServices {
   }
 }
 
-/** AUTH_SYS is only the caller's claim, so a remote caller cannot become this machine's superuser with it. */
+/** Returns the caller's owner name. AUTH_SYS is unverified, so uid 0 is the superuser only for a local caller. */
 function ownerOf({ credentials, isLocal }: RpcbindCaller): string {
   if (credentials === null) return NOBODY
   return credentials.uid === 0 && isLocal ? SUPERUSER : String(credentials.uid)

@@ -1,6 +1,6 @@
 /**
- * The data that `rpcinfo -m` prints: requests for each version of the protocol (RFC 1833 §2.2.2, GETSTAT). Bounded:
- * requests that do not fit are not counted separately.
+ * The data that `rpcinfo -m` prints: requests for each protocol version (RFC 1833 §2.2.2, GETSTAT). The table is
+ * bounded: programs beyond the limit get no counts of their own.
  */
 import { RPCB_STAT_PROCEDURES, type RpcbStat, type RpcbStatByvers } from './rpcbind-types.ts'
 

@@ -14,7 +14,7 @@ const UNIVERSAL_CHARACTERS_MAX = 53
 
 const FORM = /^(.+)\.(0|[1-9][0-9]{0,2})\.(0|[1-9][0-9]{0,2})$/
 
-/** @returns null for anything else, including port 0, which cannot be reached */
+/** @returns null if `text` is not a universal address, or its port is 0, which cannot be reached */
 export function parseUniversal(text: string): SocketAddress | null {
   if (text.length > UNIVERSAL_CHARACTERS_MAX) return null
   const match = FORM.exec(text)
@@ -31,8 +31,8 @@ export function formatUniversal({ address, port }: SocketAddress): string {
 }
 
 /**
- * The address to report for a service that listens on all addresses: the one at which the caller reached this machine,
- * since that one is known to work for the caller.
+ * Replaces a service's wildcard address with the address at which the caller reached this machine, which is known to
+ * work for that caller.
  * @param local - the address the request arrived at; null if it cannot be a source of replies (a broadcast)
  */
 export function mergedAddress(service: SocketAddress, local: IpAddress | null): SocketAddress {

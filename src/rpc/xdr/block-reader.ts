@@ -6,7 +6,9 @@ import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { msgdsize } from '../../streams/mblk/message.ts'
 import { M_DATA } from '../../streams/mblk/types.ts'
 
-/** Up to this size V8 keeps an array's bytes in its own heap: a copy costs less there than a view. */
+/**
+ * Arrays up to this size, in bytes, are copied: V8 keeps them in its own heap, so a copy is cheaper than a subarray.
+ */
 const SMALL_BYTES = 64
 
 /** Methods do not check bounds: the caller must check {@link left} first. */
@@ -57,7 +59,10 @@ export class BlockReader {
     return value
   }
 
-  /** @returns memory with the bytes contiguous from {@link runAt}: the block itself if possible, otherwise a copy */
+  /**
+   * Reads `length` bytes contiguously.
+   * @returns memory that holds them from {@link runAt} on: the block itself if possible, otherwise a copy
+   */
   protected run(length: number): Uint8Array {
     const at = this.at
     if (at + length > this.end) {

@@ -16,7 +16,7 @@ export abstract class BlockWriter {
   readonly view: DataView
   private head: Mblk | null = null
   private tail: Mblk | null = null
-  /** Write position and limit in the arena; both 0 after a linked block. */
+  /** Write position and limit in the arena; both 0 after an existing block was appended with `link`. */
   private at = 0
   private limit = 0
   /** Bytes in the blocks before the current one, and the start of the current block. */
@@ -76,7 +76,7 @@ export abstract class BlockWriter {
     return at
   }
 
-  /** The bytes of an opaque, and zeros up to a multiple of four. */
+  /** Writes an opaque's bytes, zero-padded to a multiple of four. */
   protected putBody(value: OpaqueSource): void {
     if (value instanceof XdrOpaque) this.putLent(value)
     else this.copyIn(value, 0, value.length)

@@ -12,7 +12,7 @@ import { decodeMessage, encodeMessage } from './message.ts'
 /** Arena size. Generous, since untouched memory costs nothing. */
 const ARENA_BYTES = 32 * 1024 * 1024
 
-/** Shared by all instances: nothing stays in it between two calls. */
+/** Arena shared by all instances. It is empty between calls. */
 let arena: Arena | null = null
 
 export class XdrBytes {

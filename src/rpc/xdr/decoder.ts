@@ -44,7 +44,7 @@ export class XdrDecoder extends BlockReader {
   private readonly strict: boolean
   private readonly scratch = new DataView(new ArrayBuffer(8))
   private elementsLeft = 0
-  /** Views handed out for this message: freed if it turns out to be bad. */
+  /** `XdrOpaque` values decoded from this message, freed if the message turns out to be malformed. */
   private views: XdrOpaque[] = []
 
   /** @param lends - the input memory stays unchanged, so longer opaque values are views of it */
@@ -89,14 +89,14 @@ export class XdrDecoder extends BlockReader {
     return left
   }
 
-  /** Frees the views made so far: for a caller that abandons decoding for its own reasons. */
+  /** Abandons decoding, and frees the `XdrOpaque` values decoded so far. */
   abort(): void {
     for (const view of this.views) view.free()
     this.views = []
     this.block = null
   }
 
-  /** The views made of this message, for a caller that frees them all at once (a server, after sending the reply). */
+  /** The `XdrOpaque` values decoded from this message, so that a server can free them all after replying. */
   get madeViews(): readonly XdrOpaque[] {
     return this.views
   }
@@ -245,7 +245,7 @@ export class XdrDecoder extends BlockReader {
     return values
   }
 
-  /** For the `default` of a switch over a discriminant that has no arm. */
+  /** Throws for a discriminant that has no arm. Called in the `default` of a union's switch. */
   failDiscriminant(name: string, value: number): never {
     return this.fail('xdr-discriminant', name, `${value} is not a discriminant of this union`)
   }

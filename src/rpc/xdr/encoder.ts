@@ -221,7 +221,7 @@ export class XdrEncoder extends BlockWriter {
     this.view.setInt32(this.claim(4), 0)
   }
 
-  /** For the `default` of a switch over a discriminant that has no arm. */
+  /** Throws for a discriminant that has no arm. Called in the `default` of a union's switch. */
   refuseDiscriminant(name: string, value: unknown): never {
     return this.refuseValue(name, value, 'a discriminant of this union')
   }
@@ -244,7 +244,7 @@ export class XdrEncoder extends BlockWriter {
   }
 
   /**
-   * Encodes null (valid for an optional type) or undefined (for void). A codec that expects fields fails, which is
+   * Encodes null (valid for an optional type) or undefined (for void). If the codec expects fields, its TypeError is
    * reported as a missing value.
    */
   private putNothing<T>(value: T, of: Encodes<T>): void {

@@ -6,7 +6,7 @@ import type { XdrEncoder } from './encoder.ts'
 export interface XdrCodec<T> {
   /** @throws XdrError if the value is not of the type; the encoder's message is freed then */
   encode(xdr: XdrEncoder, value: T): void
-  /** @throws XdrError if the bytes are not of the type; the views made so far are freed then */
+  /** @throws XdrError if the bytes are not of the type; the `XdrOpaque` values decoded so far are then freed */
   decode(xdr: XdrDecoder): T
 }
 

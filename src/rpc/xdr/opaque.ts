@@ -11,12 +11,12 @@ import { readMessage } from '../../streams/mblk/pullup.ts'
 export type OpaqueSource = Uint8Array | XdrOpaque
 
 /**
- * Bytes that are not copied.
- *
- * When created by {@link XdrOpaque.of}, it is the program's memory: encoding links it into the message, and it must not
- * be changed until `onReleased` is called. When created by a decoder, it is a view of the received message: it holds
- * the message's blocks until {@link free}, which its owner calls as soon as it is done (more than once is harmless;
- * `using` does it too). A decoder that fails frees the views it had made.
+ * Opaque bytes that are not copied.
+ * A value from {@link XdrOpaque.of} lends the program's memory. Encoding links that memory into the message, so it must
+ * not change until `onReleased` is called.
+ * A value from a decoder is a view of the received message, and holds the message's blocks. Its owner must call
+ * {@link free} as soon as it is done (more than once is harmless; `using` does it too). A decoder that fails frees the
+ * views it had made.
  */
 export class XdrOpaque {
   /** Length in bytes, without padding. */
@@ -39,8 +39,8 @@ export class XdrOpaque {
   }
 
   /**
-   * @param bytes - lent to each message that it is encoded into
-   * @param onReleased - called once for each such message, when it is not needed any more; it must not throw
+   * @param bytes - lent to each message that the value is encoded into
+   * @param onReleased - called once per message, when that message no longer needs the bytes; must not throw
    */
   static of(bytes: Uint8Array, onReleased: ((bytes: Uint8Array) => void) | null = null): XdrOpaque {
     return new XdrOpaque(bytes.length, bytes, onReleased, null)

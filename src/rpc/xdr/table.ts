@@ -9,7 +9,7 @@
 import { fieldOf, type XdrCodec, type XdrField, type XdrFields, type XdrLayout } from './field.ts'
 import { unroll } from './unroll.ts'
 
-/** Number of values that a table's loop handles before the table is unrolled. */
+/** Number of values that the generic loop handles for a table before specialized code is generated for it. */
 export const UNROLL_AFTER = 100
 
 /** The codec of each field, in the order of the wire. */

@@ -1,11 +1,11 @@
 /**
- * A table as straight code. One loop for all tables makes every access to a field a look-up by name, which costs some
- * 30 ns a field more than code in which V8 sees one shape. The code calls the same functions as the loop does, in the
- * same order. Only the table's field names and cases get into its text, never data from a message.
+ * Generates straight-line code for a table. The generic loop looks up each field by name, which costs about 30 ns more
+ * per field than code in which V8 sees one shape. The generated code calls the same functions as the loop, in the same
+ * order. It contains only the table's field names and cases, never data from a message.
  */
 import type { XdrCodec, XdrField, XdrFields, XdrLayout } from './field.ts'
 
-/** @returns null if the table has to stay with the loop */
+/** @returns null if no code can be generated, so that the table keeps using the generic loop */
 export function unroll({ fields, arms, rest }: XdrLayout): XdrCodec<XdrFields> | null {
   const all = [...fields, ...(arms?.values() ?? []), rest].filter(
     field => field !== null && field !== undefined,
@@ -45,7 +45,7 @@ export function unroll({ fields, arms, rest }: XdrLayout): XdrCodec<XdrFields> |
   try {
     return new Function('fields', source)(all)
   } catch (error) {
-    // Node runs with --disallow-code-generation-from-strings.
+    // An EvalError means that Node was started with --disallow-code-generation-from-strings.
     if (error instanceof EvalError) return null
     throw error
   }

@@ -1,5 +1,6 @@
 /**
- * One balanced service of a node: checks the health of its backends, and passes the serving ones to the packet side.
+ * One balanced service of a node: checks the health of its backends, and passes the usable ones to the packet
+ * forwarder.
  */
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
@@ -59,7 +60,7 @@ export interface BackendView {
   readonly requests: number | null
   /** Connections that the backend did not answer and that went to another one. */
   readonly unanswered: number
-  /** It has answered no connection: if it is healthy, its answers are not reaching clients. */
+  /** Whether the backend has answered no connection. If it is healthy, its answers are not reaching clients. */
   readonly isMute: boolean
 }
 
@@ -86,8 +87,8 @@ export class BalancedFarm {
   /** Backends drained by hand; naming has no record of that. */
   private readonly drained = new Set<string>()
   /**
-   * Backends that are no longer registered: they finish their current work. They may come back, if only the store was
-   * unavailable.
+   * Backends that are no longer registered and are finishing their work. They may return if the cause was only a store
+   * outage.
    */
   private readonly gone = new Set<string>()
   private readonly asked = new Set<string>()
@@ -154,10 +155,7 @@ export class BalancedFarm {
     }
   }
 
-  /**
-   * Whether a backend has connections. False without health checks: the end of a dead backend's connections would go
-   * unnoticed.
-   */
+  /** Whether a backend has connections. Always false without health checks, since a dead backend would seem busy. */
   private isBusy(backend: Backend): boolean {
     const view = this.packets.describe().find(each => sameBackend(each, backend))
     return this.config.check.kind !== 'none' && (view?.connections ?? 0) > 0
@@ -223,8 +221,9 @@ export class BalancedFarm {
   }
 
   /**
-   * Probes a backend that traffic suggests is down, ahead of the next check. If it does not answer promptly, it gets no
-   * new traffic until that check. Its existing traffic stays, since it may only be slow.
+   * Probes a backend that seems to be down, without waiting for the next health check. If the probe is not answered
+   * promptly, the backend gets no new traffic until that check. Existing traffic stays, since the backend may only be
+   * slow.
    */
   private async suspect(address: string, port: number): Promise<void> {
     const { check, ports, protocol } = this.config

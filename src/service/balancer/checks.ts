@@ -47,9 +47,7 @@ export function examine(
   }
 }
 
-/**
- * Whether the connection was refused. The backend's host is then up, and itself resets connections it does not know.
- */
+/** Whether the connection was refused. If so, the backend's host is up, and will reset unknown connections itself. */
 const isRefusal = (error: unknown): boolean =>
   ['ERR_CONN_REFUSED', 'ERR_CONN_RESET'].includes((error as StackError).code)
 

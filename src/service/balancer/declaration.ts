@@ -23,7 +23,7 @@ const CHECK_MS = 500
 const SLOW_START_MS = 10_000
 const TAKE_OVER_MS = 2_000
 const ANSWER_MS = 60_000
-/** A week. */
+/** Upper limit of `idleMs`: a week. */
 const IDLE_MS_MAX = 604_800_000
 const IDEMPOTENT_MAX = 256
 

@@ -11,7 +11,7 @@ export interface BackendConfig {
   readonly port: number
   /** 0 for a spare, which serves when no other backend is healthy. */
   readonly weight: number
-  /** Backends with a lower number serve as long as one of them is healthy. */
+  /** Priority. Only the backends with the lowest number serve, as long as one of them is healthy. */
   readonly priority: number
   /** Whether the backend is draining: it finishes its current work and gets no new work. */
   readonly isLeaving: boolean
@@ -21,13 +21,15 @@ export interface Backend extends BackendConfig {
   readonly condition: Condition
   /** When the backend's slow start began; -1 if it has its full share. */
   readonly startedAt: number
-  /** Time at which it recovered from being unhealthy; -Infinity if it did not. */
+  /** When the backend last became healthy again; -Infinity if it never had to recover. */
   readonly backSince: number
   /** Number of consecutive checks that contradicted {@link condition}. */
   readonly against: number
-  /** It is healthy according to the checks, but has failed to answer since. */
+  /** Whether the backend passed its last health check, but has failed to answer after that check. */
   readonly isDoubted: boolean
-  /** A check got no answer since it was last healthy: if it is unhealthy, it has lost its connections. */
+  /**
+   * Whether a check timed out since the backend was last healthy. If so, once unhealthy, its connections count as lost.
+   */
   readonly wasSilent: boolean
 }
 
@@ -98,8 +100,8 @@ export function checked(
 const mayServe = ({ condition, isLeaving }: Backend): boolean => condition === 'well' && !isLeaving
 
 /**
- * Whether enough other backends can carry the load while one starts slowly. When a whole farm comes back, the first
- * backend would get nearly all of it, although it has only just started itself.
+ * Whether enough other backends can carry the load while `beginner` starts slowly. Otherwise, when a whole farm
+ * recovers, the first backend would get nearly all the load right after its own start.
  */
 export const othersCarry = (
   backends: readonly Backend[],
@@ -132,9 +134,7 @@ export const isStarting = (backends: readonly Backend[], now: number, slowStartM
     backend => mayServe(backend) && backend.startedAt >= 0 && now - backend.startedAt < slowStartMs,
   )
 
-/**
- * The backends that serve now: those of the lowest priority number that has a healthy one, and spares as a last resort.
- */
+/** Returns the backends that serve now: the best priority group with a healthy backend, or else the spares. */
 export function membersOf(backends: readonly Backend[], now: number, slowStartMs: number): PacketMember[] {
   const serving = backends.filter(mayServe)
   const regular = serving.filter(({ weight }) => weight > 0)
@@ -142,7 +142,7 @@ export function membersOf(backends: readonly Backend[], now: number, slowStartMs
   const isSpareTime = regular.length === 0
   const isIn = (backend: Backend): boolean =>
     isSpareTime ? backend.weight === 0 : backend.weight > 0 && backend.priority === priority
-  // If all backends are unresponsive, the fault is more likely ours.
+  // If all backends seem unresponsive, keep using them: the fault is more likely ours.
   const someAreSure = serving.some(each => isIn(each) && !each.isDoubted)
   return backends.map(backend => {
     const isDoubted = backend.isDoubted && someAreSure

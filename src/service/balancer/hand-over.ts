@@ -1,7 +1,7 @@
 /**
- * Two or more balancers with the same farms: the holder of the lease answers for the virtual addresses. The state that
- * its successor needs beyond its own table is in the store, under the lease's number, so that late writes of a former
- * holder are harmless.
+ * Failover between balancers with the same farms. The lease holder answers for the virtual addresses, and stores the
+ * state that its successor cannot derive from its own table. That state is stored under the lease's number, so late
+ * writes by a former holder are harmless.
  */
 
 import { delay } from '../../base/delay.ts'
@@ -12,7 +12,7 @@ import { Leases } from '../../store/lease/leases.ts'
 import { flowPageXdr, type SharedFlow } from './farm-types.ts'
 import type { PacketBalancer } from './packets.ts'
 
-/** Format number of pages: their first four bytes. */
+/** Format version of a stored page of connections, in its first four bytes. */
 const FORMAT = 2
 /** Interval between checks for connections to share with other balancers, in ms. */
 const SHARE_MS = 100
@@ -21,8 +21,8 @@ const PAGES_AT_ONCE = 8
 /** Pause between batches, in ms, so that packets are processed. */
 const BATCH_PAUSE_MS = 5
 /**
- * Batch size for pages of connections that the next balancer could route by itself. Clients are served even without
- * these.
+ * Pages per batch for connections that the next balancer could route by itself. Their clients are served even if these
+ * pages are missing.
  */
 const PLACED_PAGES_AT_ONCE = 2
 /** Delay between attempts to queue for the lease, in ms. */
@@ -141,7 +141,10 @@ export class HandOver {
     return format === FORMAT ? this.packets.adoptFlows(this.xdr.decode(flowPageXdr, value).flows) : 0
   }
 
-  /** Keeps the store current until the lease ends. @param old - keys of earlier holders, no longer needed once all is written */
+  /**
+   * Writes connection state to the store until the lease ends.
+   * @param old - keys of earlier holders, obsolete once all pages are written
+   */
   private async share(lease: Lease, own: string, old: readonly string[]): Promise<void> {
     const { packets, xdr } = this
     const { store } = lease
@@ -163,7 +166,7 @@ export class HandOver {
         await Promise.all(left.slice(0, PAGES_AT_ONCE).map(key => store.remove(key)))
         left = left.slice(PAGES_AT_ONCE)
       } catch {
-        // The lease detects a store that is unavailable for too long; unwritten pages are written later.
+        // Retry the unwritten pages later. If the store stays unavailable for too long, the lease ends.
       }
       await delay(this.time, SHARE_MS)
     }

@@ -13,7 +13,8 @@ export interface PacketMember {
   /** Whether its connections are lost. */
   readonly isDead: boolean
   /**
-   * It has not answered lately while others have: it gets no new connections, and clients waiting for it may be moved.
+   * Whether this backend has stopped answering while others still answer. It gets no new connections, and its waiting
+   * clients may be moved.
    */
   readonly isDoubted: boolean
 }
@@ -61,7 +62,7 @@ export interface PacketBalancer {
   tend(): void
   /** Returns the pages of connections that changed since the last call. */
   takeChangedPages(): number[]
-  /** The flows of a page that another balancer with the same farm could not place. */
+  /** Returns a page's flows whose backend another balancer with the same farm could not work out by itself. */
   sharedFlows(page: number): readonly SharedFlow[]
   /** Returns a page's open flows that another balancer could route by itself, but does not know about. */
   placedFlows(page: number): readonly SharedFlow[]

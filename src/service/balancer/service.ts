@@ -44,8 +44,8 @@ export class BalancerService {
   private readonly tending = new Timer(() => this.tend())
 
   /**
-   * @param store - a client of the store in `config`; without it, the balancer makes its own
-   * @throws StackError of a farm that cannot be; nothing runs then
+   * @param store - a client of the store in `config`; if omitted, the balancer creates its own
+   * @throws StackError if a farm cannot be created; nothing is left running then
    */
   constructor(
     host: SocketHost,

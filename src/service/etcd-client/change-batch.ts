@@ -15,7 +15,7 @@ export class ChangeBatch {
   /** Whether the last revision may be incomplete. */
   private isCut = false
 
-  /** @param skip - number of changes of the revision `since` that were already reported */
+  /** @param skip - number of changes in revision `since` that were already reported */
   constructor(since: bigint, skip: number) {
     this.since = since
     this.skip = skip

@@ -22,8 +22,8 @@ const WAITING_MAX = 10_000
 /** Delay before retrying a member, in ms. */
 const RETRY_MS = 50
 /**
- * Number of landmark watches to wait for. A lagging watch catches up in the same round as the first landmark, and so
- * before the second.
+ * Number of landmarks to wait for: extra watches on a known key, whose events show that earlier events have arrived. A
+ * lagging watch catches up in the same round as the first landmark, and so before the second.
  */
 const LANDMARKS = 2
 

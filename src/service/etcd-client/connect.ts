@@ -104,7 +104,7 @@ export class EtcdApi implements StoreApi {
     return (await refusalOr(() => this.leases.release(holder))) ?? ''
   }
 
-  /** Revokes a lease whose holder has not finished. */
+  /** Revokes a lease that its holder has not released. */
   async revoke(lease: bigint): Promise<string> {
     return (await refusalOr(() => this.leases.revoke(lease))) ?? ''
   }

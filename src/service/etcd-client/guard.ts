@@ -1,6 +1,6 @@
 /**
- * Makes a resent change take effect only once: the change also writes a marker key, and a copy that finds this key does
- * nothing. The key lasts as long as the client's session, or until the client has its answer.
+ * Makes a resent change take effect only once. The change also writes a marker key, and a duplicate that finds this key
+ * does nothing. The key lasts until the client has its answer or its session ends.
  */
 import { refuseIf, StoreRefusal } from '../../store/protocol/refusal.ts'
 import {
@@ -53,8 +53,9 @@ const read = (key: string): RequestOp => make(requestOp, { requestRange: make(ra
 const isAbsent = (key: string, rangeEnd = ''): Compare => make(compare, { target: CREATE, key, rangeEnd })
 
 /**
+ * Wraps a change in the checks that stop duplicates.
  * @param request - null for a read-only transaction
- * @param isUnsure - the change was sent before, so a late copy must find a marker whatever this attempt does
+ * @param isUnsure - the change was sent before, so write the marker even if nothing changes, to stop a late duplicate
  */
 export function guarded({ txn, holder }: Change, request: Request | null, isUnsure: boolean): TxnRequest {
   const inner = txnRequestOf(txn)
@@ -78,8 +79,8 @@ export function guarded({ txn, holder }: Change, request: Request | null, isUnsu
 }
 
 /**
- * Removes the markers that are no longer needed and records that in the same step: a late copy finds either its marker
- * or that record.
+ * Deletes the markers of answered changes, and in the same step writes a "settled" key. A late duplicate then finds
+ * either its marker or that key.
  */
 function sweep({ session, number, settled }: Request): readonly RequestOp[] {
   if (number % SWEPT_EVERY !== 0) return []
@@ -96,7 +97,7 @@ export interface DoneBefore {
   readonly succeeded: boolean
 }
 
-/** The outcome: the response of the transaction, or the marker of an earlier copy. */
+/** The outcome: the transaction's response, or the marker left by an earlier attempt. */
 export type Guarded =
   | { readonly kind: 'answer'; readonly response: TxnResponse }
   | ({ readonly kind: 'before' } & DoneBefore)

@@ -1,6 +1,6 @@
 /**
- * Leases on etcd, which last whole seconds and have no cookie. The cookie is kept in a key attached to the lease, so
- * that a change can be made conditional on it.
+ * Leases on etcd. An etcd lease lasts whole seconds and has no cookie, so our cookie is kept in a key attached to the
+ * lease. A change can then be made conditional on the cookie.
  */
 import type { Random } from '../../base/prng.ts'
 import { refuseIf, StoreRefusal } from '../../store/protocol/refusal.ts'
@@ -45,7 +45,7 @@ export class EtcdLeases {
     this.random = random
   }
 
-  /** If the response to a grant is lost, that lease expires by itself. @throws StoreRefusal */
+  /** Grants a lease. If etcd's response is lost, the unused lease expires by itself. @throws StoreRefusal */
   async grant({ ttlMs, savepoint }: GrantRequest): Promise<Grant> {
     refuseIf(savepoint, 'etcd-savepoint')
     refuseIf(!(ttlMs >= 1 && ttlMs <= TTL_MS_MAX), 'ttl-range')

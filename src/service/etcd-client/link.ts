@@ -1,6 +1,6 @@
 /**
- * The connection to whichever member of an etcd cluster answers. If a member does not answer, or reports that it
- * cannot, the next one is tried. A caller that resends a change has to ensure that it takes effect only once.
+ * The connection to an etcd cluster. If a member does not answer, or reports that it is unavailable, the next member is
+ * tried. A caller that resends a change must ensure that it takes effect only once.
  */
 import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
@@ -25,10 +25,7 @@ const PATIENCE_MS = 3_000
 const CONNECT_MS = 1_000
 /** Delay between attempts, in ms. */
 const RETRY_MS = 50
-/**
- * Interval in ms at which, while a caller waits for changes, the member is asked whether it is still part of the
- * cluster.
- */
+/** Interval between checks that the member is still part of its cluster, in ms. Applies while watches are open. */
 const LOOK_MS = 2_000
 
 /** The final response from etcd. */
@@ -63,8 +60,9 @@ export class EtcdLink {
   }
 
   /**
-   * @param requestFor - called with whether the request was sent before, and may have taken effect
-   * @throws RpcError no member answered in time; `unknown` if one may have executed it
+   * Retries a request until a member answers.
+   * @param requestFor - builds the request; `isUnsure` is true if an earlier attempt may have taken effect
+   * @throws RpcError if no member answered in time; `unknown` if a member may have executed the request
    */
   async ask<Q, A extends object>(
     method: GrpcMethod<Q, A>,
@@ -134,7 +132,7 @@ export class EtcdLink {
     })
   }
 
-  /** Begins a call that waits for changes, and ends with its connection. */
+  /** Starts a call that waits for changes. The call ends if its connection does. */
   watch<Q, A extends object>(
     client: GrpcClient,
     method: GrpcMethod<Q, A>,

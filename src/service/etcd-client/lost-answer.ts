@@ -1,4 +1,4 @@
-/** Reconstructs from the history the lost response to a change that took effect. */
+/** Rebuilds the lost response of a change that took effect, by reading the history. */
 import { refuseIf } from '../../store/protocol/refusal.ts'
 import { EVERYTHING } from '../../store/protocol/requests.ts'
 import {
@@ -10,7 +10,10 @@ import {
 } from '../../store/protocol/store-types.ts'
 import type { DoneBefore } from './guard.ts'
 
-/** The reads needed for that: one for each operation of the transaction. @throws StoreRefusal `answer-lost` */
+/**
+ * Returns the reads that rebuild a lost response: one per operation of the transaction. @throws StoreRefusal
+ * `answer-lost`
+ */
 export function lostAnswerReads({ txn, revision, succeeded }: DoneBefore): readonly Operation[] {
   const done = succeeded ? txn.success : txn.failure
   const isChange = ({ kind }: Operation): boolean => kind !== OperationKind.RANGE
@@ -43,7 +46,7 @@ function withoutPresent({ revision, ...range }: Range): Partial<Range> {
   return revision === 0n ? range : { ...range, revision }
 }
 
-/** @param found - for {@link lostAnswerReads} */
+/** Builds the lost response. @param found - the results of {@link lostAnswerReads} */
 export function answerFrom({ txn, succeeded }: DoneBefore, found: TxnResult): TxnResult {
   const done = succeeded ? txn.success : txn.failure
   const results = found.results.map((result, i): OperationResult => {

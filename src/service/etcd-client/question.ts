@@ -1,7 +1,7 @@
 /**
  * One query for changes, run as a watch stream. etcd rarely reports by itself that nothing changed up to a revision,
- * and its reply to a progress request may overtake events. So a second watch, on a key with known history, is created
- * at the end: its events are queued after all events of the first.
+ * and its reply to a progress request may overtake events. So the query finally adds a "landmark": a second watch on a
+ * key with known history. The landmark's events are queued after all events of the first watch.
  */
 import type { ChangesTold } from '../../store/protocol/store-types.ts'
 import type { KeyValueMessage } from '../etcd/messages/kv.ts'
@@ -19,13 +19,13 @@ import { ChangeBatch } from './change-batch.ts'
 import type { EtcdLink } from './link.ts'
 import type { EtcdRange } from './reserved.ts'
 
-/** Id of the watch that the question is about. Later watches only show its progress. */
+/** ID of the watch on the queried range. Later watches only show how far this one has got. */
 const MAIN = 1n
 
 /** A query for the changes in a range from a given position on. */
 export interface ChangesRange extends EtcdRange {
   readonly since: bigint
-  /** Number of changes of that revision that were already reported. */
+  /** Number of changes in revision `since` that were already reported. */
   readonly skip: number
 }
 

@@ -21,7 +21,7 @@ const REASONS: Readonly<Record<string, RefusalReason>> = {
 }
 
 const NO_ACCESS: readonly GrpcStatus[] = ['UNAUTHENTICATED', 'PERMISSION_DENIED']
-/** Error text of an overloaded etcd. Only the text distinguishes it from a response that is too long for us. */
+/** Error text of an overloaded etcd. Its status is the same as for an oversized response, so only the text differs. */
 const TOO_BUSY = 'etcdserver: too many requests'
 
 /** Statuses after which a retry may succeed, on this member or another. */

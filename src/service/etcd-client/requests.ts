@@ -94,7 +94,7 @@ export function rangeRequestOf(range: Range): RangeRequest {
   })
 }
 
-/** Whether a response may end early. With filters it may not: the number of keys scanned would be unknown. */
+/** Whether a range is read in pages. Not if it has filters: the number of keys scanned would be unknown. */
 export const isPaged = (range: Range): boolean =>
   range.bytes > 0 &&
   !range.countOnly &&

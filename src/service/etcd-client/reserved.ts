@@ -1,6 +1,6 @@
 /**
- * Putnext's internal keys in an etcd cluster: they sort after all others, and no range shows them. Those that belong to
- * a lease end with it.
+ * Putnext's internal keys in an etcd cluster. They sort after all other keys, and are excluded from every range. Keys
+ * attached to a lease are deleted with it.
  */
 import { refuseIf } from '../../store/protocol/refusal.ts'
 

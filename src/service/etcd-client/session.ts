@@ -1,6 +1,6 @@
 /**
- * Numbers this program's changes, under a lease that lasts while the program runs. When the lease ends, etcd forgets
- * them.
+ * Numbers this program's changes, under a lease that lasts while the program runs. When the lease ends, etcd deletes
+ * its record of those changes.
  */
 
 import type { StoreClient } from '../../store/client/client.ts'

@@ -26,7 +26,7 @@ import { isReadOnly } from '../../store/state/execute.ts'
 import { responseHeader } from '../etcd/messages/kv.ts'
 import { EtcdApi } from './connect.ts'
 
-/** Time in ms after which a client is informed that etcd is unavailable; it may keep retrying as long as it likes. */
+/** Time in ms after which a client gets the answer that etcd is unavailable. The client may keep retrying. */
 const TIMEOUT_MS = 5_000
 /** Most concurrent calls, of all clients and of one. Calls that wait for changes are not counted. */
 const CALLS_MAX = 4_096
@@ -35,7 +35,7 @@ const CLIENT_CALLS_MAX = 1_024
 /** Most bytes in the answer to a read: an RPC message holds 4 MiB. */
 const ANSWER_BYTES_MAX = 3 * 1024 * 1024
 
-/** The name that such a store reports: none of our own members has it. */
+/** The cluster name that an etcd-backed store reports. No member of Putnext's own store has this name. */
 export const ETCD_CLUSTER = 'a cluster of etcd'
 
 const TOO_LONG = 'answer-too-long' satisfies RefusalReason
@@ -183,7 +183,9 @@ class EtcdStoreService implements StoreV1Service {
   openTxns = () => []
 }
 
-/** A client that learns that etcd is unavailable resends its change with the same number, so it takes effect once. */
+/**
+ * Returns `away` if etcd times out. The client then resends its change with the same number, so it takes effect once.
+ */
 async function unlessAway<T>(answer: Promise<T>, away: T): Promise<T> {
   try {
     return await answer

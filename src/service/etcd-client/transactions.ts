@@ -54,7 +54,10 @@ export class Transactions {
     return (await this.read({ compares: [], success: operations, failure: [] })).result
   }
 
-  /** @throws StoreRefusal `conflict` if the revision to compare with was compacted */
+  /**
+   * Rewrites comparisons with past revisions, which etcd lacks.
+   * @throws StoreRefusal `conflict` if the revision to compare with was compacted
+   */
   private async withoutPast(txn: Txn): Promise<Txn> {
     const past = txn.compares.filter(unchanged.isAboutPast)
     if (past.length === 0) return txn

@@ -1,6 +1,6 @@
 /**
- * Emulates the comparison "nothing in this range has changed since a revision", which etcd lacks because it forgets
- * when a key was deleted. Every key that existed then must still exist, and no key may be newer.
+ * Emulates the comparison "nothing in this range has changed since revision R", which etcd lacks because it forgets
+ * when a key was deleted. Every key that existed at R must still exist, and no key may be newer than R.
  */
 import { refuseIf } from '../../store/protocol/refusal.ts'
 import { EVERYTHING } from '../../store/protocol/requests.ts'
@@ -16,7 +16,10 @@ import {
 
 export const isAboutPast = ({ target }: Compare): boolean => target === CompareTarget.COMPARE_CHANGED
 
-/** Reads of the keys that existed then, one for each such comparison. @throws StoreRefusal `etcd-compare` */
+/**
+ * For each comparison with a past revision, reads the keys that existed at that revision. @throws StoreRefusal
+ * `etcd-compare`
+ */
 export const comparedReads = (compares: readonly Compare[]): readonly Operation[] =>
   compares.map(({ key, end, result, number }) => {
     refuseIf(result !== Comparison.LESS || number < 2n, 'etcd-compare')
@@ -24,7 +27,7 @@ export const comparedReads = (compares: readonly Compare[]): readonly Operation[
     return { kind: OperationKind.RANGE, range }
   })
 
-/** @param found - for {@link comparedReads} */
+/** Builds the equivalent etcd comparisons. @param found - the results of {@link comparedReads} */
 export const comparesFrom = (compares: readonly Compare[], found: TxnResult): readonly Compare[] =>
   compares.flatMap((compare, i) => {
     const result = found.results[i]
@@ -33,7 +36,9 @@ export const comparesFrom = (compares: readonly Compare[], found: TxnResult): re
     return [...others, ...values.map(value => ({ ...compare, ...isSame(value) }))]
   })
 
-/** Also holds for a missing key, which counts as 0. A key created since then is newer. */
+/**
+ * Compares that no key is newer than the given revision. A missing key counts as 0 and passes; one created later fails.
+ */
 const isNoNewer = ({ number }: Compare) => ({
   ...{ target: CompareTarget.COMPARE_MOD, result: Comparison.LESS, number },
 })

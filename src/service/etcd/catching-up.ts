@@ -3,7 +3,9 @@ import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import type { LeaseTime } from '../../store/lease/lease.ts'
 
-/** Polling interval, in ms, for changes that no applied command signals: new members, or a reopened store. */
+/**
+ * Polling interval in ms, for changes that are not signalled by an applied command: new members, or a reopened store.
+ */
 const LOOK_MS = 1
 /** Maximum wait, in ms. A member that needs longer is partitioned, or is receiving the whole store. */
 const PATIENCE_MS = 1_000

@@ -30,7 +30,7 @@ export function clusterService(store: EtcdStore): Served[] {
       const before = store.members
       await membersChanged(() => membership().add(place), url)
       const member = store.members.findLast(one => one.peerUrls.includes(url)) ?? null
-      // A node that lost its disk rejoins as a different member at the same address.
+      // Compare IDs, not addresses: a node that lost its disk rejoins as a new member at the same address.
       failIf(
         before.some(({ id }) => id === member?.id),
         'member-exists',
@@ -53,7 +53,7 @@ export function clusterService(store: EtcdStore): Served[] {
     }),
     answers(clusterMethods.promote, ({ id }) => {
       failIf(!memberOf(id).isLearner, 'not-learner')
-      // A learner is promoted automatically once it has caught up with the log.
+      // Always refuse: a learner is promoted automatically once it has caught up, so this one is still behind.
       throw etcdError('learner-behind')
     }),
   ]

@@ -1,6 +1,4 @@
-/**
- * The operations that etcd's interface needs from a store: either a single node's, or a member's of a replicated one.
- */
+/** The operations that the etcd API needs from a store, whether single-node or replicated. */
 
 import type { Awaitable } from '../../rpc/stub-types.ts'
 import { gathering } from '../../store/client/gathered.ts'
@@ -24,7 +22,7 @@ export interface EtcdMember {
 export const urlOf = (address: string, port: number): string =>
   `http://${address.includes(':') ? `[${address}]` : address}:${port}`
 
-/** How the members of a store are changed. All may throw `StoreRefusal`, and resolve when the change is done. */
+/** Changes a store's members. Each method resolves when the change is done, and may throw `StoreRefusal`. */
 export interface EtcdMembership {
   add(place: { readonly address: string; readonly port: number }): Promise<void>
   remove(member: EtcdMember): Promise<void>
@@ -37,7 +35,8 @@ export interface MemberRemoval {
 }
 
 /**
- * All may throw `StoreRefusal`. Asynchronous results reflect the view of all members; the others, this member's view.
+ * The store behind the etcd API. Any method may throw `StoreRefusal`. Asynchronous results reflect the whole cluster's
+ * state; synchronous ones, only this member's.
  */
 export interface EtcdStore {
   readonly cluster: bigint
@@ -52,7 +51,7 @@ export interface EtcdStore {
   readonly removal: MemberRemoval | null
   readonly revision: bigint
   readonly compactedRevision: bigint
-  /** The last command of its log. */
+  /** The last log command that this member has applied. */
   readonly applied: { readonly index: number; readonly term: number }
   /** The store's history; read-only. */
   readonly history: History
@@ -74,7 +73,7 @@ export interface EtcdStore {
   close(): void
 }
 
-/** XORed with a cluster's id to give the id of its only member: clients distinguish the two. */
+/** XORed with the cluster ID to give the only member's ID, since clients need the two IDs to differ. */
 const ONLY_MEMBER = 1n
 
 /** Adapts a single-node store to the etcd API. */
@@ -84,7 +83,7 @@ export class SingleStore implements EtcdStore {
   protected readonly current: () => Store
   private readonly name: string
   private readonly clientUrls: () => readonly string[]
-  /** Changes of one turn share an entry of the log. */
+  /** Applies a change. Changes made in the same event-loop turn share one log entry. */
   private readonly change = gathering(
     change => this.current().change(change).then(replyOf, refusalReply),
     async changes => this.current().changeAll(changes),

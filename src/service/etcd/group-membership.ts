@@ -41,7 +41,7 @@ export class GroupMembership implements EtcdMembership {
 
   async remove({ id, name }: EtcdMember): Promise<void> {
     await this.change(group => group.remove(name))
-    // The removed member never receives the log entry that removes it.
+    // Do not wait if this member removed itself: it never receives the log entry that removes it.
     await this.known((members, self) => id === self || members.every(one => one.id !== id))
   }
 

@@ -1,7 +1,6 @@
 /**
- * A replicated store, as etcd's interface on one of its members sees it. Each member reads and watches its own copy.
- * Requests that only the leader may answer go to it by RPC, and their effect is visible here, too, by the time the
- * client gets the response.
+ * A replicated store, as seen by the etcd API on one member. Each member reads and watches its own copy. Requests that
+ * need the leader are forwarded by RPC; their effect is visible on this member before the client gets the response.
  */
 
 import type { SocketHost } from '../../rpc/index.ts'
@@ -106,7 +105,7 @@ export class GroupStore extends SingleStore {
     return this.led(
       async store => {
         const done = await super.txn(txn)
-        // Clients of the followers may be watching.
+        // Announce the commit now: clients may be watching on the followers.
         store.announceCommit()
         return done
       },
@@ -129,7 +128,7 @@ export class GroupStore extends SingleStore {
     )
   }
 
-  /** One request serves all callers that arrive before it is sent. */
+  /** Asks the leader for the current revision. All callers that arrive before the request is sent share it. */
   private latest(): Promise<bigint> {
     const ask = async (): Promise<bigint> => {
       await this.asked?.catch(() => {})

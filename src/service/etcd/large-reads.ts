@@ -34,7 +34,8 @@ export class LargeReads {
 
   /** @param txn - a read-only transaction @throws StoreRefusal */
   async read(txn: Txn, isSerializable: boolean, context: CallContext): Promise<TxnDone> {
-    // This branch is never taken. So the store reads nothing, but waits as for the read: for the leader's revision, and for locked keys.
+    // A read barrier: the failure branch never runs, so nothing is read. But the store waits as it would for the real
+    // read: for the leader's revision, and for locked keys.
     const barrier = { compares: [], success: [], failure: [{ kind: OperationKind.TXN, txn } as const] }
     if (isSerializable) this.store.read(barrier)
     else await this.store.txn(barrier)

@@ -1,6 +1,6 @@
 /**
- * Forwards requests that this member cannot answer itself to the leader. While there is no leader, callers wait for the
- * next one. A change whose leader died is sent to the next one, and takes effect once.
+ * Forwards to the leader the requests that this member cannot answer. While there is no leader, callers wait for one.
+ * If the leader dies, a pending change is resent to the new leader, and takes effect once.
  */
 import { untilAnswered } from '../../base/delay.ts'
 import { after, milliseconds } from '../../base/time.ts'
@@ -34,7 +34,7 @@ export class LeaderWay {
     this.places = places
   }
 
-  /** @throws StoreRefusal the leader's refusal; GrpcError there was no leader in time */
+  /** @throws StoreRefusal if the leader refuses; GrpcError if no leader was found in time */
   async ask<T>(act: (way: WayToStore) => Promise<T>): Promise<T> {
     failIf(this.waiting.length >= WAITING_MAX, 'too-many-requests')
     if (this.underWay < AT_ONCE) this.underWay++

@@ -1,5 +1,6 @@
 /**
- * Detects that this member was removed from its store. A removed member gets nothing from the leader, so it has to ask.
+ * Detects that this member was removed from its store. The leader sends nothing to a removed member, so the member has
+ * to ask the others.
  */
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -17,7 +18,10 @@ const CHECK_MS = 200
 const ASK_MS = 1_000
 
 export class RemovalCheck {
-  /** False again once the member learns of a leader: the entry that removed it may never have been committed. */
+  /**
+   * Whether this member was removed. Cleared if it sees a leader again, since the removal may never have been
+   * committed.
+   */
   isRemoved = false
   onRemoved: () => void = () => {}
   private readonly host: SocketHost
@@ -38,7 +42,7 @@ export class RemovalCheck {
     timers.arm(this.timer, after(clock.now(), milliseconds(CHECK_MS)))
   }
 
-  /** @returns null unless this member is known to have no leader */
+  /** @returns this member's member list if that shows no leader; otherwise null */
   private withoutLeader(): MembersTold | null {
     try {
       const own = this.members()
@@ -82,8 +86,8 @@ export class RemovalCheck {
   }
 
   /**
-   * Decides from another member's view whether this one was removed. Ignores followers and leaders of earlier terms,
-   * which may not know yet that it was added.
+   * Decides from another member's member list whether this member was removed. Ignores followers, and leaders of
+   * earlier terms: they may not know yet that this member was added.
    */
   private judge({ stage, cluster, term, members }: MembersTold): void {
     const own = this.withoutLeader()

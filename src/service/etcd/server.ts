@@ -41,7 +41,9 @@ export interface EtcdServerOptions {
   readonly reportLimit: LimitReporter
 }
 
-/** Bytes by which a message may exceed the request limit: etcd refuses such requests itself, with its own error. */
+/**
+ * Bytes by which a gRPC message may exceed the request limit, so that the request gets etcd's own "too large" error.
+ */
 const OVERHEAD_BYTES = 512 * 1024
 const CONNECTIONS_MAX = 10_000
 

@@ -1,4 +1,4 @@
-/** Defaults of etcd's interface: the same as etcd's. */
+/** Defaults of the etcd API, the same as in etcd itself. */
 export const ETCD_PORT = 2_379
 export const REQUEST_BYTES_MAX = 1.5 * 1024 * 1024
 /** Most operations in each list of a transaction. */

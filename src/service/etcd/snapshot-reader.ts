@@ -12,7 +12,7 @@ const READ_BYTES = 1024 * 1024
 const REVISION_KEY_BYTES = 17
 
 export class SnapshotReader {
-  /** Revision of its last change. */
+  /** Revision of the last change in the file. */
   readonly revision: bigint = 0n
   private readonly bolt: BoltReader
   /** For each key that exists, the number of its last entry. */

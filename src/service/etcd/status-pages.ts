@@ -27,7 +27,7 @@ const NO_TXN: Txn = { compares: [], success: [], failure: [] }
 
 /** Health checks, under etcd's names. A check fails by throwing. */
 const CHECKS = {
-  // A store that finds corruption on disk repairs it or closes, and raises no alarm.
+  // Only check that a read works: on corruption, the store repairs it or closes, and raises no alarm.
   data_corruption: (store: EtcdStore) => store.read(NO_TXN),
   serializable_read: (store: EtcdStore) => store.read(NO_TXN),
   linearizable_read: (store: EtcdStore) => {

@@ -19,7 +19,7 @@ export function* storedRevisions(history: History, revision: bigint): Steps<Bolt
   const budget = new Budget()
   const release = history.hold()
   try {
-    // Compaction loses the order within a revision, so its remaining entries are in key order.
+    // Compaction loses the order of changes within a revision, so the surviving entries are written in key order.
     const old: KeyValue[] = []
     for (const value of history.values(compacted, compacted)) {
       if (value.modRevision < compacted) old.push(value)

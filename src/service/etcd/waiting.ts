@@ -26,7 +26,7 @@ export interface QueuePosition {
   /** Revision at which the key joined the queue. */
   readonly revision: bigint
   readonly lease: bigint
-  /** Revision of the store when the key got this place. */
+  /** The store's revision when the key reached the head of the queue. */
   readonly header: bigint
 }
 

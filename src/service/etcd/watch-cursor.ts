@@ -1,6 +1,8 @@
 /**
- * One watch: a position in the history. While its client keeps up, changes are sent as they happen. Otherwise they wait in the history, not here.
- * The changes of one revision are never split over answers, except into fragments: a client that reconnects goes on with the next revision.
+ * One watch: a position in the history. While the client keeps up, changes are sent as they happen; otherwise they are
+ * read from the history later.
+ * A revision's changes are never split across responses, except as fragments, because a client that reconnects resumes
+ * at the next revision.
  */
 import type { Budget, Steps } from '../../base/steps.ts'
 import { refuseCompacted, StoreRefusal } from '../../store/protocol/refusal.ts'
@@ -15,7 +17,7 @@ import { FILTER_DELETE, FILTER_PUT, type WatchCreateRequest, type WatchResponse 
 
 export interface WatchListener {
   readonly send: (answer: Partial<WatchResponse>) => void
-  /** The client has not read what was sent before. */
+  /** Whether the client has yet to read earlier responses. */
   readonly isBehind: () => boolean
   /** This watch needs a call of `catchUp`. */
   readonly onLate: () => void
@@ -26,7 +28,9 @@ export interface WatchListener {
   readonly onEnd: (error: unknown) => void
 }
 
-/** Target size of a response from the history, in bytes. It ends with the revision that exceeds this size. */
+/**
+ * Target size of a response built from the history, in bytes. The revision that crosses this size is the last included.
+ */
 const ANSWER_BYTES = 256 * 1024
 
 /** The events of one answer, in fragments if the watch allows them. */
@@ -81,7 +85,7 @@ export class WatchCursor {
       ...{ key, end },
       onChanges: (revision, changes) => this.changed(revision, changes),
       onBehind: revision => this.fallBehind(revision),
-      // The client then reopens the watch from its current position.
+      // Report `leader-changed`, which makes the client reopen the watch from its current position.
       onEnd: () => this.listener.onEnd(etcdError('leader-changed')),
     })
     this.isLive = this.next > this.store.revision
@@ -94,8 +98,8 @@ export class WatchCursor {
   }
 
   /**
-   * Whether the client may be notified that it has all changes up to the store's revision. Not if the watch begins
-   * further in the future: a client that reconnects resumes after the last revision it received.
+   * Whether a progress notification for the store's revision may be sent. False if the watch starts at a later
+   * revision: a client that reconnects resumes after the last revision it received, and would start too early.
    */
   get isCurrent(): boolean {
     return this.isLive && this.next <= this.store.revision + 1n

@@ -69,7 +69,7 @@ class WatchCall {
     this.catchUpLater()
   }
 
-  /** The answer says that every watch of the call has been sent all changes up to its revision. */
+  /** Answers progress requests, but only once every watch of this call has been sent all changes up to the revision. */
   private answerProgress(): void {
     if (this.progressRequests === 0 || this.late.size > 0 || this.exchange.isBehind) return
     try {

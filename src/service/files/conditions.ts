@@ -6,7 +6,7 @@ import { readHttpDate } from './http-date.ts'
 export interface Validators {
   /** A strong entity tag, with its quotes. */
   readonly etag: string
-  /** Milliseconds since 1970, cut to whole seconds; never later than {@link dateMs}. */
+  /** Milliseconds since 1970, truncated to whole seconds; never later than {@link dateMs}. */
   readonly lastModifiedMs: number
   /** Time of the response, as in its `Date` header. */
   readonly dateMs: number

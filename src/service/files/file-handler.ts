@@ -58,7 +58,7 @@ export class FileHandler {
 
   private async route(request: IncomingMessage, response: ServerResponse): Promise<void> {
     response.setHeader('x-content-type-options', 'nosniff')
-    // An unread body would block the next request on the connection.
+    // Discard the request body: unread, it would block the next request on the connection.
     request.resume()
     // RFC 9112 §3.2: an HTTP/1.1 request must have a Host header.
     if (request.httpVersion === '1.1' && request.headers.host === undefined)
@@ -85,7 +85,7 @@ export class FileHandler {
   ): Promise<void> {
     const { names } = path
     try {
-      // RFC 3986 §5.2.4: links on the page are relative to the last slash.
+      // Redirect to add the trailing slash: links on the page are relative to the last slash (RFC 3986 §5.2.4).
       if (!path.directory) return refuse(request, response, 301, { location: directoryLocation(names) })
       const index = await this.served.open([...names, INDEX])
       if (index.kind === 'file') return await sendFile(request, response, INDEX, index)

@@ -52,7 +52,7 @@ export function createFileServer(options: FileServerOptions): Server {
     headersTimeout: HEADERS_TIMEOUT_MS,
     requestTimeout: HEADERS_TIMEOUT_MS,
     keepAliveTimeout: KEEP_ALIVE_MS,
-    // The handler rejects a missing Host itself, so that the response waits its turn.
+    // The handler rejects a missing Host itself, so that pipelined responses stay in order.
     requireHostHeader: false,
   })
   server.timeout = STALLED_MS

@@ -8,7 +8,7 @@ import { realDirectory } from './served-directory.ts'
 
 /** Most connections at once. Further ones get "503 Service Unavailable". */
 const CONNECTIONS_MAX = 1_024
-/** Most connections that are being sent that refusal; further ones are reset. */
+/** Maximum connections that are being sent a 503 at once; further ones are reset. */
 const REFUSALS_MAX = 64
 
 export interface FileService {
@@ -41,7 +41,7 @@ export async function startFileService(
   const server = createFileServer(served)
   const place: ListenOptions = { port, ...(address === undefined ? {} : { address }) }
   const listener = await network.listenStreams(place)
-  // As node:http does when it listens itself: this starts its checks for connections that send nothing.
+  // Emit 'listening' as node:http itself would: this starts its checks for connections that send nothing.
   server.emit('listening')
   const open = new Set<StreamSocket>()
   const refusals = new Set<StreamSocket>()

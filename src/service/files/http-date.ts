@@ -34,7 +34,7 @@ export function readHttpDate(text: string, nowMs: number): number | null {
   return null
 }
 
-/** Two digits that would be more than 50 years ahead mean the last century. */
+/** Expands a two-digit year. One that would be more than 50 years ahead belongs to the previous century. */
 function fullYear(digits: string, nowMs: number): number {
   if (digits.length === 4) return Number(digits)
   const now = new Date(nowMs).getUTCFullYear()

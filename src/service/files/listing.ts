@@ -11,7 +11,7 @@ interface ListingEntry {
   readonly modifiedMs: number
 }
 
-/** A directory with more entries than this is shown in part, and says so. */
+/** Maximum entries in a listing. A longer listing is truncated, with a notice. */
 const LISTING_ENTRIES_MAX = 5_000
 
 /** Lists the entries of a directory: directories first, then by name. */

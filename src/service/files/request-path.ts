@@ -50,7 +50,7 @@ function decode(part: string): string | null {
   }
 }
 
-/** The path of a directory for a `Location` header: never two slashes in front, which would name another host. */
+/** Returns a directory's path for a `Location` header. It never starts with `//`, which would name another host. */
 export function directoryLocation(names: readonly string[]): string {
   return names.length === 0 ? '/' : `/${names.map(encodeURIComponent).join('/')}/`
 }

@@ -89,7 +89,7 @@ class Turns {
 
   /** @param isLate - the next request has begun but has stalled */
   refuse(status: string, isLate: boolean): void {
-    // The delay may be ours, because we have stopped reading.
+    // Ignore a timeout while requests are queued: we may have caused it by pausing reading.
     if (isLate && this.waiting.length > 0) return
     this.refusal = status
     if (this.waiting.length === 0) endWithStatus(this.socket, status)

@@ -1,6 +1,6 @@
 /**
- * Opens paths below one directory and nowhere else. The real location is checked after opening, so that neither a
- * symbolic link nor a name that changes between two checks can escape.
+ * Opens paths below one directory only. The real location is checked after opening, so neither a symbolic link nor a
+ * concurrent rename can lead outside.
  */
 import { constants, type Dir, realpathSync, type Stats, statSync } from 'node:fs'
 import { type FileHandle, open, opendir, readlink, realpath, stat } from 'node:fs/promises'
@@ -30,14 +30,19 @@ export class ServedDirectory {
   private readonly policy: SymlinkPolicy
   private readonly hidden: boolean
 
-  /** @param hidden - whether a link may lead to a name that is hidden by convention @throws StackError `ERR_NOT_FOUND` there is no such directory; `ERR_ACCESS` it cannot be read */
+  /**
+   * @param hidden - whether a symbolic link may lead to a hidden name
+   * @throws StackError `ERR_NOT_FOUND` if there is no such directory; `ERR_ACCESS` if it cannot be read
+   */
   constructor(directory: string, policy: SymlinkPolicy = 'inside', hidden = false) {
     this.policy = policy
     this.hidden = hidden
     this.root = realDirectory(directory)
   }
 
-  /** Opens a path; the caller closes what it gets. Never throws. @param names - decoded, without `..` */
+  /**
+   * Opens a path. The caller must close the result. Never throws. @param names - decoded path segments, without `..`
+   */
   async open(names: readonly string[]): Promise<OpenResult> {
     const path = join(this.root, ...names)
     try {

@@ -1,4 +1,4 @@
-/** The answers of one call, in order. Small ones are written at once, large ones in steps between turns. */
+/** Sends one call's responses in order. Small ones are written at once, large ones over several event-loop turns. */
 import type { Pacer, Steps } from '../../base/steps.ts'
 import type { MessageType } from '../protobuf/fields.ts'
 import { isLarge } from '../protobuf/in-steps.ts'

@@ -77,7 +77,7 @@ export class GrpcClientCall<Q, A extends object> {
   private end(error: GrpcError | null): void {
     if (this.isOver) return
     this.isOver = true
-    // A stream that stayed half open would count against the server's limit for ever.
+    // Reset a half-open stream, or it would count against the server's stream limit forever.
     if (!this.stream.ended || !this.stream.peerEnded) this.stream.reset('CANCEL')
     this.program.onEnd(error)
   }

@@ -31,7 +31,7 @@ export class GrpcClient {
   private readonly headers = new Map<string, Buffer>()
   /** Why the client has ended; null while it is usable. */
   ended: string | null = null
-  /** Called once when it has ended, after the open calls have been notified. */
+  /** Called once when the client has ended, after its open calls have been notified. */
   onEnd: ((reason: string) => void) | null = null
 
   private constructor(

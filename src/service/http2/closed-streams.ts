@@ -8,12 +8,15 @@ const RESETS_MAX = 1_024
 /** Maximum remembered ranges of IDs that the peer skipped. IDs in older ranges count as ended normally. */
 const GAPS_MAX = 16
 
-/** `reset`: by us, which the peer may not know yet. `skipped`: never opened. `ended`: the peer ended or reset it. */
+/**
+ * How a stream was closed. `reset`: we reset it, and the peer may not know yet. `skipped`: it was never opened.
+ * `ended`: the peer ended or reset it.
+ */
 export type Closure = 'reset' | 'skipped' | 'ended'
 
 export class ClosedStreams {
   private readonly resets = new Set<number>()
-  /** Highest id that was dropped from `resets`. Every stream up to it may be one that we reset. */
+  /** Highest ID evicted from `resets`. Any stream up to this ID may have been reset by us. */
   private forgottenId = 0
   private readonly gaps: (readonly [below: number, above: number])[] = []
 

@@ -34,8 +34,8 @@ const CONNECTION_WINDOW_BYTES = 8 * 1024 * 1024
 /** Largest header list, in bytes. */
 const HEADER_BYTES_MAX = 16_384
 /**
- * Stream IDs cannot be reused (§5.1.1). A client reconnects at `CLIENT_RENEWAL_ID`; a server asks it to at
- * `SERVER_RENEWAL_ID`.
+ * Stream IDs cannot be reused (§5.1.1). Our client reconnects at `CLIENT_RENEWAL_ID`. Our server asks a client to
+ * reconnect at `SERVER_RENEWAL_ID`.
  */
 const CLIENT_RENEWAL_ID = 0x7000_0000
 const SERVER_RENEWAL_ID = 0x7f00_0000
@@ -65,7 +65,7 @@ export class Http2Connection implements StreamCarrier {
   private nextId = 1
   /** The header block still being received. */
   private block: HeaderBlock | null = null
-  /** Why no new streams are opened; null while they are. */
+  /** The reason why new streams may not be opened; null if they may. */
   private draining: string | null = null
   isOver = false
 
@@ -278,7 +278,7 @@ export class Http2Connection implements StreamCarrier {
     this.block = block.isComplete ? null : block
     if (!block.isComplete) return
     const { stream: id, endsStream } = block
-    // Decode first: even a block that is refused changes the table.
+    // Decode first: even a refused header block updates the HPACK dynamic table.
     const fields = this.headers.decode(block.bytes)
     const isNew = !this.isClient && id > this.lastPeerId
     const stream = isNew ? this.accept(id) : this.streams.get(id)
@@ -320,7 +320,10 @@ export class Http2Connection implements StreamCarrier {
     return stream.countContent(0, isEnd)
   }
 
-  /** §5.4.2: a stream error. It counts like a reset by the peer, which could otherwise provoke any number of ours. */
+  /**
+   * Resets a stream for a stream error (§5.4.2). This counts against the flood limit like a reset by the peer;
+   * otherwise a peer could provoke unlimited resets.
+   */
   private refuse(stream: Http2Stream, reason: Http2ErrorName): void {
     this.flood.countFrame()
     this.reset(stream, reason)
@@ -345,8 +348,8 @@ export class Http2Connection implements StreamCarrier {
       else if (name === h2.SETTINGS_HEADER_TABLE_SIZE) this.sender.limitTable(value)
       else if (name === h2.SETTINGS_MAX_CONCURRENT_STREAMS) this.peerStreamsMax = Math.min(value, STREAMS_MAX)
       else if (name === h2.SETTINGS_INITIAL_WINDOW_SIZE) streamWindow = value
-    // §6.5.3: send the ACK first. The peer applies its settings on reading it, so data for the new window must follow
-    // it.
+    // §6.5.3: send the ACK before any data that uses the new window. The peer applies its settings only on reading the
+    // ACK.
     this.output.frame(h2.SETTINGS, h2.ACK, 0, payload.subarray(0, 0))
     if (streamWindow !== this.streamWindow) this.changeWindows(streamWindow)
   }

@@ -4,7 +4,7 @@
  */
 import { faultIf } from './protocol.ts'
 
-/** Frames without a request or data that may arrive in one period while we send no message. */
+/** Maximum frames without a request or data that may arrive in one period during which we send no message. */
 const FRAMES_MAX = 10_000
 const PERIOD_MS = 10_000
 /** PINGs that may arrive while the peer reads none of our answers. */
@@ -15,7 +15,7 @@ export class FloodLimit {
   private pingsLeft = PINGS_MAX
   private periodStartMs = 0
 
-  /** @param streams - number of open streams; each may be cancelled in addition to the limit */
+  /** Resets the frame allowance. @param streams - number of open streams; each adds one frame, for its cancellation */
   renew(streams: number): void {
     this.framesLeft = FRAMES_MAX + streams
   }

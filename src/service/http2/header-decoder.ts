@@ -15,7 +15,7 @@ export class HeaderDecoder {
   private block: Buffer = Buffer.alloc(0)
   private at = 0
 
-  /** @param maxBytes - maximum size of a header list, counted as the table counts it */
+  /** @param maxBytes - maximum size of a header list, counted like dynamic table entries (including their overhead) */
   constructor(maxBytes: number) {
     this.maxBytes = maxBytes
   }

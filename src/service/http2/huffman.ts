@@ -16,7 +16,7 @@ const BITS_MAX = 30
 
 /** All symbols, sorted by code length and then by value. */
 const SYMBOLS = Array.from(LENGTHS, (_, symbol) => symbol).sort((a, b) => bitsOf(a) - bitsOf(b) || a - b)
-/** For each length: its first code, how many codes it has, and where their bytes stand in {@link SYMBOLS}. */
+/** For each code length: its first code, the number of codes, and the offset of their symbols in {@link SYMBOLS}. */
 const FIRST = new Int32Array(BITS_MAX + 1)
 const COUNT = new Int32Array(BITS_MAX + 1)
 const PLACE = new Int32Array(BITS_MAX + 1)

@@ -26,7 +26,7 @@ export class Sender {
   private window = FIRST_WINDOW_BYTES
   /** Streams with data that is blocked by something other than their own window. */
   private readonly ready = new Set<Http2Stream>()
-  /** Our dynamic table at the peer. `shrinking`: the next block of headers must announce its new size. */
+  /** State of our HPACK dynamic table at the peer. `shrinking`: the next header block must announce the new size. */
   private table: 'default' | 'shrinking' | 'empty' = 'default'
   private isPumping = false
   private readonly onDrained: (stream: Http2Stream) => void
@@ -40,7 +40,10 @@ export class Sender {
     return this.ready.size > 0
   }
 
-  /** RFC 7541 §4.2: a smaller limit must be confirmed, even for an unused table. Size 0 fits every later limit, too. */
+  /**
+   * Handles the peer's table size limit. RFC 7541 §4.2: a smaller limit must be confirmed, even for an unused table. We
+   * confirm with size 0, which also satisfies any later limit.
+   */
   limitTable(bytes: number): void {
     if (bytes < TABLE_BYTES && this.table === 'default') this.table = 'shrinking'
   }
@@ -79,7 +82,7 @@ export class Sender {
   }
 
   pump(): void {
-    // Not reentrant: a stream that is notified that it may continue sends at once.
+    // Guard against reentry: a stream that is notified that it may continue can call back here at once.
     if (this.isPumping) return
     this.isPumping = true
     for (let goesOn = true; goesOn; ) {

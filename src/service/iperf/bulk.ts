@@ -16,7 +16,7 @@ export interface SenderFigures {
   readonly rttUs: number
 }
 
-/** One connection; callbacks are called by the stack, never from within a call. */
+/** One connection. Callbacks are called by the stack, never synchronously from a method of this interface. */
 export interface BulkConnection {
   readonly local: EndName
   readonly remote: EndName

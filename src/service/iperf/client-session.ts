@@ -22,7 +22,9 @@ import type { SessionHost } from './server-session.ts'
 
 /** The additional operations that the client needs from its host. */
 export interface ClientHost extends SessionHost {
-  /** Connect all connections of the test; each begins with the cookie. Then {@link IperfClientSession.connected}. */
+  /**
+   * Opens all connections of the test and sends the cookie on each, then calls {@link IperfClientSession.connected}.
+   */
   openStreams(): void
 }
 

@@ -61,12 +61,12 @@ export class DatagramConnection implements BulkConnection {
 
   private receive(head: Uint8Array, size: number): void {
     if (this.hello !== null) {
-      // Data may overtake the reply to the hello, and confirms it just as well.
+      // Any datagram confirms the hello: data may overtake the reply to it.
       this.hello()
       this.hello = null
       this.onConnect?.()
     }
-    // A hello that was sent twice gets two replies.
+    // Ignore a second reply, which arrives if the hello was sent twice.
     if (this.isClient && size === HELLO_BYTES) return
     const answer = answerTo(head, size)
     if (answer !== null) return void this.flow.send(answer, HELLO_BYTES)

@@ -15,9 +15,9 @@ const NARROW_BYTES = 12
 const WORD = 2 ** 32
 
 /**
- * The client's first datagram on a stream, and the server's reply. Each is a number in the sender's byte order, and has
- * these bytes for a reader of the same order. Before iperf3 3.12 they were 123456789 and 987654321, and neither side
- * checked them.
+ * The client's first datagram on a stream (the hello), and the server's reply. Each is a number in the sender's byte
+ * order, so the bytes may arrive reversed. Before iperf3 3.12 the numbers were 123456789 and 987654321, and neither
+ * side checked them.
  */
 const HELLO = [0x39, 0x38, 0x37, 0x36]
 const ANSWER = [0x36, 0x37, 0x38, 0x39]

@@ -21,7 +21,7 @@ export interface IntervalStream extends LineStream {
 
 export interface IntervalLine {
   readonly kind: 'interval'
-  /** Seconds since measuring began. Earlier intervals are `omitted`, and count from the first byte. */
+  /** Seconds since measuring began. For an `omitted` (warm-up) interval, seconds since the first byte. */
   readonly start: number
   readonly end: number
   readonly omitted: boolean

@@ -4,7 +4,7 @@ import { DATAGRAM_HEADER_BYTES } from './datagram-header.ts'
 
 type Direction = 'forward' | 'reverse' | 'both'
 
-/** One test. `seconds` or `bytes` or `blocks` ends it; the other two are 0. */
+/** One test. Exactly one of `seconds`, `bytes` and `blocks` sets its length; the other two are 0. */
 export interface TestParameters {
   readonly protocol: 'tcp' | 'udp'
   /** `forward`: the client sends. */
@@ -45,7 +45,7 @@ export const UDP_BITS_PER_SECOND = 1024 * 1024
 export const DATAGRAM_BYTES_MAX = 65_507
 
 /**
- * Gives datagrams the size of the control connection's segments, as iperf3 does, unless the user has chosen one.
+ * Sets the datagram size to the control connection's segment size, as iperf3 does, unless the user chose a size.
  * @param segmentBytes - null if unknown
  */
 export function fitToPath(parameters: TestParameters, segmentBytes: number | null): TestParameters {
@@ -127,9 +127,7 @@ export function readParameters(value: unknown): ReadParameters {
   }
 }
 
-/**
- * The parameters as a client sends them: the keys of iperf3 3.12 in its order; as there, default values are omitted.
- */
+/** Returns the parameters as a client sends them. As in iperf3 3.12: the same keys and order, with defaults omitted. */
 export function wireParameters(parameters: TestParameters): Record<string, unknown> {
   const { protocol, direction, bitsPerSecond, noDelay, maxSegment, windowBytes, wideCounters } = parameters
   return {

@@ -18,9 +18,9 @@ export const CLIENT_TERMINATE = 12
 export const EXCHANGE_RESULTS = 13
 export const DISPLAY_RESULTS = 14
 export const IPERF_DONE = 16
-/** A signed byte: the server has a test running. */
+/** State byte (signed): the server refuses the client because a test is running. */
 export const ACCESS_DENIED = 0xff
-/** A signed byte; two error numbers of four bytes follow: iperf's and the system's. */
+/** State byte (signed): the server failed. Two 4-byte error numbers follow: iperf's and the system's. */
 export const SERVER_ERROR = 0xfe
 export const SERVER_ERROR_BYTES = 8
 
@@ -67,7 +67,7 @@ export function streamNumber(index: number): number {
   return index === 0 ? 1 : index + 2
 }
 
-/** Buffers a control connection's input, and returns it as the items expected next. */
+/** Buffers a control connection's input, from which the caller takes states, JSON documents or raw bytes. */
 export class ControlIntake {
   private waiting = new Uint8Array(0)
 

@@ -30,7 +30,7 @@ export function endLine(streams: readonly LineStream[], own: SideResults, remote
 /** @returns null for a stream without datagrams */
 function datagramsOf(sender: StreamResult, receiver: StreamResult): DatagramFigures | null {
   if (sender.packets === 0 && receiver.packets === 0) return null
-  // The receiver's count misses packets that were lost after the last one that arrived.
+  // Use the sender's count: the receiver cannot count packets lost after the last one that arrived.
   return { packets: sender.packets, lost: receiver.errors, outOfOrder: 0, jitterMs: receiver.jitter * 1_000 }
 }
 

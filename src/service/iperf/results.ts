@@ -17,7 +17,7 @@ export interface StreamResult {
 export interface SideResults {
   /** CPU usage, in percent of one processor. */
   readonly cpu: { readonly total: number; readonly user: number; readonly system: number }
-  /** Whether this side sends and knows of retransmissions. */
+  /** Whether this side sends and can report retransmission counts. */
   readonly tellsRetransmits: boolean
   readonly congestion: string
   readonly streams: readonly StreamResult[]
@@ -78,7 +78,7 @@ export function wireResults(results: SideResults): Record<string, unknown> {
     cpu_util_total: cpu.total,
     cpu_util_user: cpu.user,
     cpu_util_system: cpu.system,
-    // iperf3 treats -1 as true, and would print the unknown count as 4294967295.
+    // Send 0 or 1, never -1: iperf3 treats -1 as true, and would print the unknown count as 4294967295.
     sender_has_retransmits: Number(tellsRetransmits),
     congestion_used: congestion,
     streams: streams.map(stream => ({

@@ -24,7 +24,7 @@ import { Traffic, type TrafficStream } from './traffic.ts'
 const GREETING_MAX = 256
 /** Timeout for each of a client's steps in a test. */
 const STEP = seconds(15)
-/** How long a test may be idle after its time is up, or at any point if it is measured in bytes. */
+/** Maximum idle time once a test's duration is over. For a test limited by bytes, it applies throughout. */
 const GRACE = seconds(30)
 const STALL = seconds(120)
 const WATCH_EVERY = seconds(1)
@@ -206,7 +206,7 @@ class ServedTest implements SessionHost {
     this.link.send(bytes)
   }
 
-  /** A UDP test needs its port before the client is asked to continue. */
+  /** Opens the UDP port for a UDP test. The port must be open before the client is asked to continue. */
   prepare(parameters: TestParameters): Promise<string | null> | null {
     if (parameters.protocol === 'tcp') return null
     const { network, port, address } = this.options
@@ -225,7 +225,7 @@ class ServedTest implements SessionHost {
     const plan = this.session.joinDatagrams()
     if (plan === null) return false
     this.streams.push({ ...plan, connection: new DatagramConnection(flow, this.time, wide) })
-    // Reply to the stream's first datagram before the test begins.
+    // Defer, so that the stream's first datagram is answered before the test begins.
     this.time.after(milliseconds(0), () => this.session.joined())
     return true
   }

@@ -84,7 +84,7 @@ class TcpBulk implements BulkConnection {
   sendShared(size: number): boolean {
     if (this.connection.closeReason !== null) return false
     const mp = this.network.shared().share(size)
-    // The view limit is reached. Acknowledgments will free views and make room.
+    // Too many messages share blocks. Acknowledgments will free some and make room.
     if (mp === null) return false
     if (this.connection.putmsg(mp)) return true
     freemsg(mp)

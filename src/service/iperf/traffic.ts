@@ -190,7 +190,7 @@ export class Traffic {
 
   // ---- time
 
-  /** Returns when the omitted period ends, or else the test (only the client ends that). Null for never. */
+  /** Returns when the current phase ends: the warm-up, or else the test. Null if this side has no time limit. */
   private partEnd(): Instant | null {
     const { parameters, onUsedUp } = this.options
     if (this.omitting) return after(this.beganAt, seconds(parameters.omitSeconds))
@@ -323,7 +323,8 @@ export class Traffic {
     this.pacer?.()
     for (const { connection, sending } of this.flows) {
       connection.onWritable = null
-      // iperf3's client blocks in its last read until it gets a whole block or EOF.
+      // The server closes its sending streams: iperf3's client blocks in its last read until it gets a whole block or
+      // EOF.
       if (!sending || this.options.onUsedUp !== null) continue
       connection.onClosed = null
       connection.close()

@@ -90,7 +90,7 @@ class UdpFlow implements DatagramFlow {
   }
 }
 
-/** A router has reported the path MTU: that datagram is lost, and IP fragments the next ones. */
+/** Whether a router reported a smaller path MTU. That datagram is lost, and IP fragments the next ones. */
 const isNarrowPath = ({ error, refusedHere }: UdpError): boolean =>
   error.code === 'ERR_FRAGMENT_NEEDED' && !refusedHere
 

@@ -1,4 +1,4 @@
-/** Validates the order for a job. */
+/** Validates a job's order: its command, files and resource requests. */
 import { StackError } from '../../base/errors.ts'
 import { type Order, TASKS } from './jobs-types.ts'
 import { RETRIES_MAX, TIMEOUT_MS_MAX } from './limits.ts'

@@ -74,7 +74,7 @@ const OPTIONS = [
 /** A piece of a job's output. */
 export interface Printed {
   readonly task: number
-  /** Number of the start that printed it: larger for a later one. */
+  /** Identifies the start (run) of the task that printed this piece. Later starts have larger numbers. */
   readonly number: bigint
   readonly stream: 'stdout' | 'stderr'
   readonly bytes: Uint8Array
@@ -301,7 +301,7 @@ export class Jobs {
       else if (isAnew) offset = 0
       const isLast = piece.isEnd || (!follow && bytes.length === 0)
       if (!isLast) ask()
-      // A program waits for a follower only as long as the follower keeps polling.
+      // Keep polling while `onOutput` is slow: the job's program pauses for this reader only as long as it polls.
       const asking = follow && !isLast ? setInterval(ask, SLOW_READER_MS) : undefined
       try {
         if (isAnew && before.number !== 0n) await this.restBefore(id, before, number, onOutput)

@@ -11,7 +11,7 @@ import { FILE_BYTES_MAX, FILE_IDLE_MS } from './limits.ts'
 
 const hex = (hash: Hash): string => Buffer.from(hash).toString('hex')
 const PART = '.part'
-/** Most bytes taken from a file on this machine in one call, and in one read. */
+/** Maximum bytes copied from a local file in one call, and in one read. */
 const FOUND_BYTES = 64 * 1024 * 1024
 const FOUND_PIECE_BYTES = 2 * 1024 * 1024
 

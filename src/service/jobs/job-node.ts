@@ -1,7 +1,7 @@
 /**
- * One node's part in the jobs of its cluster: it runs the tasks assigned to it, and reports how they ended. One of the
- * nodes also assigns the tasks. All of them work on the state in the store, and a change succeeds only if no other node
- * made one first.
+ * One node's part in its cluster's jobs: runs the tasks assigned to it, and reports how they ended. One node also
+ * assigns the tasks. All nodes share the state in the store, where a change succeeds only if no other node changed that
+ * state first.
  */
 import { delay, untilAnswered } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
@@ -31,7 +31,7 @@ export interface Launch {
   /** Start number; larger for each start. */
   readonly number: bigint
   readonly order: Order
-  /** A client reads its output from the beginning. */
+  /** Whether a client reads the job's output from the beginning. */
   readonly isFollowed: boolean
   /** The nodes of all tasks, in task order, at the time this one started. */
   readonly nodes: readonly string[]
@@ -43,9 +43,7 @@ export interface Leash {
   readonly stop: AbortSignal
   /** When aborted, the program is killed immediately. */
   readonly kill: AbortSignal
-  /**
-   * Time it may still run unless extended, in ms. No part of it runs beyond that, even if this process stalls or dies.
-   */
+  /** Time that the program may still run unless extended, in ms. Enforced even if this process stalls or dies. */
   readonly remainingMs: () => number
 }
 
@@ -91,7 +89,7 @@ export class JobNode {
   private readonly tick = new Timer(() => this.onTick())
   private readonly offering: Again
   private readonly deciding: Again
-  /** The incarnation whose offer is in the store. */
+  /** The member incarnation (one joining of the cluster) whose offer of resources is in the store. */
   private offered: bigint | null = null
   /** Store revision of the last decision. */
   private decidedAt = 0n
@@ -119,7 +117,7 @@ export class JobNode {
     return this.mirror.isKnown
   }
 
-  /** The view may have changed, which does not show up as a change of the jobs. */
+  /** Checks periodically, because a change in cluster membership does not show up as a change of the jobs. */
   private onTick(): void {
     const { clock, timers } = this.options.time
     timers.arm(this.tick, after(clock.now(), milliseconds(TICK_MS)))
@@ -159,7 +157,7 @@ export class JobNode {
     const addresses = nodes.map(node => this.board.offers.get(node)?.address ?? '')
     const launch = { id, task, number, order: job.order, isFollowed: job.isFollowed, nodes, addresses }
     const { member, runner } = this.options
-    // A node that is no longer a member has nothing to report: others have the task now.
+    // If this node loses its membership, it reports nothing: another node has the task by then.
     void member
       .act(`job ${key}`, async act => {
         const kill = AbortSignal.any([act.signal, run.kill.signal])
@@ -221,7 +219,7 @@ export class JobNode {
   private async decide(): Promise<void> {
     const { member } = this.options
     const { view } = member
-    // Wait until the board shows the previous decision.
+    // Wait until the local mirror shows the previous decision.
     if (view === null || this.board.revision < this.decidedAt || this.isClosing) return
     const { jobs, offers, revision } = this.board
     const changes = plan({ jobs, offers, members: view.members, revision }, this.nowMs).slice(0, CHANGES_MAX)
@@ -235,7 +233,10 @@ export class JobNode {
     }
   }
 
-  /** Succeeds only if the job has not changed since, and its former nodes are gone. */
+  /**
+   * Builds a store operation that succeeds only if the job is unchanged since it was read, and its former nodes are
+   * gone.
+   */
   private operationOf({ id, job, gone }: JobChange): Operation {
     const key = this.board.jobKey(id)
     const { here } = clusterKeys(this.options.cluster)
@@ -326,7 +327,7 @@ export class JobNode {
         const job = this.board.jobs.get(id)
         return job !== undefined && holds(job, task, number)
       })
-    // Without the store nothing can be reported, and the membership expires.
+    // Wait until the tasks are reported. If the store is unreachable, the wait ends when the membership expires.
     while (member.incarnation !== null && isBusy()) await delay(time, TICK_MS / 10)
     this.mirror.end()
   }

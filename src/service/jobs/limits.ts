@@ -13,12 +13,12 @@ export const STARTS_LOST_MAX = 5
 
 /** Most retries of a job. */
 export const RETRIES_MAX = 1_000
-/** 30 days. */
+/** Upper limit of a job's timeout: 30 days. */
 export const TIMEOUT_MS_MAX = 30 * 24 * 3_600_000
 /** Time between asking a program to stop and killing it, in ms. */
 export const GRACE_MS = 5_000
 
-/** The latest part of each output is kept, in at most `SEGMENTS_MAX` files of this size in bytes. */
+/** Size of one output file, in bytes. The latest `SEGMENTS_MAX` files of each output are kept. */
 export const SEGMENT_BYTES = 1024 * 1024
 export const SEGMENTS_MAX = 8
 /**
@@ -26,7 +26,7 @@ export const SEGMENTS_MAX = 8
  * discard output that the follower has not read.
  */
 export const READER_MS = 10_000
-/** Interval in ms at which a follower that is slow to process its output shows that it is still there. */
+/** Interval in ms at which a follower polls while busy with its output, so that it does not count as gone. */
 export const SLOW_READER_MS = 3_000
 /** Number of a task's earlier starts whose output a node keeps. */
 export const EARLIER_MAX = 4

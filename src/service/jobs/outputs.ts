@@ -5,7 +5,7 @@ import { StackError } from '../../base/errors.ts'
 import { PIECE_BYTES, Stream } from './jobs-types.ts'
 import { EARLIER_MAX, SEGMENT_BYTES } from './limits.ts'
 
-/** One start of a task. */
+/** One start (run) of a task. A task that is retried has several. */
 export interface Start {
   readonly id: number
   readonly task: number
@@ -47,7 +47,7 @@ export class Outputs {
     const earlier = (await this.starts(start.id)).filter(({ task }) => task === start.task)
     for (const [index, one] of earlier.entries()) {
       const isOld = index < earlier.length - EARLIER_MAX
-      // The working directory remains if the node died while the task ran.
+      // Remove old starts entirely. Newer ones only lose the working directory that a dead node left behind.
       await rm(isOld ? this.place(one) : join(this.place(one), 'work'), { recursive: true, force: true })
     }
     const work = join(output, 'work')

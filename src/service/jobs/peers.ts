@@ -48,12 +48,12 @@ export class JobPeers {
             const end = have + bytes.length
             coming = piecesOf(peer, hash, end, size)
             have = await put(have, bytes)
-            // Another transfer is writing the same file.
+            // Another transfer is writing the same file, so continue from the stored size.
             if (have !== end) coming = piecesOf(peer, hash, have, size)
           }
         })
       } catch (error) {
-        // A full disk here fails with any other source, too.
+        // Do not try another source if the local disk is full.
         if (error instanceof StackError && error.code === 'ERR_DISK_FULL') throw error
       }
     throw new StackError('ERR_NOT_FOUND', `no reachable node has the file ${name}`, {

@@ -1,6 +1,6 @@
 /**
- * The decisions of a cluster's master about its jobs, from the state in the store: which node runs which task, and what
- * happens to the tasks of nodes that are gone.
+ * Decides, from the state in the store, which node runs which task, and what happens to the tasks of nodes that are
+ * gone.
  */
 import { counted } from '../../base/counted.ts'
 import { mayRun } from './access.ts'
@@ -61,7 +61,7 @@ export function plan({ jobs, offers, members, revision }: Situation, nowMs: numb
     if (job.cancelled !== '' || !job.tasks.some(({ state }) => state === TaskState.WAITING)) continue
     const placed = place(job, [...rooms.values()], revision, nowMs)
     if (placed !== null) changes.set(id, { id, job: placed, gone: changes.get(id)?.gone ?? [] })
-    // Later jobs wait, or a large job would starve. A job that this cluster can never run blocks no others.
+    // Stop here, so that later jobs cannot starve a large one. But skip a job that this cluster can never run.
     else if (lacking(job.order, job.submitter, rooms.values()) === null) break
   }
   const ended = [...jobs].filter(([, job]) => hasJobEnded(job)).sort(([, a], [, b]) => a.endedMs - b.endedMs)

@@ -70,7 +70,7 @@ async function haveFound(
   }
 }
 
-/** @returns the bytes that the node has: the whole file, or the node's count if that did not match the pieces sent */
+/** @returns the number of bytes that the node has; returns early if that count does not match the pieces sent */
 async function sendPieces(
   api: JobsV1Client,
   { path, hash, size }: FilePlace,

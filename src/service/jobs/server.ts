@@ -259,7 +259,7 @@ export class JobServer {
 
   private async show({ id, waitMs }: WaitQuestion, context: RpcContext): Promise<KnownJob> {
     if (waitMs > 0) context.stepAside()
-    // A job submitted at another node may not be known here yet.
+    // Poll the local mirror, which may lag behind the other nodes.
     for (let left = Math.min(waitMs, WAIT_MS_MAX); ; left -= LOOK_MS) {
       const job = await this.find(id)
       if (hasJobEnded(job) || left <= 0) return this.summary(id, job)
@@ -300,7 +300,7 @@ export class JobServer {
                 .ask(there, peer => peer.output({ ...question, waitMs: left }))
                 .catch(() => null)
         if (known !== null) return accepted(known).piece
-        // If the task still counts as running, the cluster may not have noticed yet that its node is gone.
+        // Fail only once the task has ended. Until then, the cluster may not have noticed yet that its node is gone.
         if (isOver)
           throw new StackError(
             'ERR_NOT_FOUND',
@@ -322,7 +322,7 @@ export class JobServer {
       .filter(({ task, number }) => tasks[task]?.number !== number)
       .map(({ task, number }) => ({ task, node, number }))
     if (isOwn) return found
-    // A node that does not answer has died, or does not know this request.
+    // Ignore a node that fails: it has died, or does not support this request.
     const ask = async (offer: Offer): Promise<readonly JobStart[]> =>
       accepted(await this.peers.ask(offer, peer => peer.earlier({ id, isOwn: true }))).starts
     const others = await Promise.all(this.others.map(offer => ask(offer).catch(() => [])))
@@ -340,7 +340,7 @@ export class JobServer {
     return accepted(await this.peers.ask(there, peer => peer.earlierOutput({ node, output }))).piece
   }
 
-  /** @returns the path of a file that a job has @throws StackError */
+  /** @returns the local path of a job's file, fetched from another node if necessary @throws StackError */
   private async need(file: File): Promise<string> {
     const { hash, size } = file
     const found = await this.files.find(hash)

@@ -1,4 +1,4 @@
-/** Where a map task puts what is emitted, until it is written as sorted runs. */
+/** Buffers a map task's emitted records until they are written as sorted runs. */
 import { currentRecord } from './current-record.ts'
 import { checkGiven, type Emit, type ReduceFunction } from './functions.ts'
 import { HELD_BYTES_MAX, HELD_RECORDS_MAX } from './limits.ts'

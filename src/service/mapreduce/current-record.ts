@@ -1,6 +1,6 @@
 /**
- * The record that a user's function works on, in memory that another thread can read. A function that never returns cannot
- * report its record itself.
+ * Tracks the record that a user's function is working on, in memory that another thread can read. A hung function
+ * cannot report its record itself.
  */
 import { RecordFailure } from './record-failure.ts'
 import { decodeText } from './text.ts'
@@ -12,14 +12,14 @@ import { decodeText } from './text.ts'
 const [COUNT, POSITION, SIZE, RANGE_SIZE] = [0, 1, 2, 3]
 const HEAD_BYTES = 4 * Float64Array.BYTES_PER_ELEMENT
 /**
- * Maximum bytes of a key that are recorded. `--skip` identifies a key by its text, but a line by its position, so less
- * of a line is needed.
+ * Maximum bytes recorded of a key. Less is recorded of a line, because `--skip` identifies a key by its text but a line
+ * by its position.
  */
 const KEY_BYTES = 1_600
 const LINE_BYTES = 64
 const RANGE_BYTES = 600
 
-/** The record at which a task is stuck. For a step that gets many records at once, a description of their range. */
+/** The record at which a task is stuck. If the step gets many records at once, a description of their range instead. */
 export type StuckAt = RecordFailure | string
 
 export class CurrentRecord {

@@ -51,7 +51,8 @@ const FOLDS: readonly Fold[] = ['sum', 'min', 'max']
 const MODULE = /\.(mjs|cjs|js|mts|ts)$/
 
 /**
- * Returns our own interned string. V8 would compare a string from the network character by character, for every record.
+ * Returns the interned constant equal to `text`. V8 would compare a string from the network character by character, for
+ * every record.
  */
 export const foldOf = (text: unknown): Fold | null => FOLDS.find(fold => fold === text) ?? null
 
@@ -60,7 +61,7 @@ export const isFold = (text: unknown): text is Fold => foldOf(text) !== null
 /** Parses a step given on the command line. */
 export function stepOf(text: string): JobStep {
   if (isFold(text)) return { kind: 'fold', fold: text }
-  // A program may have a module as its argument: "node map.mjs".
+  // Text with whitespace is a command, even if it ends in a module's name, as in "node map.mjs".
   if (MODULE.test(text) && !/\s/.test(text)) return { kind: 'module', path: text }
   return { kind: 'program', command: text }
 }

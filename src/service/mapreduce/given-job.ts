@@ -37,7 +37,10 @@ export interface GivenJob extends InputOptions {
 
 const NOTHING: Step = { kind: StepKind.NOTHING, what: '' }
 
-/** Workers have other working directories: the path of a module becomes absolute. @throws StackError `ERR_NOT_FOUND` */
+/**
+ * Parses a step. A module's path is made absolute, since workers have other working directories. @throws StackError
+ * `ERR_NOT_FOUND`
+ */
 export function stepWith(text: string | undefined): Step {
   if (text === undefined) return NOTHING
   const step = stepOf(text)

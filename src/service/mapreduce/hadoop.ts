@@ -5,7 +5,7 @@ import { type JobSpec, type Step, StepKind } from './mapreduce-types.ts'
 const quoted = (text: string): string =>
   /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
 
-/** @param paths - as they were given: Hadoop looks for relative ones in its own file system */
+/** @param paths - as the user gave them: Hadoop resolves relative paths in its own file system */
 export function hadoopCommand(
   spec: JobSpec,
   { inputs, output }: { readonly inputs: readonly string[]; readonly output: string },

@@ -4,7 +4,7 @@ import { access, mkdir, open, readdir, rename, unlink, writeFile } from 'node:fs
 import { dirname, join } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 
-/** @param output - an existing path, which may hold a user's work */
+/** The error for an output path that already exists. It is not overwritten, since it may hold a user's work. */
 export const existsAlready = (output: string): StackError =>
   new StackError('ERR_ALREADY', `${output} exists already`, { hint: 'remove it, or name another directory' })
 

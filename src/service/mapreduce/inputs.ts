@@ -1,4 +1,4 @@
-/** The files that the inputs of a job name, and notices about them for the user. */
+/** Expands a job's inputs into files, and produces notices about them for the user. */
 import { isUtf8 } from 'node:buffer'
 import { readdirSync, type Stats, statSync } from 'node:fs'
 import { join } from 'node:path'

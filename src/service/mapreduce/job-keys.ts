@@ -2,7 +2,10 @@
 import { keyOf } from '../../store/protocol/bytes.ts'
 import type { JobSpec } from './mapreduce-types.ts'
 
-/** The cluster's work group for jobs: each job is one piece of it, and the holder of that piece is the job's master. */
+/**
+ * Name of the cluster's work group for MapReduce. Each job is one piece of work in it; the member assigned that piece
+ * is the job's master.
+ */
 export const GROUP = 'mapreduce'
 
 export const jobsOf = (cluster: string): string => keyOf(`mapreduce/${cluster}/`)

@@ -1,6 +1,6 @@
 /**
- * Sorts records by partition and key. Numbers holding each key's first bytes are sorted natively; only keys with equal
- * prefixes are compared in full.
+ * Sorts records by partition and key. Each key's first bytes are packed into a number, and the numbers are sorted
+ * natively. Only keys with equal prefixes are compared in full.
  */
 import { HELD_RECORDS_MAX, REDUCES_MAX } from './limits.ts'
 

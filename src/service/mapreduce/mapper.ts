@@ -40,7 +40,7 @@ export function functionMapper({ map, mapBytes }: Functions): Mapper {
       try {
         if (from < batch.to) mapPart(bytes, from, batch.to, emit, origin)
       } catch (error) {
-        // Emitting records again is harmless: the task has already failed.
+        // Rerun line by line to find the bad one. The duplicate records are harmless: the task has already failed.
         throw failingLine(batch, from, line => mapPart(bytes, line.from, line.to, emit, origin)) ?? error
       }
       currentRecord.setRange('')

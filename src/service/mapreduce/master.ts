@@ -123,7 +123,7 @@ class JobMaster {
       }
       await this.forget()
     } catch (error) {
-      // A member stops work that is over, so cancellation may end this before the store refuses a report.
+      // Removing a job also stops this member's work on it, so the error may not be `Cancelled`. Check the store too.
       if (!(error instanceof Cancelled || (await this.isGone()))) throw error
       await this.forget()
       await place.discard(draft)
@@ -253,7 +253,7 @@ class JobMaster {
           : ` at byte ${bad.position} of ${path}, ${JSON.stringify(bad.what)}`
     const problem = `${what} fails${where}: ${reason}`
     this.tally.problem(problem)
-    // A key on which combine fails comes from several lines, so none of them is skipped.
+    // In a map task, a failing key comes from combine and stems from several lines, so no line can be skipped for it.
     this.plan.failed(attempt, problem, bad?.isKey === isMap ? null : bad)
   }
 

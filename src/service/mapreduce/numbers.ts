@@ -45,7 +45,10 @@ function parseNumber(fold: Fold, value: Value): FoldNumber {
   )
 }
 
-/** A sum that has grown too large stays so, and {@link foldNumber} refuses it: it must not shrink back with an error in it. */
+/**
+ * Adds, but freezes a sum beyond the safe integer range, so that {@link foldNumber} refuses it. Otherwise it could
+ * return into range with a rounding error.
+ */
 export const add = (sum: number, value: number): number =>
   Math.abs(sum) <= Number.MAX_SAFE_INTEGER ? sum + value : sum
 

@@ -9,9 +9,10 @@ import { HostFileSource } from './host-files.ts'
 const REPORT_MS = 1_000
 
 /**
- * @param place - a directory with enough space; the file there has no name, and is removed with the source
+ * Unpacks a gzip file into a temporary file, which is unlinked and disappears when the returned source is closed.
+ * @param place - a directory with enough space
  * @param onProgress - called with the number of bytes unpacked
- * @throws StackError `ERR_DAMAGED`, `ERR_NOT_FOUND` there is no gzip
+ * @throws StackError `ERR_DAMAGED`; `ERR_NOT_FOUND` if gzip is not installed
  */
 export async function unpacked(
   path: string,

@@ -28,7 +28,7 @@ export interface Task {
   failures: number
   /** Workers on which the task failed. It waits for a different worker, if there is one. */
   readonly failedAt: Set<string>
-  /** The worker that ran it for a former master, and may still be running it. */
+  /** The worker that ran this task for a former master, and may still be running it. */
   before: string
 }
 
@@ -117,7 +117,7 @@ export class JobPlan {
     const begun: TaskAttempt[] = []
     const give = (task: Task, isBackup: boolean): void => {
       const busy = new Set([...task.running].map(({ worker }) => worker.name))
-      // Prefer other workers: one with a full disk fails at once, is free again, and would use up all tries.
+      // Prefer workers where the task has not failed: one with a full disk fails at once, and would use up all tries.
       const isNew = ({ name }: WorkerSeat): boolean => !task.failedAt.has(name)
       const [worker] = (workers.some(isNew) ? workers.filter(isNew) : workers)
         .filter(({ name }) => free.get(name)! > 0 && !busy.has(name))

@@ -89,7 +89,7 @@ export async function runStepProgram(
       child.kill('SIGKILL')
     }
   })
-  // A program need not read all that it gets.
+  // Ignore write errors: a program need not read all its input.
   stdin.on('error', () => {})
   const ended = whenClosed(program)
   ended.catch(() => {})

@@ -80,7 +80,7 @@ export class Records {
     this.words[word + 3] = partitionOf(this.lines.bytes, from, keyTo, this.partitions)
   }
 
-  /** Calls back with each record: by output, then by key, and those of one key in the order in which they came. */
+  /** Calls back with each record, ordered by partition, then by key, then by arrival. */
   each(onRecord: (partition: number, from: number, keyTo: number, to: number) => void): void {
     const { words } = this
     this.order ??= this.sorted()

@@ -1,4 +1,4 @@
-/** A node as a worker of MapReduce jobs, and as the master of those that its cluster gives it. */
+/** A node's MapReduce service: a worker for all jobs, and the master of the jobs that the cluster assigns to it. */
 import { RpcServer } from '../../rpc/index.ts'
 import { GROUP } from './job-keys.ts'
 import { MAPREDUCE_PORT } from './limits.ts'

@@ -74,7 +74,7 @@ export async function removeJob(store: StoreClient, cluster: string, job: string
   const work = Buffer.from(clusterKeys(cluster).work(`${GROUP}/${job}`), 'latin1')
   await store.transact(async txn => {
     const piece = await txn.get(work)
-    // Only mark the work as over: its master removes it after stopping.
+    // Only mark the job's work entry as over: the master removes the entry once it has stopped.
     if (piece !== null) txn.put(work, xdr.encode(pieceXdr, { ...xdr.decode(pieceXdr, piece), isOver: true }))
     txn.remove(Buffer.from(specKey(cluster, job), 'latin1'))
     txn.remove(Buffer.from(stateKey(cluster, job), 'latin1'))

@@ -7,8 +7,8 @@ import { add, type Fold } from './numbers.ts'
 import { checkLine } from './writer.ts'
 
 /**
- * Words of a slot: twelve bytes of the key, its length plus 1 (0: empty slot), the offset of the whole key, how often
- * it was emitted.
+ * 32-bit words per slot. A slot holds the key's first 12 bytes, its length plus 1 (0: empty slot), the offset of the
+ * whole key, and how often it was emitted.
  */
 const WORDS = 8
 const SECOND = 1
@@ -137,7 +137,7 @@ export class FoldTable {
     }
   }
 
-  /** Calls back with each key, by output and then by key. */
+  /** Calls back with each entry, ordered by partition and then by key. */
   each(
     partitions: number,
     onEntry: (partition: number, from: number, to: number, value: number, times: number) => void,

@@ -1,4 +1,4 @@
-/** One task from its input to what it writes. */
+/** Runs one map or reduce task, from input to output. */
 import { type BytesSource, PartSource, type Sink } from './bytes-source.ts'
 import { type Collector, type Combine, combineBy, FoldCollector, RecordCollector } from './collect.ts'
 import { findFailingKey } from './failing-key.ts'
@@ -125,7 +125,7 @@ async function fails(
   { origin }: MapOrder,
   skip: ReadonlySet<number>,
 ): Promise<boolean> {
-  // The fold collector rejects values that are not numbers.
+  // With a fold, really collect the records: a non-numeric value must fail here too.
   const taker = fold === null ? NO_SINK : new FoldCollector(fold, 1, new RunWriter(NOWHERE))
   try {
     await mapper(batches, taker, origin, skip)

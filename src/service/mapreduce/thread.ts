@@ -92,7 +92,7 @@ async function act(task: ThreadTask): Promise<unknown> {
     }
     const encoding = utf16Of(open(path))
     if (encoding !== null) {
-      // The file's first task reads all of it.
+      // A UTF-16 file is not split: its first task reads all of it, and the others read nothing.
       if (start > 0) start = end = open(path).size
       else {
         const source = asUtf8(open(path), encoding, `${task.into}.utf8`, onProgress)

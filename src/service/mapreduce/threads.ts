@@ -94,7 +94,7 @@ export class Threads {
   }
 }
 
-/** Each new record counts as progress, so a task that has none is stuck at one record. */
+/** Reports each new record as progress. A task without progress is thus stuck at one record. */
 function watchRecords(
   current: CurrentRecord,
   { onProgress, onStuck }: Omit<Work, 'spec'>,
@@ -110,7 +110,7 @@ function watchRecords(
   until.addEventListener('abort', () => clearInterval(timer))
 }
 
-/** Terminates a thread, first letting it stop its own programs if it can. Otherwise they would remain as zombies. */
+/** Terminates a thread. First lets it stop its child programs, if it can, so that they do not remain as zombies. */
 async function end(worker: Worker, programs: Set<number>): Promise<void> {
   if (programs.size > 0) {
     worker.postMessage({ kind: 'end' } satisfies ThreadTask)

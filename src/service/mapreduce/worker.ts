@@ -52,7 +52,7 @@ export interface MasterPlace extends TaskWorkerContext {
 
 interface Job {
   readonly spec: JobSpec
-  /** Number of its latest master. */
+  /** Number of the job's latest master. */
   number: bigint
   readonly tries: Map<string, Try>
 }
@@ -67,7 +67,7 @@ interface Try {
   readonly ended: Promise<void>
   askedMs: number
   progress: number
-  /** The record from which a function has not returned lately. */
+  /** The record or range at which the user's function seems to be stuck; null if none. */
   stuck: StuckAt | null
   report: Report | null
   parts: readonly RunPart[]
@@ -338,7 +338,7 @@ const underWay = ({ tries }: Job, { isMap, task, number }: Order): Try | null =>
       (one.report === null || one.report.state === OrderState.OVER),
   ) ?? null
 
-/** The last dot distinguishes attempt 1 from attempt 10 when files are removed by prefix. */
+/** Returns an attempt's file name prefix. The final dot keeps attempt 1 from matching attempt 10. */
 const fileOf = (job: string, attempt: string): string => `${job}.${attempt}.`
 
 const workOf = (attempt: Try) => ({

@@ -10,7 +10,7 @@ export interface Work {
   readonly signal: AbortSignal
   /** Called with an increasing progress counter. */
   readonly onProgress: (progress: number) => void
-  /** Called with the record or range from which a step has not returned lately, and with null when it has. */
+  /** Called with the record or range at which a step seems stuck, and with null once it continues. */
   readonly onStuck?: (at: StuckAt | null) => void
 }
 

@@ -59,7 +59,9 @@ export class ServiceBoard implements Mirrored {
     return this.candidates.get(node) === ''
   }
 
-  /** The node to go back to if `node` cannot start the service: the one it was moved from, if that is still there. */
+  /**
+   * The node to fall back to if `node` cannot start the service: the previous node, if that is still a ready candidate.
+   */
   wayBack(node: string): string | null {
     const { home, ranOn } = this
     const isMoved = home?.node === node && ranOn !== null && ranOn !== node
@@ -74,10 +76,11 @@ export class ServiceBoard implements Mirrored {
 }
 
 /**
- * - `begin`: no node runs it, and it is this node's turn;
- * - `hand-over`: it should run elsewhere, and that node is there;
- * - `keep`: it was to run elsewhere, and that node is gone. A node that is there but had trouble retries, and reports
- * the result.
+ * A node's next action for a service:
+ * - `begin`: no node runs the service, and this node is next.
+ * - `hand-over`: the service should move, and the target node is a candidate.
+ * - `keep`: the service was to move, but the target node is gone. (A target that only had an error retries, and reports
+ * the result.)
  */
 export type Duty = 'begin' | 'hand-over' | 'keep' | 'none'
 

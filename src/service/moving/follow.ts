@@ -11,8 +11,8 @@ import type { Names } from '../naming/names.ts'
 const TIMEOUT_MS = 30_000
 
 /**
- * Calls the instance that has the name. If that instance ends, calls in flight go to the next one: each runs at most
- * once, given `atMostOnce` and provided that the state is handed over, too.
+ * Creates a client for the instance registered under a name. If that instance ends, calls in flight go to the next one.
+ * Each call runs at most once if `atMostOnce` is set and the state is handed over too.
  * @param options - `timeoutMs` is 30,000 by default
  * @returns at once: calls wait for a healthy instance
  * @throws StackError `ERR_BAD_ARGUMENT`

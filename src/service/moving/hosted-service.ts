@@ -1,7 +1,7 @@
 /**
- * A service that this node can run. Exactly one of the candidate nodes runs it: the one that has put the key `running`
- * into the store, under a lease. Its state goes to the next instance through the store, in the same step that releases
- * the key, so there is always one instance that has all of it.
+ * A service that this node can run. Exactly one candidate node runs it: the one that has put the key `running` into the
+ * store, under a lease. The state is saved to the store in the same step that releases the key, so the next instance
+ * always gets the complete state.
  */
 import { untilAnswered } from '../../base/delay.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
@@ -106,7 +106,7 @@ export class HostedService {
   private async step(): Promise<void> {
     if (this.seat === null || this.seat.signal.aborted) await this.enter()
     const { board, mirror, instance, place } = this
-    // The board may be older than this node's last action.
+    // Wait if the local mirror does not show this node's last action yet.
     if (this.isOver || !mirror.isKnown || (instance !== null && board.revision < instance.number)) return
     if (this.retryAt !== null) await this.comeBack(this.retryAt)
     const duty = dutyOf(board, place.node, instance !== null)
@@ -196,7 +196,7 @@ export class HostedService {
     try {
       const [state, sessions] = [await store.get(keys.state), await store.get(keys.sessions)]
       const left = state === null ? null : readState(xdr, state.value)
-      // No fallback after a move: the user wants the current module, or the reason why it does not start.
+      // After a move, do not fall back to an older module: the user wants the current one, or the reason why it fails.
       const former = wayBack === null ? this.proven : null
       const begin = (module: ServiceModule): Promise<ServiceInstance> =>
         ServiceInstance.start({ ...place, module }, store, revision, seat, left)
@@ -235,7 +235,7 @@ export class HostedService {
 
   /**
    * Handles a failed start; another node may succeed.
-   * @param begunAt - revision
+   * @param begunAt - store revision on which the start was based
    * @param wayBack - the node that continues the service; null if any node may
    */
   private async failed(
@@ -273,8 +273,9 @@ export class HostedService {
   }
 
   /**
-   * Releases the service, with all that the next instance needs. If the answer to this step is lost, its outcome is
-   * unknown, so this instance does not resume: the step is retried for as long as no other node can have the service.
+   * Releases the service and stores its state and sessions for the next instance. If the store's reply is lost, the
+   * outcome is unknown, so this instance does not resume. Instead it retries, for as long as no other node can have the
+   * service.
    */
   private async giveUp(
     instance: ServiceInstance,

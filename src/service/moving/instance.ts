@@ -13,7 +13,7 @@ import type { Registration } from '../naming/registration.ts'
 import { STATE_BYTES, type State } from './moving-types.ts'
 import type { ServiceContext, ServiceModule, StartedService } from './service.ts'
 
-/** Timeout for saving, in ms. Shorter than a closing node waits. */
+/** Timeout for saving, in ms. Shorter than a node's timeout for closing the service. */
 const SAVE_MS = 8_000
 
 export interface InstancePlace {
@@ -113,7 +113,7 @@ export class ServiceInstance {
   /** Accepts no more calls. Calls already received are run and answered; clients then look for the next instance. */
   async shut(): Promise<readonly SavedSession[]> {
     const { server, registration } = this
-    // From now on, clients wait for the next instance. If the store is unavailable, it gets the update when it is back.
+    // Make clients wait for the next instance. If the store is unavailable, the update is sent once the store is back.
     await registration?.update({ health: 'leaving' }).catch(() => {})
     const sessions = (await server?.handOver({ graceMs: GRACE_MS })) ?? []
     void registration?.close().catch(() => {})

@@ -28,8 +28,8 @@ export interface StartedService {
   /** The services that `rpcgen` generated from the interface, with their implementations. */
   readonly services: readonly RpcService[]
   /**
-   * Called when no call is running any more; returns the next instance's `state`, at most 1,000,000 bytes. It has 8
-   * seconds, during which the service cannot be called.
+   * Returns the next instance's `state`, at most 1,000,000 bytes. Called once no call is running. It must finish within
+   * 8 seconds, during which the service cannot be called.
    */
   readonly save?: () => Awaitable<Uint8Array>
   /** Stops anything else that the service started. */
@@ -39,8 +39,8 @@ export interface StartedService {
 /** The exports of a service's module. */
 export interface ServiceModule {
   /**
-   * Format version of the result of `save()`, 1 by default. Raise it when an older version could not read the state:
-   * the service then does not move to one.
+   * Format version of the result of `save()`, 1 by default. Raise it if older modules could not read the state: the
+   * service then does not move to a node with an older module.
    */
   readonly stateVersion?: number
   start(context: ServiceContext): Awaitable<StartedService>

@@ -1,7 +1,6 @@
 /**
- * Caches all names from the store. Each answer of the store is a lease on this cache: for that long after the request,
- * the cache is no older than the lease. A client that cannot reach the store knows by its own clock when the lease is
- * over.
+ * Caches all names from the store. Each reply from the store keeps the cache valid for a fixed time, counted from the
+ * request. So a client that cannot reach the store knows by its own clock when the cache has become invalid.
  */
 import { delay } from '../../base/delay.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
@@ -18,12 +17,12 @@ export const CACHE_MS = 10_000
 /** Maximum time that one request to the store waits for changes, in ms. */
 const ASK_MS = 3_000
 /**
- * Delay in ms after a change before the next request: the store notifies the other clients meanwhile, and further
- * changes arrive together.
+ * Delay in ms between a change and the next request. It lets the store notify other clients, and batches further
+ * changes.
  */
 const GATHER_MS = 5
 
-/** For a node this is its `runtime`, whose timers alone do not keep a program running. */
+/** The clock for naming; on a node, its `runtime`. Timers alone do not keep a program running, hence `keepalive`. */
 export interface NamesTime extends LeaseTime {
   readonly keepalive?: Keepalive | null
 }
@@ -74,7 +73,10 @@ export class NameCache implements Mirrored {
     return this.mirror.run()
   }
 
-  /** A program that was stopped for long does not wait for a change to learn that there was none. */
+  /**
+   * How long a request waits for changes. 0 if the cache is invalid, as after a long pause, so that it is renewed at
+   * once.
+   */
   get waitMs(): number {
     return this.isValid ? ASK_MS : 0
   }
@@ -113,8 +115,7 @@ export class NameCache implements Mirrored {
       try {
         if (!this.isOver) listener(changed)
       } catch (error) {
-        // The error is the program's own and cannot be handled here; rethrow it later, so that the other listeners
-        // still run.
+        // A listener's error cannot be handled here. Rethrow it later, so that the other listeners still run.
         queueMicrotask(() => {
           throw error
         })

@@ -22,7 +22,7 @@ export interface Instance {
   readonly priority: number
   readonly health: InstanceHealth
   readonly text: Readonly<Record<string, string>>
-  /** Larger for each registration of this name: distinguishes a new life from an old one. */
+  /** Grows with each registration of this name, to distinguish a new instance from an earlier one. */
   readonly number: bigint
 }
 

@@ -144,7 +144,7 @@ export class Names {
     }
   }
 
-  /** Calls `told` with the changed services after every change. @returns a function that stops watching */
+  /** Calls `onChange` with the changed services after every change. @returns a function that stops watching */
   watchAll(onChange: (changed: ReadonlySet<string>) => void): () => void {
     return this.cache.listen(onChange)
   }

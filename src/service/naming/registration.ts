@@ -17,7 +17,7 @@ export type InstanceUpdate = Partial<Pick<Instance, 'health' | 'weight' | 'text'
 
 export interface Registration {
   readonly instance: Instance
-  /** Aborted when it is closed, or when another program has registered this name since. */
+  /** Aborted when the registration is closed, or when another program takes over its name. */
   readonly signal: AbortSignal
   /** Updates the registered instance. @throws StackError once {@link signal} is aborted */
   update(changes: InstanceUpdate): Promise<void>
@@ -31,7 +31,7 @@ export interface RegistrationPlace {
   readonly ttlMs: number
   /** Called with the reason when the registration is lost. */
   readonly onEvent: (level: 'info' | 'warn', event: string, text: string) => void
-  /** Called after registering again. The instance may have been replaced since. */
+  /** Called after registering again. By then another program may already have replaced the instance. */
   readonly onAgain: (made: KeptRegistration) => void
 }
 
@@ -94,7 +94,7 @@ export class KeptRegistration implements Registration {
     return done
   }
 
-  /** @throws StackError `ERR_CONFLICT` another program has taken the name since this one did */
+  /** @throws StackError `ERR_CONFLICT` if another program took the name after this one registered it */
   private enter(): Promise<void> {
     return this.inTurn(async () => {
       this.signal.throwIfAborted()

@@ -26,11 +26,14 @@ const RETRY_MS = 1_000
 const CHECKED_MS = 30_000
 
 /**
- * Another client changed a file that this client changed while it was disconnected, or the server refused the change.
+ * A change made while disconnected could not be applied: another client changed the file too, or the server refused.
  */
 export interface Conflict {
   readonly path: string
-  /** Path of this client's version; the other version stays at `path`. Null if the server rejected it; see `error`. */
+  /**
+   * Path at which this client's version was saved; the other version stays at `path`. Null if the server refused; see
+   * `error`.
+   */
   readonly copy: string | null
   readonly bytes: Uint8Array
   readonly error: StackError | null
@@ -59,7 +62,7 @@ interface Cached {
 }
 
 export class CachedFiles {
-  /** Uncached access, for all other operations. The cache treats its changes like another client's. */
+  /** Uncached access, for all other operations. The cache treats changes made this way like another client's. */
   readonly files: Files
   private readonly leases: HeldFiles
   private readonly options: CachedFilesOptions
@@ -149,9 +152,9 @@ export class CachedFiles {
   }
 
   /**
-   * Writes a whole file, or keeps it while the server is unreachable.
+   * Writes a whole file, or stores it locally while the server is unreachable.
    * @param data - owned by the cache from now on: do not change it
-   * @returns whether the server has it on stable storage; if not, this host has
+   * @returns true if the data is on the server's stable storage; false if it is on this host's
    */
   async write(path: string, data: string | Uint8Array): Promise<boolean> {
     const bytes = typeof data === 'string' ? Buffer.from(data) : data
@@ -174,7 +177,7 @@ export class CachedFiles {
     const before = this.seen.get(path)
     const version = await this.files.writeVersion(path, bytes)
     if (version !== null) this.keep(path, { bytes, version, held: null, checkedAt })
-    // Keep a version that this client has seen meanwhile: it may be the current one.
+    // Drop the cache entry, unless this client saw another version during the write: that one may be current.
     else if (this.seen.get(path) === before) this.forget(path)
     return version
   }
@@ -201,8 +204,8 @@ export class CachedFiles {
   }
 
   /**
-   * Writes a kept change, unless another client has changed the file.
-   * @returns the version on which a newer change is based
+   * Sends a locally stored change, unless another client has changed the file.
+   * @returns the version to use as the base of any newer local change
    */
   private async reconcile(path: string, change: KeptChange): Promise<string | null> {
     const { bytes, base, sent } = change
@@ -219,7 +222,7 @@ export class CachedFiles {
       isOurs = sent.length > 0 && sent.includes(sumOf(found))
     }
     if (isOurs) {
-      // Send the newest version, and mark it as sent first: without a reply, the server may still have it.
+      // Send the newest version. Mark it as sent first: the server may store it even if no reply arrives.
       const latest = this.changes.get(path) ?? change
       latest.isSent = true
       return this.put(path, latest.bytes)

@@ -1,7 +1,7 @@
 /**
- * Changes that wait for a server, as files in a folder: a line that identifies the format, a line of JSON, then the
- * bytes. Their names begin with the mark of the owning program, so several programs can share a folder. A program that
- * opens it takes over the files of programs that have ended.
+ * Unsent changes, stored as files in a folder. Each file has a format line, a line of JSON, then the bytes. File names
+ * begin with the owning program's ID (see `OwnerMark`), so several programs can share a folder. A program that opens
+ * the folder takes over the files of programs that have ended.
  */
 import { createHash } from 'node:crypto'
 import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises'

@@ -14,7 +14,7 @@ export type CopyPlace = string | { readonly files: Files; readonly path: string 
 export interface CopyOptions {
   /** Whether to copy directories and their contents. */
   readonly recursive?: boolean
-  /** Copies get the times of their originals, and their permissions whatever the umask is. */
+  /** Whether copies keep the times and permissions of their originals, regardless of the umask. */
   readonly preserve?: boolean
   readonly onProgress?: (progress: CopyProgress) => void
   /** Aborts the copy. Completed files are kept. */

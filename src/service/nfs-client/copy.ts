@@ -5,7 +5,10 @@ import type { FileChunk, Item, SourceTree, TargetTree } from './tree.ts'
 
 /** Number of files copied concurrently. Small files are limited by latency, not bandwidth. */
 const AT_ONCE = 8
-/** As with cp(1): a copy must not run with another user's rights, so setuid and similar bits are dropped. */
+/**
+ * Permission bits that are copied. As in cp(1), setuid and similar bits are dropped: a copy must not run as another
+ * user.
+ */
 const PERMISSIONS = 0o777
 
 export interface CopyProgress {
@@ -41,7 +44,7 @@ export class Copy<S, T> {
   private readonly onProgress: (progress: CopyProgress) => void
   private readonly signal: AbortSignal | undefined
   private readonly preserves: boolean
-  /** Directories whose times are set at the end, since each file that is copied into one changes them. */
+  /** Directories whose times are set at the end, since copying a file into a directory changes its times. */
   private readonly directories: { readonly original: Item<S>; readonly copy: Item<T> }[] = []
   private readonly running = new Set<Promise<void>>()
   private failure: unknown = null

@@ -49,7 +49,7 @@ export function statOf({ type, size, mode, uid, gid, nlink, fileid, atime, mtime
 const millisecondsOf = ({ seconds, nseconds }: Nfstime3): number =>
   seconds * 1_000 + Math.floor(nseconds / 1e6)
 
-/** Whether a file was not written to in between: a rename changes only its `ctime`. */
+/** Whether a file was not written between two sets of attributes. Ignores `ctime`, which a rename changes. */
 export const isUnwritten = (before: Fattr3, now: Fattr3): boolean =>
   before.fileid === now.fileid &&
   before.size === now.size &&

@@ -1,4 +1,4 @@
-/** The client's end of cache leases: the files that cannot be changed before this client is notified. */
+/** The client side of cache leases. The server does not change a leased file without first notifying this client. */
 import { delay } from '../../base/delay.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'

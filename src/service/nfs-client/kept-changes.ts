@@ -113,7 +113,7 @@ export class KeptChanges {
   async done(path: string, change: KeptChange, version: string | null): Promise<void> {
     const now = this.changes.get(path)
     if (now === undefined) return
-    // If the server refused this change, it may still have one of the earlier versions.
+    // If the server refused this change, it may still hold an earlier version that we sent, so keep those checksums.
     const sent = version === change.base ? now.sent : []
     this.set(path, now === change ? undefined : { ...now, base: version, sent })
     // A leftover file is harmless: the next program finds that the server already has the change.

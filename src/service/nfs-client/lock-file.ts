@@ -22,7 +22,10 @@ export interface FileLockOptions extends LeaseOptions {
    * required.
    */
   readonly machine?: string
-  /** Called if no client has called from `address` yet. Gets the addresses that have, in case one of them was meant. */
+  /**
+   * Called if no client has called from `address` yet. Gets the addresses of known clients, in case one of those was
+   * meant.
+   */
   readonly onStranger?: (callers: readonly string[]) => void
 }
 

@@ -13,7 +13,7 @@ const nameOf = (id: string): string => `${id}.owner`
 const placeOf = (folder: FileHandle, id: string): string => `/proc/self/fd/${folder.fd}/${nameOf(id)}`
 
 export class OwnerMark {
-  /** The prefix of the names of its files. */
+  /** This owner's ID: the prefix of its file names. */
   readonly id: string
   private readonly folder: FileHandle
   private readonly server: Server

@@ -1,6 +1,6 @@
 /**
- * Calls to a server that may be unreachable for a while: a waiting caller learns which server it waits for, and for how
- * long at most.
+ * Makes calls to a server that may be unreachable for a while, and reports which server is awaited and for how long at
+ * most.
  */
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
@@ -91,10 +91,10 @@ export class PatientCaller implements RpcCaller {
   }
 
   /**
-   * Repeats a call until the server has answered it.
-   * @param act - may run twice on the server if the first answer was lost; `isAgain` signals that, so the caller can
-   * infer the first outcome from the second answer
-   * @throws StackError `ERR_TIMED_OUT` the server was unreachable for longer than the patience, with the last
+   * Repeats a call until the server answers it.
+   * @param act - may run twice on the server if the first answer was lost. `isAgain` is then true, so that the caller
+   * can infer the first outcome from the second answer
+   * @throws StackError `ERR_TIMED_OUT` if the server was unreachable for longer than `patienceMs`, with the last
    * `RpcError` as its cause; or the server's refusal of the protocol
    */
   async answered<R extends { readonly status: number }>(
@@ -169,7 +169,7 @@ export class PatientCaller implements RpcCaller {
   }
 }
 
-/** It is unknown whether the server ran the call: the connection was lost, or the server ended or was overloaded. */
+/** Whether the call's outcome is unknown: the connection was lost, or the server stopped or was overloaded. */
 function isLost(error: unknown): boolean {
   if (!(error instanceof RpcError)) return false
   if (error.status === 'SYSTEM_ERR') return true

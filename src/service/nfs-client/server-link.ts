@@ -1,4 +1,4 @@
-/** The connection to one file server: where its programs are, and from which ports and as which user it is called. */
+/** The connection to one file server: its programs' ports, and the source ports and user for calls. */
 import { StackError } from '../../base/errors.ts'
 import { sysAuth } from '../../rpc/auth.ts'
 import { RpcClient } from '../../rpc/client.ts'
@@ -17,7 +17,7 @@ const VERSION = 3
 /** Default port of NFS. */
 const NFS_PORT = 2_049
 const RPCBIND_PORT = 111
-/** Timeout for a server's first reply, in ms. If it has just died, its successor takes over ten seconds later. */
+/** Timeout for a server's first reply, in ms. Allows for a failover, which takes ten seconds. */
 const FIRST_MS = 20_000
 const RPCBIND_MS = 3_000
 const RECORD_BYTES_MAX = 4 * 1024 * 1024
@@ -119,8 +119,8 @@ export class ServerLink {
   }
 
   /**
-   * Performs an operation that a server may refuse unless it comes from a privileged port.
-   * @param isRefused - whether that may be why it failed
+   * Performs an operation, and retries from a privileged port if the server refuses it.
+   * @param isRefused - whether an error may be due to an unprivileged port
    */
   async asWanted<R>(act: () => Promise<R>, isRefused: (error: unknown) => boolean): Promise<R> {
     try {

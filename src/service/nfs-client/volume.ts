@@ -87,7 +87,7 @@ export class Volume {
 
   /**
    * Makes a change that may be sent twice if the connection is lost.
-   * @param second - the status that the server returns for a repeat
+   * @param second - the error status that a repeat gets if the first attempt succeeded
    * @returns null if the first attempt made the change
    */
   private async change<R extends Answer>(

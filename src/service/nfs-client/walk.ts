@@ -74,7 +74,7 @@ export async function walk(
   return { ...way.at(-1)!, way: links === 0 ? way.map(({ handle }) => handle) : null }
 }
 
-/** A name that is not UTF-8 is found by the form in which `list` reports it. */
+/** Looks up a name. One that is not valid UTF-8 can be given in the lossy form that `list` reports. */
 async function lookUp(volume: Volume, dir: NfsFh3, name: string, path: string): Promise<Listed> {
   try {
     return { name, ...(await volume.lookup(dir, name, path)) }

@@ -11,7 +11,7 @@ import {
 
 const SECOND_NS = 1_000_000_000n
 const FORMAT = 0o170000
-/** A Map rather than an object, because Biome rewrites octal keys incorrectly. */
+/** File types by mode bits. A Map rather than an object, because Biome rewrites octal keys incorrectly. */
 const TYPES = new Map<number, Ftype3>([
   [0o100000, Ftype3.NF3REG],
   [0o040000, Ftype3.NF3DIR],

@@ -1,6 +1,6 @@
 /**
- * A file's attributes from before a change. A client reads them as a guarantee that no other client changed the file in
- * between, so they are reported only if no other call did.
+ * A file's attributes from before a change. A client takes them as a guarantee that nothing else changed the file in
+ * between, so they are reported only if no other call changed it.
  */
 import type { BigIntStats } from 'node:fs'
 

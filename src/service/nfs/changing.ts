@@ -1,4 +1,7 @@
-/** Procedures that change files and names: SETATTR, REMOVE, RMDIR, RENAME (RFC 1813 §3.3.2, §3.3.12 to §3.3.14), on stable storage before they answer. */
+/**
+ * Procedures that change files and names: SETATTR, REMOVE, RMDIR, RENAME (RFC 1813 §3.3.2, §3.3.12 to §3.3.14). Each
+ * change is on stable storage before the reply is sent.
+ */
 import { fileCalls, OWN_IDENTITY } from '../../host/file-calls.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { nfsTimeOf } from './attributes.ts'

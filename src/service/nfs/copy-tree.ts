@@ -55,7 +55,7 @@ class Copier {
   ): Promise<void> {
     const stats = statsOf(from)
     const names = await readdir(itself(from), { encoding: 'latin1' })
-    // The earlier copy may have a symbolic link at this name.
+    // Use the earlier copy only if it is a real directory: it may have a symbolic link at this name.
     const before =
       earlier !== null && (await lstat(earlier).catch(() => null))?.isDirectory() ? earlier : null
     await mkdir(to, 0o700)
@@ -132,7 +132,7 @@ function copyAttributes(from: number, to: Buffer, stats: BigIntStats): Promise<v
         .later()
         .catch(nullIf('EINVAL'))
     if (!stats.isSymbolicLink()) {
-      // Without its access control list, the mode would give the whole group what the list gives to one user.
+      // Copy the ACL too. Without it, the mode would grant the whole group the rights that the ACL grants to one user.
       const list = await fileCalls.getAttribute(from, ACL).later().catch(noList)
       await fileCalls
         .setAttribute(fd, ACL, list ?? '')

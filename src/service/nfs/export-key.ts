@@ -1,6 +1,6 @@
 /**
- * The key of an export's handles. It is stored in the directory itself, so the next server of that directory accepts
- * the handles that clients have.
+ * The secret key that authenticates an export's file handles. It is stored in the exported directory, so that the next
+ * server of that directory accepts existing handles.
  */
 import { createHash, randomBytes } from 'node:crypto'
 import { link, lstat, open, readFile, stat, unlink } from 'node:fs/promises'
@@ -13,7 +13,7 @@ export const KEY_FILE = '.putnext-nfs-key'
  * Marker file written while clients hold cache leases, so that the directory's next server waits for them to expire.
  */
 export const LEASES_FILE = `${KEY_FILE}.leases`
-/** The clients that have called: see `former-clients`. */
+/** File that lists the clients that have called; see `former-clients`. */
 export const CLIENTS_FILE = `${KEY_FILE}.clients`
 /** File that lists the hosts that may hold locks; see `locking-hosts`. */
 export const LOCKS_FILE = `${KEY_FILE}.locks`
@@ -60,7 +60,7 @@ async function make(path: string): Promise<Uint8Array | null> {
   return read(path)
 }
 
-/** The key for a read-only medium: the same at each start, though easier to guess. */
+/** Derives a key for a read-only medium from the directory itself: the same at each start, but easier to guess. */
 async function derived(directory: string): Promise<Uint8Array> {
   const { ino, birthtimeNs } = await stat(directory, { bigint: true })
   return createHash('sha256').update(`${ino} ${birthtimeNs}`).digest().subarray(0, KEY_BYTES)

@@ -91,8 +91,8 @@ export class Exported {
       )
     }
     const key = await keyIn(directory)
-    // Use kernel handles only with a secret key: a forged one could reach any file on the file system, while a search
-    // stays inside the export.
+    // Use kernel handles only if the key is secret: a forged kernel handle could reach any file on the file system.
+    // Other handles are resolved by a search inside the export.
     if (await isKeySecret(directory)) tree.useKernelHandles()
     return new Exported(name, options, tree, key)
   }
@@ -116,8 +116,7 @@ export class Exported {
   }
 
   /**
-   * Whether a name appears in listings. They omit the snapshots, so that a copy of the export does not include them
-   * all.
+   * Whether a name appears in listings. The snapshot directory is omitted, so that a copy of the export excludes it.
    */
   isListed(directory: OpenFile, name: string): boolean {
     return (

@@ -24,7 +24,8 @@ export interface ReadBytes {
 }
 
 /**
- * @param count - bytes; fewer are read at the end of the file, or if blocks are short
+ * Reads part of a file into arena blocks.
+ * @param count - bytes to read; fewer are read at the end of the file, or if free blocks run out
  * @returns owned blocks
  */
 export async function readBlocks(

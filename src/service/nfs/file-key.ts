@@ -1,6 +1,7 @@
 /**
- * The key of a file: 12 bytes that distinguish it from every other file of its export, including later ones and after a
- * restart. An inode number does not: numbers are reused, and Btrfs snapshots share them. The kernel's handle does.
+ * A file's key: 12 bytes that distinguish it from all other files of its export, including later ones, even across
+ * restarts. The kernel's handle is unique in this way. An inode number is not: numbers are reused, and Btrfs snapshots
+ * share them.
  */
 import { createHash } from 'node:crypto'
 import { type BigIntStats, statfsSync } from 'node:fs'

@@ -1,6 +1,6 @@
 /**
- * File locks, as the server checks them. NFS has no field in which a client could show its lease. So a client that
- * locks a file records in the store from where it will call, and the server refuses all others.
+ * The server's check of file locks. NFS calls have no field for a client's lease. So a client that locks a file records
+ * its address or machine name in the store, and the server refuses all other clients.
  */
 
 import { delay } from '../../base/delay.ts'
@@ -74,9 +74,10 @@ export class FileLocks implements Mirrored {
   }
 
   /**
-   * @param names - null if they are not known: then every lock of the export counts
-   * @param isWhole - whether everything below it has to be unlocked, too
-   * @throws NfsFailure NFS3ERR_JUKEBOX if another client has locked it: clients try again later
+   * Checks that no other client has locked a path.
+   * @param names - the path's segments; null if unknown, so that every lock in the export applies
+   * @param isWhole - whether everything below the path must be unlocked too
+   * @throws NfsFailure NFS3ERR_JUKEBOX if another client holds a lock; clients retry later
    */
   admit(exported: Exported, names: ExportPath, isWhole: boolean, context: RpcContext): void {
     if (this.locks.size === 0) return

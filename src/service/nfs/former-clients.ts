@@ -1,8 +1,7 @@
 /**
- * Resets the connections that clients still have to a killed server. Its stack died with it and sent no resets, and a
- * client that only waits for a reply sends nothing that would reveal this. So the next server connects to each client
- * from its own port. The client answers for the old connection, and the stack resets that (RFC 9293 §3.5.1). The client
- * then retries.
+ * Resets the connections that clients still have to a killed server. That server sent no resets, and a client that only
+ * waits for a reply would never notice. So the next server connects to each client from the server's port. The client
+ * answers with a segment of the old connection, which our stack resets (RFC 9293 §3.5.1). The client then retries.
  */
 import { readFile, rename } from 'node:fs/promises'
 import { after, milliseconds } from '../../base/time.ts'
@@ -77,7 +76,7 @@ export class FormerClients {
     this.isStale = false
   }
 
-  /** Connections end gracefully, so no client has to be notified. */
+  /** Clears the list of clients: after a graceful close, the next server need not notify any. */
   async close(): Promise<void> {
     if (this.isAbandoned) return
     this.seen.clear()
@@ -107,14 +106,14 @@ export class FormerClients {
         timers.cancel(timer)
         channel.close()
       }
-      // The client is reconnecting from the same port right now. This is its new connection, and its first call may
-      // have arrived already.
+      // If this connects, the client was reconnecting from the same port at that moment. Serve the connection: its
+      // first call may already have arrived.
       channel.onOpen = () => {
         timers.cancel(timer)
         rpc.accept(channel)
       }
     } catch {
-      // Kernel sockets notify clients by themselves, and do not allow this.
+      // Kernel sockets do not allow such a connection, and do not need it: the kernel notifies clients itself.
     }
   }
 

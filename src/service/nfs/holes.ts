@@ -23,7 +23,10 @@ export function* betweenHoles(bytes: Uint8Array, step: number): Generator<Writte
   if (begin < bytes.length) yield { begin, end: bytes.length }
 }
 
-/** @returns the end of the hole at an offset of a local file; the same offset if there is none, or the kernel cannot be asked */
+/**
+ * @returns the end of the hole at `offset` in a local file; `offset` itself if there is no hole, or the kernel cannot
+ * tell
+ */
 export async function dataAfter(file: FileHandle, offset: number): Promise<number> {
   try {
     return await fileCalls.seekData(file.fd, offset).later()

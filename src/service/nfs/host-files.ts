@@ -16,7 +16,7 @@ const OWNER_READS_AND_WRITES = 0o600
 /** Returns a path to an open file that works even after a rename. */
 export const itself = (fd: number): string => `/proc/self/fd/${fd}`
 
-/** Does not wait for a disk: an open file has its attributes in memory. */
+/** Returns an open file's attributes. Synchronous, since they are in memory and need no disk access. */
 export const statsOf = (fd: number): BigIntStats => fstatSync(fd, { bigint: true })
 
 /** Opens a file again with the server's own rights. A server without root can still open its own files, whatever their mode. */

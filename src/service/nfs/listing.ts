@@ -1,7 +1,7 @@
 /**
- * READDIR and READDIRPLUS (RFC 1813 §3.3.16, §3.3.17). Names are returned in the order of their hashes, and a cookie is
- * the hash of the last name returned. So a client that continues after names were added or removed, or after a restart,
- * gets each of the others exactly once.
+ * READDIR and READDIRPLUS (RFC 1813 §3.3.16, §3.3.17). Names are returned in hash order, and a cookie is the hash of
+ * the last name returned. So a listing returns each unchanged name exactly once, even if other names are added or
+ * removed, or the server restarts.
  */
 import { constants } from 'node:fs'
 import { readdir } from 'node:fs/promises'

@@ -17,7 +17,7 @@ const FILES_MAX = 8
 interface Ahead {
   readonly offset: number
   readonly count: number
-  /** The file's mark at the time the piece was read. */
+  /** The file's mtime, ctime and size when the piece was read. */
   readonly mark: string
   readonly bytes: Promise<ReadBytes | null>
 }
@@ -52,7 +52,8 @@ export class ReadAhead {
       }
       const next = offset + result.length
       const now = target.stats()
-      // A client that asks for several pieces at once gains nothing, and a file that is changing is read on demand.
+      // Read ahead only for a lone call on an unchanging file. A client that requests several pieces at once gains
+      // nothing.
       const isQuiet = use.calls === 1 && use.changing === 0 && !this.runtime.arena.isLow
       if (isNext && isQuiet && result.length === count && next < Number(now.size))
         this.begin(target, next, count, markOf(now))

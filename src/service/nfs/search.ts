@@ -1,6 +1,6 @@
 /**
- * Finds a file that the kernel cannot open by handle and that is no longer where it was last seen. The hints in its
- * handle guide the search. If it was renamed, the whole export is searched, for one file at a time.
+ * Finds a file that the kernel cannot open by handle and that has moved from its last known place. The name hints in
+ * its handle guide the search. If the file was renamed, the whole export is searched; such searches run one at a time.
  */
 import { closeSync } from 'node:fs'
 import { opendir } from 'node:fs/promises'
@@ -20,7 +20,10 @@ interface SearchedTree {
 export const KNOWN_MAX = 262_144
 /** Maximum names read in one search. */
 const NAMES_MAX = 1_000_000
-/** How long unknown files count as gone after a search that saw and remembered every file, in ms. */
+/**
+ * After a complete search that remembered every file, unknown files count as gone for this long without a new search,
+ * in ms.
+ */
 const PAUSE_MS = 5_000
 /** Ignores errors for files and directories that are gone, or that the server may not read. */
 const unreadable = nullIf('ENOENT', 'ENOTDIR', 'EACCES', 'ESTALE')
@@ -35,7 +38,7 @@ interface Query {
 export class Search {
   private readonly tree: SearchedTree
   private readonly isHidden: (name: string) => boolean
-  /** Keys of the files that handles of format 1 have led to. */
+  /** Maps format 1 keys to the current keys of the files that were found for them. */
   private readonly formerKeys = new Map<string, string>()
   private running: Promise<unknown> = Promise.resolve()
   private inVainAt = Number.NEGATIVE_INFINITY

@@ -29,8 +29,8 @@ const SWEEP_SECONDS = 10
 /** Maximum concurrent calls per connection. Further calls stay unread, which closes the TCP window. */
 const CALLS_OF_CONNECTION = 16
 /**
- * Limit on the calls of all connections: so high that no connection waits for another, since a call that waited long
- * would be refused.
+ * Maximum concurrent calls of all connections. Set so high that no connection waits for another, since a call that
+ * waits too long is refused.
  */
 const CALLS = 1_000_000
 

@@ -90,16 +90,16 @@ export class SharedNfsServer {
       await Promise.race([locks.ready(), anyAborted(this.ending.signal, lease.signal)])
       lease.check()
       options.onTurn(true)
-      // Act at once, before the stack handles anything that arrived while this program was stalled: another node may be
-      // serving by now, and must not be led to think that its address is taken.
+      // Give up serving at once, before the stack handles packets that arrived during a stall. Another node may be
+      // serving by now, and must not see its address as taken.
       lease.signal.addEventListener('abort', () => options.onTurn(false), { once: true })
       const server = await NfsServer.start(host, options, guardOf(lease, locks))
       locks.callers = () => server.callers
       try {
         const stopped = await options.onServing(server)
         await anyAborted(this.ending.signal, lease.signal)
-        // If the lease is lost, another node may be serving by now. In a graceful shutdown, the server notifies its
-        // clients first.
+        // If the lease is lost, leave the clients to the node that may be serving by now. In a graceful shutdown, this
+        // server notifies its clients first.
         if (lease.signal.aborted) {
           server.forgetClients()
           options.onLost(lease.signal.reason)

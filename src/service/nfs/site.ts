@@ -111,7 +111,8 @@ export class CallTarget {
     try {
       return fileCalls.open(caller, fd, '', flags).now()
     } catch (error) {
-      // RFC 1813 §4.4: the owner may have opened the file before it got its mode, and a client reads a program to run it.
+      // RFC 1813 §4.4: override EACCES for the owner, who may have opened the file before its mode was set, and for
+      // reading an executable, which a client must read to run.
       const isOwner = caller === OWN_IDENTITY || BigInt(caller[0]!) === stats.uid
       const isAllowed = isOwner || (flags === READING && mayAccess(caller, fd, constants.X_OK))
       if (!hasCode(error, 'EACCES') || !isAllowed) throw error
@@ -209,7 +210,7 @@ export class NfsSite {
   onPeer: (peer: string) => void = () => {}
   /** Called with {@link CallTarget.id} before a file changes. */
   onChange: (id: string) => void = () => {}
-  /** By {@link CallTarget.id}, of the files that calls have open. */
+  /** Shared state of each file that calls have open, by {@link CallTarget.id}. */
   readonly uses = new Map<string, FileUse>()
   private readonly peers = new Map<string, IpAddress | null>()
   private answering = 0
@@ -250,7 +251,7 @@ export class NfsSite {
     // The handle is forged, or from a directory that was exported under this name before.
     if (parts === null) throw new NfsFailure(Nfsstat3.NFS3ERR_STALE)
     const file = await exported.tree.open(parts)
-    // Remember the client's handle: one with hints depends on the name, and must stay the same after a restart.
+    // Remember the client's handle: a handle with hints depends on the name, yet must stay the same after a restart.
     if (parts.kernel === null && !parts.isFormer) exported.tree.handleOf(file, () => Uint8Array.from(data))
     return new CallTarget(this, exported, file, context, parts.isFrozen)
   }

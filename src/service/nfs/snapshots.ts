@@ -120,9 +120,9 @@ export class Snapshots {
     const { exported, place, check } = this
     check()
     await mkdir(place, { recursive: true, mode: 0o755 })
-    // A client may have made this name while the export had no snapshots.
+    // A client may have created this name before snapshots were enabled for the export.
     if (!(await lstat(place)).isDirectory()) throw new Error(`${place} is a symbolic link: remove it`)
-    // Drafts that existed before the check cannot belong to a later server.
+    // Remove leftover drafts. None can belong to a later server: `remove` first checks that none has taken over.
     for (const name of await readdir(place)) if (name.startsWith(DRAFT)) await this.remove(name)
     const names = await this.names()
     const name = nameOf(this.runtime.wallMs())
@@ -148,8 +148,7 @@ export class Snapshots {
   }
 
   /**
-   * Removes surplus snapshots. Names in the future come from a wrong clock and go first; otherwise they would displace
-   * others for years.
+   * Removes surplus snapshots. Future-dated ones, from a wrong clock, go first: they would displace others for years.
    */
   private async removeOldest(names: readonly string[], newest: string): Promise<void> {
     const future = names.filter(name => name > newest)
@@ -162,8 +161,8 @@ export class Snapshots {
   }
 
   /**
-   * Renames it first, so that neither readers nor the server that was making it mistake a half-removed snapshot for a
-   * complete one.
+   * Removes a snapshot or draft. Renames it first, so that neither readers nor a server still writing it mistake a
+   * half-removed snapshot for a complete one.
    */
   private async remove(name: string): Promise<void> {
     const { place } = this

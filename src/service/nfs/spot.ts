@@ -1,13 +1,13 @@
 /**
- * Chooses where a file system call is made. A call that the kernel answers from memory takes less time than a round
- * trip to the thread pool, so it is made on the spot. A slow file system would block the whole node: its calls go to
- * the pool until it is fast again.
+ * Chooses the thread for a file system call. A call that the kernel answers from memory is faster than a round trip to
+ * the thread pool, so it is made synchronously. A slow file system would block the whole node, so its calls go to the
+ * pool until it is fast again.
  */
 import type { FileCall } from '../../host/file-calls.ts'
 
 /**
- * Maximum time that one call may block the node, in ms. A mebibyte takes a fraction of it, or half if its memory must
- * be allocated first.
+ * Maximum time that one call may block the node, in ms. Transferring 1 MiB takes a fraction of this, or half if the
+ * memory must be allocated first.
  */
 const SPOT_MS_MAX = 4
 

@@ -98,7 +98,7 @@ async function register(
   if (port === undefined || kernel === true) return async () => {}
   const target = new RpcbindClient(host, { address: '127.0.0.1', port })
   const entries = await RpcRegistration.start(host.runtime, target, rpc, places)
-  // Clients find the lock manager only through rpcbind.
+  // Start lock recovery only now: clients find the lock manager only through rpcbind.
   locks.recover()
   return async () => {
     await entries.close()

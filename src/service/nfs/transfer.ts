@@ -91,8 +91,8 @@ export class NfsTransfer {
   }
 
   /**
-   * Waits for a sync and handles its failure. The kernel marks pages that it failed to write as clean, so the next sync
-   * would succeed.
+   * Waits for a sync, and changes the verifier if it fails. The kernel marks pages that it failed to write as clean, so
+   * the next sync would wrongly succeed.
    */
   private async stabilize(syncing: Promise<void>): Promise<void> {
     try {

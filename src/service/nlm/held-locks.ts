@@ -25,7 +25,7 @@ export interface LockOwner {
   readonly state: number
   /** Number of waiting requests. The file stays open for them. */
   waiting: number
-  /** Counts its requests, to detect that a newer one has come. */
+  /** Counts this owner's requests, to detect that a newer one has arrived. */
   requests: number
 }
 

@@ -40,7 +40,7 @@ const STATUS_OF_FAILURE = new Map<Nfsstat3, LockStatus>([
   [Nfsstat3.NFS3ERR_BADHANDLE, LockStatus.STALE_FH],
   [Nfsstat3.NFS3ERR_ROFS, LockStatus.ROFS],
   [Nfsstat3.NFS3ERR_FBIG, LockStatus.FBIG],
-  // Clients ask again later.
+  // This status makes clients retry later.
   [Nfsstat3.NFS3ERR_JUKEBOX, LockStatus.DENIED_GRACE_PERIOD],
 ])
 

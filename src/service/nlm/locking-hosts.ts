@@ -29,7 +29,7 @@ export class LockingHosts {
     const { state, hosts } = await readFile(file)
       .then(bytes => new XdrBytes().decode(storedHostsXdr, bytes).known)
       .catch(() => ({ state: 0, hosts: [] }))
-    // Also derive the number from the clock: a server may stop before it has written its number.
+    // Use the clock as a lower bound: the previous server may have stopped before writing its state number.
     return new LockingHosts(file, Math.max(state + 2, Math.floor(wallMs / 1_000) & 0x3fff_ffff) | 1, hosts)
   }
 

@@ -88,8 +88,8 @@ export class ExportedObjects {
   }
 
   /**
-   * This program was stalled, and renewals from holders may still be unread, so claims are extended. Each is extended
-   * only once until it is renewed, because a program may always be late.
+   * Extends claims after this program was stalled, since renewals from holders may still be unread. A claim is extended
+   * only once per renewal; otherwise a program that is always late would never expire any.
    * @param since - claims that had expired by then stay expired
    */
   wake(since: Instant, until: Instant): void {

@@ -1,6 +1,6 @@
 /**
- * Wraps a procedure as a call on an object. The object's key and the procedure are encoded first, directly followed by
- * the arguments, whose views are not copied.
+ * Wraps a procedure as a call on an object. The object's key and the procedure are encoded first, then the arguments.
+ * `XdrOpaque` arguments are not copied.
  */
 import { type RpcHandler, type RpcProcedure, rpcHandler } from '../../rpc/stub-types.ts'
 import type { XdrCodec } from '../../rpc/xdr/index.ts'

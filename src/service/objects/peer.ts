@@ -16,8 +16,8 @@ const RENEWALS = 3
 /** Renewal interval until the peer has reported its TTL, in ms. */
 const RETRY_MS = 1_000
 /**
- * Number of those periods without an answer after which the peer's objects count as gone. The peer drops them after one
- * period, or a little later; but if it was only stalled, or they have another holder, they may still exist.
+ * Number of the peer's TTLs without an answer after which its objects count as gone. The peer drops them after about
+ * one TTL, but they may survive if the peer was only stalled, or if they have another holder.
  */
 const SILENT_TIMES = 3
 /** How long an unused connection is kept for the next object, in ms. */

@@ -12,7 +12,7 @@ export const goneError = (why: string): StackError =>
   })
 
 export class RemoteObject implements RpcCaller {
-  /** The reference to pass on. Its receiver has to `get` it before this one is released. */
+  /** The reference to pass on. The receiver must `get` it before this proxy is released. */
   readonly reference: Uint8Array
   readonly key: Key
   private readonly client: RpcClient
@@ -63,8 +63,8 @@ export class RemoteObject implements RpcCaller {
   }
 
   /**
-   * The object is notified when it has no holder any more: at once, or when it is as old as its node keeps references
-   * that are in transit. Releasing twice is harmless, and so is a node that does not answer.
+   * Releases the object. Once it has no holder, its `onGone` is called, but no earlier than `ttlMs` after its export.
+   * Releasing twice is harmless, and so is a node that does not answer.
    */
   async release(): Promise<void> {
     if (this.signal.aborted) return

@@ -26,7 +26,7 @@ class Fault extends Error {
 }
 
 /**
- * @param given - must not change afterwards: bytes fields in the message are views of it
+ * @param given - must not change afterwards: the message's bytes fields share its memory
  * @returns the message, or the fault
  */
 export function decode<T extends object>(type: MessageType<T>, given: Uint8Array): T | WireFault {

@@ -132,7 +132,7 @@ export class Encoder {
     this.buffer[at] = rest
   }
 
-  /** Makes room in front. */
+  /** Reserves `size` bytes in front of the bytes written so far. */
   private reserve(size: number): void {
     if (size <= this.at) {
       this.at -= size

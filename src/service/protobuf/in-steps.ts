@@ -6,7 +6,7 @@ import { toJson } from './json.ts'
 
 type Message = Readonly<Record<string, unknown>>
 
-/** Weight up to which a message, or a part of a list, is written in one go. */
+/** Largest cost (see `weigh`) of a message, or of a part of a list, that is written in one step. */
 const WHOLE_BYTES = 512 * 1024
 const encoder = new Encoder()
 
@@ -34,7 +34,7 @@ function weighItem({ kind, message }: NamedField, item: unknown): number {
 export const isLarge = (type: MessageType<unknown>, value: object): boolean =>
   weigh(type, value as Message) > WHOLE_BYTES
 
-/** Items of one field that are written in one go, or a single one that is too large for that. */
+/** Items of one field that are written in one step, or a single item that is too large for one step. */
 interface Batch {
   readonly items: unknown[]
   readonly weight: number
@@ -96,7 +96,7 @@ export function* encodeInSteps(
   return { pieces, size }
 }
 
-/** The same text as {@link toJson} gives with `JSON.stringify`. */
+/** Writes in steps the same text as `JSON.stringify` of {@link toJson}'s result. */
 export function* jsonInSteps(
   type: MessageType<unknown>,
   value: object,

@@ -57,7 +57,7 @@ export class SmallServices {
   private readonly endpoints: UdpEndpoint[] = []
   private echoEndpoint: UdpEndpoint | null = null
   private chargenEndpoint: UdpEndpoint | null = null
-  /** One bit for each port that is never answered. */
+  /** Flags by source port: 1 if datagrams from that port are never answered. */
   private readonly refused = new Uint8Array(65_536)
   private readonly chargenBytes: number
   /** Where the next line of the character generator begins. */

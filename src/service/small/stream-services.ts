@@ -39,8 +39,8 @@ interface StreamServiceOptions {
 type ServiceName = 'echo' | 'discard' | 'chargen'
 
 /**
- * A connection's callbacks, with the connection as `this`: one set for all connections of a service, since four
- * closures each would cost as much as TCP's own record of an idle connection.
+ * A connection's callbacks, with the connection as `this`. All connections of a service share one set: four closures
+ * per connection would cost as much as TCP's own record of an idle connection.
  */
 interface Callbacks {
   readonly readable: (this: TcpConnection) => void

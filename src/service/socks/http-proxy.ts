@@ -67,7 +67,7 @@ async function forward(request: IncomingMessage, response: ServerResponse, open:
   if (target === null)
     return refuse(response, 400, 'this is a proxy: ask for a whole http:// URL, or use CONNECT')
   const there = await open(target.to)
-  // A response that waits behind another one has no `close` event, so watch the connection.
+  // A response queued behind another gets no `close` event, so watch the connection instead.
   const { socket, headers, method = 'GET' } = request
   if (socket.destroyed) return void there.destroy()
   const abort = (): void => void there.destroy()

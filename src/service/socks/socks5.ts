@@ -39,7 +39,10 @@ export async function relayBetween(one: Duplex, other: Duplex): Promise<void> {
   await Promise.allSettled([pipeline(one, other), pipeline(other, one)])
 }
 
-/** Serves one connection until it ends. Never rejects: the client gets the reason for a refusal, as far as the protocol has one. */
+/**
+ * Serves one connection until it ends. Never rejects: failures are reported to the client, as far as the protocol
+ * allows.
+ */
 export async function serveSocks(client: Duplex, open: Dialer): Promise<SocksDestination | null> {
   try {
     const to = await askedFor(client)

@@ -62,8 +62,8 @@ const clientLimits = v.pipe(
 )
 
 /**
- * Range of the election timeout in ms. With less, members mistake a busy machine for a dead one; with more, a dead one
- * would go unnoticed.
+ * Range of the election timeout, in ms. Below it, members mistake a busy machine for a dead one; above it, a dead
+ * machine would go unnoticed.
  */
 const ELECTION_MS_MIN = 10
 const ELECTION_MS_MAX = 60_000
@@ -135,7 +135,7 @@ export const store = declareService({
     const server = await open(given, context)
     return { server, close: () => server.close(), abandon: () => server.abandon() }
   },
-  // Other members and commands reach it on the node.
+  // With `kernel: true` the store still listens on the node too, where other members and commands reach it.
   listenAgain: ({ port }, { server }) => (server as StoreServer).listen(port),
 })
 

@@ -1,6 +1,6 @@
 /**
- * The faults of a run: drawn from its seed, as events of a lab file, each of them temporary. So a run can be repeated
- * without some of them, and a user can read, change and replay them.
+ * Draws the faults of a run from its seed. Each fault is temporary, and is an event of a lab file. So a run can be
+ * repeated without some faults, and a user can read, change and replay them.
  */
 import { Prng, type Random } from '../../base/prng.ts'
 import type { LabAction, LabEvent, LabNode, Topology } from '../../lab/topology.ts'

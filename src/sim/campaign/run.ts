@@ -67,9 +67,7 @@ function storesOf(topology: Topology): CampaignStore[] {
   return members.length === 0 ? own : [{ name: 'shared', places: members, isWaiting: true }, ...own]
 }
 
-/**
- * Whether the other members are a majority according to their disks: they have to repair the corruption on one member.
- */
+/** Whether the other members' disks show that they form a majority, which is needed to repair the corrupted member. */
 function othersHaveStore({ nodes }: Topology, { targets }: LabEvent, world: World): boolean {
   const others = nodes.filter(node => storeOf(node)?.isReplicated === true && !targets.includes(node.name))
   return others.every(({ name }) => {

@@ -1,7 +1,8 @@
 /** Finds out which faults a failure needs. */
 
 /**
- * Removes ever smaller parts until the rest is minimal: it still fails, but not without any one of its items.
+ * Removes ever smaller groups of items until the rest is minimal: it still fails, and passes if any one item is
+ * removed.
  * @param isBad - whether the run still fails with these items, which keep their order
  * @param isOver - checked before each attempt; if true, the result so far is returned
  */
@@ -21,7 +22,7 @@ export async function shrink<T>(
       } else at += size
     }
     if (isOver()) break
-    // A fault may have been needed only because of another one, so single faults are retried until all are needed.
+    // Removing one fault may make another unnecessary, so retry single faults until none can be removed.
     if (size > 1) size = Math.ceil(size / 2)
     else if (!isSmaller) break
   }

@@ -1,6 +1,5 @@
 /**
- * The operations that the clients of a campaign perform on stores. Each goes into the history, in the terms that
- * `judge.ts` knows.
+ * The operations that a campaign's clients perform on stores. Each is recorded in the history, for `judge.ts` to check.
  */
 import { delay } from '../../base/delay.ts'
 import type { Random } from '../../base/prng.ts'
@@ -165,8 +164,8 @@ export async function readLists({ stores, client }: CampaignWorker): Promise<voi
 }
 
 /**
- * Acquires a lease and uses three resources reserved for its holder: one until the last moment that its own clock
- * allows, one that checks the lease's number, and a key in the store.
+ * Acquires a lease and uses three resources reserved for its holder. The first is used until the lease expires by the
+ * holder's clock, the second checks the lease's number, and the third is a key in the store.
  */
 export async function useLease(worker: CampaignWorker): Promise<void> {
   const { node, stores, client, recorder, random, shared } = worker

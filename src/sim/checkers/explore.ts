@@ -1,6 +1,6 @@
 /**
- * Explores all reachable states breadth-first, by trying every move from every state. So the run that it finds to a
- * problem is a shortest one.
+ * Explores all reachable states breadth-first, by trying every move from every state. So the path found to a problem is
+ * a shortest one.
  */
 
 /** A possible event, described for people, and the resulting state. */
@@ -12,7 +12,7 @@ export interface Model<S> {
   keyOf(state: S): string
   /** Returns the moves from a state. Must be deterministic, including their order. */
   moves(state: S): Iterable<Move<S>>
-  /** @returns what is wrong with a state that was reached from another one; null if nothing is */
+  /** @returns what is wrong with `state`, reached from `before`; null if nothing is */
   problemOf(state: S, before: S): string | null
 }
 

@@ -13,7 +13,7 @@ export interface HistoryEvent {
   readonly process: number
   /** The operation's name, such as `read`, `write`, `acquire`: the same in all its events. */
   readonly f: string
-  /** The operation's target; absent where there is only one, or a transaction names several. */
+  /** The operation's target. Absent if the history has only one target, or a transaction has several. */
   readonly key?: string
   /** Arguments of an `invoke`, the result of an `ok`. */
   readonly value: unknown

@@ -10,7 +10,7 @@ export interface SequentialModel<S> {
   readonly start: S
   /**
    * @param operation - its `result` is undefined if unknown: any result fits
-   * @returns the next state; undefined if it cannot have that result here
+   * @returns the next state; undefined if the operation cannot have that result in `state`
    */
   step(state: S, operation: Operation): S | undefined
   /** Returns a key that is equal for equal states. */
@@ -51,10 +51,7 @@ export const COUNTER: SequentialModel<number> = {
   name: state => `${state}`,
 }
 
-/**
- * A resource used by one holder after the other, each with a larger number than the earlier ones, which never come
- * back.
- */
+/** A resource guarded by fencing tokens: once a holder has used it, no holder with a smaller number may. */
 export const GUARDED: SequentialModel<number> = {
   start: 0,
   step: (state, { argument }) => ((argument as number) < state ? undefined : (argument as number)),

@@ -1,8 +1,7 @@
 /**
  * Checks whether transactions on lists could have run one after the other, each between its start and its end. A read
- * of a list shows the order in which its elements were appended, and so which transaction came before which. If any of
- * them came before itself, there is no total order (Adya 1999; using lists to show it is an idea of Elle, Kingsbury and
- * Alvaro 2020).
+ * of a list shows the order of the appends, and so the order of their transactions. If that order has a cycle, no total
+ * order exists (Adya 1999; the use of lists is from Elle, Kingsbury and Alvaro 2020).
  */
 import type { Operation } from './history.ts'
 
@@ -24,7 +23,7 @@ export interface Disorder {
 
 interface Txn {
   readonly operation: Operation
-  /** The transactions that came after it, each with the evidence. */
+  /** The transactions that came after this one, each with the evidence. */
   readonly after: Map<Txn, string>
 }
 
@@ -58,7 +57,7 @@ export function findDisorder(operations: readonly Operation[]): Disorder | null 
   return shortestCircle(txns)
 }
 
-/** The steps it performed; if the outcome is unknown, the steps it was to perform. */
+/** The steps that a transaction performed; its intended steps if the outcome is unknown. */
 const stepsOf = ({ operation: { argument, result } }: Txn): readonly Step[] =>
   (result?.value ?? argument) as readonly Step[]
 
@@ -131,7 +130,7 @@ function listOf(key: string, txns: readonly Txn[]): List | Disorder {
   return { key, elements, writers }
 }
 
-/** The transactions that certainly appended an element that no read shows: those appends came last. */
+/** Committed transactions with an appended element that no read shows. Those appends must have come last. */
 const unread = ({ elements, writers }: List, done: ReadonlySet<Txn>): Txn[] =>
   [...writers].flatMap(([element, txn]) => (done.has(txn) && !elements.includes(element) ? [txn] : []))
 

@@ -63,7 +63,7 @@ export class ScriptArguments {
     throw bad(name, value, 'a list of text')
   }
 
-  /** @throws Misuse if there is a member that the command did not read */
+  /** @throws Misuse if there is a field that the command did not read */
   done(): void {
     const unknown = Object.keys(this.members).find(name => !this.known.has(name))
     if (unknown === undefined) return

@@ -92,7 +92,7 @@ export class CaptureLink {
    */
   bring(packet: Uint8Array, gsoSize: number): boolean {
     const { arena } = this.stream.runtime
-    // An empty read is a message of one empty block, as from a device.
+    // An empty packet becomes a message of one empty block, like an empty read from a device.
     const mp = packet.length === 0 ? allocb(arena, 0) : messageFrom(arena, packet, 0, packet.length, 'kernel')
     if (mp === null) return false
     if (gsoSize > 0) {

@@ -7,7 +7,7 @@ import type { ScriptSocket } from './script-socket.ts'
 import type { Command, Session } from './session.ts'
 import { readOption, SETTING_OPTIONS, showOption } from './socket-options.ts'
 
-/** Options that are the socket's own, not the connection's. */
+/** Options that belong to the socket rather than to its connection. */
 interface OwnOption {
   read?(socket: ScriptSocket, value: unknown): void
   show(socket: ScriptSocket, session: Session): unknown

@@ -8,14 +8,14 @@ import type { Command, Session } from './session.ts'
 export const FD_MAX = SOCKETS_MAX + 2
 const PORT_MAX = 0xffff
 
-/** `fd`, which every command about a socket has. */
+/** Reads the `fd` field, which every socket command has. */
 export const readFd = (args: ScriptArguments): number => args.integer('fd', -1, FD_MAX)
 
 /** Reads whether this call blocks, overriding the socket's own mode. */
 export const readWaits = (args: ScriptArguments): boolean | null =>
   args.has('nonblock') ? !args.flag('nonblock') : null
 
-/** Reads an optional address and port, which default to any. */
+/** Reads an optional address and port. Both default to the wildcard. */
 function readName(args: ScriptArguments): { address: string | null; port: number } {
   return {
     address: args.has('address') ? args.string('address') : null,

@@ -88,8 +88,8 @@ function sendAll(
 }
 
 /**
- * Reads at most `size` bytes. `as` selects the output: `hex`, `text`, or `pattern`, which reports whether they continue
- * the test data read so far. EOF is value 0.
+ * Reads at most `size` bytes; the value is 0 at EOF. `as` selects the output: `hex`, `text`, or `pattern`, which
+ * reports whether the bytes continue the test data read so far.
  */
 const read: Command = args => {
   const fd = readFd(args)
@@ -134,7 +134,7 @@ function receiveSome(
   }
 }
 
-/** An error after some bytes is left for the next call. */
+/** Receives more bytes. If some were already read, an error is saved for the next call instead of thrown. */
 function receiveOrStop(socket: ScriptSocket, into: Uint8Array, have: number): number | 'end' | null {
   try {
     return socket.receive(into, have)

@@ -58,8 +58,9 @@ const inject: Command = args => {
 }
 
 /**
- * Returns packets that the stack sent, oldest first. Without `count`: all that exist after `us`, `ms` or `s` have
- * passed. With `count`: waits at most that long for that many. With `count` 0: none may be sent in that time.
+ * Returns packets that the stack sent, oldest first. `us`, `ms` or `s` gives a time limit. Without `count`: waits that
+ * long, then returns all packets. With `count`: waits at most that long for that many. With `count` 0: expects no
+ * packet in that time.
  */
 const expect: Command = args => {
   const count = args.has('count') ? args.integer('count', 0, 1_000_000) : null

@@ -1,8 +1,8 @@
-/** A connection's snapshot under the names that programs know: those of Linux's struct tcp_info (tcp(7), linux/tcp.h). */
+/** A connection's snapshot with the field names of Linux's struct tcp_info (tcp(7), linux/tcp.h). */
 import type { StateName } from '../../transport/states.ts'
 import type { CaState, TcpInfo } from '../../transport/tcp-info.ts'
 
-/** TCP_ESTABLISHED and its like, of net/tcp_states.h. */
+/** Linux's state numbers (TCP_ESTABLISHED etc.), from net/tcp_states.h. */
 const STATES: Readonly<Record<StateName, number>> = {
   ESTABLISHED: 1,
   'SYN-SENT': 2,

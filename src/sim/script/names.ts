@@ -11,7 +11,7 @@ const PORT_LAST = 60_999
 export function checkSocketName(socket: ScriptSocket, text: string): string {
   const address = parseAddress(text)
   if (address === null) throw new Misuse('bad-argument', `"${text}" is not an address`)
-  // A v4-mapped address is an IPv4 one to us, and IPv6 to the socket.
+  // A v4-mapped address parses as IPv4, but is valid for an IPv6 socket.
   if (address.family !== socket.family && !(socket.family === 6 && text.includes(':')))
     throw new Errno('EAFNOSUPPORT', `${text} is not of the socket's family`)
   return text
@@ -26,7 +26,7 @@ export function checkBind(session: Session, socket: ScriptSocket, text: string, 
     throw new Errno('EADDRINUSE', `port ${port} is taken`)
 }
 
-/** A free port, searched from a position that the seed chooses. @throws Errno EADDRINUSE */
+/** Finds a free port, starting the search at a random port. @throws Errno EADDRINUSE */
 export function chooseScriptPort(session: Session, socket: ScriptSocket, text: string): number {
   const address = parseAddress(text)!
   const count = PORT_LAST - PORT_FIRST + 1

@@ -1,11 +1,10 @@
 /**
- * Packets as JSON values: the names that `decode`, `encode`, `inject` and `expect` of the script door use for the
- * fields of a TCP or ICMP packet. {@link encodePacket} turns the result of {@link decodePacket} back into the same
- * bytes.
+ * Packets as JSON values: the field names of a TCP or ICMP packet in the script commands `decode`, `encode`, `inject`
+ * and `expect`. {@link encodePacket} turns the result of {@link decodePacket} back into the same bytes.
  */
 
 /**
- * TCP options in wire order. An option with a numeric kind has the bytes of `hex` after its kind and length. `raw` is
+ * TCP options in wire order. With a numeric kind, `hex` holds the bytes after the kind and length. Kind `raw` holds
  * verbatim bytes, for malformed options.
  */
 export type OptionFields =

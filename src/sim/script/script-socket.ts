@@ -64,7 +64,7 @@ export class ScriptSocket {
   /** The completion of a non-blocking connect has not been reported yet. */
   private unreportedConnect = false
   private readonly runtime: Runtime
-  /** Offsets in the test data stream: of the bytes written by size, and of the bytes read. */
+  /** Offsets in the test data: how much was written (with `size`), and how much was read. */
   private written = 0
   readPlace = 0
 
@@ -186,7 +186,7 @@ export class ScriptSocket {
     }
   }
 
-  /** connect(2) on a connected socket: reports success once if an earlier call did not wait for it. */
+  /** connect(2) on a connected socket: EISCONN, except that it succeeds once after a connect that did not wait. */
   private connectResult(): CallAttempt {
     const unreported = this.unreportedConnect
     this.unreportedConnect = false
@@ -274,7 +274,8 @@ export class ScriptSocket {
     if (this.phase !== 'connected' || connection === null || this.isOver)
       throw new Errno('EPIPE', 'not connected')
     const taken = asErrno(() => (urgent ? connection.writeUrgent(bytes) : connection.write(bytes)))
-    // Data that MSG_MORE holds back is released by the next write without it; nothing has been sent yet.
+    // Apply MSG_MORE by corking; the next write without it uncorks. Corking after the write works: nothing was sent
+    // yet.
     const cork = more || this.settings.cork === true
     if (taken > 0 && cork !== connection.settings.cork) connection.set({ cork })
     return taken
@@ -318,9 +319,7 @@ export class ScriptSocket {
     return DONE
   }
 
-  /**
-   * close(2); with SO_LINGER the attempt waits until everything is acknowledged, or no more acknowledgements can come.
-   */
+  /** close(2). With SO_LINGER the call waits until all data is acknowledged, or no more acknowledgements can come. */
   close(): CallAttempt {
     const { connection, lingerMs } = this
     this.listener?.close()
@@ -368,7 +367,7 @@ export class ScriptSocket {
     return this.connection.info() ?? { state: this.connection.state }
   }
 
-  /** Changes settings, of the connection or the listener too if there is one. @throws Errno */
+  /** Changes the socket's settings, and those of its connection or listener if it has one. @throws Errno */
   set(settings: Partial<ConnectionSettings>): void {
     asErrno(() => {
       this.connection?.set(settings)

@@ -280,8 +280,8 @@ function partition<T>(list: readonly T[], test: (one: T) => boolean): [T[], T[]]
 }
 
 /**
- * Reads the members of a command, and returns the action to run: unknown members are refused in between, so that an
- * invalid command does nothing.
+ * Parses a command's fields, and returns the action to run. Unknown fields are refused before the action runs, so an
+ * invalid command has no effect.
  * @throws Misuse
  */
 export type Command = (args: ScriptArguments) => (session: Session) => Outcome

@@ -18,8 +18,8 @@ export function listenerEvents({ stream }: TcpListener): PollEvent[] {
 }
 
 /**
- * @param state - `connected`: it was established; `ended`: nothing more comes in; `failed`: it ended with an error that
- * has not been reported to the program
+ * @param state - `connected`: the connection was established; `ended`: no more data will arrive; `failed`: the
+ * connection ended with an error not yet reported to the program
  */
 export function connectionEvents(
   { closeReason, stream, urgentAhead }: TcpConnection,
@@ -41,7 +41,7 @@ export function queueBytes(connection: TcpConnection, request: QueueRequest): nu
   if (info === null) return 0
   if (request === 'SIOCATMARK') return Number(connection.urgentAhead === 1)
   if (request === 'SIOCINQ') return dataBytes(connection.stream.top.first)
-  // Data queued on the stream in front of the core also counts as not sent.
+  // Data still queued on the stream, which TCP has not taken yet, also counts as not sent.
   const notSent = info.notSentBytes + connection.stream.bottom.other.count
   return request === 'SIOCOUTQ' ? info.unackedBytes + notSent : notSent
 }

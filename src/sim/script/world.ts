@@ -14,7 +14,7 @@ import { CaptureLink } from './capture-link.ts'
 export interface ScriptWorldOptions {
   /** Seed of everything random: initial sequence numbers, ports, timestamp offsets. */
   readonly seed: number
-  /** Where the stack's own clock begins, in microseconds; the script's begins at 0. */
+  /** Start time of the stack's clock, in µs. The script's clock starts at 0. */
   readonly startUs: number
   readonly mtu: number
   /** Whether the link accepts and delivers super-segments and finishes checksums. */
@@ -101,7 +101,7 @@ export class ScriptWorld {
   /**
    * Moves the clock to `end`, stopping at every deadline on the way.
    * @param end - microseconds since the script began
-   * @param pause - called at every stop once the stack is idle; returns whether to stay there
+   * @param pause - called at every stop once the stack is idle; returns true to stop advancing
    * @param nextOwn - the caller's own next deadline, or null
    * @throws WorldFault if time cannot advance because the stack never becomes idle
    */
@@ -111,7 +111,7 @@ export class ScriptWorld {
       if (next > this.now) still = 0
       this.time.clock.advance((next - this.now) as Duration)
       this.settle()
-      // A timer armed for this same instant while the others ran fires at the next stop.
+      // Go round again if a timer that just ran armed another timer for this same instant.
       if (pause() || (this.now >= end && this.nextDeadline() > end)) return
     }
     throw new WorldFault(`time stands still at ${this.now} us`)

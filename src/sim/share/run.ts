@@ -1,6 +1,6 @@
 /**
- * Measures how flows between two stacks share one bottleneck, in virtual time. The loop turns at irregular intervals
- * like a real process's; otherwise phase effects would decide the shares.
+ * Measures how flows between two stacks share one bottleneck, in virtual time. The event loop runs at irregular
+ * intervals, as in a real process; otherwise phase effects would decide the shares.
  */
 import { Prng } from '../../base/prng.ts'
 import { TcpConnection, TcpListener } from '../../socket/tcp-endpoint.ts'

@@ -64,7 +64,7 @@ export class Party {
     }
     connection.onEnd = () => this.end()
     connection.onClosed = (reason, error) => this.closed(reason, error)
-    // The first write comes from the run queue, as that of any program.
+    // Start the first write from the run queue, as any program's write would be.
     this.pause(this.writeTimer, 0)
   }
 

@@ -13,7 +13,7 @@ export interface SenderPlan {
   readonly pauseMs: number
   /** Maximum bytes per read. The reader pauses as often as the writer. */
   readonly take: number
-  /** Waits for the end of the other side's data before it sends its own: request and answer. */
+  /** Whether this side sends only after the peer's data has ended, like a server answering a request. */
   readonly answers: boolean
   /** Reads nothing until all of its own data is written, however long that keeps its window closed. */
   readonly readsLate: boolean
@@ -33,7 +33,7 @@ export interface ConnectionPlan {
 export interface Scenario {
   readonly seed: number
   readonly mtu: number
-  /** Whether the link accepts super-segments; impairments that act on single packets disable them again. */
+  /** Whether the link accepts super-segments. Impairments that act on single packets turn this off again. */
   readonly offload: boolean
   /** Options of the module `impair`, for each side. */
   readonly impair: readonly [Readonly<Record<string, unknown>>, Readonly<Record<string, unknown>>]
@@ -135,9 +135,10 @@ const drawTcp = (random: Random): Partial<TcpSettings> => ({
 })
 
 /**
- * Whether SYN cookies may be forced: not if the client waits for the server, or its path is impaired. A cookie keeps no
- * state. If the handshake's last segment is lost, the server learns of the connection only when the client sends more.
- * If segments are reordered, a valid one may seem to carry a wrong cookie (RFC 4987 §3.6).
+ * Whether SYN cookies may be forced: not if a client waits for the server to send first, or the client's path is
+ * impaired. With cookies the server keeps no state. If the handshake's last segment is lost, the server learns of the
+ * connection only when the client sends more. If segments are reordered, a valid one may seem to carry a wrong cookie
+ * (RFC 4987 §3.6).
  */
 function mayForceCookies(connections: readonly ConnectionPlan[], way: Impairment): boolean {
   return (
@@ -152,7 +153,7 @@ function drawConnection(random: Random, mtu: number): ConnectionPlan {
     // RFC 8200 §5: IPv6 requires an MTU of at least 1,280.
     family: mtu < 1_280 ? 4 : pick(random, [4, 6] as const),
     client,
-    // If both waited for the other's end, neither would begin.
+    // If each side waited for the end of the other's data, neither would send.
     server: drawPart(random, !client.answers && chance(random, 0.4)),
   }
 }
@@ -170,8 +171,8 @@ function withoutBudget({ memoryBytes: _, ...rest }: Partial<TcpSettings>): Parti
 }
 
 /**
- * Makes one side of some connections read late. It would deadlock if both did, or if that side also waited for the
- * peer's end.
+ * Makes one side of some connections read late. The connection would deadlock if both sides read late, or if the late
+ * reader also waited for the end of the peer's data.
  */
 function drawLateReader(random: Random, plan: ConnectionPlan): ConnectionPlan {
   const side = pick(random, ['client', 'server'] as const)
@@ -201,8 +202,8 @@ export function drawScenario(seed: number): Scenario {
   if (server.synCookies === 2 && !mayForceCookies(connections, impair[0]))
     server = { ...server, synCookies: 1 }
   if (connections.some(mayCloseWindow)) [client, server] = [withoutBudget(client), withoutBudget(server)]
-  // TCP finishes a connection that a program has given up, but only for a limited time: a path this bad may need
-  // longer.
+  // On a very lossy path the programs linger: TCP gives a closed connection only limited time to finish, and such a
+  // path may need longer.
   const isBad = impair.some(({ loss, corrupt }) => loss + corrupt > 0.03)
   return {
     seed,

@@ -1,4 +1,4 @@
-/** Decides whether a store's silence or refusal is temporary. */
+/** Decides whether a store's failure to answer, or its refusal, is temporary. */
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type { StoreStatus } from '../protocol/store-types.ts'
@@ -31,7 +31,7 @@ function reasonIn(answer: unknown): string | null {
   if (answer === -1) return NOT_LEADER
   if (typeof answer === 'string') return answer === '' ? null : answer
   const { refusal = null, cluster, compacted } = (answer ?? {}) as Partial<StoreStatus> & { refusal?: string }
-  // The status of a member that does not lead.
+  // A member that is not the leader reports a status with cluster 0.
   return cluster === 0n && compacted !== undefined ? NOT_LEADER : refusal
 }
 

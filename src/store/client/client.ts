@@ -70,7 +70,7 @@ export interface WatchOptions {
 
 /** Maximum attempts of a transaction that keeps conflicting. */
 export const ATTEMPTS_MAX = 100
-/** Backoff attempt number that sets how long a watch pauses while its store is being reopened. */
+/** Attempt number passed to the backoff, to set how long a watch pauses while its store is being reopened. */
 const AWAY_PAUSE = 10
 /** How long one request for changes waits before it is repeated, in ms. */
 const WAIT_MS = 30_000
@@ -85,7 +85,7 @@ export class StoreClient {
   readonly api: StoreApi
   /** Address at which other stores reach this one; null if they cannot. */
   readonly place: StorePlace | null
-  /** The lease under which this client makes changes: the store refuses them once it has ended. */
+  /** The lease on which this client's changes are conditional: the store refuses them once the lease has ended. */
   private readonly holder: Holder | null
 
   constructor(api: StoreApi, place: StorePlace | null = null, holder: Holder | null = null) {
@@ -169,7 +169,7 @@ export class StoreClient {
     throw new StoreRefusal(reply.refusal)
   }
 
-  /** Begins a transaction of several steps. @param holder - the lease under which it is done */
+  /** Begins a transaction of several steps. @param holder - the lease on which the commit is conditional */
   begin(holder: Holder | null = null): Transaction {
     return new Transaction((txn, by) => this.send(txn, by), holder ?? this.holder)
   }
@@ -194,7 +194,7 @@ export class StoreClient {
   }
 
   /**
-   * Changes of all keys that begin with `prefix`, revision by revision, none left out.
+   * Yields every change of the keys that begin with `prefix`, revision by revision.
    * @param from - the first revision to deliver; 0 for changes from now on
    * @throws StoreRefusal `compacted`, with the revision
    */

@@ -21,7 +21,7 @@ export interface GroupOptions {
 /** A link to the leader, such as {@link LeaderLink}. */
 export interface WayToLeader {
   call<T>(waitsFor: 'answer', act: (api: StoreV1Client) => Promise<T>): Promise<T>
-  /** Resolves after a pause, during which the leader was looked up. */
+  /** Pauses after a failed call, and looks up the leader meanwhile. */
   back(): Promise<void>
   close(): void
 }
@@ -36,7 +36,7 @@ export class Group {
     this.options = options
   }
 
-  /** @throws RpcError nothing answers there */
+  /** @throws RpcError if nothing answers at `place` */
   static async at(host: SocketHost, place: MemberAddress, options: GroupOptions = {}): Promise<Group> {
     const link = await LeaderLink.connect(host, [place])
     const back = async (): Promise<void> => {
@@ -52,7 +52,8 @@ export class Group {
   }
 
   /**
-   * Returns the members as seen by the leader; or by the contacted node if that is waiting, alone, or finds no leader.
+   * Returns the members as the leader sees them. The contacted node answers instead if it has not joined a store yet,
+   * is alone, or finds no leader.
    */
   async members(): Promise<MembersTold> {
     for (let looks = 0; ; looks++) {
@@ -79,7 +80,7 @@ export class Group {
   /** Adds a node, and waits until it has the log and a vote. */
   async add({ address, port }: MemberAddress): Promise<void> {
     await this.change({ wish: MemberWish.ADD_MEMBER, name: '', address, port })
-    // A member whose disk was lost stays listed until the new one replaces it.
+    // Wait for exactly one member at this address: an old one whose disk was lost stays listed until it is replaced.
     const isIn = ({ members }: MembersTold): boolean => {
       const there = members.filter(one => one.address === address && one.port === port)
       return there.length === 1 && there[0]!.votes

@@ -1,6 +1,6 @@
 /**
- * The link to whichever member of a store answers clients. If that member is silent while a caller waits, the others
- * are asked for the current leader. Calls in progress then fail, and their callers send them again.
+ * A client's link to the current leader of a store. If the leader does not answer while a caller waits, the link asks
+ * the other members which one leads now. On a switch, calls in progress fail, and their callers send them again.
  */
 import { delay } from '../../base/delay.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
@@ -15,9 +15,9 @@ export interface MemberAddress {
 }
 
 /**
- * How long a leader may be silent before the others are asked, while a caller waits for an answer or only for a change.
- * The time doubles whenever it turns out to be still leading: otherwise clients would keep a slow store busy with that
- * query.
+ * Time without a reply from the leader before the other members are asked, in ms, by what the caller waits for: an
+ * answer or a watched change. It doubles each time the leader turns out to be unchanged, so that clients do not burden
+ * a slow store with these queries.
  */
 const SILENCE_MS = { answer: 10, change: 1_000 } as const
 const SILENCE_MS_MAX = 2_000
@@ -25,7 +25,7 @@ const SILENCE_MS_MAX = 2_000
 const ASK_AGAIN_MS = 4
 /** Delay between attempts to reach the only member, in ms. */
 const RETRY_MS = 100
-/** Timeout of a query to one member for the leader. */
+/** Timeout for asking one member who the leader is, in ms. */
 const ASK_MS = 250
 
 export type WaitsFor = keyof typeof SILENCE_MS
@@ -42,7 +42,7 @@ export class LeaderLink {
   place: MemberAddress
   /** Number of times the link has switched to another member. */
   moves = 0
-  /** The leader's term. A member that claims to lead in an earlier one has not yet noticed that it was replaced. */
+  /** The leader's term. A member that claims to lead in an earlier term has not yet noticed that it was replaced. */
   private term = 0
   private readonly host: SocketHost
   private readonly known = new Map<string, Known>()
@@ -50,7 +50,7 @@ export class LeaderLink {
   private repliedAt: Instant
   /** Timeout multiplier. Doubles each time the member is slow to answer but is still the leader. */
   private slowness = 1
-  /** When a member last answered that it knows no leader; null if one named a leader since. */
+  /** When a member last answered that it knows no leader; null if any member has named a leader after that. */
   private leaderlessAt: Instant | null = null
   private readonly timer = new Timer(() => this.look())
   private finding: Promise<boolean> | null = null
@@ -150,7 +150,8 @@ export class LeaderLink {
   }
 
   /**
-   * The first member that claims to lead is the leader. A dead member causes no delay, and a late answer still counts.
+   * Asks all known members concurrently; the first that claims to lead is the leader. So a dead member causes no delay.
+   * A late answer still counts.
    */
   private ask(): Promise<boolean> {
     return new Promise(resolve => {
@@ -211,14 +212,14 @@ export class LeaderLink {
   }
 
   /**
-   * For a caller whose call failed: pauses until the leader has been looked up. @param moves - its value before the
-   * call
+   * Pauses after a failed call, until the leader has been looked up.
+   * @param moves - the link's `moves` before that call
    */
   async back(moves = this.moves): Promise<void> {
     // Another leader was found meanwhile.
     if (moves !== this.moves) return
     const { place } = this
-    // Also if only one member is known: it may not have named the others yet.
+    // Look for the leader even if only one member is known: it may not have named the others yet.
     const isFound = await this.find()
     const isAlone = this.known.size === 1
     // Pause before retrying the same member, which needs time to give a different answer.

@@ -1,4 +1,4 @@
-/** Reads ranges of any size: what is too much for one answer comes in several, all as of one revision. */
+/** Reads ranges of any size. A range too large for one reply is read in pages, all at the same revision. */
 import { StackError } from '../../base/errors.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import { EVERYTHING } from '../protocol/requests.ts'

@@ -33,9 +33,9 @@ export interface StoreConnectOptions {
 }
 
 const TIMEOUT_MS = 30_000
-/** Bits of the pause between attempts of a transaction: 256 ms at most. */
+/** Maximum exponent of the backoff between attempts of a transaction: 2^8 = 256 ms. */
 const PAUSE_BITS_MAX = 8
-/** Time allowed for an answer beyond the time that a query waits. */
+/** Time added to a watch request's wait to get its call timeout, in ms. */
 const ANSWER_MS = 10_000
 
 /** @throws RpcError if the store cannot be reached in time */
@@ -66,7 +66,7 @@ export async function wayToStore(host: SocketHost, options: StoreConnectOptions)
     changes.untilBack(async () => answered(await link.call('answer', act)), asked)
   const calls = {
     txn: (change: Change) => changes.do(change),
-    // A lease whose grant was lost on the way expires by itself.
+    // Retrying is safe: if a grant's reply was lost, that lease expires by itself.
     grant: (request: GrantRequest) => sure(api => api.grant(request), 'lease'),
     renew: (holder: Holder) => sure(api => api.renew(holder), 'lease'),
     release: (holder: Holder) => sure(api => api.release(holder), 'lease'),

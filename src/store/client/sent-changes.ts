@@ -1,6 +1,6 @@
 /**
- * The changes that a client sends to a store on other nodes. An unanswered change is sent again, and takes effect once,
- * even across restarts: the store remembers its answers as long as the client's session lasts.
+ * Sends a client's changes to a remote store. An unanswered change is sent again but takes effect only once, even
+ * across restarts: the store remembers its answers as long as the client's session lasts.
  */
 import type { ErrorCode } from '../../base/errors.ts'
 import { after, type Duration, type Instant, milliseconds } from '../../base/time.ts'
@@ -102,9 +102,9 @@ export class SentChanges {
   }
 
   /**
-   * Retries while the store is away, or it is unknown whether it received the call.
-   * @throws the error of an attempt that may have taken effect, if there was one: the refusal of a later attempt proves
-   * nothing
+   * Retries while the store is temporarily unavailable, or it is unknown whether the store received the call.
+   * @throws the error of an attempt that may have taken effect, if there was one, since a later refusal does not rule
+   * that out
    */
   untilBack<T>(act: () => Promise<T>, asked: AskedFor = 'change', mayRepeat = isTemporary): Promise<T> {
     return this.goOn(act, this.end, mayRepeat, null, this.link.moves, asked)

@@ -6,8 +6,8 @@ import { answered } from './away.ts'
 const NOTHING = { txn: { compares: [], success: [], failure: [] }, holder: null, request: null }
 
 /**
- * @throws StoreRefusal with the reason if the status is unavailable. A status reply cannot carry the reason, so it
- * comes from a transaction's reply
+ * @throws StoreRefusal if the status is unavailable. A status reply cannot carry the reason, so a dummy transaction is
+ * sent to learn it
  */
 export async function storeStatus(api: StoreV1Client): Promise<StoreStatus> {
   try {

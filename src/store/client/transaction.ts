@@ -26,7 +26,7 @@ export type Execute = (txn: Txn, holder: Holder | null) => Promise<TxnDone>
 const NOTHING = new Uint8Array(0)
 
 export class Transaction {
-  /** Revision of its first read, which it sees from then on. */
+  /** The revision of the first read. All later reads use it too. */
   private revision: Promise<bigint> | null = null
   private readonly execute: Execute
   private readonly holder: Holder | null
@@ -49,7 +49,7 @@ export class Transaction {
     return (await this.values(name, ''))[0]?.value ?? null
   }
 
-  /** All keys that begin with `prefix`, in order, with what this transaction wrote. */
+  /** All keys that begin with `prefix`, in order, including this transaction's own writes. */
   async list(prefix: Bytes): Promise<{ key: Uint8Array; value: Uint8Array }[]> {
     this.assertOpen()
     const start = keyOf(prefix)
@@ -109,7 +109,8 @@ export class Transaction {
   }
 
   private async values(key: string, end: string): Promise<readonly KeyValue[]> {
-    // The first read may have to wait until a transaction on its keys is decided, and has to see the outcome.
+    // The first read uses the latest revision: it may wait for another transaction on its keys, and must see that
+    // outcome.
     const isFirst = this.revision === null
     const reading = isFirst ? this.read(key, end, 0n) : this.read(key, end, await this.revision!)
     if (isFirst) {

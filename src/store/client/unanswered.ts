@@ -1,6 +1,4 @@
-/**
- * Error messages of a store's client for failed remote calls. Its users think in keys and leases, not in procedures.
- */
+/** Rewords the errors of failed remote calls in terms of keys and leases, rather than RPC procedures. */
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
 import { REFUSALS } from '../protocol/refusal.ts'
@@ -26,8 +24,8 @@ const ONLY_READ = 'nothing was changed: ask again'
 export type AskedFor = keyof typeof UNSURE | 'read'
 
 /**
- * Explains why an attempt got no reply, for a client that is still open. The client itself closes a connection when
- * another member takes over.
+ * Explains why an attempt got no reply. The client must still be open, so a closed connection means that it switched to
+ * another member.
  * @param isLeaderless - the members that answer have no leader
  */
 export function withCause(error: unknown, isLeaderless: boolean): unknown {

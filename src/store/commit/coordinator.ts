@@ -1,8 +1,8 @@
 /**
  * The coordinator of two-phase commits with presumed abort. Each participant makes its yes vote durable before sending
- * it; the coordinator makes a commit durable, together with its own part, before announcing it. It writes nothing for
- * an abort: a query for an unknown transaction is answered with "aborted". Read-only parts are checked once all others
- * are locked, and need no decision.
+ * it. The coordinator makes a commit durable, together with its own part, before announcing it. It writes nothing for
+ * an abort: a query for an unknown transaction is answered with "aborted". Read-only parts are checked once all other
+ * parts are locked, and need no decision.
  */
 import type { Random } from '../../base/prng.ts'
 import type { Clock } from '../../base/time.ts'
@@ -69,8 +69,8 @@ export class Coordinator {
       const done = await this.decide({ id, coordinator, own, writers, readers })
       return { isDone: true, done }
     } catch (error) {
-      // After a disk error or a leader change, the commit may be durable anyway. Participants query it once the store
-      // is back.
+      // After a disk error or a leader change the commit may be durable anyway, so announce no abort. Participants ask
+      // for the outcome once the store is back.
       if (!(error instanceof StoreRefusal)) throw error
       if (!error.mayHaveRun) for (const { store } of writers) void this.sendOutcome(store, id, false)
       return { isDone: false, refusal: error.reason }
@@ -102,7 +102,7 @@ export class Coordinator {
       throw error
     }
     const commit = { id, change: own, participants: places, atMs }
-    // An interim leader did not know this transaction, and may have reported it to a participant as aborted.
+    // Refuse if another member has led meanwhile: not knowing this transaction, it may have reported it as aborted.
     refuseIf(store.leadership !== leadership, 'not-leader')
     const done = await store.joint.commit(commit)
     if (writers.length > 0) {
@@ -136,7 +136,7 @@ export class Coordinator {
     for (const commit of this.options.store().joint.committed) void this.sendToAll(commit)
   }
 
-  /** Once all participants have received a commit, none will ask for it, so it is forgotten. */
+  /** Sends a commit to its participants. Once all have received it, none will ask for it, so it is forgotten. */
   private async sendToAll({ id, participants }: Commit): Promise<void> {
     const name = txnName(id)
     if (this.sending.has(name)) return

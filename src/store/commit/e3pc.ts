@@ -1,12 +1,11 @@
 /**
  * E3PC, enhanced three-phase commit: sites that are connected to a majority always reach a decision, and no two sites
- * ever decide differently, however links and sites fail. With two sites a majority is both, so neither may be lost.
- * After Keidar and Dolev, "Increasing the resilience of distributed and replicated database systems" (1998).
- *
- * Without a fault it is three-phase commit that waits for a majority. After one, any site may elect itself. Two
- * counters rank the states that it finds: `elected` is the last coordinator that a site promised to follow, and
- * `attempt` the last one that made it prepare. The latest attempt among a majority counts, since an earlier one cannot
- * have reached a decision.
+ * ever decide differently, however links and sites fail. With only two sites, a majority needs both. After Keidar and
+ * Dolev, "Increasing the resilience of distributed and replicated database systems" (1998).
+ * Without faults it is three-phase commit that waits for a majority. After a fault, any site may elect itself
+ * coordinator and collect the others' states. Two round numbers rank those states: `elected` is the last round whose
+ * coordinator a site promised to follow, and `attempt` the last round in which the site prepared. The latest attempt
+ * among a majority wins, since an earlier attempt cannot have reached a decision.
  */
 import { unreachable } from '../../base/assert.ts'
 import { allOf, type Envelope, type SiteSet, type SiteStep, setOf, siteCount, toAll } from './sites.ts'
@@ -55,7 +54,7 @@ export interface E3pcSite {
   readonly count: number
   /** Number of sites needed for a decision; any two such groups overlap. */
   readonly quorum: number
-  /** Its vote: whether its part can be done. */
+  /** This site's vote: whether its part can be done. */
   readonly isWilling: boolean
   readonly kept: E3pcRecord
   readonly task: Task | null
@@ -95,11 +94,11 @@ function decide(site: E3pcSite, phase: 'committed' | 'aborted'): Result {
   return stay({ ...at(site, { phase }), task: null }, broadcast(site, { kind: 'decided', phase }))
 }
 
-/** After a period without messages, this site takes over. Called again if that leads to no decision. */
+/** Makes this site the coordinator, after a period without messages. Called again if no decision results. */
 export function elect(site: E3pcSite): Result {
   const { self, count, kept } = site
   if (isDecided(site)) return stay(site)
-  // No site can commit without the vote of this site, or without site 0, which prepares first.
+  // Aborting is safe: no site can commit before this site has voted, or before site 0 has prepared.
   if (kept.phase === 'idle' || (self === 0 && kept.phase === 'waiting')) return decide(site, 'aborted')
   const round = kept.elected + 1 + ((((self - kept.elected - 1) % count) + count) % count)
   const { attempt, phase } = kept
@@ -113,7 +112,7 @@ export function receive(site: E3pcSite, { from, message }: Envelope<E3pcMessage>
     return isDecided(site) ? stay(site) : stay({ ...at(site, { phase: message.phase }), task: null })
   if (kept.phase === 'committed' || kept.phase === 'aborted')
     return reply(site, from, { kind: 'decided', phase: kept.phase })
-  // The others have proceeded without this site's vote, which counts as a no.
+  // The other sites went ahead before this one voted. A missing vote counts as a no.
   if (kept.phase === 'idle' && message.kind !== 'vote?') return decide(site, 'aborted')
   switch (message.kind) {
     case 'vote?':
@@ -172,5 +171,5 @@ function prepare(site: E3pcSite, round: number, phase: 'pre-commit' | 'pre-abort
   return stay(next, broadcast(site, { kind: 'prepare', round, phase }))
 }
 
-/** After a restart the durable state remains; the replies that it had collected as coordinator are lost. */
+/** Restarts a site. Its durable state remains; the replies that it had collected as coordinator are lost. */
 export const restart = (site: E3pcSite): E3pcSite => ({ ...site, task: null })

@@ -1,7 +1,7 @@
 /**
- * A participant of two-phase commits. After a yes vote its part stays locked until the decision arrives, across
- * restarts too. It periodically asks the coordinator, or the other participants if that does not answer, and keeps the
- * answers for operators who have to decide by hand.
+ * A participant of two-phase commits. After a yes vote its part stays locked until the decision arrives, even across
+ * restarts. It periodically asks the coordinator, or the other participants if the coordinator does not answer. The
+ * answers are kept for operators who have to decide by hand.
  */
 import { refuseIf } from '../protocol/refusal.ts'
 import { type Decide, Outcome, type Prepare, type StorePlace } from '../protocol/store-types.ts'
@@ -15,7 +15,7 @@ export interface ParticipantOptions {
   readonly wallMs: () => number
 }
 
-/** A transaction whose outcome is asked of the coordinator. */
+/** A transaction whose outcome must be requested from the coordinator. */
 interface Question {
   readonly id: Uint8Array
   readonly coordinator: StorePlace
@@ -89,7 +89,7 @@ export class Participant {
     for (const [cluster, questions] of byCluster) void this.askOne(cluster, questions)
   }
 
-  /** If one query gets no answer, the rest wait for the next attempt. */
+  /** Queries one coordinator. If a query gets no answer, the remaining ones wait for the next attempt. */
   private async askOne(cluster: bigint, questions: readonly Question[]): Promise<void> {
     if (this.asking.has(cluster)) return
     this.asking.add(cluster)
@@ -119,7 +119,7 @@ export class Participant {
     return outcome !== Outcome.MOVED && outcome !== Outcome.ELSEWHERE
   }
 
-  /** @returns whether one of them knew the decision */
+  /** @returns whether another participant knew the decision */
   private async askOthers({ id, coordinator, others }: Question): Promise<boolean> {
     const answers = await Promise.all(others.map(place => this.outcomeAt(place, id, coordinator.cluster)))
     const at = answers.findIndex(answer => answer === Outcome.COMMITTED || answer === Outcome.ABORTED)

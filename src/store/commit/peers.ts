@@ -1,4 +1,4 @@
-/** On-demand connections from one store to others. For a replicated store, each follows the member that answers. */
+/** On-demand connections from one store to others. A connection to a replicated store follows its leader. */
 import { StackError } from '../../base/errors.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { isNotLeading } from '../client/away.ts'

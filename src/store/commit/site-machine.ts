@@ -1,4 +1,7 @@
-/** A site of either protocol as a store runs it: with messages in wire form, and the state that the store persists. */
+/**
+ * Adapts a site of E3PC or three-phase commit for a store: messages in wire form, and the state that the store
+ * persists.
+ */
 import type { SiteSays, SiteState } from '../protocol/store-types.ts'
 import * as e3pc from './e3pc.ts'
 import type { Envelope, SiteSet, SiteStep } from './sites.ts'
@@ -16,8 +19,8 @@ export interface SiteMachine {
   begin(): readonly Said[]
   receive(from: number, says: SiteSays): readonly Said[]
   /**
-   * Called after a period without messages. @param reached - the sites that answer; only three-phase commit relies on
-   * it
+   * Called after a period without messages.
+   * @param reached - the sites that answer; only three-phase commit uses this
    */
   goOn(reached: SiteSet): readonly Said[]
 }

@@ -1,6 +1,6 @@
-/** Definitions shared by protocols of atomic commitment among a few sites. Sites are numbered from 0, and 0 begins. */
+/** Definitions shared by the atomic commit protocols among a few sites. Sites are numbered from 0; site 0 starts. */
 
-/** Most sites in a transaction. More would not fit this file's sets, and waiting for that many is impractical. */
+/** Maximum sites in a transaction. More would not fit a `SiteSet` bitmask, and waiting for that many is impractical. */
 export const SITES_MAX = 30
 
 export interface Envelope<M> {

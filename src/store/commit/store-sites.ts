@@ -52,7 +52,7 @@ export const UNDECIDED = 'undecided'
 interface Live {
   readonly about: About
   machine: SiteMachine
-  /** The change for each site; known at the site that began. */
+  /** The change for each site. Only the site that began the transaction has them. */
   readonly changes: readonly Change[]
   /** Serializes this site's steps. */
   last: Promise<void>
@@ -126,14 +126,17 @@ export class StoreSites {
     if (live === null && (await this.isKnown(about, from, says))) return
     const site = live ?? this.add(about, this.protocol(protocol).start(to, sites.length, true))
     site.heardAt = this.options.clock.now()
-    // A site that asks does not know the decision.
+    // Unless its message carries the decision, the sender still has to be sent it.
     if (decisionIn(says) === null) site.untold.add(from)
     else site.untold.delete(from)
     if (isOver(site)) void this.sendOutcome(site)
     else await this.step(site, machine => machine.receive(from, says), change)
   }
 
-  /** Whether a message is about a transaction that has ended here, or never arrived here. */
+  /**
+   * Handles a message that needs no site: one about a transaction that has ended here, or a decision on one that never
+   * arrived here. @returns whether the message was handled
+   */
   private async isKnown(about: About, from: number, says: SiteSays): Promise<boolean> {
     const { id } = about
     const store = this.options.store()
@@ -208,7 +211,7 @@ export class StoreSites {
     }
   }
 
-  /** No site can commit without this one's yes vote, which it never gave, so none has to be notified. */
+  /** Aborts after a no vote. The other sites are not notified: none can commit without this site's yes vote. */
   private async refuse({ about: { id }, onDecided }: Live): Promise<void> {
     const store = this.options.store()
     await store.joint.decide({ id, participant: store.cluster, isCommitted: false, byHand: false })
@@ -247,7 +250,7 @@ export class StoreSites {
     }
   }
 
-  /** Once all sites know the decision, none will ask for it. */
+  /** Wakes the callers that wait for the decision, and sends it to the sites that lack it. */
   private end(live: Live): void {
     for (const wake of live.onDecided.splice(0)) wake()
     void this.sendOutcome(live)
@@ -323,7 +326,7 @@ export class StoreSites {
 const isSame = (a: SiteMachine['kept'], b: SiteMachine['kept']): boolean =>
   a.phase === b.phase && a.elected === b.elected && a.attempt === b.attempt
 
-/** Placeholder for the coordinator that other transactions have. Cluster 0 means none: no store is asked. */
+/** Builds a placeholder coordinator for a transaction that has none. Its cluster is 0, so it is never queried. */
 function togetherOf(sites: readonly StorePlace[]): StorePlace {
   const name = sites.map(site => site.name).join(', ')
   return { cluster: 0n, name: name.length > 60 ? `${sites.length} stores` : name, address: '', port: 0 }

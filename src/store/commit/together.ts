@@ -12,9 +12,9 @@ import { UNDECIDED } from './store-sites.ts'
 export type Share = readonly [store: StoreClient, txn: Transaction]
 
 /**
- * Commits all or none. The first store decides; the others are notified, or ask it.
- * @throws StackError `ERR_CONFLICT` data that was read has changed: nothing is done, start over
- * @throws RpcError `unknown`: the first store could not be asked in time, and may have decided
+ * Commits all transactions or none. The first store decides; the others are notified, or ask it.
+ * @throws StackError `ERR_CONFLICT` if data that was read has changed. Nothing was committed: start over
+ * @throws RpcError `unknown` if the first store did not answer in time; it may have decided
  */
 export async function commitTogether(...shares: readonly [Share, ...Share[]]): Promise<void> {
   const [own, ...parts] = partsOf(shares)
@@ -27,11 +27,11 @@ export async function commitTogether(...shares: readonly [Share, ...Share[]]): P
 const PROTOCOLS = { e3pc: CommitProtocol.E3PC, 'three-phase': CommitProtocol.THREE_PHASE }
 
 /**
- * Commits all or none, like {@link commitTogether}, but any majority of the stores decides instead of a single one. So
- * with three stores or more, one that is down does not block the others.
+ * Commits all or none, like {@link commitTogether}, but any majority of the stores decides instead of a single store.
+ * So with three stores or more, a store that is down does not block the others.
  * @param protocol - `three-phase` is for teaching: under a partition, some stores may commit while others abort
- * @throws StackError `ERR_CONFLICT` a store could not do its part: nothing is done, start over. `ERR_TIMED_OUT` no
- * majority is connected: the stores decide later
+ * @throws StackError `ERR_CONFLICT` if a store could not do its part: nothing was committed, start over.
+ * `ERR_TIMED_OUT` if no majority is connected: the stores decide later
  */
 export async function commitAmong(
   protocol: keyof typeof PROTOCOLS,

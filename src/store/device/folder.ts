@@ -1,10 +1,10 @@
 /**
  * The state of a quorum device in a folder, which several machines may share. Each revision is an immutable file of its
  * own: `state-N`.
- *
- * There is no lock, since a holder could stall and resume after another has taken it. A new revision is written under
- * another name and made durable. Then a hard link gives it its number, which only one writer can get. A writer that
- * loses starts over from the current state. So does the winner: it may have stalled until that number was free again.
+ * There is no lock, since its holder could stall, and resume after another writer has taken the lock. Instead a new
+ * revision is written as a draft and made durable, then hard-linked to `state-N`, which succeeds for only one writer. A
+ * writer that loses starts over from the current state. The winner does too: it may have stalled so long that an
+ * earlier `state-N` had already been removed.
  */
 import { StackError } from '../../base/errors.ts'
 import type { Random } from '../../base/prng.ts'
@@ -16,7 +16,7 @@ import { type Answer, type Ask, type DeviceState, QuestionKind } from './witness
 
 /** Most attempts; each retry means that another writer was faster. */
 const TRIES_MAX = 16
-/** Number of revisions kept for readers of an old one. */
+/** Number of revisions kept, since a reader may still be reading an old one. */
 const KEPT = 8
 const LOST: readonly string[] = ['ERR_ALREADY', 'ERR_NOT_FOUND']
 const DIGITS = 16
@@ -56,9 +56,9 @@ export class DeviceFolder implements QuorumDevice {
       const decision = decide(found, ask)
       if ('next' in decision) await this.replace(decision.next)
       else {
-        // The answer may rest on a link that a power failure would undo.
+        // Sync before answering: the hard link of the state just read may not be durable yet.
         await this.disk.syncFolder(this.folder)
-        // Test a write now, before the device is needed: a full or read-only one could not vote.
+        // Test a write now, before the device is needed: a full or read-only device could not vote.
         if (ask.question.kind === QuestionKind.LOOK) await this.tryToWrite()
         return decision.answer
       }
@@ -106,7 +106,7 @@ export class DeviceFolder implements QuorumDevice {
       await file.write(bytes, 0)
       await file.sync()
     } catch (error) {
-      // A full disk can still create empty files, so each attempt would leave one behind.
+      // Remove the failed draft: a full disk can still create empty files, so each attempt would leave one behind.
       await disk.remove(path).catch(() => {})
       throw error
     } finally {
@@ -121,13 +121,14 @@ export class DeviceFolder implements QuorumDevice {
     try {
       await disk.link(draft, `${folder}/${nameOf(next.revision)}`)
     } catch (error) {
-      // Another writer has that number, and may have removed this draft. Or this writer has it, and the reply was lost.
+      // Expected errors: another writer linked this revision first, and may have removed our draft; or our link
+      // succeeded, but the reply was lost.
       if (!(error instanceof StackError) || !LOST.includes(error.code)) throw error
     }
     await this.tidy(next.revision)
   }
 
-  /** Removes drafts, and revisions that are no longer read. Files that cannot be removed now go next time. */
+  /** Removes old drafts and revisions. Files that cannot be removed now are retried next time. */
   private async tidy(revision: number): Promise<void> {
     const { disk, folder } = this
     const isOver = (name: string): boolean =>

@@ -21,7 +21,9 @@ export class DeviceLink {
   private device: { readonly key: string; readonly open: Promise<QuorumDevice> } | null = null
   /** Key of the device that was asked last. */
   private key = ''
-  /** The latest revision seen of the device's state. An older one means that an old copy was restored. */
+  /**
+   * The latest revision of the device's state seen so far. A lower revision later means that an old copy was restored.
+   */
   private seen = 0
   private isSilent = false
 
@@ -42,8 +44,8 @@ export class DeviceLink {
       return answer
     } catch (error) {
       this.reportTrouble((error as Error).message, place)
-      // Drop the connection: one to a dead host backs off for minutes, while a new one finds the device as soon as it
-      // is back.
+      // Drop the connection. If its host is dead it would back off for minutes, while a new connection reaches the
+      // device as soon as the host is back.
       this.close()
       return null
     }

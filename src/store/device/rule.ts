@@ -1,11 +1,10 @@
 /**
  * The answers and state changes of a quorum device: the witness of extended Raft
  * (github.com/joshuazh-x/extended-raft-paper).
- *
- * Half of the members and the device are a majority. They may go on only if that half has all acknowledged entries,
- * which the device cannot see. So before a leader acknowledges anything without a majority of the members, it names the
- * members that will have those entries. The names hold for a subterm: during it, the leader need not contact the device
- * again.
+ * Half of the members plus the device are a majority. That half may continue only if it has all acknowledged entries,
+ * but the device cannot see the log. So before a leader acknowledges anything without a majority of the members, it
+ * sends the device the list of members that will have those entries (the holders). The list is valid for a period
+ * called a subterm, during which the leader need not contact the device again.
  */
 import { unreachable } from '../../base/assert.ts'
 import {
@@ -20,7 +19,7 @@ import {
   Verdict,
 } from './witness-types.ts'
 
-/** The stored state of a device. A revision without a state is unreadable. */
+/** The stored state of a device. `state` is null if the revision is unreadable. */
 export interface DeviceReading {
   readonly revision: number
   readonly state: DeviceState | null
@@ -32,7 +31,7 @@ export const NOTHING: DeviceReading = { revision: 0, state: null }
 export type Decision = { readonly next: DeviceState } | { readonly answer: Answer }
 
 export function decide(found: DeviceReading, { cluster, number, seen, question }: Ask): Decision {
-  // A state older than one already seen was restored from a copy. It may lack a vote or an entry.
+  // Ignore a state older than one already seen: it was restored from a copy, and may lack a vote or an entry.
   const counts = found.revision >= seen && found.state?.number === number
   const state = counts ? found.state : null
   const judged = judge(state, question)

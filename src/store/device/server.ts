@@ -31,7 +31,7 @@ export class Witness {
     this.random = random
   }
 
-  /** @throws StackError as {@link DeviceFolder.ask}; `ERR_BUSY` for one cluster too many */
+  /** @throws StackError as {@link DeviceFolder.ask}; `ERR_BUSY` if the cluster limit is exceeded */
   async ask(ask: Ask): Promise<Answer> {
     const { cluster, question } = ask
     let device = this.clusters.get(cluster)

@@ -1,7 +1,7 @@
 /**
- * Restarts a damaged journal of a replicated log: the member starts afresh, and the others send what it lacks. The
- * damaged files are kept aside until newer ones replace them. A crash at any point leaves either the damaged journal or
- * the new beginning, which the next start completes.
+ * Restarts a damaged journal of a replicated log: the member starts afresh, and the other members send it what it
+ * lacks. The damaged files are set aside until a later damaged journal replaces them. A crash at any point leaves
+ * either the damaged journal or a partial new one, which the next start completes.
  */
 import type { Disk } from '../../machine/disk.ts'
 import {
@@ -90,11 +90,11 @@ export interface Beginning {
   readonly vote: Vote
   /** The snapshot that is kept. The new log starts after it. */
   readonly snapshot: SnapshotInfo | null
-  /** The end of the damaged log, if known; otherwise null, and the vote has to record that. */
+  /** The end of the damaged log. Null if unknown; `vote` must then record that the member has forgotten its state. */
   readonly had: LogEnd | null
   /**
-   * Whether the damaged journal never recovered what an earlier damaged one had. If so, the earlier one stays aside and
-   * this one is deleted.
+   * Whether this journal was damaged before it had recovered from earlier damage. If so, it is deleted, and the earlier
+   * damaged journal is kept instead.
    */
   readonly isUseless: boolean
 }
@@ -121,10 +121,7 @@ export async function beginAnew(disk: Disk, folder: string, beginning: Beginning
   await completeAnew(disk, folder)
 }
 
-/**
- * Builds the record of lost entries. It goes in the log too, since a corrupt mark would make the member forget the
- * loss.
- */
+/** Builds the log record of lost entries. The mark file records the loss too, but could become corrupt. */
 function lostRecord({ index, term }: LogEnd, salt: number): { bytes: Uint8Array; crc: number } {
   const bytes = new Uint8Array(recordBytes(16))
   putU64(bytes, RECORD_HEADER_BYTES, index)

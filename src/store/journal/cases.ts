@@ -1,7 +1,4 @@
-/**
- * A condition that a journal may find when it is opened. The ids appear in its events, in its tests and in
- * docs/guarantees.md.
- */
+/** A condition that may be found when a journal is opened. Its ID appears in events, tests and docs/guarantees.md. */
 
 export interface RecoveryCase {
   readonly found: string

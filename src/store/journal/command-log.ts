@@ -7,10 +7,10 @@ export interface CommandLog {
   readonly journal: Journal
   /** Entries up to this index are committed, and may be applied. */
   readonly committedIndex: number
-  /** Appends a command. It may be replaced until it is committed. @returns its index @throws LeaderLost */
+  /** Appends a command. Until it is committed, another leader may replace it. @returns its index @throws LeaderLost */
   append(data: Uint8Array): number
   /**
-   * Asks for the appended commands to be decided soon. The log's creator is notified when {@link committedIndex} has
+   * Asks for the appended commands to be committed soon. The log's creator is notified when {@link committedIndex} has
    * grown.
    */
   decide(): void
@@ -22,8 +22,8 @@ export interface CommandLog {
   /** Returns a committed command that came from another member; null if the entry is not a command. */
   commandAt(index: number): Uint8Array | null
   /**
-   * Whether no other member can lead now, provided that no two clocks drift apart by more than 1 %. Check it after the
-   * operation that depends on it.
+   * Whether it is certain that no other member leads now, assuming at most 1 % drift between clocks. Check it after the
+   * operation that depends on it, not before.
    */
   readonly isCertain: boolean
   /**
@@ -34,7 +34,7 @@ export interface CommandLog {
   confirm(): Promise<void> | null
   /** The command level that all members of the log support. */
   readonly level: number
-  /** The members of the log at an entry, for a snapshot; null if one node has it alone. */
+  /** The log's members as of an entry, for a snapshot; null if the log is not replicated. */
   membersAt(index: number): Uint8Array | null
   /** Discards entries covered by a snapshot, except those that lagging members may need. */
   compact(): Promise<void>

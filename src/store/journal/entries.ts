@@ -24,7 +24,7 @@ export interface EntrySource {
   readonly last: () => number
 }
 
-/** A range that is read at once, from the start of its records to the end of their data. */
+/** Entries that are fetched in one read, from the start of the first record to the end of the last one's data. */
 interface Window {
   readonly places: readonly EntryPlace[]
   readonly from: number
@@ -71,7 +71,7 @@ function windowFrom({ index, segments, last }: EntrySource, first: number): Wind
   if (places.length === 0) return null
   const bytes = new Uint8Array(places.at(-1)!.end - from)
   const read = segments.read(places[0]!.segment, bytes, from).then(() => bytes)
-  // The caller that awaits it gets the error.
+  // Avoid an unhandled rejection: the caller that awaits the read gets the error.
   read.catch(() => {})
   return { places, from, end: first + places.length, bytes: read }
 }

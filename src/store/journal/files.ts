@@ -14,9 +14,12 @@ export const fileName = (kind: JournalFileKind, number: number): string =>
   `${kind}-${String(number).padStart(DIGITS, '0')}`
 
 export const isOfJournal = (name: string): boolean => /^(log|snapshot)-\d+$/.test(name)
-/** Temporary name of a new log's first segment, while the damaged log still has its name. */
+/** Temporary name of a new log's first segment, until the damaged log has been set aside. */
 export const ANEW = 'log-anew'
-/** File with the end of the log when it was last idle; and the file that replaces it together with {@link ANEW}. */
+/**
+ * The mark file, which records where the log ended when it was last idle; and its temporary name alongside
+ * {@link ANEW}.
+ */
 export const MARK = 'mark'
 export const MARK_ANEW = 'mark-anew'
 /** Suffix of damaged files that were set aside. */

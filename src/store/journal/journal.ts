@@ -34,8 +34,8 @@ export interface JournalOptions {
   /** Size of a new segment: 16 MiB by default. A larger flush gets a larger one. */
   readonly segmentBytes?: number | undefined
   /**
-   * Clock and timers for writing the mark when the log is idle. Without them, the mark is written only on a clean
-   * close.
+   * Clock and timers for writing the mark file (`mark.ts`) when the log is idle. Without them, it is written only on a
+   * clean close.
    */
   readonly clock?: Clock | undefined
   readonly timers?: Timers | undefined
@@ -83,9 +83,9 @@ export class Journal {
   }
 
   /**
-   * Opens a journal, or begins one.
-   * @throws StackError `ERR_BUSY` another process has it; with the id of a case of `cases.ts`: `ERR_NOT_FOUND`,
-   * `ERR_DAMAGED`, `ERR_BAD_CONFIG` it has another owner, `ERR_NOT_SUPPORTED` a later version wrote it
+   * Opens or creates a journal.
+   * @throws StackError `ERR_BUSY` if another process has it open. With the ID of a case in `cases.ts`: `ERR_NOT_FOUND`,
+   * `ERR_DAMAGED`, `ERR_BAD_CONFIG` if it has another owner, `ERR_NOT_SUPPORTED` if a later version wrote it
    */
   static async open(options: JournalOptions): Promise<Journal> {
     const { disk, folder, owner } = options
@@ -164,8 +164,8 @@ export class Journal {
   }
 
   /**
-   * The last entry that the log had before its disk lost data; null once an entry at least as recent has replaced it.
-   * Until then, this member lacks entries that others may rely on.
+   * The last entry that the log had before its disk lost data. While it is set, this member lacks entries that others
+   * may rely on. Null once the log has an entry at least as recent.
    */
   get lost(): LogEnd | null {
     const { missing } = this
@@ -176,8 +176,8 @@ export class Journal {
   }
 
   /**
-   * Whether the last flush was cut off on opening, now or earlier. Either it was incomplete, or it was corrupted after
-   * this member had reported it as durable.
+   * Whether recovery discarded the last flush, on this or an earlier open. That flush was either incomplete, or
+   * corrupted after this member had reported it as durable.
    */
   get isCut(): boolean {
     return this.cut
@@ -335,8 +335,8 @@ export class Journal {
   }
 
   /**
-   * Durable entries from `first` on, in order. @param isWhole - false if the caller may stop early and needs no
-   * read-ahead
+   * Yields the durable entries from `first` on, in order.
+   * @param isWhole - false if the caller may stop early and needs no read-ahead
    */
   read(first = this.baseIndex + 1, isWhole = true): AsyncGenerator<Entry> {
     const { index, segments, salt } = this
@@ -350,8 +350,8 @@ export class Journal {
   }
 
   /**
-   * Stores a snapshot: our own, or one that another member sent. The log up to it can then be dropped, see
-   * {@link compact}. A snapshot that is not newer than the last is ignored.
+   * Stores a snapshot, our own or another member's. The entries that it covers can then be dropped with
+   * {@link compact}. A snapshot that is not newer than the last one is ignored.
    */
   async saveSnapshot(info: SnapshotInfo, parts: SnapshotParts): Promise<void> {
     if (info.index <= (this.latest?.index ?? 0)) return
@@ -396,7 +396,7 @@ export class Journal {
     if (this.isClosed) return
     try {
       if (this.failure === null) {
-        // Give the closing record its own flush, so that any damage before it is known to have been durable.
+        // Write the closing record in a separate flush, so that it proves all earlier records durable.
         const last = this.flush()
         this.isClosed = true
         await last

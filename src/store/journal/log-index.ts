@@ -62,15 +62,17 @@ export class LogIndex {
   /** Discards all entries from `index` on. */
   truncate(index: number): void {
     if (index <= this.baseIndex) {
-      // This happens only when replaying old segments whose predecessors are gone. A snapshot holds the entries that
-      // replaced these.
+      // Truncating below the base happens only in replay, when earlier segments were already removed. A snapshot holds
+      // the entries that replaced the truncated ones.
       this.baseIndex = index - 1
       this.baseTerm = UNKNOWN_TERM
     }
     this.terms.length = this.places.length = Math.min(this.places.length, index - this.baseIndex - 1)
   }
 
-  /** Replaces all entries up to `index` with a snapshot. Later entries are discarded unless they follow from it. */
+  /**
+   * Replaces all entries up to `index` with a snapshot. Later entries are kept only if the entry at `index` has `term`.
+   */
   startBehind(index: number, term: number): void {
     const known = this.termAt(index)
     if (known === term) this.forget(index)

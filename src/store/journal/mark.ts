@@ -1,6 +1,6 @@
 /**
- * The end of a log when it was last idle, in a file of its own. It distinguishes a corrupted last flush from an
- * incomplete one, and shows a member which entries it has lost.
+ * The mark: a separate file that records where a log ended when it was last idle. It distinguishes a corrupted last
+ * flush from an incomplete one, and shows a member which entries it has lost.
  */
 import type { Disk } from '../../machine/disk.ts'
 import { fileName, MARK, numbersOf, readWhole } from './files.ts'
@@ -16,7 +16,7 @@ export interface Mark extends FileHeader {
   readonly at: number
   /** The log lacks some of the entries up to `index`: its disk has lost them. */
   readonly isLost: boolean
-  /** The last flush was cut when the log was opened, and may have been durable. */
+  /** Recovery discarded the log's last flush, which may have been durable. */
   readonly isCut: boolean
 }
 
@@ -41,7 +41,7 @@ export async function readMark(disk: Disk, folder: string): Promise<Mark | null>
   return isThere ? markIn(await readWhole(disk, `${folder}/${MARK}`)) : null
 }
 
-/** @throws StackError `ERR_NOT_SUPPORTED` a later version wrote it */
+/** @throws StackError `ERR_NOT_SUPPORTED` if a later version wrote the mark */
 export function markIn(bytes: Uint8Array): Mark | null {
   const found = readHeader(bytes)
   const record = found && readRecord(bytes, found.next, found.header.salt)

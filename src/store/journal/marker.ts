@@ -1,4 +1,7 @@
-/** Writes a log's mark once the log is idle. A failure is harmless: an older or missing mark just proves less. */
+/**
+ * Writes the mark file (`mark.ts`) once the log is idle. A failure is harmless: an old or missing mark only gives
+ * recovery less evidence.
+ */
 import { after, type Clock, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer, type Timers } from '../../base/timers.ts'
 import type { Disk, DiskFile } from '../../machine/disk.ts'

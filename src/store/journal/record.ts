@@ -36,9 +36,9 @@ export const KIND_CLOSED = 6
 /** Records of a snapshot: one of its parts, and its end. */
 export const KIND_PART = 7
 export const KIND_END = 8
-/** Record of a mark: where the log ended. */
+/** Record of the mark file: where the log ended when it was last idle. */
 export const KIND_MARK = 9
-/** Entries up to this one were here, and the disk has lost them. */
+/** The log once had the entries up to this index, but the disk has lost them. */
 export const KIND_LOST = 10
 
 const KIND_MAX = KIND_LOST

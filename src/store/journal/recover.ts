@@ -34,7 +34,7 @@ export interface Recovered {
 
 /**
  * @param owner - the expected owner; null for any
- * @throws StackError with the id of the case where the journal must not go on
+ * @throws StackError with the ID of the recovery case, if that case forbids opening the journal
  */
 export async function recover(disk: Disk, folder: string, owner: string | null): Promise<Recovered> {
   return new Recovery(disk, folder, owner).run()
@@ -100,7 +100,7 @@ class Recovery {
   private read(segment: number | undefined): Promise<Uint8Array> {
     if (segment === undefined) return Promise.resolve(new Uint8Array(0))
     const bytes = readWhole(this.disk, `${this.folder}/${fileName('log', segment)}`)
-    // The caller that awaits it gets the error.
+    // Avoid an unhandled rejection: the caller that awaits the read gets the error.
     bytes.catch(() => {})
     return bytes
   }

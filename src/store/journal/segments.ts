@@ -59,7 +59,7 @@ export class Segments {
     this.at += bytes.length
     if (this.ahead === null && this.at > this.room / 2) {
       this.ahead = this.allocate(this.current + 1)
-      // The caller that needs the segment gets the error.
+      // Avoid an unhandled rejection: the caller that needs the segment gets the error.
       this.ahead.catch(() => {})
     }
     return at

@@ -12,7 +12,7 @@ export class Fence {
   /**
    * Call it on each access, including a new holder's first read.
    * @param number - the lease's number
-   * @throws StackError `ERR_PERMISSION` the lease has had a later holder
+   * @throws StackError `ERR_PERMISSION` if a later holder has already been admitted
    */
   admit(number: bigint): void {
     if (number < this.newest)

@@ -1,6 +1,6 @@
 /**
- * The holder's side of a lease: an exclusive right for a limited time. The holder counts from before its request, minus
- * clock drift; the store counts from the grant. So the holder stops first.
+ * The holder's side of a lease: an exclusive right for a limited time. The holder counts the TTL from just before its
+ * request, and shortens it for clock drift; the store counts it from the grant. So the lease ends for the holder first.
  */
 import { StackError } from '../../base/errors.ts'
 import { after, between, type Clock, type Duration, type Instant, milliseconds } from '../../base/time.ts'
@@ -53,9 +53,9 @@ export class Lease {
   }
 
   /**
-   * Call it right before an action that only the holder may take. A program that was suspended learns here that its
-   * lease has ended, before {@link signal} is aborted.
-   * @throws StackError `ERR_TIMED_OUT` it has ended
+   * Throws unless the lease is still held. Call it right before an action that only the holder may take: after the
+   * program was suspended, it detects the expiry before {@link signal} is aborted.
+   * @throws StackError `ERR_TIMED_OUT` if the lease has ended
    */
   check(): void {
     this.kept.check()
@@ -85,7 +85,7 @@ export class KeptLease {
   private readonly controller = new AbortController()
   private readonly next: Timer
   private readonly end: Timer
-  /** Like `end`, but fires before a stalled stack handles the input that arrived meanwhile. */
+  /** A second expiry timer. After a stall, it fires before the stack handles the input that arrived meanwhile. */
   private readonly endFirst: Timer
   private readonly renewals: Renewals
   private deadline: Instant

@@ -62,8 +62,9 @@ export class Leases {
   }
 
   /**
-   * Joins the queue, and waits. If the store is down for so long that it forgets the waiters, this rejoins at the end.
-   * @throws StackError `ERR_BUSY` another holder has it, and the time to wait is over
+   * Joins the queue, and waits for the lease. If the store is down so long that it forgets the waiters, the caller
+   * rejoins at the end of the queue.
+   * @throws StackError `ERR_BUSY` if another holder still has the lease after `waitMs`
    */
   async acquire(name: string, options: LeaseOptions = {}): Promise<Lease> {
     need(typeof name === 'string' && name !== '', 'a lease needs a name', 'acquire("printer")')

@@ -1,6 +1,7 @@
 /**
- * The second lease of `putnext lease run`, held until the program has exited. A revoked lease passes to the next waiter
- * immediately, while the holder's program may still run. The next `lease run` then waits for this second lease.
+ * The second lease that `putnext lease run` holds, until its program has exited. If the main lease is revoked, it
+ * passes to the next waiter at once, while the old program may still run. So the next `lease run` also waits for this
+ * second lease.
  */
 import { Leases } from './leases.ts'
 

@@ -30,7 +30,7 @@ export function storedValue(value: Bytes): Uint8Array {
   return typeof value === 'string' ? bytes : new Uint8Array(bytes)
 }
 
-/** @throws StackError `ERR_BAD_ARGUMENT` it is too long */
+/** @throws StackError `ERR_BAD_ARGUMENT` if the key is too long */
 export function keyOf(key: Bytes): string {
   if (typeof key === 'string' && key.length <= KEY_BYTES && isAscii(key)) return key
   const bytes = bytesOf(key, 'key')

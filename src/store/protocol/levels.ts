@@ -1,8 +1,7 @@
 /**
- * The commands that a version of this program knows. Members of one store may run different versions during an upgrade.
- * So a kind of command enters their log only when all of them know its level: the leader asks them, and records the
- * level beside their names.
- *
+ * Command levels: which commands a version of this program supports. Members of one store may run different versions
+ * during an upgrade. So a kind of command enters the log only when all members support its level. The leader asks them,
+ * and records the level with the membership.
  * The effect of a command never changes: different behaviour needs a new kind, with a level of its own. The same holds
  * for parts of a snapshot.
  */

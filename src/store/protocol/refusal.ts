@@ -210,7 +210,7 @@ export class StoreRefusal extends StackError {
   /** The refusal as stores send it to each other and to their clients. */
   readonly told: string
 
-  /** @param reported - in the form of {@link reported} */
+  /** @param reported - the refusal in the form that stores send, as in {@link told} */
   constructor(reported: string) {
     const [, reason, revision] = /^(.*?)(?: (\d+))?$/s.exec(reported) as unknown as [string, string, string?]
     const [code, text] = Object.hasOwn(REFUSALS, reason)

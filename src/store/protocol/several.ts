@@ -12,7 +12,7 @@ export const writeSeveral = (several: readonly Change[]): Uint8Array =>
   xdr.encode(commandXdr, { kind: CommandKind.SEVERAL, several })
 
 /**
- * @param command - must not change afterwards: the values are views of it
+ * @param command - must not change afterwards: the returned values share its memory
  * @throws RpcStatusError if it is not a batch of changes
  */
 export function readSeveral(command: Uint8Array): readonly Change[] {

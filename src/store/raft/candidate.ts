@@ -14,7 +14,7 @@ export class Candidate {
   /** Whether the quorum device may be asked. True only after asking the other members has failed. */
   private readonly mayAskDevice: boolean
   private asked: Question | null = null
-  /** Members whose votes make half of a group sufficient, according to the quorum device. */
+  /** The voters for which the quorum device has said yes. With the device, half of a group is enough. */
   private helped: readonly bigint[] = []
 
   constructor(self: Standing, isReal: boolean, mayAskDevice: boolean) {
@@ -59,7 +59,7 @@ export class Candidate {
     if (answer?.verdict === Verdict.YES) this.helped = question.vote.votes
   }
 
-  /** The members that go on with the quorum device; null if there is a majority without it. */
+  /** The members that form a majority together with the quorum device; null if there is a majority without it. */
   get there(): readonly bigint[] | null {
     return this.haveSaid(this.yes, []) ? null : this.helped
   }

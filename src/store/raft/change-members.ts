@@ -5,8 +5,8 @@ import { MEMBERS, type Members, type Witness } from './raft-types.ts'
 import { FORGOTTEN } from './standing.ts'
 
 /**
- * Applies a membership change. If one voter is added or removed, the old and new majorities overlap. With more, both
- * groups must agree until the change is committed (joint consensus).
+ * Applies a membership change. If one voter is added or removed, the old and new majorities overlap. If several are,
+ * both groups must agree until the change is committed (joint consensus).
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
 export function changed(before: Members, change: MembersChange): Members {
@@ -31,7 +31,7 @@ export function changed(before: Members, change: MembersChange): Members {
   return isFar ? next : settled(next)
 }
 
-/** Returns a new quorum device record. Its numbers are set from the log entry that introduces it. */
+/** Returns a new quorum device record. `asOfEntry` later sets its `number` and `since` from the log entry's index. */
 const begun = (place: string | null): Witness | null =>
   place === null ? null : { place, number: 0, holders: [], since: 0 }
 
@@ -48,7 +48,7 @@ export const settled = ({ all, voters, removed, witness, level }: Members): Memb
   level,
 })
 
-/** A quorum device identifies each members entry by its index. */
+/** Stamps the quorum device record with its entry's index, by which the device identifies each membership entry. */
 export function asOfEntry(members: Members, index: number): Members {
   const { witness } = members
   return witness === null

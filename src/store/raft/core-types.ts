@@ -18,8 +18,8 @@ export interface RaftLog {
   readonly durableIndex: number
   readonly vote: Vote
   /**
-   * The last entry that the log had before its disk lost entries, as long as some are still missing. Omitted by logs
-   * that cannot detect this.
+   * The last entry that the log had before its disk lost entries; set as long as some are still missing. Omitted by
+   * logs that cannot detect a loss.
    */
   readonly lost?: LogEnd | null
   /**
@@ -51,8 +51,8 @@ export interface RaftSettings {
   /** Interval between a leader's heartbeats. */
   readonly heartbeat: Duration
   /**
-   * Time after a heartbeat during which a member elects no other leader, which its leader relies on; the election
-   * timeout by default. If it is shorter, members probe a silent leader, and need not wait for the timeout if it is
+   * Time after a heartbeat during which a member votes for no other leader; the leader relies on this. Default: the
+   * election timeout. If it is shorter, members probe a silent leader, and start an election early if the leader is
    * gone.
    */
   readonly loyalty?: Duration | undefined
@@ -69,8 +69,8 @@ export interface RaftOptions {
   readonly id: bigint
   readonly log: RaftLog
   /**
-   * The members in the latest snapshot, with its last entry. Without a snapshot: the founders (none for a joining
-   * member), and 0.
+   * The membership in the latest snapshot, and that snapshot's last index. Without a snapshot: the founding members
+   * (none for a joining member), and index 0.
    */
   readonly members: MembersAt
   /** The membership changes that {@link readMembers} finds in the log, in order. */
@@ -88,8 +88,8 @@ export interface RaftOptions {
 export type Role = 'follower' | 'candidate' | 'leader'
 
 /**
- * The work to do after events. The runner keeps the order: send, make durable, send the rest, apply up to
- * `commitIndex`, answer.
+ * The work that results from events. The caller must do it in this order: send `messages`, flush, send
+ * `messagesAfterFlush`, apply up to `commitIndex`, answer clients.
  */
 export interface RaftOutput {
   /**
@@ -111,7 +111,7 @@ export interface RaftOutput {
   readonly toDevice: readonly Question[]
 }
 
-/** The conditions that a read has to wait for. All reads of one turn share one. */
+/** The conditions that a read has to wait for. All reads of one turn share the same read point. */
 export interface ReadPoint {
   readonly term: number
   /** Heartbeat round. Once a majority confirms it, no other member was leader when the read was requested. */
@@ -121,8 +121,8 @@ export interface ReadPoint {
 }
 
 /**
- * Members that join, gain or lose a vote, or leave. Several voters change in two steps, with a majority of both groups
- * in between.
+ * Members that join, gain or lose a vote, or leave. A change of several voters takes two steps; between them, a
+ * majority of both the old and the new group is needed.
  */
 export interface MembersChange {
   /** Members to add as learners, without a vote yet; or existing members with a new address. */

@@ -24,7 +24,10 @@ import { FORGOTTEN, Standing } from './standing.ts'
 const LIVES = 0x7fff_ffff
 
 export class Raft {
-  /** Refused messages of a second leader in one term. Only a faulty member, or two with one id, can cause them. */
+  /**
+   * Number of messages refused from a second leader in one term. Only a faulty member, or two members with the same ID,
+   * can cause them.
+   */
   rivalMessages = 0
   private readonly self: Standing
   private readonly clock: ElectionClock
@@ -32,7 +35,7 @@ export class Raft {
 
   constructor({ id, log, members, changes = [], settings, random, now, mayHaveForgotten }: RaftOptions) {
     const membership = new MemberHistory(members, changes)
-    // 0 is reserved for a member that has forgotten nothing.
+    // `life` starts at 1, since it is reported as `forgot`, where 0 means that nothing was lost.
     this.self = new Standing({
       id,
       log,
@@ -64,10 +67,7 @@ export class Raft {
     return this.part.leader
   }
 
-  /**
-   * Entries up to this one never change. Those that are not commands ({@link isCommand}) are skipped when they are
-   * applied.
-   */
+  /** Entries up to this index never change. Entries that are not commands ({@link isCommand}) are not applied. */
   get commitIndex(): number {
     return this.self.commitIndex
   }
@@ -77,7 +77,7 @@ export class Raft {
     return this.self.membership.latest.members
   }
 
-  /** Index of the entry that `members` is from. A change is done when it is committed and `leaving` is empty. */
+  /** Index of the entry that holds `members`. A change is done when that entry is committed and `leaving` is empty. */
   get membersIndex(): number {
     return this.self.membership.latest.index
   }
@@ -118,9 +118,9 @@ export class Raft {
   }
 
   /**
-   * Until this time a leader may answer reads from its state machine without asking other members, if that has applied
-   * `commitIndex` and no two clocks drift apart by more than 1 %. Read the clock after the read, not before. 0 for
-   * never.
+   * Until this time the leader may answer reads without asking other members; 0 for never. This requires that its state
+   * machine has applied `commitIndex`, and that no two clocks drift apart by more than 1 %. Read the clock after the
+   * read, not before.
    */
   get mayServeUntil(): Instant {
     return this.part.role === 'leader' ? this.part.mayServeUntil : (0 as Instant)
@@ -128,7 +128,7 @@ export class Raft {
 
   /** Handles a message. Ignores stale messages and those for another member. */
   receive({ from, to, term, body }: RaftMessage, now: Instant): void {
-    // No member has the ids that stand for no vote and for a forgotten one.
+    // Reject the reserved sender IDs too: 0 means "no vote", and FORGOTTEN a forgotten vote.
     if (to !== this.id || from === to || from === 0n || from === FORGOTTEN) return
     switch (body.kind) {
       case RaftKind.RAFT_APPEND:
@@ -157,7 +157,10 @@ export class Raft {
     }
   }
 
-  /** Clears the data-loss state, once the leader has confirmed that this member has all that others may rely on. */
+  /**
+   * Clears the data-loss state, once the leader confirms that this member again has all entries that others may rely
+   * on.
+   */
   private heal(term: number, leader: bigint): void {
     const { log } = this.self
     if (this.hasForgotten) log.keepVote({ term, candidate: leader })
@@ -193,7 +196,7 @@ export class Raft {
     this.part = new Follower(this.self, leader)
   }
 
-  /** Rejects a stale leader's message, which makes it step down. */
+  /** Rejects a stale leader's message, so that the sender steps down. */
   private refuse(from: bigint): void {
     const appended = { isAccepted: false, index: 0, term: 0, round: 0, forgot: 0 }
     this.self.send(from, { kind: RaftKind.RAFT_APPENDED, appended })
@@ -212,9 +215,9 @@ export class Raft {
   }
 
   /**
-   * Whether to stay silent. A member without a vote does, unless it knows a later term: a refusal would keep the quorum
-   * device from standing in for it. So does a member that has lost entries which the candidate lacks too: the device
-   * knows whether they matter.
+   * Whether to leave a vote request unanswered, so that the quorum device can stand in for this member; a refusal would
+   * prevent that. Applies if this member may have forgotten its votes, or has lost entries that the candidate lacks too
+   * (the device knows whether they matter). A member that knows a later term always answers.
    * @param term - the candidate's term
    */
   private isAsMissing(term: number, ask: AskVote): boolean {
@@ -282,7 +285,8 @@ export class Raft {
 
   private get mayLead(): boolean {
     const { id, log, membership, commitIndex } = this.self
-    // Only a faulty member can have sent a group without voters, or the last term that can be counted.
+    // Never stand for election without voters, or if the term cannot be incremented. Only a faulty member can cause
+    // either.
     if (this.members.voters.length === 0 || this.term >= Number.MAX_SAFE_INTEGER) return false
     // Between receiving a snapshot and `restored()`, the membership is unknown.
     return !this.hasLost && log.baseIndex <= commitIndex && membership.mayLead(id, commitIndex)
@@ -292,12 +296,15 @@ export class Raft {
   private ask(now: Instant): void {
     this.clock.asked(now)
     if (!this.mayLead) return this.missLeader(now)
-    // No member refused, but too few agreed: others may be missing.
+    // If the last attempt was not rejected but got too few votes, members may be down: allow asking the quorum device.
     const isAgain = this.part.role === 'candidate' && !this.part.hasLost
     this.begin(new Candidate(this.self, false, isAgain), false, now)
   }
 
-  /** This member cannot start an election, but its clients must learn that it is cut off. */
+  /**
+   * Forgets the silent leader, so that clients learn that this member is cut off even though it cannot start an
+   * election.
+   */
   private missLeader(now: Instant): void {
     if (this.leader !== null && this.members.all.length > 0) this.follow(this.term, null, now)
   }
@@ -397,7 +404,10 @@ export class Raft {
     if (this.part.role === 'leader') this.part.announceCommit()
   }
 
-  /** @returns `void` if this member does not lead any more: the read has to be asked for again. Reads are confirmed in order. */
+  /**
+   * @returns `void` if this member is no longer the leader: the read must be requested again. Reads are confirmed in
+   * order.
+   */
   stateOf(read: ReadPoint): 'waiting' | 'confirmed' | 'void' {
     if (this.part.role !== 'leader' || read.term !== this.term) return 'void'
     return this.part.hasConfirmed(read) ? 'confirmed' : 'waiting'

@@ -4,9 +4,7 @@ import { after, type Duration, type Instant } from '../../base/time.ts'
 import type { RaftSettings } from './core-types.ts'
 
 const NEVER = Number.POSITIVE_INFINITY as Instant
-/**
- * In heartbeat intervals: the silence before a member probes the leader, and the first pause before it probes again.
- */
+/** Silence before a member probes the leader, and the first pause between probes, in heartbeat intervals. */
 const PROBE_WAIT = 1.25
 const PROBE_PAUSE = 0.5
 /**
@@ -19,12 +17,11 @@ export class ElectionClock {
   /** When this member starts a pre-vote. Randomized, so that members do not ask at the same time. */
   electionAt: Instant
   /**
-   * End of its loyalty to a leader that it heard from, or may have before it started. That leader's reads rely on it.
+   * Until this time the member votes for no other leader; the leader's reads rely on that. It also applies after a
+   * start, since the member may have heard from a leader just before.
    */
   private loyalUntil: Instant
-  /**
-   * When to probe whether a silent leader is still there. Never, if members stay loyal to it until the next election.
-   */
+  /** When to probe whether a silent leader is still there. Never, unless the `loyalty` setting is given. */
   probeAt: Instant = NEVER
   private readonly settings: RaftSettings
   private readonly loyalty: Duration
@@ -50,10 +47,7 @@ export class ElectionClock {
     this.probeIn(PROBE_WAIT, now)
   }
 
-  /**
-   * Probes again if the leader stays silent, at growing intervals: a machine that is only stalled receives all the
-   * probes later.
-   */
+  /** Schedules the next probe. The intervals grow, so that probes do not pile up at a leader that is only stalled. */
   probed(now: Instant): void {
     this.probeIn(PROBE_PAUSE * 2 ** this.probes++, now)
   }
@@ -63,7 +57,9 @@ export class ElectionClock {
     if (loyalty !== undefined) this.probeAt = after(now, Math.ceil(signs * heartbeat) as Duration)
   }
 
-  /** The leader is gone, so the election need only wait for the end of this member's loyalty, which reads rely on. */
+  /**
+   * The leader is gone, so bring the election forward, but not before `loyalUntil`, on which the leader's reads rely.
+   */
   gone(now: Instant): void {
     const soon = Math.ceil(this.random.unit() * this.settings.heartbeat * GONE_WAIT)
     this.hasWaited = true
@@ -84,7 +80,10 @@ export class ElectionClock {
     this.wait(now, 0.5, 1)
   }
 
-  /** Another member asked at the same time, or still had a leader. */
+  /**
+   * Schedules an early retry after a lost election: another member asked at the same time, or a voter still had a
+   * leader.
+   */
   lost(now: Instant): void {
     this.wait(now, 0.1, 0.6, this.loyalty)
   }

@@ -7,7 +7,7 @@ import type { MemberLog } from './member-log.ts'
 const PATIENCE_MS = 500
 const LOOK_MS = 1
 
-/** Resolves when another member leads, none can, or it takes too long. */
+/** Resolves when another member leads, when no member can take over, or on timeout. */
 export async function handOver(
   log: Pick<MemberLog, 'core' | 'transferTo'>,
   { clock, timers }: { readonly clock: Clock; readonly timers: Timers },

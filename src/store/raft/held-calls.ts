@@ -8,7 +8,7 @@ import { Heard, RaftKind, type RaftMessage, type Said } from './raft-types.ts'
 
 /** Maximum time that a call is held, in ms. Shorter than the caller's timeout. */
 const HELD_MS = 100
-/** Messages that may travel in the reply to a held call: only answers to requests that are already on their way. */
+/** Message kinds that may travel in the reply to a held call: only Raft responses, never requests. */
 const ANSWERS: ReadonlySet<RaftKind> = new Set([
   RaftKind.RAFT_PRE_VOTED,
   RaftKind.RAFT_VOTED,

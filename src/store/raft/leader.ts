@@ -60,7 +60,9 @@ export class Leader {
   private readonly leadsSince: Instant
   private point: ReadPoint | null = null
 
-  /** @param there - the members that go on with the quorum device, if that helped to elect this member */
+  /**
+   * @param there - the members that form a majority with the quorum device, if the device helped to elect this member
+   */
   constructor(self: Standing, now: Instant, there: readonly bigint[] | null = null) {
     this.self = self
     this.leader = self.id
@@ -89,7 +91,8 @@ export class Leader {
 
   tick(now: Instant): void {
     const { heartbeat } = this.self.settings
-    // This member was stalled, so replies may be waiting unread. Allow for that only once, since it may always be late.
+    // This member was stalled, so replies may be waiting unread: restart the timeout. Only once, since its timer may be
+    // late every time.
     if (now > this.signOfLifeAt + heartbeat && this.awakeSince < this.rounds.confirmed) this.awakeSince = now
     if (now >= this.quietUntil) this.isOver = true
     if (this.transfer !== null && now >= this.transfer.until) this.transfer = null
@@ -103,7 +106,10 @@ export class Leader {
     this.witness.ask(now)
   }
 
-  /** Goes on with half of the voters and the quorum device; or, with no holders, with a majority and no device. */
+  /**
+   * Logs the holders: the members that form a majority with the quorum device. An empty list returns to a plain
+   * majority.
+   */
   private goOnWith(holders: readonly bigint[]): void {
     const { members } = this.self.membership.latest
     if (members.witness !== null) this.enter({ ...members, witness: { ...members.witness, holders } })
@@ -163,8 +169,8 @@ export class Leader {
   }
 
   /**
-   * A member that may have lost state has recovered once it has an entry that the others committed without it after its
-   * return. They would elect no candidate that lacks this entry, not even with a vote that the member has forgotten.
+   * Tells a member that lost state when it has recovered: once it has an entry that the others committed without it,
+   * after its return. The others would elect no candidate that lacks this entry, so a forgotten vote can do no harm.
    */
   private heal({ id, match, wholeAt, forgot }: RaftPeer): void {
     // A member that still has its vote needs only this leader's log, which has all committed entries.
@@ -230,7 +236,8 @@ export class Leader {
     if (this.isChanging) throw busy('the members are changing, or this leader has not committed anything yet')
     if (this.transfer !== null) throw busy('another member is about to lead')
     const before = membership.latest.members
-    // The device must learn of the change, which is impossible while half of the voters are missing.
+    // The current device would have to learn of its replacement, which is impossible while half of the voters are
+    // missing.
     if (change.witness !== undefined && (before.witness?.holders.length ?? 0) > 0)
       throw busy('the group needs its quorum device now')
     const members = changed(before, change)
@@ -292,7 +299,9 @@ export class Leader {
     return round <= this.rounds.confirmed
   }
 
-  /** A member that answered a round stays loyal for some time, unless this leader has started a transfer. */
+  /**
+   * A member that answered a round votes for no other leader for `loyalty`, unless this leader has started a transfer.
+   */
   get mayServeUntil(): Instant {
     if (this.self.commitIndex < this.firstIndex || this.hasTransferred) return 0 as Instant
     const { electionTimeout, loyalty = electionTimeout } = this.self.settings
@@ -321,7 +330,7 @@ export class Leader {
 
   snapshotSent(member: bigint, index: number): void {
     const peer = this.replication.peer(member)
-    // The member may have been unreachable while it reopened its store.
+    // Probe in any state: the peer may have been marked unreachable while it reopened its store.
     if (peer !== undefined && peer.next <= index) peer.probe(index + 1)
   }
 

@@ -38,7 +38,9 @@ const GONE: ReadonlySet<string> = new Set<ErrorCode>([
   'ERR_NETWORK_UNREACHABLE',
 ])
 
-/** Most bytes of entries in a call with several messages: a single message may be nearly as long as a call can be. */
+/**
+ * Maximum bytes of entries in a call that batches several messages. A single message may nearly fill a call by itself.
+ */
 const CALL_BYTES = 1024 * 1024
 const ENTRY_HEAD_BYTES = 16
 
@@ -125,7 +127,9 @@ export class Links implements Others {
     for (const member of all) if (member.id !== this.options.self.id) void this.say(member, [])
   }
 
-  /** Records that a member has called, and so is up. @returns the messages for it, once there are any */
+  /**
+   * Records that a member has called, and so is up. @returns the reply, held until there are messages for that member
+   */
   receiveFrom(from: Member, isGreeting: boolean): Promise<Said> {
     const link = this.links.get(from.id)
     if (link !== undefined && (link.isLost || isGreeting)) this.drop(link)
@@ -160,10 +164,7 @@ export class Links implements Others {
     }
   }
 
-  /**
-   * Warns once: the member was started with the wrong directory, and is useless to this store until an operator fixes
-   * that.
-   */
+  /** Warns once that a member was started with the wrong directory, and is useless until an operator fixes that. */
   private reportStranger(link: Link, { name, address }: Member, isStranger: boolean): void {
     if (isStranger && !link.isStranger) {
       const what = `${name} at ${address} has the data of another store, and does not take part in this one`

@@ -52,10 +52,12 @@ export interface Others {
 export interface MemberLogOptions {
   readonly id: bigint
   readonly journal: Journal
-  /** The members in the last snapshot, with its last entry; without a snapshot, none and 0. */
+  /**
+   * The membership in the last snapshot, and that snapshot's last index. Without a snapshot: no members, and index 0.
+   */
   readonly members: MembersAt
   readonly settings: RaftSettings
-  /** Bytes of entries kept in memory, and in the log despite a snapshot, for members that lag a little. */
+  /** Bytes of entries kept for slightly lagging members, both in memory and, after a snapshot, in the log. */
   readonly keptBytes: number
   readonly random: Random
   readonly clock: Clock
@@ -66,9 +68,9 @@ export interface MemberLogOptions {
    * @returns the last applied index
    */
   readonly onCommitted: () => number
-  /** Reports whether this member answers clients: it leads, and has applied everything that was answered before. */
+  /** Reports whether this member answers clients: it leads, and has applied all that earlier leaders acknowledged. */
   readonly onLeads: (leads: boolean) => void
-  /** Called when data that other members need is corrupt on disk. This member still has it in its state. */
+  /** Called when data that other members need is corrupt on disk. This member still has the data in memory. */
   readonly onDamaged: () => void
   /** Called once if two members claim to lead in the same term. */
   readonly onRival?: () => void
@@ -80,9 +82,9 @@ export interface MemberLogOptions {
 const LOADED_BYTES = 1024 * 1024
 
 /**
- * An incomplete flush looks like a complete one that was corrupted. So a member that cut off its last flush lets
- * members with a whole log vote and lead first, as long as one may still appear: for a few seconds, or until a leader
- * sends it the missing entries.
+ * Delay before a member that discarded its last flush may vote, or stand for election, in ms. That flush may have been
+ * complete and then corrupted, so members with a whole log get to go first. The delay ends early once a leader sends
+ * the missing entries.
  */
 const NO_VOTE_MS = 3_000
 const NO_CANDIDACY_MS = 5_000
@@ -109,7 +111,7 @@ function waiterFor<T>(what: T): Waiter<T> {
     resolve = yes
     reject = no
   })
-  // Callers that await it get the error.
+  // Avoid an unhandled rejection: callers that await `done` get the error.
   done.catch(() => {})
   return { for: what, done, resolve, reject }
 }
@@ -120,7 +122,7 @@ export class MemberLog implements CommandLog {
   private readonly log: RecentLog
   private readonly options: MemberLogOptions
   private readonly timer = new Timer(() => this.event(now => this.tick(now)))
-  /** Waiters for the commit of an entry, in order; all callers of one turn share one. */
+  /** Waiters for the commit of an entry, in order. All callers of one turn share a waiter. */
   private readonly commits: Waiter<number>[] = []
   private nextCommit: Waiter<number> | null = null
   private readonly reads: Waiter<ReadPoint>[] = []
@@ -270,7 +272,7 @@ export class MemberLog implements CommandLog {
     return !this.isWary || now >= after(this.startedAt, milliseconds(NO_CANDIDACY_MS))
   }
 
-  /** It has cut off its last flush, and no leader has brought it up to date yet. */
+  /** Whether recovery discarded this member's last flush, and no leader has brought the member up to date yet. */
   private get isWary(): boolean {
     return this.journal.isCut
   }

@@ -73,7 +73,7 @@ export class MemberHistory {
     return (this.history.findLast(one => one.index <= index) ?? this.history[0]!).members
   }
 
-  /** @param baseIndex - members before this index are no longer needed */
+  /** @param baseIndex - memberships superseded by this index are dropped */
   add(one: MembersAt, baseIndex: number): void {
     const kept = this.history.findLastIndex(({ index }) => index <= baseIndex)
     if (kept > 0) this.history.splice(0, kept)
@@ -91,8 +91,8 @@ export class MemberHistory {
   }
 
   /**
-   * Whether a member may be elected. One that its latest entry removes may still be needed until that entry is
-   * committed: perhaps no other member has it (Ongaro's thesis, §4.2.2).
+   * Whether a member may be elected. A member that its own latest entry removes may be, until that entry is committed:
+   * perhaps no other member has the entry (Ongaro's thesis, §4.2.2).
    */
   mayLead(id: bigint, commitIndex: number): boolean {
     const { index, members } = this.latest

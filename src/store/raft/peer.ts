@@ -21,14 +21,14 @@ export class RaftPeer {
   answeredRound = 0
   reportedCommit = 0
   /**
-   * Not 0: the member has lost entries, and perhaps votes. Ignore its earlier acknowledgements until it has stored an
-   * entry written after we learned of the loss.
+   * Nonzero if the member has lost entries, and perhaps votes. Its acknowledgements are then ignored until it has
+   * stored an entry written after the leader learned of the loss.
    */
   forgot = 0
   wholeAt = 0
   /** The latest round when the loss was noticed. Replies to later rounds were sent after that. */
   private forgotRound = 0
-  /** The last incarnation in which the member lost data and recovered it. */
+  /** The incarnation (`forgot` value) of the last loss from which the member recovered. */
   private healed = 0
   private isProbeOut = false
   private readonly window = new MessageWindow()
@@ -97,15 +97,15 @@ export class RaftPeer {
   }
 
   /**
-   * Whether the member has recovered, or has restarted with its whole log. Other answers may predate the loss: they
-   * reflect no later entry or round.
+   * Whether this reply shows that the member has recovered, or has restarted with its whole log. Only a reply to an
+   * entry or round from after the loss can show that; any other may have been sent before the loss.
    */
   hasAll({ isAccepted, index, round }: Appended): boolean {
     return (isAccepted && index >= this.wholeAt) || (hasVote(this.forgot) && round > this.forgotRound)
   }
 
   remember(): void {
-    // Its earlier answers do not count.
+    // If the member had forgotten its votes, the rounds that it answered earlier do not count.
     if (!hasVote(this.forgot)) this.answeredRound = 0
     this.healed = this.forgot
     this.forgot = 0

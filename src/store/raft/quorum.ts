@@ -1,6 +1,7 @@
 /**
  * Computes the progress of a majority. While one group of voters takes over from another, a majority of each is needed.
- * Half of a group plus the quorum device is a majority, if all of that half are holders: see witness.ts.
+ * Half of a group plus the quorum device is a majority, if the device lists all of that half as holders: see
+ * witness.ts.
  */
 
 /** @returns the highest value that at least `count` items have reached */
@@ -25,13 +26,13 @@ function reachedIn<T>(group: readonly T[], measure: (one: T) => number, holds: H
   const byMajority = reachedBy(half + 1, group, measure)
   if (holds === null || group.length % 2 === 1) return byMajority
   const holders = group.filter(holds)
-  // Two halves of the whole group may be disjoint.
+  // If all members are holders, require a real majority: two halves could be disjoint.
   return holders.length === group.length
     ? byMajority
     : Math.max(byMajority, reachedBy(half, holders, measure))
 }
 
-/** @param holds - selects the members that may go on with the quorum device; null without it */
+/** @param holds - selects the holders, which may form a majority with the quorum device; null without a device */
 export const reached = <T>(
   voters: readonly T[],
   leaving: readonly T[],

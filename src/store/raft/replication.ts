@@ -6,7 +6,9 @@ import { hasVote, lastOfTerm, type Standing } from './standing.ts'
 
 /** Most bytes in one message, unless its first entry is larger. */
 const APPEND_BYTES = 256 * 1024
-/** Most entries that a member may lack; with more it would hold up the others if they had to wait for it. */
+/**
+ * Maximum entries that a voter may lag and still count as present. With more, waiting for it would hold up the others.
+ */
 const LATE_ENTRIES = 1_000
 const NO_ENTRIES: readonly Entry[] = []
 
@@ -17,18 +19,18 @@ interface Shared {
   readonly bytes: number
 }
 
-/** A member that may have forgotten votes does not count. */
+/** A member's match index; 0 if it may have forgotten its votes, since it then does not count. */
 const matchOf = (peer: RaftPeer): number => (hasVote(peer.forgot) ? peer.match : 0)
 const roundOf = (peer: RaftPeer): number => (hasVote(peer.forgot) ? peer.answeredRound : 0)
 
 export class Replication {
   private readonly self: Standing
-  /** The leader's own progress as a voter. It counts once its own disk has an entry. */
+  /** The leader's own progress as a voter. An entry counts once it is on the leader's disk. */
   private readonly own: RaftPeer
   private readonly peers = new Map<bigint, RaftPeer>()
   private voters: readonly RaftPeer[] = []
   private leaving: readonly RaftPeer[] = []
-  /** Members that may go on with the quorum device, and that the device knows. */
+  /** The holders that the quorum device has confirmed: members that may form a majority with it. */
   holders: readonly bigint[] = []
   private round = 0
   private latest: Shared | null = null
@@ -185,7 +187,7 @@ export class Replication {
     const { log } = this.self
     const { baseIndex } = log
     const at = lastOfTerm(log, baseIndex, Math.max(baseIndex, index), term)
-    // If not known, the matching entry has been compacted into a snapshot.
+    // `isKnown` is false if the matching entry has been compacted into a snapshot.
     const isKnown = index >= baseIndex && log.termAt(at)! <= term
     peer.refused(isKnown ? at + 1 : baseIndex)
   }

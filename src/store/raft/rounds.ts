@@ -1,7 +1,7 @@
 /**
- * Proof that a member still leads. Its messages carry the number of a round, and each answer carries the latest round
- * received. A round's number is the leader's time at its beginning, so a majority's answers also show since when no
- * other member can have been elected.
+ * Heartbeat rounds, which prove that a member still leads. Its messages carry a round number, and each reply carries
+ * the latest round received. The number is the leader's clock time at the round's start. So replies from a majority
+ * prove that no other leader had been elected by that time.
  */
 import type { Instant } from '../../base/time.ts'
 
@@ -19,14 +19,14 @@ export class Rounds {
     return this.wanted
   }
 
-  /** A sole voter needs no new round. */
+  /** Returns the round that confirms a read. A sole voter needs no new round. */
   beginForRead(now: Instant): number {
     return this.confirmed === Number.POSITIVE_INFINITY ? this.reported : this.begin(now)
   }
 
   /**
-   * Starts the wanted round. Only one is in flight, so that many reads share it; but a heartbeat never waits for
-   * replies.
+   * Starts the requested round. It waits until the previous round is confirmed, so that many reads share one round,
+   * unless a heartbeat is due.
    */
   leave(isSignOfLife: boolean): void {
     if (this.wanted === null || (this.confirmed < this.reported && !isSignOfLife)) return

@@ -40,7 +40,7 @@ export class SnapshotIntake {
   private part: Uint8Array | null = null
   private isOver = false
   private isGivenUp = false
-  /** Wakes the side that is waiting for a part, or for the last one to be taken. */
+  /** Wakes whichever side is waiting: the reader for a part, or `add` for the previous part to be taken. */
   private wake: () => void = () => {}
 
   /** @param onLast - called when the last piece has arrived */

@@ -8,8 +8,8 @@ import type { AskVote, RaftBody } from './raft-types.ts'
 /** Placeholder candidate for a member that may have forgotten how it voted. No member has this id. */
 export const FORGOTTEN = 0x7fffffffffffffffn
 /**
- * Flag added to the incarnation of a member that knows what it had but has lost some entries. Its votes count, but its
- * log does not.
+ * Flag added to the incarnation number of a member that has lost entries but knows which. Its votes count, but its log
+ * does not.
  */
 const LOST = 2 ** 31
 
@@ -40,7 +40,7 @@ export class Standing {
     return this.log.vote.term
   }
 
-  /** An index that is committed already changes nothing. */
+  /** Advances the commit index. Does nothing if `index` is already committed. */
   commitUpTo(index: number): void {
     if (index <= this.commitIndex) return
     assert(index <= this.log.lastIndex, 'the log has each committed entry')
@@ -56,7 +56,10 @@ export class Standing {
     return this.log.lost != null
   }
 
-  /** The loss that this member reports to a leader. 0 if it has lost nothing. */
+  /**
+   * The value that reports this member's data loss to a leader: its incarnation, plus `LOST` if it kept its vote. 0 for
+   * no loss.
+   */
   get forgot(): number {
     if (this.hasForgotten) return this.life
     return this.lacksEntries || this.log.isCut === true ? this.life + LOST : 0
@@ -81,7 +84,7 @@ export class Standing {
     return lastTerm === this.lastTerm && lastIndex === this.log.lastIndex
   }
 
-  /** Enters a later term. A member that may have forgotten its votes keeps that mark. */
+  /** Enters a later term. If the member may have forgotten its votes, its vote stays `FORGOTTEN`. */
   enter(term: number, candidate = 0n): void {
     assert(term >= this.term, 'terms only grow')
     assert(term > this.term || this.log.vote.candidate === 0n, 'a vote is never taken back')

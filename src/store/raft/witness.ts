@@ -1,9 +1,10 @@
 /**
- * How a leader goes on with a quorum device (src/store/device), if only half of the voters are there: half of them and the device are a majority.
- *
- * A members entry names the *holders*, who are those that are there. Half of the voters, all of them holders, may commit as soon as the device knows the
- * holders. Any two such halves have a member in common, so the device never votes for one that lacks a commit.
- * The index of the members entry is the subterm: the device needs to hear of each only once, and of none while a majority of the voters answers.
+ * How a leader continues when only half of the voters are reachable: that half plus a quorum device (src/store/device)
+ * is a majority.
+ * A membership entry lists the reachable members, called *holders*. Half of the voters may commit if all of them are
+ * holders, as soon as the device knows the holders. Any two such halves have a member in common, so the device never
+ * votes for a half that lacks a commit. The index of the membership entry is the subterm. The device must be notified
+ * of each subterm only once, and not at all while a majority of the voters answers.
  */
 import type { Instant } from '../../base/time.ts'
 import { type Answer, type Holding, type Question, QuestionKind, Verdict } from '../device/witness-types.ts'
@@ -25,7 +26,7 @@ export class WitnessTalk {
   private readonly replication: Replication
   private readonly firstIndex: number
   private asked: Question | null = null
-  /** How long the log was when the device was found empty. */
+  /** The log's last index when the device was found empty; null if it is not known to be empty. */
   private emptyAt: number | null = null
   private lookAt = 0
   private restUntil = 0
@@ -51,7 +52,7 @@ export class WitnessTalk {
 
   /**
    * @param awakeSince - the time from which silence counts
-   * @returns the members that shall go on, or an empty list for a majority of all; null if nothing changes
+   * @returns the new holders, or an empty list to return to a plain majority; null if nothing changes
    */
   review(now: Instant, awakeSince: Instant): readonly bigint[] | null {
     const { voters, leaving, witness } = this.members
@@ -70,16 +71,16 @@ export class WitnessTalk {
   }
 
   /**
-   * An empty device is only sent an entry written after we found it empty: a member with that entry was not elected by
-   * the device meanwhile.
+   * Whether a new membership entry is needed. An empty device is initialized only with an entry written after it was
+   * found empty: a member that has such an entry was not elected with the device's vote meanwhile.
    */
   private isToRenew({ since }: Witness): boolean {
     return this.emptyAt !== null && since <= this.emptyAt
   }
 
   /**
-   * A new device is empty, and has no vote until it is found so. Past and pending answers of the previous device do not
-   * apply to it.
+   * Switches to a new device, and forgets the previous device's past and pending answers. A new device is empty, and
+   * cannot vote until the leader has noticed that.
    */
   private begin(number: number): void {
     this.number = number
@@ -103,7 +104,7 @@ export class WitnessTalk {
     this.self.outbox.askDevice(this.asked)
   }
 
-  /** @returns the update for the device, once the members that go on have the entry */
+  /** @returns the update to send to the device; null until the holders have the membership entry */
   private holding({ holders, since }: Witness): Holding | null {
     const { replication, self } = this
     const { voters, leaving } = this.members

@@ -31,11 +31,11 @@ interface Place {
 }
 
 /**
- * Puts damaged files aside, and keeps the last snapshot if that is intact. The member keeps its identity. If its log
- * was idle before, it knows which entries it had, and votes only for candidates that have them too. Otherwise it has no
- * vote until the others have committed an entry that it has as well.
+ * Sets damaged files aside, and keeps the last snapshot if it is intact. The member keeps its identity. If its log was
+ * idle when it was damaged, the member knows which entries it had, and votes only for candidates that have them too.
+ * Otherwise it has no vote until it has an entry that the others committed without it.
  * @param error - why the store could not be opened
- * @throws the same error, with nothing changed, if it is not damage, or nothing shows that other members vote
+ * @throws `error`, with nothing changed, if it is not damage, or if no file shows that there are other voters
  */
 export async function beginAgain({ disk, folder, name }: Place, error: unknown): Promise<void> {
   if (!isDamage(error)) throw error
@@ -46,9 +46,10 @@ export async function beginAgain({ disk, folder, name }: Place, error: unknown):
     const snapshot = await lastSnapshot(disk, folder)
     const mark = await readMark(disk, folder)
     const latest = mark?.salt === salt && (await isLatest(disk, folder, mark)) ? mark : null
-    // Keep the earlier damaged journal then: it may hold the only remaining data, as on a store's last member.
+    // If this journal was still recovering from earlier damage, keep the earlier one: it may hold the only remaining
+    // data, as on a store's last member.
     const isUseless = mark?.isLost === true || mark?.vote.candidate === FORGOTTEN
-    // A member that has begun again before must have other members.
+    // Starting afresh needs other members. A member that has already done so once must have them.
     if (salt === null || !(isUseless || hasOthers(found.latest, idOf(name, { number: salt >>> 0 }))))
       throw error
     const vote = latest?.vote ?? { term, candidate: FORGOTTEN }

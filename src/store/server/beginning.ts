@@ -6,7 +6,7 @@ import { StackError } from '../../base/errors.ts'
 import type { Disk } from '../../machine/disk.ts'
 import { ANEW, isOfJournal } from '../journal/files.ts'
 
-/** The first file that a journal creates. On its own, it shows that a store was meant to start here. */
+/** The first file that a journal creates. If it is the only file, a new store may start in the folder. */
 const LOCK = 'lock'
 
 const hasStore = (names: readonly string[]): boolean => names.some(name => isOfJournal(name) || name === ANEW)

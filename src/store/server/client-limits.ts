@@ -1,6 +1,7 @@
 /**
- * Limits on what one client may ask of a store at a time, so that none uses up the memory and calls of others. A client
- * is an address, since connections are cheap. A lease granted before a restart is counted again at its first renewal.
+ * Limits on what one client may ask of a store at a time, so that no client uses up the memory and calls that others
+ * need. Clients are identified by address, since connections are cheap. A lease granted before a restart is counted
+ * again at its first renewal.
  */
 import type { RefusalReason } from '../protocol/refusal.ts'
 
@@ -89,12 +90,12 @@ export class ClientQuotas {
     if (Object.values(held).every(count => count === 0)) this.clients.delete(client)
   }
 
-  /** Records a lease that was granted under a reservation. */
+  /** Records which client holds a lease. Its quota was already reserved with `take`. */
   holds(client: string, lease: bigint): void {
     this.holders.set(lease, client)
   }
 
-  /** Counts a renewed lease that was granted before the store started. Its holder always keeps it. */
+  /** Counts a renewed lease that was granted before the store started. It is never refused, even over the limit. */
   adopt(client: string, lease: bigint): void {
     const held = this.heldBy(client)
     held.leases++

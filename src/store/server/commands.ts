@@ -1,4 +1,4 @@
-/** The path of a store's commands: into the log, once committed into its state, then to the waiting caller. */
+/** Appends a store's commands to the log, applies them once they are committed, and answers the waiting callers. */
 import { assert } from '../../base/assert.ts'
 import type { StackError } from '../../base/errors.ts'
 import { after, type Clock, milliseconds } from '../../base/time.ts'
@@ -19,7 +19,7 @@ interface Pending {
   readonly command: Command
   /** Converts the command's result to the value that the caller awaits. */
   readonly answer: Answer<unknown>
-  /** Whether a refusal may be replaced by a later result; see `onRefused`. */
+  /** Whether the command may be retried after a refusal, as for locked keys; see `onRefused`. */
   readonly isPatient: boolean
   readonly resolve: (answer: unknown) => void
   readonly reject: (error: unknown) => void
@@ -33,7 +33,7 @@ export interface CommandsOptions {
   readonly time: { readonly clock: Clock; readonly timers: Timers }
   /** Called for each command that was not refused. */
   readonly onApplied: (command: Command, applied: Applied) => void
-  /** @returns the result that replaces the refusal for a patient caller; null to keep the refusal */
+  /** @returns a result that replaces the refusal of an `isPatient` command; null to keep the refusal */
   readonly onRefused: (command: Command, refusal: unknown) => Promise<unknown> | null
   /** Called after commands were applied. */
   readonly onLook: (bytes: number) => void
@@ -43,8 +43,8 @@ export interface CommandsOptions {
 const COMMAND_BYTES_MAX = 4 * 1024 * 1024 - 16 * 1024
 
 /**
- * Most bytes of other members' commands applied at once. A returning member has everything since its snapshot to apply,
- * and must keep answering meanwhile.
+ * Maximum bytes of other members' commands applied at once. A returning member must apply everything after its
+ * snapshot, and keep answering meanwhile.
  */
 const OTHERS_BYTES_AT_ONCE = 64 * 1024
 

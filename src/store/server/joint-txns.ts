@@ -18,8 +18,8 @@ import { type StoreState, txnName } from '../state/state.ts'
 import type { Commands } from './commands.ts'
 
 /**
- * Delay before writing records that no client waits for, unless another write comes first: another store's decision,
- * and the note that all have received ours.
+ * Maximum delay before flushing records that no client waits for, in ms: another store's decision, and the record that
+ * all participants have received ours.
  */
 const DECIDED_MS = 10
 const FORGOTTEN_MS = 50
@@ -62,7 +62,7 @@ export class JointTxns {
 
   /** Votes yes. @throws StoreRefusal to vote no */
   async prepare(prepare: Prepare): Promise<void> {
-    // A repeated request gets the same answer, even if the lease has expired since.
+    // Skip the check for a repeated request: it must get the same answer, even if the lease has expired meanwhile.
     if (!this.state.prepared.has(txnName(prepare.id))) this.checkTime(prepare.change.holder)
     await this.commands.propose({ kind: CommandKind.PREPARE, prepare })
   }
@@ -87,7 +87,7 @@ export class JointTxns {
     return { revision, result: txn! }
   }
 
-  /** Transactions that this store decides with others. */
+  /** This store's state in transactions that have no coordinator, which the stores decide among themselves. */
   get sites(): readonly SiteState[] {
     return [...this.state.sites.values()]
   }

@@ -1,4 +1,7 @@
-/** Leases by their number alone, for interfaces without cookies: any client that knows the number holds the lease. */
+/**
+ * Leases by number alone, for interfaces that carry no cookie (a lease's secret): any client that knows the number
+ * holds the lease.
+ */
 
 import type { LeaseSeen } from '../protocol/store-types.ts'
 import type { LeaseTable } from '../state/leases.ts'

@@ -21,14 +21,14 @@ export class LockWaits {
   /** Number of transactions decided so far. */
   private wakes = 0
 
-  /** @param hurry - called when a caller begins to wait: received decisions may not be applied yet */
+  /** @param hurry - called when a caller begins to wait, to apply decisions that were received but not yet applied */
   constructor(time: LockWaits['time'], hurry: () => void) {
     this.time = time
     this.hurry = hurry
   }
 
   /**
-   * Retries an operation that was just refused for locked keys, after each decision.
+   * Retries an operation that was refused for locked keys, each time a transaction is decided.
    * @throws StoreRefusal `locked` on timeout
    */
   async again<T>(refusal: unknown, act: () => Promise<T>): Promise<T> {

@@ -32,7 +32,7 @@ const refuse = (reason: RefusalReason): never => {
   throw new StoreRefusal(reason)
 }
 
-/** The membership of a store that one node has alone. */
+/** The membership service of a store that is not replicated. */
 export function aloneWith(describe: () => Pick<MembersTold, 'cluster' | 'name'>): MembershipService {
   const none = {
     self: 0n,
@@ -60,8 +60,8 @@ export class ReplicaMembership implements MembershipService {
 
   /**
    * @param replica - throws StoreRefusal while the store is being reopened
-   * @param ended - called if the journal ended while a store was founded, which a log without members does not notice;
-   * returns the error for the client
+   * @param ended - called if the journal fails while the store is being founded, since a log without members does not
+   * notice that. Returns the error for the client
    */
   constructor(host: SocketHost, replica: () => Replica, ended: (error: StackError) => StoreRefusal) {
     this.host = host
@@ -108,7 +108,7 @@ export class ReplicaMembership implements MembershipService {
       if (!this.goesOnWithout(replica, member.id)) refuse('members-down')
       return this.enter(replica, { remove: [member.id] })
     }
-    // A retried request may reach the member that has taken over.
+    // Already done: a retried transfer request may reach the member that has taken over.
     if (member.id === self) return
     if (!members.voters.includes(member.id)) refuse('members-busy')
     if (replica.log.isSilent(member.id)) refuse('member-silent')
@@ -116,8 +116,7 @@ export class ReplicaMembership implements MembershipService {
   }
 
   /**
-   * Whether enough responding members would remain. Otherwise nothing could be committed any more, not even this
-   * change.
+   * Whether enough responding voters would remain without this member. If not, even its removal could not be committed.
    */
   private goesOnWithout({ log: { core } }: Replica, id: bigint): boolean {
     const { voters, witness } = core.members
@@ -190,7 +189,7 @@ export class ReplicaMembership implements MembershipService {
       members.all.map(({ address, port }) => this.ask(address, port, rpc => new RaftV1Client(rpc).level())),
     )
     const level = Math.min(replica.level(), ...levels)
-    // Only if no member has joined since they were asked.
+    // Raise the level only if the membership has not changed while the members were being asked.
     if (level > members.level && core.members === members) await replica.log.change({ level })
   }
 
@@ -208,7 +207,7 @@ export class ReplicaMembership implements MembershipService {
       .finally(() => {
         this.raising = null
       })
-    // Check whether this member's address has changed: clients would look for their leader at the old one.
+    // Update this member's address in the log if it has changed, or clients would look for their leader at the old one.
     const isMoved = ({ id, address, port }: Member): boolean =>
       id === self.id && (address !== self.address || port !== self.port)
     if (all.some(isMoved)) return void log.change({ add: [self] }).catch(() => {})

@@ -12,7 +12,7 @@ import { StoreService } from './service.ts'
 import { Store } from './store.ts'
 
 export interface OpenStoreOptions {
-  /** Name of the store's owner; it cannot be opened under another. `store` by default. */
+  /** Name of the store's owner. The store cannot be opened under another name. Default: `store`. */
   readonly name?: string
   /** The machine to run on. Default: this host. */
   readonly machine?: Machine
@@ -20,7 +20,7 @@ export interface OpenStoreOptions {
 
 /**
  * Opens a store, or creates one if the folder has none. Closing it is optional: no acknowledged change is lost.
- * @throws StackError `ERR_BUSY` another program has it; `ERR_DAMAGED`, `ERR_BAD_CONFIG` it has another owner
+ * @throws StackError `ERR_BUSY` if another program has it open; `ERR_DAMAGED`; `ERR_BAD_CONFIG` if it has another owner
  */
 export async function openStore(folder: string, options: OpenStoreOptions = {}): Promise<StoreClient> {
   const { name = 'store', machine = new HostMachine() } = options

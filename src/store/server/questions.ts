@@ -1,4 +1,4 @@
-/** Queries for changes: those since a revision are returned at once; a client that is up to date waits for the next. */
+/** Answers queries for the changes since a revision: at once if there are any, otherwise when the next one occurs. */
 import { after, type Clock, milliseconds } from '../../base/time.ts'
 import { Timer, type Timers } from '../../base/timers.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
@@ -16,7 +16,7 @@ interface CachedAnswer {
   readonly key: string
   readonly end: string
   readonly since: bigint
-  /** The store's revision at that time. */
+  /** The store's revision when the answer was cached. */
   readonly revision: bigint
   readonly told: ChangesTold
 }
@@ -81,7 +81,7 @@ export class Questions {
         if (revision >= since) done(revision)
       }
       const onBehind = (revision: bigint): void => done(revision > since ? revision : since)
-      // A client that gets "no changes" asks again, and then reaches the reopened store.
+      // If the watch ends, answer "no changes": the client then asks again, and reaches the reopened store.
       const stop = store.watch({ key, end, onChanges, onBehind, onEnd: leave })
       timers.arm(timer, after(clock.now(), milliseconds(Math.min(waitMs, WAIT_MS_MAX))))
       signal?.addEventListener('abort', leave)

@@ -31,18 +31,18 @@ export interface ReplicaSettings {
   readonly address: string
   readonly port: number
   /**
-   * Election timeout, in ms. Without a heartbeat for one to two times this, the others elect a new leader; sooner if
-   * the leader is found to be gone.
+   * Election timeout, in ms. After one to two times this long without a heartbeat, the others elect a new leader;
+   * sooner if a probe finds the leader gone.
    */
   readonly electionMs?: number | undefined
-  /** The level of commands that it knows; upgrade tests set an older one. */
+  /** The command level that this replica supports; upgrade tests set an older level. */
   readonly level?: number | undefined
 }
 
 export const ELECTION_MS = 500
 /**
- * Heartbeats per election timeout; and the election timeout divided by the time that members stay loyal to a silent
- * leader.
+ * Heartbeats per election timeout; and the election timeout divided by Raft's `loyalty` (how long after a heartbeat a
+ * member votes for no other leader).
  */
 const SIGNS = 25
 const LOYALTIES = 10
@@ -170,7 +170,7 @@ export class Replica implements RaftV1Service {
   }
 
   private leads(leads: boolean): void {
-    // A caller that waits for the first command gets the error if it fails.
+    // Ignore a failure here: a caller that waits for the first command gets the error.
     if (leads) this.store.lead().catch(() => {})
     else this.store.follow()
     this.events.onLeads(leads)
@@ -186,7 +186,7 @@ export class Replica implements RaftV1Service {
       })
   }
 
-  /** It has no log yet, and has not been asked to join. */
+  /** Whether this node has no log yet, and has not been asked to join a store. */
   get isWaiting(): boolean {
     const { core } = this.log
     return core.members.all.length === 0 && core.leader === null && !core.hasLost

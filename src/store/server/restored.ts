@@ -9,7 +9,7 @@ export interface Restored {
   readonly state: StoreState
   /** Index of the last applied entry. */
   readonly applied: number
-  /** The members of the log, from a snapshot; null if one node has it alone. */
+  /** The members of the log, from a snapshot; null if the log is not replicated. */
   readonly members: Uint8Array | null
 }
 

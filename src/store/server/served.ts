@@ -99,7 +99,7 @@ export class ServedStore extends StoreService {
     }
   }
 
-  /** The pending reply to a change that arrived earlier as part of a group. */
+  /** The pending reply to a change that arrived earlier as part of a batch. */
   private inGroup(request: Request): Promise<TxnReply> | undefined {
     for (const { changes, replies } of this.groups) {
       // Request numbers increase within a batch.
@@ -187,8 +187,8 @@ export class ServedStore extends StoreService {
   }
 
   /**
-   * Sends the commit index early to a follower that forwarded a change. It answers its client only after applying the
-   * change itself.
+   * Sends the commit index early to a follower that forwarded a change, since the follower must apply the change before
+   * it can answer its client.
    */
   private announceTo(client: string): void {
     try {

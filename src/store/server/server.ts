@@ -30,7 +30,7 @@ const RESOLVE_MS = 1_000
 const CALLS_MAX = 65_536
 /** Maximum concurrent calls from other members. */
 const MEMBER_CALLS = 4_096
-/** Calls on a connection that are not counted for its client: queries from other stores. */
+/** Extra calls allowed per connection, for queries from other stores, which do not count against a client's quota. */
 const OTHER_CALLS = 256
 
 export interface StoreServerOptions extends Pick<StoreSitesOptions, 'threePhase'> {
@@ -136,7 +136,7 @@ export class StoreServer {
       const { requests, transactions } = quotas.limits
       server.server.add(storeV1Service(service), {
         concurrency: CALLS_MAX,
-        // High enough that a client over its quota learns which limit it has hit.
+        // Set above the client quotas, so that a client hits its quota first and gets a refusal that names it.
         concurrencyPerConnection: Math.min(CALLS_MAX, requests + transactions + OTHER_CALLS),
       })
       await server.listen(options.port ?? STORE_PORT)
@@ -209,14 +209,14 @@ export class StoreServer {
     return this.replicaSettings !== null
   }
 
-  /** This node's id in a store that several nodes have. @throws StoreRefusal `disk-full`, `reopening` */
+  /** This node's ID in a replicated store. @throws StoreRefusal `disk-full`, `reopening` */
   get memberId(): bigint {
     return this.member().id
   }
 
   /**
-   * The store's members, as this node knows them; null if it has the store alone. @throws StoreRefusal `disk-full`,
-   * `reopening`
+   * The store's members, as this node knows them; null if the store is not replicated.
+   * @throws StoreRefusal `disk-full`, `reopening`
    */
   members(): MembersTold | null {
     return this.membership?.members() ?? null
@@ -235,7 +235,10 @@ export class StoreServer {
     return this.store
   }
 
-  /** Reopening recovers the durable changes, and possibly some that were in progress. */
+  /**
+   * Closes the store after a journal failure, and schedules reopening. That recovers the durable changes, and possibly
+   * some that were in progress.
+   */
   private ended(error: StackError): void {
     this.logEvent('error', 'store.ended', error)
     this.isFull = isDiskFull(error)

@@ -41,7 +41,7 @@ import { aloneWith, type MembershipService } from './membership.ts'
 import { Questions } from './questions.ts'
 import type { Store } from './store.ts'
 
-/** A store's parts in transactions over several stores. */
+/** The roles that a store plays in transactions across several stores. */
 export interface CommitParts {
   readonly coordinator: Coordinator
   readonly participant: Participant

@@ -72,7 +72,7 @@ import { type Watch, Watches } from './watches.ts'
 export interface StoreOptions extends UpkeepOptions {
   readonly disk: Disk
   readonly folder: string
-  /** Name of the store's owner; it cannot be opened under another. */
+  /** Name of the store's owner. The store cannot be opened under another name. */
   readonly name: string
   /** Whether to create a new store if the folder has none. */
   readonly found?: boolean
@@ -116,7 +116,7 @@ export class Store {
   private readonly clock: LeaseClock
   private readonly upkeep: Upkeep
   private isEnded = false
-  /** Only the leader tracks lease times and answers clients. */
+  /** Whether this member leads. Only the leader tracks lease times and answers clients. */
   private leads: boolean
   /** Number of times this member has become the leader. */
   leadership = 0
@@ -185,7 +185,7 @@ export class Store {
       await store.found()
       return store
     } catch (error) {
-      // Otherwise it could not be opened again while this program runs.
+      // Release the journal, or it could not be opened again while this program runs.
       await journal.abandon()
       throw error
     }
@@ -214,7 +214,7 @@ export class Store {
     await this.found()
   }
 
-  /** Another member leads, and decides the commands that were in progress. */
+  /** Steps down. Commands in progress fail with `leader-lost`; the new leader decides their outcome. */
   follow(): void {
     this.leads = false
     this.commands.fail(new StoreRefusal('leader-lost'))
@@ -235,7 +235,7 @@ export class Store {
     return this.log.isCertain
   }
 
-  /** Id of this store, which stays the same wherever it moves. */
+  /** ID of this store. It stays the same if the store moves to other nodes. */
   get cluster(): bigint {
     return this.state.cluster
   }
@@ -350,7 +350,7 @@ export class Store {
     return (BigInt(random.int32() >>> 1) << 32n) | BigInt(random.int32() >>> 0) || this.newId()
   }
 
-  /** @returns milliseconds that the lease is good for, counted from before the call; null if it has ended */
+  /** @returns the lease's remaining time in ms, counted from before the call; null if it has ended */
   renew(holder: Holder): number | null {
     return this.state.leases.holds(holder) ? this.clock.renew(holder.lease) : null
   }
@@ -372,14 +372,15 @@ export class Store {
     await this.commands.propose({ kind: CommandKind.FINISH, finished: holder.lease })
   }
 
-  /** Ends a lease whose holder has not finished. */
+  /** Ends a lease that its holder has not released. Changes under a savepoint are rolled back. */
   async revoke(lease: bigint): Promise<void> {
     await this.commands.propose({ kind: CommandKind.REVOKE, revoked: lease })
   }
 
   /**
-   * Resolves when it is certain that this member still leads. @returns null if no other member could @throws
-   * StoreRefusal `not-leader`
+   * Resolves when it is certain that this member still leads.
+   * @returns null if that is already certain
+   * @throws StoreRefusal `not-leader`
    */
   confirm(): Promise<void> | null {
     const confirmed = this.log.confirm()

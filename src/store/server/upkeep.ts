@@ -14,8 +14,8 @@ export interface UpkeepOptions {
    */
   readonly snapshotBytes?: number | undefined
   /**
-   * Called if a snapshot or compaction fails; it is retried, and the log grows meanwhile. Also called if stored data is
-   * found corrupt, which is then saved again.
+   * Called if a snapshot or compaction fails. The operation is retried, and the log grows meanwhile. Also called if
+   * stored data is found corrupt; the state is then saved again.
    */
   readonly onUpkeepFailed?: ((error: Error) => void) | undefined
 }
@@ -24,7 +24,7 @@ export interface UpkeepOptions {
 interface Kept {
   readonly log: CommandLog
   readonly state: StoreState
-  /** A follower cannot drop revisions by itself: the leader's log says when. */
+  /** Whether this member leads. A follower compacts only when a command in the log says so. */
   leads(): boolean
   /** Returns the last applied entry. */
   applied(): { readonly index: number; readonly term: number }
@@ -85,7 +85,10 @@ export class Upkeep {
       this.begin('save', () => this.save())
   }
 
-  /** A failed task is tried again: at the next check, or when the log has grown as much again. */
+  /**
+   * Starts a task unless it is running. A failed one is retried at the next check, or once the log has grown by the
+   * same amount again.
+   */
   private begin(what: 'compact' | 'save', act: () => Promise<void>): void {
     if (this.busy.has(what)) return
     this.busy.add(what)
@@ -121,7 +124,7 @@ export class Upkeep {
     const damage = await damageOf(this.kept.log.journal, pause)
     if (damage === null) return
     this.onFailed(damage)
-    // Append an entry first: a snapshot can only replace one with a lower index.
+    // Append an entry first, since the new snapshot must have a higher index than the corrupt one.
     if (this.kept.leads()) await this.kept.touch()
     await this.save()
   }

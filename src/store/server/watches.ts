@@ -8,17 +8,20 @@ export interface Watch {
   /** Called with the changes of one revision, in order, none left out. */
   readonly onChanges: (revision: bigint, changes: readonly KeyRevision[]) => void
   /**
-   * If given, called instead of `onChanges` for a range when a revision has very many changes, and for any watch when the revision jumps.
-   * The watcher reads the history from this revision on.
+   * If given, called instead of `onChanges` when the revision jumps, or when a revision has very many changes (range
+   * watches only). The watcher must then read the history from `revision` on.
    */
   readonly onBehind?: (revision: bigint) => void
   /** Called when no more changes will come: the store has closed, or this member is no longer the leader. */
   readonly onEnd?: () => void
-  /** The watch continues when another member leads: changes are delivered as this member gets them. */
+  /** If true, the watch continues when another member leads, and gets changes as this member applies them. */
   readonly isOfMember?: boolean
 }
 
-/** Maximum changes per revision that are pushed to watches with `onBehind`. They read larger revisions in pieces. */
+/**
+ * Maximum changes per revision that are pushed to watches with `onBehind`. Such watches read larger revisions in
+ * pieces.
+ */
 const PUBLISHED_MAX = 4_096
 
 export class Watches {

@@ -5,8 +5,8 @@
 import type { Decide, Decided, Prepare } from '../protocol/store-types.ts'
 
 /**
- * Most decisions kept. A message that is later than this many is treated as new: by then its coordinator has long given
- * up.
+ * Maximum decisions kept. A message about an older transaction is treated as new; by then its coordinator has long
+ * given up.
  */
 const DECISIONS_MAX = 10_000
 
@@ -26,7 +26,10 @@ export class Decisions {
     return this.byHand.get(name) ?? this.decided.get(name)
   }
 
-  /** A manual decision proves nothing to others. @returns null if the coordinator's decision is not known */
+  /**
+   * @returns the coordinator's decision; null if it is not known. A manual decision does not count, since it proves
+   * nothing to other stores
+   */
   outcomeOf(name: string): boolean | null {
     const known = this.get(name)
     return known === undefined || known.byHand !== null ? null : known.isCommitted

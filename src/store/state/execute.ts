@@ -25,15 +25,15 @@ import { checkRange, rangeInSteps, readRange } from './range.ts'
 /** Maximum nesting depth of transactions. */
 const DEPTH_MAX = 16
 /**
- * Largest answer of a transaction that changes something, in bytes. Whether a longer one can be sent would be known too
- * late.
+ * Maximum reply size of a transaction that writes, in bytes. Checked beforehand: a failure to send would come after the
+ * change.
  */
 const ANSWER_BYTES_MAX = 2 * 1024 * 1024
 
 /** The lease bookkeeping that transactions use. */
 export interface LeaseBook {
   has(lease: bigint): boolean
-  /** A key's lease changed. 0n is none. */
+  /** Records that a key moved from one lease to another; 0n means no lease. */
   move(key: string, from: bigint, to: bigint): void
   /** Whether {@link isClaimed} can be true for any key. */
   readonly hasClaims: boolean
@@ -48,7 +48,10 @@ interface Plan {
 }
 type Step = { readonly operation: Operation; readonly plan: Plan | null }
 
-/** @param by - the lease under which it runs; 0n for none @throws StoreRefusal; nothing is changed then */
+/**
+ * @param by - the lease on which the transaction is conditional; 0n for none
+ * @throws StoreRefusal; nothing is changed then
+ */
 export function execute(history: History, leases: LeaseBook, txn: Txn, by = 0n): TxnResult {
   const single = onlyPut(txn)
   if (single !== null) return putOnly(history, leases, single, by)
@@ -57,7 +60,10 @@ export function execute(history: History, leases: LeaseBook, txn: Txn, by = 0n):
   return run(history, leases, plan)
 }
 
-/** Answers a transaction that only reads, as of the revision at its first step. Values are views: see {@link rangeInSteps}. */
+/**
+ * Answers a read-only transaction, as of the revision at its first step. Values are not copied: see
+ * {@link rangeInSteps}.
+ */
 export function* readInSteps(history: History, txn: Txn): Steps<TxnDone> {
   const { revision } = history
   const plan = planOf(history, txn, DEPTH_MAX)
@@ -95,7 +101,7 @@ const PUT_DONE: TxnResult = {
   results: [{ kind: OperationKind.PUT, put: { previous: null } }],
 }
 
-/** Fast path for a single put, with the same result as the general one. */
+/** Fast path for a single put, with the same result as the general path. */
 function putOnly(history: History, leases: LeaseBook, request: Put, by: bigint): TxnResult {
   const { key, value, lease } = request
   checkPut(history, leases, request)
@@ -105,7 +111,7 @@ function putOnly(history: History, leases: LeaseBook, request: Put, by: bigint):
 }
 
 /**
- * Refuses a part of a transaction over several stores that could not be done now.
+ * Checks that this store's part of a cross-store transaction could be applied now.
  * @throws StoreRefusal `conflict` if its comparisons do not hold
  */
 export function checkPart(history: History, leases: LeaseBook, txn: Txn, by: bigint): void {
@@ -119,8 +125,8 @@ export function checkPart(history: History, leases: LeaseBook, txn: Txn, by: big
 }
 
 /**
- * Applies a prepared part. A lease that has expired since does not abort it: keys attached to that lease are gone at
- * once.
+ * Applies a prepared part. If a lease has expired since the prepare, the part still commits, but keys attached to that
+ * lease are gone at once.
  */
 export function executePart(history: History, leases: LeaseBook, txn: Txn): TxnResult {
   const steps = txn.success.filter(operation => {
@@ -230,7 +236,9 @@ function checkChanges(history: History, leases: LeaseBook, plan: Plan, by: bigin
     refuseIf(answerBytes(history, plan) > ANSWER_BYTES_MAX, 'answer-too-long')
 }
 
-/** Returns an upper bound on the reply's size, assuming that a range finds everything put before it. */
+/**
+ * Returns an upper bound on the reply's size, assuming that each range read also returns all earlier puts of the plan.
+ */
 function answerBytes(history: History, plan: Plan): number {
   let [bytes, put, ranges] = [0, 0, 0]
   for (const operation of operationsOf(plan))

@@ -42,7 +42,7 @@ export class History {
   revision = 1n
   /** `revision` as a number, for internal use. */
   private last = 1
-  /** Values at revisions before this one are forgotten; the changes of this revision are not. */
+  /** The compaction revision. Values at earlier revisions are gone; the changes of this revision are kept. */
   compacted = 0n
   /** Number of existing keys. */
   count = 0
@@ -54,11 +54,11 @@ export class History {
   private readonly freeNumbers: number[] = []
   private readonly versions = new Versions()
   private readonly log = new RevisionLog()
-  /** For each reader that holds the history, the compacted revision when it began. Oldest first. */
+  /** For each reader that defers compaction with {@link hold}, the value of `compacted` when it began. Oldest first. */
   private readonly holds = new Set<{ readonly compacted: bigint }>()
   /**
-   * Revision up to which compaction has been carried out. It lags behind `compacted` while the history is held, or
-   * during a multi-step compaction.
+   * Revision up to which old versions have actually been freed. It lags behind `compacted` during a {@link hold} or a
+   * multi-step compaction.
    */
   private forgotten = 0n
   private isForgetting = false
@@ -74,7 +74,7 @@ export class History {
     return this.versions.bytes
   }
 
-  /** The revision at which changes from here to {@link commit} become visible. */
+  /** The revision that the changes made before the next {@link commit} will get. */
   get next(): bigint {
     return this.revision + 1n
   }
@@ -89,7 +89,7 @@ export class History {
     return place === NOWHERE || this.versions.changes(place) === 0 ? null : this.valueOf(place)
   }
 
-  /** @param place - valid until the next compaction is carried out; the value stays valid */
+  /** @param place - valid only until the next compaction is carried out; the returned value stays valid */
   valueOf(place: VersionPosition): KeyValue {
     const { versions } = this
     return {
@@ -157,7 +157,7 @@ export class History {
     let last = 0
     this.keys.visit(key, rangeEnd(key, end), ({ latest }) => {
       const modified = versions.modified(latest)
-      // Ignore a compacted deletion that is only still there because the history is held.
+      // Ignore a compacted deletion that only remains because a reader has deferred compaction.
       const isKnown = versions.changes(latest) > 0 || modified >= compacted
       if (isKnown && modified > last) last = modified
       return true
@@ -360,7 +360,9 @@ export class History {
     }
   }
 
-  /** The versions of a key up to a revision, the oldest first, without those that are only kept for a hold. */
+  /**
+   * The versions of a key up to a revision, oldest first, without compacted ones that only remain for a {@link hold}.
+   */
   private placesOf({ latest }: Key, last: number, compacted: number): VersionPosition[] {
     const { versions } = this
     const places: VersionPosition[] = []
@@ -372,7 +374,10 @@ export class History {
     return places.reverse()
   }
 
-  /** Yields the order of changes for each revision that is not in key order. Iterate it like {@link values}. */
+  /**
+   * Yields the order of changes for each revision whose changes are not in key order. Needs a hold, like
+   * {@link values}.
+   */
   *orders(last = this.revision, compacted = this.compacted): Generator<SavedOrder> {
     for (let revision = firstKept(compacted); revision <= last; revision++) {
       const keys = this.placesAt(revision).map(place => this.keyOf(place))
@@ -403,7 +408,7 @@ export class History {
     for (let i = first; i <= this.last; i++) this.log.push()
   }
 
-  /** Copies the value. @returns the lease that the key had before that; 0n for none */
+  /** Loads one version, copying its value. @returns the lease of the key's previous version; 0n for none */
   load(now: KeyValue): bigint {
     const { versions } = this
     const key = this.loaded?.key === now.key ? this.loaded : this.newKey(now.key)

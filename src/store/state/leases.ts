@@ -1,4 +1,7 @@
-/** Leases, as the log knows them: the cookie of each, and what ends with it. Time is not known here. */
+/**
+ * Leases as the log records them: each one's cookie (its secret), and the keys and state that end with it. Expiry times
+ * are not kept here.
+ */
 
 import { refuseIf } from '../protocol/refusal.ts'
 import type {
@@ -40,7 +43,7 @@ const TTL_MS_MAX = 9_000_000_000_000
 
 /** Maximum keys that a lease with a savepoint may change. Its last transaction may exceed this. */
 const UNDO_MAX = 100_000
-/** Maximum cached replies per session that the client has not settled. */
+/** Maximum cached replies per session that the client has not finished with. */
 const ANSWERS_MAX = 16_384
 
 const inOrder = (keys: Iterable<string>): string[] => [...keys].sort((a, b) => (a < b ? -1 : 1))
@@ -165,7 +168,7 @@ export class LeaseTable implements LeaseBook {
     refuseIf(found === undefined, 'session-lost')
     if (found!.session === null) return null
     const { settled, answers } = found!.session
-    // A long-delayed duplicate would undo later changes.
+    // Refuse a long-delayed duplicate: applying it again would undo later changes.
     refuseIf(number < settled, 'settled')
     const answer = answers.get(number) ?? null
     refuseIf(answer === null && answers.size >= ANSWERS_MAX, 'session-full')
@@ -179,7 +182,7 @@ export class LeaseTable implements LeaseBook {
     const known = sessionOf(lease)
     if (settled <= known.settled) return
     known.settled = settled
-    // The replies are almost in numeric order.
+    // Stop at the first reply that is still needed, since the replies are almost in numeric order.
     for (const old of known.answers.keys()) {
       if (old >= known.settled) break
       known.answers.delete(old)
@@ -195,7 +198,7 @@ export class LeaseTable implements LeaseBook {
     return Array.from(this.leases.values(), ({ grant }) => grant)
   }
 
-  /** The leases other than client sessions, which hold a client's answers. */
+  /** The IDs of all leases except client sessions (leases that hold a client's cached replies). */
   get plain(): bigint[] {
     return Array.from(this.leases.values())
       .filter(({ session }) => session === null)

@@ -1,6 +1,6 @@
 /**
- * Locks of prepared transactions. Until these are decided, keys that they read cannot be changed, and keys that they
- * write cannot be read.
+ * Locks of prepared transactions. Until a transaction is decided, keys that it reads cannot be changed, and keys that
+ * it writes cannot be read.
  */
 
 import { type Operation, OperationKind, type Txn } from '../protocol/store-types.ts'
@@ -52,10 +52,7 @@ export class Locks {
     this.held.delete(id)
   }
 
-  /**
-   * Whether a transaction conflicts with a lock: it reads what a prepared one writes, or writes what that one reads or
-   * writes.
-   */
+  /** Whether `txn` conflicts with a prepared transaction: both use the same key, and at least one of them writes it. */
   meets(txn: Txn): boolean {
     if (this.held.size === 0) return false
     const { reads, writes } = accessOf(txn)

@@ -31,8 +31,8 @@ export function readRange(history: History, range: Range): RangeResult {
 }
 
 /**
- * Like `readRange`, without copies: values are views of the store's memory. Hold the history if it can change between
- * steps.
+ * Like `readRange`, without copies: values share the store's memory. Call `history.hold()` if the history can change
+ * between steps.
  * @param present - the revision to read if the range names none
  */
 export function* rangeInSteps(history: History, range: Range, present: bigint): Steps<RangeResult> {

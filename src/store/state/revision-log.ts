@@ -50,7 +50,7 @@ export class RevisionLog {
     if (revisions[revision - first] !== undefined) revisions[revision - first] = places
   }
 
-  /** Adds a version that was loaded to its revision. */
+  /** Adds a version loaded from a snapshot to the list of its revision. */
   add(revision: number, place: VersionPosition): void {
     const { first, revisions } = this.runOf(revision)
     const places = revisions[revision - first]

@@ -31,7 +31,7 @@ export interface SavedState extends SavedHead {
   readonly sites: readonly SiteState[]
 }
 
-/** @param members - the members of the log; null if one node has it alone */
+/** @param members - the members of the log; null if the log is not replicated */
 export function* savedParts(saved: SavedState, members: Uint8Array | null): Generator<SavedPart> {
   const { cluster, revision, compacted } = saved
   yield { kind: PartKind.HEAD, head: { cluster, revision, compacted } }

@@ -1,4 +1,4 @@
-/** Records in the order of their keys. Keys are bytes, one in each character of a string, so that strings compare as bytes do. */
+/** Records sorted by key. A key is a string with one character per byte, so that keys compare as bytes do. */
 
 export interface Keyed {
   readonly key: string
@@ -13,8 +13,8 @@ export class SortedKeys<T extends Keyed> {
   /** The chunks. None is empty, except the first in an empty map. */
   private readonly chunks: T[][] = [[]]
   /**
-   * Cache of the keys that were looked up. Most keys of a large store never are, and a map of all would take longer to
-   * build than the rest.
+   * Cache of the keys that were looked up. A map of all keys would be slow to build, and most keys of a large store are
+   * never looked up.
    */
   private readonly found = new Map<string, T>()
   private count = 0

@@ -43,21 +43,21 @@ const PREPARED_MAX = 10_000
 export const txnName = (id: Uint8Array): string => Buffer.from(id).toString('hex')
 
 export class StoreState {
-  /** Parts of transactions that others coordinate, by name. */
+  /** Prepared parts of transactions that other stores coordinate, by transaction name. */
   readonly prepared = new Map<string, Prepare>()
-  /** Transactions that this store decided, until all participants know it. */
+  /** Transactions that this store committed as coordinator, kept until all participants know the outcome. */
   readonly committed = new Map<string, Commit>()
   /** Transactions that this store decides with others, kept until all of them know the outcome. */
   readonly sites = new Map<string, SiteState>()
   /** Outcomes of transactions that are no longer in `prepared`. */
   readonly decisions = new Decisions()
-  /** Id of this store, on whichever node; 0 before its first command. */
+  /** ID of this store, the same on every node; 0 before its first command. */
   cluster = 0n
   private readonly locks = new Locks()
   readonly history = new History()
   readonly leases = new LeaseTable()
 
-  /** @throws StoreRefusal nothing has changed then */
+  /** @throws StoreRefusal; nothing has changed then */
   apply(command: OneCommand): Applied {
     switch (command.kind) {
       case CommandKind.CHANGE:
@@ -113,8 +113,8 @@ export class StoreState {
   }
 
   /**
-   * @throws StoreRefusal the vote is no. A transaction that conflicts with a prepared one is refused rather than
-   * queued, so there is no deadlock
+   * @throws StoreRefusal to vote no. A transaction that conflicts with a prepared one is refused rather than queued, so
+   * there is no deadlock
    */
   check({ txn, holder }: Change): void {
     if (holder !== null) this.leases.check(holder)
@@ -157,7 +157,7 @@ export class StoreState {
     const name = txnName(decide.id)
     refuseIf(decide.byHand && !this.prepared.has(name), 'not-in-doubt')
     const prepared = this.unlock(name)
-    // An operator decided instead of the site.
+    // An operator's decision ends this store's part in the protocol, so drop its site state.
     if (decide.byHand) this.sites.delete(name)
     this.decisions.add(name, decide, prepared)
     return prepared !== null && decide.isCommitted ? this.doPart(prepared.change) : this.applied(null)
@@ -167,7 +167,7 @@ export class StoreState {
     const name = txnName(commit.id)
     if (commit.participants.length > 0) this.leases.checkShared(commit.change.holder)
     if (this.unlock(name) === null) this.check(commit.change)
-    // If only this store changes, no other will ask for the outcome.
+    // Keep the commit only if it has participants: no other store will ask for the outcome.
     if (commit.participants.length > 0) this.committed.set(name, commit)
     return this.doPart(commit.change)
   }
@@ -188,7 +188,10 @@ export class StoreState {
     return applied
   }
 
-  /** Ends a lease and removes its keys. If its holder had not finished, rolls its changes back to the savepoint. */
+  /**
+   * Ends a lease and removes its keys. Unless its holder released it, also rolls back the changes made under a
+   * savepoint.
+   */
   private end(lease: bigint, isFinished: boolean): Applied {
     const ended = this.leases.end(lease)
     refuseIf(ended === null, 'lease-missing')
@@ -260,8 +263,8 @@ export class StoreState {
   }
 
   /**
-   * Returns the whole current state. Later commands do not affect the result, provided that the history is held until
-   * all values are read.
+   * Returns the whole current state. Later commands do not affect the result, provided that `history.hold()` defers
+   * compaction until all values are read.
    */
   save(): SavedState {
     const { revision, compacted } = this.history

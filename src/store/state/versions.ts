@@ -15,7 +15,7 @@ export const NOWHERE: VersionPosition = -1
 /** Page size. A version that does not fit gets its own page. Untouched memory costs nothing. */
 const PAGE_BYTES = 256 * 1024
 const WORD = 8
-/** Number of low bits of a place that hold the word offset. The page number is above them. */
+/** Number of low bits of a `VersionPosition` that hold the word offset. The higher bits hold the page number. */
 const PAGE_BITS = Math.log2(PAGE_BYTES / WORD)
 const PAGE_WORDS = 2 ** PAGE_BITS
 const IN_PAGE = PAGE_WORDS - 1
@@ -39,7 +39,7 @@ const DROPPED = -1
 interface Page {
   readonly bytes: Uint8Array
   readonly leases: BigInt64Array
-  /** The page as doubles, for revisions, places and counts. A store needs centuries to reach 2^53. */
+  /** The page as doubles, for revisions, version positions and counts. A store needs centuries to reach 2^53. */
   readonly numbers: Float64Array
   readonly halves: Int32Array
   /** Number of words written, and of words in live versions. */
@@ -186,7 +186,9 @@ export class Versions {
     if (number !== this.current) this.retire(number)
   }
 
-  /** Frees a page that is no longer written to, or marks it sparse, if less than half is live. */
+  /**
+   * For a page that is no longer written to: frees it if no version is live, or marks it sparse if less than half is.
+   */
   private retire(number: number): void {
     const page = this.pages[number]
     if (page === undefined || page === null || page.live * 2 >= page.used) return
@@ -199,7 +201,8 @@ export class Versions {
   }
 
   /**
-   * Moves live versions out of pages that are mostly empty. @param moved - called with each version's old and new place
+   * Moves live versions out of pages that are mostly empty.
+   * @param moved - called with each version's old and new position
    */
   *tidy(budget: Budget, moved: (from: VersionPosition, to: VersionPosition) => void): Steps<void> {
     for (const number of [...this.sparse]) {

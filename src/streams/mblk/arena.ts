@@ -49,7 +49,10 @@ export class SizeClass {
 export interface ArenaOptions {
   /** Size of the slab in bytes, 64 MiB by default, at least 1 MiB. */
   readonly sizeBytes?: number
-  /** Fill freed blocks with a pattern and check it when they are taken again. For tests: it costs a pass over each block. */
+  /**
+   * Fills freed blocks with a pattern, and checks it when they are reused. For tests only: it costs a pass over each
+   * block.
+   */
   readonly poison?: boolean
   /** Zeroed memory to use as the slab instead of allocating `sizeBytes`, such as memory shared with another process. */
   readonly memory?: Uint8Array
@@ -58,7 +61,7 @@ export interface ArenaOptions {
    * as cookie.
    */
   readonly blocks?: readonly (readonly [offset: number, bytes: number])[]
-  /** How many foreign blocks (`esballoc`) and extra views (`dupb`) may be alive at once. */
+  /** Maximum live blocks over outside memory (`esballoc`) and extra views (`dupb`). */
   readonly viewLimit?: number
 }
 
@@ -78,14 +81,14 @@ export class Arena {
   readonly classes: readonly SizeClass[]
   /** Bytes and calls of all bulk copies, by the place where they happen. */
   readonly copies: CopyCounts = makeCopyCounts()
-  /** How bytes are moved and summed: portable code, or the shim's. */
+  /** The routines that move and checksum bytes: portable ones, or the native shim's. */
   memory: Memory = portableMemory
   readonly poison: boolean
   private readonly viewLimit: number
   private freeView: Mblk | null = null
   private freeForeign: Dblk | null = null
   private readonly dblks: Dblk[] = []
-  /** Every view ever made, for {@link reclaim}. */
+  /** Every `Mblk` (view of a block) ever made, for {@link reclaim}. */
   private readonly views: Mblk[] = []
   viewsInUse = 0
   private viewsMade = 0
@@ -137,8 +140,8 @@ export class Arena {
   }
 
   /**
-   * A block of at least `size` bytes, with its view; a larger size serves when the right one has run out.
-   * @returns null if nothing fits or nothing is left
+   * Allocates a block of at least `size` bytes. Uses a larger size class if the best one has run out.
+   * @returns null if `size` is too large or no block is left
    */
   take(size: number): UniqueMblk | null {
     const classes = this.classes
@@ -172,9 +175,8 @@ export class Arena {
   }
 
   /**
-   * Whether a program may have a block of `size` bytes. The last eighth of each size is reserved for devices and
-   * protocols: without it nothing could be received, not even the packets that would free blocks (as BPRI_LO of
-   * allocb(9F)).
+   * Whether a program may have a block of `size` bytes, like BPRI_LO of allocb(9F). The last eighth of each size is
+   * reserved for devices and protocols; otherwise not even the packets that would free blocks could be received.
    */
   spares(size: number): boolean {
     for (let i = 0; i < this.classes.length; i++) {
@@ -185,7 +187,7 @@ export class Arena {
   }
 
   /**
-   * A block around the caller's memory, from byte `base` to `lim`; null if too many are alive.
+   * Wraps the caller's memory, from byte `base` to `lim`, in a block; null if too many such blocks are in use.
    * @param cookie - a number that `freeRoutine` is called with
    */
   wrap(
@@ -212,7 +214,9 @@ export class Arena {
     return this.begin(dblk)
   }
 
-  /** Another view of a block whose reference count the caller raises; null if too many are alive. */
+  /**
+   * Returns another `Mblk` for a data block; null if too many are in use. The caller increments the reference count.
+   */
   takeView(dblk: Dblk): Mblk | null {
     let mp = this.freeView
     if (mp === null) {
@@ -234,7 +238,7 @@ export class Arena {
     return mp
   }
 
-  /** Frees a view, and the block with its last view. Only `freeb` calls this. */
+  /** Frees an `Mblk`, and its data block too if that was the last reference. Only `freeb` calls this. */
   giveBack(mp: Mblk): void {
     const dblk = mp.dblk
     assert(mp.live, 'freeb: the block is already free')
@@ -268,7 +272,7 @@ export class Arena {
     return { blocksInUse, viewsInUse: this.viewsInUse, foreignInUse: this.foreignInUse, holders }
   }
 
-  /** Names a block's holder. The block's own view may be free while another view is still in use. */
+  /** Names a data block's holder. Checks all its `Mblk`s, since its own may be free while another is still in use. */
   private holderOf(dblk: Dblk): string {
     const { own } = dblk
     if (own.live && own.at !== null) return own.at.holderName
@@ -308,9 +312,9 @@ export class Arena {
   }
 
   /**
-   * Frees the messages that a removed holder was processing: those at `holder` that are not queued or part of another
-   * message. Scans all views, so it is only for the rare case of a failed module.
-   * @returns messages freed
+   * Frees the messages that a removed holder was processing: those whose `at` is `holder`, unless they are queued or
+   * part of another message. Scans every `Mblk`, so it is only for the rare case of a failed module.
+   * @returns the number of messages freed
    */
   reclaim(holder: Holder): number {
     for (const mp of this.views) if (mp.live && mp.cont !== null && mp.cont.at === holder) mp.cont.at = null

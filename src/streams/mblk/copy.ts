@@ -1,16 +1,16 @@
 /**
- * Every bulk copy in the stack goes through {@link copyBytes}, which counts it by place. So "zero copy" is measured by
- * these counters, not just claimed.
+ * Every bulk copy in the stack goes through {@link copyBytes}, which counts it by where it happens. These counters
+ * verify the "zero copy" claim.
  */
 import { type ReadonlyBytes, sumBytes } from '../../base/checksum.ts'
 
 /**
- * Where a copy happened: inside the stack, at the application's edge, or in the kernel's half of a device call
- * (which the device driver reports, since it does not happen here).
+ * Where a copy happened: inside the stack, between the stack and the application, or in the kernel during a device
+ * call. The device driver reports the kernel's copies.
  */
 export type CopyPlace = 'stack' | 'edge' | 'kernel'
 
-/** Copies at the IPC port: by us, or in the kernel's half of its socket (which the port reports). */
+/** Copies at the IPC port: by Putnext, or by the kernel in the port's socket. The port reports the kernel's copies. */
 export type PortCopyPlace = 'ipc' | 'ipc-kernel'
 
 /** Copies into memory that a link shares with another node's process. */
@@ -34,7 +34,7 @@ export function makeCopyCounts(): CopyCounts {
   }
 }
 
-/** Routines that move and checksum bytes. The shim supplies faster ones for long runs. */
+/** Routines that move and checksum bytes. The native shim supplies faster ones for large lengths. */
 export interface Memory {
   /** Moves `length` bytes; source and destination may overlap. */
   move(to: Uint8Array, toOffset: number, from: ReadonlyBytes, fromOffset: number, length: number): void
@@ -45,7 +45,7 @@ export interface Memory {
 /** Length in bytes below which a loop is cheaper than creating a view or calling native code. */
 const SHORT_BYTES = 96
 
-/** Moves by a loop when short, by `copyWithin` inside one memory, through a view otherwise. */
+/** Moves bytes with `copyWithin` inside one buffer; otherwise with a loop if they are few, or through a subarray. */
 export const portableMemory: Memory = {
   move(to, toOffset, from, fromOffset, length) {
     if (to === (from as Uint8Array)) {

@@ -116,7 +116,7 @@ export class Dblk {
 /** `nextHop`: all hosts on the link. */
 export const NEXT_HOP_ALL = -1
 
-/** `flag`: the reader should see where this message ended (a `putmsg` boundary). */
+/** `flag`: marks a `putmsg` boundary, so that the reader can see where this message ended. */
 export const MSG_MARK = 0x01
 
 /** `offload`: the checksum field holds only the pseudo-header's sum; the rest is still to be summed. */

@@ -1,4 +1,6 @@
-/** Shaping messages without touching bytes: linkb(9F), unlinkb(9F), rmvb(9F), adjmsg(9F), msgdsize(9F), and prepending. */
+/**
+ * Reshaping messages without copying bytes: linkb(9F), unlinkb(9F), rmvb(9F), adjmsg(9F), msgdsize(9F), and prepending.
+ */
 import { allocb, copyHead, freeb, freemsg } from './alloc.ts'
 import { HEADROOM_BYTES } from './arena.ts'
 import type { BorrowedMblk, Mblk, UniqueMblk } from './mblk.ts'
@@ -33,8 +35,8 @@ export function unlinkb(mp: Mblk): Mblk | null {
 /**
  * Takes one block out of a message.
  * @param mp - consumed
- * @param block - the block; it stays the caller's, alone
- * @returns what is left of the message, null if nothing
+ * @param block - the block to remove; the caller keeps it, as a single block
+ * @returns the rest of the message; null if nothing is left
  * @throws Error if the block is not in the message
  * @see rmvb(9F)
  */
@@ -73,10 +75,10 @@ export function blockCount(mp: BorrowedMblk): number {
 }
 
 /**
- * Trims bytes off the front (`length` > 0) or the end (`length` < 0) of a message of data. Blocks that become empty
- * stay, save that trimmed tail blocks are freed; the first block always stays, since it carries the message's type.
- * @param mp - borrowed; only views change, so shared bytes are safe
- * @returns false, with nothing changed, if the message is shorter than that
+ * Trims bytes off the front (`length` > 0) or the end (`length` < 0) of a data message. Blocks emptied at the front
+ * stay; blocks emptied at the end are freed. The first block always stays, since it carries the message's type.
+ * @param mp - borrowed; the bytes are not written, so they may be shared
+ * @returns false, with nothing changed, if the message is too short
  * @see adjmsg(9F)
  */
 export function adjmsg(mp: Mblk, length: number): boolean {
@@ -123,8 +125,8 @@ export function dropEmptyHead(mp: Mblk): Mblk {
 }
 
 /**
- * Makes room for a header of `size` bytes in front: in place when the first block is the arena's, is not shared and has
- * the headroom, else in a new block. `csumStart` moves along.
+ * Makes room for a header of `size` bytes in front. Uses the first block if it is an unshared arena block with enough
+ * headroom; otherwise allocates a new one. `csumStart` is adjusted.
  * @param mp - consumed
  * @param size - bytes, at most `HEADROOM_BYTES`
  * @returns the message whose first `size` bytes are to be written, or null when no block is left (`mp` is freed)

@@ -1,4 +1,7 @@
-/** Making bytes contiguous or private: pullupmsg(9F), msgpullup(9F), copyb(9F), copymsg(9F), and the edges of a message. */
+/**
+ * Making bytes contiguous or private: pullupmsg(9F), msgpullup(9F), copyb(9F), copymsg(9F). Also copies between
+ * messages and a caller's memory.
+ */
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { StackError } from '../../base/errors.ts'
 import { allocb, copyHead, dupmsg, freeb, freemsg } from './alloc.ts'

@@ -1,8 +1,8 @@
-/** The Internet checksum over a chain: blocks of any length at any offset give the sum of the flat bytes. */
+/** The Internet checksum of a chain. The result is the same however the bytes are split into blocks. */
 import { addSum, swapSum } from '../../base/checksum.ts'
 import type { BorrowedMblk } from './mblk.ts'
 
-/** Length in bytes from which the memory's own routine (the shim's, if present) is worth calling. */
+/** Minimum length in bytes for which calling `Memory.sum` (native, if the shim is present) pays off. */
 const LONG_BYTES = 192
 
 /**

@@ -64,7 +64,7 @@ export const lifeCases: Readonly<Record<string, Check>> = {
       top.send(bench.message(sent++))
       bottom.send(bench.message(sent++))
       stream.push(info, bench.options.open)
-      // The new instance is now above the probe, so pop removes it.
+      // The new instance is now on top, above the probe, so `pop` removes it.
       stream.pop()
       const own = stream.instances().at(-1)!.queue
       stream.insert(info, bench.options.open, own)

@@ -9,7 +9,7 @@ import { bcanputnext, getq, putq, type Queue } from '../queue.ts'
 import { Stream } from '../stream.ts'
 import type { TestRuntime } from './runtime.ts'
 
-/** Small, so that a test fills it with a few messages. */
+/** A probe's high-water mark, in bytes. Small, so that a test fills its queue with a few messages. */
 export const PROBE_HIWAT = 4_096
 export const PROBE_LOWAT = 1_024
 

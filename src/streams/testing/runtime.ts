@@ -12,7 +12,7 @@ export interface TestRuntime {
   readonly events: StackEvent[]
   /** Runs until idle at this instant. Throws after very many turns, which means that a queue enables itself forever. */
   settle(): void
-  /** Settles, then moves the clock, stopping at every deadline on the way, and settles there. */
+  /** Runs until idle, then advances the clock by `delay`, running until idle at every deadline on the way. */
   advance(delay: Duration): void
   /** Closes all open streams and checks that no block was leaked. Call it at the end of each test. */
   finish(): void

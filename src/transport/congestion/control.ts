@@ -3,7 +3,7 @@
  * only these few values of a connection. Slow start, recovery and pacing are shared by all algorithms.
  */
 
-/** Numbers that last as long as the connection. */
+/** Congestion values that last as long as the connection. */
 export interface CongestionWindow {
   /** Congestion window, in bytes. */
   cwnd: number
@@ -15,11 +15,11 @@ export interface CongestionWindow {
   readonly srtt: number
 }
 
-/** Numbers that last while the connection has data to send. All begin as zero or false. */
+/** Congestion state that lasts only while the connection has data to send. All fields start as zero or false. */
 export interface CongestionState {
   /** The algorithm's private state. */
   readonly cc: Float64Array
-  /** Whether an epoch is running, since `epochUs`. TCP clears it after the connection was idle. */
+  /** Whether a congestion avoidance epoch is running; it began at `epochUs`. TCP clears this after an idle period. */
   inEpoch: boolean
   epochUs: number
 }

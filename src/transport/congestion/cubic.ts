@@ -7,8 +7,8 @@ export const cubic: CongestionControl = { acked, ssthresh }
 export const CUBIC_C = 0.4
 export const CUBIC_BETA = 0.7
 /**
- * §4.3: α, the growth rate that makes the Reno-friendly window as aggressive with {@link CUBIC_BETA} as Reno is with
- * one half.
+ * §4.3: α, the growth rate of the Reno-friendly window. With {@link CUBIC_BETA}, it is as aggressive as Reno with β =
+ * 0.5.
  */
 const ALPHA = (3 * (1 - CUBIC_BETA)) / (1 + CUBIC_BETA)
 
@@ -51,7 +51,7 @@ function acked(window: CongestionWindow, state: CongestionState, bytes: number, 
     state.epochUs = (nowUs - EPOCH_MAX_US) | 0
     age = EPOCH_MAX_US
   }
-  // §4.3 equation 4; α is 1 once the estimate is back where the window was reduced.
+  // §4.3 equation 4. α becomes 1 once the estimate reaches the window from before the last reduction.
   const estimate = cc[ESTIMATE]! + ((cc[ESTIMATE]! >= cc[PRIOR]! ? 1 : ALPHA) * mss * bytes) / cwnd
   cc[ESTIMATE] = estimate
   const t = age / 1e6

@@ -52,9 +52,10 @@ export function shutdown(tcp: Tcp, tcb: Tcb): void {
 }
 
 /**
- * Detaches the program from a connection; no more events follow. Queued data is still sent, followed by a FIN, or by a
- * reset if data is unread or arrives later (RFC 2525 §2.17, RFC 9293 §3.6.1). On a closed connection, frees any unread
- * data. Call this before freeing the program's own queue, so that `host.unread` still counts it.
+ * Detaches the program from a connection; no more events follow. Queued data is still sent, followed by a FIN. A reset
+ * replaces the FIN if received data is unread or more arrives later (RFC 2525 §2.17, RFC 9293 §3.6.1). On a closed
+ * connection, frees any unread data. Call this before freeing the program's own queue, so that `host.unread` still
+ * counts that queue.
  * @param losesData - the program left unread data that `host.unread` does not count
  */
 export function release(tcp: Tcp, tcb: Tcb, losesData = false): void {
@@ -75,8 +76,8 @@ export function release(tcp: Tcp, tcb: Tcb, losesData = false): void {
 }
 
 /**
- * The peer sent data that will never be read, and must be reset. First it gets the data written for it, and the FIN if
- * the program ended its data: a peer discards data that a reset overtakes. This waits no longer than any orphan
+ * Resets a peer that sent data that will never be read. First delivers the queued data, and the FIN if the program shut
+ * down, because a peer discards data that a reset overtakes. The wait has the same limits as for any orphan
  * (`persist.ts`, `retransmit-timer.ts`).
  */
 export function resetLast(tcp: Tcp, tcb: Tcb): void {
@@ -106,8 +107,8 @@ export function finWait2(tcp: Tcp, tcb: Tcb): void {
 
 /**
  * Aborts the connection, with a reset if the state requires one (RFC 9293 §3.10.5). `host.closed` reports 'aborted'.
- * Our state changes when the FIN is queued, not when it is sent as in RFC 9293 §3.10.4. So an unsent FIN also needs a
- * reset, or the peer would wait forever for the queued data.
+ * Unlike in RFC 9293 §3.10.4, our state changes when the FIN is queued, not when it is sent. So a connection with an
+ * unsent FIN also needs a reset, or the peer would wait forever for the queued data.
  */
 export function abort(tcp: Tcp, tcb: Tcb): void {
   const { state, flags } = tcb
@@ -133,7 +134,7 @@ export function finish(tcp: Tcp, tcb: Tcb, reason: CloseReason): void {
   tcb.timers = 0
   tcb.flags &= ~(F_ACK_NOW | F_ACK_DELAYED)
   tcp.wheel.disarm(tcb)
-  // From here on, a block's free routine may call back. It will see the connection as closed.
+  // Freeing blocks may run their free routines, which may call back into TCP. They will see the connection as closed.
   releaseFlight(tcp, tcb)
   // A connection in the accept queue belongs to its listener, until that listener closes.
   const listener = (flags & F_UNACCEPTED) === 0 ? null : (tcb.user as Listener | null)

@@ -10,7 +10,10 @@ import type { Tcp } from '../tcp.ts'
 import { TW_WINDOW_SHIFT } from './close.ts'
 import { TW_FLAGS, TW_MARKS, TW_RCV_NXT, TW_SND_NXT, TW_TIMESTAMPS, TW_TS_RECENT } from './time-wait.ts'
 
-/** A record's flags hold the current second and the replies sent in it, like `Tcb.challenge` but in fewer bits. */
+/**
+ * Position in a record's flags of the reply rate limit: the current second and its reply count, like `Tcb.challenge`
+ * but in fewer bits.
+ */
 const SECOND_SHIFT = 1
 const SECOND_MASK = 0x7f
 const COUNT_SHIFT = 8
@@ -50,7 +53,7 @@ export function timeWaitIn(tcp: Tcp, index: number, seg: Segment): void {
     return acknowledge(tcp, index, seg)
   }
   const end = (seg.seq + seg.length + (control & FIN)) | 0
-  // A retransmitted FIN means that our last ACK was lost. If it acknowledges unsent data, it is not from the peer (RFC
+  // A retransmitted FIN means that our last ACK was lost. A FIN that acknowledges unsent data is not from the peer (RFC
   // 5961 §5).
   const acks = (control & ACK) !== 0 && ((seg.ack - own[index + TW_SND_NXT]!) | 0) <= 0
   if ((control & FIN) !== 0 && end === rcvNxt && acks) {

@@ -1,6 +1,6 @@
 /**
- * Connections whose program is gone. They continue only as a courtesy to the peer, and end first when resources run
- * short for connections that have an owner (like Linux's tcp_max_orphans and tcp_check_oom). Otherwise a peer could
+ * Orphans: connections whose program is gone. They continue only as a courtesy to the peer. They are ended first when
+ * other connections run short of resources (like Linux's tcp_max_orphans and tcp_check_oom). Otherwise a peer could
  * fill the connection table, or fill memory with unacknowledged data, just by staying silent after our FIN.
  */
 
@@ -14,14 +14,14 @@ import { finish } from './close.ts'
 /** Buckets scanned when searching for an orphan. They hold one connection each on average. */
 const LOOKS = 64
 
-/** Whether one more connection may begin. If the table is full, there must be an orphan to give way. */
+/** Whether one more connection may begin. If the table is full, that requires an orphan that can be evicted. */
 export function mayHoldOneMore(tcp: Tcp): boolean {
   return tcp.connections.size < tcp.settings.connectionsMax || tcp.orphans > 0
 }
 
 /**
- * Makes room for a connection whose peer has proved its address. Among a few random orphans, the one that loses least
- * is ended: in FIN-WAIT-2 everything is delivered, and further input would not be read.
+ * Makes room for a connection whose peer has proved its address. Among a few random orphans, ends the one that loses
+ * least. An orphan in FIN-WAIT-2 loses nothing: all its data is delivered, and further input would not be read.
  * @returns false if there is no room, and none was made
  */
 export function makeRoomForOne(tcp: Tcp): boolean {

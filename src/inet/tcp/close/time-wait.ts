@@ -1,7 +1,7 @@
 /**
- * The records of connections in TIME-WAIT (RFC 9293 §3.6.1): 68 bytes each in one Int32Array and 8 in its index, no
- * object. They are in the order of their deadlines, since all wait equally long; when the table is full, the oldest
- * makes room. Everything takes constant time; nothing is allocated except when the table grows, in steps, up to its
+ * The records of connections in TIME-WAIT (RFC 9293 §3.6.1). Each takes 68 bytes in one Int32Array and 8 in the index,
+ * and needs no object. All records wait equally long, so they are in deadline order. When the table is full, the oldest
+ * is evicted. All operations take constant time. Memory is allocated only when the table grows, in steps up to its
  * limit.
  */
 import { assert } from '../../../base/assert.ts'
@@ -63,7 +63,7 @@ export class TimeWaitTable extends TupleTable {
    * Adds a record for a connection, with its tuple, `rcvNxt`, `sndNxt` and `tsRecent`. No record with that tuple may
    * exist.
    * @param flags - for {@link TW_FLAGS}
-   * @param deadlineMs - no earlier than any other's
+   * @param deadlineMs - must not be earlier than any other record's deadline
    */
   add(tcb: Tcb, flags: number, deadlineMs: number): number {
     while (this.full && this.oldest !== 0) this.remove(this.oldest - 1)

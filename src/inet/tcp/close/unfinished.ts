@@ -1,4 +1,6 @@
-/** Data that a stack about to close still owes to peers, on connections that its programs have ended in order. */
+/**
+ * Counts the data that a stack still has to deliver before it closes, on connections that programs closed gracefully.
+ */
 import { CLOSING, FIN_WAIT_1, LAST_ACK } from '../../../transport/states.ts'
 import type { Tcp } from '../tcp.ts'
 

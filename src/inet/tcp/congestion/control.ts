@@ -11,8 +11,8 @@ import { hystart, slowStartAcked } from './slow-start.ts'
 export const CWND_MAX = 1 << 30
 
 /**
- * Handles delivered data in a state that lets the window grow. It grows only if it was limiting the sender (RFC 7661,
- * RFC 9438 §5.8).
+ * Grows the window for delivered data, in a state that allows growth. The window grows only if it was limiting the
+ * sender (RFC 7661, RFC 9438 §5.8).
  * @param bytes - newly delivered bytes
  * @param rttUs - RTT of the most recent transmission among them; -1 if unknown
  */
@@ -28,8 +28,8 @@ export function congestionAcked(tcp: Tcp, tcb: Tcb, flight: Flight, bytes: numbe
 }
 
 /**
- * Whether the congestion window limits the sender. In slow start it may grow to twice the amount in use, so that a
- * slightly slow program does not stall its growth.
+ * Whether the congestion window limits the sender. In slow start, the window may grow to twice the bytes in flight, so
+ * that a slightly slow program does not stop the growth.
  */
 function isLimiting(tcb: Tcb, flight: Flight): boolean {
   return flight.cwndLimited || (tcb.cwnd < tcb.ssthresh && tcb.cwnd < 2 * flight.maxFlight)
@@ -45,9 +45,10 @@ export function congestionSsthresh(tcb: Tcb, flight: Flight): number {
 }
 
 /**
- * Decays the window after more than one RTO of idleness, since the path may have changed. Halves it per elapsed RTO,
- * down to the initial window (RFC 2861 §2; RFC 5681 §4.1 would drop there at once). RFC 7661, which replaces RFC 2861,
- * keeps the window for minutes; {@link isLimiting} implements its rule for unused windows.
+ * Decays the window after more than one RTO of idleness, because the path may have changed. Halves the window per
+ * elapsed RTO, down to the initial window (RFC 2861 §2; RFC 5681 §4.1 would go to the initial window at once). RFC
+ * 7661, which replaces RFC 2861, keeps the window for minutes; {@link isLimiting} implements that RFC's rule for unused
+ * windows.
  */
 export function congestionIdle(tcp: Tcp, tcb: Tcb): void {
   const idleMs = (tcp.nowMs - tcb.lastOutAt) | 0

@@ -3,8 +3,8 @@ import type { Flight } from '../send/flight.ts'
 import type { Tcb } from '../tcb.ts'
 
 /**
- * Maximum window growth per ACK, in bytes: "L" in RFC 3465, where it is two segments. A peer with receive offload
- * acknowledges a whole super-segment at once. Larger ACKs say less about the path's capacity.
+ * Maximum window growth per ACK, in bytes ("L" in RFC 3465). The RFC uses two segments, but a peer with receive offload
+ * acknowledges a whole super-segment at once. Even larger ACKs say less about the path's capacity.
  */
 export const ABC_LIMIT_BYTES = 65_536
 

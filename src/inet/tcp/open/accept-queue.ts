@@ -11,8 +11,8 @@ import { establish } from './establish.ts'
 import type { Listener } from './listener.ts'
 
 /**
- * While the program does not accept, new connections are dropped, and the peer tries again.
- * @param proven - the peer has answered from the address it claims: an orphan gives way to it if the table is full
+ * Whether a new connection fits. If the accept queue is full, the connection is dropped and the peer retries.
+ * @param proven - the peer has answered from the address it claims, so an orphan is evicted if the table is full
  */
 export function hasRoom(tcp: Tcp, listener: Listener, proven: boolean): boolean {
   if (!listener.hasRoom) {
@@ -20,7 +20,7 @@ export function hasRoom(tcp: Tcp, listener: Listener, proven: boolean): boolean 
     listener.overflowed++
     return false
   }
-  // Evicting an orphan frees its program's blocks, and their callbacks may close the listener.
+  // Check `closed` again: evicting an orphan frees its program's blocks, and their callbacks may close the listener.
   if (proven ? makeRoomForOne(tcp) : mayHoldOneMore(tcp)) return !listener.closed
   tcp.counters['connections-full']++
   return false

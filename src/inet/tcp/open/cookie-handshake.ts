@@ -52,8 +52,8 @@ export function sendCookie(tcp: Tcp, listener: Listener, seg: Segment): void {
 }
 
 /**
- * An ACK that belongs to no connection may bring a cookie back.
- * @returns false if it does not: the segment is still unanswered
+ * Handles an ACK that belongs to no connection, but may carry a SYN cookie.
+ * @returns false if the caller still has to answer the segment
  */
 export function cookieAckIn(tcp: Tcp, listener: Listener, seg: Segment): boolean {
   const mss = broughtBack(tcp, seg)
@@ -69,9 +69,9 @@ export function cookieAckIn(tcp: Tcp, listener: Listener, seg: Segment): boolean
 }
 
 /**
- * A half-open connection exists, but the ACK does not match it: the peer was sent a cookie, and another SYN with its
- * address has arrived since. The peer's proof outweighs a SYN that could be spoofed.
- * @returns false if there is no such proof: nothing has changed then
+ * Tries the cookie of an ACK that does not match its half-open connection. This happens if the peer got a cookie, and
+ * another SYN from its address arrived later. A valid cookie outweighs that SYN, which could be spoofed.
+ * @returns false if the ACK has no valid cookie; nothing has changed then
  */
 export function cookieInstead(tcp: Tcp, index: number, listener: Listener, seg: Segment): boolean {
   if ((seg.control & (SYN | RST | ACK)) !== ACK) return false

@@ -34,7 +34,7 @@ export const HO_WINDOW = REC_OWN + 7
 export const HO_LISTENER = REC_OWN + 8
 /** Number of SYN-ACK retransmissions. */
 export const HO_RETRIES = REC_OWN + 9
-/** When the first SYN-ACK was sent, in `Tcp.nowUs`: the first sample of the round trip. */
+/** When the first SYN-ACK was sent, on the `Tcp.nowUs` clock. Used for the first RTT sample. */
 export const HO_SENT_US = REC_OWN + 10
 /** When the SYN arrived, on the `Tcp.nowMs` clock. */
 export const HO_BEGAN_AT = REC_OWN + 11

@@ -34,7 +34,7 @@ export interface ListenRequest {
   readonly user?: object | null
 }
 
-/** Serves as {@link Tcb.user} of the connections in its queue, so that it is notified when they end. */
+/** A listener is also the {@link Tcb.user} of the connections in its accept queue, so it is notified when they end. */
 export class Listener implements ConnectionUser {
   readonly tcb = null
   /** Id by which half-open connections refer to this listener. */
@@ -58,8 +58,8 @@ export class Listener implements ConnectionUser {
   nextOnPort: Listener | null = null
   closed = false
   /**
-   * Connections in the queue, including those that ended there: Linux's `accept` returns them too, and the next call
-   * reports the error.
+   * Number of connections in the accept queue, including those that ended while queued. As on Linux, `accept` returns
+   * those too, and the next call on the connection reports the error.
    */
   waiting = 0
   accepted = 0

@@ -43,10 +43,11 @@ export interface ConnectRequest {
 }
 
 /**
- * Sends a SYN. `host.connected` or `host.closed` follows; `closed` possibly before this returns, if IP
- * refuses the segment at once.
- * @throws StackError `ERR_BAD_ADDRESS` (MUST-46), `ERR_BAD_ARGUMENT`, `ERR_ADDR_NOT_AVAILABLE` (not ours, or no port is free),
- * `ERR_NETWORK_UNREACHABLE`, `ERR_ADDR_IN_USE` (the tuple exists), `ERR_NO_BUFFERS` (too many connections)
+ * Sends a SYN. Either `host.connected` or `host.closed` follows. If IP refuses the segment at once, `host.closed` may
+ * be called before this returns.
+ * @throws StackError `ERR_BAD_ADDRESS` (MUST-46), `ERR_BAD_ARGUMENT`, `ERR_ADDR_NOT_AVAILABLE` (the local address is
+ * not ours, or no port is free), `ERR_NETWORK_UNREACHABLE`, `ERR_ADDR_IN_USE` (the tuple exists), `ERR_NO_BUFFERS` (too
+ * many connections)
  */
 export function connect(tcp: Tcp, request: ConnectRequest): Tcb {
   checkRemote(request)

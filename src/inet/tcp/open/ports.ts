@@ -1,17 +1,20 @@
 /**
- * Choosing the local port of an active opening: the double hash of RFC 6056 §3.3.4. Without the keys, the ports to one
- * destination reveal nothing about those to another, and a port is reused late.
+ * Chooses the local port of an active open by the double hash of RFC 6056 §3.3.4. Without the secret keys, the ports
+ * used for one destination reveal nothing about those used for another. A port is reused only after a long time.
  */
 import type { Tcp } from '../tcp.ts'
 
-/** Maximum random increment of a port counter, so that a peer cannot count our connections to others that share it. */
+/**
+ * Maximum random increment of a port counter, so that a peer cannot count our connections to other peers on that
+ * counter.
+ */
 const STEP_MAX = 8
 
 const FOR_PORT_OFFSET = 18
 const FOR_PORT_COUNTER = 19
 
 /**
- * A local port with which the tuple is free, and which has no listener. The arguments are remote words, local words,
+ * Finds a local port that has no listener and makes the tuple unique. The arguments are remote words, local words,
  * remote port.
  * @returns 0 if there is none
  */

@@ -1,7 +1,7 @@
 /**
- * SYN cookies (RFC 4987 §3.6): the initial sequence number of a SYN-ACK encodes all state, so that nothing is kept.
- * Under a mask that depends on the tuple are two bits of the time, three of the MSS, and 27 that only we can compute.
- * The other agreed options fit the low bits of our timestamp, which come back in the echo.
+ * SYN cookies (RFC 4987 §3.6): the initial sequence number of a SYN-ACK encodes all state, so that nothing is stored.
+ * It holds 2 bits of time, 3 bits for the MSS and 27 bits that only we can compute, all masked by a value derived from
+ * the tuple. The other negotiated options go in the low bits of our timestamp, which the peer echoes.
  */
 import type { SequenceKeys } from './isn.ts'
 

@@ -10,8 +10,8 @@ import { QUICK_ACKS } from './intake-pool.ts'
 /** Upper limit of the ACK delay in ms, regardless of the setting. MUST-40 requires less than half a second. */
 export const DELAYED_ACK_MAX_MS = 499
 /**
- * The default MSS (RFC 9293 §3.7.1). A smaller segment updates the estimate of the peer's MSS only if the previous one
- * had the same size.
+ * The default MSS (RFC 9293 §3.7.1). A smaller segment updates the estimate of the peer's MSS only if the previous
+ * segment had the same size.
  */
 const FULL_SEGMENT_MIN = 536
 /** Lower bound on a peer's MSS, matching `mssMin`. */

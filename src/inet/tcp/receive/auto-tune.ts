@@ -7,7 +7,7 @@ import type { Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { unreadBytes, WINDOW_FIELD_MAX } from './receive-window.ts'
 
-/** Minimum measuring interval in µs, even for a shorter RTT. */
+/** Minimum measuring interval in µs. Applies if the RTT is shorter. */
 const INTERVAL_MIN_US = 1_000
 /** RTT assumed when there is no measurement, in µs. */
 const RTT_UNKNOWN_US = 20_000

@@ -16,7 +16,7 @@ const SECOND_MS = 1_000
  */
 export function countChallenge(tcp: Tcp, word: number): number {
   const limit = Math.min(COUNT_MASK, tcp.settings.challengeAcksPerSecond)
-  // Never 0, to distinguish a connection that was never challenged from one in its first second.
+  // Add 1, so that `second` is never 0, the value of a connection that was never challenged.
   const second = (Math.floor((tcp.nowMs >>> 0) / SECOND_MS) & 0x3fffff) + 1
   if (word >>> COUNT_BITS !== second)
     word = (second << COUNT_BITS) | (limit > 1 ? tcp.random.below((limit >> 1) + 1) : 0)

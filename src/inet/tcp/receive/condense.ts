@@ -1,7 +1,8 @@
 /**
- * Limits the memory held by received data, which is charged by the size of its blocks. While most memory is free, data
- * stays in place and reaches the program without a copy. Once half is in use, a segment that fills less than a quarter
- * of its blocks is copied into smaller ones on arrival. So sparsely filled blocks never hold more than that half.
+ * Limits the memory held by received data, which is charged by the size of its blocks. While less than half of the
+ * memory is in use, data stays in place and reaches the program without a copy. Beyond that, a segment that fills less
+ * than a quarter of its blocks is copied into smaller blocks on arrival. So sparsely filled blocks never hold more than
+ * half of the memory.
  */
 
 import { allocb, copyHead, freemsg } from '../../../streams/mblk/alloc.ts'
@@ -28,7 +29,10 @@ export function condensed(tcp: Tcp, mp: Mblk, size: number): Mblk {
   return inBlocksOf(tcp, mp, size, 4 * size < FRAME_BLOCK_BYTES ? HEADER_BLOCK_BYTES : FRAME_BLOCK_BYTES)
 }
 
-/** Copies a message into blocks of `each` bytes. @param mp - consumed; returned if that saves nothing, or such blocks have run out */
+/**
+ * Copies a message into blocks of `each` bytes.
+ * @param mp - consumed; returned unchanged if a copy would save nothing, or no such blocks are left
+ */
 export function inBlocksOf(tcp: Tcp, mp: Mblk, size: number, each: number): Mblk {
   const { arena, counters } = tcp
   if (Math.ceil(size / each) * each >= heldBytes(mp) || !arena.spares(each)) return mp
@@ -52,7 +56,7 @@ export function inBlocksOf(tcp: Tcp, mp: Mblk, size: number, each: number): Mblk
   return small!
 }
 
-/** Appends a message's bytes to the last block of `last`, if they fit. @param mp - freed if they fit */
+/** Appends the bytes of `mp` to the final block of the message `last`, if they fit. @param mp - freed if they fit */
 export function joined(tcp: Tcp, last: Mblk, mp: Mblk, size: number): boolean {
   let tail = last
   while (tail.cont !== null) tail = tail.cont

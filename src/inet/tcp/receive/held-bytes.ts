@@ -2,15 +2,15 @@
 import type { Dblk, Mblk } from '../../../streams/mblk/mblk.ts'
 
 /**
- * Least charge for one of many views of a block, as a fraction of the block (log2): the last view keeps all of it
- * alive.
+ * A view (a reference to part of a shared block) is charged at least the block size >> VIEW_PART, because the last view
+ * keeps the whole block alive.
  */
 const VIEW_PART = 5
 
 /**
- * Memory that a message holds: its blocks. One of several views of a block (two stacks in one process, a super-packet
- * that was cut up) counts only for the bytes that it shows, as does memory outside the arena. The result does not
- * change when others release the block, so that sums of it stay right.
+ * Memory that a message holds: the size of its blocks. A view of a shared block (from two stacks in one process, or a
+ * split super-packet) counts only for the bytes that it covers. So does memory outside the arena. The result does not
+ * change when other holders release the block, so running totals stay correct.
  */
 export function heldBytes(mp: Mblk): number {
   let bytes = 0

@@ -60,7 +60,7 @@ export function synchronizedIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   tcb.lastInAt = tcp.nowMs
   if (tcb.probes !== 0) tcb.probes = 0
   noteTimestamp(tcp, tcb, seg)
-  // Processing the ACK may have ended the connection (one zero window too many).
+  // Processing the ACK may have ended the connection, if its zero window exceeded the limits of `zero-window.ts`.
   if (tcb.state === CLOSED) return
   const ends = (tcb.flags & (F_FIN_SENT | F_RESET_LAST)) !== 0
   if (ends && tcb.sndUna === tcb.sndNxt && !allAcknowledged(tcp, tcb)) return
@@ -84,14 +84,14 @@ function isAcceptable(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   }
   if ((tcb.flags & F_TIMESTAMPS) !== 0 && !passesTimestamps(tcp, tcb, seg)) return false
   const end = (seg.seq + seg.length + (control & FIN)) | 0
-  // RFC 9293 §3.4, widened at both ends as in Linux. An ACK that was overtaken by data is not an old duplicate, and one
-  // exactly at the right edge comes from a peer that filled the window.
+  // The window check of RFC 9293 §3.4, widened at both ends as in Linux. An ACK that was overtaken by data is not an
+  // old duplicate. An ACK exactly at the right edge comes from a peer that filled the window.
   if (((end - tcb.lastAckSent) | 0) < 0 || ((seg.seq - tcb.rcvAdv) | 0) > 0) {
     counters['out-of-window']++
     if (seg.length > 0 && (tcb.flags & F_SACK) !== 0 && ((end - tcb.rcvNxt) | 0) <= 0)
       noteDuplicate(takeIntake(tcp, tcb), seg.seq, (seg.seq + seg.length) | 0)
-    // A segment without data or FIN needs no urgent answer; unlimited answers would cause an ACK storm between two ends
-    // that disagree.
+    // Rate-limit answers to segments without data or FIN: they are not urgent, and two ends that disagree would cause
+    // an ACK storm.
     if (end === seg.seq) challengeAck(tcp, tcb)
     else ackNow(tcp, tcb)
     return false
@@ -110,8 +110,8 @@ function passesTimestamps(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   if (((seg.tsValue - tcb.tsRecent) | 0) >= 0 || isTimestampStale(tcp, tcb)) return true
   if (isOvertakenAck(tcb, seg)) return true
   tcp.counters['paws-rejected']++
-  // The late original of a retransmission that filled a gap: report the duplicate to its sender (RFC 2883 §4, as Linux
-  // does).
+  // This is an original segment that arrived after its retransmission. Report the duplicate to the sender (RFC 2883 §4,
+  // as Linux does).
   const old = (tcb.rcvNxt - seg.seq) | 0
   if (seg.length > 0 && old > 0 && (tcb.flags & F_SACK) !== 0)
     noteDuplicate(takeIntake(tcp, tcb), seg.seq, (seg.seq + Math.min(old, seg.length)) | 0)
@@ -127,9 +127,9 @@ function isTimestampStale(tcp: Tcp, tcb: Tcb): boolean {
 }
 
 /**
- * Whether a segment is a pure ACK overtaken by a later one. It cannot be mistaken for new data, and answering each
- * would only add noise on a reordering path (as in Linux; docs/divergence.md). Older ones are the stale duplicates that
- * PAWS rejects.
+ * Whether a segment is a pure ACK that a later ACK overtook. Such an ACK cannot be mistaken for new data, and answering
+ * it would only add noise on a reordering path (as in Linux; docs/divergence.md). Still older ACKs are stale
+ * duplicates, which PAWS rejects.
  */
 function isOvertakenAck(tcb: Tcb, seg: Segment): boolean {
   return (
@@ -153,7 +153,7 @@ function resetIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   const { counters } = tcp
   if (seg.seq === tcb.rcvNxt) {
     counters['reset-accepted']++
-    // SYN-RECEIVED here means an active opening (MUST-11): only that has a control block in this state.
+    // In SYN-RECEIVED, report a refusal (MUST-11): only an active open has a control block in this state.
     finish(tcp, tcb, tcb.state === SYN_RECEIVED ? 'refused' : onlyFinIsOut(tcb) ? 'done' : 'reset')
   } else if (((seg.seq - tcb.rcvNxt) | 0) > 0 && ((seg.seq - tcb.rcvAdv) | 0) < 0) {
     counters['reset-challenged']++
@@ -161,7 +161,7 @@ function resetIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   } else counters['reset-out-of-window']++
 }
 
-/** Whether both sides have sent their FIN and at most ours is unacknowledged. */
+/** Whether both sides have sent their FIN, and nothing is unacknowledged except perhaps our FIN. */
 const onlyFinIsOut = ({ state, sndNxt, sndUna, flags }: Tcb): boolean =>
   state >= CLOSING && (flags & F_FIN_SENT) !== 0 && ((sndNxt - sndUna) | 0) <= 1
 
@@ -219,7 +219,7 @@ function allAcknowledged(tcp: Tcp, tcb: Tcb): boolean {
   return true
 }
 
-/** RFC 3168 §6.1.3: echo congestion from the first mark until the sender confirms it with CWR. */
+/** RFC 3168 §6.1.3: set ECE from the first CE-marked segment until the sender confirms with CWR. */
 function congestionMarks(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   if ((seg.control & CWR) !== 0) tcb.flags &= ~F_ECE_OUT
   const marked = seg.ecn === ECN_CE

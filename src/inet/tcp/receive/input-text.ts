@@ -94,9 +94,9 @@ function inOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): boolean {
 }
 
 /**
- * While memory is exhausted, a connection with nothing unread may receive one segment, so that every program that reads
- * makes progress. Any excess is cut off.
- * @returns false if not even that is possible
+ * While memory is exhausted, a connection with no unread data may receive one segment, so that every reading program
+ * makes progress. Data beyond one segment is cut off.
+ * @returns false if the connection has unread data or no block is left
  */
 function takesOne(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   const blockBytes = unreadBytes(tcp, tcb) > 0 ? 0 : lastBlocks(tcp)
@@ -168,7 +168,10 @@ function notifyReadable(tcp: Tcp, tcb: Tcb): void {
   if ((tcb.flags & (F_ORPHAN | F_UNACCEPTED)) === 0) tcp.host.readable(tcb)
 }
 
-/** RFC 9293 §3.6.1, RFC 2525 §2.17: the data will never be read, and the peer must learn that. */
+/**
+ * Resets a connection that receives data after its program closed it, so that the peer learns that the data will never
+ * be read (RFC 9293 §3.6.1, RFC 2525 §2.17).
+ */
 function dataAfterClose(tcp: Tcp, tcb: Tcb): void {
   tcp.counters['data-after-close']++
   // The data was not accepted. Send our current ACK, which the peer may be waiting for.

@@ -1,6 +1,6 @@
 /**
- * Incoming segments (RFC 9293 §3.10.7): checked, parsed, and dispatched to a connection, a half-open one, one in
- * TIME-WAIT or a listener, if there is any. For any input, the message is freed or queued, and nothing is thrown.
+ * Checks and parses incoming segments (RFC 9293 §3.10.7), and dispatches each to its connection, half-open record,
+ * TIME-WAIT record or listener, if there is one. Never throws, and always frees or queues the message.
  */
 
 import { u16 } from '../../../base/bytes.ts'
@@ -59,8 +59,8 @@ export function segmentIn(tcp: Tcp, mp: Mblk): void {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
   if ((data.offload & (OFFLOAD_CSUM_NEEDED | OFFLOAD_CSUM_VALID)) === 0) {
-    // MUST-3. Either bit means that the device verified the checksum or the data never left this host
-    // (docs/architecture.md).
+    // Verify the checksum (MUST-3), unless an offload bit shows that the device did so or that the data never left this
+    // host (docs/architecture.md).
     if (sumMessage(data, 0, total, tcpPseudoHeaderSum(words, at, total)) !== 0xffff)
       return drop(tcp, mp, 'checksum-wrong')
   }
@@ -113,7 +113,7 @@ function readHeader(
   readOptions(tcp.counters, seg, bytes, rptr + TCP_HEADER_SIZE, rptr + headerBytes, tcp.settings.mssMin)
 }
 
-/** Takes the header off and hands the payload to the segment. */
+/** Strips the TCP header and stores the payload in `seg`. */
 function stripHeader(tcp: Tcp, seg: Segment, mp: Mblk, headerBytes: number, total: number): void {
   const { counters } = tcp
   let data = mp.cont!

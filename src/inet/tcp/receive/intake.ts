@@ -68,8 +68,8 @@ export function dequeue(tcp: Tcp, intake: Intake): Mblk | null {
 }
 
 /**
- * Data that went up to the program counts against the budget until it is read. This releases the part that was read
- * meanwhile.
+ * Releases the memory budget of data that the program has read since the last call. Data passed up to the program
+ * counts against the budget until it is read.
  */
 export function settleAbove(tcp: Tcp, tcb: Tcb): void {
   const { intake } = tcb
@@ -144,7 +144,7 @@ export function sackBlocks(tcp: Tcp, tcb: Tcb, out: Int32Array): number {
   }
   if (reassembly === null) return count
   if (count === 1) {
-    // RFC 2883 §4.2: a duplicate within a block that is not acknowledged yet is followed by that block.
+    // RFC 2883 §4.2: if the duplicate lies within an out-of-order range, report that range as the second block.
     const place = reassembly.rangeAround(intake.duplicateLeft)
     if (place >= 0) {
       out[2] = reassembly.startAt(place)

@@ -140,7 +140,7 @@ export class TcpReassembly {
   takenEnd = 0
   takenLast: Mblk | null = null
 
-  /** Throws the highest message away. @returns bytes of memory that this gave back, 0 if there was none */
+  /** Discards the message with the highest sequence number. @returns bytes of memory freed; 0 if nothing was queued */
   pruneHighest(): number {
     if (this.count === 0) return 0
     const place = this.count - 1

@@ -39,7 +39,10 @@ export function urgentAhead(tcp: Tcp, tcb: Tcb): number {
   return 0
 }
 
-/** Largest value of the urgent pointer (MUST-31: a more distant end is announced again as it comes nearer). */
+/**
+ * Largest value of the urgent pointer. If the urgent data ends further ahead, later segments repeat the pointer
+ * (MUST-31).
+ */
 const URGENT_MAX = 0xffff
 
 /** MUST-30: marks all queued data as urgent, starting with the next segment sent. */

@@ -19,15 +19,15 @@ export class AckResult {
   /** Retransmitted data was acknowledged. */
   retransmittedAcked = false
   /**
-   * For that data, the echoed timestamp is older than the last transmission: which one it answers, or how long it took,
-   * is unknown.
+   * The echoed timestamp predates the retransmission, so it is unknown which transmission the ACK answers and what the
+   * RTT was.
    */
   ambiguous = false
   /** Data sent before the timeout and never retransmitted was delivered (RFC 5682 §3.1). */
   originalDelivered = false
   /** The ACK carried a D-SACK (RFC 2883). */
   dsack = false
-  /** Highest sequence number that had been delivered before. */
+  /** Highest sequence number delivered before this ACK. */
   fackBefore = 0
   /** The ACK is a duplicate as defined in RFC 5681 §2. Used only for peers without SACK. */
   duplicate = false

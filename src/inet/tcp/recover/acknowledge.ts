@@ -84,10 +84,10 @@ export function ackIn(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
 }
 
 /**
- * RFC 9293 §3.10.7.4, fifth; RFC 7323 §2.3. A segment that acknowledges more than all earlier ones was sent after them,
- * even if its own data is an older retransmission. So its window is the newest (as in Linux); otherwise the right edge
- * would advance by the amount it acknowledges.
- * @returns 0: unchanged, 1: changed, 2: it opened
+ * Updates the send window (RFC 9293 §3.10.7.4, fifth; RFC 7323 §2.3). As in Linux, a segment that advances the ACK
+ * always counts as the newest, even if its data is an old retransmission. Ignoring its window would move the right edge
+ * forward by the bytes acknowledged.
+ * @returns 0: unchanged, 1: changed, 2: the window opened
  */
 function updateWindow(tcb: Tcb, seg: Segment, advanced: number): number {
   const newer = (seg.seq - tcb.sndWl1) | 0
@@ -103,7 +103,8 @@ function updateWindow(tcb: Tcb, seg: Segment, advanced: number): number {
 }
 
 /**
- * An ACK for data that was never sent is a guess (as in Linux: RFC 5961 §5 would let such an ACK pass, with its data).
+ * Whether an ACK lies before the first byte ever sent, so that it must be a guess. As in Linux, it is rejected,
+ * although RFC 5961 §5 would accept it and its data.
  */
 function isBeforeFirst({ flags, firstAck }: Tcb, ack: number): boolean {
   return (flags & F_YOUNG) !== 0 && ((ack - firstAck) | 0) < 0
@@ -129,7 +130,7 @@ function takeAck(
     tcb.troubleAt = tcp.nowMs
     flight.timeouts = 0
     troubleOver(tcb)
-    // Clear the mark once it is acknowledged, because sequence numbers wrap.
+    // Forget the last short segment once it is acknowledged, because sequence numbers wrap.
     if (flight.hasSmall && ((seg.ack - flight.smallEnd) | 0) >= 0) flight.hasSmall = false
     if ((tcb.flags & F_URGENT_OUT) !== 0) urgentAcknowledged(tcb, flight)
     const data = ((seg.ack - queue.endSeq) | 0) > 0 ? queue.endSeq : seg.ack
@@ -187,7 +188,7 @@ function takeCumulative(tcp: Tcp, tcb: Tcb, flight: Flight, ack: number): void {
  * Takes RTT samples (RFC 6298, Karn's rule) from data sent only once, or else from the echoed timestamp (RFC 7323 §4).
  */
 function takeSamples(tcp: Tcp, tcb: Tcb): void {
-  // Data sent once may have waited at the peer for a retransmission, so an ACK that covers both gives no sample.
+  // Take no sample if the ACK also covers a retransmission: the data sent once may have waited at the peer for it.
   if (result.oldestUs >= 0 && !result.retransmittedAcked) {
     sampleMinRtt(tcp, tcb, result.newestUs)
     sampleRtt(tcp, tcb, result.oldestUs)
@@ -204,7 +205,7 @@ function takeSamples(tcp: Tcp, tcb: Tcb): void {
   }
 }
 
-/** The buffer holds two windows, so that the next one can be queued while one is in flight (as Linux's tcp_sndbuf_expand). */
+/** Grows the send buffer to two congestion windows: one in flight, one queued (as Linux's tcp_sndbuf_expand). */
 function growBuffer(tcp: Tcp, tcb: Tcb): void {
   const { settings } = tcp
   if (settings.autoTuning === 0 || tcb.settings.sendBytes > 0) return

@@ -25,7 +25,7 @@ function armRetransmitFromFirst(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + withinPatience(tcp, tcb, left)) | 0)
 }
 
-/** RFC 8985 §7.2: sets the probe's timer if one may be sent. */
+/** Arms the tail loss probe timer, if a probe is allowed (RFC 8985 §7.2). */
 function armProbe(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   const { board } = flight
   if ((tcb.flags & F_SACK) === 0 || tcb.srtt === 0 || tcb.backoff > 0) return false

@@ -19,8 +19,8 @@ const REORDER_PERSIST = 16
 const REORDER_MULTIPLIER_MAX = 64
 
 /**
- * A record, or its first part, was delivered (§6.2 steps 2 to 4).
- * @param end - one past its last sequence number, as far as it was delivered
+ * Updates RACK when a scoreboard record, or its first part, is delivered (§6.2 steps 2 to 4).
+ * @param end - one past the last delivered sequence number
  */
 export function rackDelivered(
   tcp: Tcp,
@@ -36,7 +36,7 @@ export function rackDelivered(
     if (rtt > result.oldestUs) result.oldestUs = rtt
     if (result.newestUs < 0 || rtt < result.newestUs) result.newestUs = rtt
     if (((end - flight.recoveryPoint) | 0) <= 0) result.originalDelivered = true
-    // Step 4: it was delivered after data sent later, so the path reorders.
+    // Step 4: this record arrived after data that was sent later, so the path reorders.
     if (((end - result.fackBefore) | 0) < 0) tcb.flags |= F_REORDERING
   } else {
     result.retransmittedAcked = true
@@ -61,7 +61,7 @@ function sentAfter(aUs: number, aEnd: number, bUs: number, bEnd: number): boolea
   return later > 0 || (later === 0 && ((aEnd - bEnd) | 0) > 0)
 }
 
-/** §6.2 step 4: an ACK with a D-SACK widens the window, once in a round trip. */
+/** §6.2 step 4: widens the reordering window on a D-SACK, at most once per round trip. */
 export function rackDsack(tcb: Tcb, flight: Flight): void {
   if (flight.dsackRound && ((tcb.sndUna - flight.dsackRoundEnd) | 0) < 0) return
   flight.dsackRound = true
@@ -70,7 +70,7 @@ export function rackDsack(tcb: Tcb, flight: Flight): void {
   if (flight.reorderMultiplier < REORDER_MULTIPLIER_MAX) flight.reorderMultiplier++
 }
 
-/** A recovery ended. */
+/** Counts a finished recovery, and resets the widened reordering window after enough of them. */
 export function rackRecovered(flight: Flight): void {
   if (flight.reorderPersist > 0 && --flight.reorderPersist === 0) flight.reorderMultiplier = 1
 }

@@ -1,6 +1,6 @@
 /**
- * The sender's reaction to an ACK: which state it is in, when it considers data lost, how much it sends meanwhile (RFC
- * 5681 §3.2, 6582, 6675, 8985, 9937). States are Linux's; see `flight.ts`.
+ * The sender's reaction to an ACK: changes the congestion state, detects loss, and limits sending during recovery (RFC
+ * 5681 §3.2, 6582, 6675, 8985, 9937). The states are Linux's; see `flight.ts`.
  */
 
 import { congestionAcked, congestionSsthresh, pipe } from '../congestion/control.ts'
@@ -70,7 +70,7 @@ function countDuplicates(tcb: Tcb, flight: Flight, result: AckResult): void {
     return
   }
   if (flight.duplicateAcks === 0) return
-  // One of the acknowledged segments is the one that was missing; the others had been counted.
+  // Duplicate ACKs have already counted all these segments as delivered, except the one that was missing.
   const counted = Math.min(flight.duplicateAcks, Math.ceil(result.advanced / mss) - 1)
   flight.duplicateAcks -= counted
   result.delivered = Math.max(mss, result.delivered - counted * mss)
@@ -190,7 +190,7 @@ function inLoss(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack:
       // Step 3a: a duplicate ACK after new data was sent means that the timeout was real.
       if (result.sacked > 0 || result.advanced === 0) {
         flight.frto = false
-        // Enough for one retransmission in addition to the two new segments, whatever became of them.
+        // Allow one retransmission on top of the two new segments, whether or not those arrived.
         tcb.cwnd = Math.max(tcb.cwnd, FRTO_WINDOW_SEGMENTS * tcb.sndMss)
       }
     } else if (result.advanced > 0) {
@@ -237,8 +237,8 @@ export function enterLoss(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   flight.recoveryPoint = tcb.sndNxt
   flight.cwndLimited = false
   tcb.cwnd = pipe(tcb, flight) + tcb.sndMss
-  // RFC 5682 §2.1: not when a retransmission was lost again. Backoff from before the last progress is no evidence of
-  // that.
+  // RFC 5682 §2.1: skip F-RTO if a retransmission was lost too. Backoff left over from before the last progress does
+  // not show such a loss.
   flight.frto = (fresh || flight.timeouts > 0) && (tcb.flags & F_SACK) !== 0 && flight.mtuProbeSize === 0
 }
 

@@ -34,7 +34,7 @@ export function retransmitTimerFired(tcp: Tcp, tcb: Tcb): void {
     emitTcbReset(tcp, tcb)
     return finish(tcp, tcb, 'timed-out')
   }
-  // Apply the zero-window limits here too: unaccepted data in flight holds as much memory as data behind a probe.
+  // Apply the zero-window limits here too: data in flight to a closed window holds as much memory as queued data.
   if (tcb.sndWnd === 0 && tcb.backoff > 0 && !windowMayStay(tcp, tcb, flight)) return
   tcp.counters['retransmission-timeouts']++
   timeoutExpired(tcp, tcb, flight)

@@ -1,10 +1,8 @@
 /**
- * Data that was sent and is not acknowledged: one record for each segment or super-segment, split only where a SACK, a
- * loss or the congestion window requires it. Records are int32 words, numbered by slot, and kept in three orders: by
- * sequence (`order`, so that a SACK edge is found by binary search), by time of the last transmission (RFC 8985 §5.2:
- * records that are neither SACKed nor waiting to be resent), and the free ones. Sums are kept, so that RFC 6675's pipe
- * costs nothing.
- *
+ * Sent but unacknowledged data: one record per segment or super-segment, split only where a SACK, a loss or the
+ * congestion window requires it. Records are int32 words, numbered by slot. There are three lists: by sequence number
+ * (`order`, for a binary search of SACK edges), by last transmission time (RFC 8985 §5.2: records neither SACKed nor
+ * waiting to be resent), and free records. Running totals make RFC 6675's pipe cheap to compute.
  * A SACKed range becomes one record, so the work is proportional to an ACK's new information (CVE-2019-11477, -11478,
  * -11479).
  */
@@ -24,7 +22,7 @@ const STRIDE = 9
 
 /** The receiver has SACKed the record. */
 export const SACKED = 0x01
-/** The record is considered lost. With {@link RETRANSMITTED}, it has been resent since. */
+/** The record is considered lost. If {@link RETRANSMITTED} is also set, it was resent after the loss. */
 export const LOST = 0x02
 export const RETRANSMITTED = 0x04
 /** The record was retransmitted at some point, so it gives no RTT sample (Karn). */
@@ -228,7 +226,7 @@ export class Scoreboard {
     this.insert(index + 1, second)
   }
 
-  /** Marks a record as SACKed and clears its lost and retransmitted marks. Join the range afterwards. */
+  /** Marks a record as SACKed and clears its lost and retransmitted flags. Call {@link joinSacked} afterwards. */
   markSacked(slot: number): void {
     this.uncount(slot)
     this.unlinkTimed(slot)
@@ -421,7 +419,9 @@ export class Scoreboard {
     this.start = 0
   }
 
-  /** Moves the order back to the start of its array. It never fills more than half, so the cost is amortized. */
+  /**
+   * Moves the entries of `order` to the start of the array. They never fill more than half, so the cost is amortized.
+   */
   private compact(): void {
     this.order.copyWithin(0, this.start, this.start + this.count)
     this.start = 0

@@ -22,8 +22,8 @@ export function sentInVain(tcp: Tcp, tcb: Tcb, expiries: number): void {
 }
 
 /**
- * An ICMP error that does not end the connection (RFC 9293 §3.9.2.2, SHLD-25). Only one is reported for each period
- * without progress: further ones are not worth a message each.
+ * Records an ICMP error that does not end the connection (RFC 9293 §3.9.2.2, SHLD-25). Reports only the first error in
+ * each period without progress.
  * @param code - from `transport/path-errors.ts`
  */
 export function softErrorCame(tcp: Tcp, tcb: Tcb, code: number): void {

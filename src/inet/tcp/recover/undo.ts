@@ -34,7 +34,7 @@ export function undoRetransmitted(tcp: Tcp, tcb: Tcb, flight: Flight, segments: 
   flight.undoRetransmits = segments + Math.max(flight.undoRetransmits, 0)
 }
 
-/** Handles a D-SACK, which shows that a retransmission since the marker was unnecessary. */
+/** Handles a D-SACK, which shows that a retransmission of data from `undoMarker` on was unnecessary. */
 export function undoDsack(tcb: Tcb, flight: Flight, left: number, length: number): void {
   if (!flight.mayUndo || flight.undoRetransmits <= 0 || ((left - flight.undoMarker) | 0) < 0) return
   const segments = Math.max(1, Math.ceil(length / tcb.sndMss))
@@ -45,8 +45,7 @@ export function undoDsack(tcb: Tcb, flight: Flight, left: number, length: number
 export function isSpurious(tcb: Tcb, flight: Flight, result: AckResult): boolean {
   if (!flight.mayUndo) return false
   if (flight.undoRetransmits === 0) return true
-  // The data that was considered lost arrived before it was resent (ACKs of one burst, or a busy link): it was only
-  // late.
+  // Nothing was resent yet, so data that is acknowledged now was late, not lost (ACKs of one burst, or a busy link).
   if (flight.undoRetransmits < 0 && !flight.hasRetransmitStamp) return result.advanced > 0
   // RFC 3522 §3.2: it was spurious if the ACK echoes a timestamp older than the first retransmission.
   return (

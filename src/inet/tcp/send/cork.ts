@@ -19,7 +19,7 @@ export function isCorked(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   return true
 }
 
-/** Queued data leaves at the next flush, cork or not (tcp(7), TCP_NODELAY). */
+/** Lets the next flush send the queued data even if the connection is corked (tcp(7), TCP_NODELAY). */
 export function uncorkOnce(tcp: Tcp, tcb: Tcb): void {
   const { flight } = tcb
   if (flight === null || flight.queue.endSeq === tcb.sndNxt) return

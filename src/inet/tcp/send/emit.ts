@@ -161,9 +161,9 @@ function connectionRequest(tcp: Tcp, tcb: Tcb, control: number): UniqueMblk | nu
 }
 
 /**
- * Sequence number of a segment without data: SND.NXT, but not beyond the window, where the peer would ignore it. The
- * peer may have shut or shrunk the window since (MUST-34), or we may be probing it with a byte. The rounding of a
- * scaled window does not count as that.
+ * Sequence number for a segment without data: SND.NXT, capped at the window's edge, beyond which the peer would ignore
+ * the segment. SND.NXT can lie there after the peer shrank its window (MUST-34), or during a one-byte probe. An excess
+ * due only to window-scale rounding is not capped.
  */
 function bareSeq(tcb: Tcb): number {
   const { flight, sndNxt } = tcb

@@ -89,7 +89,7 @@ export class Flight {
 
   /** One past our urgent data, while the connection has `F_URGENT_OUT`. */
   sndUp = 0
-  /** When `Tcb.minRtt` was last seen. */
+  /** Time at which `Tcb.minRtt` was last measured. */
   minRttAtMs = 0
   /** The byte in flight is a zero-window probe (RFC 9293 §3.8.6.1). */
   probing = false

@@ -29,7 +29,7 @@ import { sendFirstAgain, windowClosed, windowMayStay } from './persist.ts'
 import { sendPiece } from './send-piece.ts'
 import { superBytes, worthSending } from './super-size.ts'
 
-/** A piece of at least the window divided by this is sent without deferring (as Linux's tso_win_divisor). */
+/** Data is sent without deferring once it fills 1/DEFER_DIVISOR of the window (as Linux's tso_win_divisor). */
 const DEFER_DIVISOR = 3
 /**
  * Reasons why {@link pieceLength} allows no data: the peer's window, the congestion window, or a small piece that waits
@@ -66,7 +66,7 @@ export function flush(tcp: Tcp): void {
 /** Whether another connection wants to send, now or when the link has room. */
 const othersWait = (tcp: Tcp): boolean => tcp.flushing || tcp.dirtyFirst !== null || tcp.blockedFirst !== null
 
-/** Called when the link has room again. Schedules the blocked connections ahead of those scheduled since. */
+/** Called when the link has room again. Schedules the blocked connections ahead of all other scheduled ones. */
 export function resume(tcp: Tcp): void {
   let tcb: Tcb | null = tcp.blockedFirst
   if (tcb === null) return
@@ -138,8 +138,8 @@ function retryLater(tcp: Tcp, tcb: Tcb): void {
 }
 
 /**
- * Retries the ACK shortly. A peer that is blocked by the window, or has no more data, may not prompt one for a long
- * time.
+ * Retries a failed ACK shortly. A peer that is blocked by the window, or has no more data, may send nothing to trigger
+ * another ACK for a long time.
  */
 function acknowledgeLater(tcp: Tcp, tcb: Tcb): void {
   setTimer(tcp, tcb, T_DELAYED_ACK, (tcp.nowMs + BUFFER_RETRY_MS) | 0)
@@ -216,7 +216,7 @@ function pieceLength(
   }
   if (length < mss) {
     if (length < byWindow) return length === congestion ? BY_CONGESTION : length
-    // RFC 9293 §3.8.6.2.1 (MUST-38): less than a segment only if it is half of the largest window ever announced.
+    // RFC 9293 §3.8.6.2.1 (MUST-38): send a partial segment only if it fills half of the largest window ever announced.
     return 2 * length >= tcb.sndWndMax ? length : BY_WINDOW
   }
   length -= length % mss
@@ -225,7 +225,7 @@ function pieceLength(
   return length
 }
 
-/** Nagle's rule, with Minshall's: a short last segment waits while another one is in flight. */
+/** Nagle's rule in Minshall's variant: a short last segment waits while another short segment is in flight. */
 function maySendSmall(tcp: Tcp, tcb: Tcb, flight: Flight, idle: boolean): boolean {
   if ((tcb.flags & (F_FIN_QUEUED | F_RESET_LAST)) !== 0) return true
   if (isCorked(tcp, tcb, flight)) return false
@@ -249,7 +249,7 @@ function mayDefer(tcp: Tcp, tcb: Tcb, flight: Flight, length: number): boolean {
   return age >= tcb.srtt >> 1
 }
 
-/** RFC 7661: remembers how much of the window is used, so that only a window that limits grows. */
+/** RFC 7661: records how much of the congestion window is used, so that it grows only while it limits sending. */
 function noteUse(tcb: Tcb, flight: Flight, sent: boolean, limited: boolean): void {
   const out = (tcb.sndNxt - tcb.sndUna) | 0
   const full = limited || pipe(tcb, flight) + tcb.sndMss > tcb.cwnd

@@ -7,7 +7,7 @@ import type { Flight } from './flight.ts'
 /** Pacing gains during and after slow start. Both exceed 1, so that the window remains the limit (as in Linux). */
 const GAIN_SLOW_START = 2
 const GAIN = 1.2
-/** How far pacing may catch up on missed sending time, since timers are this coarse. */
+/** Most missed sending time that pacing may make up for, in µs. Matches the timers' granularity. */
 const CATCH_UP_US = 2_000
 
 /** Whether the next segment must wait. If so, arms the pacing timer. */

@@ -12,8 +12,8 @@ import { CA_LOSS, CA_OPEN, type Flight } from './flight.ts'
 import { sendPiece } from './send-piece.ts'
 
 /**
- * Smallest accepted path MTU: a smaller claim is an attempt to make us send only headers. As in `ip/path-mtu.ts`, and
- * RFC 8200 §5.
+ * Smallest accepted path MTU, as in `ip/path-mtu.ts` and RFC 8200 §5. A smaller reported MTU is an attempt to make us
+ * send little but headers.
  */
 const FLOOR_4 = 552
 const FLOOR_6 = 1_280
@@ -25,7 +25,10 @@ const RAISE_MS = 600_000
 const SEARCH_MS = 500
 /** The search ends when it could gain fewer bytes than this. */
 const SEARCH_END_BYTES = 16
-/** RFC 4821 §7.4: a probe's loss must be distinguishable from congestion, so other segments have to follow it. */
+/**
+ * Smallest window for an MTU probe, in segments. Others must follow the probe, to tell its loss from congestion (RFC
+ * 4821 §7.4).
+ */
 const PROBE_WINDOW_SEGMENTS = 8
 
 const floorOf = (tcb: Tcb): number => (tcb.family === 4 ? FLOOR_4 : FLOOR_6)
@@ -51,7 +54,7 @@ export function pathMtuChanged(tcp: Tcp, tcb: Tcb, mtu: number): void {
   tcp.schedule(tcb)
 }
 
-/** Marks data as lost that was sent in segments that no longer fit the path. */
+/** Marks the segments in flight that exceed the new path MTU as lost. */
 function markTooLong(tcb: Tcb, flight: Flight): void {
   const { board } = flight
   for (let i = 0; i < board.count; i++) {
@@ -104,7 +107,7 @@ export function timeoutExpired(tcp: Tcp, tcb: Tcb, flight: Flight): void {
 export function searchPathMtu(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   const path = pathMtuOf(tcp, tcb)
   flight.mtuProbeAtMs = (tcp.nowMs + RAISE_MS) | 0
-  // The ceiling's value is lost with the flight record, but the flag that there is one remains.
+  // `mtuCeiling` is lost when the flight record returns to the pool. Rebuild it if F_BLACK_HOLE is still set.
   if (flight.mtuCeiling === 0 && (tcb.flags & F_BLACK_HOLE) !== 0) flight.mtuCeiling = path + 1
   if (flight.mtuCeiling === 0 && tcp.settings.mtuProbing < 2) {
     // IP's entry for the ICMP-reported MTU has expired (RFC 8201 §5.3).
@@ -116,7 +119,7 @@ export function searchPathMtu(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   }
   const most = flight.mtuCeiling > 0 ? Math.min(path, flight.mtuCeiling - 1) : path
   if (most - tcb.pathMtu < SEARCH_END_BYTES) {
-    // The search is over; the next one begins at the top again.
+    // The search is over. The next search starts from the largest size again.
     flight.mtuCeiling = path > tcb.pathMtu ? path + 1 : 0
     if (flight.mtuCeiling === 0) tcb.flags &= ~F_BLACK_HOLE
     return false
@@ -148,7 +151,7 @@ function sendProbe(tcp: Tcp, tcb: Tcb, flight: Flight, size: number): boolean {
   return sent
 }
 
-/** Something was acknowledged while a probe is in flight. */
+/** Raises the path MTU to the probed size once the probe is acknowledged. */
 export function probeAcked(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   if (((tcb.sndUna - flight.mtuProbeEnd) | 0) < 0) return
   tcb.pathMtu = flight.mtuProbeSize

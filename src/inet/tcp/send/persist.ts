@@ -104,7 +104,7 @@ export function sendFirstAgain(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   emitSegment(tcp, tcb, board.seq(slot), ACK | fin | (length > 0 ? PSH : 0), payload, length)
 }
 
-/** An ACK came while the window was closed: it may have opened, and the probe may have been taken. */
+/** Handles an ACK that arrives while the window is closed. It may open the window or acknowledge the probe. */
 export function afterProbe(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   tcb.probes = 0
   troubleOver(tcb)
@@ -117,8 +117,8 @@ export function afterProbe(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   if (!isWindowTiny(tcb)) zeroWindowEnded(tcp, tcb)
   tcb.backoff = 0
   if (!flight.probing) {
-    // If the window is still too small for a segment, the timer keeps running whatever the peer sends meanwhile:
-    // nothing else would trigger sending.
+    // If the window is still too small for a segment, leave the persist timer running: nothing else would trigger
+    // sending.
     tcp.schedule(tcb)
     return
   }

@@ -11,13 +11,13 @@ import { M_DATA } from '../../../streams/mblk/types.ts'
 
 /** Maximum payload blocks per segment. A device accepts this many pieces besides the headers. */
 export const SEGMENT_BLOCKS_MAX = 48
-/** Number of blocks that may be queued as they came, however little they hold. */
+/** Number of blocks that may be queued without coalescing, however little data they hold. */
 const LOOSE_BLOCKS = 16
 /** A block is coalesced with others if it holds at most this many bytes, or uses little of its memory. */
 const SMALL_BYTES = 512
 const SMALL_PART = 8
 
-/** A block's charge against the stack's memory budget; memory outside the arena is its owner's. */
+/** Bytes that a block counts against the stack's memory budget; 0 for memory outside the arena. */
 const weight = (mp: Mblk): number => (mp.dblk.sizeClass === null ? 0 : mp.dblk.sizeClass.blockBytes)
 
 export class SendQueue {
@@ -68,7 +68,10 @@ export class SendQueue {
     return this.weight - before
   }
 
-  /** Whether to coalesce a small block. Not after a large one: messages with short tails use proportionate memory. */
+  /**
+   * Whether to coalesce a small block. False after a large block: a large message with a short tail wastes little
+   * memory.
+   */
   private get mayGather(): boolean {
     const { tail } = this
     if (this.blocks < LOOSE_BLOCKS || tail === null) return false
@@ -127,8 +130,8 @@ export class SendQueue {
   }
 
   /**
-   * How many of `want` bytes from the given position fit in one segment's blocks.
-   * @param block - null gives 0
+   * How many of `want` bytes from the given position fit within one segment's limit on blocks.
+   * @param block - if null, the result is 0
    */
   reach(block: Mblk | null, offset: number, want: number): number {
     let got = 0
@@ -146,7 +149,10 @@ export class SendQueue {
     return got
   }
 
-  /** Creates views of `length` bytes from the given position. @returns null, holding nothing, if views have run out */
+  /**
+   * Returns blocks that share `length` queued bytes from the given position, without copying.
+   * @returns null, with nothing left allocated, if no view is free
+   */
   views(block: Mblk | null, offset: number, length: number): Mblk | null {
     let first: Mblk | null = null
     let last: Mblk | null = null
@@ -179,8 +185,8 @@ export class SendQueue {
   }
 
   /**
-   * Moves a cursor at a block's end to the start of the next block, since the first may be freed. Call it before
-   * sending new data.
+   * If the cursor is at the end of a block, which may soon be freed, moves it to the next block. Call it before sending
+   * new data.
    */
   settleCursor(): void {
     const bp = this.cursor

@@ -15,9 +15,9 @@ const BURST_US = 1_000
 const SHORT_RTT_SHIFT = 9
 
 /**
- * Segments that are worth waiting for on a long path. Window growth that leaves as one large burst fills the end of a
- * full queue by itself: its sender loses the whole burst, while other senders, which may be faster, lose nothing for a
- * long time.
+ * Super-segment size worth waiting for on a long path, in segments. Kept small because a large burst overflows a nearly
+ * full queue by itself: this sender loses the whole burst, while others, even faster ones, lose nothing for a long
+ * time.
  */
 const LONG_PATH_SEGMENTS = 4
 

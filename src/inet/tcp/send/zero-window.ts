@@ -42,10 +42,10 @@ export function zeroWindowBegan(tcp: Tcp, tcb: Tcb, flight: Flight): void {
 }
 
 /**
- * Whether a connection that waits for a zero or tiny window may go on. It is not ended at once, nor for being the
- * newest: its peer must have had time to read the data, and then either its address has too many such connections, or
- * memory is short.
- * @returns false: the caller ends the connection
+ * Whether a connection blocked by a zero or tiny window may continue. It ends only after the peer has had time to read,
+ * and only if the peer's address has too many such connections or memory is short. Being the newest does not count
+ * against it.
+ * @returns false if the caller must end the connection
  */
 export function zeroWindowMayLast(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   if ((tcb.flags & F_ZERO_WINDOW) === 0) return true
@@ -62,7 +62,7 @@ function isTooLong(inUse: number, heldMs: number, count: number): boolean {
   return inUse >= SHORT && heldMs >= SHORT_MS && count >= MANY
 }
 
-/** The window opened, nothing waits for it any more, or the connection ended. Idempotent. */
+/** Stops counting a connection as zero-window: its window opened, it has no data waiting, or it ended. Idempotent. */
 export function zeroWindowEnded(tcp: Tcp, tcb: Tcb): void {
   if ((tcb.flags & F_ZERO_WINDOW) === 0) return
   tcb.flags &= ~F_ZERO_WINDOW

@@ -62,7 +62,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
   tcb: Tcb | null = null
   /** Why the connection closed. Null while it is open. */
   reason: CloseReason | null = null
-  /** Some data given to its program will never be read, though none waits here: it is in another process. */
+  /** Some data passed up will never be read. That data is not queued here, but in another process. */
   losesData = false
   /** Nothing goes up any more: the program was notified of the end, or has closed. */
   silent = false
@@ -74,13 +74,14 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
   }
 
   /**
-   * Attaches the connection that the program opened or accepted. @param reason - why it is over already; null if it is
-   * not
+   * Attaches the connection that the program opened or accepted.
+   * @param reason - why the connection has already closed; null if it is open
    */
   begin(tcb: Tcb, reason: CloseReason | null = null): void {
     this.tcb = tcb
     if (reason !== null) this.reason = reason
-    // Earlier input goes up once the stream is complete: modules may be pushed on it by then.
+    // Pass up input that has already arrived from the service procedure, since modules may still be pushed on the
+    // stream.
     if (reason !== null || tcb.intake !== null || (tcb.flags & F_FIN_RECEIVED) !== 0) qenable(this.q)
   }
 
@@ -94,7 +95,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     return false
   }
 
-  /** Bytes that went up and that the program has not read. Also asks to be enabled again when it has. */
+  /** Bytes passed up that the program has not read. Also asks for a back-enable when the program reads them. */
   unread(): number {
     const above = this.q.next?.forward
     if (above === undefined || above.count === 0) return 0
@@ -170,7 +171,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
 
   connected(): void {
     const mp = makePrimitive(this.arena, CONN_CON)
-    // The program would wait for ever for the confirmation.
+    // Abort if no block is free: without the confirmation, the program would wait forever.
     if (mp === null) abort(this.transport.tcp, this.tcb!)
     else putnext(this.q, mp)
   }
@@ -309,7 +310,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     release(this.transport.tcp, tcb, this.losesData)
   }
 
-  /** The error that a program gets for its end; null if it is alive, or ended in order. */
+  /** The error to report to the program; null if the connection is open or closed normally. */
   get error(): StackError | null {
     return this.reason === null ? null : closeError(this.reason, this.tcb?.softError ?? 0)
   }

@@ -25,7 +25,7 @@ import type { TcpTransport } from './transport.ts'
 export type TcpOpenOptions =
   | { readonly connect: TcpConnectOptions }
   | { readonly listen: TcpListenOptions }
-  /** Takes the next connection of a listener that has one. */
+  /** Accepts the next connection from this listener, which must have one pending. */
   | { readonly accept: Listening }
 
 export function connectRequest(

@@ -28,7 +28,7 @@ import { describeConnection, describeListening, describeTcp, streamName } from '
 import { Listening } from './listening.ts'
 import { TcpTransport } from './transport.ts'
 
-/** The write queue is full from its first byte, so that the core's send buffer is the only limit. */
+/** High-water mark of the write queue: one byte fills it, so that the core's send buffer is the only limit. */
 const WRITE_HIWAT = 1
 /** High-water mark in bytes for segments queued for IP. */
 const LOWER_HIWAT = 256 * 1024

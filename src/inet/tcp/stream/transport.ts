@@ -1,6 +1,6 @@
 /**
- * State shared by all streams of one stack's TCP: the core, the way down, the time, the flush's place on the run queue.
- * As {@link TcpHost} it is all that the core knows of the stack around it.
+ * State shared by all TCP streams of one stack: the core, the queue to IP, the clock, and flush scheduling. As the
+ * {@link TcpHost}, it is the core's only interface to the rest of the stack.
  */
 
 import type { IpAddress } from '../../../base/address.ts'
@@ -106,7 +106,8 @@ export class TcpTransport implements TcpHost {
   /** @param q - read queue of the control stream */
   start(q: AnyQueue): void {
     this.flusher = q.other
-    // After the programs, so that an answer carries the acknowledgment; before the devices, so that it leaves at once.
+    // Flush after the programs run, so that their replies carry the ACK, and before the devices, so that segments leave
+    // at once.
     this.flusher.level = q.scheduler.flushes
     this.timer = this.runtime.timer(q, () => this.onTimer())
     this.starvedTimer = this.runtime.timer(q, () => this.feed())

@@ -1,7 +1,7 @@
 /**
- * Finds the owner of a segment. Connections are found by their whole tuple, in chains of control blocks. Listeners are
- * found by port, with Linux's preferences: bound to the address before bound to any, then IPv4 only before both
- * families, then the newest. A lookup allocates nothing.
+ * Finds the connection or listener for a segment, without allocating. Connections are hashed by their whole tuple.
+ * Listeners are found by port, in Linux's order: a specific address before a wildcard, then IPv4-only before
+ * dual-stack, then the newest.
  */
 import { FAMILY, LOCAL, REMOTE } from '../../../transport/unitdata.ts'
 import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE, type Listener } from '../open/listener.ts'
@@ -33,8 +33,9 @@ export class ConnectionTable {
   }
 
   /**
-   * The connection of a control block's remote and local address.
-   * @param at - index of the control block's first word; @param ports - `localPort << 16 | remotePort`
+   * Finds the connection for the remote and local addresses in a control block.
+   * @param at - index of the control block's first word
+   * @param ports - `localPort << 16 | remotePort`
    */
   find(words: Int32Array, at: number, ports: number): Tcb | null {
     return this.findTuple(
@@ -212,7 +213,7 @@ export class ListenerTable {
     return l
   }
 
-  /** Whether any listener has a port. */
+  /** Whether any listener is bound to `port`. */
   has(port: number): boolean {
     return this.byPort.has(port)
   }
@@ -241,8 +242,8 @@ export class ListenerTable {
   }
 
   /**
-   * Whether `l`, whose port and address are set, would have an address and a port in common with another listener
-   * without both allowing that.
+   * Whether `l` would share an address and port with another listener, unless both allow sharing. Set its port and
+   * address first.
    */
   conflicts(l: Listener): boolean {
     for (

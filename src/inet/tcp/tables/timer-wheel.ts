@@ -37,7 +37,7 @@ export class DeadlineWheel {
   private allocated = 0
   private firstFree = 0
 
-  /** An unused entry, for owners without numbers of their own. */
+  /** Allocates an entry number, for callers that do not number their entries themselves. */
   allocate(): number {
     const entry = this.firstFree
     if (entry === 0) return ++this.allocated
@@ -45,7 +45,7 @@ export class DeadlineWheel {
     return entry
   }
 
-  /** Gives an entry back that was allocated and is not set. */
+  /** Frees an entry from {@link allocate}. Its deadline must not be set. */
   free(entry: number): void {
     this.nexts[entry] = this.firstFree
     this.firstFree = entry
@@ -75,7 +75,7 @@ export class DeadlineWheel {
     }
   }
 
-  /** Does nothing to an entry that is not set. */
+  /** Cancels an entry's deadline, if it is set. */
   clear(entry: number): void {
     if (this.isSet(entry)) this.unlink(entry)
   }
@@ -181,7 +181,7 @@ export class DeadlineWheel {
     this.used[index >> SLOT_BITS]!--
   }
 
-  /** The first slot of a level from `start` on, going round, that is not empty. There must be one. */
+  /** The first non-empty slot of a level from `start` on, wrapping around. The level must not be empty. */
   private nextSlot(level: number, start: number): number {
     const base = level * WORDS
     let word = start >> 5
@@ -198,7 +198,7 @@ export class DeadlineWheel {
     for (let level = 0; level < LEVELS; level++) {
       if (this.used[level] === 0) continue
       const shift = level << 3
-      // The cursor's own block has already cascaded, unless the cursor is exactly at its start.
+      // Skip the slot that contains the cursor: it has already cascaded, unless the cursor is exactly at its start.
       const begun = level === 0 || (this.cursor & ((1 << shift) - 1)) === 0 ? 0 : 1
       const block = (this.cursor >>> shift) & SLOT_MASK
       const slot = this.nextSlot(level, (block + begun) & SLOT_MASK)
@@ -272,7 +272,7 @@ export class TimerWheel<T extends Timed> {
     this.release(entry, item)
   }
 
-  /** Calls `fn` once with every item whose time has come; it may arm and disarm any. */
+  /** Calls `fn` once for each item that is due. `fn` may arm or disarm any item. */
   expire(nowMs: number, fn: (item: T) => void): void {
     for (let entry = this.wheel.take(nowMs); entry !== 0; entry = this.wheel.take(nowMs)) {
       const item = this.items[entry]!

@@ -1,7 +1,6 @@
 /**
- * Records of a fixed size, found by addresses and ports: chains in buckets, all of it int32 words. A record begins with
- * the four words of the remote address, the four of the local one, both as in a control block, and the ports. The rest
- * belongs to the subclass.
+ * A chained hash table of fixed-size int32 records, keyed by addresses and ports. A record starts with the remote and
+ * local address (four words each, as in a control block) and the ports. The subclass defines the rest.
  */
 import { assert } from '../../../base/assert.ts'
 import { LOCAL, REMOTE } from '../../../transport/unitdata.ts'
@@ -11,7 +10,7 @@ import { TUPLE_HASH_BITS, TupleHash } from './tuple-hash.ts'
 export const REC_REMOTE = 0
 export const REC_LOCAL = 4
 export const REC_PORTS = 8
-/** First word that is the subclass's. */
+/** Offset of the first word that the subclass defines. */
 export const REC_OWN = 9
 
 const RECORDS_MIN = 64
@@ -21,11 +20,11 @@ const CHAIN_MAX = 12
 /** Records are numbered from 0; number n begins at word `n * stride`. */
 export class TupleTable {
   size = 0
-  /** All records. Read it anew after adding one: growing replaces it. */
+  /** All records. Growing replaces this array, so do not keep a reference to it while adding a record. */
   words: Int32Array
   /** Records that were never used begin here. */
   private fresh = 0
-  /** A record that is free, plus one; in its first word the next. */
+  /** Head of the free list: a record's word index plus one. Each free record's first word links to the next. */
   private free = 0
   private readonly stride: number
   private readonly hash: TupleHash
@@ -91,7 +90,7 @@ export class TupleTable {
     return -1
   }
 
-  /** @returns where an unused record begins. Set its tuple, then {@link enter} it */
+  /** Allocates a record. Set its tuple, then call {@link enter}. @returns the index of its first word */
   protected allocate(): number {
     if (this.free !== 0) {
       const at = this.free - 1
@@ -141,7 +140,10 @@ export class TupleTable {
     this.free = at + 1
   }
 
-  /** Calls `fn` with where each record begins, in no order; `fn` may remove that record, and must not add one. */
+  /**
+   * Calls `fn` with each record's word index, in no particular order. `fn` may remove that record, but must not add
+   * any.
+   */
   each(fn: (at: number) => void): void {
     for (let bucket = 0; bucket < this.heads.length; bucket++) {
       for (let link = this.heads[bucket]!; link !== 0; ) {

@@ -95,7 +95,7 @@ export class Front<S extends FrontSession> {
     if (this.sessions.size > 0) this.armTending()
   }
 
-  /** This node no longer answers for the address: all connections end. */
+  /** Stops listening and ends all connections, because this node no longer answers for the address. */
   stop(): void {
     for (const listener of this.listeners) listener.close()
     this.listeners = []

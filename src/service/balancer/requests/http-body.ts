@@ -66,7 +66,7 @@ export class HttpBody {
     this.isOver = framing.kind === 'length' && framing.bytes === 0
   }
 
-  /** @returns the end of the bytes that are to be passed on; see {@link dropped} */
+  /** Scans the bytes from `from` to `to`. @returns the end offset of the bytes to forward; see {@link dropped} */
   pass(bytes: ReadonlyBytes, from: number, to: number): number {
     this.dropped = 0
     if (this.isOver || this.isBroken) return from

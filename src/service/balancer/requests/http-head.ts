@@ -165,7 +165,7 @@ export function forwardedFields(fields: readonly HttpField[]): HttpField[] {
   return fields.filter(({ name }) => !HOP_BY_HOP.has(name) && !isNamed(name, named))
 }
 
-/** A client may not use `Connection` to remove the framing fields or `Host`. */
+/** Whether `Connection` lists this field for removal. The framing fields and `Host` can never be removed that way. */
 const isNamed = (name: string, named: readonly string[]): boolean =>
   named.includes(name) && !isFraming(name) && name !== 'host'
 

@@ -45,7 +45,7 @@ export class HttpRequest {
   /** Whether the client may send another request on its connection. */
   readonly isKept: boolean
   readonly upgrades: boolean
-  /** Whether the connection is passed to one backend unparsed. */
+  /** Whether the rest of the connection is relayed to one backend without being parsed. */
   readonly isTunnel: boolean
   /** Backends that failed to answer this request. */
   readonly tried: BackendTarget[] = []
@@ -97,7 +97,7 @@ export class HttpRequest {
     return new HttpRequest(head, new HttpBody(framing, 'request'), out, upgrades, false)
   }
 
-  /** Whether it can be resent even though a backend may have executed it. */
+  /** Whether the request can be resent even if a backend may already have executed it. */
   get isRepeatable(): boolean {
     return this.held !== null && IDEMPOTENT.has(this.method)
   }
@@ -118,7 +118,7 @@ export class HttpRequest {
 function framingOf({ fields, minor }: RequestHead): Framing | HttpRefusal {
   const unclear = bad('it is not clear where the body ends')
   const bytes = contentLength(fields)
-  // An empty field counts too: other parsers may read only the first field, or only the last.
+  // An empty Transfer-Encoding field counts too: other parsers may read only the first such field, or only the last.
   const codings = fields.flatMap(({ name, value }) =>
     name !== 'transfer-encoding' ? [] : value === '' ? [''] : listOf(value),
   )

@@ -51,7 +51,7 @@ export function responseTo(request: HttpRequest, text: string): HttpResponse | n
   if (framing === undefined) return null
   const isDecoded = framing.kind === 'chunked' && request.minor === 0
   const isWhole = framing.kind !== 'rest' && request.body.isOver
-  // After a sloppy head, more bytes may follow than we expect. They must not answer the next request.
+  // After a nonconforming head, do not reuse the backend's connection: extra bytes could pass for the next response.
   const isSure = head.isStrict && (status !== 204 || !promisesBody(head.fields))
   const keepsUpstream = isWhole && isSure && request.minor === 1 && isKept(head.fields, head.minor)
   const keepsClient = isWhole && request.isKept && !isDecoded
@@ -83,7 +83,7 @@ function framedBy({ fields, minor }: ResponseHead, clientMinor: number): Framed 
   )
   const isChunked = codings.at(-1) === 'chunked'
   const others = isChunked ? codings.slice(0, -1) : codings
-  // Many clients assume chunked coding if the word `chunked` appears anywhere.
+  // Reject other codings that contain the word `chunked`: many clients would take them for chunked coding.
   if (others.some(each => each.includes('chunked')) || (others.length > 0 && clientMinor === 0)) return null
   const isNamed = codings.length > 0 && clientMinor === 1
   return {

@@ -103,7 +103,7 @@ export class HttpSession implements UpstreamUser {
   }
 
   private readRequest(): boolean {
-    // A client that does not read its answers gets no more of them.
+    // Read no further request while the client is not reading its responses.
     if (!this.outlet.hasRoom) return false
     const hadBegun = this.inlet.hasBegun
     const text = this.inlet.head()
@@ -205,7 +205,7 @@ export class HttpSession implements UpstreamUser {
         return false
       }
       this.movedAt = this.farm.now
-      // Interim responses could pile up without end for a client that does not read.
+      // Drop interim responses while the client is not reading, or they could pile up without limit.
       if (response.kind !== 'interim' || this.outlet.flush()) this.outlet.write(latin1(response.text))
       if (response.kind === 'interim') continue
       if (response.kind === 'final') {
@@ -271,7 +271,7 @@ export class HttpSession implements UpstreamUser {
     }
     this.leaveUpstream(false, false)
     place.unanswered++
-    // A reused idle connection may close at any time, which says nothing about the backend.
+    // Blame the backend only if the connection was new: a reused idle connection may close at any time.
     if (!isUsed) {
       request.tried.push(place)
       this.farm.places.onSilent(place.address, place.port)
@@ -396,8 +396,8 @@ export class HttpSession implements UpstreamUser {
   }
 
   /**
-   * Keeps the connection open while TCP still holds the end of a paused download. TCP gives up on a closed connection
-   * much sooner than `idleMs`.
+   * Keeps the connection open while TCP still has undelivered data of a paused download. After a close, TCP would give
+   * up much sooner than `idleMs`.
    */
   private tendDelivery(waited: number, limitMs: number): void {
     const { undelivered } = this

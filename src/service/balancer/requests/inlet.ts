@@ -89,7 +89,7 @@ export class Inlet {
     return this.tcp.getmsg()
   }
 
-  /** The end of a connection is queued behind its data, and is reported only on request. */
+  /** Requests a check for the end of the connection, which is queued behind the data and not reported otherwise. */
   listen(): void {
     qenable(this.tcp.stream.top)
   }

@@ -17,8 +17,8 @@ export interface BackendTarget {
   /** Requests that it did not answer, whether or not another backend got them. */
   unanswered: number
   /**
-   * Grows with each request, faster for a smaller weight. Among equally busy backends, the one with the lowest value is
-   * next.
+   * Round-robin counter: grows with each request, faster for a smaller weight. Among equally busy backends, the lowest
+   * value is next.
    */
   turn: number
 }
@@ -74,7 +74,7 @@ export class BackendTargets implements PacketService {
     return best
   }
 
-  /** A backend that may still answer, even if it gets no new requests. */
+  /** Returns a backend that is not dead, even if it gets no new requests; null if there is none. */
   living(may: (place: BackendTarget) => boolean): BackendTarget | null {
     return this.all.find(place => !place.isDead && may(place)) ?? null
   }

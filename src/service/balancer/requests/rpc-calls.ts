@@ -1,7 +1,4 @@
-/**
- * The parts of RPC records that a balancer needs: which call it is, which session it belongs to, and what a reply says
- * about both.
- */
+/** Reads what a balancer needs from RPC calls and replies: which call a record is about, and which session. */
 import { AUTH_SHORT, type OpaqueAuth } from '../../../rpc/auth.ts'
 import {
   CallHeader,
@@ -89,14 +86,14 @@ export class RpcReader {
     return reply === MSG_DENIED && status === AUTH_ERROR && isAboutSession
   }
 
-  /** The reply of a server that has restarted. @throws XdrError `xdr-no-buffers` */
+  /** Builds the "session unknown" reply that a restarted server would send. @throws XdrError `xdr-no-buffers` */
   sessionIsGone(xid: number): Mblk {
     this.encoder.start()
     writeAuthError(this.encoder, xid, AUTH_REJECTEDCRED)
     return this.encoder.finish()
   }
 
-  /** The reply of a server that cannot run the call. @throws XdrError `xdr-no-buffers` */
+  /** Builds the SYSTEM_ERR reply for a call that no backend can run. @throws XdrError `xdr-no-buffers` */
   noBackendReply(xid: number): Mblk {
     this.encoder.start()
     writeAccepted(this.encoder, xid, SYSTEM_ERR)

@@ -6,7 +6,7 @@ import type { RequestFront } from './request-front.ts'
 import { RpcReader } from './rpc-calls.ts'
 import { type RpcFarm, RpcFrontSession } from './rpc-session.ts'
 
-/** Maximum number of server incarnations remembered. A forgotten one is found by trying the backends. */
+/** Maximum number of server incarnations whose backend is remembered. For others, the backends are tried in turn. */
 const LIVES_MAX = 4_096
 
 /** @param idempotent - numbers of procedures that may run twice */

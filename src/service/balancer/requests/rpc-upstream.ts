@@ -13,7 +13,7 @@ export class RpcUpstream {
   readonly calls = new Map<number, ForwardedCall>()
   /** Whether the connection was ever established. If so, sent calls may have run. */
   wasOpen = false
-  /** Since when a reply has been outstanding, in ms. */
+  /** When the current wait for a reply began, in ms. */
   askedAt = 0
   wasReported = false
   /** Calls that the connection has not accepted yet. */

@@ -11,8 +11,8 @@ import { type BackendTarget, backendPort } from './places.ts'
 /** Most idle connections to one backend. */
 const IDLE_MAX = 64
 /**
- * Maximum idle time before a connection is no longer reused, in ms. Servers close idle connections after a few seconds
- * at the earliest, and a request must not race that close.
+ * Maximum idle time after which a connection is not reused, in ms. It is below the few seconds after which servers may
+ * close idle connections, so that a request does not race that close.
  */
 const IDLE_MS = 2_000
 

@@ -1,6 +1,6 @@
 /**
- * Answers queries from bytes to bytes. A repeated query is answered from a prepared message, which costs a hash, a
- * comparison and a copy, and allocates nothing. A change of the zone discards all prepared messages.
+ * Answers DNS queries, working directly on bytes. A repeated query is answered from a cached message, which costs a
+ * hash, a comparison and a copy, and allocates nothing. A change of the zone discards all cached messages.
  */
 
 import { u16 } from '../../../base/bytes.ts'
@@ -148,7 +148,7 @@ export class DnsAnswers {
     return this.finish(query, at, into, to, HEADER_BYTES + end - nameAt, rcode >> 4)
   }
 
-  /** RFC 2181 §9: a client that gets only this asks again over TCP. */
+  /** Writes a reply with only the question and the TC flag, so that the client retries over TCP (RFC 2181 §9). */
   private truncate(query: Uint8Array, at: number, into: Uint8Array, to: number): number {
     this.header(query, at, into, to, RCODE.NOERROR)
     into[to + 2] = into[to + 2]! | ((FLAG.TC | FLAG.AA) >> 8)

@@ -32,8 +32,8 @@ export interface Inquiry {
 }
 
 /**
- * Asks one server after the other until one has an answer, in two rounds. The second round is without EDNS, since some
- * servers and firewalls drop or fail such queries; signatures need it, though.
+ * Asks the servers in turn until one answers, in two rounds. The second round omits EDNS, which some servers and
+ * firewalls drop or reject, unless DNSSEC signatures are requested.
  * @returns the answer without its OPT record; the last error if all fail; null if no server replies
  */
 export async function askServers(
@@ -81,7 +81,10 @@ async function exchange(
   return isCut ? overTcp(host, server, asked, timeoutMs) : answer
 }
 
-/** Whether it answers this question: a forged answer has to match the id, the port and the letter case. */
+/**
+ * Whether a message answers this query: the ID and the question (ignoring case) must match. A forger must also guess
+ * the port.
+ */
 function isAnswer(answer: Uint8Array, asked: Uint8Array): boolean {
   if (answer.length < HEADER_BYTES || u16(answer, 0) !== u16(asked, 0)) return false
   if ((u16(answer, 2) & FLAG.QR) === 0) return false

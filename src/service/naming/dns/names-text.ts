@@ -1,6 +1,6 @@
 /**
- * DNS names as text: lower case, without the last dot. Any other than a plain character becomes `\DDD`, and matches
- * none of our names.
+ * DNS names as text: lower case, without the final dot. Special characters are escaped as `\DDD`, so a name with one
+ * matches none of our names.
  */
 import { LABEL_BYTES_MAX, NAME_BYTES_MAX } from './constants.ts'
 import { LOWER } from './question.ts'

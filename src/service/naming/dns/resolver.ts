@@ -34,7 +34,7 @@ export class DnsResolver {
   private readonly kept = new Map<string, Kept>()
   private readonly asked = new Map<string, Promise<Addresses | null>>()
 
-  /** @param known - called each time: links may have learned of other servers */
+  /** @param known - called for each lookup, since a link may have learned of other servers */
   constructor(host: SocketHost, known: () => Known) {
     this.host = host
     this.known = known

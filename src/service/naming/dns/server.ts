@@ -91,7 +91,7 @@ export class DnsServer {
 
   /** Forwards a query, keeping its control block until the answer arrives. @param reply - block for the answer */
   private forward(mp: Mblk, query: Mblk, reply: Mblk): void {
-    // On the kernel's sockets the bytes are a Buffer, whose `slice` makes no copy.
+    // Copy explicitly: on the kernel's sockets the bytes are a Buffer, whose `slice` makes no copy.
     const asked = new Uint8Array(query.dblk.bytes.subarray(query.rptr, query.wptr))
     const limit = Math.min(this.answers.question.udpBytes, UDP_BYTES)
     freemsg(query)
@@ -115,8 +115,8 @@ export class DnsServer {
   }
 
   /**
-   * Turns a forwarded NXDOMAIN into NOERROR for an ancestor of this server's hosts. Other servers do not know these
-   * hosts, and NXDOMAIN would deny them too (RFC 8020).
+   * Turns a forwarded NXDOMAIN into NOERROR if the name is an ancestor of one of our hosts. Upstream servers do not
+   * know our hosts, and NXDOMAIN would deny all names below it (RFC 8020).
    */
   private keepingOwnNames(answer: Uint8Array): Uint8Array {
     if ((answer[3]! & 15) !== RCODE.NXDOMAIN || u16(answer, 6) !== 0) return answer

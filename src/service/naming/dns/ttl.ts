@@ -5,7 +5,10 @@ import { RCODE, TYPE } from './constants.ts'
 import { recordsOf } from './records.ts'
 
 const TTL_SECONDS_MAX = 3_600
-/** Bytes from the TTL of the shortest SOA record to its end: TTL, length, two root names and five numbers (RFC 1035 §3.3.13). */
+/**
+ * Minimum size of an SOA record from its TTL on, in bytes: TTL, length, two root names and five numbers (RFC 1035
+ * §3.3.13).
+ */
 const SOA_BYTES_MIN = 4 + 2 + 2 + 20
 
 /** @param answer - without an OPT record @returns seconds; 0 if it must not be cached */
@@ -27,7 +30,7 @@ export function shortestTtl(answer: Uint8Array): number {
 const secondsAt = (answer: Uint8Array, at: number): number =>
   answer[at]! > 127 ? 0 : u16(answer, at) * 65_536 + u16(answer, at + 2)
 
-/** A copy whose times to live are shorter by the time that it spent in the cache. @param answer - without an OPT record */
+/** Returns a copy of an answer with its TTLs reduced by its time in the cache. @param answer - without an OPT record */
 export function aged(answer: Uint8Array, seconds: number): Uint8Array {
   const made = answer.slice()
   for (const { ttlAt } of (seconds === 0 ? null : recordsOf(made)) ?? []) {

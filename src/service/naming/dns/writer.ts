@@ -14,7 +14,10 @@ import { readName } from './names-text.ts'
 const FIRST_BYTES = 512
 const POINTER_MAX = 0x3fff
 
-/** RFC 1035 §2.3.4: a longer label would be misread, and would make the rest of the message unreadable. */
+/**
+ * Whether a name is within the length limits of RFC 1035 §2.3.4. An overlong label would corrupt the rest of the
+ * message.
+ */
 function fits(name: string): boolean {
   const sizes = name.split('.').map(label => Buffer.byteLength(label))
   const isEach = sizes.every(size => size > 0 && size <= LABEL_BYTES_MAX)

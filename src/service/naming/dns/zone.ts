@@ -35,7 +35,7 @@ const NONE: readonly never[] = []
 /** The name for service type enumeration (RFC 6763 §9). */
 const BROWSING = '_services._dns-sd._udp'
 const HINFO_TTL = 3_600
-/** The SOA timers of a zone. They are irrelevant, since no other server gets its changes. */
+/** The zone's SOA timers. The values do not matter, since there are no secondary servers. */
 const SOA_TIMES = [3_600, 600, 86_400] as const
 
 /** The instances that get new work: only healthy ones, unless there are none. */
@@ -69,7 +69,7 @@ export class Zone {
   private owners: Map<string, string[]> | null = null
   /** Addresses by host name, in lower case. */
   private hosts = new Map<string, readonly string[]>()
-  /** Names that have names of this zone below them; null until they are needed. */
+  /** Ancestors of this zone's names; null until needed. */
   private parents: Set<string> | null = null
   private hostsRead: Hosts | null = null
   private wasValid = true
@@ -80,8 +80,8 @@ export class Zone {
   }
 
   /**
-   * Whether hosts have changed, or services have become known or unknown, since {@link forget}. Changes of services are
-   * reported to the owner of this zone.
+   * Whether the hosts, or the validity of the service list, changed since the last {@link forget}. Changes to
+   * individual services are reported to the zone's owner instead.
    */
   get isOld(): boolean {
     return this.hostsRead !== this.options.hosts() || this.wasValid !== this.isValid

@@ -18,7 +18,7 @@ export interface CacheSession {
   told: { readonly number: number; readonly keys: readonly string[] }
   /** Wakes the listening call. */
   wake: () => void
-  /** Counts listening calls: if a second one arrives, the first one's connection is gone. */
+  /** Counts the client's calls that wait for recalls. A new one means that the previous one's connection is gone. */
   listeners: number
 }
 
@@ -71,14 +71,14 @@ export class CacheLeaseTable {
     return this.sessions.keys()
   }
 
-  /** The client has dropped the files of the last answer. */
+  /** Releases the leases of the last recall, once the client has dropped those files. */
   giveBack(session: CacheSession): void {
     const { keys, number } = session.told
     session.told = { number, keys: [] }
     for (const key of keys) this.release(session, key)
   }
 
-  /** The answer to a listener: the files that others want, or those of the last answer again if that was lost. */
+  /** Builds a recall: the leased files that other clients want to change, or the last recall again if that was lost. */
   call(session: CacheSession, isNext: boolean): Called {
     if (isNext) {
       const keys = [...session.wanted].slice(0, FILES)

@@ -1,6 +1,5 @@
 /**
- * Leases for the caches of clients, alongside the NFS procedures: a change waits until the holders of the file know of
- * it.
+ * Cache leases for clients, alongside the NFS procedures. A change waits until the file's lease holders are notified.
  */
 import { randomBytes } from 'node:crypto'
 import type { Stats } from 'node:fs'
@@ -31,7 +30,10 @@ export class CacheLeases implements CacheV1Service {
   private readonly timer = new Timer(now => this.timeIsUp(now))
   private readonly markedAt = new Map<Exported, Instant>()
   private waiting: (() => void)[] = []
-  /** Number of running changes that began before there were any leases; no lease can be granted against them. */
+  /**
+   * Number of running changes that began while leases were unused. Their files are unknown, so no lease is granted
+   * meanwhile.
+   */
   private unnamed = 0
   private quietUntil: Instant
   private isClosed = false
@@ -103,7 +105,9 @@ export class CacheLeases implements CacheV1Service {
     return this.table.call(session, isGivenBack)
   }
 
-  /** Waits until a file of this session is wanted, at most for a third of the term. */
+  /**
+   * Waits until another client wants to change a file that this session holds, at most for a third of the lease term.
+   */
   private wanted(session: { wake: () => void }): Promise<void> {
     const { timers } = this.site.runtime
     return new Promise(resolve => {
