@@ -38,8 +38,15 @@ if (isMain(import.meta.url)) {
   const root = fileURLToPath(new URL('../../', import.meta.url))
   const read = (/** @type {string} */ path) => readFileSync(`${root}${path}`, 'utf8')
   const reached = typesReached(typeEntries(JSON.parse(read('package.json'))), read)
-  const others = readdirSync(`${root}dist`, { recursive: true, encoding: 'utf8' }).filter(
-    name => name.endsWith('.d.ts') && !reached.has(`dist/${name}`),
-  )
-  writeFileSync(`${root}dist/.npmignore`, others.map(name => `/${name}\n/${name}.map\n`).join(''))
+  // One list for each folder: npm tries every rule on every file below it, which takes a minute with one long list.
+  const leaveOut = (/** @type {string} */ folder) => {
+    const entries = readdirSync(`${root}${folder}`, { withFileTypes: true })
+    for (const entry of entries) if (entry.isDirectory()) leaveOut(`${folder}/${entry.name}`)
+    const others = entries.filter(({ name }) => name.endsWith('.d.ts') && !reached.has(`${folder}/${name}`))
+    writeFileSync(
+      `${root}${folder}/.npmignore`,
+      others.map(({ name }) => `/${name}\n/${name}.map\n`).join(''),
+    )
+  }
+  leaveOut('dist')
 }
