@@ -3,7 +3,7 @@ import { apartWorkers, LongestFirst, youngWorkers } from './scripts/project/vite
 
 /** Files with a process of their own: V8 optimizes best for long campaigns there, and some measure its heap or count its steps. */
 const CAMPAIGNS = [
-  'src/sim/{share,soak,script}/*.test.ts',
+  'src/sim/{soak,script}/*.test.ts',
   'src/inet/tcp/transfer.test.ts',
   'src/inet/{ip/reassembly-limits,tcp/hostile,tcp/receive/reassembly,tcp/recover/sack}.test.ts',
   'test/{campaigns,conformance,hostile}/*.test.ts',
@@ -13,6 +13,16 @@ const CAMPAIGNS = [
 
 /** They test the campaigns: each mistake is put into the code alone, and has to be found. That takes minutes, and changes seldom. */
 const MISTAKES = ['test/{campaigns,store/raft}/*mistakes.test.ts']
+
+/** They repeat what other files show on every run, and keep both processors busy while they do. */
+const REPEATS = [
+  // Fairness at 1 Gbit/s; src/inet/tcp/transfer.test.ts shows it on a slower link.
+  'src/sim/share/share.test.ts',
+  // Faults of real processes; test/campaigns has the same faults, and store-kill.test.ts real processes.
+  'test/interop/cluster-faults.test.ts',
+  // More loads in the frame that the benchmarks of UDP, TCP and copies use.
+  'test/interop/bench-{http,names,rpc,store}.test.ts',
+]
 
 /** tshark does not find every record where segments were sent again, as a busy machine makes both ends do. */
 const CAPTURES = ['test/interop/{rpc,tcp}/capture.test.ts']
@@ -26,7 +36,7 @@ const INSTALL = ['test/interop/install.test.ts']
 /** These bring up labs of the same names, so without networks of their own they run one by one. The second line evens out the stages. */
 const LABS = [
   'test/lab/**/*.test.ts',
-  'test/interop/{cluster-faults,etcd-members,jobs,patroni,store-in-etcd}.test.ts',
+  'test/interop/{etcd-members,jobs,patroni,store-in-etcd}.test.ts',
   'test/interop/{guide,guide-cluster,guide-files,guide-leases,guide-rpc}.test.ts',
 ]
 
@@ -53,7 +63,7 @@ export default defineConfig({
         test: {
           name: 'unit',
           include: ['src/**/*.test.ts', 'test/**/*.test.ts'],
-          exclude: [...CAMPAIGNS, ...MISTAKES, 'test/interop/**', 'test/lab/**'],
+          exclude: [...CAMPAIGNS, ...MISTAKES, ...REPEATS, 'test/interop/**', 'test/lab/**'],
           pool: youngWorkers,
           isolate: false,
           ...LIMITS,
@@ -72,13 +82,17 @@ export default defineConfig({
         test: {
           name: 'interop',
           include: ['test/interop/**/*.test.ts'],
-          exclude: [...LABS, ...CAPTURES, ...INSTALL],
+          exclude: [...LABS, ...CAPTURES, ...INSTALL, ...REPEATS],
           ...APART,
         },
       },
       {
         extends: true,
         test: { name: 'labs', include: LABS, ...APART },
+      },
+      {
+        extends: true,
+        test: { name: 'repeats', include: REPEATS, ...ONE_BY_ONE },
       },
       {
         extends: true,

@@ -18,6 +18,11 @@ const VITEST = node.startsWith('..') ? 'npx vitest run' : `${node} node_modules/
 
 /** Shaped like a Reporter of vitest 4. */
 export default class CountsReporter {
+  /** Vitest prints errors only at its end, which a stage that hangs never reaches. @param {import('vitest/node').TestCase} test */
+  onTestCaseResult(test) {
+    for (const { message } of test.result().errors ?? []) console.log(`failed: ${test.fullName}: ${message}`)
+  }
+
   /**
    * @param {ReadonlyArray<import('vitest/node').TestModule>} modules
    * @param {ReadonlyArray<unknown>} errors

@@ -341,7 +341,7 @@ describe.skipIf(stackReason !== '')(titled('a long chain of nodes in namespaces'
     timeout: 600_000,
   }, async () => {
     const state = temporaryState()
-    const names = Array.from({ length: repeats(45) }, (_, i) => `n${i}`)
+    const names = Array.from({ length: repeats(52) }, (_, i) => `n${i}`)
     const links = names.slice(1).map((name, i) => `${names[i]} -- ${name}`)
     const text = `version: 1\nname: pnchain\nnodes: {${names.map(name => `${name}: `).join(', ')}}\nlinks: [${links.join(', ')}]`
     const before = hostState(shim!, 'pnchain', state.path)

@@ -36,10 +36,10 @@ describe('hostile messages and records', () => {
     expect(result.mostChannels).toBeLessThan(100)
     expect(result.sessions.open).toBeLessThanOrEqual(1_024)
     // Nothing that was to be met was not.
-    expect(result.judged).toBeGreaterThan(200_000)
-    expect(result.recordAttacks).toBeGreaterThan(500)
+    expect(result.judged).toBeGreaterThan(repeats(200_000))
+    expect(result.recordAttacks).toBeGreaterThan(repeats(500))
     expect(result.counters['record-faults']).toBe(result.recordAttacks)
-    expect(result.honestCalls).toBeGreaterThan(20_000)
+    expect(result.honestCalls).toBeGreaterThan(repeats(20_000))
     for (const name of [
       'call-truncated',
       'call-not-a-call',
@@ -56,7 +56,10 @@ describe('hostile messages and records', () => {
       'duplicate-changed',
       'duplicate-beyond',
     ])
-      expect([name, result.counters[name]]).toEqual([name, expect.toSatisfy(count => count > 10)])
+      expect([name, result.counters[name]]).toEqual([
+        name,
+        expect.toSatisfy(count => count > repeats(10) - 1),
+      ])
   }, 400_000)
 
   it('a flood of replies and records against clients: each in a counter or the end of a call, calls end by their deadline', async () => {
@@ -67,8 +70,8 @@ describe('hostile messages and records', () => {
     expect(result.reached).toBeGreaterThanOrEqual(repeats(400_000))
     expect(growth).toBeLessThan(GROWTH_MAX_BYTES)
     expect(result.mostBlocks).toBeLessThan(1_000)
-    expect(result.recordAttacks).toBeGreaterThan(200)
-    expect(result.honestCalls).toBeGreaterThan(1_000)
+    expect(result.recordAttacks).toBeGreaterThan(repeats(200))
+    expect(result.honestCalls).toBeGreaterThan(repeats(1_000))
     expect(Object.values(result.outcomes).reduce((a, b) => a + b, 0)).toBe(result.calls)
     for (const name of [
       'reply-truncated',
@@ -84,7 +87,10 @@ describe('hostile messages and records', () => {
       'record-faults',
       'timed-out',
     ])
-      expect([name, result.counters[name]]).toEqual([name, expect.toSatisfy(count => count > 10)])
+      expect([name, result.counters[name]]).toEqual([
+        name,
+        expect.toSatisfy(count => count > repeats(10) - 1),
+      ])
   }, 400_000)
 
   it('with freed memory watched', async () => {

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest'
-import { seedsOf } from '../../../test/support/nightly.ts'
 import { share } from './run.ts'
 
 /** The link of `bench tcp fairness`: 20 ms there and back, and a queue of 0.7 times that. */
@@ -11,8 +10,8 @@ const jainIndex = (rates: readonly number[]): number =>
   sum(rates) ** 2 / (rates.length * sum(rates.map(rate => rate * rate)))
 
 describe('sim/share: eight flows over 1 Gbit/s and 20 ms, in virtual time', () => {
-  it('share alike (the mean of all seeds), and fill the link', () => {
-    const runs = seedsOf(3, 4).map(seed => share({ ...BENCH, seed, warmupSeconds: 3, seconds: 15 }))
+  it('share alike (the mean of three seeds), and fill the link', () => {
+    const runs = [4, 5, 6].map(seed => share({ ...BENCH, seed, warmupSeconds: 3, seconds: 15 }))
     const indices = runs.map(jainIndex)
     expect(sum(indices) / indices.length).toBeGreaterThan(0.94)
     expect(Math.min(...indices)).toBeGreaterThan(0.9)
