@@ -197,7 +197,7 @@ describe('bench/compare', () => {
     const verdicts = ['unclear', 'faster'] as const
     const comparisons = given.map((one, i) => ({ ...one, verdict: verdicts[i] ?? one.verdict }))
     const text = comparisonText(compareRuns(SAMPLE, { ...SAMPLE, comparisons }, { names: NAMES }), false)
-    expect(text).toContain(`Of ${CONCLUSIONS} conclusions 1 moved, and 1 only one run could draw:`)
+    expect(text).toContain(`1 of ${CONCLUSIONS} conclusions moved, and 1 only one run could draw:`)
     expect(text).toMatch(/slower +faster\n.*faster +cannot tell/)
   })
 

@@ -213,5 +213,5 @@ function conclusionsText({ conclusions, concluded }: Comparison): string {
   const moved = conclusions.filter(({ a, b }) => a !== 'unclear' && b !== 'unclear')
   const undecided = conclusions.filter(one => !moved.includes(one))
   const rows = [...moved, ...undecided].map(({ name, a, b }) => [name, verdictText(a), verdictText(b)])
-  return `Of ${concluded} conclusions ${moved.length} moved, and ${undecided.length} only one run could draw:\n${textTable({ head: ['', 'A', 'B'], rows })}`
+  return `${moved.length} of ${concluded} conclusions moved, and ${undecided.length} only one run could draw:\n${textTable({ head: ['', 'A', 'B'], rows })}`
 }

@@ -255,7 +255,7 @@ function cautionsOf(
       .filter(({ verdict, ratio }) => verdict === 'unclear' && ratio.samples.length >= ROUNDS_MIN)
       .map(
         ({ arm, against }) =>
-          `${titleOf(arm)} and ${titleOf(against)} cannot be told apart: the rounds contradict each other`,
+          `${titleOf(arm)} and ${titleOf(against)} cannot be distinguished: the rounds contradict each other`,
       ),
   ]
 }

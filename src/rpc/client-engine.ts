@@ -331,7 +331,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   private readonly stackEnds = (): void => this.close('ERR_HANGUP', 'the stack was closed')
 
   get peer(): string {
-    return this.connection.channel?.name ?? 'nobody'
+    return this.connection.channel?.name ?? 'no peer'
   }
 
   whenReady(waiter: ReadyWaiter): void {

@@ -180,7 +180,7 @@ export class UdpEndpoint {
       for (; left > 0 && this.receiver !== null && !stream.isClosed; left--) {
         const mp = stream.getmsg()
         if (mp === null) return
-        if (mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === ERROR_IND) this.tell(mp)
+        if (mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === ERROR_IND) this.reportError(mp)
         else this.receiver(mp)
       }
     } finally {
@@ -189,10 +189,10 @@ export class UdpEndpoint {
     }
   }
 
-  private tell(mp: Mblk): void {
-    const told = this.onError === null ? null : readUdpError(mp)
+  private reportError(mp: Mblk): void {
+    const error = this.onError === null ? null : readUdpError(mp)
     freemsg(mp)
-    if (told !== null) this.onError!(told)
+    if (error !== null) this.onError!(error)
   }
 
   /**

@@ -265,19 +265,19 @@ function secure(
 
 /** Reports the outcome of connecting to `callback`, once. Never synchronously: undici does not expect that. */
 function settle(socket: net.Socket, event: string, timeout: number, callback: UndiciCallback): void {
-  const tell = (...args: Parameters<UndiciCallback>): void => {
+  const finish = (...args: Parameters<UndiciCallback>): void => {
     clearTimeout(timer)
     socket.off('error', failed).off(event, done)
     callback(...args)
   }
-  const done = (): void => tell(null, socket)
-  const failed = (error: Error): void => tell(error, null)
+  const done = (): void => finish(null, socket)
+  const failed = (error: Error): void => finish(error, null)
   const late = (): void => {
     const error = coded(Error, 'UND_ERR_CONNECT_TIMEOUT', `Connect Timeout Error (timeout: ${timeout}ms)`)
     error.name = 'ConnectTimeoutError'
     // Ignore later errors, since the socket's only other error listener is about to be removed.
     socket.on('error', () => {}).destroy()
-    tell(error, null)
+    finish(error, null)
   }
   const timer = timeout > 0 ? setTimeout(late, timeout) : undefined
   socket.once(event, done).once('error', failed)

@@ -9,7 +9,7 @@ import { StackError } from '../base/errors.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { type Keepalive, keepaliveOf, type SocketHost } from './host.ts'
 import { takeChunk } from './net-inbox.ts'
-import { Outbox, type Piece } from './net-outbox.ts'
+import { Outbox, type WriteChunk } from './net-outbox.ts'
 import type { TcpConnection } from './tcp-endpoint.ts'
 
 /** The receiver of a handle's events. */
@@ -168,7 +168,7 @@ export class TcpHandle extends AsyncResource {
     }
     this.readFirst = false
     if (mayRead) return this.read()
-    if (this.wantsRoom && this.writable && writeDone === null) return this.tellRoom()
+    if (this.wantsRoom && this.writable && writeDone === null) return this.reportRoom()
     if (reading && this.ended) return this.end()
     if (this.over) this.fail()
   }
@@ -263,7 +263,7 @@ export class TcpHandle extends AsyncResource {
    * @returns undefined if the write is not short or the connection has ended; nothing was written then, so use
    * {@link write}
    */
-  writeShort(pieces: readonly Piece[], done: WriteDone): string | null | undefined {
+  writeShort(pieces: readonly WriteChunk[], done: WriteDone): string | null | undefined {
     return this.over || !this.outbox.putShort(pieces) ? undefined : this.sendFirst(done)
   }
 
@@ -312,7 +312,7 @@ export class TcpHandle extends AsyncResource {
     this.writable = false
   }
 
-  private tellRoom(): void {
+  private reportRoom(): void {
     this.wantsRoom = false
     this.owner!.room()
   }

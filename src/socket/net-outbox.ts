@@ -19,7 +19,7 @@ const SMALL_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
 const UTF8_BYTES_MAX = 3
 
 /** One chunk as a Node Writable hands it over. */
-export interface Piece {
+export interface WriteChunk {
   readonly chunk: Uint8Array | string
   readonly encoding: BufferEncoding
 }
@@ -75,7 +75,7 @@ export class Outbox {
    * Like {@link put}, for pieces that fit in one small block. Strings are encoded directly into it.
    * @returns false if they do not fit, or no block is left; nothing was written then
    */
-  putShort(pieces: readonly Piece[]): boolean {
+  putShort(pieces: readonly WriteChunk[]): boolean {
     let most = 0
     for (const { chunk, encoding } of pieces) {
       if (typeof chunk !== 'string') most += chunk.length

@@ -12,7 +12,7 @@ import { readCall } from './net-arguments.ts'
 import { Connecting, type ConnectOptions, withLookup } from './net-connect.ts'
 import { closedError, descriptorError } from './net-errors.ts'
 import { LATER } from './net-handle.ts'
-import type { Piece } from './net-outbox.ts'
+import type { WriteChunk } from './net-outbox.ts'
 import { type HandleSocket, NetSocketHandle } from './net-socket-handle.ts'
 import { checkStack } from './net-stack.ts'
 import {
@@ -138,7 +138,7 @@ export class Socket extends NodeSocket {
     if (tcp === null) return done(closedError())
     this._pendingData = null
     this._unrefTimer()
-    const pieces = (isList ? data : [{ chunk: data, encoding }]) as readonly Piece[]
+    const pieces = (isList ? data : [{ chunk: data, encoding }]) as readonly WriteChunk[]
     // Fast path for most responses: a few strings that fit one packet.
     let state = tcp.writeShort(pieces, this.#onWritten)
     if (state === undefined) {
@@ -288,7 +288,7 @@ interface KernelOptions {
   readonly handle?: unknown
 }
 
-const bytesOf = ({ chunk, encoding }: Piece): Uint8Array =>
+const bytesOf = ({ chunk, encoding }: WriteChunk): Uint8Array =>
   typeof chunk === 'string' ? Buffer.from(chunk, encoding) : chunk
 
 /** Makes the socket of a connection that a server accepted. */

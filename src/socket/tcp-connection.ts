@@ -338,7 +338,7 @@ export class TcpConnection implements Program {
     const { top } = stream
     while (top.first !== null && !stream.isClosed) {
       if (top.first.type !== M_DATA) {
-        this.tell(getq(top)!)
+        this.reportPrimitive(getq(top)!)
         continue
       }
       if (this.dataCallback === null) return
@@ -350,9 +350,9 @@ export class TcpConnection implements Program {
   }
 
   /** @param mp - consumed */
-  private tell(mp: Mblk): void {
+  private reportPrimitive(mp: Mblk): void {
     const primitive = primitiveOf(mp)
-    if (primitive === TROUBLE_IND) return this.tellTrouble(mp)
+    if (primitive === TROUBLE_IND) return this.reportTrouble(mp)
     freemsg(mp)
     switch (primitive) {
       case CONN_CON:
@@ -369,7 +369,7 @@ export class TcpConnection implements Program {
   }
 
   /** @param mp - consumed */
-  private tellTrouble(mp: Mblk): void {
+  private reportTrouble(mp: Mblk): void {
     const code = troubleCode(mp)
     freemsg(mp)
     if (this.onTrouble !== null) this.onTrouble(closeError('timed-out', code)!, code)

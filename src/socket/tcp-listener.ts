@@ -30,7 +30,7 @@ export class TcpListener {
     this.stream = stream
     this.listening = stream.bottom.state as ListeningEnd
     this.acceptOptions = { options: { accept: this.listening } }
-    stream.onReadable = () => this.tell()
+    stream.onReadable = () => this.reportPrimitives()
     stream.onDown = () => this.goesDown()
     stream.onUncaught = rethrow
     stream.hold()
@@ -65,13 +65,13 @@ export class TcpListener {
     if (callback !== null) this.listening.notifyAgain()
   }
 
-  private tell(): void {
+  private reportPrimitives(): void {
     for (let mp = getq(this.stream.top); mp !== null; mp = getq(this.stream.top)) {
       const primitive = primitiveOf(mp)
       freemsg(mp)
       if (primitive === CONN_IND) this.waitingCallback?.()
       else if (primitive === CONN_CON) this.onOpen?.(null)
-      else if (primitive === DISCON_IND) this.tellEnd()
+      else if (primitive === DISCON_IND) this.reportEnd()
       if (this.stream.isClosed) return
     }
   }
@@ -83,7 +83,7 @@ export class TcpListener {
     if (!this.listening.isOpen) this.onOpen?.(error ?? new StackError('ERR_HANGUP', 'the stack was closed'))
   }
 
-  private tellEnd(): void {
+  private reportEnd(): void {
     this.stream.release()
     const { isOpen, error } = this.listening
     if (isOpen) this.onDown?.(error)

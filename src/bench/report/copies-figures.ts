@@ -91,7 +91,7 @@ function stepsFigure({ arms, comparisons }: CopiesResult): ReportFigure {
     label: `${name(one.arm)} over ${name(one.against)}: ${one.step}`,
   }))
   const id = 'steps'
-  const title = 'What each step is worth'
+  const title = 'The gain of each step'
   const axis = 'throughput of the first over the second, in the same round'
   const rows = reported.map(({ arm, label, ratio }) => ({ id: arm, label, rounds: ratio.samples }))
   return {
@@ -181,7 +181,7 @@ const crossoverFigure = ({ crossover }: CopiesResult): ReportFigure => ({
 function operationsFigure(run: BenchRun): ReportFigure {
   const calls = run.scenarios.find(({ name }) => name === 'calls')
   const id = 'operations'
-  const title = 'What a call on a message costs'
+  const title = 'The cost of a call on a message'
   if (calls === undefined) return { id, title, plots: [], tables: [] }
   const rows = calls.arms.map(({ name }) => ({
     id: name,
