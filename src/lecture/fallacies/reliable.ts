@@ -12,7 +12,7 @@ async function addNaively(counter: RpcClient): Promise<void> {
     try {
       return await counter.call(ADD, 1, { timeoutMs: 300 })
     } catch {
-      // The naive assumption: no reply means the call did not arrive, so send it again.
+      // No reply, so the call did not arrive: send it again.
     }
 }
 
