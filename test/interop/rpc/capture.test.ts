@@ -79,9 +79,12 @@ async function record(transport: 'tcp' | 'udp', family: 4 | 6, fragmentBytes = F
   return served + 3 + 5 + 20 + 2
 }
 
+/** Else tshark takes a client for another protocol when its random port is one of that protocol's. */
+const BY_CONTENT = ['udp', 'tcp'].flatMap(name => ['-o', `${name}.try_heuristic_first:TRUE`])
+
 /** @returns the lines of tshark's answer */
 function tshark(...args: readonly string[]): string[] {
-  const { stdout, stderr } = spawnSync('tshark', ['-n', '-r', file, ...args], {
+  const { stdout, stderr } = spawnSync('tshark', ['-n', '-r', file, ...BY_CONTENT, ...args], {
     encoding: 'utf8',
     maxBuffer: 256 * 1024 * 1024,
   })
