@@ -93,6 +93,12 @@ describe('node/yaml-reader: what is refused, with its limit', () => {
     expect(refusal('name: {{ name }}')).toBe('f.yaml:1:8: a key must be a word or a number')
   })
 
+  it('under a key that begins with x-, any key is left out, until an alias uses it', () => {
+    const text = 'x-notes: &n {[a, b]: 1, c: {{ d }}}\ne: 2'
+    expect(new ConfigFile('f.yaml', text).check(v.strictObject({ e: v.number() }))).toEqual({ e: 2 })
+    expect(refusal(`${text}\nf: *n`)).toContain('a key must be a word or a number')
+  })
+
   it('a wrong value behind an alias is reported where it is used', () => {
     const file = new ConfigFile('f.yaml', 'x-a: &a 1\nb: *a')
     expect(() => file.check(v.object({ b: v.string() }))).toThrow('f.yaml:2:4: b: must be string')

@@ -11,6 +11,7 @@ import {
   isAlias,
   isCollection,
   isMap,
+  isPair,
   isScalar,
   isSeq,
   type Node,
@@ -30,6 +31,9 @@ type Report = (at: number, message: string) => void
 
 const offsetOf = (node: unknown): number => (node as Node | null)?.range?.[0] ?? 0
 
+const isExtension = (node: unknown): boolean =>
+  isPair(node) && isScalar(node.key) && String(node.key.value).startsWith(EXTENSION_PREFIX)
+
 export function readValues(parsed: Document): {
   readonly value: unknown
   readonly faults: readonly YamlFault[]
@@ -40,6 +44,8 @@ export function readValues(parsed: Document): {
   }
   // Work on a copy: the original keeps its aliases, so that later messages point to where a value is used.
   const document = parsed.clone()
+  // Else the library warns of keys that are collections, which may stand under an extension.
+  document.options.logLevel = 'error'
   for (const node of replaceAliases(document, report))
     if (isMap(node)) checkKeys(node, report)
     else if (isScalar(node) && String(node.value).includes(UNREADABLE))
@@ -71,6 +77,8 @@ function replaceAliases(document: Document, report: Report): Set<Node> {
           ? report(aliasAt, `*${node.source} stands within what it refers to`)
           : named
       }
+      if (role === 'key' && isCollection(node) && !path.some(isExtension))
+        report(offsetOf(node), 'a key must be a word or a number')
       if (!nodes.has(node)) {
         nodes.add(node)
         if (node.anchor !== undefined) anchors.set(node.anchor, node)
@@ -86,10 +94,10 @@ function replaceAliases(document: Document, report: Report): Set<Node> {
 function checkKeys(map: YAMLMap, report: Report): void {
   const names = new Set<string>()
   for (const { key, value } of map.items) {
-    const name = isScalar(key) ? String(key.value ?? '') : null
-    if (name === null) report(offsetOf(key), 'a key must be a word or a number')
+    if (!isScalar(key)) continue
+    const name = String(key.value ?? '')
     // The library reads the merge key `<<` as a symbol.
-    else if (isScalar(key) && typeof key.value === 'symbol') {
+    if (typeof key.value === 'symbol') {
       if (!(isSeq(value) ? value.items : [value]).every(source => isMap(source) || isAlias(source)))
         report(Math.max(offsetOf(key), offsetOf(value)), '<< takes a mapping, or a list of them')
     } else if (names.has(name))
