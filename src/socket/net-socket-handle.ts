@@ -23,6 +23,14 @@ const PIECE_BYTES = 64 * 1024
  * Buffer for passing data to a C++ consumer. All handles share it, since it is free again when `readBuffer` returns.
  */
 const piece = new Uint8Array(PIECE_BYTES)
+/** Views of the start of `piece`, by length, so that reading a short request allocates nothing. */
+const shortPieces = new Array<Uint8Array | undefined>(2_048).fill(undefined)
+
+function startOfPiece(bytes: number): Uint8Array {
+  if (bytes >= shortPieces.length) return bytes === PIECE_BYTES ? piece : piece.subarray(0, bytes)
+  shortPieces[bytes] ??= piece.subarray(0, bytes)
+  return shortPieces[bytes]
+}
 
 /** The most that a connection takes. Node reports no error for more, so more counts as this. */
 const KEEP_SECONDS_MAX = 86_400
@@ -229,7 +237,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     if (size === 0) return true
     socket._unrefTimer()
     if (isConsumed) {
-      this.readBuffer(size === PIECE_BYTES ? piece : piece.subarray(0, size))
+      this.readBuffer(startOfPiece(size))
       return true
     }
     const goesOn = userBuffer!.callback(size, buffer) !== false
