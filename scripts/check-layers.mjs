@@ -21,6 +21,7 @@ const FLOORS = /** @type {const} */ ([
   'rpc',
   'store',
   'cluster',
+  'trust',
   'lecture',
   'service',
 ])
@@ -45,7 +46,8 @@ export const ALLOWED = {
   rpc: ['base', 'streams', 'transport', 'socket'],
   store: ['base', 'machine', 'rpc'],
   cluster: ['base', 'rpc', 'store'],
-  lecture: ['base', 'machine', 'rpc', 'store'],
+  trust: ['base', 'streams', 'host', 'machine', 'transport', 'socket', 'rpc', 'store'],
+  lecture: ['base', 'machine', 'rpc', 'store', 'trust'],
   service: [
     'base',
     'host',
@@ -56,6 +58,7 @@ export const ALLOWED = {
     'rpc',
     'store',
     'cluster',
+    'trust',
     'lecture',
   ],
   node: FLOORS,

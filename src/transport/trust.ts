@@ -1,0 +1,61 @@
+/**
+ * The interface between services and a node's `trust`: it puts TLS on their connections, identifies the peer, and
+ * checks the rules. `src/trust` implements it; a node without `trust` never loads that folder.
+ */
+import type { StackError } from '../base/errors.ts'
+import type { Runtime } from '../streams/runtime.ts'
+import type { Stream } from '../streams/stream.ts'
+
+/** The verified identity of a peer, the same for every protocol. */
+export interface PeerIdentity {
+  /** `node`: joined the cluster. `person`: logged in. `host`: proved only that it has a DNS name or an address. */
+  readonly kind: 'node' | 'person' | 'host'
+  readonly name: string
+  readonly groups: readonly string[]
+  /** Serial number of the certificate, in hexadecimal. */
+  readonly serial: string
+  /** End of the certificate's validity, in ms since 1970. */
+  readonly untilMs: number
+}
+
+export interface SealOptions {
+  readonly role: 'client' | 'server'
+  /** Application protocols (ALPN), the preferred one first. */
+  readonly protocols?: readonly string[]
+  /** For a client: the name or address that the server's certificate must contain. */
+  readonly serverName?: string
+  /** For a server: accept a client that has no certificate. Its {@link Seal.peer} stays null. */
+  readonly allowsAnonymous?: boolean
+}
+
+/** The TLS state of one connection. */
+export interface Seal {
+  /** Whether the handshake is complete. Data written earlier waits for it, and no data arrives before it. */
+  readonly isSealed: boolean
+  readonly peer: PeerIdentity | null
+  /** The agreed application protocol. */
+  readonly protocol: string | null
+  /** Called once when the handshake ends, before any data arrives. After a failure the connection goes down. */
+  onSealed: ((error: StackError | null) => void) | null
+}
+
+export interface Trust {
+  /** Pushes the module `tls` on a TCP connection's stream, which may still be connecting. */
+  seal(stream: Stream, options: SealOptions): Seal
+  /**
+   * Checks the node file's `allow` rules. Every service asks here, for each call, so expiry and revocation also apply to
+   * open connections.
+   * @param service - a key under `services`, or a name that a program chose
+   * @returns null if the peer may call; otherwise the error for the caller
+   */
+  refusalOf(service: string, peer: PeerIdentity | null): StackError | null
+}
+
+const trusts = new WeakMap<Runtime, Trust>()
+
+/** The trust of a stack; null if its conversations are in plain text. */
+export const trustOf = (runtime: Runtime): Trust | null => trusts.get(runtime) ?? null
+
+export function setTrust(runtime: Runtime, trust: Trust): void {
+  trusts.set(runtime, trust)
+}
