@@ -89,6 +89,7 @@ const BUILTINS = {
   socket: ANY_BUILTIN,
   ipc: ANY_BUILTIN,
   kernel: /^node:(crypto|dgram|net|os)$/,
+  trust: ANY_BUILTIN,
   // MapReduce runs programs of users, and their functions on threads.
   service: /^node:(buffer|child_process|crypto|events|fs|http|net|os|path|stream|url|worker_threads)(\/|$)/,
   node: ANY_BUILTIN,
@@ -102,6 +103,7 @@ const BUILTINS = {
  * @type {Readonly<Record<string, readonly string[]>>}
  */
 const PACKAGES = {
+  trust: ['@peculiar/asn1-csr', '@peculiar/asn1-schema', '@peculiar/asn1-x509'],
   service: ['valibot'],
   node: ['yaml', 'valibot'],
   lab: ['yaml', 'valibot'],

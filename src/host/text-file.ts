@@ -35,6 +35,11 @@ const MARKS: readonly (readonly [Encoding, readonly number[]])[] = [
  * @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS` if it cannot be read, `ERR_BAD_CONFIG` if it is too long
  */
 export function readTextFile(file: string, options: TextFileOptions = {}): string {
+  return decodeText(readFileBytes(file, options))
+}
+
+/** Like {@link readTextFile}, for a file that may be binary. */
+export function readFileBytes(file: string, options: TextFileOptions = {}): Buffer {
   const maxBytes = options.maxBytes ?? TEXT_BYTES_MAX
   let bytes: Buffer | null
   try {
@@ -51,7 +56,7 @@ export function readTextFile(file: string, options: TextFileOptions = {}): strin
       throw new StackError('ERR_NOT_FOUND', `${file} is a directory`, { cause, ...similarFileHint(file) })
     throw new StackError('ERR_ACCESS', `cannot read ${file} (${code})`, { cause })
   }
-  if (bytes !== null) return decodeText(bytes)
+  if (bytes !== null) return bytes
   throw new StackError('ERR_BAD_CONFIG', `${file} is too long: at most ${sizeText(maxBytes)} may be`)
 }
 

@@ -12,6 +12,7 @@ import { clusterSchema } from '../service/cluster-options.ts'
 import { size } from '../service/options.ts'
 import { inCluster, servicesSchema } from './config-services.ts'
 import { tcpSchema } from './config-tcp.ts'
+import { trustSchema } from './config-trust.ts'
 
 export const LINKS_MAX = 64
 const HOSTS_MAX = 4_096
@@ -390,6 +391,7 @@ export const nodeSchema = v.pipe(
     ),
     forwarding: v.pipe(v.optional(v.boolean(), false), described('Pass on packets for others (RFC 1812)')),
     cluster: v.optional(clusterSchema),
+    trust: v.optional(trustSchema),
     services: v.optional(servicesSchema, {}),
     autopush: v.pipe(
       v.optional(v.record(v.string(), v.array(modulePush)), {}),

@@ -35,8 +35,9 @@ import { givenAddresses, isGiven } from './given-addresses.ts'
 import type { NodeGuard } from './guard/node-guard.ts'
 import { inetNetwork } from './inet-network.ts'
 import type { KernelServices } from './kernel-services.ts'
+import { type LinkStatus, linkStatus } from './link-status.ts'
 import { type NodeLink, openLink, servesOthers, withContext } from './links.ts'
-import { type InterfacesView, liveAddresses } from './live-addresses.ts'
+import type { InterfacesView } from './live-addresses.ts'
 import { NodeLoop } from './loop.ts'
 import { nameServersOf } from './name-servers.ts'
 import type { Network, NetworkFactory } from './network.ts'
@@ -65,17 +66,7 @@ export interface NodeOptions {
   readonly signal?: AbortSignal
 }
 
-export interface LinkStatus {
-  readonly name: string
-  readonly driver: string
-  /** Current addresses, including those from DHCP and routers. Link-local addresses come last. */
-  readonly addresses: readonly string[]
-  readonly modules: readonly string[]
-  /** `up`, or the reason the link went down. */
-  readonly state: string
-  /** False for a wire whose other end is not attached. */
-  readonly joined: boolean
-}
+export type { LinkStatus }
 
 export interface NodeStatus {
   readonly name: string
@@ -193,6 +184,11 @@ export class Node {
     if (Object.values(config.services).some(options => kernelAddressOf(options) !== null)) {
       const { KernelServices } = await import('./kernel-services.ts')
       this.kernel = new KernelServices(runtime, this.machine, config.services)
+    }
+    if (config.trust !== undefined) {
+      await this.machine.atRest?.()
+      const { startTrust } = await import('./start-trust.ts')
+      startTrust(this, config.trust, this.machine, directory)
     }
     await this.services.start(config.services, resolve(directory ?? '.'), signal)
     await this.kernel?.opened(this.services.find)
@@ -483,18 +479,4 @@ export class Node {
 /** @throws StackError `ERR_SHIM_MISSING` */
 function shareableMemory(config: NodeConfig, machine: Machine): SharedMemory {
   return makeSharedMemory(machine.shim ?? loadShim(), config.arena.size & ~63)
-}
-
-function linkStatus({ config, stream, isJoined }: NodeLink, network: InterfacesView): LinkStatus {
-  const { error, hangup } = stream.poll()
-  const described = stream.bottom.info.describe?.(stream.bottom.state) as { gone?: unknown } | undefined
-  const gone = described?.gone === true
-  return {
-    name: config.name,
-    driver: config.driver,
-    addresses: liveAddresses(network, config.name),
-    modules: stream.modules,
-    state: gone ? 'device gone' : error !== null ? error.message : hangup ? 'hung up' : 'up',
-    joined: isJoined(),
-  }
 }

@@ -87,7 +87,14 @@ describe('the repository', () => {
       ...manifest.peerDependencies,
     })
     expect(versions.filter(([, version]) => !/^\d+\.\d+\.\d+$/.test(String(version)))).toEqual([])
-    expect(Object.keys(manifest.dependencies).sort()).toEqual(['valibot', 'yaml'])
+    expect(Object.keys(manifest.dependencies).sort()).toEqual([
+      '@peculiar/asn1-csr',
+      '@peculiar/asn1-schema',
+      '@peculiar/asn1-x509',
+      'asn1js',
+      'valibot',
+      'yaml',
+    ])
   })
 
   it('locks the packages of every platform: npm ci refuses a lock without them', () => {

@@ -28,7 +28,7 @@ export async function withMistake<T>(mistake: Mistake, script: string): Promise<
     platform: 'node',
     treeshake: false,
     transform: { target: 'es2023' },
-    external: [/^node:/, 'valibot', 'yaml'],
+    external: [/^node:/, /^@peculiar\//, 'valibot', 'yaml'],
     plugins: [
       {
         name: 'mistake',

@@ -1,0 +1,44 @@
+/**
+ * Starts a node's `trust`, before its services. Only a node that has the key loads this file. Services with
+ * `kernel: true` run in the same runtime, so it covers them too.
+ */
+import { resolve } from 'node:path'
+import { StackError } from '../base/errors.ts'
+import { HostMachine } from '../machine/host.ts'
+import type { Machine } from '../machine/machine.ts'
+import type { Runtime } from '../streams/runtime.ts'
+import type { CredentialFiles } from '../trust/certificates/files.ts'
+import type { HeldCredentials } from '../trust/certificates/held-credentials.ts'
+import { isPem } from '../trust/certificates/pem.ts'
+import { readOwnCredentials, watchCredentials } from '../trust/certificates/watched-files.ts'
+import type { TrustConfig } from './config-trust.ts'
+
+/**
+ * @param directory - base directory for relative paths
+ * @throws StackError if a file is missing or unusable
+ */
+export function startTrust(
+  { runtime }: { readonly runtime: Runtime },
+  config: TrustConfig,
+  machine: Machine,
+  directory = '.',
+): HeldCredentials {
+  const place = (source: string) => (isPem(source) ? source : resolve(directory, source))
+  const files = {
+    root: place(config.root),
+    certificate: place(config.certificate),
+    key: place(config.key),
+    revoked: config.revoked === undefined ? undefined : place(config.revoked),
+  } satisfies CredentialFiles
+  let credentials: HeldCredentials
+  try {
+    credentials = readOwnCredentials(files, runtime)
+  } catch (cause) {
+    if (!(cause instanceof StackError)) throw cause
+    const hint = cause.hint ?? '"putnext ca issue" and "putnext node join" make these files'
+    throw new StackError('ERR_BAD_CONFIG', `trust: ${cause.message}`, { cause, hint })
+  }
+  // Files change in real time, which a simulation must not depend on.
+  if (machine instanceof HostMachine) watchCredentials(credentials, files, runtime)
+  return credentials
+}

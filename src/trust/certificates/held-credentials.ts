@@ -1,0 +1,144 @@
+/** {@link Credentials} in memory. Key, roots and revocation lists can be replaced while connections use them. */
+import { createHash } from 'node:crypto'
+import { StackError } from '../../base/errors.ts'
+import type { PeerIdentity } from '../../transport/trust.ts'
+import type { CertifiedKey, Credentials } from '../credentials.ts'
+import {
+  type Certificate,
+  certificatesPem,
+  holderOf,
+  identityOf,
+  parseCertificate,
+  parseCertificates,
+} from './certificate.ts'
+import { type CertificatePath, CHAIN_LENGTH_MAX, checkUse, trustedPath, validityError } from './chain.ts'
+import { certificateError } from './faults.ts'
+import { isListOf, type RevocationList } from './revocation-list.ts'
+
+/** Number of verified chains that are remembered. The least recently used one is forgotten first. */
+export const VERIFIED_CHAINS_MAX = 1_024
+
+export interface HeldCredentialsOptions {
+  /** The trusted roots, parsed or as PEM. */
+  readonly roots: string | readonly Certificate[]
+  readonly own?: CertifiedKey | null
+  /** Time of day, in ms since 1970. */
+  readonly wallMs: () => number
+}
+
+interface VerifiedChain {
+  readonly path: CertificatePath
+  readonly identity: PeerIdentity
+}
+
+export class HeldCredentials implements Credentials {
+  /** Assign a new object to renew: later handshakes use it. */
+  own: CertifiedKey | null
+  roots = ''
+  rootCertificates: readonly Certificate[] = []
+  private readonly wallMs: () => number
+  /** By a hash of the chain's bytes. */
+  private readonly verified = new Map<string, VerifiedChain>()
+  private readonly paths = new WeakMap<PeerIdentity, CertificatePath>()
+  /** The newest list of each authority, by the hash of its key. */
+  private readonly lists = new Map<string, RevocationList>()
+
+  constructor({ roots, own = null, wallMs }: HeldCredentialsOptions) {
+    this.own = own
+    this.wallMs = wallMs
+    this.replaceRoots(typeof roots === 'string' ? parseCertificates(roots, 'the root') : roots)
+  }
+
+  /** Peers that were verified under a root that is no longer among these lapse. */
+  replaceRoots(roots: readonly Certificate[]): void {
+    this.rootCertificates = roots
+    this.roots = certificatesPem(roots)
+    this.verified.clear()
+  }
+
+  /**
+   * Applies a list in place of its issuer's earlier one. It stays in force after its next update was due.
+   * @param authorities - certificates of the list's issuer and above, unless they are roots or in the own chain
+   * @returns false if a newer list is in force already
+   * @throws StackError `ERR_ACCESS` if no trusted authority signed it
+   */
+  replaceRevocations(list: RevocationList, authorities: readonly Certificate[] = []): boolean {
+    const known = [...authorities, ...(this.own === null ? [] : parseCertificates(this.own.chain).slice(1))]
+    const signer = [...this.rootCertificates, ...known].find(one => isListOf(list, one))
+    if (signer === undefined)
+      throw new StackError(
+        'ERR_ACCESS',
+        `the revocation list of "${list.issuer.text}" is not signed by a known authority`,
+        {
+          hint: "get the list again, or put its authority's certificate into the same file",
+        },
+      )
+    trustedPath([signer, ...known.slice(0, CHAIN_LENGTH_MAX - 1)], this.rootCertificates)
+    const last = this.lists.get(signer.keyHash)
+    if (
+      last !== undefined &&
+      (list.number === last.number ? list.fromMs < last.fromMs : list.number < last.number)
+    )
+      return false
+    this.lists.set(signer.keyHash, list)
+    return true
+  }
+
+  verify(chain: readonly Uint8Array[], role: 'client' | 'server', name?: string): PeerIdentity {
+    const { path, identity } = this.verifiedChain(chain)
+    const error = this.lapseOfPath(path)
+    if (error !== null) throw error
+    checkUse(path, role, name)
+    return identity
+  }
+
+  lapseOf(peer: PeerIdentity): StackError | null {
+    const path = this.paths.get(peer)
+    if (path !== undefined) return this.lapseOfPath(path)
+    // A copy of an identity has no path, so any authority's list counts.
+    if (this.wallMs() > peer.untilMs)
+      return certificateError('expired', `"${peer.name}"`, peer.untilMs, peer.kind === 'person')
+    for (const { revoked } of this.lists.values())
+      if (revoked.has(peer.serial))
+        return certificateError('revoked', `"${peer.name}"`, revoked.get(peer.serial)!)
+    return null
+  }
+
+  private lapseOfPath(path: CertificatePath): StackError | null {
+    for (let at = 1; at < path.length; at++) {
+      const revocation = this.lists.get(path[at]!.keyHash)?.revoked.get(path[at - 1]!.serial)
+      if (revocation !== undefined) return certificateError('revoked', holderOf(path[at - 1]!), revocation)
+    }
+    const root = path[path.length - 1]!
+    for (const { keyHash } of this.rootCertificates)
+      if (keyHash === root.keyHash) return validityError(path, this.wallMs())
+    return certificateError('unknown-root', root)
+  }
+
+  private verifiedChain(chain: readonly Uint8Array[]): VerifiedChain {
+    if (chain.length > CHAIN_LENGTH_MAX) throw certificateError('too-long', CHAIN_LENGTH_MAX)
+    const hash = createHash('sha256')
+    for (const der of chain) hash.update(`${der.length}:`).update(der)
+    const key = hash.digest('base64')
+    const found = this.verified.get(key) ?? this.verifyAnew(chain)
+    this.verified.delete(key)
+    this.verified.set(key, found)
+    if (this.verified.size > VERIFIED_CHAINS_MAX) this.verified.delete(this.verified.keys().next().value!)
+    return found
+  }
+
+  private verifyAnew(chain: readonly Uint8Array[]): VerifiedChain {
+    const path = trustedPath(chain.map(parseOffered), this.rootCertificates)
+    const identity = identityOf(path[0]!)
+    this.paths.set(identity, path)
+    return { path, identity }
+  }
+}
+
+function parseOffered(der: Uint8Array, at: number): Certificate {
+  try {
+    return parseCertificate(der, `part ${at + 1} of the peer's chain`)
+  } catch (error) {
+    throw certificateError('malformed', (error as Error).message)
+  }
+}

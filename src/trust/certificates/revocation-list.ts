@@ -1,0 +1,114 @@
+/** Certificate revocation lists (RFC 5280 §5): an authority's signed list of certificates that it withdraws early. */
+import * as x509 from '@peculiar/asn1-x509'
+import type { Certificate } from './certificate.ts'
+import { decode, decodeWhole, encode, extension, extensionIn, serialInteger, serialText } from './der.ts'
+import { BACKDATE_MS, DAY_MS, issuerKeyExtensions, type KeyHolder } from './issue.ts'
+import { type DistinguishedName, isSameName, readName } from './names.ts'
+import { pemBlocks } from './pem.ts'
+import { isSignedBy, type SignedBytes, signedBytes, signerOf } from './signature.ts'
+
+/** Room for about 20,000 entries. */
+export const REVOCATION_LIST_BYTES_MAX = 1024 * 1024
+
+export interface Revocation {
+  readonly serial: string
+  /** Time of the revocation, in ms since 1970. */
+  readonly atMs: number
+  /** Reason code of RFC 5280 §5.3.1, as 1 for a stolen key. */
+  readonly reason?: number | undefined
+}
+
+export interface RevocationList {
+  readonly issuer: DistinguishedName
+  /** Grows with each list of an issuer; 0 if the list has none. */
+  readonly number: bigint
+  /** Time of issue, and time by which the next list is due, in ms since 1970. */
+  readonly fromMs: number
+  readonly nextMs: number | null
+  /** By serial number, spelled as {@link Certificate.serial}. */
+  readonly revoked: ReadonlyMap<string, Revocation>
+  readonly signed: SignedBytes
+}
+
+export interface RevocationListOptions {
+  readonly nowMs: number
+  /** Must grow from list to list; `nowMs` by default. */
+  readonly number?: number
+  /** Time until the next list is due; a day by default. */
+  readonly lifetimeMs?: number
+}
+
+/** @returns DER; its PEM label is `X509 CRL` */
+export function makeRevocationList(
+  { key, chain: [signer] }: KeyHolder,
+  revoked: readonly Revocation[],
+  { nowMs, number = Math.floor(nowMs), lifetimeMs = DAY_MS }: RevocationListOptions,
+): Uint8Array {
+  const entries = revoked.map(
+    ({ serial, atMs, reason }) =>
+      new x509.RevokedCertificate({
+        userCertificate: serialInteger(serial),
+        revocationDate: new x509.Time(new Date(atMs)),
+        ...(reason
+          ? { crlEntryExtensions: [extension(x509.id_ce_cRLReasons, new x509.CRLReason(reason))] }
+          : {}),
+      }),
+  )
+  const { algorithm, sign } = signerOf(key)
+  const tbsCertList = new x509.TBSCertList({
+    version: x509.Version.v2,
+    signature: algorithm,
+    issuer: signer!.subject.encoded,
+    thisUpdate: new x509.Time(new Date(nowMs - BACKDATE_MS)),
+    nextUpdate: new x509.Time(new Date(nowMs + lifetimeMs)),
+    ...(entries.length === 0 ? {} : { revokedCertificates: entries }),
+    crlExtensions: [
+      ...issuerKeyExtensions(signer),
+      extension(x509.id_ce_cRLNumber, new x509.CRLNumber(number)),
+    ],
+  })
+  return encode(
+    new x509.CertificateList({ tbsCertList, signatureAlgorithm: algorithm, signature: sign(tbsCertList) }),
+  )
+}
+
+/** Reads a list without verifying it. @throws StackError `ERR_BAD_ARGUMENT` */
+export function parseRevocationList(der: Uint8Array, source = 'the data'): RevocationList {
+  return decodeWhole(der, source, 'a usable revocation list', REVOCATION_LIST_BYTES_MAX, () => {
+    const whole = decode(der, x509.CertificateList)
+    const { issuer, thisUpdate, nextUpdate, revokedCertificates = [], crlExtensions = [] } = whole.tbsCertList
+    // RFC 5280 §5.2: these mark partial lists, which must not be taken for complete ones.
+    const critical = crlExtensions.find(one => one.critical)
+    if (critical !== undefined) throw new Error(`it has the critical extension ${critical.extnID}`)
+    const entries = revokedCertificates.map(
+      ({ userCertificate, revocationDate, crlEntryExtensions = [] }) => ({
+        serial: serialText(userCertificate),
+        atMs: revocationDate.getTime().getTime() || 0,
+        reason: extensionIn(crlEntryExtensions, x509.id_ce_cRLReasons, x509.CRLReason)?.reason,
+      }),
+    )
+    return {
+      issuer: readName(issuer),
+      number: BigInt(extensionIn(crlExtensions, x509.id_ce_cRLNumber, x509.CRLNumber)?.value ?? 0),
+      fromMs: thisUpdate.getTime().getTime() || 0,
+      nextMs: nextUpdate?.getTime().getTime() || null,
+      revoked: new Map(entries.map(entry => [entry.serial, entry])),
+      signed: signedBytes(whole.tbsCertListRaw!, whole.signatureAlgorithm, whole.signature),
+    }
+  })
+}
+
+/** Reads all lists of a PEM text, or the one of DER bytes. @throws StackError `ERR_BAD_ARGUMENT` */
+export function parseRevocationLists(data: string | Uint8Array, source = 'the text'): RevocationList[] {
+  if (typeof data !== 'string') return [parseRevocationList(data, source)]
+  const blocks = pemBlocks(data, source).filter(({ label }) => label === 'X509 CRL')
+  return (blocks.length > 0 ? blocks : [{ der: Buffer.from(data) }]).map(({ der }) =>
+    parseRevocationList(der, source),
+  )
+}
+
+export const isListOf = (list: RevocationList, authority: Certificate): boolean =>
+  isSameName(list.issuer, authority.subject) &&
+  authority.isAuthority &&
+  authority.keyUsages?.includes('crlSign') !== false &&
+  isSignedBy(list.signed, authority.publicKey)
