@@ -73,10 +73,10 @@ function declaredProblems(config: NodeConfig): Contradiction[] {
   })
 }
 
-function servicePorts({ services }: NodeConfig): Contradiction[] {
+function servicePorts({ services, trust }: NodeConfig): Contradiction[] {
   const taken = new Map<string, string>()
   const found: Contradiction[] = []
-  for (const { service, protocol, port } of servicePlaces(services)) {
+  for (const { service, protocol, port } of servicePlaces(services, trust !== undefined)) {
     const place = `${protocol} ${port}`
     const other = taken.get(place)
     if (other !== undefined && !found.some(({ path }) => path[1] === service))

@@ -55,11 +55,16 @@ export function inCluster(services: ServicesConfig, cluster: ClusterConfig = NO_
   return { ...services, ...Object.fromEntries(completed) }
 }
 
+/** The ports of a service, on a node with or without `trust`. */
+export const portsOf = (info: ServiceInfo, options: unknown, hasTrust: boolean): readonly ServicePort[] =>
+  (hasTrust ? info.underTrust?.ports?.(options) : undefined) ?? info.ports?.(options) ?? []
+
 export const servicePlaces = (
   services: ServicesConfig,
+  hasTrust = false,
 ): (ServicePort & { readonly service: ServiceName })[] =>
   configured(services).flatMap(({ name, info, options }) =>
-    (info.ports?.(options) ?? []).map(port => ({ service: name, ...port })),
+    portsOf(info, options, hasTrust).map(port => ({ service: name, ...port })),
   )
 
 /** Formats the services for display, such as `echo 7/tcp+udp` or `files 80/tcp`. */

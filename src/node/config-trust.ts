@@ -1,5 +1,6 @@
 /** The schema of the key `trust` in node files. */
 import * as v from 'valibot'
+import { parseAddress, parsePrefix } from '../base/address.ts'
 
 const RULE = /^(?:anyone|(?:node|group|person|host):\S+)$/
 const RULE_FORMS = 'node:NAME, group:NAME, person:NAME, host:NAME (each also with *), or anyone'
@@ -25,6 +26,19 @@ export const allowSchema = v.pipe(
   ),
 )
 
+const PLAIN = 'must be an address, or a prefix as 10.0.0.0/8'
+
+export const plainSchema = v.pipe(
+  v.array(
+    v.pipe(
+      v.string(PLAIN),
+      v.check(text => parseAddress(text) !== null || parsePrefix(text) !== null, PLAIN),
+    ),
+    'must be a list of addresses and prefixes',
+  ),
+  v.description('Servers that the node calls without TLS, such as a name server: addresses and prefixes'),
+)
+
 export const trustSchema = v.pipe(
   v.strictObject({
     root: file('Certificates of the trusted roots'),
@@ -39,6 +53,7 @@ export const trustSchema = v.pipe(
       ),
     ),
     allow: v.optional(allowSchema, {}),
+    plain: v.optional(plainSchema),
   }),
   v.description('Puts TLS on all that the node offers and calls; both ends prove who they are'),
 )

@@ -20,7 +20,7 @@ export function openDatagramEndpoint(
   const bind = address === undefined ? { port } : { address, port }
   const opened = UdpEndpoint.open(
     runtime,
-    { family, bind, ...(connect === undefined ? {} : { connect }) },
+    { family, bind, service: null, ...(connect === undefined ? {} : { connect }) },
     'nc',
   )
   return new EdgeEndpoint(opened, onClosed)

@@ -15,7 +15,8 @@ import { kernelAddressOf } from '../service/kernel-options.ts'
 import { setListenDriver } from '../socket/listen-driver.ts'
 import type { AnyDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
-import { configured, type ServicesConfig } from './config-services.ts'
+import type { NodeConfig } from './config.ts'
+import { configured, portsOf } from './config-services.ts'
 
 /** A socket loop with empty hooks, because a node's loop wakes by itself when a callback queues work. */
 const loopOf = (runtime: Runtime): SocketLoop => ({
@@ -32,15 +33,17 @@ export class KernelServices {
   private readonly sockets: KernelSockets
   private readonly drivers: Readonly<Record<'tcp' | 'udp', AnyDriver>>
   private readonly machine: Machine
+  private readonly hasTrust: boolean
   private readonly services: readonly Configured[]
 
   /** Create it before the services start. @throws StackError `ERR_NOT_SUPPORTED` in a simulation */
-  constructor(runtime: Runtime, machine: Machine, services: ServicesConfig) {
+  constructor(runtime: Runtime, machine: Machine, { services, trust }: NodeConfig) {
     if (!(machine instanceof HostMachine))
       throw new StackError('ERR_NOT_SUPPORTED', "a simulated node has no kernel's sockets", {
         hint: 'leave out "kernel: true"',
       })
     this.machine = machine
+    this.hasTrust = trust !== undefined
     this.services = configured(services).filter(({ options }) => kernelAddressOf(options) !== null)
     this.sockets = new KernelSockets(loopOf(runtime))
     this.drivers = {
@@ -52,7 +55,7 @@ export class KernelServices {
 
   private lead({ info, options }: Configured): void {
     const address = kernelAddressOf(options)!
-    for (const { protocol, port } of info.ports?.(options) ?? [])
+    for (const { protocol, port } of portsOf(info, options, this.hasTrust))
       for (const each of info.usesUdpToo === true ? (['tcp', 'udp'] as const) : [protocol])
         setListenDriver(this.sockets.runtime, each, port, { driver: this.drivers[each], address })
   }

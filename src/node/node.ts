@@ -183,7 +183,7 @@ export class Node {
     if (servesOthers(config)) this.loop.hold()
     if (Object.values(config.services).some(options => kernelAddressOf(options) !== null)) {
       const { KernelServices } = await import('./kernel-services.ts')
-      this.kernel = new KernelServices(runtime, this.machine, config.services)
+      this.kernel = new KernelServices(runtime, this.machine, config)
     }
     if (config.trust !== undefined) {
       await this.machine.atRest?.()

@@ -7,6 +7,9 @@ import type { Machine } from '../machine/machine.ts'
 import { NO_CLUSTER } from '../service/cluster-options.ts'
 import type { RunningService, ServiceContext, ServiceInfo } from '../service/declaration.ts'
 import type { SocketHost } from '../socket/host.ts'
+import type { ListenOptions } from '../socket/stream-listener.ts'
+import { trustOf } from '../transport/trust.ts'
+import type { NodeGate } from '../trust/gate/node-gate.ts'
 import type { NodeConfig } from './config.ts'
 import { configured, type ServicesConfig } from './config-services.ts'
 import { currentAddresses, ownAddress } from './live-addresses.ts'
@@ -32,6 +35,7 @@ export class RunningServices {
   private readonly node: ServicesHost
   private readonly machine: Partial<Machine>
   private readonly started = new Map<object, Started & { readonly part: string }>()
+  private gate: NodeGate | null = null
   /** The clients of stores, by their addresses and port. */
   private readonly stores = new Map<string, SharedStore>()
 
@@ -45,22 +49,34 @@ export class RunningServices {
    * @throws StackError; {@link close} and {@link release} then stop the services already started
    */
   async start(services: ServicesConfig, directory: string, signal?: AbortSignal): Promise<void> {
-    const { network } = this.node
-    const context = { ...this.contextIn(directory), startSignal: signal }
+    const { config, network, runtime } = this.node
+    const trust = trustOf(runtime)
+    if (trust !== null) {
+      await this.machine.atRest?.()
+      this.gate = (await import('./service-gate.ts')).startGate(
+        runtime,
+        trust,
+        services,
+        config.trust?.plain ?? [],
+      )
+    }
     await network.startServices?.(services, directory)
     for (const { name, info, options } of configured(services)) {
       if (network.startServices !== undefined && info.belongsToNetwork === true) continue
       await this.machine.atRest?.()
       const part = info.belongsToNetwork === true ? 'services' : name
+      const context = this.contextOf(name, directory, signal)
       this.started.set(info, { name, part, options, running: await info.start(options, context) })
     }
   }
 
-  private contextIn(directory: string): ServiceContext {
+  private contextOf(service: string, directory: string, startSignal?: AbortSignal): ServiceContext {
     const { node } = this
-    const { name, disk, network } = node
+    const { name, disk } = node
     return {
-      ...{ host: node, name, disk, network, find: this.find, store: this.store },
+      ...(this.gate === null ? { host: node, network: node.network } : socketsOf(node, service)),
+      ...{ name, disk, startSignal, find: this.find, store: this.store },
+      forService: hosted => this.contextOf(hosted, directory, startSignal),
       warn: (event, text) => node.runtime.event('warn', event, text),
       path: relative => resolve(directory, relative),
       address: () => ownAddress(node),
@@ -91,7 +107,7 @@ export class RunningServices {
       running: { counters },
     } of this.started.values())
       if (counters !== undefined) parts[part] = { ...parts[part], ...counters }
-    return parts
+    return this.gate === null ? parts : { ...parts, gate: { ...this.gate.counters } }
   }
 
   /** Closes all services, even if one fails to close, as a store on a broken disk does. */
@@ -123,6 +139,22 @@ export class RunningServices {
   private lastFirst(): Started[] {
     return [...this.started.values()].reverse()
   }
+}
+
+/** Views of a node whose sockets follow the rule of one service. */
+function socketsOf(node: ServicesHost, service: string): Pick<ServiceContext, 'host' | 'network'> {
+  const listenStreams = (options: ListenOptions) => node.network.listenStreams({ service, ...options })
+  return { host: viewOf(node, { service }), network: viewOf(node.network, { listenStreams }) }
+}
+
+/** Returns an object that has the properties of `own`, and passes all else on to `target`. */
+function viewOf<T extends object>(target: T, own: object): T {
+  return new Proxy(target, {
+    get(_, key) {
+      const value: unknown = Reflect.get(Object.hasOwn(own, key) ? own : target, key)
+      return typeof value === 'function' ? value.bind(target) : value
+    },
+  })
 }
 
 async function programEnvironment(node: ServicesHost): Promise<Record<string, string>> {

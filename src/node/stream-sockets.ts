@@ -74,12 +74,15 @@ function refused(cause: Error, port: number, address: string | undefined): Stack
 /** @throws StackError see `Network.listenStreams` */
 export function listenForStreams(
   runtime: Runtime,
-  { port, address }: ListenOptions,
+  { port, address, service }: ListenOptions,
   onClosed: () => void,
 ): Promise<StreamListener> {
   checkAddress(address)
   return new Promise((resolve, reject) => {
-    const server = createServer({ runtime }, { allowHalfOpen: true, highWaterMark: HIGH_WATER_BYTES })
+    const server = createServer(
+      { runtime, service: service ?? null },
+      { allowHalfOpen: true, highWaterMark: HIGH_WATER_BYTES },
+    )
     const failed = (error: Error): void => reject(refused(error, port, address))
     server.once('error', failed)
     server.listen({ port, ...(address === undefined ? {} : { host: address }) }, () => {

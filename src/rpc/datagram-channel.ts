@@ -39,7 +39,7 @@ export class DatagramChannel implements RpcChannel {
   /** @throws StackError as `UdpEndpoint.open` */
   constructor(host: SocketHost, options: DatagramOptions) {
     this.runtime = host.runtime
-    this.endpoint = UdpEndpoint.open(host.runtime, { receiveBytes: RECEIVE_BYTES, ...options })
+    this.endpoint = UdpEndpoint.open(host.runtime, { receiveBytes: RECEIVE_BYTES, ...options, service: null })
     this.endpoint.stream.release()
     this.endpoint.stream.onDown = () => this.goesDown()
   }

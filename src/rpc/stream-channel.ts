@@ -112,7 +112,7 @@ export class ChannelListener {
   /** @throws StackError as `TcpListener.open` */
   constructor(host: SocketHost, options: TcpListenOptions, limits: RpcmodOptions = {}) {
     this.limits = limits
-    this.listener = TcpListener.open(host.runtime, atOnce(options))
+    this.listener = TcpListener.open(host.runtime, { ...atOnce(options), service: null })
     this.listener.stream.release()
     this.listener.onConnection = () => this.acceptAll()
     this.listener.onDown = error => this.onDown?.(error)

@@ -14,6 +14,8 @@ import type { LimitReporter } from './service-limit.ts'
 export interface ServicePort {
   readonly protocol: 'udp' | 'tcp'
   readonly port: number
+  /** Under `trust`: this TCP port has no TLS, so the service opens it only if its rule says `anyone`. */
+  readonly plain?: boolean
 }
 
 export const onTcp = ({ port }: { readonly port: number }): ServicePort[] => [{ protocol: 'tcp', port }]
@@ -63,7 +65,10 @@ export interface ClusterConfig extends StoreLocation {
 
 /** The context that a node passes to a service at its start. */
 export interface ServiceContext {
-  /** Opens sockets: `createServer(host)` of `putnext/net`, `new RpcServer(host)`. */
+  /**
+   * Opens sockets: `createServer(host)` of `putnext/net`, `new RpcServer(host)`. On a node with `trust` they use TLS,
+   * and admit callers by the service's rule.
+   */
   readonly host: SocketHost
   /** Name of the node. */
   readonly name: string
@@ -73,6 +78,8 @@ export interface ServiceContext {
   readonly warn: LimitReporter
   /** Aborts when the node's start is given up, as by Ctrl-C. */
   readonly startSignal?: AbortSignal | undefined
+  /** Returns the context for a hosted service, whose sockets follow the rule of that name. */
+  forService(name: string): ServiceContext
   /** Resolves a path of the node file. */
   path(relative: string): string
   /** The first address at which others reach the node, or null. */
@@ -118,6 +125,27 @@ export interface NodeOutline {
  */
 export type LabMeaning = 'node' | 'path' | 'own-folder' | 'module'
 
+/**
+ * A service's differences from the default under `trust`. By default its TCP ports speak TLS and admit callers by the
+ * rule of its name, and its UDP ports are closed unless that rule says `anyone`.
+ */
+export interface ServiceTrust<Options> {
+  /** Application protocols (ALPN), the preferred one first. */
+  readonly protocols?: readonly string[]
+  /** Whether the service checks `admission.refusal()` for each call, and so can send refused callers the reason. */
+  readonly checksCalls?: boolean
+  /** Whether the service seals its connections and admits callers itself. */
+  readonly hasOwnTls?: boolean
+  /** The ports under `trust`, if they differ. */
+  ports?(options: Options): readonly ServicePort[]
+  /** Rules that apply unless the node file has one of the same name. */
+  readonly rules?: Readonly<Record<string, readonly string[]>>
+  /** Names of the user's services that this one runs. Each has its own rule. */
+  hosted?(options: Options): readonly string[]
+  /** Virtual addresses at which the service answers. The node's certificate must contain them. */
+  addresses?(options: Options): readonly string[]
+}
+
 export interface ServiceInfo<
   Options = unknown,
   Running extends RunningService = RunningService,
@@ -150,6 +178,7 @@ export interface ServiceInfo<
   readonly usesUdpToo?: boolean
   /** Whether the service needs the host's files or streams. Labs in virtual time then leave it out. */
   readonly needsRealTime?: boolean
+  readonly underTrust?: ServiceTrust<NoInfer<Options>>
   ports?(options: NoInfer<Options>): readonly ServicePort[]
   /** Details that `putnext node status` shows in addition to its ports. */
   describe?(options: NoInfer<Options>): readonly string[]

@@ -7,6 +7,7 @@ import { type BlockList, isIP } from 'node:net'
 import { StackError } from '../base/errors.ts'
 import { Stream } from '../streams/stream.ts'
 import type { EndpointNames } from '../transport/datagram-end.ts'
+import { checkDatagramPort } from '../transport/gate.ts'
 import { RECEIVE_BYTES_MAX, RECEIVE_BYTES_MIN } from '../transport/udp-options.ts'
 import { checkGroupInterface, groupRequest } from './dgram-groups.ts'
 import { type DatagramReceiver, DgramReceiver } from './dgram-receiver.ts'
@@ -60,6 +61,7 @@ class Suspension {
 export class UdpHandle extends ClosedHandle {
   readonly stream: Stream
   private readonly family: 4 | 6
+  private readonly service: SocketHost['service']
   private readonly owner: UdpHandleOwner
   private readonly find: Lookup
   private readonly keepalive: Keepalive | null
@@ -80,6 +82,7 @@ export class UdpHandle extends ClosedHandle {
   constructor(host: SocketHost, options: SocketOptions, owner: UdpHandleOwner) {
     super()
     this.family = options.type === 'udp4' ? 4 : 6
+    this.service = host.service
     this.owner = owner
     this.find = options.lookup ?? finderOf(host)
     this.keepalive = keepaliveOf(host)
@@ -154,6 +157,7 @@ export class UdpHandle extends ClosedHandle {
     let names: unknown
     try {
       this.checkFamily(address)
+      if (call === 'bind') checkDatagramPort(stream.runtime, this.service, port)
       stream.hold()
       names = stream.ioctlNow(`udp.${call}`, { address, port }, late => {
         if ('value' in late) this.named(late.value)
@@ -172,6 +176,7 @@ export class UdpHandle extends ClosedHandle {
     if (call === 'connect' && isListed(this.sendBlockList, address)) throw blockedError(address)
     try {
       this.checkFamily(address)
+      if (call === 'bind') checkDatagramPort(this.stream.runtime, this.service, port)
       this.named(this.stream.ioctlNow(`udp.${call}`, { address, port }))
     } catch (error) {
       const late = error instanceof StackError && error.code === 'ERR_WOULD_BLOCK'

@@ -11,6 +11,7 @@ import { canputnext, qenable } from '../streams/queue.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
 import { type DatagramEnd, type EndpointNames, isDatagramEnd } from '../transport/datagram-end.ts'
+import { checkDatagramPort, type GateOptions } from '../transport/gate.ts'
 import { errorMeaning } from '../transport/path-errors.ts'
 import type { EndpointOptions, EndpointSettings } from '../transport/udp-options.ts'
 import {
@@ -125,7 +126,9 @@ export class UdpEndpoint {
    * (`putnext/ipc`), they are asynchronous: a refusal is reported by `stream.onDown`, and thrown by each later call.
    * @throws StackError the error from binding or connecting; nothing stays open then
    */
-  static open(runtime: Runtime, options: EndpointOptions = {}, name = 'udp'): UdpEndpoint {
+  static open(runtime: Runtime, given: EndpointOptions & GateOptions = {}, name = 'udp'): UdpEndpoint {
+    const { service, ...options } = given
+    checkDatagramPort(runtime, service, options.bind?.port)
     const other = listenDriver(runtime, 'udp', options.bind)
     const there = other && {
       family: other.address.includes(':') ? 6 : 4,

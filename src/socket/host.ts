@@ -10,6 +10,11 @@ export type Hosts = Readonly<Record<string, readonly string[]>>
 /** The stack that sockets are opened on. */
 export interface SocketHost {
   readonly runtime: Runtime
+  /**
+   * On a node with `trust`: the service that these sockets belong to. Its servers admit callers by the rule of this
+   * name, and its connections use TLS. Null exempts them.
+   */
+  readonly service?: string | null
   /** Counts the sockets that keep the process alive. Default: the runtime's counter. */
   readonly keepalive?: Keepalive
   /** Host names that all sockets of this host can resolve. */

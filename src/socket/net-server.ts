@@ -204,7 +204,7 @@ export class Server extends NodeServer {
   }
 
   [OPEN_LISTENER](options: TcpListenOptions): TcpListener {
-    return TcpListener.open(this.#host.runtime, options)
+    return TcpListener.open(this.#host.runtime, { ...options, service: this.#host.service })
   }
 
   /** The listener did not open, or has broken. */

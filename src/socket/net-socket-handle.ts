@@ -15,6 +15,7 @@ import { type HandleOwner, LATER, TcpHandle } from './net-handle.ts'
 import { extendJsStream, JsStream } from './net-stream-base.ts'
 import { infoOf, nextBuffer, type OnRead } from './net-types.ts'
 import { TcpConnection } from './tcp-endpoint.ts'
+import { connectTrusted } from './trusted.ts'
 
 /** Target chunk size for a flowing stream, in bytes. Other streams get `PIECE_BYTES`, no more than from node:net. */
 const FLOWING_BYTES = 256 * 1024
@@ -145,7 +146,8 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     const bound = this.#bound
     const local = bound && { localAddress: bound.address, ...(bound.port ? { localPort: bound.port } : {}) }
     try {
-      this.#use(TcpConnection.connect(this.#host.runtime, { address, port, ...local }), true)
+      const open = typeof this.#host.service === 'string' ? connectTrusted : TcpConnection.connect
+      this.#use(open(this.#host.runtime, { address, port, ...local }), true)
       return 0
     } catch (error) {
       const code = errnoNameOf(error)

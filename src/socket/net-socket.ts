@@ -6,6 +6,8 @@
  */
 import net from 'node:net'
 import type { Mblk } from '../streams/mblk/mblk.ts'
+import type { Admission } from '../transport/gate.ts'
+import type { PeerIdentity } from '../transport/trust.ts'
 import { argumentTypeError, coded, systemError } from './errors.ts'
 import type { SocketHost } from './host.ts'
 import { readCall } from './net-arguments.ts'
@@ -290,6 +292,16 @@ interface KernelOptions {
 
 const bytesOf = ({ chunk, encoding }: WriteChunk): Uint8Array =>
   typeof chunk === 'string' ? Buffer.from(chunk, encoding) : chunk
+
+/** The admission of an open socket that a node with `trust` accepted; otherwise null. */
+export const admissionOf = (socket: object): Admission | null =>
+  socket instanceof Socket ? (socket._handle?.tcp?.connection.admission ?? null) : null
+
+/**
+ * The verified identity of a client, as in `peerOf(request.socket)`.
+ * @returns null without `trust`, for a client without a certificate, and after the socket was closed
+ */
+export const peerOf = (socket: object): PeerIdentity | null => admissionOf(socket)?.peer ?? null
 
 /** Makes the socket of a connection that a server accepted. */
 export function acceptSocket(host: SocketHost, connection: TcpConnection, options: AcceptOptions): Socket {

@@ -17,9 +17,10 @@ export type * from './host.ts'
 export * from './net-agent.ts'
 export * from './net-serve.ts'
 export { Server } from './net-server.ts'
-export { Socket } from './net-socket.ts'
+export { peerOf, Socket } from './net-socket.ts'
 export type { ServerOptions, SocketOptions } from './net-types.ts'
 export * from './tcp-endpoint.ts'
+export { connectTrusted } from './trusted.ts'
 
 /** Arguments of node:net's `connect`, with the options of {@link Socket}. */
 export type ConnectArguments =

@@ -16,6 +16,8 @@ export interface ListenOptions {
   readonly port: number
   /** Local address to listen on. Default: all of the node's addresses, in both families. */
   readonly address?: string
+  /** On a node with `trust`: the rule that admits callers. Without it, the listener has no TLS. */
+  readonly service?: string
 }
 
 /** A node's listener. Each connection is a `node:net`-style socket that stays half-open after the peer's FIN. */

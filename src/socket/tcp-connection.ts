@@ -12,14 +12,14 @@ import type { Holder, Mblk } from '../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../streams/mblk/message.ts'
 import { messageFrom, readMessage } from '../streams/mblk/pullup.ts'
 import { M_DATA } from '../streams/mblk/types.ts'
-import type { AnyDriver } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import { canputnext, getq, putbq, qenable } from '../streams/queue.ts'
 import type { Runtime } from '../streams/runtime.ts'
-import { type OpenOptions, Stream } from '../streams/stream.ts'
+import type { Stream } from '../streams/stream.ts'
 import type { Program } from '../streams/stream-head.ts'
 import { type CloseReason, closeError } from '../transport/close-reason.ts'
 import type { ConnectionEnd } from '../transport/ends.ts'
+import type { Admission } from '../transport/gate.ts'
 import type { SocketName } from '../transport/names.ts'
 import {
   CONN_CON,
@@ -49,6 +49,8 @@ const PROGRAM: Holder = { holderName: 'a program that took it with getmsg' }
 export class TcpConnection implements Program {
   /** The underlying stream. Modules may be pushed on it while it is open. */
   readonly stream: Stream
+  /** The client's identity and its right to call, if a node with `trust` accepted the connection; otherwise null. */
+  readonly admission: Admission | null
   /** Bytes read through {@link getmsg} and {@link fill}. */
   bytesRead = 0
   /** Bytes accepted by {@link putmsg}, {@link write} and {@link sendOwned}. */
@@ -80,7 +82,8 @@ export class TcpConnection implements Program {
   /** {@link shutdown} was called. */
   private shut = false
 
-  private constructor(stream: Stream) {
+  private constructor(stream: Stream, admission: Admission | null) {
+    this.admission = admission
     this.stream = stream
     this.connection = stream.bottom.state as ConnectionEnd
     stream.program = this
@@ -94,12 +97,12 @@ export class TcpConnection implements Program {
    * `ERR_NETWORK_DOWN` (the stack is closed)
    */
   static connect(runtime: Runtime, options: TcpConnectOptions): TcpConnection {
-    return new TcpConnection(openTcp(runtime, { options: { connect: options } }))
+    return new TcpConnection(openTcp(runtime, { options: { connect: options } }), null)
   }
 
-  /** For `TcpListener`. @param driver - the driver of the listener's stream, which has a pending connection */
-  static accepted(runtime: Runtime, driver: AnyDriver, options: OpenOptions): TcpConnection {
-    return new TcpConnection(Stream.open(runtime, driver, options))
+  /** For `TcpListener`. */
+  static accepted(stream: Stream, admission: Admission | null): TcpConnection {
+    return new TcpConnection(stream, admission)
   }
 
   /** `CLOSED` once it is over; see RFC 9293 §3.3.2. */

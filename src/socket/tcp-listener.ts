@@ -6,6 +6,7 @@ import { getq } from '../streams/queue.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { type OpenOptions, Stream } from '../streams/stream.ts'
 import type { ListeningEnd } from '../transport/ends.ts'
+import { type GateOptions, gateOf, type SealedBacklog } from '../transport/gate.ts'
 import type { SocketName } from '../transport/names.ts'
 import { CONN_CON, CONN_IND, DISCON_IND, primitiveOf } from '../transport/primitives.ts'
 import type { ConnectionSettings } from '../transport/settings.ts'
@@ -20,6 +21,8 @@ export class TcpListener {
   private readonly listening: ListeningEnd
   /** Options shared by all accepted connections, so that accepting allocates none. */
   private readonly acceptOptions: OpenOptions
+  /** On a node with `trust`: the connections between TCP's handshake and the end of TLS's. */
+  private sealed: SealedBacklog | null = null
   private waitingCallback: (() => void) | null = null
   /** Called once when an asynchronous listen completes (see {@link isOpen}), with `error` if it failed. */
   onOpen: ((error: StackError | null) => void) | null = null
@@ -37,10 +40,21 @@ export class TcpListener {
   }
 
   /**
-   * Listens from now on.
+   * Listens from now on. A service's listener on a node with `trust` yields only sealed and admitted connections.
    * @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_NETWORK_DOWN` (the stack is closed)
    */
-  static open(runtime: Runtime, options: TcpListenOptions): TcpListener {
+  static open(runtime: Runtime, { service, ...options }: TcpListenOptions & GateOptions): TcpListener {
+    const listener = TcpListener.openPort(runtime, options)
+    const gate = service === null ? null : gateOf(runtime)
+    listener.sealed =
+      gate?.backlogFor(service ?? undefined, options.port, {
+        accept: () => listener.acceptStream(),
+        onReady: () => listener.reportSealed(),
+      }) ?? null
+    return listener
+  }
+
+  private static openPort(runtime: Runtime, options: TcpListenOptions): TcpListener {
     const other = listenDriver(runtime, 'tcp', options)
     if (other === null) return new TcpListener(openTcp(runtime, { options: { listen: options } }))
     const listen = { ...options, address: other.address }
@@ -62,14 +76,25 @@ export class TcpListener {
   /** Called when connections become available (edge-triggered). Accept until null. */
   set onConnection(callback: (() => void) | null) {
     this.waitingCallback = callback
-    if (callback !== null) this.listening.notifyAgain()
+    if (callback === null) return
+    this.listening.notifyAgain()
+    this.sealed?.notifyAgain()
+  }
+
+  private reportSealed(): void {
+    try {
+      this.waitingCallback?.()
+    } catch (error) {
+      rethrow(error)
+    }
   }
 
   private reportPrimitives(): void {
     for (let mp = getq(this.stream.top); mp !== null; mp = getq(this.stream.top)) {
       const primitive = primitiveOf(mp)
       freemsg(mp)
-      if (primitive === CONN_IND) this.waitingCallback?.()
+      if (primitive === CONN_IND && this.sealed !== null) this.sealed.fill()
+      else if (primitive === CONN_IND) this.waitingCallback?.()
       else if (primitive === CONN_CON) this.onOpen?.(null)
       else if (primitive === DISCON_IND) this.reportEnd()
       if (this.stream.isClosed) return
@@ -95,9 +120,18 @@ export class TcpListener {
    * @throws StackError if an autopushed module refuses the connection, which is then closed
    */
   accept(): TcpConnection | null {
+    if (this.sealed === null) {
+      const stream = this.acceptStream()
+      return stream === null ? null : TcpConnection.accepted(stream, null)
+    }
+    const next = this.sealed.next()
+    return next === null ? null : TcpConnection.accepted(next.stream, next.admission)
+  }
+
+  private acceptStream(): Stream | null {
     if (this.stream.isClosed || !this.listening.hasNext) return null
     const { runtime, bottom } = this.stream
-    return TcpConnection.accepted(runtime, bottom.info as AnyDriver, this.acceptOptions)
+    return Stream.open(runtime, bottom.info as AnyDriver, this.acceptOptions)
   }
 
   /**
@@ -110,6 +144,7 @@ export class TcpListener {
 
   /** Stops listening; connections not yet accepted are reset, accepted ones continue. Calling it twice is harmless. */
   close(): void {
+    this.sealed?.close()
     this.stream.close()
   }
 

@@ -8,6 +8,7 @@ import { nullProcedure } from '../../rpc/client-call.ts'
 import type { RpcError } from '../../rpc/outcome.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { TcpConnection } from '../../socket/tcp-connection.ts'
+import { connectTrusted } from '../../socket/trusted.ts'
 
 export type Check =
   | { readonly kind: 'none' }
@@ -79,7 +80,8 @@ function answers(
   return new Promise(resolve => {
     let connection: TcpConnection
     try {
-      connection = TcpConnection.connect(runtime, place)
+      connection =
+        path === null ? TcpConnection.connect(runtime, place) : connectTrusted(runtime, place, ['http/1.1'])
     } catch {
       resolve('silent')
       return

@@ -62,6 +62,7 @@ export const election = declareService({
   required: ['members', 'members: {n1: ADDRESS, n2: ADDRESS}'],
   inLab: { directory: 'own-folder' },
   ports: onUdpAndTcp,
+  underTrust: { rules: { election: ['node:*'] } },
   check({ members, name }, node) {
     const self = name ?? node.name
     return Object.hasOwn(members, self) ? null : { key: 'members', message: `${self} is not among them` }

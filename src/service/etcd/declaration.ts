@@ -51,6 +51,7 @@ export const etcd = declareService({
   options,
   needs: { store: 'it is the interface of a store: add {store: {directory: PATH}}' },
   ports: onTcp,
+  underTrust: { protocols: ['h2', 'http/1.1'], checksCalls: true },
   check: (_, { services }) =>
     Object.hasOwn(services['store'] ?? {}, 'url')
       ? { message: 'the store is kept in etcd, which clients can ask themselves' }

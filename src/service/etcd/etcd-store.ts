@@ -1,6 +1,7 @@
 /** The operations that the etcd API needs from a store, whether single-node or replicated. */
 
 import type { Awaitable } from '../../rpc/stub-types.ts'
+import type { SocketHost } from '../../socket/host.ts'
 import { gathering } from '../../store/client/gathered.ts'
 import type { Txn, TxnDone } from '../../store/protocol/store-types.ts'
 import type { LeaseLogged, LeaseTimed } from '../../store/server/leases-by-id.ts'
@@ -8,6 +9,7 @@ import type { Store } from '../../store/server/store.ts'
 import type { Watch } from '../../store/server/watches.ts'
 import type { History } from '../../store/state/history.ts'
 import { doneIn, refusalReply, replyOf } from '../../store/state/replies.ts'
+import { trustOf } from '../../transport/trust.ts'
 
 export interface EtcdMember {
   readonly id: bigint
@@ -19,8 +21,8 @@ export interface EtcdMember {
   readonly isLearner: boolean
 }
 
-export const urlOf = (address: string, port: number): string =>
-  `http://${address.includes(':') ? `[${address}]` : address}:${port}`
+export const urlOf = (address: string, port: number, scheme = 'http'): string =>
+  `${scheme}://${address.includes(':') ? `[${address}]` : address}:${port}`
 
 /** Changes a store's members. Each method resolves when the change is done, and may throw `StoreRefusal`. */
 export interface EtcdMembership {
@@ -181,3 +183,6 @@ export class SingleStore implements EtcdStore {
 
   close(): void {}
 }
+
+/** The scheme of the URLs at which clients reach the members. */
+export const schemeOf = ({ runtime }: SocketHost): string => (trustOf(runtime) === null ? 'http' : 'https')

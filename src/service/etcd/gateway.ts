@@ -3,6 +3,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http'
 import { parseJson } from '../../base/json.ts'
 import type { Pacer, Steps } from '../../base/steps.ts'
+import { peerOf } from '../../socket/net-socket.ts'
+import type { PeerIdentity } from '../../transport/trust.ts'
+import { admitRequest } from '../admission.ts'
 import { AnswerQueue, type AnswerSink } from '../grpc/answer-queue.ts'
 import type { CallContext, Exchange, Served } from '../grpc/exchange.ts'
 import { asGrpcError } from '../grpc/server-call.ts'
@@ -51,7 +54,8 @@ export function createGateway(served: readonly Served[], options: GatewayOptions
     const target = request.url ?? ''
     const path = target.split('?', 1)[0]!
     const call = calls.get(path)
-    const refusal = options.refusal()
+    const denial = admitRequest(request, response)
+    const refusal = denial === null ? options.refusal() : new GrpcError('PERMISSION_DENIED', denial)
     if (refusal !== null) reply(response, errorPage(refusal))
     else if (call !== undefined && request.method === 'POST')
       void new JsonCall(call, request, response, options.pacer).run(options.maxBytes)
@@ -81,6 +85,7 @@ class JsonCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
   onGone: () => void = () => {}
   onDrain: () => void = () => {}
   requestBytes = 0
+  readonly peer: PeerIdentity | null
   private readonly served: Served
   private readonly request: IncomingMessage
   private readonly response: ServerResponse
@@ -89,6 +94,7 @@ class JsonCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
   private isEnded = false
 
   constructor(served: Served, request: IncomingMessage, response: ServerResponse, pacer: Pacer) {
+    this.peer = peerOf(request.socket)
     this.served = served
     this.request = request
     this.response = response

@@ -12,7 +12,7 @@ import type { Store } from '../../store/server/store.ts'
 import { isReadOnly } from '../../store/state/execute.ts'
 import { CatchingUp } from './catching-up.ts'
 import { etcdError } from './errors.ts'
-import { type EtcdMember, type EtcdMembership, SingleStore, urlOf } from './etcd-store.ts'
+import { type EtcdMember, type EtcdMembership, SingleStore, schemeOf, urlOf } from './etcd-store.ts'
 import { GroupMembership } from './group-membership.ts'
 import { LeaderWay } from './leader-way.ts'
 import { RemovalCheck } from './removal.ts'
@@ -80,12 +80,12 @@ export class GroupStore extends SingleStore {
   }
 
   override get members(): readonly EtcdMember[] {
-    const { clientUrls, port } = this.options
+    const { clientUrls, host, port } = this.options
     const { self, members } = this.memberState
     return members.map(({ id, name, address, port: peerPort, votes }) => ({
       ...{ id, name, isLearner: !votes },
       peerUrls: [urlOf(address, peerPort)],
-      clientUrls: id === self ? clientUrls : [urlOf(address, port)],
+      clientUrls: id === self ? clientUrls : [urlOf(address, port, schemeOf(host))],
     }))
   }
 

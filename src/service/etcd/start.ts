@@ -3,7 +3,7 @@
 import type { SocketHost } from '../../socket/host.ts'
 import type { StoreServer } from '../../store/server/server.ts'
 import { kernelAddressOf } from '../kernel-options.ts'
-import { SingleStore, urlOf } from './etcd-store.ts'
+import { SingleStore, schemeOf, urlOf } from './etcd-store.ts'
 import { GroupStore } from './group-store.ts'
 import { EtcdServer } from './server.ts'
 
@@ -35,7 +35,7 @@ export async function startEtcd(
 ): Promise<EtcdServer> {
   const place = kernelAddressOf(config) ?? config.address ?? address
   const { port } = config
-  const clientUrls = config.clientUrls ?? [urlOf(place, port)]
+  const clientUrls = config.clientUrls ?? [urlOf(place, port, schemeOf(host))]
   const reportLimit = (event: string, text: string): void => host.runtime.event('warn', event, text)
   if (!store.isReplicated) {
     const seen = new SingleStore(

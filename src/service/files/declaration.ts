@@ -52,6 +52,7 @@ export const files = declareService({
   inLab: { directory: 'path' },
   needsRealTime: true,
   ports: onTcp,
+  underTrust: { protocols: ['http/1.1'], checksCalls: true },
   async start(given, { network, path, warn }) {
     const { startFileService } = await import('./file-service.ts')
     const service = await startFileService(network, {

@@ -1,5 +1,6 @@
 /** A `node:http` server for the files of a directory. It can listen on any stack. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import { admitRequest } from '../admission.ts'
 import { FileHandler } from './file-handler.ts'
 import { takeTurns } from './request-turns.ts'
 import { ServedDirectory, type SymlinkPolicy } from './served-directory.ts'
@@ -62,7 +63,9 @@ export function createFileServer(options: FileServerOptions): Server {
     server,
     (request, response) => {
       if (onRequest !== undefined) logRequest(request, response, onRequest)
-      void handler.answer(request, response)
+      const denial = admitRequest(request, response)
+      if (denial === null) void handler.answer(request, response)
+      else response.writeHead(403, { 'content-type': 'text/plain; charset=utf-8' }).end(`${denial}\n`)
     },
     error => CLIENT_FAULTS[(error as NodeJS.ErrnoException).code ?? ''] ?? '400 Bad Request',
   )

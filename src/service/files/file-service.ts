@@ -39,7 +39,7 @@ export async function startFileService(
 ): Promise<FileService> {
   const { port, address, reportLimit, connectionsMax = CONNECTIONS_MAX, ...served } = options
   const server = createFileServer(served)
-  const place: ListenOptions = { port, ...(address === undefined ? {} : { address }) }
+  const place: ListenOptions = { port, service: 'files', ...(address === undefined ? {} : { address }) }
   const listener = await network.listenStreams(place)
   // Emit 'listening' as node:http itself would: this starts its checks for connections that send nothing.
   server.emit('listening')

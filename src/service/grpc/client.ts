@@ -1,7 +1,8 @@
 /** A gRPC client. Uses one connection, which it replaces before the stream IDs run out. */
 import { StackError } from '../../base/errors.ts'
 import type { SocketHost } from '../../socket/host.ts'
-import { TcpConnection } from '../../socket/tcp-endpoint.ts'
+import type { TcpConnection } from '../../socket/tcp-endpoint.ts'
+import { connectTrusted, trustFor } from '../../socket/trusted.ts'
 import { encodeHeaders } from '../http2/header-encoder.ts'
 import { Http2OverTcp } from '../http2/over-tcp.ts'
 import { type ClientProgram, GrpcClientCall } from './client-call.ts'
@@ -27,6 +28,7 @@ export class GrpcClient {
   private readonly draining = new Set<Http2OverTcp>()
   private readonly dial: () => TcpConnection
   private readonly authority: string
+  private readonly scheme: string
   private readonly maxBytes: number
   private readonly headers = new Map<string, Buffer>()
   /** Why the client has ended; null while it is usable. */
@@ -41,6 +43,7 @@ export class GrpcClient {
   ) {
     this.maxBytes = maxBytes
     this.authority = address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
+    this.scheme = trustFor(tcp.stream.runtime, address) === null ? 'http' : 'https'
     this.dial = dial
     this.connection = this.begin(tcp)
   }
@@ -75,7 +78,7 @@ export class GrpcClient {
   /** @throws StackError as `TcpConnection.connect`, or if the server is unreachable */
   static connect(host: SocketHost, options: GrpcClientOptions): Promise<GrpcClient> {
     const { address, port } = options
-    const dial = (): TcpConnection => TcpConnection.connect(host.runtime, { address, port })
+    const dial = (): TcpConnection => connectTrusted(host.runtime, { address, port }, ['h2'])
     const tcp = dial()
     return new Promise((resolve, reject) => {
       tcp.onConnect = () => resolve(new GrpcClient(tcp, dial, options))
@@ -117,7 +120,7 @@ export class GrpcClient {
     if (known !== undefined) return known
     const made = encodeHeaders([
       [':method', 'POST'],
-      [':scheme', 'http'],
+      [':scheme', this.scheme],
       [':path', path],
       [':authority', this.authority],
       ['content-type', 'application/grpc'],

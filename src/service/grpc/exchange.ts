@@ -1,9 +1,13 @@
 /** The server's view of a call, whether it arrived over gRPC or as JSON over HTTP/1.1. */
+
+import type { PeerIdentity } from '../../transport/trust.ts'
 import type { MessageType } from '../protobuf/fields.ts'
 import type { GrpcError } from './status.ts'
 
 /** The metadata that a client sends with a call. */
 export interface CallHeaders {
+  /** The caller's verified identity; null without `trust`, and for a caller without a certificate. */
+  readonly peer: PeerIdentity | null
   /** @param name - in lower case @returns the first header of that name; empty if there is none */
   header(name: string): string
 }

@@ -1,5 +1,6 @@
 /** Answers one call over a stream of HTTP/2. */
 import type { Pacer, Steps } from '../../base/steps.ts'
+import type { PeerIdentity } from '../../transport/trust.ts'
 import { encodeHeaders } from '../http2/header-encoder.ts'
 import type { HeaderField } from '../http2/header-table.ts'
 import { http2Field } from '../http2/malformed.ts'
@@ -26,6 +27,7 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
   onGone: () => void = () => {}
   onDrain: () => void = () => {}
   requestBytes = 0
+  readonly peer: PeerIdentity | null
   private readonly stream: Http2Stream
   private readonly served: Served
   private readonly reader: MessageReader
@@ -41,7 +43,9 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
     headers: readonly HeaderField[],
     maxBytes: number,
     pacer: Pacer,
+    peer: PeerIdentity | null = null,
   ) {
+    this.peer = peer
     this.answers = new AnswerQueue(served.method.response, this, pacer)
     this.stream = stream
     this.served = served

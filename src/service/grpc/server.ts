@@ -1,6 +1,10 @@
 /** A gRPC server over HTTP/2 connections. */
 import { Pacer } from '../../base/steps.ts'
+import { after, milliseconds } from '../../base/time.ts'
+import { Timer } from '../../base/timers.ts'
 import type { TcpConnection } from '../../socket/tcp-endpoint.ts'
+import type { Admission } from '../../transport/gate.ts'
+import { msUntilReconnect, refusalText } from '../admission.ts'
 import { encodeHeaders } from '../http2/header-encoder.ts'
 import type { HeaderField } from '../http2/header-table.ts'
 import { http2Field } from '../http2/malformed.ts'
@@ -37,19 +41,35 @@ export class GrpcServer {
 
   /** Serves an HTTP/2 connection. @param tcp - owned by the server from now on */
   serve(tcp: TcpConnection): void {
-    const pacer = Pacer.of(tcp.stream.runtime)
+    const { admission } = tcp
+    const { runtime } = tcp.stream
+    const caller = { admission, pacer: Pacer.of(runtime) }
+    const renewal = new Timer(() => connection.http2.askToReconnect('the certificate ends soon'))
     const connection = new Http2OverTcp(tcp, 'server', {
-      onStream: (stream, fields, isEnd) => this.begin(stream, fields, isEnd, pacer),
-      onEnd: () => this.connections.delete(connection),
+      onStream: (stream, fields, isEnd) => this.begin(stream, fields, isEnd, caller),
+      onEnd: () => {
+        runtime.timers.cancel(renewal)
+        this.connections.delete(connection)
+      },
     })
     this.connections.add(connection)
+    const leftMs = msUntilReconnect(admission)
+    if (leftMs > 0 && Number.isFinite(leftMs))
+      runtime.timers.arm(renewal, after(runtime.clock.now(), milliseconds(leftMs)))
   }
 
   get connectionCount(): number {
     return this.connections.size
   }
 
-  private begin(stream: Http2Stream, fields: readonly HeaderField[], isEnd: boolean, pacer: Pacer): void {
+  private begin(
+    stream: Http2Stream,
+    fields: readonly HeaderField[],
+    isEnd: boolean,
+    { admission, pacer }: { readonly admission: Admission | null; readonly pacer: Pacer },
+  ): void {
+    const refusal = admission?.refusal() ?? null
+    if (refusal !== null) return endCall(stream, new GrpcError('PERMISSION_DENIED', refusalText(refusal)))
     const path = http2Field(fields, ':path')
     const isGrpc = /^application\/grpc($|[+;])/.test(http2Field(fields, 'content-type'))
     if (!isGrpc || http2Field(fields, ':method') !== 'POST') {
@@ -64,7 +84,14 @@ export class GrpcServer {
         stream,
         new GrpcError('UNIMPLEMENTED', `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`),
       )
-    const call = new GrpcServerCall(stream, served, fields, this.options.maxBytes, pacer)
+    const call = new GrpcServerCall(
+      stream,
+      served,
+      fields,
+      this.options.maxBytes,
+      pacer,
+      admission?.peer ?? null,
+    )
     if (isEnd) call.requestsEnd()
   }
 

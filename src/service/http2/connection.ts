@@ -148,6 +148,13 @@ export class Http2Connection implements StreamCarrier {
     this.closed(text)
   }
 
+  /** Sends a GOAWAY with the highest ID, which lets requests in flight still be served (§6.8). */
+  askToReconnect(reason: string): void {
+    if (this.isOver) return
+    this.putGoAway(h2.STREAM_ID_MAX, 'NO_ERROR', reason)
+    this.program.onOutput()
+  }
+
   /** Stops opening streams, and closes the connection when the last stream ends. */
   drain(reason: string): void {
     this.draining = reason
@@ -299,9 +306,8 @@ export class Http2Connection implements StreamCarrier {
 
   private accept(id: number): Http2Stream {
     if (id > this.lastPeerId + 2) this.closedStreams.addGap(this.lastPeerId, id)
-    // §6.8: a GOAWAY with the highest ID lets requests in flight still be served.
     if (id > SERVER_RENEWAL_ID && this.lastPeerId <= SERVER_RENEWAL_ID)
-      this.putGoAway(h2.STREAM_ID_MAX, 'NO_ERROR', 'stream ids run out')
+      this.askToReconnect('stream ids run out')
     this.lastPeerId = id
     return this.addStream(id)
   }

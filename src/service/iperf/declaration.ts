@@ -1,7 +1,8 @@
 /** Declares the service `iperf`: a server that iperf3 measures against. */
 
 import * as v from 'valibot'
-import { declareService, onTcp } from '../declaration.ts'
+import { admitsPlainText } from '../../socket/trusted.ts'
+import { declareService, onTcp, type RunningService } from '../declaration.ts'
 import { addressNeedsKernel, type KernelPlace, kernelKeys, kernelPlaceOf } from '../kernel-options.ts'
 import { portOption } from '../options.ts'
 
@@ -32,8 +33,17 @@ export const iperf = declareService({
   belongsToNetwork: true,
   ports: given => onTcp({ port: iperfPort(given) }),
   usesUdpToo: true,
+  // iperf3 has no TLS.
+  underTrust: { ports: given => [{ protocol: 'tcp', port: iperfPort(given), plain: true }] },
   check: addressNeedsKernel,
-  async start(given, { host, warn }) {
+  async start(given, { host, warn }): Promise<RunningService> {
+    if (!admitsPlainText(host.runtime, 'iperf')) {
+      warn(
+        'iperf.closed',
+        'iperf3 has no TLS, so its port stays closed; to open it: trust: {allow: {iperf: [anyone]}}',
+      )
+      return {}
+    }
     const { IperfServer } = await import('./server.ts')
     const { TcpNetwork } = await import('./tcp-network.ts')
     const network = new TcpNetwork(host.runtime)

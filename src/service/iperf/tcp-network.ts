@@ -141,7 +141,11 @@ export class TcpNetwork implements BulkNetwork {
   }
 
   async listen(port: number, address?: string): Promise<BulkListener> {
-    const opened = TcpListener.open(this.runtime, { port, ...(address === undefined ? {} : { address }) })
+    const opened = TcpListener.open(this.runtime, {
+      port,
+      service: null,
+      ...(address === undefined ? {} : { address }),
+    })
     const listener: BulkListener = {
       ...opened.local,
       onConnection: null,

@@ -125,7 +125,7 @@ export function listenForUdpFlows(
   address: string | undefined,
 ): DatagramListener {
   const bind = address === undefined || address === '::' ? { port } : { port, address }
-  const endpoint = UdpEndpoint.open(runtime, { bind, superDatagrams: true }, 'iperf')
+  const endpoint = UdpEndpoint.open(runtime, { bind, superDatagrams: true, service: null }, 'iperf')
   const flows = new Map<string, UdpFlow>()
   const listener: DatagramListener = { onFlow: null, close: () => endpoint.close() }
   const head = new Uint8Array(DATAGRAM_HEADER_BYTES)

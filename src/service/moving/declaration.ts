@@ -61,6 +61,7 @@ export const programs = declareService({
   options,
   required: ['a module', 'NAME: MODULE'],
   inLab: { '*': 'module', '*.module': 'module' },
+  underTrust: { hosted: Object.keys },
   needs: { names: 'clients find them by name: add {names: true}' },
   start: async (given, context) => (await import('./start.ts')).startPrograms(given, context),
 })

@@ -15,11 +15,10 @@ export type ProgramsConfig = Readonly<Record<string, ProgramConfig>>
 /** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
 export async function startPrograms(
   programs: ProgramsConfig,
-  { host, find, importFile }: ServiceContext,
+  { host, find, importFile, forService }: ServiceContext,
 ): Promise<RunningService> {
   const { options, running } = find(naming)!
   const place = {
-    host,
     store: running.store,
     names: running.names,
     node: running.label,
@@ -32,6 +31,7 @@ export async function startPrograms(
     ([name, port, file]) =>
       new HostedService({
         ...{ ...place, name, port, module: file.module, latest: () => file.latest() },
+        host: forService(name).host,
         onEvent: (...event) => host.runtime.event(...event),
       }),
   )

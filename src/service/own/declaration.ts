@@ -57,5 +57,6 @@ export const own = declareService({
   inLab: { '*': 'module', '*.module': 'module' },
   usesClusterStore: true,
   describe: Object.keys,
+  underTrust: { hosted: Object.keys },
   start: async (given, context) => (await import('./start.ts')).startOwn(given, context),
 })

@@ -79,7 +79,7 @@ export async function startOwn(all: OwnServices, context: ServiceContext): Promi
   }
   try {
     for (const [name, given] of Object.entries(all))
-      running.set(name, await waitFor(() => startOne(name, given, context), context))
+      running.set(name, await waitFor(() => startOne(name, given, context.forService(name)), context))
   } catch (error) {
     await end('close')()
     await end('release')()

@@ -41,9 +41,9 @@ export const rpcbind = declareService({
   options,
   belongsToNetwork: true,
   ports: onUdpAndTcp,
-  async start(given, { host: { runtime } }) {
+  async start(given, { host }) {
     const { RpcbindServer } = await import('../../rpc/rpcbind/server.ts')
-    const server = await RpcbindServer.start({ runtime }, given)
+    const server = await RpcbindServer.start(host, given)
     return {
       server,
       get counters() {

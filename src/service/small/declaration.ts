@@ -1,6 +1,7 @@
 /** Declares the services `echo`, `discard` and `chargen`. */
 
 import * as v from 'valibot'
+import { admitsPlainText } from '../../socket/trusted.ts'
 import { declareService } from '../declaration.ts'
 import { addressNeedsKernel, type KernelPlace, kernelKeys, kernelPlaceOf } from '../kernel-options.ts'
 import { portNumber, portOption } from '../options.ts'
@@ -65,10 +66,12 @@ export const chargen = declareService({
   options: smallService(19),
   ...common,
   start(given, { host, find }) {
+    const portOf = (name: string, ports: ServicePorts, protocol: 'udp' | 'tcp'): number | null =>
+      protocol === 'tcp' || admitsPlainText(host.runtime, name) ? ports[protocol] : null
     const on = (protocol: 'udp' | 'tcp') => ({
-      echo: find(echo)!.options[protocol],
-      discard: find(discard)!.options[protocol],
-      chargen: given[protocol],
+      echo: portOf('echo', find(echo)!.options, protocol),
+      discard: portOf('discard', find(discard)!.options, protocol),
+      chargen: portOf('chargen', given, protocol),
     })
     const datagrams = new SmallServices(host.runtime, on('udp'))
     try {

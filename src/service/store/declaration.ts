@@ -129,6 +129,7 @@ export const store = declareService({
   required: ['a directory', 'directory: PATH'],
   inLab: { directory: 'own-folder' },
   ports: onTcp,
+  underTrust: { rules: { raft: ['node:*'] } },
   usesUdpToo: true,
   check: addressNeedsKernel,
   async start(given, context) {

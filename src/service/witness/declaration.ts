@@ -40,6 +40,7 @@ export const witness = declareService({
   required: ['a directory', 'directory: PATH'],
   inLab: { directory: 'own-folder' },
   ports: onTcp,
+  underTrust: { rules: { witness: ['node:*'] } },
   usesUdpToo: true,
   check: addressNeedsKernel,
   async start(given, { host, disk, path }) {

@@ -5,6 +5,7 @@ import { after, milliseconds } from '../../../base/time.ts'
 import { Timer } from '../../../base/timers.ts'
 import type { SocketHost } from '../../../socket/host.ts'
 import { type TcpConnection, TcpListener } from '../../../socket/tcp-endpoint.ts'
+import type { GateOptions } from '../../../transport/gate.ts'
 import { ServiceLimit } from '../../service-limit.ts'
 import type { BackendTargets } from './places.ts'
 
@@ -19,7 +20,7 @@ export interface FrontSession {
   close(): void
 }
 
-export interface FrontOptions {
+export interface FrontOptions extends GateOptions {
   readonly address: string
   readonly ports: readonly number[]
 }
@@ -60,10 +61,11 @@ export class Front<S extends FrontSession> {
 
   /** Starts listening on the virtual address. @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE` */
   listen(): void {
-    const { address, ports } = this.options
+    const { address, ports, service = this.host.service } = this.options
     const listeners: TcpListener[] = []
     try {
-      for (const port of ports) listeners.push(TcpListener.open(this.host.runtime, { address, port }))
+      for (const port of ports)
+        listeners.push(TcpListener.open(this.host.runtime, { address, port, service }))
     } catch (error) {
       for (const listener of listeners) listener.close()
       throw error

@@ -1,7 +1,8 @@
 /** Pooled connections to backends, reused for successive requests from any client. */
 import { after, milliseconds } from '../../../base/time.ts'
 import { Timer } from '../../../base/timers.ts'
-import { TcpConnection } from '../../../socket/tcp-endpoint.ts'
+import type { TcpConnection } from '../../../socket/tcp-endpoint.ts'
+import { connectTrusted } from '../../../socket/trusted.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
 import { Inlet } from './inlet.ts'
@@ -43,10 +44,11 @@ export class Upstream {
   constructor(runtime: Runtime, place: BackendTarget, port: number, onUnused: (upstream: Upstream) => void) {
     this.place = place
     this.port = port
-    this.tcp = TcpConnection.connect(runtime, {
-      ...{ address: place.address, port: backendPort(place, port) },
-      settings: { noDelay: true },
-    })
+    this.tcp = connectTrusted(
+      runtime,
+      { address: place.address, port: backendPort(place, port), settings: { noDelay: true } },
+      ['http/1.1'],
+    )
     this.inlet = new Inlet(this.tcp)
     this.outlet = new Outlet(this.tcp)
     const move = (): void => (this.user === null ? onUnused(this) : this.user.move())

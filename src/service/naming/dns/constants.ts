@@ -1,5 +1,8 @@
 /** DNS constants: RFC 1035, 3596 (AAAA), 2782 (SRV), 6891 (EDNS). */
 export const DNS_PORT = 53
+/** DNS over TLS: RFC 7858. */
+export const DNS_TLS_PORT = 853
+export const DNS_TLS_PROTOCOLS = ['dot']
 export const HEADER_BYTES = 12
 /** Longest name in bytes, including the lengths of its labels. */
 export const NAME_BYTES_MAX = 255

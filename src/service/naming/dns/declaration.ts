@@ -3,8 +3,8 @@
 import * as v from 'valibot'
 import { declareService, onUdpAndTcp } from '../../declaration.ts'
 import { addressNeedsKernel, kernelKeys } from '../../kernel-options.ts'
-import { ipAddress, portOption, wholeNumber } from '../../options.ts'
-import { DNS_PORT } from './constants.ts'
+import { ipAddress, portNumber, portOption, wholeNumber } from '../../options.ts'
+import { DNS_PORT, DNS_TLS_PORT, DNS_TLS_PROTOCOLS } from './constants.ts'
 import { isDnsName } from './names-text.ts'
 import type { DnsConfig } from './start.ts'
 
@@ -33,6 +33,10 @@ const options = v.pipe(
             v.description(`Under which services are found: SERVICE.DOMAIN (${DOMAIN})`),
           ),
           port: portOption(DNS_PORT, `Port on UDP and TCP (${DNS_PORT})`),
+          tlsPort: v.pipe(
+            v.optional(portNumber),
+            v.description(`With trust: TCP port of DNS over TLS (${DNS_TLS_PORT})`),
+          ),
           ttl: v.pipe(
             v.optional(wholeNumber(0, TTL_SECONDS_MAX, TTL), TTL_SECONDS),
             v.description(`Seconds for which others may keep an answer (${TTL_SECONDS})`),
@@ -65,6 +69,14 @@ const options = v.pipe(
 export const dns = declareService({
   options,
   ports: onUdpAndTcp,
+  underTrust: {
+    protocols: DNS_TLS_PROTOCOLS,
+    ports: ({ port, tlsPort = DNS_TLS_PORT }) => [
+      { protocol: 'tcp', port: tlsPort },
+      { protocol: 'udp', port },
+      { protocol: 'tcp', port, plain: true },
+    ],
+  },
   check: addressNeedsKernel,
   start: async (given, context) => (await import('./start.ts')).startDns(given, context),
 })

@@ -1,15 +1,20 @@
-/** Asks DNS servers one question: over UDP, and over TCP if the answer is too long for that. */
+/**
+ * Asks DNS servers one question: over UDP, and over TCP if the answer is too long for that. With `trust`, only over TLS
+ * (RFC 7858, in the strict profile of RFC 8310).
+ */
 
 import { putU16, u16 } from '../../../base/bytes.ts'
 import { after, milliseconds } from '../../../base/time.ts'
 import { Timer } from '../../../base/timers.ts'
 import { destination, UdpEndpoint } from '../../../socket/endpoint.ts'
 import type { SocketHost } from '../../../socket/host.ts'
-import { TcpConnection } from '../../../socket/tcp-endpoint.ts'
+import type { TcpConnection } from '../../../socket/tcp-endpoint.ts'
+import { connectTrusted, trustFor } from '../../../socket/trusted.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import { messageBytes } from '../../../streams/mblk/message.ts'
 import { readMessage } from '../../../streams/mblk/pullup.ts'
-import { FLAG, HEADER_BYTES, RCODE } from './constants.ts'
+import type { Runtime } from '../../../streams/runtime.ts'
+import { DNS_TLS_PORT, DNS_TLS_PROTOCOLS, FLAG, HEADER_BYTES, RCODE } from './constants.ts'
 import { withOpt, withoutOpt } from './edns.ts'
 import { LOWER, skipName } from './question.ts'
 
@@ -76,6 +81,8 @@ async function exchange(
   const asked = query.slice()
   const id = host.runtime.random.below(65_536)
   putU16(asked, 0, id)
+  if (trustFor(host.runtime, server.address) !== null)
+    return overTcp(host, { address: server.address, port: DNS_TLS_PORT }, asked, timeoutMs)
   const answer = await overUdp(host, server, asked, timeoutMs)
   const isCut = answer !== null && (u16(answer, 2) & FLAG.TC) !== 0
   return isCut ? overTcp(host, server, asked, timeoutMs) : answer
@@ -157,11 +164,14 @@ function overTcp(
     const timer = new Timer(() => done(null))
     runtime.timers.arm(timer, after(runtime.clock.now(), milliseconds(timeoutMs)))
     try {
-      const made = TcpConnection.connect(runtime, { address, port })
+      const made = connectTrusted(runtime, { address, port }, DNS_TLS_PROTOCOLS)
       conn = made
       let bytes = new Uint8Array(2)
       let length = 0
-      made.onClosed = () => done(null)
+      made.onClosed = (_, error) => {
+        if (error !== null && port === DNS_TLS_PORT) warnOfTls(runtime, address, error)
+        done(null)
+      }
       made.onEnd = () => done(null)
       made.onReadable = () => {
         for (;;) {
@@ -186,4 +196,21 @@ function overTcp(
       done(null)
     }
   })
+}
+
+/** Time of each stack's last warning, in µs. */
+const warnedAt = new WeakMap<Runtime, number>()
+const WARN_US = 60_000_000
+
+/** Logs why a name server cannot be used, since a lookup itself reports only that there is no answer. */
+function warnOfTls(runtime: Runtime, address: string, { message }: Error): void {
+  const now = runtime.clock.now()
+  if (now < (warnedAt.get(runtime) ?? Number.NEGATIVE_INFINITY) + WARN_US) return
+  warnedAt.set(runtime, now)
+  const remedy = `if it has no TLS, add trust: {plain: [${address}]}`
+  runtime.event(
+    'warn',
+    'dns.no-tls',
+    `the name server ${address} does not answer over TLS (${message}); ${remedy}`,
+  )
 }

@@ -1,4 +1,4 @@
-/** The DNS server of a node, on UDP and TCP. A UDP query is answered in the same turn, unless it is forwarded. */
+/** The DNS server of a node, on UDP, TCP and TLS. A UDP query is answered in the same turn, unless it is forwarded. */
 
 import { u16 } from '../../../base/bytes.ts'
 import { type Counters, makeCounters } from '../../../base/counters.ts'
@@ -18,7 +18,10 @@ import type { Zone } from './zone.ts'
 
 export interface DnsServerOptions {
   readonly zone: Zone
-  readonly port: number
+  /** Port on UDP and TCP without TLS; null for none. */
+  readonly port: number | null
+  /** Port of DNS over TLS, on a node with `trust`. */
+  readonly tlsPort?: number | null
   /** Servers to which queries for all other names are forwarded. */
   readonly forward: readonly ServerAddress[]
 }
@@ -30,23 +33,26 @@ export class DnsServer {
   private readonly host: SocketHost
   private readonly zone: Zone
   private readonly answers: DnsAnswers
-  private readonly endpoint: UdpEndpoint
-  private readonly streams: DnsStreams
+  private readonly endpoint: UdpEndpoint | null = null
+  private readonly streams: DnsStreams[] = []
   private readonly forwarder: Forwarder | null
 
   /** @throws StackError `ERR_ADDR_IN_USE`; nothing stays open then */
-  constructor(host: SocketHost, { zone, port, forward }: DnsServerOptions) {
+  constructor(host: SocketHost, { zone, port, tlsPort = null, forward }: DnsServerOptions) {
     const { runtime } = host
     this.host = host
     this.zone = zone
     this.forwarder = forward.length === 0 ? null : new Forwarder(host, forward)
     this.answers = new DnsAnswers(zone, runtime.arena, this.forwarder !== null)
-    this.endpoint = UdpEndpoint.open(runtime, { bind: { port } }, 'dns')
-    this.endpoint.onMessage = mp => this.take(mp)
+    const answer = (query: Uint8Array) => this.answerStream(query)
     try {
-      this.streams = new DnsStreams(runtime, port, query => this.answerStream(query))
+      if (tlsPort !== null) this.streams.push(new DnsStreams(runtime, { port: tlsPort }, answer))
+      if (port === null) return
+      this.endpoint = UdpEndpoint.open(runtime, { bind: { port } }, 'dns')
+      this.endpoint.onMessage = mp => this.take(mp)
+      this.streams.push(new DnsStreams(runtime, { port, service: null }, answer))
     } catch (error) {
-      this.endpoint.close()
+      this.close()
       throw error
     }
   }
@@ -80,7 +86,7 @@ export class DnsServer {
   }
 
   private send(mp: Mblk): void {
-    if (this.endpoint.reply(mp)) this.counters.answered++
+    if (this.endpoint!.reply(mp)) this.counters.answered++
     else this.drop(mp, 'refused-full')
   }
 
@@ -97,7 +103,7 @@ export class DnsServer {
     freemsg(query)
     mp.cont = reply
     void this.elsewhere(asked, limit).then(answer => {
-      if (this.endpoint.stream.isClosed) return freemsg(mp)
+      if (this.endpoint!.stream.isClosed) return freemsg(mp)
       reply.dblk.bytes.set(answer, reply.wptr)
       reply.wptr += answer.length
       this.send(mp)
@@ -138,8 +144,8 @@ export class DnsServer {
   }
 
   close(): void {
-    this.endpoint.close()
-    this.streams.close()
+    this.endpoint?.close()
+    for (const streams of this.streams) streams.close()
     this.forwarder?.close()
   }
 }

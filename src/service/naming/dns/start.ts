@@ -1,15 +1,18 @@
 /** The DNS server of a node: for the services that it knows, and its own hosts. */
 
+import { admitsPlainText } from '../../../socket/trusted.ts'
+import { trustOf } from '../../../transport/trust.ts'
 import type { RunningService, ServiceContext } from '../../declaration.ts'
 import type { KernelPlace } from '../../kernel-options.ts'
 import { names as naming } from '../declaration.ts'
-import { DNS_PORT } from './constants.ts'
+import { DNS_PORT, DNS_TLS_PORT } from './constants.ts'
 import { DnsServer } from './server.ts'
 import { Zone } from './zone.ts'
 
 export interface DnsConfig extends KernelPlace {
   readonly domain: string
   readonly port: number
+  readonly tlsPort?: number | undefined
   readonly ttl: number
   readonly forward: readonly string[]
 }
@@ -17,10 +20,14 @@ export interface DnsConfig extends KernelPlace {
 /** @throws StackError `ERR_ADDR_IN_USE` */
 export function startDns(config: DnsConfig, { host, addresses, find, warn }: ServiceContext): RunningService {
   const names = find(naming)?.running.names ?? null
-  const { domain, ttl, port } = config
+  const { domain, ttl, port, tlsPort = DNS_TLS_PORT } = config
   const zone = new Zone({ domain, ttl, names, addresses, hosts: () => host.hosts ?? {} })
   const forward = config.forward.map(address => ({ address, port: DNS_PORT }))
-  const server = new DnsServer(host, { zone, port, forward })
+  const server = new DnsServer(host, {
+    ...{ zone, forward },
+    port: admitsPlainText(host.runtime, 'dns') ? port : null,
+    tlsPort: trustOf(host.runtime) === null ? null : tlsPort,
+  })
   const hidden = new Set<string>()
   names?.watchAll(changed => {
     server.forget()

@@ -5,6 +5,7 @@ import { after, milliseconds } from '../../../base/time.ts'
 import { Timer } from '../../../base/timers.ts'
 import { type TcpConnection, TcpListener } from '../../../socket/tcp-endpoint.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
+import type { GateOptions } from '../../../transport/gate.ts'
 import { ServiceLimit } from '../../service-limit.ts'
 
 const CONNECTIONS_MAX = 256
@@ -24,7 +25,7 @@ export class DnsStreams {
   private readonly limit: ServiceLimit
 
   /** @throws StackError `ERR_ADDR_IN_USE` */
-  constructor(runtime: Runtime, port: number, answer: Answer) {
+  constructor(runtime: Runtime, place: { readonly port: number } & GateOptions, answer: Answer) {
     this.runtime = runtime
     this.answer = answer
     this.limit = new ServiceLimit(
@@ -33,7 +34,7 @@ export class DnsStreams {
       `the DNS server has ${CONNECTIONS_MAX} connections, which is the most; others are reset`,
       () => runtime.clock.now() / 1_000,
     )
-    this.listener = TcpListener.open(runtime, { port })
+    this.listener = TcpListener.open(runtime, place)
     this.listener.onConnection = () => {
       for (let conn = this.listener.accept(); conn !== null; conn = this.listener.accept()) this.accept(conn)
     }

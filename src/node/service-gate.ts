@@ -1,0 +1,28 @@
+/** Puts a node's services behind its `trust`. Only a node that has the key loads this file. */
+import type { Runtime } from '../streams/runtime.ts'
+import { setGate } from '../transport/gate.ts'
+import type { Trust } from '../transport/trust.ts'
+import { type GatedService, NodeGate } from '../trust/gate/node-gate.ts'
+import { configured, portsOf, type ServicesConfig } from './config-services.ts'
+
+/** @param plain - addresses and prefixes that the node calls without TLS */
+export function startGate(
+  runtime: Runtime,
+  trust: Trust,
+  services: ServicesConfig,
+  plain: readonly string[],
+): NodeGate {
+  const gated = configured(services).flatMap(({ name, info, options }): GatedService[] => {
+    const {
+      protocols,
+      checksCalls,
+      hosted,
+      hasOwnTls = name === ('authority' as string),
+    } = info.underTrust ?? {}
+    const users = (hosted?.(options) ?? []).map(each => ({ name: each, ports: [], isUsers: true }))
+    return [{ name, ports: portsOf(info, options, true), protocols, checksCalls, hasOwnTls }, ...users]
+  })
+  const gate = new NodeGate(runtime, trust, gated, plain)
+  setGate(runtime, gate)
+  return gate
+}

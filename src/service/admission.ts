@@ -1,0 +1,30 @@
+/** Applies a node's rules to each call of a connection, for services that speak HTTP or gRPC. */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { StackError } from '../base/errors.ts'
+import { admissionOf } from '../socket/net-socket.ts'
+import type { Admission } from '../transport/gate.ts'
+
+/**
+ * Time before the end of a client's certificate at which it is asked to reconnect, in ms. Longer than an idle HTTP
+ * connection is kept, so that no request meets an expired certificate.
+ */
+const RECONNECT_MS = 20_000
+
+export const refusalText = ({ message, hint }: StackError): string =>
+  hint === undefined ? message : `${message}: ${hint}`
+
+/** Time until the client should reconnect with its renewed certificate, in ms; infinite if it has none. */
+export const msUntilReconnect = (admission: Admission | null): number =>
+  (admission?.leftMs() ?? Number.POSITIVE_INFINITY) - RECONNECT_MS
+
+/**
+ * Checks a request. The connection ends after the response if the client is refused, or its certificate ends soon.
+ * @returns the reason for the client; null if it may call
+ */
+export function admitRequest(request: IncomingMessage, response: ServerResponse): string | null {
+  const admission = admissionOf(request.socket)
+  if (admission === null) return null
+  const refusal = admission.refusal()
+  if (refusal !== null || msUntilReconnect(admission) <= 0) response.shouldKeepAlive = false
+  return refusal === null ? null : refusalText(refusal)
+}

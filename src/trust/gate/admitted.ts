@@ -1,0 +1,74 @@
+/** Watches the admitted connections of a node, and resets those whose client was revoked or whose ticket ended. */
+import { makeCounters } from '../../base/counters.ts'
+import type { StackError } from '../../base/errors.ts'
+import { after, milliseconds } from '../../base/time.ts'
+import { Timer } from '../../base/timers.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import type { Stream } from '../../streams/stream.ts'
+import type { ConnectionEnd } from '../../transport/ends.ts'
+import type { PeerIdentity } from '../../transport/trust.ts'
+
+/** Interval of the checks, in ms. */
+const CHECK_MS = 1_000
+/** Shortest time between two warnings of one kind about one service, in ms. */
+const WARN_MS = 10_000
+
+const COUNTERS = ['admitted', 'refused', 'cut', 'handshakes-failed', 'handshakes-late', 'displaced'] as const
+type GateCounter = (typeof COUNTERS)[number]
+
+export interface PortRule {
+  /** Name of the service, for the log. */
+  readonly name: string
+  refusalOf(peer: PeerIdentity | null): StackError | null
+}
+
+export class AdmittedConnections {
+  readonly counters = makeCounters(COUNTERS)
+  private readonly runtime: Runtime
+  private readonly open = new Map<Stream, { readonly peer: PeerIdentity; readonly rule: PortRule }>()
+  private readonly warnedAtMs = new Map<string, number>()
+  private readonly timer = new Timer(() => this.check())
+
+  constructor(runtime: Runtime) {
+    this.runtime = runtime
+  }
+
+  add(stream: Stream, peer: PeerIdentity | null, rule: PortRule): void {
+    this.counters.admitted++
+    if (peer === null) return
+    // A byte stream has no calls between which a machine could reconnect, so it outlives the certificate with which it
+    // began. A person's ticket does end it.
+    const lasting = peer.kind === 'person' ? peer : { ...peer, untilMs: Number.POSITIVE_INFINITY }
+    this.open.set(stream, { peer: lasting, rule })
+    if (!this.timer.armed) this.checkLater()
+  }
+
+  private checkLater(): void {
+    const { clock, timers } = this.runtime
+    timers.arm(this.timer, after(clock.now(), milliseconds(CHECK_MS)))
+  }
+
+  private check(): void {
+    for (const [stream, { peer, rule }] of this.open) {
+      const refusal = stream.isClosed ? null : rule.refusalOf(peer)
+      if (stream.isClosed || refusal !== null) this.open.delete(stream)
+      if (refusal === null) continue
+      this.noteRefusal(stream, rule, 'cut', refusal)
+      ;(stream.bottom.state as ConnectionEnd).abort()
+    }
+    if (this.open.size > 0) this.checkLater()
+  }
+
+  /** Counts a refusal, and logs its reason. Peers that merely hang up, as health checks do, are only counted. */
+  noteRefusal(stream: Stream, { name }: PortRule, counter: GateCounter, error: StackError | null): void {
+    this.counters[counter]++
+    if (error === null || error.code === 'ERR_CONN_RESET') return
+    const nowMs = this.runtime.clock.now() / 1_000
+    const key = `${counter} ${name}`
+    if (nowMs < (this.warnedAtMs.get(key) ?? Number.NEGATIVE_INFINITY) + WARN_MS) return
+    this.warnedAtMs.set(key, nowMs)
+    const { address } = (stream.bottom.state as ConnectionEnd).remote
+    const hint = error.hint === undefined ? '' : ` (${error.hint})`
+    this.runtime.event('warn', 'trust.refused', `${name} refused ${address}: ${error.message}${hint}`)
+  }
+}

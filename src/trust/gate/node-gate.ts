@@ -1,0 +1,86 @@
+/** Finds the service that a port belongs to, and applies its rule to everything that opens the port. */
+import { type Prefix, parseAddress, parsePrefix, prefixContains } from '../../base/address.ts'
+import { StackError } from '../../base/errors.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import type { BacklogSource, Gate, SealedBacklog } from '../../transport/gate.ts'
+import type { PeerIdentity, Trust } from '../../transport/trust.ts'
+import { AdmittedConnections } from './admitted.ts'
+import { Handshakes } from './handshakes.ts'
+
+/** A service, as far as the gate is concerned. */
+export interface GatedService {
+  readonly name: string
+  readonly ports: readonly { readonly protocol: 'tcp' | 'udp'; readonly port: number }[]
+  /** Application protocols (ALPN). */
+  readonly protocols?: readonly string[] | undefined
+  /** Whether the service checks its rule for each call, so that refused callers learn the reason. */
+  readonly checksCalls?: boolean | undefined
+  /** Whether the service seals its connections itself. */
+  readonly hasOwnTls?: boolean | undefined
+  /** Whether the service is a user's code, which may open ports that no declaration names. */
+  readonly isUsers?: boolean | undefined
+}
+
+export class NodeGate implements Gate {
+  private readonly runtime: Runtime
+  private readonly trust: Trust
+  private readonly services: readonly GatedService[]
+  private readonly plain: readonly Prefix[]
+  private readonly admitted: AdmittedConnections
+
+  /** @param plain - addresses and prefixes that the node calls without TLS */
+  constructor(runtime: Runtime, trust: Trust, services: readonly GatedService[], plain: readonly string[]) {
+    this.runtime = runtime
+    this.trust = trust
+    this.services = services
+    this.plain = plain.flatMap(
+      text => parsePrefix(text.includes('/') ? text : `${text}/${text.includes(':') ? 128 : 32}`) ?? [],
+    )
+    this.admitted = new AdmittedConnections(runtime)
+  }
+
+  get counters(): Readonly<Record<string, number>> {
+    return this.admitted.counters
+  }
+
+  /** An undeclared port may belong to any of the user's services, so its callers must satisfy the rules of all. */
+  private ownersOf(service: string | undefined, protocol: 'tcp' | 'udp', port: number): GatedService[] {
+    if (service !== undefined)
+      return [this.services.find(({ name }) => name === service) ?? { name: service, ports: [] }]
+    const declared = this.services.filter(({ ports }) =>
+      ports.some(each => each.protocol === protocol && each.port === port),
+    )
+    return declared.length > 0 ? declared : this.services.filter(({ isUsers }) => isUsers === true)
+  }
+
+  private refusalOf(owners: readonly GatedService[], peer: PeerIdentity | null): StackError | null {
+    for (const { name } of owners) {
+      const refusal = this.trust.refusalOf(name, peer)
+      if (refusal !== null) return refusal
+    }
+    return null
+  }
+
+  backlogFor(service: string | undefined, port: number, source: BacklogSource): SealedBacklog | null {
+    const owners = this.ownersOf(service, 'tcp', port)
+    if (owners.length === 0 || owners[0]!.hasOwnTls === true) return null
+    const { protocols = [], checksCalls = false } = owners[0]!
+    return new Handshakes(this.runtime, this.trust, source, this.admitted, {
+      ...{ name: owners.map(({ name }) => name).join(' or '), protocols, checksCalls },
+      refusalOf: peer => this.refusalOf(owners, peer),
+    })
+  }
+
+  checkDatagrams(service: string | undefined, port: number): void {
+    const closed = this.ownersOf(service, 'udp', port).find(owner => this.refusalOf([owner], null) !== null)
+    if (closed === undefined) return
+    throw new StackError('ERR_ACCESS', `UDP port ${port} cannot have TLS, so "trust" keeps it closed`, {
+      hint: `use TCP, or open it to all callers: trust: {allow: {${closed.name}: [anyone]}}`,
+    })
+  }
+
+  callsInPlainText(address: string): boolean {
+    const parsed = this.plain.length === 0 ? null : parseAddress(address.split('%')[0]!)
+    return parsed !== null && this.plain.some(prefix => prefixContains(prefix, parsed))
+  }
+}
