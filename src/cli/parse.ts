@@ -165,8 +165,15 @@ function takeOption(
   values.set(token.name, readValue(token.rawName, spec, text))
 }
 
-const DURATION = /^([0-9]+(?:\.[0-9]+)?)(us|ms|s|m|h)?$/
-const UNIT_MS: Readonly<Record<string, number>> = { us: 0.001, ms: 1, s: 1_000, m: 60_000, h: 3_600_000 }
+const DURATION = /^([0-9]+(?:\.[0-9]+)?)(us|ms|s|m|h|d)?$/
+const UNIT_MS: Readonly<Record<string, number>> = {
+  us: 0.001,
+  ms: 1,
+  s: 1_000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+}
 
 /** Parses `500ms`, `2s`, `1m`, or a bare number of seconds. @returns milliseconds, or null if the text is invalid */
 export function parseDuration(text: string): number | null {

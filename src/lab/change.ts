@@ -11,7 +11,7 @@ import { applyLinkFaults, LINK_FAULT } from './link-faults.ts'
 import { asImpairedNow, clearImpairment, impairLink, matchImpairments } from './live-impairments.ts'
 import { endProcesses, isAlive, processesInside } from './marks.ts'
 import { giveWay, makePieces, ownNamespaces, removeLink, removePiece } from './namespaces.ts'
-import { nodeStart, writeNodeFile } from './node-process.ts'
+import { certifyNode, nodeStart, writeNodeFile } from './node-process.ts'
 import { type Difference, differenceOf, type LabPiece, pieceKey, piecesOf } from './pieces.ts'
 import { RunningLab } from './running-lab.ts'
 import { startNodes } from './start-nodes.ts'
@@ -186,6 +186,8 @@ async function updateRunning(
   const place = { ...lab.place, topology: asImpairedNow(lab.topology, summary) }
   for (const node of running) {
     await giveWay(signal)
+    // Its new links have new addresses.
+    await certifyNode(place, node)
     const config = writeNodeFile(place, node)
     const client = new ControlClient(lab.directory.socket(node.name))
     await client.configure(config, [...(summary.newInterfaces.get(node.name) ?? [])])

@@ -23,6 +23,7 @@ import { attempt, type Complain, type Complaint, type LabKeyPath } from './compl
 import { dependencyCircle } from './dependencies.ts'
 import { readEvent } from './events.ts'
 import { expandLinks, linkSubnets, poolOf } from './expand-links.ts'
+import { nodeTrustOf } from './lab-trust.ts'
 import { type GivenNumbers, Numbers, stillNeeded } from './numbers.ts'
 import { ownAddresses } from './own-addresses.ts'
 import { type LabInput, NODES_MAX, type NodeInput } from './schema.ts'
@@ -143,6 +144,8 @@ function expandNode(
     complain,
   )
   const dns = node.dns ?? defaults.dns
+  const trust = node.kind === 'switch' ? null : nodeTrustOf(input.trust, node.trust)
+  if (node.kind === 'switch' && node.trust) complain(['nodes', name, 'trust'], 'a switch has no certificate')
   return {
     name,
     kind: node.kind,
@@ -156,6 +159,7 @@ function expandNode(
     ...(node.silent === undefined ? {} : { silent: node.silent }),
     ...(node.forward === undefined ? {} : { forward: node.forward }),
     ...(dns === undefined || node.kind === 'switch' ? {} : { dns }),
+    ...(trust === null ? {} : { trust }),
     ipc: node.ipc ?? (isStack && defaults.ipc === true),
     ...(node.ports === undefined ? {} : { ports: node.ports }),
     exec: node.exec ?? [],

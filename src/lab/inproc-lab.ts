@@ -12,6 +12,7 @@ import { endingTurn, startingWaves } from './dependencies.ts'
 import { readEvent } from './events.ts'
 import { hostsOf } from './hosts.ts'
 import { inprocConfigOf, type PlannedWire, wiresOf } from './inproc-wiring.ts'
+import type { LabAuthority } from './lab-authority.ts'
 import type { LiveLab } from './lab-port.ts'
 import type { Partition } from './partition.ts'
 import type { ImpairInput } from './schema.ts'
@@ -25,6 +26,8 @@ export interface NodePlace {
   stop(name: string): Promise<unknown>
   /** Kills a node, like `kill -9`. */
   kill(name: string): Promise<unknown>
+  /** The true time of day in a simulation, in ms since 1970. */
+  readonly virtualMs?: () => number
 }
 
 export interface InprocOptions {
@@ -68,6 +71,8 @@ class ThisProcess implements NodePlace {
 
 export class InprocLab implements LiveLab {
   readonly topology: Topology
+  /** Null for a lab without `trust`. */
+  authority: LabAuthority | null = null
   private readonly wires: readonly PlannedWire[]
   private readonly thisProcess = new ThisProcess()
   private readonly place: NodePlace
@@ -95,6 +100,8 @@ export class InprocLab implements LiveLab {
   static async start(topology: Topology, options: InprocOptions = {}): Promise<InprocLab> {
     const lab = new InprocLab(topology, options)
     const say = options.say ?? (() => {})
+    if (topology.nodes.some(({ trust }) => trust !== undefined))
+      lab.authority = new (await import('./lab-authority.ts')).LabAuthority(topology, lab.place.virtualMs)
     try {
       for (const node of startingWaves(topology.nodes).flat()) {
         if (node.kind === 'linux')
@@ -114,7 +121,8 @@ export class InprocLab implements LiveLab {
   private async run(node: LabNode): Promise<void> {
     const sockets = this.options.sockets?.(node.name) ?? null
     const config = checkNodeConfig(inprocConfigOf(this.topology, node, this.wires, sockets))
-    const started = await this.place.start({ ...config, hosts: this.hosts })
+    const trust = node.trust === undefined ? {} : { trust: this.authority!.configOf(node) }
+    const started = await this.place.start({ ...config, ...trust, hosts: this.hosts })
     this.running.set(node.name, { node: started, port: null })
     if (sockets === null) return
     const { ControlPort } = await import('../node/control.ts')

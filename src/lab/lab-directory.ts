@@ -60,6 +60,16 @@ export class LabDirectory {
     return { control: this.socket(node), ipc: join(this.path, `${node}${PORT_SUFFIX}`) }
   }
 
+  /** Directory of the lab's authority, if the lab has `trust`. */
+  get trust(): string {
+    return join(this.path, 'trust')
+  }
+
+  trustFiles(node: string): { readonly root: string; readonly certificate: string; readonly key: string } {
+    const base = join(this.path, node)
+    return { root: join(this.trust, 'root.crt'), certificate: `${base}.crt`, key: `${base}.key` }
+  }
+
   /** Directory for the namespaces of a lab in a user namespace, since only root can write to `/run/netns`. */
   get ownNamespaces(): string {
     return join(this.path, NAMESPACES)
@@ -156,7 +166,8 @@ export class LabDirectory {
   removeNode(node: string): void {
     const { control, ipc } = this.sockets(node)
     const { resolv } = this.namesOf(node)
-    for (const path of [control, ipc, resolv, this.nodeFile(node), this.log(node)])
+    const { certificate, key } = this.trustFiles(node)
+    for (const path of [control, ipc, resolv, certificate, key, this.nodeFile(node), this.log(node)])
       rmSync(path, { force: true })
   }
 

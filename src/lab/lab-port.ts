@@ -13,6 +13,8 @@ import type { WireStatus } from './wire-faults.ts'
 /** The interface of a single-process lab for other commands. */
 export interface LiveLab {
   readonly topology: Topology
+  /** The authority of a lab with `trust`. */
+  readonly authority?: { save(directory: LabDirectory): void } | null
   /** The current impairments, cuts and partition of the lab's wires. */
   linkStatus(): WireStatus
   /**

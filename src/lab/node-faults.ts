@@ -5,7 +5,7 @@ import { openHostPorts } from './host-ports.ts'
 import type { ProcessRecord } from './journal.ts'
 import { asImpairedNow } from './live-impairments.ts'
 import { endProcesses, guardedBy, isAlive, isPaused, markedProcesses, signalProcess } from './marks.ts'
-import { type StartedNode, startNode } from './node-process.ts'
+import { certifyNode, type StartedNode, startNode } from './node-process.ts'
 import type { RunningLab } from './running-lab.ts'
 import type { LabNode } from './topology.ts'
 
@@ -49,6 +49,7 @@ export async function startAgain(
   if (lab.process(node.name) !== null)
     throw new StackError('ERR_ALREADY', `the node ${node.name} of ${lab.name} runs already`)
   const place = { ...lab.place, topology: asImpairedNow(lab.topology, lab.summary()) }
+  await certifyNode(place, node)
   const ports = await openHostPorts(node)
   const started: StartedNode = lab.record(journal => startNode(place, journal, node, ports.published))
   ports.close()

@@ -49,10 +49,17 @@ export function spawnInside(
 
 /** @returns the configuration that was written */
 export function writeNodeFile(place: LabPlace, node: LabNode): NodeConfigInput {
-  const config = configOf(place, node)
+  const trust = node.trust && { ...place.directory.trustFiles(node.name), allow: node.trust.allow }
+  const config = { ...configOf(place, node), ...(trust === undefined ? {} : { trust }) }
   // JSON is YAML, too.
   writeFileSync(place.directory.nodeFile(node.name), `${JSON.stringify(config, null, 2)}\n`, { mode: 0o600 })
   return config
+}
+
+/** Gives a node a new certificate, if it has `trust`. A running node notices the files by itself. */
+export async function certifyNode({ directory, topology }: LabPlace, node: LabNode): Promise<void> {
+  if (node.trust !== undefined)
+    (await import('./lab-authority.ts')).writeLabCertificate(directory, topology, node)
 }
 
 /** The settings that concern a node's own start, and no other node. */

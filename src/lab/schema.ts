@@ -6,6 +6,7 @@ import { dnsSchema } from '../node/config-schema.ts'
 import { clusterName, STORES_MAX } from '../service/cluster-options.ts'
 import { portNumber } from '../service/options.ts'
 import { isCidr } from './addressing.ts'
+import { labTrustSchema } from './lab-trust.ts'
 
 /** Valid names. They appear in namespace names (LAB-NODE) and as interface names, so they have at most 15 bytes. */
 const NAME = /^[a-z0-9](?:[a-z0-9-]{0,13}[a-z0-9])?$/
@@ -167,6 +168,10 @@ const nodeSchema = v.strictObject({
       'Programs of other processes may use the sockets of this node: putnext/ipc, the socket NODE.ipc',
     ),
   ),
+  trust: v.pipe(
+    v.optional(labTrustSchema),
+    v.description("Changes the lab's trust for this node; false: the node gets no certificate"),
+  ),
   ports: v.pipe(
     v.optional(v.array(portOnHost)),
     v.description(
@@ -250,6 +255,10 @@ export const labSchema = v.strictObject({
       }),
     ),
     v.description('The cluster of all nodes, whose store their services use: {name: NAME, store: NODE}'),
+  ),
+  trust: v.pipe(
+    v.optional(labTrustSchema),
+    v.description("Gives every node a certificate of the lab's own authority: true, or {allow, lifetime}"),
   ),
   addressing: v.optional(
     v.strictObject({ nodes: v.optional(pool), links: v.optional(pool), segments: v.optional(pool) }),

@@ -10,7 +10,7 @@ import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { openHostPorts } from './host-ports.ts'
 import type { Journal } from './journal.ts'
 import { untilAnnounced } from './named-services.ts'
-import { type LabPlace, nodeStart, runCommands, startNode } from './node-process.ts'
+import { certifyNode, type LabPlace, nodeStart, runCommands, startNode } from './node-process.ts'
 import { addressesOf } from './own-addresses.ts'
 import { LabProgress } from './progress.ts'
 import type { LabNode } from './topology.ts'
@@ -50,6 +50,7 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
 
   const startStack = async (node: LabNode, hasStarted: () => void): Promise<string> => {
     signal.throwIfAborted()
+    await certifyNode(place, node)
     const ports = await openHostPorts(node)
     const started = startNode(place, journal, node, ports.published)
     ports.close()
@@ -62,6 +63,7 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
     hasStarted()
     if (node.exec.length > 0) progress.begin(node.name, `the commands of ${node.name}`)
     announceHost(place, node)
+    await certifyNode(place, node)
     await runCommands(place, node, signal)
     journal.write({ kind: 'started', node: node.name, as: nodeStart(node) })
     return "the kernel's stack"

@@ -2,6 +2,7 @@
 
 import type { NodeConfigInput } from '../node/config-schema.ts'
 import type { LabAction } from './actions.ts'
+import type { LabNodeTrust } from './lab-trust.ts'
 import type { GivenNumbers } from './numbers.ts'
 import type { ImpairInput } from './schema.ts'
 
@@ -51,6 +52,8 @@ export interface LabNode {
   readonly dns?: NonNullable<NodeConfigInput['dns']>
   /** As in a node file; absent for none. */
   readonly cluster?: NonNullable<NodeConfigInput['cluster']>
+  /** Absent for a node without a certificate. */
+  readonly trust?: LabNodeTrust
   /** Whether other processes may use the node's sockets. */
   readonly ipc: boolean
   /** Addresses for which the node accepts packets, while another node answers neighbour requests for them. */

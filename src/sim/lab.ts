@@ -23,7 +23,7 @@ import { type CountReport, LabGroups, loggingWorld } from './lab-groups.ts'
 import { IPERF_MS, type IperfReport, LabIperf } from './lab-iperf.ts'
 import { LabMembers, WORK_PIECES } from './lab-members.ts'
 import { LabTraffic, type TrafficReport } from './lab-traffic.ts'
-import type { VirtualMachine } from './machine.ts'
+import { START_WALL_MS, type VirtualMachine } from './machine.ts'
 import { faultEnd, skewClock, spoilDisk } from './machine-faults.ts'
 import type { Platter } from './platter.ts'
 import { rotLog } from './rot.ts'
@@ -175,6 +175,7 @@ export class Simulation implements LiveLab {
       },
       stop: name => world.stop(name),
       kill: name => world.kill(name),
+      virtualMs: () => START_WALL_MS + world.nowMs,
     }
     const where = { say, place, ...(sockets === undefined ? {} : { sockets }) }
     const lab = await InprocLab.start({ ...topology, nodes }, where)
@@ -213,6 +214,10 @@ export class Simulation implements LiveLab {
   get lastMs(): number {
     const lasts = ({ action, forMs = action === 'iperf' ? IPERF_MS : 0 }: LabEvent): number => forMs
     return Math.max(0, ...this.events.map(event => event.atMs + lasts(event)))
+  }
+
+  get authority(): InprocLab['authority'] {
+    return this.lab.authority
   }
 
   linkStatus(): WireStatus {

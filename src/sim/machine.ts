@@ -9,7 +9,7 @@ import { VirtualProcessor } from './processor.ts'
 /** Not 0, to expose code that treats 0 as "never". */
 const START_US = 1_000_000
 /** Wall-clock time at the start: 2026-01-01, UTC. */
-const START_WALL_MS = 1_767_225_600_000
+export const START_WALL_MS = 1_767_225_600_000
 /** A prime, which spreads neighbouring seeds. */
 const SEED_STRIDE = 0x9e37_79b1
 
