@@ -78,6 +78,7 @@ bool define_ipc(napi_env env, napi_value exports, struct shim *shim);
 bool define_abstract(napi_env env, napi_value exports, struct shim *shim);
 bool define_process(napi_env env, napi_value exports, struct shim *shim);
 bool define_netlink(napi_env env, napi_value exports, struct shim *shim);
+bool define_tls(napi_env env, napi_value exports, struct shim *shim);
 
 #define METHOD_COUNT(list) (sizeof(list) / sizeof((list)[0]))
 

@@ -11,6 +11,7 @@ import type { CredentialFiles } from '../trust/certificates/files.ts'
 import type { HeldCredentials } from '../trust/certificates/held-credentials.ts'
 import { isPem } from '../trust/certificates/pem.ts'
 import { readOwnCredentials, watchCredentials } from '../trust/certificates/watched-files.ts'
+import { enableTrust } from '../trust/tls/enable.ts'
 import type { TrustConfig } from './config-trust.ts'
 
 /**
@@ -40,5 +41,6 @@ export function startTrust(
   }
   // Files change in real time, which a simulation must not depend on.
   if (machine instanceof HostMachine) watchCredentials(credentials, files, runtime)
+  enableTrust(runtime, credentials, { allow: config.allow })
   return credentials
 }

@@ -1,6 +1,6 @@
 /** M_ERROR and M_HANGUP: the messages sent upstream when a module or driver below has failed or is gone. */
 import { ERROR_CODES, type ErrorCode, StackError } from '../base/errors.ts'
-import { allocb } from './mblk/alloc.ts'
+import { allocb, esballoc } from './mblk/alloc.ts'
 import type { Arena } from './mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from './mblk/mblk.ts'
 import { M_ERROR, M_HANGUP } from './mblk/types.ts'
@@ -20,8 +20,28 @@ export function makeError(arena: Arena, code: ErrorCode, text: string): Mblk | n
   return mp
 }
 
+/** The errors of {@link carryError}, by the memory of their messages. */
+const carried = new WeakMap<object, StackError>()
+
+/**
+ * Creates an M_ERROR that reaches a head in this process as `error` itself, with its whole text and its hint.
+ * @returns null when no block is left
+ */
+export function carryError(arena: Arena, error: StackError): Mblk | null {
+  const line = Uint8Array.from(`${error.code} ${error.message}`.slice(0, TEXT_BYTES_MAX), one =>
+    one.charCodeAt(0),
+  )
+  const mp = esballoc(arena, line, () => {})
+  if (mp === null) return null
+  mp.type = M_ERROR
+  carried.set(line, error)
+  return mp
+}
+
 /** The error that an M_ERROR stands for. @param mp - borrowed */
 export function readError(mp: BorrowedMblk): StackError {
+  const known = carried.get(mp.bytes)
+  if (known !== undefined) return known
   let line = ''
   for (let i = mp.rptr; i < mp.wptr; i++) line += String.fromCharCode(mp.bytes[i]!)
   const space = line.indexOf(' ')

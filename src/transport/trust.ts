@@ -26,6 +26,11 @@ export interface SealOptions {
   readonly serverName?: string
   /** For a server: accept a client that has no certificate. Its {@link Seal.peer} stays null. */
   readonly allowsAnonymous?: boolean
+  /**
+   * For a server: complete the handshake even if the client's certificate is bad, so that the protocol above can send
+   * the reason. The server must then check {@link Seal.refusal}.
+   */
+  readonly explainsRefusal?: boolean
 }
 
 /** The TLS state of one connection. */
@@ -33,6 +38,13 @@ export interface Seal {
   /** Whether the handshake is complete. Data written earlier waits for it, and no data arrives before it. */
   readonly isSealed: boolean
   readonly peer: PeerIdentity | null
+  /** The reason why the peer's certificate was refused. {@link peer} is null then. */
+  readonly refusal: StackError | null
+  /**
+   * Whether this side has renewed its certificate since the handshake, or the peer's has expired or was revoked. A
+   * connection keeps its first certificates, so a client sends further requests on a new one.
+   */
+  readonly isStale: boolean
   /** The agreed application protocol. */
   readonly protocol: string | null
   /** Called once when the handshake ends, before any data arrives. After a failure the connection goes down. */

@@ -1,0 +1,219 @@
+/** The state of one TLS connection: its engine, the peer's identity, and how it fails. */
+import { type Counters, makeCounters } from '../../base/counters.ts'
+import { StackError } from '../../base/errors.ts'
+import { after, milliseconds } from '../../base/time.ts'
+import type { Timer } from '../../base/timers.ts'
+import { rethrow } from '../../socket/uncaught.ts'
+import { esballoc } from '../../streams/mblk/alloc.ts'
+import { messageFrom } from '../../streams/mblk/pullup.ts'
+import type { AnyQueue } from '../../streams/module.ts'
+import { putnext } from '../../streams/putnext.ts'
+import { qenable } from '../../streams/queue.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import type { ConnectionEnd } from '../../transport/ends.ts'
+import { makePrimitive, ORDREL_REQ } from '../../transport/primitives.ts'
+import type { PeerIdentity, Seal, SealOptions } from '../../transport/trust.ts'
+import type { CertifiedKey, Credentials } from '../credentials.ts'
+import type { CertificateAlert, EngineFacts, EngineOptions, TlsEngine } from './engine.ts'
+import { alertFor, engineError, handshakeTooSlow } from './errors.ts'
+
+/** Longest handshake, from the moment that TCP is connected, in ms. */
+export const HANDSHAKE_MS = 10_000
+/** Longest wait for the peer to read an alert and close, before the connection is reset, in ms. */
+const LINGER_MS = 1_000
+
+const FAULTS = [
+  'plain-text',
+  'handshake-timeouts',
+  'handshakes-cut-off',
+  'certificates-refused',
+  'protocol-errors',
+  'truncated',
+] as const
+export type TlsFault = (typeof FAULTS)[number]
+export type TlsCounters = Counters<TlsFault | 'handshakes' | 'in-bytes' | 'out-bytes' | 'no-buffers'>
+
+export const makeTlsCounters = (): TlsCounters =>
+  makeCounters(['handshakes', 'in-bytes', 'out-bytes', 'no-buffers', ...FAULTS])
+
+/** The options of the module: what a stack's `Trust` provides for one connection. */
+export interface SessionSetup {
+  readonly options: SealOptions
+  readonly credentials: Credentials
+  readonly own: CertifiedKey | null
+  readonly openEngine: (options: EngineOptions) => TlsEngine
+  /** Counters of all connections of the stack. */
+  readonly counters: TlsCounters
+  /** Called for each failure, for the log. */
+  readonly onFault: (fault: TlsFault, error: StackError, session: TlsSession) => void
+}
+
+const noRelease = (): void => {}
+
+export class TlsSession implements Seal {
+  isSealed = false
+  peer: PeerIdentity | null = null
+  refusal: StackError | null = null
+  protocol: string | null = null
+  onSealed: ((error: StackError | null) => void) | null = null
+  /** The module's read queue. */
+  readonly q: AnyQueue
+  readonly runtime: Runtime
+  readonly connection: ConnectionEnd
+  readonly engine: TlsEngine
+  readonly counters: TlsCounters
+  readonly isServer: boolean
+  facts: EngineFacts | null = null
+  failure: StackError | null = null
+  /** Whether the report of {@link failure} waits for the peer to read an alert. */
+  isLingering = false
+  /** Whether the timer has run out since {@link failure} was set. */
+  hasLingered = false
+  /** Whether any byte has arrived. */
+  hasInput = false
+  /** Estimate of the bytes of an incomplete record in the engine. */
+  partialBytes = 0
+  /** Whether the program was sent the end of the data. */
+  isReadEnded = false
+  /** Whether the program was sent the end of the connection. */
+  isOver = false
+  /** Whether this side's data has ended. */
+  isWriteEnded = false
+  private readonly setup: SessionSetup
+  private readonly timer: Timer
+  /** The identity in the peer's chain. It becomes {@link peer} when the peer has proved that it holds the key. */
+  private claimed: PeerIdentity | null = null
+
+  constructor(q: AnyQueue, setup: SessionSetup) {
+    const { role, protocols = [], serverName = '', allowsAnonymous = false } = setup.options
+    this.q = q
+    this.setup = setup
+    this.runtime = q.stream.runtime
+    this.connection = q.stream.bottom.state as ConnectionEnd
+    this.counters = setup.counters
+    this.isServer = role === 'server'
+    this.engine = setup.openEngine({
+      isServer: this.isServer,
+      needsCertificate: !(this.isServer && allowsAnonymous),
+      protocols,
+      // RFC 6066 §3: addresses are not allowed in SNI.
+      serverName: this.isServer || /:|^[\d.]*$/.test(serverName) ? '' : serverName,
+      verify: chain => this.verify(chain),
+    })
+    this.timer = this.runtime.timer(q, () => this.timeIsUp())
+    if (this.connection.stateName !== 'SYN-SENT') this.connected()
+  }
+
+  get isStale(): boolean {
+    const { credentials, own } = this.setup
+    return credentials.own !== own || (this.peer !== null && credentials.lapseOf(this.peer) !== null)
+  }
+
+  /** Starts the handshake's deadline. */
+  connected(): void {
+    if (!this.isSealed && this.failure === null) this.arm(HANDSHAKE_MS)
+  }
+
+  private verify(chain: readonly Uint8Array[]): CertificateAlert | null {
+    const { credentials, options } = this.setup
+    try {
+      this.claimed = this.isServer
+        ? credentials.verify(chain, 'client')
+        : credentials.verify(chain, 'server', options.serverName)
+      return null
+    } catch (cause) {
+      this.refusal =
+        cause instanceof StackError
+          ? cause
+          : new StackError('ERR_ACCESS', `the peer's certificate cannot be checked: ${String(cause)}`, {
+              cause,
+            })
+      if (!(this.isServer && options.explainsRefusal === true)) return alertFor(this.refusal)
+      this.setup.onFault('certificates-refused', this.refusal, this)
+      return null
+    }
+  }
+
+  /** Continues the handshake. The program's callback may close the stream. */
+  handshake(input: Uint8Array, start: number, end: number): void {
+    const { engine } = this
+    engine.handshake(input, start, end)
+    if (engine.state === 'failed') return this.engineFailed()
+    this.sendOutput()
+    if (engine.state === 'handshake') return
+    this.runtime.timers.cancel(this.timer)
+    this.facts = engine.facts()
+    this.protocol = this.facts.protocol
+    this.peer = this.claimed
+    this.isSealed = true
+    this.counters.handshakes++
+    qenable(this.q.other)
+    this.notify(null)
+  }
+
+  /** Sends the engine's own messages. They are few and small, so they ignore flow control. @returns whether any were sent */
+  sendOutput(): boolean {
+    const bytes = this.engine.takeOutput()
+    if (bytes === null) return false
+    const { arena } = this.runtime
+    const mp = messageFrom(arena, bytes, 0, bytes.length, 'stack') ?? esballoc(arena, bytes, noRelease)
+    if (mp === null) this.connection.abort()
+    else putnext(this.q.other, mp)
+    return true
+  }
+
+  /** Ends TCP's sending side. */
+  endWriting(): void {
+    this.isWriteEnded = true
+    const mp = makePrimitive(this.runtime.arena, ORDREL_REQ)
+    if (mp === null) this.connection.abort()
+    else putnext(this.q.other, mp)
+  }
+
+  engineFailed(): void {
+    const error = (this.isSealed ? null : this.refusal) ?? engineError(this.engine.facts().reason)
+    // A reset could overtake the alert, so close in order and give the peer time to read it.
+    this.isLingering = this.sendOutput()
+    if (this.isLingering) this.endWriting()
+    this.fail(error.code === 'ERR_ACCESS' ? 'certificates-refused' : 'protocol-errors', error)
+  }
+
+  /** Stops all traffic. The read side reports the error after the data that arrived before it. */
+  fail(fault: TlsFault, error: StackError): void {
+    if (this.failure !== null) return
+    this.failure = error
+    this.setup.onFault(fault, error, this)
+    this.arm(LINGER_MS)
+    qenable(this.q)
+    qenable(this.q.other)
+    if (!this.isSealed) this.notify(error)
+  }
+
+  /** Reports the end of the handshake, once. */
+  notify(error: StackError | null): void {
+    const { onSealed } = this
+    this.onSealed = null
+    try {
+      onSealed?.(error)
+    } catch (thrown) {
+      rethrow(thrown)
+    }
+  }
+
+  /** Records that the program gets the end of the connection now. */
+  end(): void {
+    this.isOver = true
+    this.runtime.timers.cancel(this.timer)
+    qenable(this.q.other)
+  }
+
+  private timeIsUp(): void {
+    if (this.failure === null) return this.fail('handshake-timeouts', handshakeTooSlow(HANDSHAKE_MS))
+    this.hasLingered = true
+    qenable(this.q)
+  }
+
+  private arm(ms: number): void {
+    this.runtime.timers.arm(this.timer, after(this.runtime.clock.now(), milliseconds(ms)))
+  }
+}
