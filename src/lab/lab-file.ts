@@ -78,8 +78,8 @@ export function readLab(path: string, options: LabFileOptions = {}): Topology {
  */
 export async function checkOwnOptions(path: string, { nodes }: Topology): Promise<void> {
   const complaints: Complaint[] = []
-  for (const { name, services } of nodes.filter(node => Object.hasOwn(node.services, 'own')))
-    for (const { path, message } of await checkOwnServices(v.parse(servicesSchema, services), '/'))
+  for (const { name, services, signing } of nodes.filter(node => Object.hasOwn(node.services, 'own')))
+    for (const { path, message } of await checkOwnServices(v.parse(servicesSchema, services), '/', signing))
       complaints.push({ path: ['nodes', name, ...path], message })
   if (complaints.length > 0) refuse(new ConfigFile(path, readTextFile(path)), complaints)
 }

@@ -2,7 +2,7 @@
 
 import { isAbsolute } from 'node:path'
 import { checkModules } from '../node/check-modules.ts'
-import { importFile } from '../node/module-loader.ts'
+import { importFile, trialCode } from '../node/module-loader.ts'
 import { serviceFiles } from './service-places.ts'
 import { type LabModule, type LabNode, linksOf, type Topology } from './topology.ts'
 
@@ -22,7 +22,9 @@ export async function checkModuleFiles(topology: Topology, nodes: readonly LabNo
       ...linksOf(topology, node.name).flatMap(({ modules = [] }) => modules),
     ].map(push => ({ module: fileOf(push) }))
     // After a lab file is read, its paths are absolute. Anything else is a module name.
-    if (node.kind !== 'linux') await checkModules(node.load ?? [], { [`node ${node.name}`]: pushed }, '/')
+    if (node.kind !== 'linux')
+      await checkModules(node.load ?? [], { [`node ${node.name}`]: pushed }, '/', node.signing)
+    for (const file of serviceFiles(node).filter(isAbsolute))
+      await importFile(file, '/', await trialCode(node.signing, '/'))
   }
-  for (const file of new Set(nodes.flatMap(serviceFiles).filter(isAbsolute))) await importFile(file, '/')
 }

@@ -1,11 +1,14 @@
 /** Resolves the user's module files in a lab file once, so that each node finds them whenever it starts. */
 
+import { resolve } from 'node:path'
 import { StackError } from '../base/errors.ts'
 import { registerBuiltinModules } from '../node/builtin-modules.ts'
 import { didYouMean } from '../node/did-you-mean.ts'
 import { noModuleFile } from '../node/module-loader.ts'
 import { findModuleFile, isModulePath } from '../node/module-path.ts'
 import { Registry } from '../streams/registry.ts'
+import { publicKeyWord } from '../trust/signatures/minisign.ts'
+import { readPublicKey } from '../trust/signatures/signed-files.ts'
 import type { Complaint } from './complaints.ts'
 import { ETHER } from './ethernet.ts'
 import type { LabInput } from './schema.ts'
@@ -44,7 +47,7 @@ export function placeLinkModules(
 ): { readonly links: LabInput['links']; readonly complaints: readonly Complaint[] } {
   const complaints: Complaint[] = []
   const attempt = attemptInto(complaints)
-  const loads = (input.modules ?? []).length > 0
+  const loads = filesOf(input).length > 0
   const links = input.links.map((link, i) => {
     if (typeof link === 'string' || link.modules === undefined) return link
     const modules = link.modules.map((push, at) =>
@@ -62,9 +65,22 @@ export function placeLinkModules(
 export function placeModules(input: LabInput, nodes: readonly LabNode[], directory: string): PlacedModules {
   const complaints: Complaint[] = []
   const attempt = attemptInto(complaints)
-  const load = (input.modules ?? []).map((name, i) =>
-    attempt(['modules', i], () => fileOf(name, directory), name),
+  const signed = Array.isArray(input.modules) ? undefined : input.modules
+  const load = filesOf(input).map((name, i) =>
+    attempt(
+      signed === undefined ? ['modules', i] : ['modules', 'files', i],
+      () => fileOf(name, directory),
+      name,
+    ),
   )
+  const trusted = (signed?.trusted ?? []).map((key, i) =>
+    attempt(['modules', 'trusted', i], () => publicKeyWord(readPublicKey(key, directory)), key),
+  )
+  const signingOf = ({ name }: LabNode): Pick<LabNode, 'signing'> => {
+    if (signed === undefined) return {}
+    const versions = resolve(directory, `${input.name}.${name}.versions.json`)
+    return { signing: { trusted, allowOlder: signed.allowOlder, versions } }
+  }
   const place = (path: Complaint['path'], pushes: readonly LabModule[]): LabModule[] =>
     pushes.map(push => attempt(path, () => placed(push, directory, load.length > 0), push))
   const placeAll = (path: Complaint['path'], drivers: NonNullable<LabNode['autopush']>) =>
@@ -83,11 +99,15 @@ export function placeModules(input: LabInput, nodes: readonly LabNode[], directo
         attempt(at, () => fileOf(file, directory), file),
       ),
       ...(load.length === 0 ? {} : { load }),
+      ...signingOf(node),
       ...(Object.keys(autopush).length === 0 ? {} : { autopush }),
     }
   }
   return { nodes: nodes.map(withModules), complaints }
 }
+
+const filesOf = ({ modules = [] }: LabInput): readonly string[] =>
+  Array.isArray(modules) ? modules : modules.files
 
 function fileOf(name: string, directory: string): string {
   const file = findModuleFile(name, directory)

@@ -39,6 +39,7 @@ export interface NodeSockets {
 /** Converts a node's lab file settings to node file format: loaded and auto-pushed modules, DNS servers and cluster. */
 export function inheritedConfig({
   load,
+  signing,
   autopush,
   dns,
   cluster,
@@ -47,6 +48,9 @@ export function inheritedConfig({
     ...(cluster === undefined ? {} : { cluster }),
     ...(dns === undefined ? {} : { dns }),
     ...(load === undefined ? {} : { modules: [...load] }),
+    ...(signing === undefined
+      ? {}
+      : { modules: { ...signing, trusted: [...signing.trusted], files: [...(load ?? [])] } }),
     ...(autopush === undefined ? {} : { autopush: autopush as NonNullable<NodeConfigInput['autopush']> }),
   }
 }

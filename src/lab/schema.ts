@@ -2,6 +2,7 @@
 import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { IPV6_MTU_MIN, MTU_MAX } from '../base/wire.ts'
+import { MODULES_FORMS, signedEntries } from '../node/config-modules.ts'
 import { dnsSchema } from '../node/config-schema.ts'
 import { clusterName, STORES_MAX } from '../service/cluster-options.ts'
 import { portNumber } from '../service/options.ts'
@@ -279,9 +280,11 @@ export const labSchema = v.strictObject({
     }),
   ),
   modules: v.pipe(
-    v.optional(v.array(v.pipe(v.string(), v.nonEmpty()))),
+    v.optional(
+      v.union([v.array(v.pipe(v.string(), v.nonEmpty())), v.strictObject(signedEntries)], MODULES_FORMS),
+    ),
     v.description(
-      'Files with modules that all stacks load, relative to this file, or packages; they are pushed by their names',
+      'Files with modules that all stacks load, relative to this file, or packages; they are pushed by their names. With {trusted, files} the stacks run only signed code',
     ),
   ),
   autopush,

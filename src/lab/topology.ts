@@ -1,6 +1,7 @@
 /** A fully expanded lab as plain values: the file's settings plus all derived ones. */
 
 import type { NodeConfigInput } from '../node/config-schema.ts'
+import type { SigningConfig } from '../trust/signatures/signed-code.ts'
 import type { LabAction } from './actions.ts'
 import type { LabNodeTrust } from './lab-trust.ts'
 import type { GivenNumbers } from './numbers.ts'
@@ -43,6 +44,8 @@ export interface LabNode {
   readonly modules: readonly LabModule[]
   /** Absolute paths of the module files that the node loads. Absent if there are none. */
   readonly load?: readonly string[]
+  /** Set if the node runs only signed code. Its paths are absolute. */
+  readonly signing?: SigningConfig
   /** Auto-pushed modules by driver, in the format of a node file. Absent if there are none. */
   readonly autopush?: Readonly<Record<string, readonly LabModule[]>>
   /**

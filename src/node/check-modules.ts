@@ -1,9 +1,10 @@
 /** Checks a node's pushed modules in a dry run. Their names are known only after their files are loaded. */
 import { StackError } from '../base/errors.ts'
 import { type PushSpec, Registry } from '../streams/registry.ts'
+import type { SigningConfig } from '../trust/signatures/signed-code.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
 import { didYouMean } from './did-you-mean.ts'
-import { loadModuleFile } from './module-loader.ts'
+import { loadModuleFile, trialCode } from './module-loader.ts'
 import { nameModules } from './module-names.ts'
 
 /** Modules that the stack and the loop of a running node register. */
@@ -18,12 +19,14 @@ export async function checkModules(
   files: readonly string[],
   pushes: Readonly<Record<string, PushSpec[]>>,
   directory: string,
+  signing?: SigningConfig,
 ): Promise<void> {
+  const code = await trialCode(signing, directory)
   const registry = new Registry()
   registerBuiltinModules(registry)
   const own = new Set<string>()
   const load = async (file: string): Promise<string[]> => {
-    const { modules } = await loadModuleFile(file, directory)
+    const { modules } = await loadModuleFile(file, directory, code)
     for (const info of modules.filter(({ name }) => !own.has(name))) {
       registry.register(info)
       own.add(info.name)

@@ -1,15 +1,20 @@
 /** The check of a user's services before a node starts: their options are known only after their files have loaded. */
 import type { BaseIssue, GenericSchema } from 'valibot'
+import type { SigningConfig } from '../trust/signatures/signed-code.ts'
 import type { Contradiction } from './config-meaning.ts'
 import type { ServicesConfig } from './config-services.ts'
-import { importFile, noModuleFile } from './module-loader.ts'
+import { importFile, noModuleFile, trialCode } from './module-loader.ts'
 import { findModuleFile } from './module-path.ts'
 
 /**
  * @returns missing files and the mistakes in options, with their paths in a node file
  * @throws StackError `ERR_BAD_CONFIG` for a file that does not load
  */
-export async function checkOwnServices({ own }: ServicesConfig, directory: string): Promise<Contradiction[]> {
+export async function checkOwnServices(
+  { own }: ServicesConfig,
+  directory: string,
+  signing?: SigningConfig,
+): Promise<Contradiction[]> {
   const found: Contradiction[] = []
   for (const [name, given] of Object.entries(own ?? {})) {
     const entry = ['services', 'own', name]
@@ -19,7 +24,8 @@ export async function checkOwnServices({ own }: ServicesConfig, directory: strin
       continue
     }
     const { loadOwn } = await import('../service/own/start.ts')
-    const { service, problems } = await loadOwn(given, file => importFile(file, directory))
+    const code = await trialCode(signing, directory)
+    const { service, problems } = await loadOwn(given, file => importFile(file, directory, code))
     const schema = service.options as GenericSchema
     for (const { path, issue } of problems) {
       const { messageOf } = await import('./yaml-reader.ts')

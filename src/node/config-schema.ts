@@ -10,6 +10,7 @@ import { METRIC_MAX, ROUTES_MAX } from '../inet/ip/routes.ts'
 import { isDomain } from '../inet/wire/domain-names.ts'
 import { clusterSchema } from '../service/cluster-options.ts'
 import { size } from '../service/options.ts'
+import { modulesSchema, splitModules } from './config-modules.ts'
 import { inCluster, servicesSchema } from './config-services.ts'
 import { tcpSchema } from './config-tcp.ts'
 import { trustSchema } from './config-trust.ts'
@@ -400,15 +401,21 @@ export const nodeSchema = v.pipe(
       ),
     ),
     modules: v.pipe(
-      v.optional(v.array(v.pipe(v.string(), v.nonEmpty())), []),
-      described('ES modules to load, each with ModuleInfo exports; paths relative to this file'),
+      v.optional(modulesSchema, []),
+      described(
+        'ES modules to load, each with ModuleInfo exports; paths relative to this file. With {trusted, files} the node runs only signed code',
+      ),
     ),
     limits: v.optional(limits, {}),
     tcp: v.optional(tcpSchema, {}),
   }),
   v.title('Putnext node'),
   v.description('One node: its links, routes, services and limits'),
-  v.transform(config => ({ ...config, services: inCluster(config.services, config.cluster) })),
+  v.transform(({ modules, ...config }) => ({
+    ...config,
+    ...splitModules(modules, config.name),
+    services: inCluster(config.services, config.cluster),
+  })),
 )
 
 /** A checked configuration: defaults filled in, sizes in bytes, durations in milliseconds, services as ports or null. */

@@ -27,8 +27,9 @@ const ioctl = v.strictObject({
   command: text,
   argument: v.optional(v.unknown()),
 })
-const load = v.strictObject({ op: v.literal('load'), file: v.pipe(v.string(), v.nonEmpty()) })
-const reload = v.strictObject({ op: v.literal('reload'), file: v.pipe(v.string(), v.nonEmpty()) })
+const moduleFile = { file: v.pipe(v.string(), v.nonEmpty()), allowOlder: v.optional(v.boolean()) }
+const load = v.strictObject({ op: v.literal('load'), ...moduleFile })
+const reload = v.strictObject({ op: v.literal('reload'), ...moduleFile })
 
 /** POST /plumbing */
 export const plumbingRequest = v.variant('op', [push, insert, remove, pop, configure, ioctl, load, reload])

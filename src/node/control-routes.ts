@@ -278,9 +278,9 @@ async function changePlumbing(node: Node, request: PlumbingRequest): Promise<unk
   const { runtime } = node
   switch (request.op) {
     case 'load':
-      return { loaded: await node.loadModules(request.file) }
+      return { loaded: await node.loadModules(request.file, undefined, request.allowOlder) }
     case 'reload':
-      return { reloaded: await reload(node, request.file) }
+      return { reloaded: await reload(node, request.file, request.allowOlder) }
     case 'ioctl': {
       const { stream, module, command, argument } = request
       return { answer: (await requestOf(runtime, stream, module ?? null, command, argument)) ?? null }
@@ -311,9 +311,9 @@ async function changePlumbing(node: Node, request: PlumbingRequest): Promise<unk
 }
 
 /** Also logs the result: a module's author may be watching the node's events rather than the command. */
-async function reload(node: Node, file: string): Promise<Reloaded[]> {
+async function reload(node: Node, file: string, allowsOlder?: boolean): Promise<Reloaded[]> {
   try {
-    const reloaded = await node.reloadModules(file)
+    const reloaded = await node.reloadModules(file, undefined, allowsOlder)
     const text = reloaded.map(({ module, instances }) => `${module} (${instances})`).join(', ')
     node.events.add('info', 'plumbing.reloaded', `${file}: ${text}`)
     return reloaded

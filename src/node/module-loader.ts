@@ -5,8 +5,10 @@ import { realpathSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { StackError } from '../base/errors.ts'
+import { HostDisk } from '../machine/host-disk.ts'
 import type { ImportedFile } from '../service/declaration.ts'
 import type { AnyModule } from '../streams/module.ts'
+import type { CodeSource, SignedCode, SigningConfig } from '../trust/signatures/signed-code.ts'
 import { findModuleFile, isModulePath, isTypeScript } from './module-path.ts'
 import { providePutnext } from './own-package.ts'
 
@@ -44,27 +46,26 @@ interface ModuleFile {
 /**
  * Loads a user's file, or reloads it if it was edited since the last load.
  * @param file - path relative to `directory`, or the name of a package installed there
+ * @param code - loads it in place of Node, on a node that runs only signed code
  * @param onImport - called just before the import itself
- * @throws StackError `ERR_NOT_FOUND` if there is no such file or package, `ERR_BAD_CONFIG` if it fails to load
+ * @throws StackError `ERR_NOT_FOUND` if there is no such file or package, `ERR_BAD_CONFIG` if it fails to load,
+ * `ERR_ACCESS` if its signature is refused
  */
 export async function importFile(
   file: string,
   directory: string,
+  code: CodeSource | null = null,
   onImport?: () => void,
 ): Promise<ImportedFile & { /** How stacks name it. */ readonly names: readonly string[] }> {
   const path = findModuleFile(file, directory)
   if (path === null) throw noModuleFile(file, directory)
-  if (isTypeScript(path)) (await import('./typescript.ts')).teachTypeScript(realpathSync(path))
-  providePutnext(path)
+  const { url, run } = await prepare(path, code)
   onImport?.()
   try {
-    // Put the modification time in the URL, so that an edited file is loaded again.
-    const changed = `?changed=${Math.trunc(statSync(path).mtimeMs)}`
-    const exported = (await import(`${pathToFileURL(path).href}${changed}`)) as Record<string, unknown>
-    const real = realpathSync(path)
+    const exported = await run()
     return {
       path,
-      names: [`${pathToFileURL(real).href}${changed}`, real],
+      names: [url, realpathSync(path)],
       exported,
       whereThrown: error => whereThrown(error, path),
     }
@@ -76,13 +77,48 @@ export async function importFile(
   }
 }
 
+async function prepare(path: string, code: CodeSource | null): ReturnType<CodeSource['prepare']> {
+  const real = realpathSync(path)
+  const typescript = isTypeScript(path) || code !== null ? await import('./typescript.ts') : null
+  if (code !== null) return code.prepare(path, await typescript!.ownTranspiler(real))
+  typescript?.teachTypeScript(real)
+  providePutnext(path)
+  // Put the modification time in the URL, so that an edited file is loaded again.
+  const changed = `?changed=${Math.trunc(statSync(path).mtimeMs)}`
+  return {
+    url: pathToFileURL(real).href + changed,
+    run: () => import(`${pathToFileURL(path).href}${changed}`),
+  }
+}
+
+/**
+ * The gate for checks that load a node's code before the node starts.
+ * @returns null if the node runs unsigned code
+ */
+export async function trialCode(
+  signing: SigningConfig | undefined,
+  directory: string,
+): Promise<SignedCode | null> {
+  if (signing === undefined) return null
+  const { SignedCode } = await import('../trust/signatures/signed-code.ts')
+  return new SignedCode(signing, directory, new HostDisk(null), null)
+}
+
+export const modulesOf = (exported: Readonly<Record<string, unknown>>): AnyModule[] => [
+  ...new Set(Object.values(exported).filter(isModuleInfo)),
+]
+
 /**
  * Loads protocol modules as {@link importFile} does.
  * @throws StackError also `ERR_BAD_CONFIG` if it exports none
  */
-export async function loadModuleFile(file: string, directory = process.cwd()): Promise<ModuleFile> {
-  const { path, names, exported } = await importFile(file, directory)
-  const modules = [...new Set(Object.values(exported).filter(isModuleInfo))]
+export async function loadModuleFile(
+  file: string,
+  directory = process.cwd(),
+  code: CodeSource | null = null,
+): Promise<ModuleFile> {
+  const { path, names, exported } = await importFile(file, directory, code)
+  const modules = modulesOf(exported)
   if (modules.length === 0)
     throw new StackError('ERR_BAD_CONFIG', `the module file ${path} exports no ModuleInfo`, {
       hint: 'export an object with name, hiwat, lowat, open, close, read and write; "putnext module new" writes one',
@@ -122,7 +158,7 @@ export function whereThrown(error: unknown, path: string): string {
 }
 
 function lineIn(text: string, path: string): string | null {
-  const plain = text.replaceAll(pathToFileURL(path).href, path).replaceAll(/\?changed=\d+/g, '')
+  const plain = text.replaceAll(pathToFileURL(path).href, path).replaceAll(/\?(?:changed|signed)=\w+/g, '')
   const at = plain.indexOf(`${path}:`)
   return at < 0 ? null : (/^\d+/.exec(plain.slice(at + path.length + 1))?.[0] ?? null)
 }

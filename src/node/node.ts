@@ -148,7 +148,7 @@ export class Node {
       ...(config.seed === undefined ? {} : { random: new Prng(config.seed) }),
     })
     registerBuiltinModules(this.loop.runtime.registry)
-    this.own = new OwnModules(this.loop.runtime)
+    this.own = new OwnModules(this.loop.runtime, this.disk)
     this.network = (options.network ?? inetNetwork)(this.loop.runtime, config)
     this.services = new RunningServices(this, machine)
     this.delivered = machine.keepsProgram ? deliverBeforeExit(() => this.isDelivering()) : () => {}
@@ -190,7 +190,7 @@ export class Node {
       const { startTrust } = await import('./start-trust.ts')
       startTrust(this, config.trust, this.machine, directory)
     }
-    await this.services.start(config.services, resolve(directory ?? '.'), signal)
+    await this.services.start(config.services, resolve(directory ?? '.'), signal, this.own.signed)
     await this.kernel?.opened(this.services.find)
     // Wait one turn: the far end of a wire notices this end only then, and the path is not up before that.
     await turnOf(this.machine)
@@ -205,16 +205,16 @@ export class Node {
    * @returns the names of the modules
    * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, `ERR_ADDR_IN_USE` if a built-in module has that name
    */
-  loadModules(file: string, directory?: string): Promise<string[]> {
-    return this.own.load(file, directory)
+  loadModules(file: string, directory?: string, allowsOlder = false): Promise<string[]> {
+    return this.own.load(file, directory, allowsOlder)
   }
 
   /**
    * Loads modules like {@link loadModules}, and replaces all running instances of their earlier versions.
    * @throws StackError also if a new instance throws on open; nothing is changed then
    */
-  reloadModules(file: string, directory?: string): Promise<Reloaded[]> {
-    return this.own.reload(file, directory)
+  reloadModules(file: string, directory?: string, allowsOlder = false): Promise<Reloaded[]> {
+    return this.own.reload(file, directory, allowsOlder)
   }
 
   private async openPort(options: IpcPortOptions & { readonly mapped: boolean }): Promise<IpcPort> {

@@ -1,7 +1,9 @@
 /** The modules that a node loaded from files: loading, reloading, and replacing their earlier versions. */
 import { StackError } from '../base/errors.ts'
+import type { Disk } from '../machine/disk.ts'
 import type { AnyModule } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
+import type { CodeSource, SignedCode, SigningConfig } from '../trust/signatures/signed-code.ts'
 import type { NodeConfig } from './config.ts'
 import { loadModuleFile } from './module-loader.ts'
 import { nameModules } from './module-names.ts'
@@ -9,24 +11,44 @@ import { type Reloaded, replaceInstances } from './reload.ts'
 import { answersFor } from './stray-faults.ts'
 
 export class OwnModules {
+  /** The gate for all code of users; null if the node runs unsigned code. */
+  signed: SignedCode | null = null
   private readonly runtime: Runtime
+  private readonly disk: Disk
   private readonly names = new Set<string>()
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Runtime, disk: Disk) {
     this.runtime = runtime
+    this.disk = disk
+  }
+
+  private source(allowsOlder: boolean): CodeSource | null {
+    return allowsOlder ? (this.signed?.allowingOlder ?? null) : this.signed
+  }
+
+  private async requireSignatures(signing: SigningConfig, directory: string): Promise<void> {
+    const { SignedCode } = await import('../trust/signatures/signed-code.ts')
+    this.signed = new SignedCode(signing, directory, this.disk, ({ file, keyId, claims }) => {
+      const { version = 'none', check = 'unknown' } = claims
+      this.runtime.event(
+        'info',
+        'code.verified',
+        `${file}: key ${keyId}, version ${version}, check: ${check}`,
+      )
+    })
   }
 
   /** @returns the names of the modules */
-  async load(file: string, directory?: string): Promise<string[]> {
-    const { modules, names } = await loadModuleFile(file, directory)
+  async load(file: string, directory?: string, allowsOlder = false): Promise<string[]> {
+    const { modules, names } = await loadModuleFile(file, directory, this.source(allowsOlder))
     answersFor(this.runtime, names, modules)
     this.register(modules)
     return modules.map(({ name }) => name)
   }
 
-  async reload(file: string, directory?: string): Promise<Reloaded[]> {
+  async reload(file: string, directory?: string, allowsOlder = false): Promise<Reloaded[]> {
     const { registry } = this.runtime
-    const { modules, names } = await loadModuleFile(file, directory)
+    const { modules, names } = await loadModuleFile(file, directory, this.source(allowsOlder))
     for (const { name } of modules)
       if (!this.names.has(name) && registry.has(name))
         throw new StackError(
@@ -45,6 +67,7 @@ export class OwnModules {
    */
   async setUp(config: NodeConfig, directory = '.'): Promise<NodeConfig['links']> {
     const { registry } = this.runtime
+    if (config.signing !== undefined) await this.requireSignatures(config.signing, directory)
     for (const file of config.modules) await this.load(file, directory)
     const load = (file: string): Promise<string[]> => this.load(file, directory)
     const { links, autopush } = await nameModules(config, { registry, directory, load })

@@ -10,6 +10,7 @@ import type { SocketHost } from '../socket/host.ts'
 import type { ListenOptions } from '../socket/stream-listener.ts'
 import { trustOf } from '../transport/trust.ts'
 import type { NodeGate } from '../trust/gate/node-gate.ts'
+import type { SignedCode } from '../trust/signatures/signed-code.ts'
 import type { NodeConfig } from './config.ts'
 import { configured, type ServicesConfig } from './config-services.ts'
 import { currentAddresses, ownAddress } from './live-addresses.ts'
@@ -38,6 +39,7 @@ export class RunningServices {
   private gate: NodeGate | null = null
   /** The clients of stores, by their addresses and port. */
   private readonly stores = new Map<string, SharedStore>()
+  private signedCode: SignedCode | null = null
 
   constructor(node: ServicesHost, machine: Partial<Machine> = {}) {
     this.node = node
@@ -48,8 +50,14 @@ export class RunningServices {
    * @param directory - base directory for relative paths in the configuration
    * @throws StackError; {@link close} and {@link release} then stop the services already started
    */
-  async start(services: ServicesConfig, directory: string, signal?: AbortSignal): Promise<void> {
+  async start(
+    services: ServicesConfig,
+    directory: string,
+    signal?: AbortSignal,
+    signedCode: SignedCode | null = null,
+  ): Promise<void> {
     const { config, network, runtime } = this.node
+    this.signedCode = signedCode
     const trust = trustOf(runtime)
     if (trust !== null) {
       await this.machine.atRest?.()
@@ -81,7 +89,8 @@ export class RunningServices {
       path: relative => resolve(directory, relative),
       address: () => ownAddress(node),
       addresses: () => currentAddresses(node),
-      importFile: file => importFile(file, directory),
+      importFile: file => importFile(file, directory, this.signedCode),
+      signedCode: this.signedCode,
       programEnvironment: () => programEnvironment(node),
     }
   }

@@ -13,7 +13,8 @@ export async function initialize(found: { readonly name: string; readonly url: s
 }
 
 export const load: LoadHook = (url, context, nextLoad) => {
-  if (strip === null || !/^file:[^?]*\.m?ts(?:\?|$)/.test(url)) return nextLoad(url, context)
+  // Signed code has its own hooks, and must not be read from the disk again.
+  if (strip === null || !/^file:[^?]*\.m?ts(?:\?(?!signed=)|$)/.test(url)) return nextLoad(url, context)
   const path = fileURLToPath(url)
   return { format: 'module', shortCircuit: true, source: strip(readFileSync(path, 'utf8'), path) }
 }

@@ -4,7 +4,7 @@ import { join, sep } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { StackError } from '../base/errors.ts'
 import { isTypeScript } from './module-path.ts'
-import { transpilers } from './transpilers.ts'
+import { type Transpiler, transpilers } from './transpilers.ts'
 
 let taught = false
 
@@ -25,14 +25,32 @@ export function teachTypeScript(path: string): void {
     })
   if (taught || isUnderstood()) return
   const data = findTranspiler([path, join(import.meta.dirname, 'index.js')])
-  if (data === null)
-    throw new StackError('ERR_NOT_SUPPORTED', `Node ${process.versions.node} reads no TypeScript: ${path}`, {
-      hint: 'install a package that strips types: npm install --save-dev amaro; or use Node 22.18 or later',
-    })
+  if (data === null) throw noTypeScript(path, 'npm install --save-dev amaro')
   // Node's own transpiler preserves line numbers; the others need source maps.
   if (data.name !== 'amaro') process.setSourceMapsEnabled(true)
   register('./typescript-hooks.js', import.meta.url, { data })
   taught = true
+}
+
+const noTypeScript = (path: string, how: string): StackError =>
+  new StackError('ERR_NOT_SUPPORTED', `Node ${process.versions.node} reads no TypeScript: ${path}`, {
+    hint: `install a package that strips types: ${how}; or use Node 22.18 or later`,
+  })
+
+/**
+ * The transpiler for a signed file. Only one that is installed with Putnext counts: one beside the file has no signature.
+ * @returns undefined if Node strips types itself
+ */
+export async function ownTranspiler(path: string): Promise<Transpiler | undefined> {
+  if ((process.features as { typescript?: unknown }).typescript) return undefined
+  const found = isTypeScript(path) ? findTranspiler([join(import.meta.dirname, 'index.js')]) : null
+  if (found === null)
+    return (_text, file) => {
+      throw noTypeScript(file, 'amaro, beside Putnext itself')
+    }
+  if (found.name !== 'amaro') process.setSourceMapsEnabled(true)
+  const exported = (await import(found.url)) as Record<string, unknown>
+  return transpilers[found.name]!((exported['default'] ?? exported) as never)
 }
 
 function findTranspiler(places: readonly string[]): { name: string; url: string } | null {

@@ -8,6 +8,7 @@ import type { Disk } from '../machine/disk.ts'
 import type { SocketHost } from '../socket/host.ts'
 import type { StreamNetwork } from '../socket/stream-listener.ts'
 import type { StoreClient } from '../store/client/client.ts'
+import type { SignedCode } from '../trust/signatures/signed-code.ts'
 import type { PacketBalancer } from './balancer/packets.ts'
 import type { LimitReporter } from './service-limit.ts'
 
@@ -99,6 +100,8 @@ export interface ServiceContext {
   store(location?: StoreLocation, event?: string): Promise<StoreClient>
   /** Loads a file or package that the node file names. @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
   importFile(file: string): Promise<ImportedFile>
+  /** Set if the node runs only signed code: a service must get all code of users through it or `importFile`. */
+  readonly signedCode?: SignedCode | null
   /** Returns the environment variables that make a Node.js program use this node's sockets, as `putnext run` does. */
   programEnvironment(): Promise<Record<string, string>>
 }

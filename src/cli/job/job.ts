@@ -1,4 +1,6 @@
 /** `putnext job`: programs that a cluster runs. */
+import { existsSync } from 'node:fs'
+import { basename } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
@@ -45,6 +47,17 @@ function numberOf(text: string): number {
   throw new UsageError(`${inLine(text)} is not a job number`, '"putnext job list NODE" shows them')
 }
 
+/** Adds the signature of the job's program and its list of files, if they lie beside it. */
+function withSignature(files: readonly string[], command: string): string[] {
+  const program = files.find(path => `./${basename(path)}` === command)
+  const beside =
+    program === undefined
+      ? []
+      : ['.minisig', '.sig'].map(ending => program + ending).filter(path => existsSync(path))
+  if (beside.length > 0 && existsSync(`${program}.sha256`)) beside.push(`${program}.sha256`)
+  return [...files, ...beside.filter(path => !files.some(given => basename(given) === basename(path)))]
+}
+
 export const jobSubmit: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const node = args.required('NODE')
@@ -58,7 +71,7 @@ export const jobSubmit: CommandRun = async invocation => {
     ...{ ...given('key'), ...given('name'), ...given('nodes'), ...given('cpus'), ...given('retries') },
     ...given('timeout', 'timeoutMs'),
     ...given('memory'),
-    files: args.strings('file'),
+    files: withSignature(args.strings('file'), args.rest[0]!),
     environment: Object.fromEntries(args.strings('env').map(variableOf)),
     onStack: args.flag('on-stack'),
     isFollowed: args.flag('wait'),

@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm'
 import { StackError } from '../../base/errors.ts'
 import { jsonProblem, parseJson } from '../../base/json.ts'
 import { didYouMean } from '../../node/did-you-mean.ts'
-import { loadModuleFile } from '../../node/module-loader.ts'
+import { loadModuleFile, modulesOf } from '../../node/module-loader.ts'
 import { type AnyModule, isDriver } from '../../streams/module.ts'
 import { moduleCompliance } from '../../streams/testing/compliance.ts'
 import type { ComplianceOptions } from '../../streams/testing/compliance-bench.ts'
@@ -41,18 +41,30 @@ interface CaseResult {
   readonly hint: string
 }
 
-export const moduleCheck: CommandRun = async invocation => {
-  const { args, out, signal } = invocation
-  const file = args.required('FILE')
-  await trialImport(file, Math.max(IMPORT_MS_MIN, args.number('timeout') ?? RULE_MS), signal)
-  const { modules, exported } = await loadModuleFile(file)
+/** @throws StackError `ERR_BAD_CONFIG` if the import of the file does not end */
+export const tryImport = ({ args, signal }: Invocation, file: string): Promise<void> =>
+  trialImport(file, Math.max(IMPORT_MS_MIN, args.number('timeout') ?? RULE_MS), signal)
+
+/** Runs the suite on each module that a file exports, and prints the results. */
+export function checkExports(
+  invocation: Invocation,
+  exported: Readonly<Record<string, unknown>>,
+): CaseResult[] {
+  const { args, out } = invocation
   const options = complianceOptions(exported['compliance'], args.string('options'))
   for (const key of Object.keys(options))
     if (!KNOWN.includes(key)) out.warn(`"compliance" has no "${key}"; ${didYouMean(key, KNOWN)}`)
-  const pushable = modules.filter(info => !isDriver(info))
-  if (pushable.length === 0)
+  return modulesOf(exported).flatMap(info => (isDriver(info) ? [] : checkModule(invocation, info, options)))
+}
+
+export const moduleCheck: CommandRun = async invocation => {
+  const { args, out } = invocation
+  const file = args.required('FILE')
+  await tryImport(invocation, file)
+  const { modules, exported } = await loadModuleFile(file)
+  if (modules.every(isDriver))
     throw new StackError('ERR_NOT_SUPPORTED', `${file} exports drivers only; the suite is for modules`)
-  const results = pushable.flatMap(info => checkModule(invocation, info, options))
+  const results = checkExports(invocation, exported)
   const broken = results.filter(({ ok }) => !ok).length
   const verdict =
     broken === 0 ? `all ${results.length} rules kept` : `${broken} of ${results.length} rules broken`

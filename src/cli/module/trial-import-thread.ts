@@ -2,6 +2,6 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { importFile } from '../../node/module-loader.ts'
 
-await importFile(workerData as string, process.cwd(), () => parentPort?.postMessage('importing'))
+await importFile(workerData as string, process.cwd(), null, () => parentPort?.postMessage('importing'))
 // Exit explicitly, because the imported file may have started timers.
 process.exit()

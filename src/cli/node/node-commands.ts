@@ -91,6 +91,10 @@ const plumb: CommandSpec = {
       short: 'f',
       summary: 'remove, pop: also a module that the link cannot do without',
     },
+    'allow-older': {
+      type: 'flag',
+      summary: 'push, insert, reload: also a signed version that is older than the last one',
+    },
     watch: { type: 'flag', short: 'w', summary: 'reload: again after each change of the file' },
     all: {
       type: 'flag',

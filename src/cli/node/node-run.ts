@@ -34,7 +34,7 @@ export const nodeRun: CommandRun = async invocation => {
   const { args, out, host, signal } = invocation
   const file = args.required('FILE')
   const config = withPort(await readConfig(file), args.string('ipc'), args.flag('ipc-mapped'), host.env)
-  const mistakes = await checkOwnServices(config.services, dirname(file))
+  const mistakes = await checkOwnServices(config.services, dirname(file), config.signing)
   if (mistakes.length > 0) {
     const { ConfigFile } = await import('../../node/yaml-reader.ts')
     new ConfigFile(file, readTextFile(file)).refuse(mistakes)
@@ -44,7 +44,7 @@ export const nodeRun: CommandRun = async invocation => {
       ...Object.entries(config.autopush).map(([driver, specs]) => [`autopush of ${driver}`, specs] as const),
       ...config.links.map(({ name, modules }) => [`link ${name}`, modules] as const),
     ])
-    await checkModules(config.modules, pushes, dirname(file))
+    await checkModules(config.modules, pushes, dirname(file), config.signing)
     out.report(
       { file, config },
       `${file}: node ${config.name}, ${counted(config.links.length, 'link')}: nothing wrong`,

@@ -18,7 +18,7 @@ export async function reload(
 ): Promise<void> {
   const file = findModuleFile(name, '.') ?? resolve(name)
   const once = async (): Promise<readonly Reloaded[]> => {
-    const { reloaded = [] } = await client.change({ op: 'reload', file })
+    const { reloaded = [] } = await client.change({ op: 'reload', file, ...olderOf(args) })
     return reloaded
   }
   if (!args.flag('watch')) {
@@ -31,8 +31,7 @@ export async function reload(
   let seen: number | undefined
   let reloads = 0
   while (!signal.aborted) {
-    // An editor may remove the file for a moment.
-    const changed = statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? seen
+    const changed = changeOf(file) ?? seen
     if (changed !== seen || seen === undefined) {
       seen = changed ?? 0
       try {
@@ -48,6 +47,22 @@ export async function reload(
     await delay(LOOK_MS, undefined, { signal }).catch(() => {})
   }
   out.report({ reloads })
+}
+
+export interface OlderChoice {
+  readonly allowOlder?: true
+}
+
+/** Leaves the field out unless it is set: nodes of earlier releases refuse unknown fields. */
+export const olderOf = (args: Invocation['args']): OlderChoice =>
+  args.flag('allow-older') ? { allowOlder: true } : {}
+
+/** A number that changes with a module or its signature; undefined while an editor has removed the file. */
+function changeOf(file: string): number | undefined {
+  const [own, ...signatures] = ['', '.minisig', '.sig'].map(
+    ending => statSync(file + ending, { throwIfNoEntry: false })?.mtimeMs,
+  )
+  return own === undefined ? undefined : signatures.reduce<number>((sum, ms) => sum + (ms ?? 0), own)
 }
 
 function reloadedText({ module, instances, current, restored, fallen }: Reloaded): string {

@@ -12,7 +12,7 @@ import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { nodeClient } from '../remote/node-target.ts'
-import { reload } from './plumb-reload.ts'
+import { type OlderChoice, olderOf, reload } from './plumb-reload.ts'
 import { showTcpSettings, TCP_STREAM } from './plumb-settings.ts'
 import { wrapLine } from './wrap.ts'
 
@@ -43,7 +43,7 @@ export const plumb: CommandRun = async invocation => {
     return reload(invocation, client, file)
   }
   if (action === 'set' && words.length === 1 && words[0] === TCP_STREAM) return showTcpSettings(client, out)
-  const request = await requestOf(action, words, args.string('below'), client)
+  const request = await requestOf(action, words, args.string('below'), client, olderOf(args))
   if (!args.flag('force')) await refuseToCutOff(request, client)
   const { stream, answer } = await client.change(request)
   if (stream === undefined) return out.report({ answer }, JSON.stringify(answer, null, 2))
@@ -103,6 +103,7 @@ async function requestOf(
   words: readonly string[],
   below: string | undefined,
   client: ControlClient,
+  older: OlderChoice,
 ): Promise<PlumbingRequest> {
   const [stream, second, ...rest] = words
   const misused = (): never => {
@@ -116,10 +117,16 @@ async function requestOf(
   if (second === undefined) return misused()
   switch (action) {
     case 'push':
-      return { op: 'push', stream, module: await moduleName(second, client), ...optionsOf(rest) }
+      return { op: 'push', stream, module: await moduleName(second, client, older), ...optionsOf(rest) }
     case 'insert':
       if (below === undefined) return misused()
-      return { op: 'insert', stream, module: await moduleName(second, client), below, ...optionsOf(rest) }
+      return {
+        op: 'insert',
+        stream,
+        module: await moduleName(second, client, older),
+        below,
+        ...optionsOf(rest),
+      }
     case 'set':
       if (second.includes('=')) {
         const { options } = optionsOf([second, ...rest])
@@ -144,10 +151,10 @@ async function requestOf(
 /**
  * Resolves a module's name. If `word` is a file path, or a package that the node lacks, loads it into the node first.
  */
-async function moduleName(word: string, client: ControlClient): Promise<string> {
+async function moduleName(word: string, client: ControlClient, older: OlderChoice): Promise<string> {
   const file = findModuleFile(word, '.')
   if (!isModulePath(word) && (file === null || (await client.plumbing()).modules.includes(word))) return word
-  const { loaded = [] } = await client.change({ op: 'load', file: file ?? resolve(word) })
+  const { loaded = [] } = await client.change({ op: 'load', file: file ?? resolve(word), ...older })
   if (loaded.length === 1) return loaded[0]!
   throw new StackError('ERR_BAD_ARGUMENT', `${word} brought ${loaded.length} modules: ${loaded.join(', ')}`, {
     hint: 'they are loaded now: push one of them by its name',

@@ -1,9 +1,11 @@
 /** Runs the programs of jobs as processes of this host, each in a folder of its own with the files that came with it. */
-import { chmod, copyFile } from 'node:fs/promises'
+import { chmod, copyFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { StackError } from '../../base/errors.ts'
 import { GuardedPrograms, type ProgramEnd } from '../../host/guarded-programs.ts'
+import type { SignedCode } from '../../trust/signatures/signed-code.ts'
 import type { TaskEnd } from './job.ts'
-import type { Launch, Leash, TaskRunner } from './job-node.ts'
+import { type Launch, type Leash, shortened, type TaskRunner } from './job-node.ts'
 import type { File } from './jobs-types.ts'
 import { GRACE_MS, READER_MS, SEGMENT_BYTES, SEGMENTS_MAX } from './limits.ts'
 import type { Outputs } from './outputs.ts'
@@ -15,6 +17,8 @@ export interface JobPlace {
   /** How long before the node's lease expires its programs are stopped, in ms. */
   readonly earlyMs: number
   readonly node: string
+  /** Set if the node runs only signed programs. */
+  readonly signedCode?: SignedCode | null
   /** Environment variables that give a program the node's sockets. */
   readonly stackEnvironment: () => Promise<Readonly<Record<string, string>>>
 }
@@ -38,15 +42,11 @@ export class JobRunner implements TaskRunner {
   }
 
   async run(launch: Launch, leash: Leash): Promise<TaskEnd> {
-    const { outputs, need } = this.place
+    const { outputs } = this.place
     const { order } = launch
     const { output, work } = await outputs.begin(launch)
     try {
-      for (const file of order.files) {
-        const path = join(work, file.name)
-        await copyFile(await need(file), path)
-        await chmod(path, file.isProgram ? 0o700 : 0o600)
-      }
+      await this.placeFiles(order, work)
       const end = await this.programs.run(
         {
           ...{ command: order.command, cwd: work, env: await this.environment(launch, work) },
@@ -56,8 +56,27 @@ export class JobRunner implements TaskRunner {
         leash,
       )
       return taskEnd(end, launch)
+    } catch (error) {
+      if (!(error instanceof StackError && error.code === 'ERR_ACCESS')) throw error
+      const trouble = shortened(error.hint === undefined ? error.message : `${error.message}; ${error.hint}`)
+      return { exitCode: NOT_RUNNABLE, trouble, isFinal: true }
     } finally {
       await outputs.end(launch)
+    }
+  }
+
+  /** Fills a task's new folder. Signed files are written from the memory in which they were verified. */
+  private async placeFiles(order: Launch['order'], work: string): Promise<void> {
+    const { need, signedCode } = this.place
+    const verified = signedCode
+      ? await (await import('./signed-job.ts')).verifiedFiles(order, need, signedCode)
+      : null
+    for (const file of order.files) {
+      const path = join(work, file.name)
+      if (verified === null) await copyFile(await need(file), path)
+      else if (verified.has(file.name)) await writeFile(path, verified.get(file.name)!, { flag: 'wx' })
+      else continue
+      await chmod(path, file.isProgram ? 0o700 : 0o600)
     }
   }
 

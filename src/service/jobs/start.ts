@@ -46,6 +46,7 @@ export async function startJobs(config: JobsConfig, context: ServiceContext): Pr
         need,
         outputs,
         earlyMs,
+        signedCode: context.signedCode ?? null,
         node: member.name,
         stackEnvironment: context.programEnvironment,
       })

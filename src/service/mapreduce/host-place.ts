@@ -3,7 +3,11 @@ import { appendFile, open, readdir, rm } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { StackError } from '../../base/errors.ts'
+import type { VerifiedModule } from '../../trust/signatures/memory-import.ts'
+import type { SignedCode } from '../../trust/signatures/signed-code.ts'
 import { makeFolder, publishFolder } from './host-output.ts'
+import type { VerifiedSteps } from './load-steps.ts'
+import { type JobSpec, StepKind } from './mapreduce-types.ts'
 import { Threads } from './threads.ts'
 import type { MapMade, MapWork, ReduceWork, Workplace } from './workplace.ts'
 
@@ -11,9 +15,11 @@ export class HostPlace implements Workplace {
   readonly slots: number
   private readonly threads = new Threads()
   private readonly directory: string
+  private readonly signedCode: SignedCode | null
 
   /** @param directory - for intermediate data between map and reduce; private to this worker */
-  constructor(directory: string, slots = availableParallelism()) {
+  constructor(directory: string, slots = availableParallelism(), signedCode: SignedCode | null = null) {
+    this.signedCode = signedCode
     this.directory = directory
     this.slots = slots
   }
@@ -26,14 +32,35 @@ export class HostPlace implements Workplace {
     return join(this.directory, name)
   }
 
-  map({ spec, file, start, end, skip, isLast, into, ...watch }: MapWork): Promise<MapMade> {
-    const path = spec.reduces === 0 ? into : this.own(into)
-    return this.threads.run({ kind: 'map', spec, file, start, end, skip, isLast, into: path }, watch)
+  /** The verified modules of a job's steps; undefined if the node runs unsigned code. @throws StackError `ERR_ACCESS` */
+  private async verified({ map, combine, reduce }: JobSpec): Promise<VerifiedSteps | undefined> {
+    if (this.signedCode === null) return undefined
+    const modules = new Map<string, VerifiedModule>()
+    for (const { kind, what } of [map, combine, reduce]) {
+      if (kind === StepKind.PROGRAM)
+        throw new StackError(
+          'ERR_ACCESS',
+          `this node runs only signed code, and the command "${what}" cannot be verified: write the step as a module, and sign that`,
+        )
+      if (kind === StepKind.MODULE && !modules.has(what))
+        modules.set(what, await this.signedCode.admitModule(what))
+    }
+    return modules
   }
 
-  reduce({ spec, runs, skip, isLast, into, ...watch }: ReduceWork): Promise<{ readonly size: number }> {
+  async map({ spec, file, start, end, skip, isLast, into, ...watch }: MapWork): Promise<MapMade> {
+    const path = spec.reduces === 0 ? into : this.own(into)
+    const verified = await this.verified(spec)
+    return this.threads.run(
+      { kind: 'map', spec, verified, file, start, end, skip, isLast, into: path },
+      watch,
+    )
+  }
+
+  async reduce({ spec, runs, skip, isLast, into, ...watch }: ReduceWork): Promise<{ readonly size: number }> {
     const own = runs.map(({ name, offset, size }) => ({ name: this.own(name), offset, size }))
-    return this.threads.run({ kind: 'reduce', spec, runs: own, skip, isLast, into }, watch)
+    const verified = await this.verified(spec)
+    return this.threads.run({ kind: 'reduce', spec, verified, runs: own, skip, isLast, into }, watch)
   }
 
   async read(name: string, offset: number, size: number): Promise<Uint8Array> {

@@ -3,6 +3,7 @@ import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { StackError } from '../../base/errors.ts'
+import type { VerifiedModule } from '../../trust/signatures/memory-import.ts'
 import { combineBy } from './collect.ts'
 import { type Functions, foldOf, isFold } from './functions.ts'
 import { functionMapper } from './mapper.ts'
@@ -11,16 +12,17 @@ import { programCombine, programMapper, programReducer } from './program-steps.t
 import { foldReducer, functionReducer, keepAll } from './reducer.ts'
 import type { JobSteps } from './task.ts'
 
+/** The modules of a job by their paths, on a node that runs only signed code. */
+export type VerifiedSteps = ReadonlyMap<string, VerifiedModule>
+
 /** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_ARGUMENT` */
-export async function loadSteps({
-  map,
-  combine,
-  reduce,
-  folder,
-}: Pick<JobSpec, 'map' | 'combine' | 'reduce' | 'folder'>): Promise<JobSteps> {
-  const mapping = await functionsOf(map)
-  const reducing = reduce.what === map.what ? mapping : await functionsOf(reduce)
-  const combining = combine.what === reduce.what ? reducing : await functionsOf(combine)
+export async function loadSteps(
+  { map, combine, reduce, folder }: Pick<JobSpec, 'map' | 'combine' | 'reduce' | 'folder'>,
+  verified?: VerifiedSteps,
+): Promise<JobSteps> {
+  const mapping = await functionsOf(map, verified)
+  const reducing = reduce.what === map.what ? mapping : await functionsOf(reduce, verified)
+  const combining = combine.what === reduce.what ? reducing : await functionsOf(combine, verified)
   if (map.kind === StepKind.MODULE && mapping.map === undefined && mapping.mapBytes === undefined)
     throw lacks(map, 'map', 'export function map(line, emit) { ... }')
   const reducer = reducing.reduce
@@ -57,9 +59,13 @@ export async function loadSteps({
 const lacks = ({ what }: Step, name: string, example: string): StackError =>
   new StackError('ERR_BAD_ARGUMENT', `${what} exports no ${name}`, { hint: example })
 
-async function functionsOf({ kind, what }: Step): Promise<Functions> {
+async function functionsOf({ kind, what }: Step, verified?: VerifiedSteps): Promise<Functions> {
   if (kind === StepKind.FOLD) return { reduce: foldOf(what)! }
   if (kind !== StepKind.MODULE) return {}
+  if (verified !== undefined) {
+    const { prepareVerified } = await import('../../trust/signatures/memory-import.ts')
+    return (await prepareVerified(verified.get(what)!).run()) as Functions
+  }
   const path = resolve(what)
   let changedMs: number
   try {

@@ -33,7 +33,7 @@ export async function startMapReduce(
   const own = mkdtempSync(join(parent, PREFIX))
   // The lock is null without the native addon.
   const lock = await disk.lock(join(own, 'lock')).catch(() => null)
-  const place = new HostPlace(own, config.tasks ?? undefined)
+  const place = new HostPlace(own, config.tasks ?? undefined, context.signedCode)
   const leavePlace = async (): Promise<void> => {
     await lock?.release()
     await place.close()

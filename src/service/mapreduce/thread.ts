@@ -6,7 +6,7 @@ import { rmSync } from 'node:fs'
 import { parentPort } from 'node:worker_threads'
 import { currentRecord } from './current-record.ts'
 import { FileSink, HostFileSource } from './host-files.ts'
-import { loadSteps } from './load-steps.ts'
+import { loadSteps, type VerifiedSteps } from './load-steps.ts'
 import type { JobSpec } from './mapreduce-types.ts'
 import { endPrograms, listenPrograms } from './program.ts'
 import { RecordFailure } from './record-failure.ts'
@@ -19,6 +19,7 @@ export type ThreadTask =
   | {
       readonly kind: 'map'
       readonly spec: JobSpec
+      readonly verified?: VerifiedSteps | undefined
       readonly file: number
       readonly start: number
       readonly end: number
@@ -31,6 +32,7 @@ export type ThreadTask =
   | {
       readonly kind: 'reduce'
       readonly spec: JobSpec
+      readonly verified?: VerifiedSteps | undefined
       readonly runs: readonly { readonly name: string; readonly offset: number; readonly size: number }[]
       readonly skip: readonly string[]
       readonly isLast: boolean
@@ -63,7 +65,7 @@ async function act(task: ThreadTask): Promise<unknown> {
   currentRecord.end()
   currentRecord.setRange('')
   post({ kind: 'began', memory: currentRecord.memory })
-  const steps = await loadSteps(spec)
+  const steps = await loadSteps(spec, task.verified)
   const isDurable = task.kind === 'reduce' || spec.reduces === 0 || task.isShared === true
   const sink = new FileSink(task.into)
   const sources = new Map<string, HostFileSource>()

@@ -1,0 +1,81 @@
+/** `putnext module keygen`, and the keys that `module sign` and `module verify` use. */
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { StackError } from '../../base/errors.ts'
+import { readTextFile } from '../../host/text-file.ts'
+import {
+  formatPublicKey,
+  keyIdText,
+  publicKeyWord,
+  type SigningKey,
+} from '../../trust/signatures/minisign.ts'
+import { formatSecretKey, newSigningKey, parseSecretKey } from '../../trust/signatures/secret-key.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+import { askPassword } from '../password.ts'
+
+/** The place where minisign looks for a secret key. */
+export function defaultKeyPath({ host: { env } }: Invocation): string {
+  const folder = env['MINISIGN_CONFIG_DIR'] ?? join(env['HOME'] ?? homedir(), '.minisign')
+  return join(folder, 'minisign.key')
+}
+
+const keyPath = (invocation: Invocation): string =>
+  invocation.args.string('key') ?? defaultKeyPath(invocation)
+
+export const publicPathOf = (secretPath: string): string => `${secretPath.replace(/\.key$/, '')}.pub`
+
+/** @throws StackError `ERR_ACCESS` */
+export function writeFile(path: string, text: string, mode = 0o666): void {
+  try {
+    writeFileSync(path, text, { mode })
+  } catch (cause) {
+    throw new StackError('ERR_ACCESS', `cannot write ${path} (${(cause as NodeJS.ErrnoException).code})`, {
+      cause,
+    })
+  }
+}
+
+async function newPassword(invocation: Invocation): Promise<string> {
+  const password = await askPassword(invocation, 'Password of the new key')
+  if (password === '') throw new UsageError('the password is empty', 'type one, or use --no-password')
+  const isTyped = (invocation.host.stdin as { isTTY?: boolean }).isTTY === true
+  if (isTyped && password !== (await askPassword(invocation, 'The same again')))
+    throw new UsageError('the two passwords differ')
+  return password
+}
+
+export const moduleKeygen: CommandRun = async invocation => {
+  const { args, out } = invocation
+  const secretFile = keyPath(invocation)
+  const publicFile = publicPathOf(secretFile)
+  const existing = [secretFile, publicFile].find(path => existsSync(path))
+  if (existing !== undefined && !args.flag('force'))
+    throw new StackError('ERR_ALREADY', `${existing} exists already`, {
+      hint: 'name another file with --key; --force replaces the key for ever',
+    })
+  const key = newSigningKey()
+  const secret = formatSecretKey(key, args.flag('no-password') ? null : await newPassword(invocation))
+  mkdirSync(dirname(secretFile), { recursive: true, mode: 0o700 })
+  // An existing file would keep its mode.
+  rmSync(secretFile, { force: true })
+  writeFile(secretFile, secret, 0o600)
+  writeFile(publicFile, formatPublicKey(key))
+  const publicKey = publicKeyWord(key)
+  out.report(
+    { keyId: keyIdText(key.id), publicKey, secretFile, publicFile },
+    `secret key: ${secretFile}\npublic key: ${publicFile}\nfor node and lab files: modules: { trusted: [${publicKey}] }`,
+  )
+}
+
+/** Reads the secret key at once. @returns a function that opens it, and asks for its password if it has one */
+export function readSecretKey(invocation: Invocation): () => Promise<SigningKey> {
+  const path = keyPath(invocation)
+  if (!existsSync(path))
+    throw new StackError('ERR_NOT_FOUND', `there is no secret key ${path}`, {
+      hint: 'make one with "putnext module keygen", or name yours with --key',
+    })
+  const { hasPassword, open } = parseSecretKey(readTextFile(path), path)
+  return async () => open(hasPassword ? await askPassword(invocation, `Password of ${path}`) : '')
+}
