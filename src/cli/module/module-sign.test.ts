@@ -148,7 +148,7 @@ describe.skipIf(why !== '')(`cli/module: nodes that run only signed code${why}`,
       await run('node run @node.yaml --dry-run')
     }
     for (const node of ['modules: [./bad.mjs]', own]) {
-      write('lab.yaml', `{version: 1, name: bad, ${modules}, nodes: {a: {${node}}}}`)
+      write('lab.yaml', `{version: 1, name: bad, ${modules}, nodes: {a: {${node}}, b: {}}, links: [a -- b]}`)
       for (const mode of ['--dry-run', '--mode sim']) {
         const { stdout, stderr } = await run(`lab up @lab.yaml ${mode}`)
         expect(stdout + stderr, node + mode).toContain('bad.mjs is not signed')

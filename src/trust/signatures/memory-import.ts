@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url'
 import { MessageChannel } from 'node:worker_threads'
 import { PACKAGE_ROOT } from '../../host/package-path.ts'
 import { markOf, resolve, type ServedSource, type SourceAnswer } from './hooks.ts'
-import { MemoryModules, type MemorySource, REGISTRY_NAME } from './memory-modules.ts'
+import { MemoryModules, REGISTRY_NAME, type VerifiedBytes } from './memory-modules.ts'
 import { sha256 } from './signed-files.ts'
 
 /** Verified files in a form that can be sent to a thread. */
@@ -67,7 +67,7 @@ function installHooks(all: ModulesByMark): ModulesByMark {
 }
 
 /** @param digest - identifies the bytes: the same path and digest give the same instance of the module */
-export function prepareImport(path: string, digest: string, source: MemorySource): PreparedImport {
+export function prepareImport(path: string, digest: string, source: VerifiedBytes): PreparedImport {
   const mark = sha256(`${digest} ${path}`).slice(0, 32)
   const modules = registry().get(mark) ?? new MemoryModules(mark, source)
   registry().set(mark, modules)
@@ -79,5 +79,5 @@ export function prepareImport(path: string, digest: string, source: MemorySource
 
 export const prepareVerified = (
   { path, digest, files }: VerifiedModule,
-  strip?: MemorySource['strip'],
+  strip?: VerifiedBytes['strip'],
 ): PreparedImport => prepareImport(path, digest, { bytesOf: file => files.get(file), strip })

@@ -12,7 +12,7 @@ import { GUARDED_SCHEME, OWN_PACKAGE, type ServedSource } from './hooks.ts'
 export const REGISTRY_NAME = 'putnext.signed-modules'
 const PARAMETERS = ['exports', 'require', 'module', '__filename', '__dirname']
 
-export interface MemorySource {
+export interface VerifiedBytes {
   /** @param path - absolute, without symbolic links @returns undefined if the file is not signed */
   readonly bytesOf: (path: string) => Uint8Array | undefined
   /** Strips types, for a version of Node that cannot. */
@@ -28,10 +28,10 @@ const refusing = (what: string) =>
 
 export class MemoryModules {
   private readonly mark: string
-  private readonly source: MemorySource
+  private readonly source: VerifiedBytes
   private readonly required = new Map<string, { exports: unknown }>()
 
-  constructor(mark: string, source: MemorySource) {
+  constructor(mark: string, source: VerifiedBytes) {
     this.mark = mark
     this.source = source
   }

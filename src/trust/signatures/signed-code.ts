@@ -3,7 +3,7 @@ import { realpathSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import type { Disk } from '../../machine/disk.ts'
 import { type PreparedImport, prepareVerified, type VerifiedModule } from './memory-import.ts'
-import type { MemorySource } from './memory-modules.ts'
+import type { VerifiedBytes } from './memory-modules.ts'
 import type { SigningKey } from './minisign.ts'
 import {
   type FileLocator,
@@ -26,7 +26,7 @@ export interface SigningConfig {
 
 /** Loads a user's module in place of Node's own `import`. */
 export interface CodeSource {
-  prepare(path: string, strip: MemorySource['strip']): Promise<PreparedImport>
+  prepare(path: string, strip: VerifiedBytes['strip']): Promise<PreparedImport>
 }
 
 /** Finds the signature beside the given path, and the further files from the real one, as Node finds imports. */
@@ -80,7 +80,7 @@ export class SignedCode implements CodeSource {
   /** Remembers the version only after the import, so that a broken new version does not lock out the working one. */
   async prepare(
     path: string,
-    strip: MemorySource['strip'],
+    strip: VerifiedBytes['strip'],
     allowsOlder = this.allowsOlder,
   ): Promise<PreparedImport> {
     const signed = await this.verify(path, locateBeside(path), allowsOlder)
