@@ -2,11 +2,13 @@
  * Turns a message into a call (RFC 5531 §9). Checks the header, credentials and program, then whether the call may run
  * at all (at-most-once) and whether it may run now. Each rejection is answered as the RFC specifies, and counted.
  */
+import type { StackError } from '../base/errors.ts'
 import { allocb, dupmsg, freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../streams/mblk/message.ts'
 import { readMessage } from '../streams/mblk/pullup.ts'
 import type { Runtime } from '../streams/runtime.ts'
+import type { Trust } from '../transport/trust.ts'
 import type { CallRunner } from './call-runner.ts'
 import { takeEnvelope } from './channel.ts'
 import type { Dispatch } from './dispatch.ts'
@@ -18,15 +20,26 @@ import {
   writeAccepted,
   writeAuthError,
   writeProgramMismatch,
+  writeRefusal,
   writeRpcMismatch,
 } from './message.ts'
 import { argumentsChecksum, messageChecksum } from './request-checksum.ts'
+import type { ServerAccess } from './server-access.ts'
 import type { ServerAuth } from './server-auth.ts'
 import type { CallChannel, ServerCall, ServerEntry, ServerQueue } from './server-call.ts'
 import type { ProcedureCounter, ServerCounter, ServerSettings } from './server-settings.ts'
 import type { CallVerdict, SessionRecord } from './session.ts'
 import { NO_DEADLINE } from './session-wire.ts'
-import { AUTH_BADCRED, AUTH_BADVERF, AUTH_OK, PROG_MISMATCH, SYSTEM_ERR } from './status.ts'
+import {
+  AUTH_BADCRED,
+  AUTH_BADVERF,
+  AUTH_OK,
+  AUTH_TOOWEAK,
+  PROG_MISMATCH,
+  SUCCESS,
+  SYSTEM_ERR,
+} from './status.ts'
+import { AUTH_TLS, STARTTLS } from './tls-probe.ts'
 
 /** A queued message whose blocks are this many times its size is copied, to release the excess memory. */
 const LOOSE_RATIO = 4
@@ -43,6 +56,7 @@ export class CallIntake {
   private readonly auth: ServerAuth
   private readonly cache: DuplicateCache
   private readonly dispatch: Dispatch<ServerQueue, ProcedureCounter>
+  private readonly access: ServerAccess
   private readonly header = new CallHeader()
 
   constructor(
@@ -53,7 +67,9 @@ export class CallIntake {
     auth: ServerAuth,
     cache: DuplicateCache,
     dispatch: Dispatch<ServerQueue, ProcedureCounter>,
+    access: ServerAccess,
   ) {
+    this.access = access
     this.runtime = runtime
     this.settings = settings
     this.counters = counters
@@ -77,11 +93,14 @@ export class CallIntake {
     decoder.start(body, 'args')
     const size = decoder.left
     const fault = readCall(decoder, header)
+    const { trust } = this.access
+    from.isUnadmitted = trust !== null
     if (fault !== null) {
       counters[fault]++
       return this.answerFault(from, envelope, body, fault)
     }
     counters.calls++
+    if (trust !== null && !this.admits(trust, from, envelope, body)) return
     const entry = this.dispatch.find(header.program, header.version, header.procedure)
     const now = this.runtime.recent[0]!
     const status = this.auth.check(from.credentials, header, entry?.procedure ?? null, now)
@@ -96,6 +115,62 @@ export class CallIntake {
     } else {
       this.takeOnce(from, envelope, body, size, entry, now)
     }
+  }
+
+  // ---- on a stack with trust
+
+  /** @returns false if the call was answered here; `body` and `envelope` are consumed then */
+  private admits(trust: Trust, from: CallChannel, envelope: Mblk | null, body: Mblk): boolean {
+    const { header } = this
+    const seal = from.channel.seal ?? null
+    if (header.credentials.flavor === AUTH_TLS) {
+      this.answerProbe(trust, from, envelope, body)
+      return false
+    }
+    const refusal = this.access.refusalOf(trust, seal, from.port, header.program)
+    if (refusal !== null) {
+      this.refuseCaller(from, envelope, body, refusal)
+      return false
+    }
+    from.isUnadmitted = false
+    if (seal !== null) from.credentials.identify(seal.peer)
+    return true
+  }
+
+  /** RFC 9289 §4.1. A probe is valid only as a NULL call, on a connection in plain text that has nothing else to answer. */
+  private answerProbe(trust: Trust, from: CallChannel, envelope: Mblk | null, body: Mblk): void {
+    const { channel } = from
+    const { xid, procedure, credentials } = this.header
+    const isIdle = (channel.seal ?? null) === null && from.calls === 0 && from.unsent === 0
+    if (channel.acceptTls === undefined || !isIdle || procedure !== 0 || credentials.body.length > 0)
+      return this.deny(from, envelope, body, AUTH_BADCRED)
+    this.done(body)
+    this.answer(from, envelope, () => writeAccepted(this.runner.encoder, xid, SUCCESS, STARTTLS))
+    if (from.isOver || from.unsent > 0) return from.abort()
+    try {
+      channel.acceptTls(trust)
+      this.counters['tls-probes']++
+    } catch (error) {
+      this.runner.reportError(error, 'tls')
+      from.abort()
+    }
+  }
+
+  private refuseCaller(
+    from: CallChannel,
+    envelope: Mblk | null,
+    body: Mblk,
+    { message, hint }: StackError,
+  ): void {
+    const { encoder } = this.runner
+    this.done(body)
+    this.counters['denied-auth']++
+    this.counters['denied-trust']++
+    this.answer(from, envelope, () => {
+      writeAuthError(encoder, this.header.xid, AUTH_TOOWEAK)
+      // A datagram's source may be forged, so its reply must not be longer than the call.
+      if (from.isStream) writeRefusal(encoder, message, hint)
+    })
   }
 
   // ---- at most once
@@ -137,7 +212,7 @@ export class CallIntake {
     const { program, version, procedure, xid } = header
     const host = from.channel.peerOf(null).replace(/:\d+$/, '')
     const call = `${program}.${version}.${procedure}`
-    const verdict = cache.begin(`${host} tcp`, xid, call, messageChecksum(body), now)
+    const verdict = cache.begin(`${host} tcp${from.credentials.owner}`, xid, call, messageChecksum(body), now)
     const { record } = cache
     if (verdict === 'run') {
       record!.origin = from

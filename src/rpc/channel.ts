@@ -5,6 +5,7 @@
 import type { StackError } from '../base/errors.ts'
 import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
 import type { Runtime } from '../streams/runtime.ts'
+import type { Seal, Trust } from '../transport/trust.ts'
 
 /**
  * All callbacks are called by the run queue of {@link runtime}, never from within a call. Messages that are not
@@ -23,9 +24,13 @@ export interface RpcChannel {
   readonly maxMessageBytes: number
   /**
    * Whether there is a peer: true from the start, except while a connection is being made. Messages sent earlier are
-   * queued.
+   * queued, or refused until {@link onWritable}.
    */
   readonly isOpen: boolean
+  /** The connection's TLS; absent or null for plain text. */
+  readonly seal?: Seal | null
+  /** Begins TLS as the server, after the messages sent so far. Absent if the transport cannot have TLS. */
+  acceptTls?(trust: Trust): void
   /** Called once, when a pending connection is established; see {@link isOpen}. */
   onOpen: (() => void) | null
   /**

@@ -154,6 +154,16 @@ export class ClientConnection {
     if (this.state === 'up') this.goesDown(error)
   }
 
+  /** Gives up a channel whose certificates are out of date, but leaves it open. @returns null if it is not stale */
+  takeStale(): RpcChannel | null {
+    const { channel } = this
+    if (this.state !== 'up' || channel!.seal?.isStale !== true) return null
+    this.channel = null
+    this.state = 'down'
+    forget(channel!)
+    return channel
+  }
+
   private drop(): void {
     const { channel } = this
     this.channel = null

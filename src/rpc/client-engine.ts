@@ -10,12 +10,13 @@ import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { OpaqueAuth } from './auth.ts'
-import { takeEnvelope } from './channel.ts'
+import { type RpcChannel, takeEnvelope } from './channel.ts'
 import { CLIENT_COUNTERS, type ClientCall, type ClientCounter } from './client-call.ts'
 import { type ChannelSource, ClientConnection, type ConnectionOwner } from './client-connection.ts'
 import { type ClientCore, type DueHandler, FREE } from './client-core.ts'
 import type { ClientSettings } from './client-options.ts'
 import { ReplyReader, type ReplySink } from './client-replies.ts'
+import { RetiredChannels } from './client-retired.ts'
 import { ClientSender } from './client-sender.ts'
 import type { RpcClientSession } from './client-session.ts'
 import { ClientSignals } from './client-signals.ts'
@@ -52,6 +53,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   /** Whether the server is looked up for each channel, so a new channel may reach a different server. */
   private readonly isLookedUp: boolean
   private readonly replies: ReplyReader
+  private retired: RetiredChannels | null = null
   private readonly timer = new Timer(now => this.timeIsUp(now))
   private readonly tracer: ClientTracer | null
   private readonly waiters: ReadyWaiter[] = []
@@ -98,9 +100,26 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
 
   /** Sends the calls that may be sent, and wakes the callers waiting for the client to be ready. */
   private flowOn(): void {
+    const stale = this.core.waiting > 0 ? this.connection.takeStale() : null
+    if (stale !== null) this.retire(stale)
     if (this.sender.flow() && this.waiters.length > 0)
       for (const { resolve } of this.waiters.splice(0)) resolve()
     this.setTimer()
+  }
+
+  private retire(channel: RpcChannel): void {
+    const lost = (calls: readonly ClientCall[], error: StackError): void => {
+      this.runtime.refresh()
+      for (const call of calls) this.callLost(call, error)
+      this.flowOn()
+    }
+    this.retired ??= new RetiredChannels(
+      this.core,
+      this.replies,
+      lost,
+      () => this.core.waiting > 0 && this.flowOn(),
+    )
+    this.retired.add(channel)
   }
 
   private setTimer(): void {
@@ -134,10 +153,15 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     let next: ClientCall | null
     for (let call = this.core.firstSent(); call !== null; call = next) {
       next = call.behind as ClientCall | null
-      if (call.message !== null) this.core.again(call)
-      else this.fail(call, unknownOutcome(error.code, call.procedure.name, 'the connection was lost', error))
+      this.callLost(call, error)
     }
     if (!this.settings.persistent || this.isForGood(error)) this.failUnreachable(error)
+  }
+
+  private callLost(call: ClientCall, error: StackError): void {
+    this.retired?.ended(call.xid)
+    if (call.message !== null) this.core.again(call)
+    else this.fail(call, unknownOutcome(error.code, call.procedure.name, 'the connection was lost', error))
   }
 
   failed(error: StackError): void {
@@ -147,9 +171,14 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     if (!this.settings.persistent || this.isForGood(error)) this.failUnreachable(error)
   }
 
-  /** Whether the error is permanent because the client's stack is closed. */
+  /** Whether the error is permanent because the client's stack is closed, or TLS refused the server. */
   private isForGood({ code }: StackError): boolean {
-    return this.runtime.gone !== null || code === 'ERR_NETWORK_DOWN' || code === 'ERR_HANGUP'
+    return (
+      this.runtime.gone !== null ||
+      code === 'ERR_NETWORK_DOWN' ||
+      code === 'ERR_HANGUP' ||
+      code === 'ERR_ACCESS'
+    )
   }
 
   private failUnreachable(error: StackError): void {
@@ -213,11 +242,18 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
 
   denied(call: ClientCall, reply: ReplyHeader): void {
     this.connection.proved()
+    if (call.asksForSession && reply.refusal !== null) {
+      // The waiting calls would be denied too, and should say why.
+      this.fail(call, answerError(call.procedure.name, reply))
+      const { message, hint } = reply.refusal
+      return this.failWaiting('ERR_ACCESS', message, new StackError('ERR_ACCESS', message, { hint }))
+    }
     if (call.asksForSession) return this.sessionAnswered(call, null)
     const isAuth = reply.reply === MSG_DENIED && reply.status === AUTH_ERROR
     const isRejected = isAuth && reply.authStatus === AUTH_REJECTEDCRED && call.inSession
     if (!isRejected || ++call.rejections > REJECTIONS_MAX)
       return this.fail(call, answerError(call.procedure.name, reply))
+    this.retired?.ended(call.xid)
     if (!this.sender.sessionRejected(call)) {
       const why = 'the server does not know the session any more, and not whether the call ran'
       this.fail(call, unknownOutcome('ERR_CONN_RESET', call.procedure.name, why))
@@ -280,6 +316,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   }
 
   private over(call: ClientCall): void {
+    this.retired?.ended(call.xid)
     this.core.end(call)
     if (call.signal !== null) this.signals.delete(call)
     call.clear()

@@ -54,7 +54,10 @@ export interface RpcConnectOptions extends RpcClientOptions {
   readonly address: string
   /** Server port. If omitted, {@link lookup} finds it. */
   readonly port?: number
-  /** With `udp`, each call and reply is one datagram, and calls are retransmitted until answered. */
+  /**
+   * With `udp`, each call and reply is one datagram, and calls are retransmitted until answered. A stack with `trust`
+   * uses TCP instead.
+   */
   readonly transport: 'tcp' | 'udp'
   /** Finds the port. Called again when the server is no longer there. */
   readonly lookup?: RpcLookup

@@ -55,9 +55,14 @@ function openChannel(
   address: string,
   port: number,
 ): RpcChannel {
-  const { maxMessageBytes = MAX_MESSAGE_BYTES } = options
+  const { maxMessageBytes = MAX_MESSAGE_BYTES, program, version } = options
   if (options.transport === 'tcp')
-    return StreamChannel.connect(host, { address, port }, { maxRecordBytes: maxMessageBytes })
+    return StreamChannel.connect(
+      host,
+      { address, port },
+      { maxRecordBytes: maxMessageBytes },
+      { program, version, serverName: options.address },
+    )
   const family = address.includes(':') ? 6 : 4
   return new DatagramChannel(host, { connect: { address, port }, family })
 }

@@ -1,6 +1,7 @@
 /** The public API of a client of one server. The engine does the work. */
 import { StackError } from '../base/errors.ts'
 import { keepaliveOf, type SocketHost } from '../socket/host.ts'
+import { trustFor } from '../socket/trusted.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { CLIENT_PROCEDURE_COUNTERS, type ClientCall } from './client-call.ts'
 import type { ChannelSource } from './client-connection.ts'
@@ -71,7 +72,10 @@ export class RpcClient implements RpcCaller {
    * @throws StackError `ERR_BAD_ARGUMENT`
    * @throws RpcError if connecting fails (`refused`), or the session request fails
    */
-  static async connect(host: SocketHost, options: RpcConnectOptions): Promise<RpcClient> {
+  static async connect(host: SocketHost, given: RpcConnectOptions): Promise<RpcClient> {
+    // Datagrams cannot have TLS.
+    const needsTcp = given.transport === 'udp' && trustFor(host.runtime, given.address) !== null
+    const options: RpcConnectOptions = needsTcp ? { ...given, transport: 'tcp' } : given
     const source = channelSource(host, options)
     const client = new RpcClient(
       host,

@@ -52,6 +52,15 @@ export const REPLY_FAULTS = [
 
 export type ReplyFault = (typeof REPLY_FAULTS)[number]
 
+/** Longest message or hint in a denial, in bytes. */
+const REFUSAL_BYTES_MAX = 512
+
+/** The reason for a denial, and its remedy. */
+export interface RefusalText {
+  readonly message: string
+  readonly hint: string
+}
+
 /** The header of a call. One object is reused for all calls. */
 export class CallHeader {
   /**
@@ -82,6 +91,8 @@ export class ReplyHeader {
   status = SUCCESS
   /** The reason for an AUTH_ERROR. */
   authStatus = AUTH_OK
+  /** The explanation that a Putnext server with `trust` appends to an AUTH_ERROR; null if there is none. */
+  refusal: RefusalText | null = null
   /** The supported version range, with PROG_MISMATCH and RPC_MISMATCH. */
   low = 0
   high = 0
@@ -133,6 +144,7 @@ export function readReply(xdr: XdrDecoder, reply: ReplyHeader): ReplyFault | nul
   if (xdr.left < 4) return 'reply-truncated'
   reply.reply = xdr.int('stat')
   reply.verifier = NO_AUTH
+  reply.refusal = null
   if (reply.reply === MSG_ACCEPTED) {
     const verifier = readAuth(xdr)
     if (verifier === null) return 'reply-verifier'
@@ -155,7 +167,21 @@ function readDenied(xdr: XdrDecoder, reply: ReplyHeader): ReplyFault | null {
   if (reply.status !== AUTH_ERROR) return 'reply-status'
   if (xdr.left < 4) return 'reply-truncated'
   reply.authStatus = xdr.int('auth_stat')
+  if (xdr.left > 0) reply.refusal = readRefusal(xdr)
   return isAuthStatus(reply.authStatus) ? null : 'reply-status'
+}
+
+/** The text of a peer is shown to people, so it is limited to printable ASCII. */
+const printable = (text: string): string => text.replace(/[^\x20-\x7e]/g, '?').slice(0, REFUSAL_BYTES_MAX)
+
+function readRefusal(xdr: XdrDecoder): RefusalText | null {
+  try {
+    const message = printable(xdr.latin1('message', REFUSAL_BYTES_MAX))
+    return message === '' ? null : { message, hint: printable(xdr.latin1('hint', REFUSAL_BYTES_MAX)) }
+  } catch (error) {
+    if (error instanceof XdrError) return null
+    throw error
+  }
 }
 
 function readVersions(xdr: XdrDecoder, reply: ReplyHeader): ReplyFault | null {
@@ -245,6 +271,12 @@ export function writeAuthError(xdr: XdrEncoder, xid: number, status: number): vo
   startReply(xdr, xid, MSG_DENIED)
   word(xdr, AUTH_ERROR)
   word(xdr, status)
+}
+
+/** Appends the reason to an AUTH_ERROR. Other implementations ignore the rest of a record. */
+export function writeRefusal(xdr: XdrEncoder, message: string, hint = ''): void {
+  xdr.putLatin1('message', printable(message))
+  xdr.putLatin1('hint', printable(hint))
 }
 
 function startReply(xdr: XdrEncoder, xid: number, reply: number): void {

@@ -188,10 +188,16 @@ function denied(procedure: string, reply: ReplyHeader): RpcError {
   }
   const name = authName(authStatus)
   const isCredentials = authStatus === AUTH_BADCRED || authStatus === AUTH_REJECTEDCRED
-  return make('answered', 'ERR_ACCESS', `${procedure}: the server denied the call: ${name}`, {
-    status: name,
-    hint: isCredentials ? 'check the credentials' : 'the server wants other credentials',
-  })
+  const { refusal } = reply
+  return make(
+    'answered',
+    'ERR_ACCESS',
+    `${procedure}: the server denied the call: ${refusal?.message ?? name}`,
+    {
+      status: name,
+      hint: refusal?.hint || (isCredentials ? 'check the credentials' : 'the server wants other credentials'),
+    },
+  )
 }
 
 /** Returns the error for a call that ran but whose result cannot be decoded. @param cause - the decoder's error */

@@ -1,8 +1,9 @@
 /** Authenticates callers: credentials and verifiers (RFC 5531 §8, §9) are checked before any argument is decoded. */
 import { StackError } from '../base/errors.ts'
+import type { PeerIdentity } from '../transport/trust.ts'
 import { AUTH_NONE, AUTH_SHORT, AUTH_SYS, NO_AUTH, type OpaqueAuth, readSysAuth, shortAuth } from './auth.ts'
 import type { CallHeader } from './message.ts'
-import { NOBODY, type RpcPrincipal } from './principal.ts'
+import { NOBODY, ownerOf, type RpcPrincipal } from './principal.ts'
 import type { RpcSession } from './session.ts'
 import type { OpenSession, SessionTable } from './session-table.ts'
 import { AUTH_SESSION, readSessionRequest, SessionCall } from './session-wire.ts'
@@ -35,6 +36,27 @@ export type Authenticate = (
 export class LastCredentials {
   body = NO_AUTH.body
   principal: RpcPrincipal | null = null
+  /** The caller that TLS has verified, and its key (`ownerOf`). */
+  identity: PeerIdentity | null = null
+  owner = ''
+  private claimed: RpcPrincipal | null = null
+  private verified: RpcPrincipal = NOBODY
+
+  identify(identity: PeerIdentity | null): void {
+    if (identity === this.identity) return
+    this.identity = identity
+    this.owner = ownerOf(identity)
+    this.claimed = null
+  }
+
+  /** Adds {@link identity} to a principal. */
+  withIdentity(principal: RpcPrincipal): RpcPrincipal {
+    const { identity } = this
+    if (identity === null || principal.identity === identity) return principal
+    if (principal !== this.claimed) this.verified = { ...principal, identity }
+    this.claimed = principal
+    return this.verified
+  }
 }
 
 /** A server's authenticator. The result of {@link check} stays in its fields until the next check. */
@@ -76,21 +98,20 @@ export class ServerAuth {
       known = this.readSys(last, credentials.body)
       if (known === null) return AUTH_BADCRED
     } else if (credentials.flavor === AUTH_SHORT) {
-      const open = this.sessions.find(credentials.body, now)
+      const open = this.sessions.find(credentials.body, now, last.owner)
       if (open === null) return AUTH_REJECTEDCRED
       if (!this.readVerifier(open, verifier)) return AUTH_BADVERF
       known = open.principal
     }
     if (this.hook !== null) {
-      const found = this.ask(this.hook, call, procedure, known)
+      const found = this.ask(this.hook, call, procedure, known === null ? null : last.withIdentity(known))
       if (typeof found === 'number') return found
       known = found
     }
-    // An unknown flavor. For AUTH_TLS (RFC 9289 §4.1) this answer means "not supported": the client continues without
-    // TLS or gives up.
+    // An unknown flavor. For AUTH_TLS (RFC 9289 §4.1) this answer means that the stack has no `trust`.
     if (known === null) return AUTH_BADCRED
-    this.principal = known
-    if (call.procedure === 0 && credentials.flavor === AUTH_SYS) this.answerRequest(known, now)
+    this.principal = last.withIdentity(known)
+    if (call.procedure === 0 && credentials.flavor === AUTH_SYS) this.answerRequest(known, now, last.owner)
     return AUTH_OK
   }
 
@@ -132,11 +153,11 @@ export class ServerAuth {
     }
   }
 
-  private answerRequest(principal: RpcPrincipal, now: number): void {
+  private answerRequest(principal: RpcPrincipal, now: number, owner: string): void {
     if (principal.sys === null) return
     const request = readSessionRequest(principal.sys)
     if (request === null) return
-    const open = this.sessions.request(request, now)
+    const open = this.sessions.request(request, now, owner)
     if (open === null) {
       this.sessionsRefused++
       return

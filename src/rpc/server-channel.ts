@@ -43,8 +43,12 @@ export class ServerChannel<C extends Call<C>> {
   readonly credentials = new LastCredentials()
   /** Whether reading is paused because the peer does not read its replies. */
   isHeld = false
-  /** Whether any message has been received. */
+  /** The port that was given to `listen`; -1 if the channel came another way. */
+  port = -1
+  /** Whether any message has been received. On a stack with `trust`, only an admitted call counts. */
   hasSpoken = false
+  /** Whether the last call was a probe for TLS, or was refused by the rules. */
+  isUnadmitted = false
   /** Whether the channel is closed. */
   isOver = false
   /** Whether reading has stopped because the server is stopping. */
@@ -127,11 +131,11 @@ export class ServerChannel<C extends Call<C>> {
       if (this.isBusy) return
       const mp = channel.receive()
       if (mp === null) return
-      if (!this.hasSpoken) {
+      owner.take(this, mp)
+      if (!this.hasSpoken && !this.isUnadmitted) {
         this.hasSpoken = true
         owner.spoke(this)
       }
-      owner.take(this, mp)
     }
     // Yield to other channels. Setting the callback again schedules another call from the run queue.
     if (!this.isOver) channel.onReadable = this.readMore

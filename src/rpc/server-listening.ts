@@ -2,6 +2,7 @@
 import { StackError } from '../base/errors.ts'
 import type { SocketHost } from '../socket/host.ts'
 import type { ConnectionSettings } from '../transport/settings.ts'
+import { trustOf } from '../transport/trust.ts'
 import type { RpcChannel } from './channel.ts'
 import { DatagramChannel } from './datagram-channel.ts'
 import type { RpcmodOptions } from './rpcmod.ts'
@@ -16,7 +17,7 @@ export interface RpcListenOptions {
   readonly port: number
   /** Local address. Default: `::`, which also accepts IPv4; `0.0.0.0` accepts only IPv4. */
   readonly address?: string
-  /** Transports to listen on. Default: TCP and UDP. */
+  /** Transports to listen on. Default: TCP and UDP. With `trust`, TCP is always among them. */
   readonly transports?: readonly RpcTransport[]
   /** Settings of TCP connections. */
   readonly settings?: Partial<ConnectionSettings>
@@ -57,7 +58,8 @@ export async function openListening(
     const doors: ServerDoor[] = []
     const channels: DatagramChannel[] = []
     try {
-      if (transports.includes('tcp')) doors.push(await openTcp(host, options, records, events))
+      if (transports.includes('tcp') || trustOf(host.runtime) !== null)
+        doors.push(await openTcp(host, options, records, events))
       if (transports.includes('udp')) {
         const port = doors[0]?.at.port ?? options.port
         const channel = openUdp(host, { ...options, port })
@@ -82,7 +84,8 @@ async function openTcp(
   events: DoorEvents,
 ): Promise<ServerDoor> {
   const { port, address = '::', settings = {} } = options
-  const door = new ChannelListener(host, { port, address, settings }, records)
+  // The server begins TLS itself, when a client asks for it.
+  const door = new ChannelListener(host, { port, address, settings, service: null }, records)
   const { listener } = door
   if (!listener.isOpen) {
     await new Promise<void>((resolve, reject) => {

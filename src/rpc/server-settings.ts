@@ -46,6 +46,11 @@ export interface RpcServerOptions {
   readonly service?: ServiceOptions
   /** Limits on the state that makes duplicate calls run only once. */
   readonly atMostOnce?: AtMostOnceOptions
+  /**
+   * On a stack with `trust`: the name under `allow` that says who may call, or a function that returns it for a program
+   * number. Default: the node's service that has the port, or else `rpc`.
+   */
+  readonly rule?: string | ((program: number) => string | undefined)
   /** Custom check of credentials, in addition to the server's built-in checks. */
   readonly authenticate?: Authenticate
   /**
@@ -156,6 +161,10 @@ export const SERVER_COUNTERS = [
   /** Calls answered with MSG_DENIED. */
   'denied-rpc-version',
   'denied-auth',
+  /** Calls among `denied-auth` that the rules of `trust` refused. */
+  'denied-trust',
+  /** Connections that began TLS (RFC 9289). */
+  'tls-probes',
   /** Calls answered with the status that the counter names. */
   'prog-unavail',
   'prog-mismatch',

@@ -35,6 +35,7 @@ import { DuplicateCache } from './duplicate-cache.ts'
 import { ReplyBudget } from './kept-reply.ts'
 import { MetricsTable, type ProcedureMetrics } from './procedure-metrics.ts'
 import { restoredReply, type SavedSession } from './saved-sessions.ts'
+import { ServerAccess } from './server-access.ts'
 import { ServerAuth } from './server-auth.ts'
 import type { CallChannel, ServerCall, ServerQueue } from './server-call.ts'
 import { type ChannelOwner, ServerChannel } from './server-channel.ts'
@@ -143,6 +144,7 @@ export class RpcServer {
       this.auth,
       this.cache,
       this.dispatch,
+      new ServerAccess(runtime, options.rule),
     )
     this.intake.onWaiting = () => this.sweepLater()
     this.owner = {
@@ -194,7 +196,7 @@ export class RpcServer {
     keepalive?.ref()
     try {
       const doors = await openListening(this.host, options, this.options.records ?? {}, {
-        channel: channel => this.accept(channel),
+        channel: channel => this.serve(channel, options.port),
         down: error => this.onDown?.(error),
       })
       if (this.stopping !== null) {
@@ -215,11 +217,17 @@ export class RpcServer {
    * @param channel - owned by the server from now on
    */
   accept(channel: RpcChannel): void {
+    this.serve(channel, -1)
+  }
+
+  private serve(channel: RpcChannel, port: number): void {
     if (this.stopping !== null || (channel.isStream && !this.channels.makeRoom())) {
       this.counters['connections-refused']++
       return channel.abort()
     }
-    this.channels.add(new ServerChannel(channel, this.owner))
+    const served = new ServerChannel(channel, this.owner)
+    served.port = port
+    this.channels.add(served)
     if (channel.isStream) this.counters.connections++
     if (!this.expiryTimer.armed) this.expire(this.runtime.clock.now())
   }

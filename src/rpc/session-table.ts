@@ -33,6 +33,10 @@ export interface OpenSession {
   /** Body of the session's AUTH_SHORT credentials. */
   readonly handle: Uint8Array
   readonly secret: Int32Array
+  /** Key in the table of clients. */
+  readonly key: string
+  /** The identity that may use the session (`ownerOf`). Null after a restore, until the holder of its secret calls. */
+  owner: string | null
 }
 
 const SECRET_WORDS = 4
@@ -73,15 +77,15 @@ export class SessionTable {
    * @param now - microseconds
    * @returns null if the table is full and all sessions are in use
    */
-  request(request: SessionRequest, now: number): OpenSession | null {
-    const key = keyOf(request)
-    const known = this.byClient.get(key)
+  request(request: SessionRequest, now: number, owner = ''): OpenSession | null {
+    const known = this.byClient.get(keyOf(request, owner))
     if (known !== undefined) {
+      if ((known.owner ??= owner) !== owner) return null
       this.touch(known, now)
       return known
     }
     if (this.open.size >= this.options.maxSessions && !this.makeRoom(now)) return null
-    const entry = this.make(request, now)
+    const entry = this.make(request, now, owner)
     this.add(entry)
     return entry
   }
@@ -90,12 +94,13 @@ export class SessionTable {
    * @param body - body of the AUTH_SHORT credentials
    * @returns null if the session is unknown or has expired; the reply is then AUTH_REJECTEDCRED
    */
-  find(body: Uint8Array, now: number): OpenSession | null {
+  find(body: Uint8Array, now: number, owner = ''): OpenSession | null {
     const handle = readSessionHandle(body)
     if (handle === null || handle.serverBootHigh !== this.bootHigh) return null
     if (handle.serverBootLow !== this.bootLow) return null
     const known = this.open.get(handle.session | 0)
     if (known === undefined || !isSecret(known.secret, handle.secret)) return null
+    if ((known.owner ??= owner) !== owner) return null
     this.touch(known, now)
     return known
   }
@@ -134,7 +139,7 @@ export class SessionTable {
       if (request === null || known === null) continue
       this.bootHigh = known.serverBootHigh
       this.bootLow = known.serverBootLow
-      const entry = this.entryOf(known.session | 0, request, handle, known.secret, now)
+      const entry = this.entryOf(known.session | 0, request, handle, known.secret, now, null)
       entry.session.restore(oldest, calls, replyOf)
       this.add(entry)
     }
@@ -146,7 +151,7 @@ export class SessionTable {
     this.byClient.clear()
   }
 
-  private make(request: SessionRequest, now: number): OpenSession {
+  private make(request: SessionRequest, now: number, owner: string): OpenSession {
     const { windowCalls, secretWord } = this.options
     // Skip ids in use by sessions taken over from an earlier server.
     do this.lastId = (this.lastId + 1) | 0
@@ -159,7 +164,7 @@ export class SessionTable {
       windowCalls,
       secret,
     }
-    return this.entryOf(this.lastId, request, writeSessionHandle(handle), secret, now)
+    return this.entryOf(this.lastId, request, writeSessionHandle(handle), secret, now, owner)
   }
 
   private entryOf(
@@ -168,17 +173,18 @@ export class SessionTable {
     handle: Uint8Array,
     secret: Int32Array,
     now: number,
+    owner: string | null,
   ): OpenSession {
     const session = new RpcSession(id, request.clientId, request.boot, this.options, this.budget, now)
     session.onGivenUp = record => this.onGivenUp?.(record)
     const { credentials } = request
     const principal = { flavor: credentials === null ? AUTH_NONE : AUTH_SYS, sys: credentials }
-    return { session, request, principal, handle, secret }
+    return { session, request, principal, handle, secret, key: keyOf(request, owner ?? ''), owner }
   }
 
   private add(entry: OpenSession): void {
     this.open.set(entry.session.id, entry)
-    this.byClient.set(keyOf(entry.request), entry)
+    this.byClient.set(entry.key, entry)
   }
 
   /** Marks a session as used. The table's order is only approximate, to within an eighth of the idle timeout. */
@@ -217,14 +223,14 @@ export class SessionTable {
 
   private drop(entry: OpenSession): void {
     this.open.delete(entry.session.id)
-    this.byClient.delete(keyOf(entry.request))
+    this.byClient.delete(entry.key)
     entry.session.close()
     this.expired++
   }
 }
 
-function keyOf(request: SessionRequest): string {
-  return `${request.clientId}:${request.boot}`
+function keyOf(request: SessionRequest, owner: string): string {
+  return `${request.clientId}:${request.boot}:${owner}`
 }
 
 /** Compares two secrets in constant time. */

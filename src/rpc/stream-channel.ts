@@ -7,10 +7,14 @@ import {
   TcpListener,
   type TcpListenOptions,
 } from '../socket/tcp-endpoint.ts'
+import { trustFor } from '../socket/trusted.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { Runtime } from '../streams/runtime.ts'
+import type { GateOptions } from '../transport/gate.ts'
+import type { Seal, SealOptions, Trust } from '../transport/trust.ts'
 import type { RpcChannel } from './channel.ts'
 import { type RpcmodOptions, rpcmod } from './rpcmod.ts'
+import { makeProbe, type ProbeTarget, probeRefusal, RPC_TLS } from './tls-probe.ts'
 
 /** Largest record of one fragment, in bytes (RFC 5531 §11). */
 const RECORD_BYTES_MAX = 0x7fff_ffff
@@ -21,15 +25,20 @@ export class StreamChannel implements RpcChannel {
   readonly maxMessageBytes = RECORD_BYTES_MAX
   readonly connection: TcpConnection
   isOpen: boolean
+  seal: Seal | null = null
   onOpen: (() => void) | null = null
   onClosed: ((error: StackError | null) => void) | null = null
   onTrouble: ((error: StackError) => void) | null = null
+  private readonly limits: RpcmodOptions
+  /** The owner's callbacks, kept here while a client waits for TLS. Null at all other times. */
+  private held: { onReadable: (() => void) | null; onWritable: (() => void) | null } | null = null
 
   private constructor(connection: TcpConnection, limits: RpcmodOptions, isOpen: boolean) {
     // The client or server decides whether to keep the process alive, not the stream.
     connection.stream.release()
     this.connection = connection
     this.isOpen = isOpen
+    this.limits = limits
     this.runtime = connection.stream.runtime
     connection.stream.push(rpcmod, limits)
     connection.onConnect = () => {
@@ -42,11 +51,72 @@ export class StreamChannel implements RpcChannel {
   }
 
   /**
-   * Starts connecting. Messages sent before the connection is established are queued.
+   * Starts connecting. Messages sent before the connection is established are queued. On a stack with `trust` the
+   * channel uses TLS (RFC 9289) or fails, and refuses messages until the handshake is complete.
    * @throws StackError as `TcpConnection.connect`
    */
-  static connect(host: SocketHost, options: TcpConnectOptions, limits: RpcmodOptions = {}): StreamChannel {
-    return new StreamChannel(TcpConnection.connect(host.runtime, atOnce(options)), limits, false)
+  static connect(
+    host: SocketHost,
+    options: TcpConnectOptions,
+    limits: RpcmodOptions = {},
+    target: ProbeTarget = {},
+  ): StreamChannel {
+    const channel = new StreamChannel(TcpConnection.connect(host.runtime, atOnce(options)), limits, false)
+    const trust = trustFor(host.runtime, options.address)
+    try {
+      if (trust !== null) channel.probe(trust, target, target.serverName ?? options.address)
+    } catch (error) {
+      channel.abort()
+      throw error
+    }
+    return channel
+  }
+
+  private probe(trust: Trust, target: ProbeTarget, serverName: string): void {
+    const { connection, runtime } = this
+    const xid = runtime.identity.int32()
+    this.held = { onReadable: null, onWritable: null }
+    connection.onConnect = null
+    connection.putmsg(makeProbe(runtime.arena, xid, target))
+    connection.onReadable = () => {
+      const reply = connection.getmsg()
+      if (reply === null) return
+      connection.onReadable = null
+      const refusal = probeRefusal(reply, xid, this.name)
+      if (refusal !== null) return this.ends(refusal)
+      try {
+        // After a failed handshake the connection reports its end.
+        this.startTls(trust, { role: 'client', serverName }).onSealed = error =>
+          error === null && this.sealed()
+      } catch (error) {
+        this.ends(error as StackError)
+      }
+    }
+  }
+
+  private sealed(): void {
+    const { connection } = this
+    const { onReadable, onWritable } = this.held!
+    this.held = null
+    this.isOpen = true
+    connection.onReadable = onReadable
+    connection.onWritable = onWritable
+    this.onOpen?.()
+    if (!connection.stream.isClosed) connection.onWritable?.()
+  }
+
+  acceptTls(trust: Trust): void {
+    // The rules are checked for each call, whose reply can carry the reason.
+    this.startTls(trust, { role: 'server', allowsAnonymous: true, explainsRefusal: true })
+  }
+
+  /** Puts `tls` below a new `rpcmod`. The old one sends its last record, and forgets any plain text that it holds. */
+  private startTls(trust: Trust, options: SealOptions): Seal {
+    const { stream } = this.connection
+    stream.remove(stream.find(rpcmod.name))
+    this.seal = trust.seal(stream, { ...RPC_TLS, ...options })
+    stream.push(rpcmod, this.limits)
+    return this.seal
   }
 
   /** @param connection - just accepted; owned by the channel from now on */
@@ -60,19 +130,19 @@ export class StreamChannel implements RpcChannel {
   }
 
   set onReadable(callback: (() => void) | null) {
-    this.connection.onReadable = callback
+    ;(this.held ?? this.connection).onReadable = callback
   }
 
   set onWritable(callback: (() => void) | null) {
-    this.connection.onWritable = callback
+    ;(this.held ?? this.connection).onWritable = callback
   }
 
   receive(): Mblk | null {
-    return this.connection.getmsg()
+    return this.held === null ? this.connection.getmsg() : null
   }
 
   send(mp: Mblk): boolean {
-    return this.connection.putmsg(mp)
+    return this.held === null && this.connection.putmsg(mp)
   }
 
   reply(_envelope: Mblk | null, mp: Mblk): boolean {
@@ -110,7 +180,7 @@ export class ChannelListener {
   private readonly limits: RpcmodOptions
 
   /** @throws StackError as `TcpListener.open` */
-  constructor(host: SocketHost, options: TcpListenOptions, limits: RpcmodOptions = {}) {
+  constructor(host: SocketHost, options: TcpListenOptions & GateOptions, limits: RpcmodOptions = {}) {
     this.limits = limits
     this.listener = TcpListener.open(host.runtime, { ...atOnce(options), service: null })
     this.listener.stream.release()

@@ -49,6 +49,8 @@ export interface Gate {
   backlogFor(service: string | undefined, port: number, source: BacklogSource): SealedBacklog | null
   /** @throws StackError `ERR_ACCESS` if the port belongs to a service whose rule does not say `anyone` */
   checkDatagrams(service: string | undefined, port: number): void
+  /** The services that a port belongs to, for a server that applies their rules itself. */
+  servicesAt(port: number): readonly string[]
   /** Whether the node file lists this address under `trust.plain`. */
   callsInPlainText(address: string): boolean
 }

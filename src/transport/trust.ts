@@ -24,6 +24,8 @@ export interface SealOptions {
   readonly protocols?: readonly string[]
   /** For a client: the name or address that the server's certificate must contain. */
   readonly serverName?: string
+  /** Refuses a peer that has only TLS 1.2. */
+  readonly needsTls13?: boolean
   /** For a server: accept a client that has no certificate. Its {@link Seal.peer} stays null. */
   readonly allowsAnonymous?: boolean
   /**

@@ -188,7 +188,12 @@ export class ServerLink {
     return async () => {
       const at = port ?? (await this.find(program))
       const own = this.isSecure ? { localPort: this.securePort() } : {}
-      return StreamChannel.connect(host, { address, port: at, ...own }, { maxRecordBytes: RECORD_BYTES_MAX })
+      return StreamChannel.connect(
+        host,
+        { address, port: at, ...own },
+        { maxRecordBytes: RECORD_BYTES_MAX },
+        { program, version: 3 },
+      )
     }
   }
 

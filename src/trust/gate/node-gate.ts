@@ -71,6 +71,11 @@ export class NodeGate implements Gate {
     })
   }
 
+  servicesAt(port: number): readonly string[] {
+    const declared = this.services.filter(({ ports }) => ports.some(each => each.port === port))
+    return (declared.length > 0 ? declared : this.ownersOf(undefined, 'tcp', port)).map(({ name }) => name)
+  }
+
   checkDatagrams(service: string | undefined, port: number): void {
     const closed = this.ownersOf(service, 'udp', port).find(owner => this.refusalOf([owner], null) !== null)
     if (closed === undefined) return

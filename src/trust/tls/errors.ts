@@ -19,6 +19,11 @@ export const handshakeTooSlow = (ms: number): StackError =>
     hint: 'check that the peer uses TLS at this port',
   })
 
+export const oldVersion = (version: string): StackError =>
+  new StackError('ERR_PROTOCOL', `the peer uses ${version}, but this protocol needs TLS 1.3`, {
+    hint: 'turn on TLS 1.3 at the peer',
+  })
+
 export const handshakeCutOff = (): StackError =>
   new StackError('ERR_CONN_RESET', 'the peer closed the connection during the TLS handshake', {
     hint: `see the peer's log, and ${SAME_TRUST}`,

@@ -15,7 +15,7 @@ import { makePrimitive, ORDREL_REQ } from '../../transport/primitives.ts'
 import type { PeerIdentity, Seal, SealOptions } from '../../transport/trust.ts'
 import type { CertifiedKey, Credentials } from '../credentials.ts'
 import type { CertificateAlert, EngineFacts, EngineOptions, TlsEngine } from './engine.ts'
-import { alertFor, engineError, handshakeTooSlow } from './errors.ts'
+import { alertFor, engineError, handshakeTooSlow, oldVersion } from './errors.ts'
 
 /** Longest handshake, from the moment that TCP is connected, in ms. */
 export const HANDSHAKE_MS = 10_000
@@ -119,7 +119,7 @@ export class TlsSession implements Seal {
     try {
       this.claimed = this.isServer
         ? credentials.verify(chain, 'client')
-        : credentials.verify(chain, 'server', options.serverName)
+        : verifyServer(credentials, chain, options.serverName)
       return null
     } catch (cause) {
       this.refusal =
@@ -141,8 +141,10 @@ export class TlsSession implements Seal {
     if (engine.state === 'failed') return this.engineFailed()
     this.sendOutput()
     if (engine.state === 'handshake') return
-    this.runtime.timers.cancel(this.timer)
     this.facts = engine.facts()
+    if (this.setup.options.needsTls13 === true && this.facts.version !== 'TLSv1.3')
+      return this.fail('protocol-errors', oldVersion(this.facts.version))
+    this.runtime.timers.cancel(this.timer)
     this.protocol = this.facts.protocol
     this.peer = this.claimed
     this.isSealed = true
@@ -216,4 +218,15 @@ export class TlsSession implements Seal {
   private arm(ms: number): void {
     this.runtime.timers.arm(this.timer, after(this.runtime.clock.now(), milliseconds(ms)))
   }
+}
+
+/** A node's certificate need not list loopback addresses: they cannot lead to another machine. */
+function verifyServer(
+  credentials: Credentials,
+  chain: readonly Uint8Array[],
+  name: string | undefined,
+): PeerIdentity {
+  const local =
+    name !== undefined && /^(?:127(?:\.\d+){3}|::1)$/.test(name) ? credentials.verify(chain, 'server') : null
+  return local?.kind === 'node' ? local : credentials.verify(chain, 'server', name)
 }

@@ -1,0 +1,62 @@
+/** A server's check of its callers on a stack with `trust`: which rule applies to a call, and what the caller learns. */
+import { StackError } from '../base/errors.ts'
+import type { Runtime } from '../streams/runtime.ts'
+import { gateOf } from '../transport/gate.ts'
+import { type Seal, type Trust, trustOf } from '../transport/trust.ts'
+import type { RpcServerOptions } from './server-settings.ts'
+
+/** The rule of a server that has no name and belongs to no service. */
+const UNNAMED: readonly string[] = ['rpc']
+
+export class ServerAccess {
+  private readonly runtime: Runtime
+  private readonly rule: RpcServerOptions['rule']
+  private known: Trust | null = null
+  /** The rules of each port at which the server listens. */
+  private readonly ports = new Map<number, readonly string[]>()
+
+  constructor(runtime: Runtime, rule: RpcServerOptions['rule']) {
+    this.runtime = runtime
+    this.rule = rule
+  }
+
+  /** The stack's trust. A program may enable it after the server has started. */
+  get trust(): Trust | null {
+    return (this.known ??= trustOf(this.runtime))
+  }
+
+  /**
+   * @param seal - null for a call in plain text
+   * @param port - as given to `listen`; -1 if the channel came another way
+   * @returns null if the call may run
+   */
+  refusalOf(trust: Trust, seal: Seal | null, port: number, program: number): StackError | null {
+    if (seal !== null && seal.refusal !== null) return seal.refusal
+    const named = typeof this.rule === 'function' ? this.rule(program) : this.rule
+    if (named !== undefined) return refusalBy(trust, named, seal)
+    const rules = this.rulesAt(port)
+    for (let i = 0; i < rules.length; i++) {
+      const refusal = refusalBy(trust, rules[i]!, seal)
+      if (refusal !== null) return refusal
+    }
+    return null
+  }
+
+  private rulesAt(port: number): readonly string[] {
+    let rules = this.ports.get(port)
+    if (rules === undefined) {
+      const services = gateOf(this.runtime)?.servicesAt(port) ?? []
+      rules = services.length > 0 ? services : UNNAMED
+      this.ports.set(port, rules)
+    }
+    return rules
+  }
+}
+
+function refusalBy(trust: Trust, rule: string, seal: Seal | null): StackError | null {
+  const refusal = trust.refusalOf(rule, seal === null ? null : seal.peer)
+  if (refusal === null || seal !== null) return refusal
+  return new StackError('ERR_ACCESS', `the service ${rule} takes calls only over TLS`, {
+    hint: `give the caller "trust" with the server's root; or add "anyone" to trust.allow.${rule} on the server`,
+  })
+}

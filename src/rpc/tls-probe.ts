@@ -1,0 +1,51 @@
+/** The probe of RFC 9289 §4.1: a NULL call with which a client asks the server to begin TLS on the connection. */
+import { StackError } from '../base/errors.ts'
+import { freemsg } from '../streams/mblk/alloc.ts'
+import type { Arena } from '../streams/mblk/arena.ts'
+import type { Mblk } from '../streams/mblk/mblk.ts'
+import type { SealOptions } from '../transport/trust.ts'
+import { AUTH_NONE, NO_AUTH, type OpaqueAuth } from './auth.ts'
+import { ReplyHeader, readReply, writeCall } from './message.ts'
+import { XdrDecoder, XdrEncoder } from './xdr/index.ts'
+
+export const AUTH_TLS = 7
+/** The verifier with which a server agrees. */
+export const STARTTLS: OpaqueAuth = {
+  flavor: AUTH_NONE,
+  body: Uint8Array.from('STARTTLS', one => one.charCodeAt(0)),
+}
+/** RFC 9289 §5, §7.2. */
+export const RPC_TLS = { protocols: ['sunrpc'], needsTls13: true } as const satisfies Partial<SealOptions>
+
+/** The server that a client means to reach with TLS. */
+export interface ProbeTarget {
+  /** Program and version of the probe. Putnext's servers accept any; others may need one that they serve. */
+  readonly program?: number | undefined
+  readonly version?: number | undefined
+  /** The name that the server's certificate must contain. Default: its address. */
+  readonly serverName?: string | undefined
+}
+
+/** @returns an owned message @throws XdrError `xdr-no-buffers` */
+export function makeProbe(arena: Arena, xid: number, { program = 0, version = 0 }: ProbeTarget): Mblk {
+  const xdr = new XdrEncoder(arena)
+  xdr.start()
+  writeCall(xdr, xid, program, version, 0, { flavor: AUTH_TLS, body: NO_AUTH.body })
+  return xdr.finish()
+}
+
+/** @param mp - consumed @returns null if the server agreed */
+export function probeRefusal(mp: Mblk, xid: number, server: string): StackError | null {
+  const xdr = new XdrDecoder()
+  const reply = new ReplyHeader()
+  xdr.start(mp, 'reply')
+  const fault = readReply(xdr, reply)
+  xdr.abort()
+  freemsg(mp)
+  const { flavor, body } = reply.verifier
+  const agrees = flavor === AUTH_NONE && String(body) === String(STARTTLS.body)
+  if (fault === null && reply.xid === xid && agrees) return null
+  return new StackError('ERR_ACCESS', `the server at ${server} does not offer RPC with TLS`, {
+    hint: 'give the server "trust" too; to call it in plain text, list its address under trust.plain',
+  })
+}
