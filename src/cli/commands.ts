@@ -3,6 +3,7 @@
 import { BALANCER_COMMANDS } from './balancer/balancer-commands.ts'
 import { BENCH_COMMANDS } from './bench/bench-commands.ts'
 import { BENCH_REPORT_COMMANDS } from './bench/bench-report-commands.ts'
+import { AUTHORITY_COMMANDS } from './ca/authority-commands.ts'
 import { CA_COMMANDS } from './ca/ca-commands.ts'
 import { CLUSTER_COMMANDS } from './cluster/cluster-commands.ts'
 import { CLUSTER_WORK_COMMANDS } from './cluster/cluster-work-commands.ts'
@@ -83,6 +84,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...BALANCER_COMMANDS,
   ...JOURNAL_COMMANDS,
   ...CA_COMMANDS,
+  ...AUTHORITY_COMMANDS,
   ...BENCH_COMMANDS,
   ...BENCH_REPORT_COMMANDS,
   ...DOCTOR_COMMANDS,

@@ -37,6 +37,8 @@ const name = v.pipe(
   described('1 to 32 lower-case letters, digits, and dots or dashes inside'),
 )
 
+export { name as nodeName }
+
 const linkName = v.pipe(
   v.string(),
   v.regex(LINK_NAME, 'a link has 1 to 15 lower-case letters, digits, and _ . - inside'),

@@ -3,6 +3,15 @@
 import type { Duplex } from 'node:stream'
 import type { GenericSchema } from 'valibot'
 import { checkNodeConfig } from './config.ts'
+import {
+  codeRequest,
+  getAuthority,
+  joinRequest,
+  postCode,
+  postJoin,
+  postRevoke,
+  revokeRequest,
+} from './control-authority.ts'
 import { postCapture, startCapture, stopCapture } from './control-capture.ts'
 import type { ControlContext } from './control-context.ts'
 import { balancerOf, changeFarm } from './control-farm.ts'
@@ -209,6 +218,33 @@ export const ROUTES: readonly ControlRoute[] = [
     summary: 'drain, undrain, add or remove a backend',
     schema: farmRequest,
     run: ({ node, body }) => changeFarm(balancerOf(node), body as FarmRequest),
+  },
+  {
+    method: 'GET',
+    path: '/authority',
+    summary: 'the certificates and open codes of an authority',
+    run: getAuthority,
+  },
+  {
+    method: 'POST',
+    path: '/authority/code',
+    summary: 'make a one-time code for a node',
+    schema: codeRequest,
+    run: postCode,
+  },
+  {
+    method: 'POST',
+    path: '/authority/revoke',
+    summary: 'revoke certificates',
+    schema: revokeRequest,
+    run: postRevoke,
+  },
+  {
+    method: 'POST',
+    path: '/join',
+    summary: "join an authority through the node's stack; the answer has key and certificate",
+    schema: joinRequest,
+    run: postJoin,
   },
   {
     method: 'POST',

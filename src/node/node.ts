@@ -19,6 +19,7 @@ import type { ElectionServer } from '../lecture/election/server.ts'
 import type { Disk } from '../machine/disk.ts'
 import { HostMachine } from '../machine/host.ts'
 import { type Machine, turnOf } from '../machine/machine.ts'
+import type { AuthorityService } from '../service/authority/service.ts'
 import type { BalancerService } from '../service/balancer/service.ts'
 import { kernelAddressOf } from '../service/kernel-options.ts'
 import { DnsResolver } from '../service/naming/dns/resolver.ts'
@@ -191,6 +192,10 @@ export class Node {
       startTrust(this, config.trust, this.machine, directory)
     }
     await this.services.start(config.services, resolve(directory ?? '.'), signal, this.own.signed)
+    if (config.trust?.authority !== undefined || this.authority !== null) {
+      await this.machine.atRest?.()
+      await (await import('./start-renewal.ts')).startRenewal(this, this.machine, directory)
+    }
     await this.kernel?.opened(this.services.find)
     // Wait one turn: the far end of a wire notices this end only then, and the path is not up before that.
     await turnOf(this.machine)
@@ -272,6 +277,10 @@ export class Node {
   /** The node's load balancer service; null if none is configured. */
   get balancer(): BalancerService | null {
     return this.services.find(SERVICES.balancer)?.running.service ?? null
+  }
+
+  get authority(): AuthorityService | null {
+    return this.services.find(SERVICES.authority)?.running.service ?? null
   }
 
   /** Host names that this node's sockets can resolve. */

@@ -91,6 +91,7 @@ export class RunningServices {
       addresses: () => currentAddresses(node),
       importFile: file => importFile(file, directory, this.signedCode),
       signedCode: this.signedCode,
+      machineSockets: async () => (await import('./machine-sockets.ts')).machineSockets(node.runtime),
       programEnvironment: () => programEnvironment(node),
     }
   }

@@ -13,12 +13,7 @@ export function startGate(
   plain: readonly string[],
 ): NodeGate {
   const gated = configured(services).flatMap(({ name, info, options }): GatedService[] => {
-    const {
-      protocols,
-      checksCalls,
-      hosted,
-      hasOwnTls = name === ('authority' as string),
-    } = info.underTrust ?? {}
+    const { protocols, checksCalls, hosted, hasOwnTls = false } = info.underTrust ?? {}
     const users = (hosted?.(options) ?? []).map(each => ({ name: each, ports: [], isUsers: true }))
     return [{ name, ports: portsOf(info, options, true), protocols, checksCalls, hasOwnTls }, ...users]
   })

@@ -1,5 +1,6 @@
 /** All services of a node, by their keys in node files. They start in this order, and end in the reverse. */
 
+import { authority } from './authority/declaration.ts'
 import { balancer } from './balancer/declaration.ts'
 import { election } from './election/declaration.ts'
 import { etcd } from './etcd/declaration.ts'
@@ -24,6 +25,7 @@ export const SERVICES = {
   chargen,
   files,
   iperf,
+  authority,
   rpcbind,
   witness,
   store,

@@ -27,7 +27,7 @@ export const holderFiles = (directory: string, name: string): HolderFiles => ({
 })
 
 /** Replaces a file in one step, so that a running node never reads half of it. */
-function replaceFile(path: string, text: string, mode: number): void {
+export function replaceFile(path: string, text: string, mode: number): void {
   const draft = `${path}.${process.pid}.new`
   try {
     mkdirSync(dirname(path), { recursive: true })

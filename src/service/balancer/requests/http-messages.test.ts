@@ -1,6 +1,6 @@
 /** What the other side gets of a request or a response, by RFC 9112. */
 import { describe, expect, it } from 'vitest'
-import { HttpBody } from './http-body.ts'
+import { HttpBody } from '../../http1/http-body.ts'
 import { HttpRequest } from './http-request.ts'
 import { responseTo } from './http-response.ts'
 

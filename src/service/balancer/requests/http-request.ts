@@ -1,20 +1,21 @@
 /** A request prepared for sending to a backend, possibly more than once. */
 
-import { HttpBody } from './http-body.ts'
+import { HttpBody } from '../../http1/http-body.ts'
 import {
-  contentLength,
   EMPTY,
   type Framing,
   forwardedFields,
   type HttpField,
+  type HttpRefusal,
   headText,
   httpField,
   isKept,
   listOf,
   type RequestHead,
   readRequest,
+  requestFraming,
   withFraming,
-} from './http-head.ts'
+} from '../../http1/http-head.ts'
 import type { BackendTarget } from './places.ts'
 
 /** Most bytes of a body that are kept so that it can be resent. */
@@ -27,12 +28,6 @@ const HTTP2 = 'PRI * HTTP/2.0\r\n\r\n'
 const HOST = /^(?:\[[0-9a-z:.%_~-]+\]|[\w.~%!$&'()*+;=-]*)(?::[0-9]*)?$/i
 const ABSOLUTE = /^https?:\/\/([^/?]+)(.*)$/i
 const OTHER_VERSION = /^\S+ \S+ HTTP\/[02-9]\.[0-9]\r?\n/
-
-/** An error status, with the reason shown to the client. */
-export interface HttpRefusal {
-  readonly status: string
-  readonly why: string
-}
 
 const bad = (why: string): HttpRefusal => ({ status: '400 Bad Request', why })
 
@@ -74,7 +69,7 @@ export class HttpRequest {
       return { status: '505 HTTP Version Not Supported', why: 'this is not an HTTP/1 request' }
     if (head === null) return bad('this is not an HTTP/1 request')
     const { method, minor } = head
-    const framing = framingOf(head)
+    const framing = requestFraming(head)
     if ('why' in framing) return framing
     if (method === 'CONNECT') return { status: '501 Not Implemented', why: 'this is not a proxy for CONNECT' }
     const addressed = addressOf(head)
@@ -112,23 +107,6 @@ export class HttpRequest {
     if (this.heldBytes > HELD_BYTES_MAX) this.held = null
     else this.held?.push(copy())
   }
-}
-
-/** Determines a request's body framing (RFC 9112 §6.1, §6.3). */
-function framingOf({ fields, minor }: RequestHead): Framing | HttpRefusal {
-  const unclear = bad('it is not clear where the body ends')
-  const bytes = contentLength(fields)
-  // An empty Transfer-Encoding field counts too: other parsers may read only the first such field, or only the last.
-  const codings = fields.flatMap(({ name, value }) =>
-    name !== 'transfer-encoding' ? [] : value === '' ? [''] : listOf(value),
-  )
-  if (codings.length === 0)
-    return bytes === null ? EMPTY : Number.isNaN(bytes) ? unclear : { kind: 'length', bytes }
-  if (bytes !== null || minor === 0 || codings.includes('')) return unclear
-  if (codings.indexOf('chunked') !== codings.length - 1) return unclear
-  if (codings.length > 1)
-    return { status: '501 Not Implemented', why: 'the only transfer coding here is chunked' }
-  return { kind: 'chunked' }
 }
 
 function framingField(framing: Framing): HttpField | null {

@@ -1,5 +1,5 @@
 /** A response head, rewritten for the client. */
-import { HttpBody } from './http-body.ts'
+import { HttpBody } from '../../http1/http-body.ts'
 import {
   contentLength,
   EMPTY,
@@ -13,7 +13,7 @@ import {
   type ResponseHead,
   readResponse,
   withFraming,
-} from './http-head.ts'
+} from '../../http1/http-head.ts'
 import type { HttpRequest } from './http-request.ts'
 
 export type HttpResponse =

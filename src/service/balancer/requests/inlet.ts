@@ -8,7 +8,7 @@ import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../../../streams/mblk/message.ts'
 import { readMessage } from '../../../streams/mblk/pullup.ts'
 import { putbq, qenable } from '../../../streams/queue.ts'
-import type { HttpBody } from './http-body.ts'
+import type { HttpBody } from '../../http1/http-body.ts'
 
 /** Largest head in bytes, including its empty line. */
 export const HEAD_BYTES_MAX = 32 * 1024

@@ -123,10 +123,39 @@ function queryFor(name: string, type: number): Uint8Array {
   return writer.take()
 }
 
+/** The texts of a name's TXT records, never from a cache. @returns null if no server answers */
+export async function findTexts(
+  host: SocketHost,
+  servers: readonly string[],
+  name: string,
+): Promise<string[] | null> {
+  if (!isDnsName(name)) return []
+  const places = servers.map(address => ({ address, port: DNS_PORT }))
+  const answer = await askServers(host, places, {
+    query: queryFor(name, TYPE.TXT),
+    isSecure: false,
+    timeoutMs: TIMEOUT_MS,
+  })
+  const rcode = answer === null ? RCODE.SERVFAIL : answer[3]! & 15
+  if (answer === null || (rcode !== RCODE.NOERROR && rcode !== RCODE.NXDOMAIN)) return null
+  return recordsIn(answer, name, TYPE.TXT).map(data => {
+    let text = ''
+    for (let at = 0; at < data.length; at += 1 + data[at]!)
+      text += String.fromCharCode(...data.subarray(at + 1, at + 1 + data[at]!))
+    return text
+  })
+}
+
 /** The addresses of a name in an answer, following aliases. */
-export function addressesIn(answer: Uint8Array, name: string, type: number): string[] {
+export const addressesIn = (answer: Uint8Array, name: string, type: number): string[] =>
+  recordsIn(answer, name, type)
+    .filter(data => data.length === (type === TYPE.A ? 4 : 16))
+    .map(data => addressAt(data, 0, data.length))
+
+/** The data of a name's records of one type, following aliases. */
+function recordsIn(answer: Uint8Array, name: string, type: number): Uint8Array[] {
   const aliases = new Map<string, string>()
-  const addresses = new Map<string, string[]>()
+  const records = new Map<string, Uint8Array[]>()
   let at = skipName(answer, HEADER_BYTES, answer.length) + 4
   for (let left = u16(answer, 6); left > 0; left--) {
     const owner = readName(answer, at, 0, answer.length)
@@ -138,15 +167,13 @@ export function addressesIn(answer: Uint8Array, name: string, type: number): str
     if (found === TYPE.CNAME) {
       const target = readName(answer, data, 0, answer.length)
       if (target !== null) aliases.set(owner.name, target.name)
-    } else if (found === type && at - data === (type === TYPE.A ? 4 : 16)) {
-      const text = addressAt(answer, data, at - data)
-      addresses.set(owner.name, [...(addresses.get(owner.name) ?? []), text])
-    }
+    } else if (found === type)
+      records.set(owner.name, [...(records.get(owner.name) ?? []), answer.subarray(data, at)])
   }
   let last = name
   // A chain that is longer than the number of aliases is a loop.
   for (let left = aliases.size; left > 0 && aliases.has(last); left--) last = aliases.get(last)!
-  return addresses.get(last) ?? []
+  return records.get(last) ?? []
 }
 
 function addressAt(bytes: Uint8Array, at: number, size: number): string {

@@ -143,6 +143,29 @@ export function contentLength(fields: readonly HttpField[]): number | null {
   return bytes
 }
 
+/** An error status, with the reason shown to the client. */
+export interface HttpRefusal {
+  readonly status: string
+  readonly why: string
+}
+
+/** Determines a request's body framing (RFC 9112 §6.1, §6.3). */
+export function requestFraming({ fields, minor }: RequestHead): Framing | HttpRefusal {
+  const unclear = { status: '400 Bad Request', why: 'it is not clear where the body ends' }
+  const bytes = contentLength(fields)
+  // An empty Transfer-Encoding field counts too: other parsers may read only the first such field, or only the last.
+  const codings = fields.flatMap(({ name, value }) =>
+    name !== 'transfer-encoding' ? [] : value === '' ? [''] : listOf(value),
+  )
+  if (codings.length === 0)
+    return bytes === null ? EMPTY : Number.isNaN(bytes) ? unclear : { kind: 'length', bytes }
+  if (bytes !== null || minor === 0 || codings.includes('')) return unclear
+  if (codings.indexOf('chunked') !== codings.length - 1) return unclear
+  if (codings.length > 1)
+    return { status: '501 Not Implemented', why: 'the only transfer coding here is chunked' }
+  return { kind: 'chunked' }
+}
+
 const isFraming = (name: string): boolean => name === 'content-length' || name === 'transfer-encoding'
 
 /** Replaces all framing fields with `framing`, so that the receiver finds the same end of the body as we did. */

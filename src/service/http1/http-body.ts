@@ -1,5 +1,5 @@
 /** Scans a message body as it streams through, to find its end and the bytes that must not be forwarded. */
-import type { ReadonlyBytes } from '../../../base/checksum.ts'
+import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { type Framing, TOKEN_TEXT } from './http-head.ts'
 
 /** Maximum size of a chunk-size line with its extensions, and of all trailers together, in bytes. */

@@ -1,0 +1,107 @@
+/** `putnext node join`. A code works only once, so all that can fail here is checked before it is sent. */
+import { accessSync, constants, existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { dirname, join, relative, resolve } from 'node:path'
+import { type Document, isMap, parseDocument } from 'yaml'
+import { StackError } from '../../base/errors.ts'
+import { decodeText, readFileBytes } from '../../host/text-file.ts'
+import { writeError } from '../../host/write-error.ts'
+import type { JoinedFiles } from '../../node/control-authority.ts'
+import { ControlClient } from '../../node/control-client.ts'
+import { machineSockets } from '../../node/machine-sockets.ts'
+import { resolveNode } from '../../node/state-dir.ts'
+import { fingerprintDigits, type JoinRequest, joinAuthority } from '../../service/authority/client/join.ts'
+import { holderFiles, ROOT_FILE, replaceFile } from '../../trust/certificates/authority-files.ts'
+import { identityOf, parseCertificates, timeText } from '../../trust/certificates/certificate.ts'
+import { readCertificates } from '../../trust/certificates/files.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+
+/** Longest wait for a node that joins, in ms: each of its seven requests may take ten seconds. */
+const JOIN_MS = 75_000
+
+export const nodeJoin: CommandRun = async invocation => {
+  const { args, out } = invocation
+  const request = requestOf(invocation)
+  const file = args.string('file')
+  const document = file === undefined ? null : readNodeFile(file)
+  const directory = args.string('output') ?? dirname(file ?? '.')
+  const root = join(directory, ROOT_FILE)
+  const hasRoot = existsSync(root) && readCertificates(root).some(one => one.fingerprint === request.root)
+  if (!hasRoot && existsSync(root) && !args.flag('force'))
+    throw new StackError('ERR_ALREADY', `${root} holds another root than the one with this fingerprint`, {
+      hint: '--force replaces it; --output chooses another directory',
+    })
+  checkWritable(directory, file)
+
+  const joined = await joinThrough(invocation, request)
+  const certificate = parseCertificates(joined.chain)[0]!
+  const { name, groups, serial, untilMs } = identityOf(certificate)
+  // No name may lead to the files of a root or an authority, or out of the directory.
+  const files = holderFiles(directory, /^(root|authority)$|[^\w.-]/.test(name) ? 'node' : name)
+  if (!hasRoot) replaceFile(root, joined.root, 0o644)
+  replaceFile(files.key, joined.key, 0o600)
+  replaceFile(files.certificate, joined.chain, 0o644)
+
+  const place = (path: string): string => (file === undefined ? resolve(path) : relative(dirname(file), path))
+  const trust = {
+    root: place(root),
+    certificate: place(files.certificate),
+    key: place(files.key),
+    authority: request.authority,
+  }
+  if (document !== null) {
+    for (const [key, value] of Object.entries(trust)) document.setIn(['trust', key], value)
+    writeFileSync(file!, document.toString({ lineWidth: 0 }))
+  }
+  const names = [...certificate.dnsNames, ...certificate.addresses]
+  const next =
+    file === undefined
+      ? `add this to its node file, and start it:\ntrust: ${JSON.stringify(trust)
+          .replace(/"(\w+)":/g, ' $1: ')
+          .replace(/}$/, ' }')}`
+      : `${file} has "trust" now: it applies from the node's next start`
+  out.report(
+    { name, groups, names, serial, untilMs, trust },
+    `joined as node ${name}, for ${names.join(', ')}, until ${timeText(untilMs)}\n${next}`,
+  )
+}
+
+function requestOf({ args, host }: Invocation): JoinRequest {
+  const [root, code] = [args.string('root'), args.string('code') ?? host.env['PUTNEXT_CODE']]
+  const hint = '"putnext ca code NAME" on the machine of the authority prints the whole command'
+  if (root === undefined)
+    throw new UsageError('--root is missing: without it, any server could pose as the authority', hint)
+  if (code === undefined) throw new UsageError('--code is missing', hint)
+  return { authority: args.required('ADDRESS'), root: fingerprintDigits(root), code }
+}
+
+function readNodeFile(file: string): Document {
+  const document = parseDocument(decodeText(readFileBytes(file, { maxBytes: 1024 * 1024 })))
+  const isUsable = isMap(document.contents) && (!document.has('trust') || isMap(document.get('trust')))
+  if (document.errors.length === 0 && isUsable) return document
+  throw new StackError('ERR_BAD_CONFIG', `"trust" cannot be added to ${file}`, {
+    hint: `"putnext node run ${file} --dry-run" shows its mistakes`,
+  })
+}
+
+function checkWritable(directory: string, file: string | undefined): void {
+  for (const path of [directory, file ?? directory])
+    try {
+      mkdirSync(directory, { recursive: true })
+      accessSync(path, constants.W_OK)
+    } catch (error) {
+      throw writeError(path, error)
+    }
+}
+
+async function joinThrough({ args, host, signal }: Invocation, request: JoinRequest): Promise<JoinedFiles> {
+  const node = args.string('node')
+  if (node !== undefined)
+    return new ControlClient(resolveNode(node, host.env), JOIN_MS).json('POST', '/join', request)
+  const sockets = machineSockets()
+  try {
+    return await joinAuthority(sockets, request, signal)
+  } finally {
+    await sockets[Symbol.asyncDispose]()
+  }
+}

@@ -1,0 +1,93 @@
+/** Connects a node's certificate to its authority. Only a node that has one loads this file. */
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { isLoopback, parseAddress } from '../base/address.ts'
+import { StackError } from '../base/errors.ts'
+import { isLocalhost } from '../base/hosts.ts'
+import { HostMachine } from '../machine/host.ts'
+import type { Machine } from '../machine/machine.ts'
+import { anonymousTrust } from '../service/authority/client/client-trust.ts'
+import { authorityUrl, RemoteAuthority } from '../service/authority/client/remote-authority.ts'
+import { type CertificateSource, Renewal, type RenewalFiles } from '../service/authority/client/renewal.ts'
+import type { AuthorityService } from '../service/authority/service.ts'
+import { hostOfUrl } from '../service/http1/client.ts'
+import type { SocketHost } from '../socket/host.ts'
+import { trustOf } from '../transport/trust.ts'
+import { replaceFile, writeCertificates } from '../trust/certificates/authority-files.ts'
+import { applyRevocationFile } from '../trust/certificates/files.ts'
+import type { HeldCredentials } from '../trust/certificates/held-credentials.ts'
+import { isPem } from '../trust/certificates/pem.ts'
+import type { TlsTrust } from '../trust/tls/enable.ts'
+import type { NodeConfig } from './config.ts'
+
+interface RenewingNode extends SocketHost {
+  readonly config: NodeConfig
+  readonly authority: AuthorityService | null
+}
+
+/**
+ * Starts to renew the certificate and to fetch revocations, from the node's own authority or from `trust.authority`.
+ * @param directory - base directory for relative paths
+ * @throws StackError `ERR_BAD_CONFIG`
+ */
+export async function startRenewal(node: RenewingNode, machine: Machine, directory = '.'): Promise<void> {
+  const { runtime, authority } = node
+  const credentials = (trustOf(runtime) as TlsTrust).credentials as HeldCredentials
+  const isOnHost = machine instanceof HostMachine
+  const source = authority ?? (await remoteSource(node, credentials, isOnHost))
+  const renewal = new Renewal(
+    runtime,
+    credentials,
+    source,
+    isOnHost ? filesOf(node, credentials, directory) : null,
+  )
+  runtime.ends.add(() => renewal.stop())
+  const started = renewal.start()
+  // Another node's authority may be down, and this node must start anyway.
+  if (authority === null) return
+  authority.onRevoked = () => renewal.refresh()
+  await started
+}
+
+async function remoteSource(
+  node: RenewingNode,
+  credentials: HeldCredentials,
+  isOnHost: boolean,
+): Promise<CertificateSource> {
+  const { runtime, config } = node
+  let url: URL
+  try {
+    url = authorityUrl(config.trust!.authority!)
+  } catch (cause) {
+    const { message, hint = '' } = cause as StackError
+    throw new StackError('ERR_BAD_CONFIG', `trust.authority: ${message}`, { cause, hint })
+  }
+  const address = parseAddress(hostOfUrl(url))
+  const isOutside =
+    config.links.length === 0 || (address === null ? isLocalhost(url.hostname) : isLoopback(address))
+  const host = isOnHost && isOutside ? (await import('./machine-sockets.ts')).machineSockets(runtime) : node
+  const ending = new AbortController()
+  runtime.ends.add(() => ending.abort())
+  return new RemoteAuthority(host, url, anonymousTrust(host, credentials), ending.signal)
+}
+
+/** Also applies the revocation list of the last run. @returns null if the certificate has no file of its own */
+function filesOf(
+  { config, runtime }: RenewingNode,
+  credentials: HeldCredentials,
+  directory: string,
+): RenewalFiles | null {
+  const { certificate, key } = config.trust!
+  if (isPem(certificate) || certificate === key) return null
+  const path = resolve(directory, certificate)
+  const list = `${path}.revoked`
+  try {
+    if (existsSync(list)) applyRevocationFile(credentials, list)
+  } catch (error) {
+    runtime.event('warn', 'trust.no-revocations', `${list} is ignored: ${(error as Error).message}`)
+  }
+  return {
+    saveCertificate: chain => writeCertificates(path, chain),
+    saveRevocations: pem => replaceFile(list, pem, 0o644),
+  }
+}

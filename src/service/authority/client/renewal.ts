@@ -1,0 +1,175 @@
+/** Keeps a node's certificate and its revocation list current, for as long as the node runs. */
+import { StackError } from '../../../base/errors.ts'
+import { after, milliseconds } from '../../../base/time.ts'
+import { Timer } from '../../../base/timers.ts'
+import type { Runtime } from '../../../streams/runtime.ts'
+import { type Certificate, timeText } from '../../../trust/certificates/certificate.ts'
+import { trustedPath } from '../../../trust/certificates/chain.ts'
+import { applyRevocationFile, readKeyHolder } from '../../../trust/certificates/files.ts'
+import type { HeldCredentials } from '../../../trust/certificates/held-credentials.ts'
+import { BACKDATE_MS, certifiedKeyOf, type KeyHolder } from '../../../trust/certificates/issue.ts'
+import { isSamePair } from '../../../trust/certificates/keys.ts'
+import { isPem } from '../../../trust/certificates/pem.ts'
+import type { CertifiedKey } from '../../../trust/credentials.ts'
+
+/** Pause after a failure, in ms. It doubles with each further one. */
+const RETRY_MS = 1_000
+const RETRY_MS_MAX = 60_000
+/** Longest pause, in ms. Timers stand still while a machine sleeps, and certificates age. */
+const PAUSE_MS_MAX = 600_000
+
+/** An authority, on this node or on another. */
+export interface CertificateSource {
+  /** Shows the authority a certificate, which it does not know if it was issued by hand. */
+  register(holder: KeyHolder): Promise<void>
+  /** @returns a new certificate for the same key, followed by the authority's */
+  renew(holder: KeyHolder): Promise<Certificate[]>
+  /** The revocation list with its signer's certificate, and the time until it should be fetched again. */
+  revocations(): Promise<{ readonly pem: string; readonly refreshMs: number }>
+}
+
+/** Writes the files that the node reads at its next start. */
+export interface RenewalFiles {
+  saveCertificate(chain: readonly Certificate[]): void
+  saveRevocations(pem: string): void
+}
+
+/** Repeats a job on the runtime's timers, and retries it after failures. */
+class RepeatedJob {
+  private readonly runtime: Runtime
+  private readonly event: string
+  private readonly job: () => Promise<number>
+  private readonly timer = new Timer(() => void this.run())
+  private failures = 0
+  private lastFailure = ''
+  private isStopped = false
+
+  /** @param event - name of the warning @param job - resolves to the time until its next run, in ms */
+  constructor(runtime: Runtime, event: string, job: () => Promise<number>) {
+    this.runtime = runtime
+    this.event = event
+    this.job = job
+  }
+
+  async run(): Promise<void> {
+    const { runtime } = this
+    let pauseMs: number
+    try {
+      pauseMs = await this.job()
+      this.failures = 0
+      this.lastFailure = ''
+    } catch (error) {
+      const { message, hint } = error as StackError
+      // The first failure is common while nodes start together.
+      if (!this.isStopped && this.failures > 0 && message !== this.lastFailure) {
+        this.lastFailure = message
+        runtime.event('warn', this.event, hint === undefined ? message : `${message}; ${hint}`)
+      }
+      pauseMs = Math.min(RETRY_MS * 2 ** this.failures++, RETRY_MS_MAX) * (1 - runtime.random.unit() / 2)
+    }
+    if (!this.isStopped)
+      runtime.timers.arm(this.timer, after(runtime.clock.now(), milliseconds(Math.ceil(pauseMs))))
+  }
+
+  stop(): void {
+    this.isStopped = true
+    this.runtime.timers.cancel(this.timer)
+  }
+}
+
+export class Renewal {
+  private readonly runtime: Runtime
+  private readonly credentials: HeldCredentials
+  private readonly source: CertificateSource
+  private readonly files: RenewalFiles | null
+  private readonly renewing: RepeatedJob
+  private readonly fetching: RepeatedJob
+  /** Part of a certificate's life after which it is renewed. It differs from node to node, to spread the load. */
+  private readonly share: number
+  /** The last certificate that the authority is known to have seen. */
+  private registered: CertifiedKey | null = null
+  private lastList = ''
+
+  constructor(
+    runtime: Runtime,
+    credentials: HeldCredentials,
+    source: CertificateSource,
+    files: RenewalFiles | null,
+  ) {
+    this.runtime = runtime
+    this.credentials = credentials
+    this.source = source
+    this.files = files
+    this.share = 1 / 2 + runtime.random.unit() / 6
+    this.renewing = new RepeatedJob(runtime, 'trust.not-renewed', () => this.renewIfDue())
+    this.fetching = new RepeatedJob(runtime, 'trust.no-revocations', () => this.fetchList())
+  }
+
+  /** Resolves after the first attempt, and never rejects. */
+  async start(): Promise<void> {
+    await Promise.all([this.renewing.run(), this.fetching.run()])
+  }
+
+  /** Fetches the revocation list before it is due. */
+  refresh(): void {
+    void this.fetching.run()
+  }
+
+  stop(): void {
+    this.renewing.stop()
+    this.fetching.stop()
+  }
+
+  private async renewIfDue(): Promise<number> {
+    const own = this.credentials.own!
+    const holder = readKeyHolder(own.chain, own.key)
+    const { fromMs, untilMs } = holder.chain[0]!
+    const lifeMs = Math.max(0, untilMs - fromMs - BACKDATE_MS)
+    const dueMs = untilMs - lifeMs * (1 - this.share)
+    if (this.runtime.wallMs() >= dueMs) {
+      const chain = await this.source.renew(holder)
+      // The files may have been replaced by hand in the meantime.
+      if (this.credentials.own === own) this.install({ key: holder.key, chain })
+      // A clock that is ahead makes every new certificate look due, and must not cause a flood of them.
+      if (
+        this.runtime.wallMs() >
+        chain[0]!.untilMs - (chain[0]!.untilMs - chain[0]!.fromMs - BACKDATE_MS) / 2
+      )
+        return PAUSE_MS_MAX
+      return RETRY_MS
+    }
+    if (this.registered !== own) await this.source.register(holder)
+    this.registered = own
+    return Math.min(dueMs - this.runtime.wallMs(), PAUSE_MS_MAX)
+  }
+
+  private install(holder: KeyHolder): void {
+    const { publicKey, untilMs } = trustedPath(holder.chain, this.credentials.rootCertificates)[0]!
+    if (!isSamePair(publicKey, holder.key))
+      throw new StackError('ERR_PROTOCOL', 'the authority certified another key')
+    this.credentials.own = this.registered = certifiedKeyOf(holder)
+    this.runtime.event('info', 'trust.renewed', `certified until ${timeText(untilMs)}`)
+    this.save(files => files.saveCertificate(holder.chain))
+  }
+
+  private async fetchList(): Promise<number> {
+    const { pem, refreshMs } = await this.source.revocations()
+    if (pem !== this.lastList) {
+      // Any other text would be taken for the path of a file.
+      if (!isPem(pem)) throw new StackError('ERR_PROTOCOL', 'the authority sent no revocation list')
+      applyRevocationFile(this.credentials, pem)
+      this.lastList = pem
+      this.save(files => files.saveRevocations(pem))
+    }
+    return refreshMs * (1 - this.runtime.random.unit() / 4)
+  }
+
+  /** A node whose files are read-only goes on with what it has in memory. */
+  private save(write: (files: RenewalFiles) => void): void {
+    try {
+      if (this.files !== null) write(this.files)
+    } catch (error) {
+      this.runtime.event('warn', 'trust.not-saved', (error as Error).message)
+    }
+  }
+}

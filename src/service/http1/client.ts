@@ -1,0 +1,85 @@
+/** An HTTP and HTTPS client for small requests, one on each connection. */
+import { isIP } from 'node:net'
+import { StackError } from '../../base/errors.ts'
+import type { SocketHost } from '../../socket/host.ts'
+import { TcpConnection } from '../../socket/tcp-endpoint.ts'
+import type { Trust } from '../../transport/trust.ts'
+import { HttpExchange, messageBytesOf, type OutgoingContent } from './exchange.ts'
+import type { ResponseHead } from './http-head.ts'
+import { parseResponseHead, type WholeMessage, WholeMessageReader } from './whole-message.ts'
+
+/** Most addresses of one name that are tried. */
+const ADDRESSES_MAX = 4
+const ANSWER_MS = 10_000
+const BODY_BYTES_MAX = 4 * 1024 * 1024
+
+export type WebResponse = WholeMessage<ResponseHead>
+
+export interface WebCall extends OutgoingContent {
+  /** `GET` by default, `POST` with a body. */
+  readonly method?: string
+  /** Verifies the server of an `https` URL. */
+  readonly trust?: Trust
+  /** Largest response body; 4 MiB by default. */
+  readonly bodyBytesMax?: number
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The name or address in a URL, without the brackets of IPv6. */
+export const hostOfUrl = (url: URL): string => url.hostname.replace(/^\[(.*)\]$/, '$1')
+
+/**
+ * Sends a request. Each address of the server has 10 s to answer.
+ * @throws StackError `ERR_NOT_FOUND` for an unknown name, `ERR_PROTOCOL`, or the error of the connection or of TLS
+ */
+export async function webCall(host: SocketHost, url: URL, call: WebCall = {}): Promise<WebResponse> {
+  const name = hostOfUrl(url)
+  const addresses = isIP(name) === 0 ? ((await host.findName?.(name, 0)) ?? []) : [name]
+  let failure: unknown = new StackError('ERR_NOT_FOUND', `there is no address for the name ${name}`)
+  for (const address of addresses.slice(0, ADDRESSES_MAX)) {
+    call.signal?.throwIfAborted()
+    const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80))
+    let isConnected = false
+    try {
+      const tcp = TcpConnection.connect(host.runtime, { address, port })
+      tcp.onConnect = () => {
+        isConnected = true
+      }
+      return await callOn(tcp, url, call)
+    } catch (error) {
+      // The server may have acted on the request, so it is not sent again.
+      if (isConnected) throw error
+      failure = error
+    }
+  }
+  throw failure
+}
+
+function callOn(tcp: TcpConnection, url: URL, call: WebCall): Promise<WebResponse> {
+  const { trust, signal, method = call.body === undefined ? 'GET' : 'POST' } = call
+  return new Promise((resolve, reject) => {
+    const reader = new WholeMessageReader(parseResponseHead, call.bodyBytesMax ?? BODY_BYTES_MAX)
+    const exchange = new HttpExchange(tcp, reader, ANSWER_MS)
+    const abort = (): void => exchange.close(new StackError('ERR_CONN_ABORTED', 'the request was given up'))
+    signal?.addEventListener('abort', abort)
+    exchange.onOver = error => {
+      signal?.removeEventListener('abort', abort)
+      reject(error ?? new StackError('ERR_CONN_RESET', 'the server closed the connection'))
+    }
+    exchange.onMessage = message => {
+      if ('why' in message) return exchange.close(new StackError('ERR_PROTOCOL', message.why))
+      resolve(message)
+      exchange.close()
+    }
+    if (url.protocol === 'https:') {
+      const seal = trust!.seal(tcp.stream, {
+        role: 'client',
+        protocols: ['http/1.1'],
+        serverName: hostOfUrl(url),
+      })
+      seal.onSealed = error => error !== null && exchange.close(error)
+    }
+    const content = { ...call, headers: { host: url.host, 'user-agent': 'putnext', ...call.headers } }
+    exchange.send(messageBytesOf(`${method} ${url.pathname}${url.search} HTTP/1.1`, content), false)
+  })
+}
