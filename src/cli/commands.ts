@@ -22,6 +22,7 @@ import { MAPREDUCE_COMMANDS, MAPREDUCE_INTERNAL } from './mapreduce/mapreduce-co
 import { MODULE_COMMANDS } from './module/module-commands.ts'
 import { NAME_COMMANDS } from './name/name-commands.ts'
 import { NODE_COMMANDS } from './node/node-commands.ts'
+import { PEOPLE_COMMANDS } from './people/people-commands.ts'
 import { RPC_COMMANDS } from './rpc/rpc-commands.ts'
 import { RPCGEN_COMMANDS } from './rpcgen/rpcgen-commands.ts'
 import { RUN_COMMANDS } from './run/run-commands.ts'
@@ -72,6 +73,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...TCP_COMMANDS,
   ...SIM_COMMANDS,
   ...KV_COMMANDS,
+  ...PEOPLE_COMMANDS,
   ...CLUSTER_COMMANDS,
   ...CLUSTER_WORK_COMMANDS,
   ...JOB_COMMANDS,

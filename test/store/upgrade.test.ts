@@ -1,5 +1,6 @@
 /** Members of one store are upgraded one after the other, while clients use it: no version meets a command that it does not know. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { Prng } from '../../src/base/prng.ts'
 import type { Node } from '../../src/node/node.ts'
 import { XdrBytes } from '../../src/rpc/xdr/bytes.ts'
 import { World } from '../../src/sim/world.ts'
@@ -7,8 +8,9 @@ import type { StoreClient } from '../../src/store/client/client.ts'
 import { foundGroup, Group } from '../../src/store/client/group.ts'
 import { connectStore } from '../../src/store/client/remote.ts'
 import { readRemains } from '../../src/store/journal/anew.ts'
-import { JUMP_LEVEL, LEVEL, SEVERAL_LEVEL } from '../../src/store/protocol/levels.ts'
-import { CommandKind, commandXdr } from '../../src/store/protocol/store-types.ts'
+import { peopleCommand } from '../../src/store/people/commands.ts'
+import { JUMP_LEVEL, LEVEL, PEOPLE_LEVEL, SEVERAL_LEVEL } from '../../src/store/protocol/levels.ts'
+import { CommandKind, commandXdr, PeopleChangeKind } from '../../src/store/protocol/store-types.ts'
 import { isCommand } from '../../src/store/raft/members.ts'
 import { StoreServer } from '../../src/store/server/server.ts'
 import { memberConfig, place, routerConfig } from './site.ts'
@@ -143,10 +145,27 @@ it('long values and jumps wait for the last member, and then survive snapshots a
   }
 })
 
+it('users are refused until all members support them', async () => {
+  await found(member => (member === 1 ? PEOPLE_LEVEL - 1 : LEVEL))
+  await restart(1, PEOPLE_LEVEL - 1)
+  const add = () =>
+    [...servers.values()]
+      .find(server => server.own().isLeading)!
+      .current()
+      .changePeople(peopleCommand(new Prng(1), { kind: PeopleChangeKind.ADD_ROLE, addedRole: 'shop' }))
+  await write()
+  await expect(world.until(add())).rejects.toMatchObject({ reason: 'people-upgrade' })
+  await restart(1, LEVEL)
+  await world.run(3_000)
+  await world.until(add())
+  await world.run(100)
+  for (const server of servers.values()) expect([...server.own().people.roles.keys()]).toEqual(['shop'])
+})
+
 it('an older version does not open what it does not know, and is not taken in', async () => {
   await found(() => LEVEL)
   await expect(restart(3, OLD)).rejects.toThrow(
-    'the store uses commands of level 3, and this version knows 1',
+    'the store uses commands of level 4, and this version knows 1',
   )
   await world.stop('n3')
   await start(4, OLD)

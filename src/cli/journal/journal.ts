@@ -1,4 +1,5 @@
 /** `putnext journal`: inspects a store's journal without changing it. */
+
 import { statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { StackError } from '../../base/errors.ts'
@@ -7,6 +8,7 @@ import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { fileName, readWhole } from '../../store/journal/files.ts'
 import { type Recovered, recover } from '../../store/journal/recover.ts'
 import { readSnapshot } from '../../store/journal/snapshot.ts'
+import { peopleChangeText } from '../../store/people/commands.ts'
 import {
   type Change,
   type Command,
@@ -128,6 +130,8 @@ function describe(command: Command): string {
       return `${name} ${hex(command.site.id)} ${command.site.phase}`
     case CommandKind.FOUND:
       return `${name} cluster ${command.cluster}`
+    case CommandKind.PEOPLE:
+      return `${name} ${peopleChangeText(command.people.change)}`
     default:
       return `${name} ${hex(command.forgotten)}`
   }

@@ -6,13 +6,23 @@ import { SnapshotReader } from '../../service/etcd/snapshot-reader.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { isOfJournal } from '../../store/journal/files.ts'
 import { prefixEnd } from '../../store/protocol/bytes.ts'
-import { KEY_BYTES, type KeyValue, type Range, VALUE_BYTES } from '../../store/protocol/store-types.ts'
+import {
+  KEY_BYTES,
+  type KeyValue,
+  type PeopleRecords,
+  type Range,
+  VALUE_BYTES,
+} from '../../store/protocol/store-types.ts'
 import { openStore } from '../../store/server/open.ts'
+import { peopleOf } from '../remote/store-people.ts'
 
 export type SavedKey = Pick<KeyValue, 'key' | 'value' | 'lease'>
 
 export interface Backup {
   readonly revision: bigint
+  readonly people: PeopleRecords | null
+  /** Whether it has users of etcd itself, whose password hashes cannot be used here. */
+  readonly hasEtcdUsers: boolean
   keys(): AsyncIterable<SavedKey> | Iterable<SavedKey>
   close(): Promise<void> | void
 }
@@ -45,7 +55,8 @@ export async function openBackup(path: string): Promise<Backup> {
     throw new StackError('ERR_NOT_FOUND', `${path} is not a copy of a store`, { hint: HINT })
   const copy = await openStore(path)
   const { revision } = await copy.api.status()
-  return { revision, keys: () => allKeys(copy), close: () => copy.close() }
+  const people = await peopleOf(copy.api)
+  return { revision, people, hasEtcdUsers: false, keys: () => allKeys(copy), close: () => copy.close() }
 }
 
 function openSnapshot(path: string): Backup {
@@ -66,7 +77,14 @@ function openSnapshot(path: string): Backup {
             hint: `keys have ${KEY_BYTES} bytes at most, and values ${VALUE_BYTES}: remove it in etcd, and save again`,
           },
         )
-    return { revision: snapshot.revision, keys: () => snapshot.values(), close: () => closeSync(fd) }
+    const { revision, hasEtcdUsers } = snapshot
+    return {
+      revision,
+      hasEtcdUsers,
+      people: snapshot.people(),
+      keys: () => snapshot.values(),
+      close: () => closeSync(fd),
+    }
   } catch (error) {
     closeSync(fd)
     if (!(error instanceof BoltFault)) throw error

@@ -117,7 +117,7 @@ const save: CommandSpec = {
   name: 'kv save',
   summary: "copy a node's store into a new folder",
   description:
-    'The copy has the keys of one moment, and their values. It leaves out revisions, leases, and keys that end with a lease.',
+    'The copy has the keys of one moment, their values, and the users and groups with their password hashes. It leaves out revisions, leases, and keys that end with a lease.',
   arguments: [STORE, { name: 'FOLDER', summary: 'to be made' }],
   options,
   examples: [{ command: 'kv save n1 backup-monday', text: 'while the store is used' }],
@@ -128,7 +128,7 @@ const load: CommandSpec = {
   name: 'kv load',
   summary: 'fill a store from a copy',
   description:
-    'Keys that end with a lease are left out. The store goes on far above every revision that a client may know, and compacts all before, so that watching programs read it again. The keys come in several transactions: if it is interrupted, run it again with --replace.',
+    'Keys that end with a lease are left out. Users and groups are loaded if the store has none, or with --replace. The store goes on far above every revision that a client may know, and compacts all before, so that watching programs read it again. The keys come in several transactions: if it is interrupted, run it again with --replace.',
   arguments: [
     STORE,
     { name: 'FOLDER', summary: 'a folder of "kv save", or a file of "etcdctl snapshot save"' },

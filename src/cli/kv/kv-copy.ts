@@ -1,5 +1,5 @@
 /** `putnext kv save` and `kv load`: back up a store to a folder and restore it. The backup is itself a store. */
-import { existsSync } from 'node:fs'
+import { chmodSync, existsSync } from 'node:fs'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
 import type { StoreClient } from '../../store/client/client.ts'
@@ -10,12 +10,15 @@ import {
   type KeyValue,
   type Operation,
   OperationKind,
+  PeopleChangeKind,
+  type PeopleRecords,
 } from '../../store/protocol/store-types.ts'
 import { weightOf } from '../../store/protocol/weight.ts'
 import { openStore } from '../../store/server/open.ts'
 import type { CommandRun } from '../command.ts'
 import type { Output } from '../output.ts'
 import { storeOf } from '../remote/node-store.ts'
+import { changePeople, peopleOf } from '../remote/store-people.ts'
 import { allKeys, type Backup, openBackup, type SavedKey } from './kv-backup.ts'
 
 /** Show progress once a copy takes longer than this many ms. */
@@ -35,7 +38,14 @@ export const kvSave: CommandRun = async invocation => {
     })
   const copy = await openStore(folder)
   try {
-    const keys = await copyKeys(allKeys(storeOf(invocation)), copy, out)
+    const store = storeOf(invocation)
+    const keys = await copyKeys(allKeys(store), copy, out)
+    const people = await visiblePeople(store, out)
+    if (hasSome(people)) {
+      // The copy is about to hold password hashes.
+      chmodSync(folder, 0o700)
+      await copyPeople(people, copy, out)
+    }
     out.report({ folder, keys }, `${counted(keys, 'key')} saved in ${folder}`)
   } finally {
     await copy.close()
@@ -57,10 +67,37 @@ export const kvLoad: CommandRun = async invocation => {
     const revision = await revisionOf(store)
     const refusal = await store.api.compact(revision)
     if (refusal !== '' && new StoreRefusal(refusal).reason !== 'compacted') throw new StoreRefusal(refusal)
+    if (backup.hasEtcdUsers)
+      out.warn('the users and roles of etcd were left out: add them again, and enforce their permissions')
+    if (hasSome(backup.people)) {
+      if (replaces || !hasSome(await visiblePeople(store, out))) await copyPeople(backup.people, store, out)
+      else
+        out.warn("the store has users or groups already, so the copy's were left out: --replace loads them")
+    }
     out.report({ folder, keys, revision: Number(revision) }, `${counted(keys, 'key')} loaded from ${folder}`)
   } finally {
     await backup.close()
   }
+}
+
+const hasSome = (people: PeopleRecords | null): people is PeopleRecords =>
+  people !== null && people.users.length + people.roles.length > 0
+
+/** @returns null if the store keeps no users, or does not show them to this caller */
+async function visiblePeople(store: StoreClient, out: Output): Promise<PeopleRecords | null> {
+  try {
+    return await peopleOf(store.api)
+  } catch (error) {
+    if (!(error instanceof StoreRefusal)) throw error
+    if (error.reason === 'not-administrator') out.warn(`users and groups are left out: ${error.message}`)
+    else if (error.code !== 'ERR_NOT_SUPPORTED') throw error
+    return null
+  }
+}
+
+async function copyPeople(records: PeopleRecords, to: StoreClient, out: Output): Promise<void> {
+  await changePeople(to.api, { kind: PeopleChangeKind.REPLACE_PEOPLE, records })
+  out.note(`with ${counted(records.users.length, 'user')} and ${counted(records.roles.length, 'group')}`)
 }
 
 const revisionOf = async (store: StoreClient): Promise<bigint> =>

@@ -167,6 +167,8 @@ class EtcdStoreService implements StoreV1Service {
   }
 
   jump = (): RefusalReason => 'etcd-jump'
+  people = () => ({ refusal: 'etcd-people' satisfies RefusalReason, revision: 0n, records: null })
+  changePeople = (): RefusalReason => 'etcd-people'
   // Only members of a store call these on each other.
   lease = () => ({ refusal: MEMBERS, ttlMs: 0, leftMs: 0, revision: 0n })
   grantAs = () => ({ isGranted: false, refusal: MEMBERS }) as const

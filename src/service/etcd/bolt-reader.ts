@@ -55,7 +55,7 @@ export class BoltReader {
   }
 
   /** The entries of a bucket, in the order of their keys. @throws BoltFault */
-  *bucket(name: string): Generator<BoltEntry> {
+  *bucket(name: string, isOptional = false): Generator<BoltEntry> {
     const seen = new Set<bigint>()
     for (const { key, value } of this.entries(this.page(this.root, seen), seen, DEPTH_MAX)) {
       if (!Buffer.from(name).equals(key)) continue
@@ -67,7 +67,7 @@ export class BoltReader {
         DEPTH_MAX,
       )
     }
-    throw new BoltFault(`it has no bucket "${name}"`)
+    if (!isOptional) throw new BoltFault(`it has no bucket "${name}"`)
   }
 
   private page(number: bigint, seen: Set<bigint>): Buffer {

@@ -1,10 +1,11 @@
 /** Elections that the server runs for its clients: the owner of the first key in a queue of keys is the leader. */
-import { prefixEnd } from '../../store/protocol/bytes.ts'
+import type { Permit } from '../../store/people/permit.ts'
 import type { KeyValue } from '../../store/protocol/store-types.ts'
 import { answers, type Exchange, exchanges, type Served } from '../grpc/exchange.ts'
 import { GrpcError } from '../grpc/status.ts'
 import { headerOf, messageOf } from './answers.ts'
-import { asEtcdError, etcdError } from './errors.ts'
+import type { EtcdCallers } from './callers.ts'
+import { asEtcdError, etcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { done } from './kv-service.ts'
 import {
@@ -13,9 +14,10 @@ import {
   type leaderRequest,
   type leaderResponse,
 } from './messages/concurrency.ts'
+import { queueOf } from './permissions.ts'
 import { changeIfSame, firstOf, removeIfSame, waitInRow } from './waiting.ts'
 
-export const electionService = (store: EtcdStore): Served[] => [
+export const electionService = (store: EtcdStore, callers: EtcdCallers): Served[] => [
   answers(electionMethods.campaign, async ({ name, lease: given, value }, context) => {
     const {
       key,
@@ -37,7 +39,8 @@ export const electionService = (store: EtcdStore): Served[] => [
     return { header: headerOf(store, revision), kv: messageOf(value) }
   }),
   exchanges(electionMethods.observe, exchange => {
-    exchange.onRequest = ({ name }) => observe(store, `${name}/`, exchange)
+    const permit = callers.follow(exchange)
+    exchange.onRequest = ({ name }) => observe(store, name, exchange, permit)
   }),
   answers(electionMethods.resign, async ({ leader }) => {
     const { key, rev } = needed(leader)
@@ -54,13 +57,16 @@ function needed(leader: LeaderKey | null): LeaderKey {
 /** Reports the leader and the value it proclaims. */
 function observe(
   store: EtcdStore,
-  prefix: string,
+  name: string,
   exchange: Exchange<typeof leaderRequest.none, typeof leaderResponse.none>,
+  permit: () => Permit,
 ): void {
+  const queue = queueOf(name)
   let reported: KeyValue | null = null
   let last: Promise<void> = Promise.resolve()
   const look = async (): Promise<void> => {
-    const { value, revision } = await firstOf(store, prefix)
+    const { value, revision } = await firstOf(store, queue.key)
+    failIf(!permit().mayRead(queue), 'denied')
     if (value === null || value.modRevision === reported?.modRevision) return
     reported = value
     exchange.send({ header: headerOf(store, revision), kv: messageOf(value) })
@@ -81,7 +87,7 @@ function observe(
     last.catch(fail)
   }
   const stop = store.watch({
-    ...{ key: prefix, end: prefixEnd(prefix) },
+    ...queue,
     onChanges: lookSoon,
     onEnd: () => fail(etcdError('leader-changed')),
   })

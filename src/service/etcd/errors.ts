@@ -1,7 +1,9 @@
 /** etcd's errors. Clients recognize them by their exact text. */
 import { StackError } from '../../base/errors.ts'
+import { XdrError } from '../../rpc/xdr/error.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { GrpcError, type GrpcStatus } from '../grpc/status.ts'
+import { TooManyAttempts } from '../people/password-desk.ts'
 
 const ERRORS = {
   'empty-key': ['INVALID_ARGUMENT', 'key is not provided'],
@@ -35,6 +37,18 @@ const ERRORS = {
   'no-root': ['FAILED_PRECONDITION', 'root user does not exist'],
   'no-user': ['FAILED_PRECONDITION', 'user name not found'],
   'no-role': ['FAILED_PRECONDITION', 'role name not found'],
+  'no-root-role': ['FAILED_PRECONDITION', 'root user does not have root role'],
+  'user-exists': ['FAILED_PRECONDITION', 'user name already exists'],
+  'role-exists': ['FAILED_PRECONDITION', 'role name already exists'],
+  'user-empty': ['INVALID_ARGUMENT', 'user name is empty'],
+  'role-empty': ['INVALID_ARGUMENT', 'role name is empty'],
+  'role-not-granted': ['FAILED_PRECONDITION', 'role is not granted to the user'],
+  'permission-not-granted': ['FAILED_PRECONDITION', 'permission is not granted to the role'],
+  'no-permission-given': ['INVALID_ARGUMENT', 'permission not given'],
+  'invalid-management': ['INVALID_ARGUMENT', 'invalid auth management'],
+  'auth-failed': ['INVALID_ARGUMENT', 'authentication failed, invalid user ID or password'],
+  'invalid-token': ['UNAUTHENTICATED', 'invalid auth token'],
+  denied: ['PERMISSION_DENIED', 'permission denied'],
 } as const satisfies Readonly<Record<string, readonly [GrpcStatus, string]>>
 
 export type EtcdErrorName = keyof typeof ERRORS
@@ -65,15 +79,33 @@ const REFUSED: Readonly<Record<string, EtcdErrorName>> = {
   'disk-full': 'no-space',
   'not-leader': 'no-leader',
   'leader-lost': 'leader-changed',
+  'user-empty': 'user-empty',
+  'role-empty': 'role-empty',
+  'user-taken': 'user-exists',
+  'role-taken': 'role-exists',
+  'user-missing': 'no-user',
+  'role-missing': 'no-role',
+  'role-not-granted': 'role-not-granted',
+  'permission-missing': 'permission-not-granted',
+  'permission-range': 'invalid-management',
+  'root-needed': 'invalid-management',
+  'no-administrator': 'invalid-management',
 }
+
+/** Refusals that etcd does not have, and that clients must not retry. */
+const FINAL: readonly string[] = ['name-invalid', 'roles-limit', 'people-full', 'people-upgrade']
 
 /** Converts any exception from the store to the error that clients get. */
 export function asEtcdError(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error
   if (error instanceof StoreRefusal) {
+    if (FINAL.includes(error.reason))
+      return new GrpcError('FAILED_PRECONDITION', `etcdserver: ${error.message}`)
     const name = REFUSED[error.reason]
     return name === undefined ? new GrpcError('UNAVAILABLE', `etcdserver: ${error.message}`) : etcdError(name)
   }
+  if (error instanceof TooManyAttempts) return etcdError('too-many-requests')
+  if (error instanceof XdrError) return etcdError('too-large')
   if (error instanceof StackError) return new GrpcError('UNAVAILABLE', `etcdserver: ${error.message}`)
   return new GrpcError('UNKNOWN', error instanceof Error ? error.message : String(error))
 }

@@ -3,7 +3,8 @@
 import type { Awaitable } from '../../rpc/stub-types.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { gathering } from '../../store/client/gathered.ts'
-import type { Txn, TxnDone } from '../../store/protocol/store-types.ts'
+import type { People } from '../../store/people/people.ts'
+import type { PeopleCommand, Txn, TxnDone } from '../../store/protocol/store-types.ts'
 import type { LeaseLogged, LeaseTimed } from '../../store/server/leases-by-id.ts'
 import type { Store } from '../../store/server/store.ts'
 import type { Watch } from '../../store/server/watches.ts'
@@ -57,6 +58,12 @@ export interface EtcdStore {
   readonly applied: { readonly index: number; readonly term: number }
   /** The store's history; read-only. */
   readonly history: History
+  readonly people: People
+  /** Whether {@link people} is recent enough to permit a call that the leader will serve. */
+  readonly hasRecentPeople: boolean
+  /** Resolves when {@link people} has all changes that were made before the call. */
+  updatePeople(): Promise<void>
+  changePeople(command: PeopleCommand): Promise<void>
   txn(txn: Txn): Promise<TxnDone>
   /** Reads from this member's local copy. */
   read(txn: Txn): TxnDone
@@ -129,6 +136,20 @@ export class SingleStore implements EtcdStore {
 
   get history(): Store['history'] {
     return this.current().history
+  }
+
+  get people(): People {
+    return this.current().people
+  }
+
+  get hasRecentPeople(): boolean {
+    return true
+  }
+
+  async updatePeople(): Promise<void> {}
+
+  changePeople(command: PeopleCommand): Promise<void> {
+    return this.current().changePeople(command)
   }
 
   async txn(txn: Txn): Promise<TxnDone> {

@@ -127,7 +127,13 @@ class JsonCall implements Exchange<unknown, unknown>, CallContext, AnswerSink {
     }
   }
 
+  get address(): string {
+    return this.request.socket.remoteAddress ?? ''
+  }
+
   header(name: string): string {
+    // As in etcd's gateway, this header needs no prefix.
+    if (name === 'authorization') return this.request.headers.authorization ?? ''
     return [this.request.headers[`${OF_CALL}${name}`] ?? []].flat()[0] ?? ''
   }
 

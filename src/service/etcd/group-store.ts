@@ -3,9 +3,16 @@
  * need the leader are forwarded by RPC; their effect is visible on this member before the client gets the response.
  */
 
+import { after, type Instant, milliseconds } from '../../base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
-import { COOKIE_BYTES, type MembersTold, type Txn, type TxnDone } from '../../store/protocol/store-types.ts'
+import {
+  COOKIE_BYTES,
+  type MembersTold,
+  type PeopleCommand,
+  type Txn,
+  type TxnDone,
+} from '../../store/protocol/store-types.ts'
 import { type LeaseTimed, leaseTime } from '../../store/server/leases-by-id.ts'
 import type { StoreServer } from '../../store/server/server.ts'
 import type { Store } from '../../store/server/store.ts'
@@ -30,6 +37,8 @@ export interface GroupStoreOptions {
 /** Refusals meaning that nothing was done here, and the request should go to the leader. */
 const ELSEWHERE: ReadonlySet<string> = new Set<RefusalReason>(['not-leader', 'reopening'])
 const NO_TXN: Txn = { compares: [], success: [], failure: [] }
+/** Longest time for which a follower uses its users and roles without asking the leader, in ms. */
+const PEOPLE_RECENT_MS = 1_000
 
 export class GroupStore extends SingleStore {
   override readonly membership: EtcdMembership
@@ -37,9 +46,12 @@ export class GroupStore extends SingleStore {
   private readonly options: GroupStoreOptions
   private readonly way: LeaderWay
   private readonly catchingUp: CatchingUp
-  /** The revision query in flight, and the one queued after it. */
-  private asked: Promise<bigint> | null = null
-  private asksNext: Promise<bigint> | null = null
+  /** Asks the leader for the current revision. */
+  private readonly latest = shared(
+    async () => (await this.way.ask(({ client }) => client.txn(NO_TXN))).revision,
+  )
+  private readonly followPeople = shared(() => this.catchUpWithPeople())
+  private peopleRecent: { readonly store: Store; readonly until: Instant } | null = null
 
   constructor(options: GroupStoreOptions) {
     const { host, server, name, clientUrls } = options
@@ -128,30 +140,67 @@ export class GroupStore extends SingleStore {
     )
   }
 
-  /** Asks the leader for the current revision. All callers that arrive before the request is sent share it. */
-  private latest(): Promise<bigint> {
-    const ask = async (): Promise<bigint> => {
-      await this.asked?.catch(() => {})
-      this.asked = this.asksNext
-      this.asksNext = null
-      return (await this.way.ask(({ client }) => client.txn(NO_TXN))).revision
-    }
-    this.asksNext ??= ask()
-    return this.asksNext
-  }
-
   private reaches(revision: bigint): Promise<boolean> | true {
     return this.catchingUp.until(() => this.hasReached(revision))
   }
 
   private hasReached(revision: bigint): boolean {
+    return this.holds(store => store.revision >= revision)
+  }
+
+  /** Tests this member's copy. @returns false while the store is being reopened */
+  private holds(test: (store: Store) => boolean): boolean {
     try {
-      return this.revision >= revision
+      return test(this.current())
     } catch (error) {
-      // The store is being reopened.
       if (error instanceof StoreRefusal) return false
       throw error
     }
+  }
+
+  /** The leader trusts what a follower forwards, so a follower that is new or far behind must not decide alone. */
+  override get hasRecentPeople(): boolean {
+    const recent = this.peopleRecent
+    return this.holds(
+      store =>
+        store.isLeading || (recent?.store === store && this.options.host.runtime.clock.now() < recent.until),
+    )
+  }
+
+  override updatePeople(): Promise<void> {
+    return this.led(async store => void (await store.confirm()), this.followPeople)
+  }
+
+  private async catchUpWithPeople(): Promise<void> {
+    const revision = await this.way.ask(({ ask }) =>
+      ask(async api => {
+        const known = this.people.revision
+        return api.people(known).catch(error => {
+          // The leader runs a version without users.
+          if (error instanceof Error && error.message.includes('PROC_UNAVAIL'))
+            return { refusal: '', revision: known }
+          throw error
+        })
+      }).then(seen => {
+        if (seen.refusal !== '') throw new StoreRefusal(seen.refusal)
+        return seen.revision
+      }),
+    )
+    const until = after(this.options.host.runtime.clock.now(), milliseconds(PEOPLE_RECENT_MS))
+    if (!(await this.catchingUp.until(() => this.holds(({ people }) => people.revision >= revision))))
+      throw etcdError('timed-out')
+    this.peopleRecent = { store: this.current(), until }
+  }
+
+  override changePeople(command: PeopleCommand): Promise<void> {
+    return this.led(
+      store => store.changePeople(command),
+      async () => {
+        const refusal = await this.way.ask(({ ask }) => ask(api => api.changePeople(command)))
+        if (refusal !== '') throw new StoreRefusal(refusal)
+        await this.followPeople()
+      },
+    )
   }
 
   override compact(revision: bigint): Promise<void> {
@@ -225,6 +274,19 @@ export class GroupStore extends SingleStore {
     this.way.close()
     this.catchingUp.close()
   }
+}
+
+/** Runs one query at a time. All callers that arrive before a query is sent share it. */
+function shared<T>(query: () => Promise<T>): () => Promise<T> {
+  let asked: Promise<T> | null = null
+  let next: Promise<T> | null = null
+  const ask = async (): Promise<T> => {
+    await asked?.catch(() => {})
+    asked = next
+    next = null
+    return query()
+  }
+  return () => (next ??= ask())
 }
 
 /** Largest ID: clients expect IDs to be positive. */

@@ -12,6 +12,7 @@ import type { Served } from '../grpc/exchange.ts'
 import { GrpcServer } from '../grpc/server.ts'
 import { type LimitReporter, ServiceLimit } from '../service-limit.ts'
 import { authService } from './auth-service.ts'
+import { EtcdCallers } from './callers.ts'
 import { clusterService } from './cluster-service.ts'
 import { electionService } from './election-service.ts'
 import { etcdError } from './errors.ts'
@@ -23,6 +24,7 @@ import { LeaderWanted } from './leader-wanted.ts'
 import { leaseService } from './lease-service.ts'
 import { lockService } from './lock-service.ts'
 import { maintenanceService } from './maintenance-service.ts'
+import { withPermissions } from './permissions.ts'
 import { REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX } from './settings.ts'
 import { statusPage } from './status-pages.ts'
 import { watchService } from './watch-service.ts'
@@ -65,7 +67,7 @@ export class EtcdServer {
     const every = repeating(host)
     this.leaderWanted = new LeaderWanted(store, act => every(options.electionMs ?? ELECTION_MS, act))
     const pacer = Pacer.of(host.runtime)
-    const served = servicesOf(store, options, every, pacer).map(one => this.leaderWanted.guard(one))
+    const served = servicesOf(host, store, options, every).map(one => this.leaderWanted.guard(one))
     const maxBytes = maxRequestBytes + OVERHEAD_BYTES
     this.host = host
     this.grpc = new GrpcServer(served, { maxBytes })
@@ -172,16 +174,23 @@ function repeating({ runtime }: SocketHost): Every {
   }
 }
 
-function servicesOf(store: EtcdStore, options: EtcdServerOptions, every: Every, pacer: Pacer): Served[] {
+function servicesOf(
+  { runtime }: SocketHost,
+  store: EtcdStore,
+  options: EtcdServerOptions,
+  every: Every,
+): Served[] {
+  const pacer = Pacer.of(runtime)
+  const callers = new EtcdCallers(store, runtime)
   const { maxRequestBytes = REQUEST_BYTES_MAX, maxTxnOps: maxTxnOperations = TXN_OPERATIONS_MAX } = options
   return [
     ...kvService(store, { maxTxnOperations, maxRequestBytes, pacer }),
-    ...watchService(store, { fragmentBytes: maxRequestBytes, every, pacer }),
+    ...watchService(store, { fragmentBytes: maxRequestBytes, every, pacer, callers }),
     ...leaseService(store),
     ...lockService(store),
-    ...electionService(store),
+    ...electionService(store, callers),
     ...clusterService(store),
     ...maintenanceService(store, pacer),
-    ...authService(store),
-  ]
+    ...authService(store, callers, runtime),
+  ].map(served => withPermissions(served, store, callers))
 }

@@ -1,5 +1,8 @@
 /** Reads the keys from an `etcdctl snapshot save` file, or from the database file of a stopped etcd. */
 import { createHash } from 'node:crypto'
+import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import { XdrError } from '../../rpc/xdr/error.ts'
+import { type PeopleRecords, peopleRecordsXdr } from '../../store/protocol/store-types.ts'
 import { decode } from '../protobuf/decode.ts'
 import { BoltFault, BoltReader, type ReadableFile } from './bolt-reader.ts'
 import { type KeyValueMessage, keyValue } from './messages/kv.ts'
@@ -10,6 +13,10 @@ const SECTOR_BYTES = 512
 const READ_BYTES = 1024 * 1024
 /** Bytes of an entry's key: see `revisionKey`. The key of a deletion has one more. */
 const REVISION_KEY_BYTES = 17
+
+/** The bucket and key of our users and roles. A new format needs a new key. */
+export const PEOPLE_BUCKET = 'putnext'
+export const PEOPLE_KEY = 'people-1'
 
 export class SnapshotReader {
   /** Revision of the last change in the file. */
@@ -27,6 +34,22 @@ export class SnapshotReader {
       if (isDeletion) this.latest.delete(value.key)
       else this.latest.set(value.key, number)
     }
+  }
+
+  /** Users and roles, if a store of ours wrote the file. @throws BoltFault */
+  people(): PeopleRecords | null {
+    for (const { key, value } of this.bolt.bucket(PEOPLE_BUCKET, true))
+      try {
+        if (Buffer.from(PEOPLE_KEY).equals(key)) return new XdrBytes().decode(peopleRecordsXdr, value)
+      } catch (error) {
+        throw error instanceof XdrError ? new BoltFault('its users are damaged') : error
+      }
+    return null
+  }
+
+  /** Whether the file has users of etcd itself. */
+  get hasEtcdUsers(): boolean {
+    return this.bolt.bucket('authUsers', true).next().done !== true
   }
 
   /** Yields the keys that exist at the file's last revision. */

@@ -1,8 +1,11 @@
 /** etcd's Watch service. One call carries many watches, each with a range, filters and a position in the history. */
 import { Budget, type Pacer, type Steps } from '../../base/steps.ts'
+import type { Permit } from '../../store/people/permit.ts'
 import { type Exchange, exchanges, type Served } from '../grpc/exchange.ts'
+import type { GrpcError, GrpcStatus } from '../grpc/status.ts'
 import { headerOf } from './answers.ts'
-import { asEtcdError } from './errors.ts'
+import type { EtcdCallers } from './callers.ts'
+import { asEtcdError, etcdError } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import {
   type WatchCreateRequest,
@@ -16,6 +19,7 @@ export interface WatchLimits {
   /** Largest fragment of a response in bytes, for clients that accept fragments. */
   readonly fragmentBytes: number
   readonly pacer: Pacer
+  readonly callers: EtcdCallers
   /** Calls `act` every `ms` milliseconds. Returns a function that stops it. */
   readonly every: (ms: number, act: () => void) => () => void
 }
@@ -29,6 +33,10 @@ const PROGRESS_REQUESTS_MAX = 100
 /** Watch id of a response that is for no particular watch. */
 const NO_WATCH = -1n
 
+/** Spells a status as Go does, such as `PermissionDenied`. etcd's client looks for that in a cancel reason. */
+const goNameOf = (status: GrpcStatus): string =>
+  status.replace(/([A-Z])([A-Z]*)_?/g, (_, first: string, rest: string) => first + rest.toLowerCase())
+
 export const watchService = (store: EtcdStore, limits: WatchLimits): Served[] => [
   exchanges(watchMethods.watch, exchange => {
     new WatchCall(store, exchange, limits)
@@ -39,6 +47,7 @@ class WatchCall {
   private readonly store: EtcdStore
   private readonly exchange: Exchange<WatchRequest, WatchResponse>
   private readonly limits: WatchLimits
+  private readonly permit: () => Permit
   private readonly watches = new Map<bigint, WatchCursor>()
   /** Watches that wait, in this order, for the client to read the data already sent. */
   private readonly late = new Set<WatchCursor>()
@@ -53,6 +62,7 @@ class WatchCall {
     this.store = store
     this.exchange = exchange
     this.limits = limits
+    this.permit = limits.callers.follow(exchange)
     exchange.onRequest = request => this.request(request)
     // As in etcd, a client that has ended its requests still receives the events of its watches.
     exchange.onRequestsEnd = () => {}
@@ -86,7 +96,12 @@ class WatchCall {
     this.send({ watchId, created: true, canceled: refusal !== null, cancelReason: refusal ?? '' })
     if (refusal !== null) return
     const watch = new WatchCursor(this.store, request, {
-      send: answer => this.exchange.send({ ...answer, watchId }),
+      send: answer => {
+        // The permission may have been revoked since the watch began.
+        const denial = this.denialOf(request)
+        if (denial === null) this.exchange.send({ ...answer, watchId })
+        else this.end(denial)
+      },
       isBehind: () => this.exchange.isBehind,
       onLate: () => {
         this.late.add(watch)
@@ -108,7 +123,18 @@ class WatchCall {
     watch.begin()
   }
 
-  private refusalOf({ key, rangeEnd, watchId }: WatchCreateRequest): string | null {
+  private denialOf({ key, rangeEnd }: WatchCreateRequest): GrpcError | null {
+    try {
+      return this.permit().mayRead({ key, end: rangeEnd }) ? null : etcdError('denied')
+    } catch (error) {
+      return asEtcdError(error)
+    }
+  }
+
+  private refusalOf(request: WatchCreateRequest): string | null {
+    const { key, rangeEnd, watchId } = request
+    const denial = this.denialOf(request)
+    if (denial !== null) return `rpc error: code = ${goNameOf(denial.status)} desc = ${denial.message}`
     if (rangeEnd.length > 0 && rangeEnd !== '\0' && key >= rangeEnd) return 'mvcc: watcher range is empty'
     if (watchId !== 0n && this.watches.has(watchId))
       return 'mvcc: duplicate watch ID provided on the WatchStream'

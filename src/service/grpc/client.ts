@@ -10,6 +10,8 @@ import type { GrpcMethod } from './exchange.ts'
 import { GrpcError } from './status.ts'
 
 export interface GrpcClientOptions {
+  /** Headers that are sent with each call; names in lower case. */
+  readonly metadata?: Readonly<Record<string, string>>
   /** An IP address. */
   readonly address: string
   readonly port: number
@@ -30,6 +32,7 @@ export class GrpcClient {
   private readonly authority: string
   private readonly scheme: string
   private readonly maxBytes: number
+  private readonly metadata: readonly [string, string][]
   private readonly headers = new Map<string, Buffer>()
   /** Why the client has ended; null while it is usable. */
   ended: string | null = null
@@ -39,8 +42,9 @@ export class GrpcClient {
   private constructor(
     tcp: TcpConnection,
     dial: () => TcpConnection,
-    { address, port, maxBytes = ANSWER_BYTES_MAX }: GrpcClientOptions,
+    { address, port, maxBytes = ANSWER_BYTES_MAX, metadata = {} }: GrpcClientOptions,
   ) {
+    this.metadata = Object.entries(metadata)
     this.maxBytes = maxBytes
     this.authority = address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
     this.scheme = trustFor(tcp.stream.runtime, address) === null ? 'http' : 'https'
@@ -125,6 +129,7 @@ export class GrpcClient {
       [':authority', this.authority],
       ['content-type', 'application/grpc'],
       ['te', 'trailers'],
+      ...this.metadata,
     ])
     if (this.headers.size < METHODS_MAX) this.headers.set(path, made)
     return made

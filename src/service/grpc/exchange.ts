@@ -8,6 +8,8 @@ import type { GrpcError } from './status.ts'
 export interface CallHeaders {
   /** The caller's verified identity; null without `trust`, and for a caller without a certificate. */
   readonly peer: PeerIdentity | null
+  /** The client's IP address. */
+  readonly address: string
   /** @param name - in lower case @returns the first header of that name; empty if there is none */
   header(name: string): string
 }

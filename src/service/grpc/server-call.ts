@@ -28,6 +28,7 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
   onDrain: () => void = () => {}
   requestBytes = 0
   readonly peer: PeerIdentity | null
+  readonly address: string
   private readonly stream: Http2Stream
   private readonly served: Served
   private readonly reader: MessageReader
@@ -44,7 +45,9 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
     maxBytes: number,
     pacer: Pacer,
     peer: PeerIdentity | null = null,
+    address = '',
   ) {
+    this.address = address
     this.peer = peer
     this.answers = new AnswerQueue(served.method.response, this, pacer)
     this.stream = stream

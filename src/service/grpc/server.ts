@@ -43,7 +43,7 @@ export class GrpcServer {
   serve(tcp: TcpConnection): void {
     const { admission } = tcp
     const { runtime } = tcp.stream
-    const caller = { admission, pacer: Pacer.of(runtime) }
+    const caller = { admission, address: tcp.remote.address, pacer: Pacer.of(runtime) }
     const renewal = new Timer(() => connection.http2.askToReconnect('the certificate ends soon'))
     const connection = new Http2OverTcp(tcp, 'server', {
       onStream: (stream, fields, isEnd) => this.begin(stream, fields, isEnd, caller),
@@ -66,7 +66,11 @@ export class GrpcServer {
     stream: Http2Stream,
     fields: readonly HeaderField[],
     isEnd: boolean,
-    { admission, pacer }: { readonly admission: Admission | null; readonly pacer: Pacer },
+    {
+      admission,
+      address,
+      pacer,
+    }: { readonly admission: Admission | null; readonly address: string; readonly pacer: Pacer },
   ): void {
     const refusal = admission?.refusal() ?? null
     if (refusal !== null) return endCall(stream, new GrpcError('PERMISSION_DENIED', refusalText(refusal)))
@@ -91,6 +95,7 @@ export class GrpcServer {
       this.options.maxBytes,
       pacer,
       admission?.peer ?? null,
+      address,
     )
     if (isEnd) call.requestsEnd()
   }

@@ -4,6 +4,7 @@ import * as v from 'valibot'
 import { STORE_PORT } from '../../store/protocol/port.ts'
 import { CLIENT_LIMITS, type ClientLimits } from '../../store/server/client-limits.ts'
 import type { StoreServer } from '../../store/server/server.ts'
+import { trustOf } from '../../transport/trust.ts'
 import type { ServiceContext } from '../declaration.ts'
 import { declareService, onTcp } from '../declaration.ts'
 import { isEtcdUrl } from '../etcd-client/endpoints.ts'
@@ -157,5 +158,6 @@ async function open(
     directory: path(given.directory),
     disk,
     threePhase: THREE_PHASE,
+    callerOf: trustOf(host.runtime) === null ? undefined : ({ principal }) => principal.identity ?? null,
   })
 }

@@ -16,6 +16,8 @@ import {
   type KeyValue,
   type Operation,
   OperationKind,
+  type PeopleCommand,
+  type PeopleSeen,
   type Range,
   type RangeResult,
   type StorePlace,
@@ -39,6 +41,9 @@ export interface StoreApi {
   compact(argument: bigint): Awaitable<string>
   /** Jumps to a later revision, and compacts all history before it. */
   jump?(argument: bigint): Awaitable<string>
+  /** Returns users and roles, unless the caller has their revision. */
+  people?(known: bigint): Awaitable<PeopleSeen>
+  changePeople?(argument: PeopleCommand): Awaitable<string>
   changes(argument: ChangesRequest): Awaitable<ChangesReply>
   status(): Awaitable<StoreStatus>
   together(argument: Together): Awaitable<TxnReply>

@@ -9,6 +9,9 @@ export const VALUE_BYTES = 1572864
 /** Of one transaction. */
 export const OPERATIONS = 65536
 export const COOKIE_BYTES = 16
+export const SALT_BYTES = 16
+export const HASH_BYTES = 32
+export const TOKEN_KEY_BYTES = 32
 export const AT_ONCE = 1024
 export const TXN_ID_BYTES = 16
 export const PARTICIPANTS = 64
@@ -274,6 +277,161 @@ export const grantXdr: XdrCodec<Grant> = xdr.struct(() => ({
   savepoint: xdr.bool,
 }))
 
+export type PeopleName = string
+export const peopleNameXdr: XdrCodec<PeopleName> = xdr.string(256)
+
+/** scrypt (RFC 7914) with N = 2^cost, r = 8, p = 1. */
+export interface PasswordHash {
+  readonly cost: number
+  readonly salt: Uint8Array
+  readonly hash: Uint8Array
+}
+export const passwordHashXdr: XdrCodec<PasswordHash> = xdr.struct(() => ({
+  cost: xdr.uint,
+  salt: xdr.opaqueFixed(16),
+  hash: xdr.opaqueFixed(32),
+}))
+
+/** A user without a password is identified only by a certificate. */
+export interface UserRecord {
+  readonly name: PeopleName
+  readonly password: PasswordHash | null
+  readonly roles: readonly PeopleName[]
+}
+export const userRecordXdr: XdrCodec<UserRecord> = xdr.struct(() => ({
+  name: peopleNameXdr,
+  password: xdr.optional(passwordHashXdr),
+  roles: xdr.array(peopleNameXdr),
+}))
+
+export interface KeyPermission {
+  readonly key: Key
+  readonly end: Key
+  readonly reads: boolean
+  readonly writes: boolean
+}
+export const keyPermissionXdr: XdrCodec<KeyPermission> = xdr.struct(() => ({
+  key: keyXdr,
+  end: keyXdr,
+  reads: xdr.bool,
+  writes: xdr.bool,
+}))
+
+export interface RoleRecord {
+  readonly name: PeopleName
+  readonly permissions: readonly KeyPermission[]
+}
+export const roleRecordXdr: XdrCodec<RoleRecord> = xdr.struct(() => ({
+  name: peopleNameXdr,
+  permissions: xdr.array(keyPermissionXdr),
+}))
+
+export interface PeopleRecords {
+  readonly isEnforced: boolean
+  readonly users: readonly UserRecord[]
+  readonly roles: readonly RoleRecord[]
+}
+export const peopleRecordsXdr: XdrCodec<PeopleRecords> = xdr.struct(() => ({
+  isEnforced: xdr.bool,
+  users: xdr.array(userRecordXdr),
+  roles: xdr.array(roleRecordXdr),
+}))
+
+export interface NewPassword {
+  readonly user: PeopleName
+  readonly password: PasswordHash | null
+}
+export const newPasswordXdr: XdrCodec<NewPassword> = xdr.struct(() => ({
+  user: peopleNameXdr,
+  password: xdr.optional(passwordHashXdr),
+}))
+
+export interface RoleOfUser {
+  readonly user: PeopleName
+  readonly role: PeopleName
+}
+export const roleOfUserXdr: XdrCodec<RoleOfUser> = xdr.struct(() => ({
+  user: peopleNameXdr,
+  role: peopleNameXdr,
+}))
+
+export interface PermissionOfRole {
+  readonly role: PeopleName
+  readonly permission: KeyPermission
+}
+export const permissionOfRoleXdr: XdrCodec<PermissionOfRole> = xdr.struct(() => ({
+  role: peopleNameXdr,
+  permission: keyPermissionXdr,
+}))
+
+export const PeopleChangeKind = {
+  ENFORCE: 0,
+  ADD_USER: 1,
+  REMOVE_USER: 2,
+  SET_PASSWORD: 3,
+  GRANT_ROLE: 4,
+  REVOKE_ROLE: 5,
+  ADD_ROLE: 6,
+  REMOVE_ROLE: 7,
+  PERMIT: 8,
+  REPLACE_PEOPLE: 9,
+} as const
+export type PeopleChangeKind = (typeof PeopleChangeKind)[keyof typeof PeopleChangeKind]
+export const peopleChangeKindXdr: XdrCodec<PeopleChangeKind> = xdr.enum(PeopleChangeKind)
+
+/** - PERMIT: a permission that allows nothing removes the one for its range */
+export type PeopleChange =
+  | { readonly kind: typeof PeopleChangeKind.ENFORCE; readonly isEnforced: boolean }
+  | { readonly kind: typeof PeopleChangeKind.ADD_USER; readonly user: UserRecord }
+  | { readonly kind: typeof PeopleChangeKind.REMOVE_USER; readonly removedUser: PeopleName }
+  | { readonly kind: typeof PeopleChangeKind.SET_PASSWORD; readonly newPassword: NewPassword }
+  | { readonly kind: typeof PeopleChangeKind.GRANT_ROLE; readonly granted: RoleOfUser }
+  | { readonly kind: typeof PeopleChangeKind.REVOKE_ROLE; readonly revoked: RoleOfUser }
+  | { readonly kind: typeof PeopleChangeKind.ADD_ROLE; readonly addedRole: PeopleName }
+  | { readonly kind: typeof PeopleChangeKind.REMOVE_ROLE; readonly removedRole: PeopleName }
+  | { readonly kind: typeof PeopleChangeKind.PERMIT; readonly permitted: PermissionOfRole }
+  | { readonly kind: typeof PeopleChangeKind.REPLACE_PEOPLE; readonly records: PeopleRecords }
+export const peopleChangeXdr: XdrCodec<PeopleChange> = xdr.union('kind', peopleChangeKindXdr, () => ({
+  [PeopleChangeKind.ENFORCE]: { isEnforced: xdr.bool },
+  [PeopleChangeKind.ADD_USER]: { user: userRecordXdr },
+  [PeopleChangeKind.REMOVE_USER]: { removedUser: peopleNameXdr },
+  [PeopleChangeKind.SET_PASSWORD]: { newPassword: newPasswordXdr },
+  [PeopleChangeKind.GRANT_ROLE]: { granted: roleOfUserXdr },
+  [PeopleChangeKind.REVOKE_ROLE]: { revoked: roleOfUserXdr },
+  [PeopleChangeKind.ADD_ROLE]: { addedRole: peopleNameXdr },
+  [PeopleChangeKind.REMOVE_ROLE]: { removedRole: peopleNameXdr },
+  [PeopleChangeKind.PERMIT]: { permitted: permissionOfRoleXdr },
+  [PeopleChangeKind.REPLACE_PEOPLE]: { records: peopleRecordsXdr },
+}))
+
+export interface PeopleCommand {
+  /** random: a command that is sent again takes effect once */
+  readonly id: bigint
+  readonly change: PeopleChange
+  /** random: signs tokens, if this command begins to enforce permissions */
+  readonly tokenKey: Uint8Array
+}
+export const peopleCommandXdr: XdrCodec<PeopleCommand> = xdr.struct(() => ({
+  id: xdr.hyper,
+  change: peopleChangeXdr,
+  tokenKey: xdr.opaqueFixed(32),
+}))
+
+export interface SavedPeople {
+  readonly records: PeopleRecords
+  /** number of changes */
+  readonly revision: bigint
+  readonly tokenKey: Uint8Array
+  /** ids of the last commands */
+  readonly recent: readonly bigint[]
+}
+export const savedPeopleXdr: XdrCodec<SavedPeople> = xdr.struct(() => ({
+  records: peopleRecordsXdr,
+  revision: xdr.hyper,
+  tokenKey: xdr.opaque(32),
+  recent: xdr.array(xdr.hyper),
+}))
+
 export const CommandKind = {
   CHANGE: 0,
   GRANT: 1,
@@ -288,6 +446,7 @@ export const CommandKind = {
   SITE: 10,
   SEVERAL: 11,
   JUMP: 12,
+  PEOPLE: 13,
 } as const
 export type CommandKind = (typeof CommandKind)[keyof typeof CommandKind]
 export const commandKindXdr: XdrCodec<CommandKind> = xdr.enum(CommandKind)
@@ -315,6 +474,7 @@ export type Command =
   | { readonly kind: typeof CommandKind.SITE; readonly site: SiteState }
   | { readonly kind: typeof CommandKind.SEVERAL; readonly several: readonly Change[] }
   | { readonly kind: typeof CommandKind.JUMP; readonly jumped: bigint }
+  | { readonly kind: typeof CommandKind.PEOPLE; readonly people: PeopleCommand }
 export const commandXdr: XdrCodec<Command> = xdr.union('kind', commandKindXdr, () => ({
   [CommandKind.CHANGE]: { change: changeXdr },
   [CommandKind.GRANT]: { grant: grantXdr },
@@ -329,6 +489,7 @@ export const commandXdr: XdrCodec<Command> = xdr.union('kind', commandKindXdr, (
   [CommandKind.SITE]: { site: siteStateXdr },
   [CommandKind.SEVERAL]: { several: xdr.array(changeXdr, 1024) },
   [CommandKind.JUMP]: { jumped: xdr.hyper },
+  [CommandKind.PEOPLE]: { people: peopleCommandXdr },
 }))
 
 /**
@@ -498,6 +659,7 @@ export const PartKind = {
   ORDERS: 7,
   SETTLED: 8,
   MEMBERS: 9,
+  SAVED_PEOPLE: 10,
 } as const
 export type PartKind = (typeof PartKind)[keyof typeof PartKind]
 export const partKindXdr: XdrCodec<PartKind> = xdr.enum(PartKind)
@@ -566,6 +728,7 @@ export const savedOrderXdr: XdrCodec<SavedOrder> = xdr.struct(() => ({
 /**
  * What a snapshot is made of: the head first, then leases, then every value since the last compaction, by key.
  * - MEMBERS: of a log that several have: see raft.x
+ * - SAVED_PEOPLE: only if a user or role was ever added
  */
 export type SavedPart =
   | { readonly kind: typeof PartKind.HEAD; readonly head: SavedHead }
@@ -578,6 +741,7 @@ export type SavedPart =
   | { readonly kind: typeof PartKind.ORDERS; readonly orders: readonly SavedOrder[] }
   | { readonly kind: typeof PartKind.SETTLED; readonly settled: readonly SavedSettled[] }
   | { readonly kind: typeof PartKind.MEMBERS; readonly members: Uint8Array }
+  | { readonly kind: typeof PartKind.SAVED_PEOPLE; readonly people: SavedPeople }
 export const savedPartXdr: XdrCodec<SavedPart> = xdr.union('kind', partKindXdr, () => ({
   [PartKind.HEAD]: { head: savedHeadXdr },
   [PartKind.LEASES]: { leases: xdr.array(savedLeaseXdr) },
@@ -589,6 +753,7 @@ export const savedPartXdr: XdrCodec<SavedPart> = xdr.union('kind', partKindXdr, 
   [PartKind.ORDERS]: { orders: xdr.array(savedOrderXdr) },
   [PartKind.SETTLED]: { settled: xdr.array(savedSettledXdr) },
   [PartKind.MEMBERS]: { members: xdr.opaque(65536) },
+  [PartKind.SAVED_PEOPLE]: { people: savedPeopleXdr },
 }))
 
 /**
@@ -976,6 +1141,18 @@ export const memberRequestXdr: XdrCodec<MemberRequest> = xdr.struct(() => ({
   port: xdr.uint,
 }))
 
+/** The records are left out if the caller has this revision already. */
+export interface PeopleSeen {
+  readonly refusal: Refusal
+  readonly revision: bigint
+  readonly records: PeopleRecords | null
+}
+export const peopleSeenXdr: XdrCodec<PeopleSeen> = xdr.struct(() => ({
+  refusal: refusalXdr,
+  revision: xdr.hyper,
+  records: xdr.optional(peopleRecordsXdr),
+}))
+
 export const STORE = 544239105
 export const STORE_V1 = 1
 
@@ -1006,6 +1183,8 @@ export const storeV1Procedures = rpcProcedures(544239105, 1, {
   lease: [23, 'STORE_LEASE', leaseQuestionXdr, leaseSeenXdr, 'idempotent'],
   grantAs: [24, 'STORE_GRANT_AS', grantXdr, grantReplyXdr, 'idempotent'],
   jump: [25, 'STORE_JUMP', xdr.hyper, refusalXdr, 'idempotent'],
+  people: [26, 'STORE_PEOPLE', xdr.hyper, peopleSeenXdr, 'idempotent'],
+  changePeople: [27, 'STORE_CHANGE_PEOPLE', peopleCommandXdr, refusalXdr, 'idempotent'],
 })
 
 /** Calls version 1 of STORE: each method is a procedure on the other side. */
@@ -1049,6 +1228,9 @@ export interface StoreV1Client {
   grantAs(argument: Grant, options?: RpcCallOptions): Promise<GrantReply>
   /** goes on at this revision, as after a backup was loaded */
   jump(argument: bigint, options?: RpcCallOptions): Promise<Refusal>
+  /** takes the revision that the caller has; -1 for none */
+  people(argument: bigint, options?: RpcCallOptions): Promise<PeopleSeen>
+  changePeople(argument: PeopleCommand, options?: RpcCallOptions): Promise<Refusal>
 }
 export const StoreV1Client = rpcClientClass<StoreV1Client>('StoreV1Client', storeV1Procedures)
 
@@ -1093,6 +1275,9 @@ export interface StoreV1Service {
   grantAs(argument: Grant, context: RpcContext): Awaitable<GrantReply>
   /** goes on at this revision, as after a backup was loaded */
   jump(argument: bigint, context: RpcContext): Awaitable<Refusal>
+  /** takes the revision that the caller has; -1 for none */
+  people(argument: bigint, context: RpcContext): Awaitable<PeopleSeen>
+  changePeople(argument: PeopleCommand, context: RpcContext): Awaitable<Refusal>
 }
 /** The dispatch table of version 1 of STORE, to be registered with a server. */
 export function storeV1Service(service: StoreV1Service): RpcService {

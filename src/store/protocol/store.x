@@ -120,9 +120,56 @@ struct grant {
   bool savepoint;                             /* if it ends unfinished, what was changed under it returns to what it was */
 };
 
+/* Users and roles. A role is also a group. */
+
+const SALT_BYTES = 16;
+const HASH_BYTES = 32;
+const TOKEN_KEY_BYTES = 32;
+typedef string people_name<256>;
+
+/** scrypt (RFC 7914) with N = 2^cost, r = 8, p = 1. */
+struct password_hash { unsigned cost; opaque salt[SALT_BYTES]; opaque hash[HASH_BYTES]; };
+/** A user without a password is identified only by a certificate. */
+struct user_record { people_name name; password_hash *password; people_name roles<>; };
+struct key_permission { key key; key end; bool reads; bool writes; };
+struct role_record { people_name name; key_permission permissions<>; };
+struct people_records { bool is_enforced; user_record users<>; role_record roles<>; };
+
+struct new_password { people_name user; password_hash *password; };
+struct role_of_user { people_name user; people_name role; };
+struct permission_of_role { people_name role; key_permission permission; };
+
+enum people_change_kind {
+  ENFORCE = 0, ADD_USER = 1, REMOVE_USER = 2, SET_PASSWORD = 3, GRANT_ROLE = 4, REVOKE_ROLE = 5, ADD_ROLE = 6,
+  REMOVE_ROLE = 7, PERMIT = 8, REPLACE_PEOPLE = 9
+};
+union people_change switch (people_change_kind kind) {
+case ENFORCE: bool is_enforced;
+case ADD_USER: user_record user;
+case REMOVE_USER: people_name removed_user;
+case SET_PASSWORD: new_password new_password;
+case GRANT_ROLE: role_of_user granted;
+case REVOKE_ROLE: role_of_user revoked;
+case ADD_ROLE: people_name added_role;
+case REMOVE_ROLE: people_name removed_role;
+case PERMIT: permission_of_role permitted;    /* a permission that allows nothing removes the one for its range */
+case REPLACE_PEOPLE: people_records records;
+};
+struct people_command {
+  hyper id;                                   /* random: a command that is sent again takes effect once */
+  people_change change;
+  opaque token_key[TOKEN_KEY_BYTES];          /* random: signs tokens, if this command begins to enforce permissions */
+};
+struct saved_people {
+  people_records records;
+  hyper revision;                             /* number of changes */
+  opaque token_key<TOKEN_KEY_BYTES>;
+  hyper recent<>;                             /* ids of the last commands */
+};
+
 enum command_kind {
   CHANGE = 0, GRANT = 1, REVOKE = 2, COMPACT = 3, FINISH = 4, PREPARE = 5, DECIDE = 6, COMMIT = 7, FORGET = 8, FOUND = 9,
-  SITE = 10, SEVERAL = 11, JUMP = 12
+  SITE = 10, SEVERAL = 11, JUMP = 12, PEOPLE = 13
 };
 const AT_ONCE = 1024;
 
@@ -141,6 +188,7 @@ case FOUND: hyper cluster;                    /* who this store is, wherever it 
 case SITE: site_state site;
 case SEVERAL: change several<AT_ONCE>;        /* each by itself: what one is refused for does not concern the others */
 case JUMP: hyper jumped;                      /* the revision from here on, if it is later; all before it is compacted */
+case PEOPLE: people_command people;
 };
 
 /**
@@ -211,7 +259,7 @@ struct change {
 };
 
 enum part_kind { HEAD = 0, LEASES = 1, VALUES = 2, SAVED_PREPARED = 3, SAVED_COMMITTED = 4, SAVED_DECIDED = 5,
-  SAVED_SITES = 6, ORDERS = 7, SETTLED = 8, MEMBERS = 9
+  SAVED_SITES = 6, ORDERS = 7, SETTLED = 8, MEMBERS = 9, SAVED_PEOPLE = 10
 };
 struct saved_head { hyper cluster; hyper revision; hyper compacted; };
 
@@ -245,6 +293,7 @@ case SAVED_SITES: site_state sites<>;
 case ORDERS: saved_order orders<>;
 case SETTLED: saved_settled settled<>;
 case MEMBERS: opaque members<65536>;          /* of a log that several have: see raft.x */
+case SAVED_PEOPLE: saved_people people;       /* only if a user or role was ever added */
 };
 
 /* What clients say over RPC. */
@@ -405,6 +454,9 @@ enum member_wish {
 };
 struct member_request { member_wish wish; string name<63>; string address<255>; unsigned port; };
 
+/** The records are left out if the caller has this revision already. */
+struct people_seen { refusal refusal; hyper revision; people_records *records; };
+
 program STORE {
   version STORE_V1 {
     txn_reply STORE_TXN(change) = 1;
@@ -432,5 +484,7 @@ program STORE {
     lease_seen STORE_LEASE(lease_question) = 23;                          /* @idempotent */
     grant_reply STORE_GRANT_AS(grant) = 24;   /* @idempotent its client chose the number, and the cookie by which a copy is known */
     refusal STORE_JUMP(hyper) = 25;           /* @idempotent goes on at this revision, as after a backup was loaded */
+    people_seen STORE_PEOPLE(hyper) = 26;     /* @idempotent takes the revision that the caller has; -1 for none */
+    refusal STORE_CHANGE_PEOPLE(people_command) = 27;                     /* @idempotent */
   } = 1;
 } = 0x20706e01;

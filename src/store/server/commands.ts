@@ -127,7 +127,8 @@ export class Commands {
   ): Promise<T> {
     const data = written ?? this.xdr.encode(commandXdr, command)
     refuseIf(data.length > COMMAND_BYTES_MAX, 'txn-too-long')
-    refuseIf(!isKnownAt(this.options.log.level, command, data.length), 'upgrade-needed')
+    const ifUnknown = command.kind === CommandKind.PEOPLE ? 'people-upgrade' : 'upgrade-needed'
+    refuseIf(!isKnownAt(this.options.log.level, command, data.length), ifUnknown)
     const index = this.place(data)
     assert(index > this.applied, 'a new command comes after all that are applied')
     this.bytes += data.length

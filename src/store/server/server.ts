@@ -15,6 +15,7 @@ import { handOver } from '../raft/hand-over.ts'
 import { raftV1Service } from '../raft/raft-types.ts'
 import { mayBegin } from './beginning.ts'
 import { CLIENT_LIMITS, type ClientLimits, ClientQuotas } from './client-limits.ts'
+import { type CallerOf, guarded } from './guarded.ts'
 import { ReplicaMembership } from './membership.ts'
 import { Replica, type ReplicaSettings } from './replica.ts'
 import { Scrubber } from './scrubber.ts'
@@ -41,6 +42,8 @@ export interface StoreServerOptions extends Pick<StoreSitesOptions, 'threePhase'
   readonly port?: number
   /** Limits for each client; see {@link CLIENT_LIMITS}. */
   readonly limits?: Partial<ClientLimits> | undefined
+  /** Set on a node with `trust`: the permissions of users then apply to calls. */
+  readonly callerOf?: CallerOf | undefined
   readonly snapshotBytes?: number | undefined
   readonly segmentBytes?: number | undefined
   /** Set if the store is replicated across several nodes. */
@@ -69,7 +72,7 @@ export class StoreServer {
   private isFull = false
 
   private constructor(host: SocketHost, given: StoreServerOptions) {
-    const { directory, limits, replicated, threePhase, port = STORE_PORT, ...options } = given
+    const { directory, limits, replicated, threePhase, callerOf: _, port = STORE_PORT, ...options } = given
     const { clock, timers, identity: random } = host.runtime
     this.host = host
     this.replicaSettings = replicated === undefined ? null : { ...replicated, port }
@@ -134,7 +137,9 @@ export class StoreServer {
           { concurrency: MEMBER_CALLS, concurrencyPerConnection: MEMBER_CALLS },
         )
       const { requests, transactions } = quotas.limits
-      server.server.add(storeV1Service(service), {
+      const { callerOf } = options
+      const offered = callerOf === undefined ? service : guarded(service, () => server.current(), callerOf)
+      server.server.add(storeV1Service(offered), {
         concurrency: CALLS_MAX,
         // Set above the client quotas, so that a client hits its quota first and gets a refusal that names it.
         concurrencyPerConnection: Math.min(CALLS_MAX, requests + transactions + OTHER_CALLS),

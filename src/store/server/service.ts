@@ -28,6 +28,8 @@ import {
   type OpenTxns,
   Outcome,
   type OutcomeRequest,
+  type PeopleCommand,
+  type PeopleSeen,
   type Prepare,
   type SiteMessage,
   type StoreStatus,
@@ -154,6 +156,21 @@ export class StoreService implements StoreV1Service {
 
   async jump(revision: bigint): Promise<string> {
     return (await refusalOr(() => this.current().jump(revision))) ?? ''
+  }
+
+  /** @param known - the revision of users and roles that the caller has */
+  async people(known: bigint): Promise<PeopleSeen> {
+    const people = await refusalOr(async () => {
+      await this.current().confirm()
+      return this.current().people
+    })
+    if (typeof people === 'string') return { refusal: people, revision: 0n, records: null }
+    const { revision, records } = people.saved
+    return { refusal: '', revision, records: revision === known ? null : records }
+  }
+
+  async changePeople(command: PeopleCommand): Promise<string> {
+    return (await refusalOr(() => this.current().changePeople(command))) ?? ''
   }
 
   together(together: Together): Promise<TxnReply> {

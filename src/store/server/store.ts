@@ -32,6 +32,7 @@ import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { Finding } from '../journal/cases.ts'
 import { type CommandLog, OwnLog } from '../journal/command-log.ts'
 import { Journal } from '../journal/journal.ts'
+import type { People } from '../people/people.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import {
   type Change,
@@ -46,6 +47,7 @@ import {
   LEASES_TOLD,
   type LeasesTold,
   type LeaseTold,
+  type PeopleCommand,
   type Request,
   savedPartXdr,
   type Txn,
@@ -404,6 +406,17 @@ export class Store {
   async jump(revision: bigint): Promise<void> {
     refuseIf(revision > JUMP_MAX, 'future')
     await this.commands.propose({ kind: CommandKind.JUMP, jumped: revision })
+  }
+
+  /** Users and roles, as far as this member has applied the log. */
+  get people(): People {
+    return this.state.people
+  }
+
+  async changePeople(people: PeopleCommand): Promise<void> {
+    await this.commands.propose({ kind: CommandKind.PEOPLE, people })
+    // Followers check permissions against their own copy.
+    this.announceCommit()
   }
 
   /** Makes a snapshot now. */

@@ -10,6 +10,7 @@ import {
   type SavedLease,
   type SavedOrder,
   type SavedPart,
+  type SavedPeople,
   type SavedSettled,
   type SiteState,
   type Undo,
@@ -29,6 +30,7 @@ export interface SavedState extends SavedHead {
   readonly committed: readonly Commit[]
   readonly decided: readonly Decided[]
   readonly sites: readonly SiteState[]
+  readonly people: SavedPeople
 }
 
 /** @param members - the members of the log; null if the log is not replicated */
@@ -36,6 +38,8 @@ export function* savedParts(saved: SavedState, members: Uint8Array | null): Gene
   const { cluster, revision, compacted } = saved
   yield { kind: PartKind.HEAD, head: { cluster, revision, compacted } }
   if (members !== null) yield { kind: PartKind.MEMBERS, members }
+  // Older versions can still read the snapshot of a store that never had users.
+  if (saved.people.revision > 0n) yield { kind: PartKind.SAVED_PEOPLE, people: saved.people }
   for (const leases of portions(piecesOf(saved.leases), weightOfLease))
     yield { kind: PartKind.LEASES, leases }
   for (const settled of portions(saved.settled, () => RECORD_BYTES)) yield { kind: PartKind.SETTLED, settled }

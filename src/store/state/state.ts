@@ -3,6 +3,7 @@
  * lease expiry and compaction are commands too.
  */
 import { unreachable } from '../../base/assert.ts'
+import { People } from '../people/people.ts'
 import { refuseCompacted, refuseIf } from '../protocol/refusal.ts'
 import {
   type Change,
@@ -53,6 +54,7 @@ export class StoreState {
   readonly decisions = new Decisions()
   /** ID of this store, the same on every node; 0 before its first command. */
   cluster = 0n
+  people = People.NONE
   private readonly locks = new Locks()
   readonly history = new History()
   readonly leases = new LeaseTable()
@@ -89,6 +91,9 @@ export class StoreState {
         return this.applied(null)
       case CommandKind.SITE:
         return this.site(command.site)
+      case CommandKind.PEOPLE:
+        this.people = this.people.after(command.people)
+        return this.applied(null)
       default:
         return unreachable(command)
     }
@@ -252,6 +257,9 @@ export class StoreState {
       case PartKind.SAVED_DECIDED:
         for (const decided of part.decided) this.decisions.restore(txnName(decided.id), decided)
         return
+      case PartKind.SAVED_PEOPLE:
+        this.people = new People(part.people)
+        return
       case PartKind.MEMBERS:
         return
       case PartKind.SAVED_SITES:
@@ -280,6 +288,7 @@ export class StoreState {
       committed: [...this.committed.values()],
       decided: this.decisions.all(),
       sites: [...this.sites.values()],
+      people: this.people.saved,
     }
   }
 }

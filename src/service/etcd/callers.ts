@@ -1,0 +1,49 @@
+/** Identifies the caller of an etcd call, by its token or else by its certificate. */
+import type { People } from '../../store/people/people.ts'
+import { Permit, type StoreCaller } from '../../store/people/permit.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import type { CallHeaders } from '../grpc/exchange.ts'
+import { etcdError, failIf } from './errors.ts'
+import type { EtcdStore } from './etcd-store.ts'
+import { userOfToken } from './tokens.ts'
+
+export class EtcdCallers {
+  private readonly store: EtcdStore
+  private readonly runtime: Runtime
+
+  constructor(store: EtcdStore, runtime: Runtime) {
+    this.store = store
+    this.runtime = runtime
+  }
+
+  /**
+   * @param atMs - time at which the token must be valid
+   * @throws GrpcError if permissions are enforced, and the call has no valid credentials
+   */
+  permitOf(call: CallHeaders, atMs = this.runtime.wallMs()): Permit {
+    const { store } = this
+    const { people } = store
+    const caller = this.callerOf(people, call, atMs)
+    failIf(caller === null && people.isEnforced, 'user-empty')
+    return new Permit(people, caller, lease => store.logged(lease)?.keys ?? [])
+  }
+
+  /** Returns the current permit of a stream's caller. The stream outlives its token, but not a change of its user. */
+  follow(call: CallHeaders): () => Permit {
+    const beganMs = this.runtime.wallMs()
+    let last: { readonly people: People; readonly permit: Permit } | null = null
+    return () => {
+      const { people } = this.store
+      if (last?.people !== people) last = { people, permit: this.permitOf(call, beganMs) }
+      return last.permit
+    }
+  }
+
+  private callerOf(people: People, call: CallHeaders, atMs: number): StoreCaller | null {
+    const token = people.isEnforced ? call.header('token') || call.header('authorization') : ''
+    if (token === '') return call.peer
+    const name = userOfToken(people, token.replace(/^Bearer /, ''), atMs)
+    if (name === null) throw etcdError('invalid-token')
+    return { kind: 'person', name }
+  }
+}

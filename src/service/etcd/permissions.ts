@@ -1,0 +1,122 @@
+/** The permission that each of etcd's calls needs. A call that is not listed needs the role root. */
+import type { Permit } from '../../store/people/permit.ts'
+import type { KeySpan } from '../../store/people/rights.ts'
+import { prefixEnd } from '../../store/protocol/bytes.ts'
+import type { GrpcMethod, Served } from '../grpc/exchange.ts'
+import type { EtcdCallers } from './callers.ts'
+import { asEtcdError, failIf } from './errors.ts'
+import type { EtcdStore } from './etcd-store.ts'
+import { authMethods } from './messages/auth.ts'
+import { clusterMethods, maintenanceMethods } from './messages/cluster.ts'
+import { electionMethods, type LeaderKey, lockMethods } from './messages/concurrency.ts'
+import { kvMethods } from './messages/kv.ts'
+import { leaseMethods } from './messages/lease.ts'
+import { watchMethods } from './messages/watch.ts'
+import { putOperation, single, txnOf } from './requests.ts'
+
+type CallRule<Q> = (permit: Permit, request: Q) => boolean
+
+const rule = <Q>({ path }: GrpcMethod<Q, unknown>, may: CallRule<Q>) =>
+  [path, may as CallRule<unknown>] as const
+const oneKey = (key: string): KeySpan => ({ key, end: '' })
+export const queueOf = (name: string): KeySpan => ({ key: `${name}/`, end: prefixEnd(`${name}/`) })
+
+const mayQueue: CallRule<{ readonly name: string; readonly lease: bigint }> = (permit, { name, lease }) =>
+  permit.mayWrite(queueOf(name), true) && permit.mayUseLease(lease)
+const mayLead: CallRule<{ readonly leader: LeaderKey | null }> = (permit, { leader }) =>
+  leader === null || (permit.mayWrite(oneKey(leader.key), true) && permit.mayUseLease(leader.lease))
+
+const RULES = new Map([
+  rule(kvMethods.range, (permit, { key, rangeEnd }) => permit.mayRead({ key, end: rangeEnd })),
+  rule(kvMethods.put, (permit, request) => permit.mayRun(single(putOperation(request)))),
+  rule(kvMethods.deleteRange, (permit, { key, rangeEnd, prevKv }) =>
+    permit.mayWrite({ key, end: rangeEnd }, prevKv),
+  ),
+  rule(kvMethods.txn, (permit, request) => permit.mayRun(txnOf(request, Number.MAX_SAFE_INTEGER))),
+  rule(leaseMethods.grant, permit => permit.mayCall),
+  rule(leaseMethods.revoke, (permit, { id }) => permit.mayUseLease(id)),
+  rule(leaseMethods.keepAlive, (permit, { id }) => permit.mayUseLease(id)),
+  rule(leaseMethods.timeToLive, (permit, { id, keys }) => (keys ? permit.mayListLease(id) : permit.mayCall)),
+  rule(leaseMethods.leases, permit => permit.mayCall),
+  rule(lockMethods.lock, mayQueue),
+  rule(lockMethods.unlock, (permit, { key }) => permit.mayWrite(oneKey(key))),
+  rule(electionMethods.campaign, mayQueue),
+  rule(electionMethods.proclaim, mayLead),
+  rule(electionMethods.resign, mayLead),
+  rule(electionMethods.leader, (permit, { name }) => permit.mayRead(queueOf(name))),
+  rule(maintenanceMethods.alarm, (permit, { action }) => action === 0 && permit.mayCall),
+])
+
+const pathsOf = (...methods: { readonly path: string }[]): ReadonlySet<string> =>
+  new Set(methods.map(({ path }) => path))
+
+/** Calls that clients make before they log in, and calls whose services check for themselves. */
+const UNCHECKED = pathsOf(
+  ...[clusterMethods.list, maintenanceMethods.status],
+  ...[watchMethods.watch, electionMethods.observe, ...Object.values(authMethods)],
+)
+/** Calls that this member answers from its own copy, which is as old as its permissions. They need no leader. */
+const LOCAL = pathsOf(
+  ...[leaseMethods.leases, maintenanceMethods.alarm, maintenanceMethods.defragment],
+  ...[maintenanceMethods.hash, maintenanceMethods.hashKv, maintenanceMethods.moveLeader],
+)
+
+/** Wraps a handler so that it serves only requests that their caller may make. */
+export function withPermissions(served: Served, store: EtcdStore, callers: EtcdCallers): Served {
+  const { path } = served.method
+  if (UNCHECKED.has(path)) return served
+  const may = RULES.get(path)
+  const check = (permitOf: () => Permit, request: unknown): void => {
+    try {
+      if (!store.people.isEnforced) return
+      const permit = permitOf()
+      failIf(!permit.mayAll && may?.(permit, request) !== true, 'denied')
+    } catch (error) {
+      throw asEtcdError(error)
+    }
+  }
+  if (served.kind === 'many')
+    return {
+      ...served,
+      begin: exchange => {
+        served.begin(exchange)
+        const permitOf = callers.follow(exchange)
+        const { onRequest } = exchange
+        // A handler may replace `onRequest` later, but only after a request has passed.
+        exchange.onRequest = request => {
+          try {
+            check(permitOf, request)
+          } catch (error) {
+            exchange.onGone()
+            return exchange.end(asEtcdError(error))
+          }
+          onRequest(request)
+        }
+      },
+    }
+  const isLocal = (request: unknown): boolean =>
+    LOCAL.has(path) || (request as { readonly serializable?: boolean }).serializable === true
+  return {
+    ...served,
+    answer: (request, context) => {
+      const checkCall = (): void => check(() => callers.permitOf(context), request)
+      const answer = (): unknown => {
+        checkCall()
+        return served.answer(request, context)
+      }
+      if (isLocal(request)) return answer()
+      // Ask the leader before a refusal too: the permission may have been granted a moment ago.
+      if (store.hasRecentPeople && passes(checkCall)) return served.answer(request, context)
+      return store.updatePeople().then(answer, error => Promise.reject(asEtcdError(error)))
+    },
+  }
+}
+
+function passes(check: () => void): boolean {
+  try {
+    check()
+    return true
+  } catch {
+    return false
+  }
+}

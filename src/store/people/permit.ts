@@ -1,0 +1,107 @@
+/** Decides what one caller may do in a store. The store's RPC interface and etcd's interface both ask here. */
+import { type Operation, OperationKind, type Txn, type TxnResult } from '../protocol/store-types.ts'
+import type { People } from './people.ts'
+import { ROOT } from './records.ts'
+import type { KeyRights, KeySpan } from './rights.ts'
+
+/** A caller whose identity was verified, by a certificate or a token. */
+export interface StoreCaller {
+  readonly kind: 'node' | 'person' | 'host'
+  readonly name: string
+}
+
+/** Returns the keys that are attached to a lease. */
+export type LeaseKeys = (lease: bigint) => Iterable<string>
+
+export class Permit {
+  /** The caller's user; null if it is none of the store's. */
+  readonly user: string | null
+  /** Whether the caller is a node, or a user with the role root. */
+  readonly isAdministrator: boolean
+  /** Whether the caller may use all keys and do maintenance. */
+  readonly mayAll: boolean
+  private readonly people: People
+  private readonly rights: KeyRights
+  private readonly keysOf: LeaseKeys
+
+  /** @param caller - null if it is anonymous */
+  constructor(people: People, caller: StoreCaller | null, keysOf: LeaseKeys) {
+    const found = caller === null || caller.kind === 'node' ? undefined : people.users.get(caller.name)
+    // A host proves only a DNS name, which must not be enough to become a person who has a password.
+    const user = caller?.kind === 'host' && found?.password !== null ? undefined : found
+    this.user = user?.name ?? null
+    this.isAdministrator = caller?.kind === 'node' || user?.roles.includes(ROOT) === true
+    this.mayAll = this.isAdministrator || !people.isEnforced
+    this.people = people
+    this.rights = people.rightsOf(this.user ?? '')
+    this.keysOf = keysOf
+  }
+
+  /** Whether the caller may make calls that name no key, such as granting a lease. */
+  get mayCall(): boolean {
+    return this.mayAll || this.user !== null
+  }
+
+  /**
+   * Whether the caller may see and change users on a node with `trust`. Groups open other services there, so this is
+   * checked from the first administrator on, even while permissions on keys are not.
+   */
+  get mayManage(): boolean {
+    return this.isAdministrator || !this.people.hasAdministrator
+  }
+
+  mayRead(span: KeySpan): boolean {
+    return this.mayAll || this.rights.mayRead(span)
+  }
+
+  /** @param previous - whether the answer contains the earlier values */
+  mayWrite(span: KeySpan, previous = false): boolean {
+    return this.mayAll || (this.rights.mayWrite(span) && (!previous || this.rights.mayRead(span)))
+  }
+
+  /** Whether the caller may end or prolong a lease, or attach a key to it: that affects all of its keys. */
+  mayUseLease(lease: bigint): boolean {
+    return this.allOf(lease, key => this.rights.mayWrite({ key, end: '' }))
+  }
+
+  mayListLease(lease: bigint): boolean {
+    return this.allOf(lease, key => this.rights.mayRead({ key, end: '' }))
+  }
+
+  private allOf(lease: bigint, isPermitted: (key: string) => boolean): boolean {
+    if (this.mayAll) return true
+    if (lease !== 0n) for (const key of this.keysOf(lease)) if (!isPermitted(key)) return false
+    return this.mayCall
+  }
+
+  /** Checks both branches, so that a refusal reveals nothing about the comparisons. */
+  mayRun(txn: Txn): boolean {
+    if (this.mayAll) return true
+    const leases = new Set<bigint>()
+    return this.mayCall && this.mayRunAll(txn, leases) && [...leases].every(lease => this.mayUseLease(lease))
+  }
+
+  /** @param leases - collects the leases of puts, so that each is checked once */
+  private mayRunAll({ compares, success, failure }: Txn, leases: Set<bigint>): boolean {
+    const mayDo = (operation: Operation): boolean => {
+      if (operation.kind === OperationKind.RANGE) return this.mayRead(operation.range)
+      if (operation.kind === OperationKind.TXN) return this.mayRunAll(operation.txn, leases)
+      if (operation.kind === OperationKind.REMOVE)
+        return this.mayWrite(operation.remove, operation.remove.previous)
+      leases.add(operation.put.lease)
+      return this.mayWrite({ key: operation.put.key, end: '' }, operation.put.previous)
+    }
+    return compares.every(compare => this.mayRead(compare)) && success.every(mayDo) && failure.every(mayDo)
+  }
+
+  /** Whether the caller may read all values in a result. */
+  maySee({ results }: TxnResult): boolean {
+    const mayRead = ({ key }: { readonly key: string }): boolean => this.mayRead({ key, end: '' })
+    return results.every(result => {
+      if (result.kind === OperationKind.RANGE) return result.range.values.every(mayRead)
+      if (result.kind === OperationKind.REMOVE) return result.remove.previous.every(mayRead)
+      if (result.kind === OperationKind.TXN) return this.maySee(result.txn)
+      return result.put.previous === null || mayRead(result.put.previous)
+    })
+  }
+}
