@@ -25,6 +25,7 @@ import {
   moduleCompliance,
   type TestRuntime,
 } from '../src/streams/testing/index.ts'
+import { integrityModule } from '../src/trust/integrity/integrity.ts'
 import { FakeTun } from './support/driver/fake-tun.ts'
 
 interface ModuleEntry {
@@ -56,6 +57,15 @@ const BAD_CAPTURES = [{ snapln: 1 }, { snaplen: 'all' }, { filter: 'and' }, 'x']
 const MODULES: readonly ModuleEntry[] = [
   { what: 'null', info: nullModule },
   { what: 'impair, harmless', info: impairModule, options: { bad: BAD_IMPAIRMENTS } },
+  {
+    what: 'integrity',
+    info: integrityModule,
+    options: {
+      open: { secret: 'only for this test' },
+      transparent: false,
+      bad: [undefined, { secret: 'short' }, { secret: 'only for this test', more: 1 }],
+    },
+  },
   { what: 'capture, off', info: captureModule, options: { bad: BAD_CAPTURES } },
   { what: 'capture, recording', info: captureModule, options: { open: RECORDING, bad: BAD_CAPTURES } },
   {

@@ -12,6 +12,7 @@ export const COPIES_VERSION = 1
  * - Separate process: `a` a daemon behind the IPC port, `b` the mapped port.
  * - In process: `c` copies at every layer boundary, `d` makes each packet contiguous once, `e` uses chains, `f` adds
  * checksum offload, `p` uses 1,500-byte packets.
+ * - Based on `e`: `i` adds a keyed hash to each packet.
  * - Based on `p`: `q` copies at every boundary, `g` adds segmentation offload.
  * - Based on `g`: `h` adds one copy, `own` adds the user's module on the link.
  * - For reference: C on kernel sockets, `node:net`, and C on a raw TUN device.
@@ -19,7 +20,7 @@ export const COPIES_VERSION = 1
 export type CopiesArmId = InProcessArm | 'a' | 'b' | 'kernel' | 'nodenet' | 'rawtun'
 
 /** The arms whose stack is in the program's process. */
-export type InProcessArm = 'c' | 'd' | 'e' | 'f' | 'p' | 'q' | 'g' | 'h' | 'own'
+export type InProcessArm = 'c' | 'd' | 'e' | 'f' | 'p' | 'q' | 'g' | 'h' | 'i' | 'own'
 
 export type CopiesFigure = keyof typeof FIGURES
 

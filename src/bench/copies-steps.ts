@@ -16,6 +16,7 @@
  * offload, which `p` has.
  * - `h`, the control, is `g` with one copy at the last boundary. If it is no slower than `g`, copies do not explain the
  * gain of `e` over `c`.
+ * - `i` is `e` with the module "integrity" at both ends of the link, so it runs only between two stacks.
  * - `own` is `g` with the user's module, if given, between IP and link.
  * - `a` and `b` use the stack of `g`, so they differ from `g` only in the path between program and stack.
  */
@@ -35,6 +36,8 @@ export interface CopySteps {
   readonly offload: Offload
   /** MTU of the link, in bytes. */
   readonly mtu: number
+  /** Whether each packet on the link carries a keyed hash. */
+  readonly hasIntegrity?: true
 }
 
 /** The largest TUN MTU that is a whole number of words and that an IPv4 packet can fill. */
@@ -52,6 +55,7 @@ export const STEPS: Readonly<Record<InProcessArm, CopySteps>> = {
   q: { ...COPY, offload: 'checksum', mtu: MTU_DEFAULT },
   g: { ...PASS, offload: 'segmentation', mtu: MTU_DEFAULT },
   h: { ...PASS, link: 'copy', offload: 'segmentation', mtu: MTU_DEFAULT },
+  i: { ...PASS, offload: 'none', mtu: MTU_LARGE, hasIntegrity: true },
   own: { ...PASS, offload: 'segmentation', mtu: MTU_DEFAULT },
 }
 
@@ -111,6 +115,10 @@ export const ARM_TEXTS: Readonly<Record<CopiesArmId, ArmText>> = {
     title: 'control: one copy more',
     what: 'As g, with exactly one copy added, between IP and link.',
   },
+  i: {
+    title: 'chains, a keyed hash for each packet',
+    what: 'As e, with the module "integrity" at both ends: no copy and no encryption, but both ends hash every byte.',
+  },
   own: {
     title: 'your module',
     what: 'As g, with your module between IP and link.',
@@ -149,6 +157,7 @@ export const COMPARED: readonly {
   { arm: 'q', against: 'p', step: 'three copies instead of none, in packets of 1,500 bytes' },
   { arm: 'g', against: 'p', step: 'segmentation left to the link' },
   { arm: 'h', against: 'g', step: 'one copy more' },
+  { arm: 'i', against: 'e', step: 'a keyed hash for each packet, made and checked' },
   { arm: 'own', against: 'g', step: 'the same stack with it on the link' },
   { arm: 'g', against: 'kernel', step: 'this stack in user space instead of the one in the kernel' },
   { arm: 'g', against: 'nodenet', step: "this stack without copies instead of Node's own sockets" },

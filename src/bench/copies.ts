@@ -79,6 +79,7 @@ interface CopiesPlan {
 /** Size of the messages by which arms are compared. */
 const MESSAGE_BYTES = 64 * 1024
 const ROUNDS = 5
+const NEEDS_TWO_STACKS = 'the kernel cannot check the hash: "bench copies --inproc" measures it'
 const LATE =
   'this machine is slow or busy: to end in time, round trips and other sizes were left out of the last rounds'
 
@@ -279,7 +280,10 @@ function transfersOf(shared: CopiesSite, noPeers: string | null): Made[] {
       ],
     ),
     ...IN_PROCESS.filter(id => id !== 'own' || shared.module !== null).map(
-      (id): Made => [id, onLink(() => inProcess(shared, id))],
+      (id): Made => [
+        id,
+        id === 'i' && site !== null ? NEEDS_TWO_STACKS : onLink(() => inProcess(shared, id)),
+      ],
     ),
     ['kernel', needsPeers(() => kernelSockets(shared))],
     ['nodenet', needsPeers(() => nodeSockets(shared))],

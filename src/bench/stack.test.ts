@@ -41,6 +41,7 @@ const BOUNDARIES: Readonly<Record<InProcessArm, number>> = {
   q: 3,
   g: 0,
   h: 1,
+  i: 0,
   own: 0,
 }
 
@@ -64,7 +65,8 @@ describe('bench/copies: the arms over a wire', () => {
     sending.stop()
     // What is on its way at both ends of the window, and headers.
     expect(Math.round(perByte)).toBe(BOUNDARIES[id])
-    if (BOUNDARIES[id] === 0) expect(perByte).toBe(0)
+    // The module "integrity" moves its own header.
+    if (BOUNDARIES[id] === 0) expect(perByte).toBeLessThanOrEqual(id === 'i' ? 0.02 : 0)
   })
 
   it('own: the module of a file stands on the link, at both ends of a wire', async () => {

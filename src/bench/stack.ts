@@ -15,6 +15,7 @@ import { Arena } from '../streams/mblk/arena.ts'
 import type { AnyModule } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
+import { integrityModule } from '../trust/integrity/integrity.ts'
 import { type CopySteps, hiddenCapabilities } from './copies-steps.ts'
 import { copyModule } from './copy-module.ts'
 import { FAR, NEAR, TUN } from './peers.ts'
@@ -87,6 +88,7 @@ function buildStack(
   own: readonly OwnPush[],
 ): InetStack {
   if (steps !== undefined) link.push(copyModule, { how: steps.link, hide: hiddenCapabilities(steps.offload) })
+  if (steps?.hasIntegrity) link.push(integrityModule, { secret: 'only for a benchmark' })
   for (const { info, options } of own) link.push(info, options)
   const stack = new InetStack(runtime)
   if (isEthernet) link.insert('ether', { mac: macOf(address, device) }, link.bottom.next!)

@@ -29,6 +29,7 @@ import { RUN_COMMANDS } from './run/run-commands.ts'
 import { SERVICE_COMMANDS } from './service/service-commands.ts'
 import { SIM_COMMANDS } from './sim/sim-commands.ts'
 import { TCP_COMMANDS } from './tcp/tcp-commands.ts'
+import { TLS_COMMANDS } from './tls/tls-commands.ts'
 import { TRAFFIC_COMMANDS } from './traffic/traffic-commands.ts'
 import { TXN_COMMANDS } from './txn/txn-commands.ts'
 
@@ -87,6 +88,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...JOURNAL_COMMANDS,
   ...CA_COMMANDS,
   ...AUTHORITY_COMMANDS,
+  ...TLS_COMMANDS,
   ...BENCH_COMMANDS,
   ...BENCH_REPORT_COMMANDS,
   ...DOCTOR_COMMANDS,

@@ -6,8 +6,9 @@ import { impairModule } from '../module/impair/impair.ts'
 import { rpcmod } from '../rpc/rpcmod.ts'
 import type { AnyModule } from '../streams/module.ts'
 import type { Registry } from '../streams/registry.ts'
+import { integrityModule } from '../trust/integrity/integrity.ts'
 
-const BUILTIN: readonly AnyModule[] = [captureModule, impairModule, nullModule, rpcmod]
+const BUILTIN: readonly AnyModule[] = [captureModule, impairModule, integrityModule, nullModule, rpcmod]
 
 export function registerBuiltinModules(registry: Registry): void {
   for (const info of BUILTIN) registry.register(info)

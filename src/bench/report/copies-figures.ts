@@ -22,7 +22,7 @@ export interface ReportFigure {
 /** Small panels that each answer one question. An arm may appear in several. */
 const PANELS: readonly { readonly title: string; readonly ids: readonly string[] }[] = [
   { title: 'A process between, or none', ids: ['a', 'b', 'g'] },
-  { title: 'Copies, or chains', ids: ['c', 'd', 'e'] },
+  { title: 'Copies, or chains', ids: ['c', 'd', 'e', 'i'] },
   { title: 'Work that the device takes over', ids: ['e', 'f', 'p', 'g'] },
   { title: 'Copies in small packets and in large ones', ids: ['p', 'q', 'g', 'h'] },
   { title: 'Beside the experiment', ids: ['g', 'own', 'kernel', 'nodenet', 'rawtun'] },

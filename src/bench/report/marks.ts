@@ -49,6 +49,7 @@ const STYLES: Readonly<Record<string, Style>> = {
   q: style(1, 'star', 'full', WIDE),
   g: PLAIN,
   h: style(1, 'diamond', 'full', FINE),
+  i: style(1, 'wedge', 'full', FINE),
   own: style(2, 'wedge', 'hollow', WIDE),
   kernel: style(3, 'cross'),
   nodenet: style(3, 'star', 'hollow', WIDE),

@@ -226,7 +226,7 @@ const benchCopies: CommandSpec = {
   description:
     'The same transfer in arms that differ by one thing each: a copy at every boundary, one copy, chains without copies, checksum and segmentation offload, a control with one copy more; ' +
     'beside them kernel sockets, node:net and C on a raw TUN device. Against the size of messages, with round trips, heap and calls. ' +
-    'As root over TUN devices; else, or with --inproc, between two stacks of one process.',
+    'As root over TUN devices; else, or with --inproc, between two stacks of one process, with one more arm: a keyed hash for each packet.',
   options: {
     rounds: ROUNDS,
     quick: { type: 'flag', summary: 'within 90 seconds: fewer sizes, shorter loads' },

@@ -1,5 +1,6 @@
 /** Declarations of the commands that make and explain certificates; see {@link CommandSpec}. */
 import type { CommandSpec, OptionSpec } from '../command.ts'
+import { HANDSHAKE_OPTIONS } from '../tls/tls-commands.ts'
 
 const YEARS_30_MS = 30 * 365 * 86_400_000
 
@@ -88,4 +89,18 @@ const caIssue: CommandSpec = {
   load: async () => (await import('./ca-issue.ts')).caIssue,
 }
 
-export const CA_COMMANDS: readonly CommandSpec[] = [caInit, caIssue]
+const caShow: CommandSpec = {
+  name: 'ca show',
+  summary: 'explain a certificate and its chain',
+  description:
+    'Also reads requests and revocation lists. Exit code 3 if the chain fails the check against its root.',
+  arguments: [{ name: 'FILE|HOST', summary: 'a PEM or DER file, or a server as HOST[:PORT]' }],
+  options: HANDSHAKE_OPTIONS,
+  examples: [
+    { command: 'ca show n1.crt --root root.crt', text: 'a file' },
+    { command: 'ca show n1:80 --node shop/n2', text: 'the chain that a server in a lab sends' },
+  ],
+  load: async () => (await import('./ca-show.ts')).caShow,
+}
+
+export const CA_COMMANDS: readonly CommandSpec[] = [caInit, caIssue, caShow]

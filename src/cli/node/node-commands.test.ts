@@ -280,7 +280,11 @@ describe('cli/plumb', () => {
     ['plumb n1 push w0 hop every', 2, '"every" is not a KEY=VALUE'],
     ['plumb n1 push w0 nothing', 1, 'no module named "nothing"'],
     ['plumb n1 push w0 impiar', 1, 'did you mean "impair"?'],
-    ['plumb n1 push w0 nosuchmod', 1, 'hint: known: bypass, capture, ether, impair, null, rpcmod\n'],
+    [
+      'plumb n1 push w0 nosuchmod',
+      1,
+      'hint: known: bypass, capture, ether, impair, integrity, null, rpcmod\n',
+    ],
     ['plumb n1 set w0 loss=1%', 1, 'w0 has no module with settings'],
     ['plumb n1 set TCP ecn=1', 1, 'did you mean "tcp"?'],
     ['plumb n1 ioctl tcp nosuch', 1, 'try tcp.settings or tcp.set'],

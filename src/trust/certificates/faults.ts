@@ -20,6 +20,14 @@ const WORDINGS = {
     `the chain has more than ${most} certificates`,
     "send only the holder's certificate and the authorities above it",
   ],
+  'too-large': (most: number): Wording => [
+    `the chain has more than ${most} bytes`,
+    `${REISSUE} with fewer names`,
+  ],
+  unexplained: (): Wording => [
+    'the chain does not lead to a trusted root; too many such chains arrive to examine each',
+    'find the reason with "putnext ca show FILE --root ROOT"',
+  ],
   'self-signed': (one: Certificate): Wording => [
     `${of(one)} is signed only by itself`,
     'replace it with one from the authority, or add it to the trusted roots',

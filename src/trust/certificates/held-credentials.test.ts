@@ -78,7 +78,8 @@ describe('credentials in memory', () => {
     const { ca, verifier } = setUp()
     const peer = verifier.verify(derOf(ca.issue('n2').chain), 'client')
     verifier.replaceRoots(new TestAuthority(() => START_MS).root.chain)
-    expect(verifier.lapseOf(peer)?.message).toMatch('not trusted here')
+    for (const one of [peer, { ...peer, untilMs: Number.POSITIVE_INFINITY }])
+      expect(verifier.lapseOf(one)?.message).toMatch('not trusted here')
   })
 })
 

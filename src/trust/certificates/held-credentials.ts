@@ -3,16 +3,10 @@ import { createHash } from 'node:crypto'
 import { StackError } from '../../base/errors.ts'
 import type { PeerIdentity } from '../../transport/trust.ts'
 import type { CertifiedKey, Credentials } from '../credentials.ts'
-import {
-  type Certificate,
-  certificatesPem,
-  holderOf,
-  identityOf,
-  parseCertificate,
-  parseCertificates,
-} from './certificate.ts'
+import { type Certificate, certificatesPem, holderOf, identityOf, parseCertificates } from './certificate.ts'
 import { type CertificatePath, CHAIN_LENGTH_MAX, checkUse, trustedPath, validityError } from './chain.ts'
 import { certificateError } from './faults.ts'
+import { OfferedChains } from './offered-chains.ts'
 import { isListOf, type RevocationList } from './revocation-list.ts'
 
 /** Number of verified chains that are remembered. The least recently used one is forgotten first. */
@@ -37,9 +31,11 @@ export class HeldCredentials implements Credentials {
   roots = ''
   rootCertificates: readonly Certificate[] = []
   private readonly wallMs: () => number
+  private readonly offered = new OfferedChains()
   /** By a hash of the chain's bytes. */
   private readonly verified = new Map<string, VerifiedChain>()
-  private readonly paths = new WeakMap<PeerIdentity, CertificatePath>()
+  /** By an identity's array of groups, which copies of that identity share. */
+  private readonly paths = new WeakMap<PeerIdentity['groups'], CertificatePath>()
   /** The newest list of each authority, by the hash of its key. */
   private readonly lists = new Map<string, RevocationList>()
 
@@ -86,32 +82,34 @@ export class HeldCredentials implements Credentials {
 
   verify(chain: readonly Uint8Array[], role: 'client' | 'server', name?: string): PeerIdentity {
     const { path, identity } = this.verifiedChain(chain)
-    const error = this.lapseOfPath(path)
+    const error = this.withdrawalOf(path) ?? validityError(path, this.wallMs())
     if (error !== null) throw error
     checkUse(path, role, name)
     return identity
   }
 
+  /** A copy of an identity may have a later `untilMs`, to exempt an open connection from expiry. */
   lapseOf(peer: PeerIdentity): StackError | null {
-    const path = this.paths.get(peer)
-    if (path !== undefined) return this.lapseOfPath(path)
-    // A copy of an identity has no path, so any authority's list counts.
-    if (this.wallMs() > peer.untilMs)
-      return certificateError('expired', `"${peer.name}"`, peer.untilMs, peer.kind === 'person')
+    const path = this.paths.get(peer.groups)
+    const withdrawal = path === undefined ? this.revocationBySerial(peer) : this.withdrawalOf(path)
+    if (withdrawal !== null || this.wallMs() <= peer.untilMs) return withdrawal
+    return certificateError('expired', `"${peer.name}"`, peer.untilMs, peer.kind === 'person')
+  }
+
+  /** An identity that was not verified here has no path, so any authority's list counts. */
+  private revocationBySerial({ name, serial }: PeerIdentity): StackError | null {
     for (const { revoked } of this.lists.values())
-      if (revoked.has(peer.serial))
-        return certificateError('revoked', `"${peer.name}"`, revoked.get(peer.serial)!)
+      if (revoked.has(serial)) return certificateError('revoked', `"${name}"`, revoked.get(serial)!)
     return null
   }
 
-  private lapseOfPath(path: CertificatePath): StackError | null {
+  private withdrawalOf(path: CertificatePath): StackError | null {
     for (let at = 1; at < path.length; at++) {
       const revocation = this.lists.get(path[at]!.keyHash)?.revoked.get(path[at - 1]!.serial)
       if (revocation !== undefined) return certificateError('revoked', holderOf(path[at - 1]!), revocation)
     }
     const root = path[path.length - 1]!
-    for (const { keyHash } of this.rootCertificates)
-      if (keyHash === root.keyHash) return validityError(path, this.wallMs())
+    for (const { keyHash } of this.rootCertificates) if (keyHash === root.keyHash) return null
     return certificateError('unknown-root', root)
   }
 
@@ -128,17 +126,9 @@ export class HeldCredentials implements Credentials {
   }
 
   private verifyAnew(chain: readonly Uint8Array[]): VerifiedChain {
-    const path = trustedPath(chain.map(parseOffered), this.rootCertificates)
-    const identity = identityOf(path[0]!)
-    this.paths.set(identity, path)
+    const path = this.offered.pathOf(chain, this.rootCertificates, this.wallMs())
+    const identity = { ...identityOf(path[0]!), untilMs: Math.min(...path.map(({ untilMs }) => untilMs)) }
+    this.paths.set(identity.groups, path)
     return { path, identity }
-  }
-}
-
-function parseOffered(der: Uint8Array, at: number): Certificate {
-  try {
-    return parseCertificate(der, `part ${at + 1} of the peer's chain`)
-  } catch (error) {
-    throw certificateError('malformed', (error as Error).message)
   }
 }

@@ -1,0 +1,178 @@
+/** Says in plain words what each message of a TLS handshake does. */
+import { type Certificate, holderOf, parseCertificate } from '../certificates/certificate.ts'
+import { CHAIN_LENGTH_MAX } from '../certificates/chain.ts'
+import { printable } from '../certificates/names.ts'
+import { helloFields, TlsFields, type TlsMessage, type TlsSide } from './records.ts'
+
+export interface HandshakeStep {
+  readonly from: TlsSide
+  readonly message: string
+  readonly isEncrypted: boolean
+  readonly bytes: number
+  readonly text: string
+}
+
+export interface HandshakeStory {
+  readonly steps: readonly HandshakeStep[]
+  /** The certificates that each side sent and that can be read. */
+  readonly chains: Readonly<Record<TlsSide, readonly Certificate[]>>
+  /** The group of the key exchange, as `X25519`; null if there was none. */
+  readonly group: string | null
+  readonly isClientAsked: boolean
+  /** The server's error alert in words; null if it sent none that can be read. */
+  readonly alert: string | null
+}
+
+const [SERVER_NAME, PROTOCOLS, VERSIONS, KEY_SHARE] = [0, 16, 43, 51]
+const TLS_1_3 = 0x0304
+/** The start of the random number that marks a HelloRetryRequest (RFC 8446 §4.1.3). */
+const RETRY = 'cf21ad74e59a6111'
+const GROUPS: Readonly<Record<number, string>> = {
+  23: 'P-256',
+  24: 'P-384',
+  25: 'P-521',
+  29: 'X25519',
+  30: 'X448',
+  4588: 'X25519MLKEM768',
+}
+const ALERTS: Readonly<Record<number, string>> = {
+  40: 'the handshake failed: no cipher in common, or a certificate is missing',
+  42: 'the certificate is bad',
+  43: 'the certificate is of an unsupported kind',
+  44: 'the certificate is revoked',
+  45: 'the certificate has expired',
+  46: 'the certificate is not accepted',
+  48: "the certificate's authority is unknown",
+  49: 'access is denied',
+  70: 'no version of TLS is in common',
+  112: 'the server does not know that name',
+  116: 'a certificate is required',
+  120: 'no application protocol is in common',
+}
+
+const groupName = (id: number): string => GROUPS[id] ?? `group ${id}`
+const brief = (bytes: Buffer): string => `${bytes.toString('hex', 0, 6)}…`
+const textOf = (bytes: Buffer): string => printable(bytes.toString('latin1'))
+
+function protocolsIn(extensions: Map<number, TlsFields>): string {
+  const list = new TlsFields(extensions.get(PROTOCOLS)?.vector(2) ?? Buffer.alloc(0))
+  const names: string[] = []
+  while (!list.isAtEnd) names.push(textOf(list.vector(1)))
+  return names.join(', ')
+}
+
+class Narrator {
+  readonly chains: Record<TlsSide, Certificate[]> = { client: [], server: [] }
+  group: string | null = null
+  isClientAsked = false
+  alert: string | null = null
+  private isModern = false
+
+  textOf({ from, name, body }: TlsMessage): string {
+    const fields = new TlsFields(body)
+    const holder = this.chains[from][0]
+    const key = holder === undefined ? 'its private key' : `the private key of ${holderOf(holder)}`
+    switch (name) {
+      case 'ClientHello':
+        return this.clientHello(helloFields(body))
+      case 'ServerHello':
+        return this.serverHello(body)
+      case 'EncryptedExtensions': {
+        const protocol = protocolsIn(fields.extensions())
+        return protocol === ''
+          ? 'Confirms the remaining options.'
+          : `Chooses the application protocol ${protocol}.`
+      }
+      case 'CertificateRequest':
+        this.isClientAsked = true
+        return 'Asks the client to prove its identity, too.'
+      case 'Certificate':
+        return this.certificate(from, fields)
+      case 'CertificateVerify':
+        return `Signs all messages so far with ${key}. This is the proof: a copied certificate is of no use without that key.`
+      case 'ServerKeyExchange':
+        this.group = fields.number(1) === 3 ? groupName(fields.number(2)) : 'Diffie-Hellman'
+        return `Sends the public half of a new ${this.group} key, signed with ${key}. This is the proof: a copied certificate is of no use without that key.`
+      case 'ServerHelloDone':
+        return "Ends the server's turn."
+      case 'ClientKeyExchange':
+        return this.group === null
+          ? "Sends a secret, encrypted with the key in the server's certificate."
+          : 'Sends the public half of its own new key. Both sides now compute the same secret.'
+      case 'Finished':
+        return 'Sends a keyed hash of the whole handshake: it has the same secret, and no message was changed on the way.'
+      case 'NewSessionTicket':
+        return 'Offers a token that shortens the next handshake.'
+      case 'Alert':
+        if (fields.number(1) === 1) return 'Ends its side of the conversation in good order.'
+        return this.refusal(from, fields.number(1))
+      default:
+        return name === 'Data' ? 'Sends data of the application.' : 'Its content is not shown here.'
+    }
+  }
+
+  private refusal(from: TlsSide, code: number): string {
+    const reason = ALERTS[code] ?? `alert ${code}`
+    if (from === 'server') this.alert = reason
+    return `Refuses: ${reason}.`
+  }
+
+  private clientHello(fields: TlsFields): string {
+    const suites = fields.vector(2).length >> 1
+    fields.vector(1)
+    const extensions = fields.extensions()
+    const name = extensions.get(SERVER_NAME)?.vector(2).subarray(3)
+    const protocols = protocolsIn(extensions)
+    const shares = new TlsFields(extensions.get(KEY_SHARE)?.vector(2) ?? Buffer.alloc(0))
+    return [
+      `Offers ${suites} cipher suites${protocols === '' ? '' : ` and the protocols ${protocols}`}.`,
+      ...(name === undefined ? [] : [`Asks for the server ${textOf(name)}.`]),
+      ...(shares.isAtEnd
+        ? []
+        : [`Sends the public half of a new ${groupName(shares.number(2))} key: ${brief(shares.vector(2))}`]),
+    ].join(' ')
+  }
+
+  private serverHello(body: Buffer): string {
+    const fields = helloFields(body)
+    fields.take(3)
+    const extensions = fields.extensions()
+    this.isModern = extensions.get(VERSIONS)?.number(2) === TLS_1_3
+    const share = extensions.get(KEY_SHARE)
+    if (share === undefined) return `Chooses TLS 1.${(body[1] ?? 1) - 1} and a cipher suite.`
+    this.group = groupName(share.number(2))
+    if (body.toString('hex', 2, 10) === RETRY)
+      return `Asks the client to begin again with a ${this.group} key.`
+    return (
+      `Chooses TLS 1.3, and sends the public half of its own new ${this.group} key: ${brief(share.vector(2))} ` +
+      "Each side combines its private half with the other's public half, and both get the same secret."
+    )
+  }
+
+  private certificate(from: TlsSide, fields: TlsFields): string {
+    if (this.isModern) fields.vector(1)
+    const chain: Certificate[] = []
+    this.chains[from] = chain
+    for (const list = new TlsFields(fields.vector(3)); !list.isAtEnd && chain.length <= CHAIN_LENGTH_MAX; ) {
+      try {
+        chain.push(parseCertificate(list.vector(3), `its part ${chain.length + 1}`))
+      } catch (error) {
+        return `Sends a chain, but ${(error as Error).message}.`
+      }
+      if (this.isModern) list.vector(2)
+    }
+    if (chain.length === 0) return 'Has no certificate to show.'
+    const above = chain.slice(1).map(one => `, then that of ${holderOf(one)}`)
+    return `Shows the certificate of ${holderOf(chain[0]!)}${above.join('')}. Certificates are public, so this alone proves nothing.`
+  }
+}
+
+export function handshakeStory(messages: readonly TlsMessage[]): HandshakeStory {
+  const narrator = new Narrator()
+  const steps = messages.map(message => {
+    const { from, name, isEncrypted, body } = message
+    return { from, message: name, isEncrypted, bytes: body.length, text: narrator.textOf(message) }
+  })
+  const { chains, group, isClientAsked, alert } = narrator
+  return { steps, chains, group, isClientAsked, alert }
+}

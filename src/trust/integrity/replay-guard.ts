@@ -1,0 +1,55 @@
+/**
+ * Refuses packets that were accepted before. Each sender has a sliding window of sequence numbers (RFC 4302 §3.4.3).
+ * Windows do not survive a restart, so a packet must also be recent, and newer than this receiver.
+ */
+
+/** Largest difference between a packet's time of day and the receiver's, in ms. */
+export const SKEW_MS = 30_000
+/** Number of packets by which one may be overtaken. */
+export const WINDOW_PACKETS = 1_024
+/** Number of senders that are remembered. Each start of a module is a new sender. */
+export const SENDERS_MAX = 256
+
+export type ReplayDrop = 'replayed' | 'stale' | 'too-many-senders'
+
+interface SenderWindow {
+  highest: number
+  newestMs: number
+  /** The last sequence number that was accepted for each remainder; numbers begin at 1. */
+  readonly seen: Uint32Array
+}
+
+export class ReplayGuard {
+  private readonly windows = new Map<number, SenderWindow>()
+  /** Packets from before this time of day could have been accepted by a window that is gone, in ms. */
+  private oldestMs: number
+
+  constructor(nowMs: number) {
+    this.oldestMs = nowMs
+  }
+
+  /** Call it only for authentic packets. @returns null if the packet is new, which it then no longer is */
+  admit(sender: number, sequence: number, sentMs: number, nowMs: number): ReplayDrop | null {
+    if (sentMs < this.oldestMs || Math.abs(nowMs - sentMs) > SKEW_MS) return 'stale'
+    const window = this.windows.get(sender) ?? this.newWindow(sender, nowMs)
+    if (window === null) return 'too-many-senders'
+    const slot = sequence % WINDOW_PACKETS
+    if (sequence <= window.highest - WINDOW_PACKETS || window.seen[slot] === sequence) return 'replayed'
+    window.seen[slot] = sequence
+    window.highest = Math.max(window.highest, sequence)
+    window.newestMs = Math.max(window.newestMs, sentMs)
+    return null
+  }
+
+  private newWindow(sender: number, nowMs: number): SenderWindow | null {
+    for (const [other, { newestMs }] of this.windows) {
+      if (nowMs - newestMs <= SKEW_MS) continue
+      this.windows.delete(other)
+      this.oldestMs = Math.max(this.oldestMs, newestMs + 1)
+    }
+    if (this.windows.size >= SENDERS_MAX) return null
+    const window = { highest: 0, newestMs: 0, seen: new Uint32Array(WINDOW_PACKETS) }
+    this.windows.set(sender, window)
+    return window
+  }
+}

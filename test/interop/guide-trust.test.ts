@@ -1,0 +1,13 @@
+/** The commands of docs/guides/trust.md. */
+import { spawnSync } from 'node:child_process'
+import { testPage } from './guide-shell.ts'
+
+const hasOpenssl = spawnSync('openssl', ['version']).status === 0
+
+testPage({
+  path: 'docs/guides/trust.md',
+  sections: ['Certificates'],
+  lacks: () => (hasOpenssl ? '' : 'openssl is not installed'),
+  lab: [],
+  data: [],
+})
