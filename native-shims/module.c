@@ -63,5 +63,6 @@ NAPI_MODULE_INIT() {
       !define_netlink(env, exports, shim) || !define_ipc(env, exports, shim) ||
       !define_packet(env, exports, shim))
     return NULL;
+  if (!define_aead(env, exports, shim) || !define_udp(env, exports, shim)) return NULL;
   return exports;
 }

@@ -68,6 +68,8 @@ struct method {
 };
 bool define_methods(napi_env env, napi_value exports, struct shim *shim, const struct method *methods, size_t count);
 
+bool define_aead(napi_env env, napi_value exports, struct shim *shim);
+bool define_udp(napi_env env, napi_value exports, struct shim *shim);
 bool define_arena(napi_env env, napi_value exports, struct shim *shim);
 bool define_files(napi_env env, napi_value exports, struct shim *shim);
 bool define_port(napi_env env, napi_value exports, struct shim *shim);

@@ -72,7 +72,12 @@ export const ALLOWED = {
  * What tests and their helpers may import beside that: a contract is tested on one that keeps it.
  * @type {Readonly<Record<string, readonly string[]>>}
  */
-const TESTED_ON = { module: ['driver'], socket: ['inet'], service: ['inet', 'node'] }
+const TESTED_ON = {
+  module: ['driver'],
+  driver: ['inet', 'socket'],
+  socket: ['inet'],
+  service: ['inet', 'node'],
+}
 
 const ANY_BUILTIN = /^node:/
 
@@ -85,7 +90,8 @@ const BUILTINS = {
   machine: /^node:(fs|path|util)$/,
   sim: /^node:path$/,
   module: /^node:fs(\/|$)/,
-  driver: /^node:(fs|stream)(\/|$)/,
+  // WireGuard's link runs over the host's own UDP sockets.
+  driver: /^node:(crypto|dgram|dns|fs|stream)(\/|$)/,
   socket: ANY_BUILTIN,
   ipc: ANY_BUILTIN,
   kernel: /^node:(crypto|dgram|net|os)$/,

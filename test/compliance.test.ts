@@ -7,6 +7,8 @@ import { makeDuplexDriver } from '../src/driver/duplex.ts'
 import { discardDriver, nullModule } from '../src/driver/null.ts'
 import { tunDriver } from '../src/driver/tun.ts'
 import { makeWire } from '../src/driver/wire.ts'
+import { parseConf } from '../src/driver/wireguard/conf.ts'
+import { wireguardDriver } from '../src/driver/wireguard/driver.ts'
 import { makeEtherModule } from '../src/inet/ether/module.ts'
 import { plumbIp } from '../src/inet/ip/plumb.ts'
 import { InetStack } from '../src/inet/stack.ts'
@@ -27,6 +29,7 @@ import {
 } from '../src/streams/testing/index.ts'
 import { integrityModule } from '../src/trust/integrity/integrity.ts'
 import { FakeTun } from './support/driver/fake-tun.ts'
+import { confText, TunnelNetwork } from './support/driver/wireguard.ts'
 
 interface ModuleEntry {
   readonly what: string
@@ -119,6 +122,12 @@ const DRIVERS: readonly DriverEntry[] = [
     what: 'tap, on a device of memory',
     make: test => ({ info: tunDriver(new FakeTun(test.arena).host, 'tap') }),
     options: { open: { name: 'tap0' }, bad: [{}, { name: 'tap0', mac: '02:00:00:00:00:01' }] },
+  },
+  {
+    what: 'wireguard, on a network of memory',
+    make: () => ({
+      info: wireguardDriver(new TunnelNetwork().host('192.0.2.1'), parseConf(confText(1), 'f')),
+    }),
   },
   { what: 'loop', make: test => ofStack(test, 'loop'), options: { link: false } },
   { what: 'switch', make: test => ({ info: switchDriver(test.runtime) }), options: { link: false } },

@@ -31,6 +31,7 @@ const MARK = /<!--= (.+?) -->([\s\S]*?)<!--\/-->/g
 const TITLES = {
   udp: 'UDP',
   tcp: 'TCP',
+  wireguard: 'WireGuard',
   http: 'HTTP',
   rpc: 'RPC',
   store: 'Store',

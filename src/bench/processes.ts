@@ -207,6 +207,8 @@ interface NodeProcessOptions {
   readonly program?: string
   /** Pins the node to the processor of this end. By default the scheduler decides. */
   readonly end?: End
+  /** The namespace to run in; this process's by default. */
+  readonly place?: PeerSite
 }
 
 /** A real `putnext node run` with its control port, and a preloaded probe that reports heap usage. */
@@ -221,14 +223,17 @@ export class NodeProcess extends AskedProcess<'now' | 'collected'> {
   }
 
   async start(): Promise<void> {
-    const { config, directory, program = compiledFile('cli/main.js'), end } = this.options
+    const { config, directory, program = compiledFile('cli/main.js'), end, place } = this.options
     const file = join(directory, 'node.yaml')
     // JSON is YAML, too.
     writeFileSync(file, JSON.stringify({ ...config, control: this.control.path }))
     const probe = pathToFileURL(compiledFile('bench/node-probe.js')).href
     const args = ['--import', probe, program, 'node', 'run', file, '--quiet', `--ready-fd=${READY_FD}`]
     const stdio = ['ignore', 'ignore', 'pipe', 'ipc', 'pipe'] as const
-    const child = this.begun(spawn(process.execPath, args, { stdio: [...stdio] }))
+    const begin = (): ChildProcess => spawn(process.execPath, args, { stdio: [...stdio] })
+    const child = this.begun(
+      place === undefined ? begin() : insideNamespace(place.shim, place.namespace, begin),
+    )
     await this.orEnd(once(child.stdio[READY_FD] as NodeJS.ReadableStream, 'data'))
     if (end !== undefined) moveTo(end, child.pid!)
   }

@@ -67,7 +67,7 @@ export interface ScenarioReport {
 }
 
 export interface TcpReport {
-  readonly kind: 'tcp' | 'rpc' | 'http' | 'store' | 'farm' | 'mapreduce' | 'names' | 'nfs'
+  readonly kind: 'tcp' | 'rpc' | 'http' | 'store' | 'farm' | 'mapreduce' | 'names' | 'nfs' | 'wireguard'
   readonly machine: MachineInfo
   readonly rounds: number
   readonly seconds: number

@@ -32,6 +32,7 @@ import { TCP_COMMANDS } from './tcp/tcp-commands.ts'
 import { TLS_COMMANDS } from './tls/tls-commands.ts'
 import { TRAFFIC_COMMANDS } from './traffic/traffic-commands.ts'
 import { TXN_COMMANDS } from './txn/txn-commands.ts'
+import { WG_COMMANDS } from './wg/wg-commands.ts'
 
 const completion: CommandSpec = {
   name: 'completion',
@@ -67,6 +68,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...NODE_COMMANDS,
   ...TRAFFIC_COMMANDS,
   ...RUN_COMMANDS,
+  ...WG_COMMANDS,
   ...MODULE_COMMANDS,
   ...RPC_COMMANDS,
   ...RPCGEN_COMMANDS,

@@ -123,6 +123,30 @@ export interface ShimPacket {
   packetBind(fd: number, index: number): number
 }
 
+/** Batches for WireGuard. `src/driver/wireguard/carrier.ts` has the words of jobs and trains. */
+export interface ShimTunnels {
+  /** @returns 1 if this Node exports OpenSSL's ChaCha20-Poly1305, else 0. Older binaries lack this call. */
+  aeadAvailable?(): number
+  /** Encrypts, and puts a tag behind each text. Input and output must be the same bytes, or not overlap. */
+  aeadSeal(key: Uint8Array, from: Uint8Array, to: Uint8Array, jobs: Int32Array, count: number): number
+  /** Decrypts. A job whose tag is wrong gets the length -1, and its output must not be used. */
+  aeadOpen(key: Uint8Array, from: Uint8Array, to: Uint8Array, jobs: Int32Array, count: number): number
+  /** Opens a non-blocking socket on all addresses; with family 6, on those of IPv4 too. @param port - 0 for any */
+  udpOpen(family: 4 | 6, port: number): number
+  udpPort(fd: number): number
+  /** Calls sendmmsg(2) once, with at most 64 trains. @returns trains sent, or the `-errno` of the first */
+  udpSend(
+    fd: number,
+    family: 4 | 6,
+    bytes: Uint8Array,
+    trains: Int32Array,
+    first: number,
+    count: number,
+  ): number
+  /** Calls recvmmsg(2) once. Each of `count` trains has an equal share of `bytes`. @returns trains received */
+  udpReceive(fd: number, bytes: Uint8Array, trains: Int32Array, count: number): number
+}
+
 /** Network namespaces, and access to files and netlink inside them. */
 export interface ShimNamespaces {
   /** Creates a namespace and binds it to a new file. The calling thread stays in its own namespace. */
@@ -187,6 +211,7 @@ export interface Shim
     ShimMemory,
     ShimTun,
     ShimPacket,
+    ShimTunnels,
     ShimNamespaces,
     ShimIpc {
   /** Reads CLOCK_BOOTTIME in microseconds. It is monotonic and includes time that the machine was suspended. */

@@ -35,7 +35,7 @@ const LOOPBACK_SUBNETS: readonly Subnet[] = ['127.0.0.0/8', '::1/128'].map(text 
 const LINK_LOCAL = parsePrefix('fe80::/64')!
 
 export const hasFrames = (link: LinkConfig): boolean =>
-  link.driver === 'wire' ? link.ethernet : link.driver !== 'tun'
+  link.driver === 'wire' ? link.ethernet : link.driver === 'tap' || link.driver === 'ethernet'
 
 export function checkNetwork(config: NodeConfig, say: Say): void {
   checkLinks(config, say)
@@ -59,7 +59,7 @@ function checkLinks({ autopush, kind, links }: NodeConfig, say: Say): void {
     } else if (link.driver === 'ethernet') {
       if (link.memory !== undefined && link.memory.in === link.memory.out)
         say(at('memory'), 'in and out must be different files')
-    } else {
+    } else if (link.driver !== 'wireguard') {
       const device = link.device ?? link.name
       // Skip a link with a duplicate name, which gets its own error.
       if (count(`link ${link.name}`) === 1 && count(`device ${link.netns} ${device}`) > 1)
@@ -128,7 +128,9 @@ function checkAddresses({ links }: NodeConfig, say: Say): Subnet[] {
 }
 
 function checkRoutes({ links, routes }: NodeConfig, subnets: readonly Subnet[], say: Say): void {
-  const mayLearnSubnets = links.some(link => 'dhcp' in link && (link.dhcp || link.slaac))
+  const mayLearnSubnets = links.some(
+    link => link.driver === 'wireguard' || ('dhcp' in link && (link.dhcp || link.slaac)),
+  )
   const count = counter()
   let total = subnets.length
   for (const [i, route] of routes.entries()) {

@@ -254,6 +254,20 @@ const wireLink = v.strictObject({
   ...ethernetEntries,
 })
 
+const wireguardLink = v.strictObject({
+  ...linkEntries,
+  driver: v.literal('wireguard'),
+  file: v.pipe(
+    v.string(),
+    v.nonEmpty('must be a path'),
+    described("The link's .conf file, as wg-quick reads it; relative to this file"),
+  ),
+  // 80 bytes of headers must fit into a datagram, too.
+  mtu: v.optional(
+    integer(MTU_MIN, MTU_MAX - 80, 'Largest IP packet in bytes; that of the .conf file, or 1420'),
+  ),
+})
+
 const route = v.strictObject({
   to: destination,
   via: v.pipe(v.optional(address), described('Next hop; on the link itself if left out')),
@@ -371,7 +385,7 @@ export const nodeSchema = v.pipe(
     links: v.pipe(
       v.optional(
         v.pipe(
-          v.array(v.variant('driver', [tunLink, tapLink, ethernetLink, wireLink])),
+          v.array(v.variant('driver', [tunLink, tapLink, ethernetLink, wireLink, wireguardLink])),
           v.maxLength(LINKS_MAX),
         ),
         [],
@@ -399,7 +413,7 @@ export const nodeSchema = v.pipe(
     autopush: v.pipe(
       v.optional(v.record(v.string(), v.array(modulePush)), {}),
       described(
-        'By driver (tun, tap, ethernet, wire, tcp, udp, icmp): modules pushed on each stream that opens it, first to last',
+        'By driver (tun, tap, ethernet, wire, wireguard, tcp, udp, icmp): modules pushed on each stream that opens it, first to last',
       ),
     ),
     modules: v.pipe(
@@ -431,4 +445,5 @@ export type TapLinkConfig = Extract<LinkConfig, { driver: 'tap' }>
 export type DeviceLinkConfig = TunLinkConfig | TapLinkConfig
 export type EthernetLinkConfig = Extract<LinkConfig, { driver: 'ethernet' }>
 export type WireLinkConfig = Extract<LinkConfig, { driver: 'wire' }>
+export type WireguardLinkConfig = Extract<LinkConfig, { driver: 'wireguard' }>
 export type RouteConfig = NodeConfig['routes'][number]

@@ -42,6 +42,7 @@ import { postListen, upgradeToStream } from './control-tcp.ts'
 import { upgradeToDatagrams } from './control-udp.ts'
 import { copyTotals } from './copy-totals.ts'
 import { injectPackets } from './inject.ts'
+import { isWireguard, loadWireguard } from './links.ts'
 import { METRICS_CONTENT_TYPE } from './metrics.ts'
 import { nameServersOf } from './name-servers.ts'
 import type { Node } from './node.ts'
@@ -251,9 +252,11 @@ export const ROUTES: readonly ControlRoute[] = [
     path: '/config',
     summary: 'take over the links, routes and hosts of a changed node file',
     schema: configRequest,
-    run: ({ node, body }) => {
+    run: async ({ node, body }) => {
       const { config, reopen } = body as ConfigRequest
-      takeOver(node, checkNodeConfig(config), reopen)
+      const checked = checkNodeConfig(config)
+      if (checked.links.some(isWireguard)) await loadWireguard()
+      takeOver(node, checked, reopen)
       return { links: [...node.links.keys()] }
     },
   },

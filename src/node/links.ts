@@ -1,14 +1,13 @@
 /** Opening the links of a node: the device, the kernel's side of it, the modules on it. */
 import { formatPrefix, isLinkLocal, network, parsePrefix } from '../base/address.ts'
-import { StackError } from '../base/errors.ts'
+import { type ErrorCode, StackError } from '../base/errors.ts'
 import { formatMac, macOfName } from '../base/mac.ts'
 import { LinkControl } from '../host/links.ts'
 import { netnsPath } from '../host/namespace.ts'
-import { type Shim, shimHint } from '../host/shim.ts'
+import { shimHint } from '../host/shim.ts'
 import { stableMac } from '../host/stable-mac.ts'
 import type { EtherOptions } from '../inet/ether/options.ts'
 import { type DriverInfo, Stream } from '../streams/index.ts'
-import type { Runtime } from '../streams/runtime.ts'
 import type {
   DeviceLinkConfig,
   EthernetLinkConfig,
@@ -16,7 +15,11 @@ import type {
   NodeConfig,
   WireLinkConfig,
 } from './config.ts'
+import type { WireguardLinkConfig } from './config-schema.ts'
 import { refuseOtherDevice, setUpKernelSide, takenAddresses } from './kernel-side.ts'
+import type { NodeLoop } from './loop.ts'
+import type { Network } from './network.ts'
+import type { ImportedSettings, openTunnel } from './wireguard-link.ts'
 import type { Wires } from './wires.ts'
 
 const ETHER = 'ether'
@@ -25,6 +28,8 @@ const ETHER = 'ether'
 export interface NodeLink {
   readonly config: LinkConfig
   readonly stream: Stream
+  /** Settings from a file of the link's own, which add to those of `config`. */
+  readonly imported?: ImportedSettings
   /** False for a wire whose other end is not attached: it carries no packets. */
   readonly isJoined: () => boolean
   /** Closes the stream, which removes the device. */
@@ -35,13 +40,44 @@ const always = (): boolean => true
 
 /** Dependencies for opening links. */
 interface LinkSurroundings {
-  readonly runtime: Runtime
-  /** The native shim. Null if no device can be opened. */
-  readonly shim: Shim | null
+  readonly loop: NodeLoop
+  /** The folder to which paths in the configuration are relative. */
+  readonly directory: string
   readonly wires: Wires
   readonly node: Pick<NodeConfig, 'kind' | 'name'>
   /** The link's TUN or TAP device, if the guard of a dead node has handed it back. The link takes it over. */
   readonly descriptor?: number | undefined
+}
+
+let openWireguard: typeof openTunnel | null = null
+
+export const isWireguard = (link: LinkConfig): link is WireguardLinkConfig => link.driver === 'wireguard'
+
+/** Loads the driver "wireguard", which most nodes never need. */
+export async function loadWireguard(): Promise<void> {
+  openWireguard = (await import('./wireguard-link.ts')).openTunnel
+}
+
+/** Puts an open link below the network, with its addresses and routes. Cleans up on failure. */
+export function attachLink(network: Network, { config, stream, imported }: NodeLink): void {
+  const { name, silent } = config
+  const addresses = [...new Set([...config.addresses, ...(imported?.addresses ?? [])])]
+  network.attach(stream, { name, addresses, silent })
+  try {
+    for (const to of imported?.routes ?? []) unless('ERR_ALREADY', () => network.addRoute({ to, link: name }))
+  } catch (error) {
+    network.detach(name)
+    throw error
+  }
+}
+
+/** Runs an action, and ignores one kind of error. */
+export function unless(code: ErrorCode, act: () => void): void {
+  try {
+    act()
+  } catch (error) {
+    if (!(error instanceof StackError && error.code === code)) throw error
+  }
 }
 
 /**
@@ -78,6 +114,8 @@ function openDriver(config: LinkConfig, surroundings: LinkSurroundings): NodeLin
       return openWireLink(config, surroundings)
     case 'ethernet':
       return openEthernetLink(config, surroundings)
+    case 'wireguard':
+      return openWireguardLink(config, surroundings)
     default:
       return openDeviceLink(config, surroundings)
   }
@@ -130,7 +168,7 @@ function deviceOptions(config: DeviceLinkConfig | EthernetLinkConfig) {
  * kernel-side subnet of each family, or else the link's first address.
  */
 export function claimedNames(config: LinkConfig, node: string): { namespace: string; names: string[] } {
-  if (config.driver === 'wire') return { namespace: '', names: [] }
+  if (config.driver === 'wire' || isWireguard(config)) return { namespace: '', names: [] }
   const { device, namespace } = deviceOptions(config)
   const isShared = config.driver === 'ethernet'
   const place = isShared ? `${device}/${config.mac ?? node}` : device
@@ -154,7 +192,7 @@ export function deviceSetup(config: LinkConfig): string | null {
 
 function openDeviceLink(
   config: DeviceLinkConfig,
-  { runtime, shim, node, descriptor }: LinkSurroundings,
+  { loop: { runtime, shim }, node, descriptor }: LinkSurroundings,
 ): NodeLink {
   if (shim === null) throw noShim(`a ${config.driver.toUpperCase()} device`)
   const { device, namespace, options } = deviceOptions(config)
@@ -178,7 +216,10 @@ function openDeviceLink(
 }
 
 /** Shares an interface with the kernel, which keeps its own addresses there. */
-function openEthernetLink(config: EthernetLinkConfig, { runtime, shim, node }: LinkSurroundings): NodeLink {
+function openEthernetLink(
+  config: EthernetLinkConfig,
+  { loop: { runtime, shim }, node }: LinkSurroundings,
+): NodeLink {
   if (shim === null) throw noShim('an Ethernet interface')
   const { device, namespace, options } = deviceOptions(config)
   const mac = config.mac ?? stableMac(namespace, device, node.name)
@@ -213,7 +254,10 @@ function wireMac({ name, wire }: WireLinkConfig, node: string): string {
   return formatMac(high, low)
 }
 
-function openWireLink(config: WireLinkConfig, { runtime, wires, node }: LinkSurroundings): NodeLink {
+function openWireLink(
+  config: WireLinkConfig,
+  { loop: { runtime }, wires, node }: LinkSurroundings,
+): NodeLink {
   const end: DriverInfo = wires.take(config.wire, { mtu: config.mtu, frames: config.ethernet })
   let stream: Stream | null = null
   const close = (): void => {
@@ -229,4 +273,13 @@ function openWireLink(config: WireLinkConfig, { runtime, wires, node }: LinkSurr
     close()
     throw error
   }
+}
+
+function openWireguardLink(config: WireguardLinkConfig, { loop, directory }: LinkSurroundings): NodeLink {
+  if (openWireguard === null)
+    throw new StackError('ERR_NOT_SUPPORTED', 'the driver wireguard is not loaded', {
+      hint: 'list a link of this driver in the configuration that the node starts with',
+    })
+  const { stream, imported } = openWireguard(config, loop, directory)
+  return { config, stream, imported, isJoined: always, close: () => stream.close() }
 }

@@ -9,10 +9,12 @@ import type { NodeLink } from './links.ts'
 const SERVERS_MAX = 8
 
 export function nameServersOf({ dns }: NodeConfig, links: Iterable<NodeLink>): NameServers {
-  const reported = [...links].flatMap(({ stream }) =>
-    stream
-      .instances()
-      .flatMap(({ queue: { state } }) => (state instanceof Ether ? [state.nameServers()] : [])),
+  const reported = [...links].flatMap(
+    ({ stream, imported }) =>
+      imported?.dns ??
+      stream
+        .instances()
+        .flatMap(({ queue: { state } }) => (state instanceof Ether ? [state.nameServers()] : [])),
   )
   const all = (what: keyof NameServers, most: number): readonly string[] =>
     dns[what] ?? [...new Set(reported.flatMap(each => each[what]))].slice(0, most)

@@ -37,7 +37,15 @@ import type { NodeGuard } from './guard/node-guard.ts'
 import { inetNetwork } from './inet-network.ts'
 import type { KernelServices } from './kernel-services.ts'
 import { type LinkStatus, linkStatus } from './link-status.ts'
-import { type NodeLink, openLink, servesOthers, withContext } from './links.ts'
+import {
+  attachLink,
+  isWireguard,
+  loadWireguard,
+  type NodeLink,
+  openLink,
+  servesOthers,
+  withContext,
+} from './links.ts'
 import type { InterfacesView } from './live-addresses.ts'
 import { NodeLoop } from './loop.ts'
 import { nameServersOf } from './name-servers.ts'
@@ -107,6 +115,7 @@ export class Node {
   readonly network: Network
   private readonly ownArena: boolean
   private readonly wires: Wires
+  private readonly directory: string
   private readonly open = new Map<string, NodeLink>()
   private readonly own: OwnModules
   private readonly machine: Machine
@@ -136,6 +145,7 @@ export class Node {
     this.startedAt = machine.clock.now()
     this.ownArena = options.arena === undefined
     this.memory = config.ipc?.mapped === true && this.ownArena ? shareableMemory(config, machine) : null
+    this.directory = resolve(options.directory ?? '.')
     this.wires = options.wires ?? new Wires()
     this.events = options.events ?? new EventLog(() => machine.wallMs())
     const arena =
@@ -177,6 +187,7 @@ export class Node {
     // Check for `abstractListen`, which an outdated shim binary in build/ lacks.
     if (shim?.abstractListen !== undefined && this.network.mirrorTo !== undefined)
       this.guard = new (await import('./guard/node-guard.ts')).NodeGuard(this, shim)
+    if (config.links.some(isWireguard)) await loadWireguard()
     for (const link of await this.own.setUp(config, directory)) this.addLink(link)
     if (config.links.some(isGiven)) await givenAddresses(runtime, config.links, this.network)
     for (const route of config.routes) this.addRoute(route)
@@ -317,13 +328,13 @@ export class Node {
   addLink(config: LinkConfig): void {
     if (this.open.has(config.name))
       throw new StackError('ERR_ALREADY', `there is a link named ${config.name}`)
-    const { runtime, wires } = this
-    const { name, addresses, silent } = config
+    const { loop, wires, directory } = this
+    const { name } = config
     let link: NodeLink | null = null
     const descriptor = this.guard?.claim(config)
     try {
-      link = openLink(config, { runtime, wires, shim: this.loop.shim, node: this.config, descriptor })
-      this.network.attach(link.stream, { name, addresses, silent })
+      link = openLink(config, { loop, wires, directory, node: this.config, descriptor })
+      attachLink(this.network, link)
     } catch (error) {
       this.guard?.release(name)
       link?.close()

@@ -3,17 +3,9 @@
  * connections over unchanged links.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { type ErrorCode, StackError } from '../base/errors.ts'
 import type { NodeConfig } from './config.ts'
+import { unless } from './links.ts'
 import type { Node } from './node.ts'
-
-function unless(code: ErrorCode, act: () => void): void {
-  try {
-    act()
-  } catch (error) {
-    if (!(error instanceof StackError && error.code === code)) throw error
-  }
-}
 
 /**
  * Atomic for packets: nothing else runs meanwhile, so they see either the old routes or the new ones. May be called

@@ -80,6 +80,17 @@ const benchTcp: CommandSpec = {
   load: async () => (await import('./bench.ts')).benchTcp,
 }
 
+const benchWireguard: CommandSpec = {
+  name: 'bench wireguard',
+  summary: 'TCP through WireGuard, compared with wireguard-go',
+  description:
+    "One TCP connection through a tunnel, sending and receiving: a node against the kernel's TCP over wireguard-go, on the same processor, in turn each round. " +
+    'The other end is wireguard-go for both. Needs root, wireguard-go and wg.',
+  options: { rounds: ROUNDS, seconds: seconds('2'), check: CHECK },
+  examples: [{ command: 'bench wireguard', text: 'about a minute, as root' }],
+  load: async () => (await import('./bench.ts')).benchWireguard,
+}
+
 const benchRpc: CommandSpec = {
   name: 'bench rpc',
   summary: 'remote calls, compared with libtirpc, gRPC and a local call',
@@ -254,6 +265,7 @@ const benchCopies: CommandSpec = {
 export const BENCH_COMMANDS: readonly CommandSpec[] = [
   benchUdp,
   benchTcp,
+  benchWireguard,
   benchRpc,
   benchHttp,
   benchStore,

@@ -8,7 +8,12 @@ const nodeRun: CommandSpec = {
   description:
     'Checks the whole FILE before it opens anything. If it cannot get a link, address or service, it leaves nothing open. Prints "ready" on stderr when its links ' +
     'and services are up, and runs until SIGTERM, SIGINT or "putnext node stop". Events go to stderr, with --json as lines of JSON.',
-  arguments: [{ name: 'FILE', summary: 'the configuration, see docs/reference/node-config.md' }],
+  arguments: [
+    {
+      name: 'FILE',
+      summary: 'the configuration, see docs/reference/node-config.md; or a WireGuard .conf file',
+    },
+  ],
   options: {
     control: {
       type: 'string',
@@ -41,6 +46,7 @@ const nodeRun: CommandSpec = {
   },
   examples: [
     { command: 'node run docs/examples/nodes/n1.yaml', text: 'as root, or where the device may be opened' },
+    { command: 'node run wg0.conf', text: 'join a WireGuard network as the node wg0, without root' },
     { command: 'node run n1.yaml --dry-run', text: 'is the file right?' },
     { command: 'node run n1.yaml --json 2>events.jsonl', text: 'events for a program' },
   ],

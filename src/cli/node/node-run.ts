@@ -45,6 +45,11 @@ export const nodeRun: CommandRun = async invocation => {
       ...config.links.map(({ name, modules }) => [`link ${name}`, modules] as const),
     ])
     await checkModules(config.modules, pushes, dirname(file), config.signing)
+    for (const link of config.links) {
+      if (link.driver !== 'wireguard') continue
+      const { readLinkConf } = await import('../../node/wireguard-link.ts')
+      for (const text of readLinkConf(link, dirname(file)).warnings) out.warn(text)
+    }
     out.report(
       { file, config },
       `${file}: node ${config.name}, ${counted(config.links.length, 'link')}: nothing wrong`,
@@ -108,6 +113,12 @@ async function readConfig(file: string): Promise<NodeConfig> {
   const text = readTextFile(file)
   const config = validNodeConfig(writtenByProgram(text))
   if (config !== null) return config
+  // The content decides, since a node's file may have any name. No node file has such a line.
+  if (/^[ \t]*\[[ \t]*(?:interface|peer)[ \t]*\]|^[ \t]*privatekey[ \t]*=/im.test(text)) {
+    const { nodeOfConf } = await import('../../node/wireguard-link.ts')
+    const { checkNodeConfig } = await import('../../node/config.ts')
+    return checkNodeConfig(nodeOfConf(file))
+  }
   const { parseNodeConfig } = await import('../../node/config.ts')
   return parseNodeConfig(text, file)
 }

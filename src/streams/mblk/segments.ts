@@ -51,7 +51,7 @@ export function segmentOf(
 }
 
 /** FIN and PSH belong to the last segment, CWR to the first (RFC 3168 §6.1.2). @param before - payload bytes of earlier segments */
-function adaptTcp(bytes: Uint8Array, transport: number, before: number, isLast: boolean): void {
+export function adaptTcp(bytes: Uint8Array, transport: number, before: number, isLast: boolean): void {
   let carry = before
   for (let at = transport + TCP_SEQUENCE + 3; at >= transport + TCP_SEQUENCE; at--) {
     carry += bytes[at]!

@@ -1,0 +1,278 @@
+/**
+ * Reads the `.conf` files of wg(8) and wg-quick(8). No message repeats a value of the file, because a value in the
+ * wrong place may be a key.
+ */
+import {
+  addressBits,
+  formatAddress,
+  formatPrefix,
+  type IpAddress,
+  network,
+  type Prefix,
+  parseAddress,
+  parsePrefix,
+} from '../../base/address.ts'
+import { StackError } from '../../base/errors.ts'
+import { MTU_MIN } from '../../base/wire.ts'
+import { formatKey, KeyPair, parseKey } from './primitives.ts'
+
+export const PEERS_MAX = 4_096
+/** The largest packet whose message fits a UDP datagram over IPv6. */
+export const TUNNEL_MTU_MAX = 65_455
+const PROBLEMS_MAX = 20
+const DOMAIN = /^(?=.{1,254}$)[a-z0-9_][a-z0-9_-]{0,62}(?:\.[a-z0-9_][a-z0-9_-]{0,62})*\.?$/i
+
+export interface EndpointConf {
+  readonly host: string
+  /** Null if `host` is a name. */
+  readonly address: IpAddress | null
+  readonly port: number
+}
+
+export interface PeerConf {
+  /** Line of the `[Peer]`. Messages name a peer by it. */
+  readonly line: number
+  publicKey: Uint8Array
+  presharedKey: Uint8Array | null
+  allowedIps: Prefix[]
+  endpoint: EndpointConf | null
+  /** Interval of persistent keepalives; 0 for none. */
+  keepaliveSeconds: number
+}
+
+export interface WireguardConf {
+  readonly file: string
+  privateKey: Uint8Array
+  /** 0 for any. */
+  listenPort: number
+  mtu: number | null
+  /** False with `Table = off`: the allowed addresses get no routes. */
+  makesRoutes: boolean
+  readonly addresses: Prefix[]
+  readonly servers: string[]
+  readonly search: string[]
+  peers: PeerConf[]
+  /** Warnings about lines that have no effect here, each with file and line. */
+  readonly warnings: string[]
+}
+
+/** A mistake in one value. Its message completes a sentence that begins with the setting's name. */
+class BadValue extends Error {}
+
+function bad(expected: string): never {
+  throw new BadValue(expected)
+}
+
+const keyOf = (text: string): Uint8Array =>
+  parseKey(text) ?? bad('must be 44 characters of base64 that end in "=", as "putnext wg" prints them')
+
+function integerOf(text: string, min: number, max: number): number {
+  const value = /^\d{1,5}$/.test(text) ? Number(text) : -1
+  return value >= min && value <= max ? value : bad(`must be a number from ${min} to ${max}`)
+}
+
+const itemsOf = (text: string): string[] => text.split(/[\s,]+/).filter(item => item !== '')
+
+function prefixOf(text: string): Prefix {
+  const address = text.includes('/') ? null : parseAddress(text)
+  const prefix = address === null ? parsePrefix(text) : { address, length: addressBits(address.family) }
+  if (prefix !== null && !text.includes('%')) return prefix
+  return bad('must be addresses with commas between them, as 10.0.0.2/24, fd00::2/64')
+}
+
+/** A name whose last label is a number is a mistyped address. */
+const isName = (text: string): boolean => DOMAIN.test(text) && !/(?:^|\.)\d+\.?$/.test(text)
+
+function endpointOf(text: string): EndpointConf {
+  const [, inBrackets, plain, digits] = /^(?:\[([^\]%]+)\]|([^[\]%]+)):(\d{1,5})$/.exec(text) ?? []
+  const host = inBrackets ?? plain ?? ''
+  const address = parseAddress(host)
+  const port = Number(digits)
+  if ((address !== null || isName(host)) && port >= 1 && port <= 65_535) return { host, address, port }
+  return bad('must be a host and a port, as vpn.example.org:51820, 192.0.2.1:51820 or [2001:db8::1]:51820')
+}
+
+/** Applies a value. @returns a warning, or nothing */
+type Setter<Section> = (section: Section, value: string) => unknown
+
+const hook = (): string => 'is not run: Putnext never runs commands from this file'
+const forApps = (): string =>
+  'is ignored: only the programs of "putnext run" and "putnext socks" use the link'
+
+const INTERFACE: Readonly<Record<string, Setter<WireguardConf>>> = {
+  PrivateKey: (conf, value) => Object.assign(conf, { privateKey: keyOf(value) }),
+  ListenPort: (conf, value) => Object.assign(conf, { listenPort: integerOf(value, 0, 65_535) }),
+  MTU: (conf, value) => Object.assign(conf, { mtu: integerOf(value, MTU_MIN, TUNNEL_MTU_MAX) }),
+  Address: (conf, value) => {
+    for (const item of itemsOf(value)) conf.addresses.push(prefixOf(item))
+  },
+  DNS: (conf, value) => {
+    for (const item of itemsOf(value)) {
+      const address = parseAddress(item)
+      if (address !== null) conf.servers.push(formatAddress(address))
+      else if (isName(item)) conf.search.push(item.replace(/\.$/, '').toLowerCase())
+      // systemd-resolved's routing domains: all names go to the link's servers anyway.
+      else if (!item.startsWith('~')) bad('must be addresses of name servers, and domains to search')
+    }
+  },
+  Table: (conf, value) => {
+    conf.makesRoutes = value.toLowerCase() !== 'off'
+    return /^(?:off|auto|main)$/i.test(value) ? null : 'is ignored: a node has one routing table'
+  },
+  FwMark: (_, value) => (/^(?:off|0)$/i.test(value) ? null : "is ignored: the host's routes are not changed"),
+  SaveConfig: (_, value) => (/^false$/i.test(value) ? null : 'is ignored: Putnext never writes this file'),
+  PreUp: hook,
+  PostUp: hook,
+  PreDown: hook,
+  PostDown: hook,
+  IncludedApplications: forApps,
+  ExcludedApplications: forApps,
+}
+
+const PEER: Readonly<Record<string, Setter<PeerConf>>> = {
+  PublicKey: (peer, value) => Object.assign(peer, { publicKey: keyOf(value) }),
+  PresharedKey: (peer, value) => Object.assign(peer, { presharedKey: keyOf(value) }),
+  Endpoint: (peer, value) => Object.assign(peer, { endpoint: endpointOf(value) }),
+  AllowedIPs: (peer, value) => {
+    for (const item of itemsOf(value)) peer.allowedIps.push(network(prefixOf(item)))
+  },
+  PersistentKeepalive: (peer, value) =>
+    Object.assign(peer, { keepaliveSeconds: /^off$/i.test(value) ? 0 : integerOf(value, 0, 65_535) }),
+}
+
+/** Stands for a key that the file has not given yet. */
+const NO_KEY = new Uint8Array(0)
+
+const nameIn = (table: object, written: string): string | undefined =>
+  Object.keys(table).find(name => name.toLowerCase() === written.toLowerCase())
+
+class ConfReader {
+  readonly conf: WireguardConf
+  readonly problems: string[] = []
+  private section: PeerConf | 'interface' | 'unknown' | null = null
+  private interfaceLine = 0
+  private line = 0
+
+  constructor(file: string) {
+    const lists = { addresses: [], servers: [], search: [], peers: [], warnings: [] }
+    this.conf = { file, privateKey: NO_KEY, listenPort: 0, mtu: null, makesRoutes: true, ...lists }
+  }
+
+  read(written: string): void {
+    this.line++
+    const text = written.split('#', 1)[0]!.trim()
+    if (text === '') return
+    if (text.startsWith('[')) return this.begin(text.replace(/\s/g, '').toLowerCase())
+    const { section } = this
+    const equals = text.indexOf('=')
+    if (equals < 0) return this.refuse('expected "Name = value", a [section], or a comment after "#"')
+    const [name, value] = [text.slice(0, equals).trim(), text.slice(equals + 1).trim()]
+    if (section === null) this.refuse('a setting must stand below [Interface] or [Peer]')
+    else if (section === 'interface') this.set(INTERFACE, this.conf, name, value)
+    else if (section !== 'unknown') this.set(PEER, section, name, value)
+  }
+
+  private begin(header: string): void {
+    const { line } = this
+    if (header === '[interface]') {
+      this.section = 'interface'
+      this.interfaceLine ||= line
+    } else if (header === '[peer]') {
+      const unset = { presharedKey: null, allowedIps: [], endpoint: null, keepaliveSeconds: 0 }
+      this.section = { line, publicKey: NO_KEY, ...unset }
+      if (this.conf.peers.push(this.section) === PEERS_MAX + 1)
+        this.refuse(`a link has at most ${PEERS_MAX} peers`)
+    } else {
+      this.section = 'unknown'
+      this.refuse('unknown section: there are [Interface] and [Peer]')
+    }
+  }
+
+  private set<Section>(
+    table: Readonly<Record<string, Setter<Section>>>,
+    section: Section,
+    written: string,
+    value: string,
+  ): void {
+    const name = nameIn(table, written)
+    if (name === undefined) return this.refuse(unknownSetting(written, table))
+    try {
+      const warning = table[name]!(section, value)
+      if (typeof warning === 'string') this.warn(`${name} ${warning}`)
+    } catch (error) {
+      if (!(error instanceof BadValue)) throw error
+      this.refuse(`${name} ${error.message}`)
+    }
+  }
+
+  /** Checks the file as a whole, once each line is right. */
+  finish(): void {
+    const { conf } = this
+    if (this.interfaceLine === 0) return this.refuse('there is no [Interface]: is this a WireGuard file?', 1)
+    if (conf.privateKey === NO_KEY)
+      return this.refuse('[Interface] has no PrivateKey: "putnext wg genkey" makes one', this.interfaceLine)
+    const own = new KeyPair(conf.privateKey)
+    const lines = new Map<string, number>()
+    conf.peers = conf.peers.filter(({ publicKey, line }) => {
+      const key = formatKey(publicKey)
+      if (publicKey === NO_KEY) this.refuse('[Peer] has no PublicKey', line)
+      else if (lines.has(key))
+        this.refuse(`this peer has the PublicKey of that in line ${lines.get(key)}`, line)
+      else if (own.agree(publicKey) === null)
+        this.refuse("this peer's PublicKey belongs to no private key", line)
+      lines.set(key, line)
+      // All members of a mesh may have the same list of peers.
+      const isOwn = key === formatKey(own.publicKey)
+      if (isOwn) this.warn('this peer is ignored: its PublicKey is that of [Interface]', line)
+      return !isOwn
+    })
+    this.settleAllowedIps()
+  }
+
+  /** As in wg(8), a prefix belongs to the last peer that lists it. */
+  private settleAllowedIps(): void {
+    const owners = new Map<string, number>()
+    for (const peer of this.conf.peers.toReversed())
+      peer.allowedIps = peer.allowedIps.filter(prefix => {
+        const owner = owners.get(formatPrefix(prefix))
+        if (owner === undefined) owners.set(formatPrefix(prefix), peer.line)
+        else if (owner !== peer.line)
+          this.warn(
+            `${formatPrefix(prefix)} goes to the peer in line ${owner}, which lists it too`,
+            peer.line,
+          )
+        return owner === undefined
+      })
+  }
+
+  private refuse(message: string, line = this.line): void {
+    if (this.problems.length < PROBLEMS_MAX) this.problems.push(`${this.conf.file}:${line}: ${message}`)
+  }
+
+  private warn(message: string, line = this.line): void {
+    const { warnings, file } = this.conf
+    if (warnings.length < PROBLEMS_MAX) warnings.push(`${file}:${line}: ${message}`)
+  }
+}
+
+function unknownSetting(written: string, table: object): string {
+  const [here, there, other] =
+    table === PEER ? ['[Peer]', '[Interface]', INTERFACE] : ['[Interface]', '[Peer]', PEER]
+  const misplaced = nameIn(other, written)
+  if (misplaced !== undefined) return `${misplaced} belongs below ${there}`
+  // A key alone on a line looks like a name before "=".
+  const name = /^[a-z][a-z0-9 _-]{0,23}$/i.test(written) ? ` "${written}"` : ''
+  return `unknown setting${name}: ${here} has ${Object.keys(table).slice(0, 6).join(', ')}`
+}
+
+/**
+ * @param file - its name, for messages
+ * @throws StackError `ERR_BAD_CONFIG` with the file and line of each mistake
+ */
+export function parseConf(text: string, file: string): WireguardConf {
+  const reader = new ConfReader(file)
+  for (const line of text.split(/\r\n|\r|\n/)) reader.read(line)
+  if (reader.problems.length === 0) reader.finish()
+  if (reader.problems.length > 0) throw new StackError('ERR_BAD_CONFIG', reader.problems.join('\n'))
+  return reader.conf
+}

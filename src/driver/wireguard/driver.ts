@@ -1,0 +1,209 @@
+/**
+ * The driver "wireguard": a link whose packets travel encrypted over a UDP socket of the host. As in "tun", the service
+ * procedure of the write queue is the whole data path: it sends what waits, then reads what has arrived.
+ */
+import { parseAddress } from '../../base/address.ts'
+import { instant } from '../../base/time.ts'
+import type { Timer } from '../../base/timers.ts'
+import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
+import { LINK_CSUM, LINK_TSO4, LINK_TSO6 } from '../../streams/link-info.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { M_DATA, M_IOCTL } from '../../streams/mblk/types.ts'
+import type { DriverInfo } from '../../streams/module.ts'
+import { putnext } from '../../streams/putnext.ts'
+import { putbq, putq, type Queue, qenable, WR } from '../../streams/queue.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import { driverControl } from '../driver-control.ts'
+import type { Carrier, CarrierEvents, TunnelHost } from './carrier.ts'
+import type { WireguardConf } from './conf.ts'
+import { formatEndpoint, makeEndpoint } from './endpoint.ts'
+import { TunnelOutbox } from './outbox.ts'
+import { NEVER, type TunnelPeer } from './peer.ts'
+import { TunnelReceiver } from './receiver.ts'
+import { TunnelSender } from './sender.ts'
+import { tunnelStatus } from './status.ts'
+import { Tunnel, type TunnelEffects } from './tunnel.ts'
+
+/** 1,500 bytes less the headers of IPv6, UDP and WireGuard, as wg-quick(8) has it. */
+const TUNNEL_MTU = 1_420
+const CAPABILITIES = LINK_CSUM | LINK_TSO4 | LINK_TSO6
+
+/** State of one open link: the core, and all its effects. */
+export class WireguardLink implements TunnelEffects, CarrierEvents {
+  readonly tunnel: Tunnel
+  readonly carrier: Carrier
+  readonly mtu: number
+  private readonly q: Queue<WireguardLink>
+  private readonly runtime: Runtime
+  private readonly host: TunnelHost
+  private readonly conf: WireguardConf
+  private readonly sender: TunnelSender
+  private readonly receiver: TunnelReceiver
+  private readonly timer: Timer
+  private armedAt = NEVER
+  /** Peers whose names are being looked up. */
+  private readonly lookups = new Set<TunnelPeer>()
+  /** Number of lookups so far, for each peer with a name. */
+  private readonly attempts = new Map<TunnelPeer, number>()
+  /** Codes of the socket's errors that are in the log already. */
+  private readonly reported = new Set<string>()
+  private isClosed = false
+
+  /** @param q - the write queue */
+  constructor(q: Queue<WireguardLink>, host: TunnelHost, conf: WireguardConf) {
+    this.q = q
+    this.runtime = q.stream.runtime
+    this.host = host
+    this.conf = conf
+    this.mtu = conf.mtu ?? TUNNEL_MTU
+    q.level = q.scheduler.devices
+    this.tunnel = new Tunnel(conf, this)
+    const outbox = new TunnelOutbox(this.runtime.arena, host.cipher)
+    try {
+      this.carrier = host.listen(conf.listenPort, this)
+    } catch (error) {
+      outbox.close()
+      throw error
+    }
+    this.sender = new TunnelSender(q, this.tunnel, outbox, this.carrier, this.mtu)
+    this.receiver = new TunnelReceiver(q.other, this.tunnel, host.cipher, this.carrier)
+    this.timer = this.runtime.timer(q, () => {
+      this.armedAt = NEVER
+      qenable(q)
+    })
+    this.arm()
+    for (const peer of this.tunnel.peers.values()) this.lookUp(peer)
+  }
+
+  service(): void {
+    const { tunnel, sender } = this
+    tunnel.now = this.runtime.recent[0]!
+    sender.send()
+    this.receiver.receive()
+    // After the input, so that no timer fires for an answer that has arrived.
+    if (tunnel.now >= tunnel.pollAt) tunnel.expire()
+    if (sender.hasWork && !sender.isBlocked) qenable(this.q)
+    this.q.wantsReader = !sender.isBlocked
+    this.arm()
+  }
+
+  private arm(): void {
+    const { pollAt } = this.tunnel
+    if (pollAt >= this.armedAt) return
+    this.armedAt = pollAt
+    this.runtime.timers.arm(this.timer, instant(pollAt))
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.runtime.timers.cancel(this.timer)
+    this.carrier.close()
+    this.sender.close()
+    this.tunnel.close()
+  }
+
+  ready(): void {
+    this.sender.isBlocked = false
+    qenable(this.q)
+    this.host.run()
+  }
+
+  failed(direction: 'rx' | 'tx', code: string): void {
+    this.tunnel.counters[direction === 'rx' ? 'rx-errors' : 'tx-errors']++
+    if (this.reported.has(code)) return
+    this.reported.add(code)
+    const text = `${this.conf.file}: the host cannot ${direction === 'rx' ? 'receive' : 'send'} a datagram (${code})`
+    this.runtime.event('warn', 'wireguard.socket', `${text}; check its own network and firewall`)
+  }
+
+  random(bytes: number): Uint8Array {
+    return this.host.random(bytes)
+  }
+
+  wallMs(): number {
+    return this.runtime.wallMs()
+  }
+
+  send(message: Uint8Array, to: Int32Array): void {
+    this.sender.queueHandshake(message, to)
+  }
+
+  sendKeepalive(peer: TunnelPeer): void {
+    this.sender.keepalives.add(peer)
+  }
+
+  resume(packets: Mblk[]): void {
+    for (const mp of packets.reverse()) putbq(this.q, mp)
+  }
+
+  connected(peer: TunnelPeer): void {
+    this.report('info', 'connected', peer, `handshake with ${formatEndpoint(peer.endpoint)}`)
+  }
+
+  unanswered(peer: TunnelPeer): void {
+    const endpoint = formatEndpoint(peer.endpoint)
+    const advice = "check Endpoint and the keys, and that the peer lists this link's public key"
+    if (peer.unanswered === 1 && endpoint !== null)
+      this.report('warn', 'no-answer', peer, `${endpoint} does not answer the handshake; ${advice}`)
+    this.lookUp(peer)
+  }
+
+  /** Looks up the name of a peer's endpoint, if it has one. Each unanswered initiation takes the next address. */
+  private lookUp(peer: TunnelPeer): void {
+    const { endpoint } = peer.conf
+    if (endpoint === null || endpoint.address !== null || this.lookups.has(peer)) return
+    const attempt = this.attempts.get(peer) ?? 0
+    this.attempts.set(peer, attempt + 1)
+    this.lookups.add(peer)
+    this.host.lookup(endpoint.host, result => {
+      this.lookups.delete(peer)
+      if (this.isClosed) return
+      const address = result instanceof Error ? null : parseAddress(result[attempt % result.length] ?? '')
+      if (address !== null) {
+        this.tunnel.now = this.runtime.clock.now()
+        this.tunnel.locate(peer, makeEndpoint(address, endpoint.port))
+        qenable(this.q)
+      } else if (attempt === 0)
+        this.report(
+          'warn',
+          'no-address',
+          peer,
+          `the host finds no address for ${endpoint.host}; it asks again`,
+        )
+    })
+  }
+
+  private report(level: 'info' | 'warn', name: string, { conf }: TunnelPeer, text: string): void {
+    this.runtime.event(level, `wireguard.${name}`, `peer at ${this.conf.file}:${conf.line}: ${text}`)
+  }
+}
+
+function writePut(q: Queue<WireguardLink>, mp: Mblk): void {
+  if (mp.type === M_DATA) return putq(q, mp)
+  const { tunnel, carrier, mtu } = q.state
+  if (mp.type === M_IOCTL && readIoctl(mp).command === 'wireguard.show')
+    return answerIoctl(q, mp, () => tunnelStatus(tunnel, carrier.port))
+  driverControl(q, mp, { mtu, capabilities: CAPABILITIES, up: true })
+}
+
+/** Creates the driver of one link. The keys are no options of its stream, since `plumb` shows those. */
+export function wireguardDriver(host: TunnelHost, conf: WireguardConf): DriverInfo<WireguardLink> {
+  return {
+    name: 'wireguard',
+    driver: true,
+    hiwat: 4 * 1024 * 1024,
+    lowat: 1024 * 1024,
+    open: q => new WireguardLink(WR(q), host, conf),
+    close: q => q.state.close(),
+    read: { put: putnext },
+    write: { put: writePut, service: q => q.state.service() },
+    counters: link => link.tunnel.counters,
+    describe: ({ carrier, mtu }) => ({
+      file: conf.file,
+      port: carrier.port,
+      peers: conf.peers.length,
+      mtu,
+      way: host.kind,
+    }),
+  }
+}

@@ -1,0 +1,98 @@
+/** The state of a peer and of its sessions. `tunnel.ts` has the rules that change it. */
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import type { PeerConf } from './conf.ts'
+import { CookieJar } from './cookies.ts'
+import { ENDPOINT_WORDS } from './endpoint.ts'
+import type { PeerSecrets, SentInitiation, SessionKeys } from './noise.ts'
+import { KEY_BYTES, NOTHING } from './primitives.ts'
+import { ReplayWindow } from './replay.ts'
+
+/** The deadline of a timer that is not running. */
+export const NEVER = Number.POSITIVE_INFINITY
+
+/** The keys that one handshake gave, and the counters of both directions. */
+export class TunnelSession {
+  readonly peer: TunnelPeer
+  readonly keys: SessionKeys
+  readonly isInitiator: boolean
+  /** The number by which messages name this session here. */
+  readonly index: number
+  /** The number by which messages name it at the peer. */
+  readonly remoteIndex: number
+  readonly bornAt: number
+  readonly window = new ReplayWindow()
+  /** Counter of the next message to send. */
+  counter = 0
+
+  constructor(
+    peer: TunnelPeer,
+    keys: SessionKeys,
+    isInitiator: boolean,
+    index: number,
+    remoteIndex: number,
+    bornAt: number,
+  ) {
+    this.peer = peer
+    this.keys = keys
+    this.isInitiator = isInitiator
+    this.index = index
+    this.remoteIndex = remoteIndex
+    this.bornAt = bornAt
+  }
+}
+
+export class TunnelPeer implements PeerSecrets {
+  readonly conf: PeerConf
+  readonly publicKey: Uint8Array
+  readonly staticSecret: Uint8Array
+  readonly presharedKey: Uint8Array
+  readonly cookies: CookieJar
+  /** The source of the last authentic message, or else the configured endpoint. */
+  readonly endpoint = new Int32Array(ENDPOINT_WORDS)
+  /** Packets that wait for a session, oldest first. */
+  readonly staged: Mblk[] = []
+
+  /** The session for sending. */
+  current: TunnelSession | null = null
+  /** The session before it, for messages that are still on their way. */
+  previous: TunnelSession | null = null
+  /** A session that the peer initiated. Its first data message proves that the initiation was no replay. */
+  next: TunnelSession | null = null
+
+  initiation: SentInitiation | null = null
+  /** Initiations repeated since a handshake was last asked for. */
+  retries = 0
+  /** Initiations since the last complete handshake. */
+  unanswered = 0
+  /** Whether a received message has already started the renewal of the current session. */
+  isRenewing = false
+  /** The greatest timestamp of the peer's initiations. */
+  timestamp = NOTHING
+  /** Time of day in the last initiation sent, in ms since 1970. */
+  initiationWallMs = 0
+  /** Random delay of `answerDueAt`, in µs. It is drawn for each session, not for each packet. */
+  jitter = 0
+  handshakeSentAt = Number.NEGATIVE_INFINITY
+  initiationAcceptedAt = Number.NEGATIVE_INFINITY
+
+  /** Deadlines, in µs: to repeat the initiation; to confirm received data; to give up on an answer to sent data. */
+  retryAt = NEVER
+  keepaliveAt = NEVER
+  answerDueAt = NEVER
+  /** Deadlines, in µs: of the persistent keepalive; to erase all session keys. */
+  persistentAt = NEVER
+  eraseAt = NEVER
+
+  /** Time of day of the last complete handshake, in ms since 1970; 0 for none. */
+  handshakeWallMs = 0
+  receivedBytes = 0
+  sentBytes = 0
+
+  constructor(conf: PeerConf, staticSecret: Uint8Array) {
+    this.conf = conf
+    this.publicKey = conf.publicKey
+    this.staticSecret = staticSecret
+    this.presharedKey = conf.presharedKey ?? new Uint8Array(KEY_BYTES)
+    this.cookies = new CookieJar(conf.publicKey)
+  }
+}

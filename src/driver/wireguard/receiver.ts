@@ -1,0 +1,180 @@
+/** The way in: from the socket's memory, through the cipher into blocks of the arena, and up the stream. */
+import { i32le, u16 } from '../../base/bytes.ts'
+import {
+  IPV4_HEADER_SIZE,
+  IPV4_SOURCE,
+  IPV4_TOTAL_LENGTH,
+  IPV6_HEADER_SIZE,
+  IPV6_PAYLOAD_LENGTH,
+  IPV6_SOURCE,
+} from '../../base/wire.ts'
+import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
+import { type Arena, HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
+import { type Mblk, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
+import type { AnyQueue } from '../../streams/module.ts'
+import { putnext } from '../../streams/putnext.ts'
+import { canputnext } from '../../streams/queue.ts'
+import {
+  type BatchCipher,
+  type Carrier,
+  JOB_COUNTER,
+  JOB_FROM,
+  JOB_LENGTH,
+  JOB_TO,
+  JOB_WORDS,
+  TRAIN_BYTES,
+  TRAIN_DATAGRAM_BYTES,
+  TRAIN_OFFSET,
+  TRAIN_WORDS,
+} from './carrier.ts'
+import type { TunnelCounters } from './counters.ts'
+import { ENDPOINT_PORT, ENDPOINT_WORDS } from './endpoint.ts'
+import {
+  COOKIE_REPLY,
+  COOKIE_REPLY_BYTES,
+  DATA,
+  DATA_COUNTER,
+  DATA_HEADER_BYTES,
+  DATA_OVERHEAD_BYTES,
+  INITIATION,
+  INITIATION_BYTES,
+  RECEIVER,
+  RESPONSE,
+  RESPONSE_BYTES,
+} from './messages.ts'
+import type { TunnelSession } from './peer.ts'
+import { REJECT_AFTER_MESSAGES, type Tunnel } from './tunnel.ts'
+
+/** Most messages decrypted with one call. */
+const JOBS_MAX = 64
+
+const isHandshake = (type: number, size: number): boolean =>
+  (type === INITIATION && size === INITIATION_BYTES) ||
+  (type === RESPONSE && size === RESPONSE_BYTES) ||
+  (type === COOKIE_REPLY && size === COOKIE_REPLY_BYTES)
+
+export class TunnelReceiver {
+  private readonly up: AnyQueue
+  private readonly arena: Arena
+  private readonly tunnel: Tunnel
+  private readonly cipher: BatchCipher
+  private readonly carrier: Carrier
+  private readonly jobs = new Int32Array(JOBS_MAX * JOB_WORDS)
+  /** For each job: the block for its packet, and the first word of its train. */
+  private readonly blocks: (Mblk | null)[] = new Array(JOBS_MAX).fill(null)
+  private readonly sources = new Int32Array(JOBS_MAX)
+  /** The session of all jobs; null if there are none. */
+  private session: TunnelSession | null = null
+  private count = 0
+
+  /** @param up - the driver's read queue */
+  constructor(up: AnyQueue, tunnel: Tunnel, cipher: BatchCipher, carrier: Carrier) {
+    this.up = up
+    this.arena = up.stream.runtime.arena
+    this.tunnel = tunnel
+    this.cipher = cipher
+    this.carrier = carrier
+  }
+
+  /** Reads and handles one batch. If the socket has more, the carrier reports it again. */
+  receive(): void {
+    const end = this.carrier.receive() * TRAIN_WORDS
+    const { trains } = this.carrier
+    const { kernel } = this.arena.copies
+    for (let train = 0; train < end; train += TRAIN_WORDS) {
+      let at = trains[train + TRAIN_OFFSET]!
+      const stop = at + trains[train + TRAIN_BYTES]!
+      kernel.bytes += stop - at
+      kernel.calls++
+      do {
+        const size = Math.min(trains[train + TRAIN_DATAGRAM_BYTES]!, stop - at)
+        this.take(train, at, size)
+        at += size
+      } while (at < stop)
+    }
+    this.open()
+  }
+
+  private take(train: number, at: number, size: number): void {
+    const { bytes, trains } = this.carrier
+    // Port 0 cannot be answered, and would erase the endpoint of a peer.
+    const type = size < DATA_OVERHEAD_BYTES || trains[train + ENDPOINT_PORT] === 0 ? 0 : i32le(bytes, at)
+    if (type === DATA) this.addJob(train, at, size - DATA_OVERHEAD_BYTES)
+    else if (!isHandshake(type, size)) this.tunnel.counters['rx-malformed']++
+    else {
+      // A handshake may end the session of the messages before it.
+      this.open()
+      this.tunnel.receiveHandshake(
+        bytes.subarray(at, at + size),
+        trains.subarray(train, train + ENDPOINT_WORDS),
+      )
+    }
+  }
+
+  private addJob(train: number, at: number, length: number): void {
+    const { bytes } = this.carrier
+    const { jobs, tunnel } = this
+    const index = i32le(bytes, at + RECEIVER)
+    if (this.count === JOBS_MAX || (this.session !== null && this.session.index !== index)) this.open()
+    const session = this.session ?? tunnel.sessionAt(index)
+    const mp = session === null ? null : allocb(this.arena, length, HEADROOM_BYTES)
+    if (mp === null) {
+      tunnel.counters[session === null ? 'rx-no-session' : 'rx-no-buffers']++
+      return
+    }
+    const job = this.count * JOB_WORDS
+    jobs[job + JOB_FROM] = at + DATA_HEADER_BYTES
+    jobs[job + JOB_TO] = mp.rptr
+    jobs[job + JOB_LENGTH] = length
+    jobs[job + JOB_COUNTER] = i32le(bytes, at + DATA_COUNTER)
+    jobs[job + JOB_COUNTER + 1] = i32le(bytes, at + DATA_COUNTER + 4)
+    this.session = session
+    this.blocks[this.count] = mp
+    this.sources[this.count++] = train
+  }
+
+  /** Decrypts the jobs and passes their packets up. */
+  private open(): void {
+    const { session, count, blocks } = this
+    if (session === null) return
+    this.session = null
+    this.count = 0
+    this.cipher.open(session.keys.receive, this.carrier.bytes, this.arena.bytes, this.jobs, count)
+    for (let i = 0; i < count; i++) {
+      const mp = blocks[i]!
+      blocks[i] = null
+      const outcome = this.accept(session, i, mp)
+      this.tunnel.counters[outcome]++
+      if (outcome === 'rx-packets') putnext(this.up, mp)
+      else freemsg(mp)
+    }
+  }
+
+  /** Checks a decrypted message, and sets the length of its packet. @returns the counter of the outcome */
+  private accept(session: TunnelSession, index: number, mp: Mblk): keyof TunnelCounters {
+    const { jobs, tunnel } = this
+    const job = index * JOB_WORDS
+    const length = jobs[job + JOB_LENGTH]!
+    if (length < 0) return 'rx-bad-tag'
+    const counter = (jobs[job + JOB_COUNTER + 1]! >>> 0) * 2 ** 32 + (jobs[job + JOB_COUNTER]! >>> 0)
+    if (counter >= REJECT_AFTER_MESSAGES || !session.window.admit(counter)) return 'rx-replayed'
+    session.peer.receivedBytes += length + DATA_OVERHEAD_BYTES
+    tunnel.received(session, length > 0, this.carrier.trains, this.sources[index]!)
+    if (length === 0) return 'rx-keepalives'
+    const { bytes, rptr } = mp
+    const version = bytes[rptr]! >> 4
+    const isV4 = version === 4
+    const least = isV4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE
+    if ((!isV4 && version !== 6) || length < least) return 'rx-bad-packet'
+    const size = isV4 ? u16(bytes, rptr + IPV4_TOTAL_LENGTH) : least + u16(bytes, rptr + IPV6_PAYLOAD_LENGTH)
+    if (size < least || size > length) return 'rx-bad-packet'
+    if (tunnel.allowed.find(isV4, bytes, rptr + (isV4 ? IPV4_SOURCE : IPV6_SOURCE)) !== session.peer)
+      return 'rx-source-not-allowed'
+    if (!canputnext(this.up)) return 'rx-full'
+    mp.wptr = rptr + size
+    // The tag has covered every byte, so Linux's WireGuard verifies no checksum either.
+    mp.offload = OFFLOAD_CSUM_VALID
+    tunnel.counters['rx-bytes'] += size
+    return 'rx-packets'
+  }
+}

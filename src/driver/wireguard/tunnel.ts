@@ -1,0 +1,395 @@
+/**
+ * The protocol core of a WireGuard link: handshakes, sessions and timers. It has no I/O and no clock: its caller sets
+ * `now` before each call, and calls `expire` at `pollAt`. Data messages pass `sender.ts` and `receiver.ts`, which ask
+ * and notify this core. Section numbers are those of the paper, https://www.wireguard.com/papers/wireguard.pdf.
+ */
+import { i32le } from '../../base/bytes.ts'
+import { makeCounters } from '../../base/counters.ts'
+import { milliseconds, seconds } from '../../base/time.ts'
+import { freemsg } from '../../streams/mblk/alloc.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { AllowedIps } from './allowed-ips.ts'
+import type { WireguardConf } from './conf.ts'
+import { HandshakeGate } from './cookies.ts'
+import { TUNNEL_COUNTERS, type TunnelCounters } from './counters.ts'
+import { copyEndpoint, ENDPOINT_PORT, makeEndpoint, sameEndpoint } from './endpoint.ts'
+import { COOKIE_REPLY, INITIATION, RECEIVER, RESPONSE_RECEIVER, SENDER } from './messages.ts'
+import { readInitiation, readResponse, timestampOf, writeInitiation, writeResponse } from './noise.ts'
+import { NEVER, TunnelPeer, TunnelSession } from './peer.ts'
+import { formatKey, KEY_BYTES, KeyPair } from './primitives.ts'
+
+// §6.1. The paper's limits of messages are 2^60 and almost 2^64; see docs/divergence.md.
+export const REKEY_AFTER_MESSAGES = 2 ** 52
+export const REJECT_AFTER_MESSAGES = 2 ** 53 - 2 ** 16
+const REKEY_AFTER_TIME = seconds(120)
+const REJECT_AFTER_TIME = seconds(180)
+const REKEY_TIMEOUT = seconds(5)
+const KEEPALIVE_TIMEOUT = seconds(10)
+/** Repetitions of an initiation: 90 seconds of them. */
+const RETRIES_MAX = 18
+/** Longest random delay of an initiation, in µs. It keeps two peers from initiating together again and again. */
+const JITTER_MAX = milliseconds(333)
+/** Shortest time between two initiations of one peer. */
+const INITIATION_GAP = milliseconds(20)
+/** Most packets that wait for a session: of one peer, and of all. */
+export const STAGED_PER_PEER = 128
+const STAGED_MAX = 1_024
+
+/** The effects of the core. None may call back into it. */
+export interface TunnelEffects {
+  /** Returns unpredictable bytes. */
+  random(bytes: number): Uint8Array
+  wallMs(): number
+  /** Sends a handshake message or a cookie reply. @param to - borrowed */
+  send(message: Uint8Array, to: Int32Array): void
+  /** Sends a data message without a packet. */
+  sendKeepalive(peer: TunnelPeer): void
+  /** Sends packets that have waited for a session, before any others. @param packets - consumed */
+  resume(packets: Mblk[]): void
+  /** Reports that an initiation got no response, or had no endpoint to go to. */
+  unanswered(peer: TunnelPeer): void
+  /** Reports the first session with a peer, or the first after unanswered initiations. */
+  connected(peer: TunnelPeer): void
+}
+
+export class Tunnel {
+  readonly counters: TunnelCounters = makeCounters(TUNNEL_COUNTERS)
+  readonly own: KeyPair
+  /** Peers by their public keys in base64. */
+  readonly peers = new Map<string, TunnelPeer>()
+  readonly allowed = new AllowedIps<TunnelPeer>()
+  /** The time of the current call, in µs. As an argument it would be allocated for each packet. */
+  now = 0
+  /** No timer is due before this time, in µs. */
+  pollAt = NEVER
+  private readonly effects: TunnelEffects
+  private readonly gate: HandshakeGate
+  /** Sessions by their indices, at most three for each peer. */
+  private readonly sessions = new Map<number, TunnelSession>()
+  /** Peers by the indices of their pending initiations. */
+  private readonly initiating = new Map<number, TunnelPeer>()
+  private stagedCount = 0
+
+  /** @param conf - as `parseConf` returns it */
+  constructor(conf: WireguardConf, effects: TunnelEffects) {
+    this.effects = effects
+    this.own = new KeyPair(conf.privateKey)
+    this.gate = new HandshakeGate(this.own.publicKey, bytes => effects.random(bytes))
+    for (const each of conf.peers) {
+      const peer = new TunnelPeer(each, this.own.agree(each.publicKey)!)
+      this.peers.set(formatKey(each.publicKey), peer)
+      for (const prefix of each.allowedIps) this.allowed.add(prefix, peer)
+      if (each.endpoint?.address) peer.endpoint.set(makeEndpoint(each.endpoint.address, each.endpoint.port))
+      if (each.keepaliveSeconds > 0) peer.persistentAt = this.deadline(0)
+    }
+  }
+
+  /** Frees all staged packets and erases all session keys. */
+  close(): void {
+    for (const peer of this.peers.values()) {
+      this.dropStaged(peer)
+      this.erase(peer)
+    }
+  }
+
+  // ---- data
+
+  /** @returns the session for sending to a peer; null if there is none, and then a handshake is under way */
+  sessionTo(peer: TunnelPeer): TunnelSession | null {
+    const session = peer.current
+    if (session !== null && session.counter < REJECT_AFTER_MESSAGES && !this.isExpired(session))
+      return session
+    this.askForHandshake(peer)
+    return null
+  }
+
+  /** Keeps a packet until there is a session. When there are too many, the peer's oldest goes. @param mp - consumed */
+  stage(peer: TunnelPeer, mp: Mblk): void {
+    if (!isReachable(peer)) {
+      this.counters['tx-no-endpoint']++
+      return freemsg(mp)
+    }
+    peer.staged.push(mp)
+    if (peer.staged.length > STAGED_PER_PEER || this.stagedCount === STAGED_MAX) {
+      this.counters['tx-staged-dropped']++
+      freemsg(peer.staged.shift()!)
+    } else this.stagedCount++
+  }
+
+  /** Records that data messages were sent. @param hasPacket - false for a keepalive */
+  sent(session: TunnelSession, hasPacket: boolean): void {
+    const { peer } = session
+    this.sentAuthentic(peer)
+    // §6.5: the peer answers data within KEEPALIVE_TIMEOUT, so silence means that it has lost the session.
+    if (hasPacket && peer.answerDueAt === NEVER)
+      peer.answerDueAt = this.deadline(KEEPALIVE_TIMEOUT + REKEY_TIMEOUT + peer.jitter)
+    // §6.2: only the initiator renews by time, or both peers would at once.
+    const isOld = session.isInitiator && this.now - session.bornAt >= REKEY_AFTER_TIME
+    if (isOld || session.counter >= REKEY_AFTER_MESSAGES) this.askForHandshake(peer)
+  }
+
+  /** @returns the session that a data message names, if it may still receive */
+  sessionAt(index: number): TunnelSession | null {
+    const session = this.sessions.get(index)
+    return session === undefined || this.isExpired(session) ? null : session
+  }
+
+  /** Records an authentic data message that was no replay. @param from - its source is the endpoint at word `at` */
+  received(session: TunnelSession, hasPacket: boolean, from: Int32Array, at: number): void {
+    const { peer } = session
+    this.receivedAuthentic(peer, from, at)
+    if (session === peer.next) {
+      peer.next = null
+      this.establish(session)
+    }
+    if (hasPacket && peer.keepaliveAt === NEVER) peer.keepaliveAt = this.deadline(KEEPALIVE_TIMEOUT)
+    // §6.2: an initiator that only receives must renew the session, too.
+    const { current } = peer
+    if (current === null || !current.isInitiator || peer.isRenewing) return
+    if (this.now - current.bornAt < REJECT_AFTER_TIME - KEEPALIVE_TIMEOUT - REKEY_TIMEOUT) return
+    peer.isRenewing = true
+    this.askForHandshake(peer)
+  }
+
+  private isExpired(session: TunnelSession): boolean {
+    return this.now - session.bornAt >= REJECT_AFTER_TIME
+  }
+
+  private sentAuthentic(peer: TunnelPeer): void {
+    peer.keepaliveAt = NEVER
+    this.postponePersistent(peer)
+  }
+
+  /** §2.1: a peer is where its last authentic message came from. */
+  private receivedAuthentic(peer: TunnelPeer, from: Int32Array, at: number): void {
+    peer.answerDueAt = NEVER
+    this.postponePersistent(peer)
+    if (sameEndpoint(peer.endpoint, 0, from, at)) return
+    if (peer.endpoint[ENDPOINT_PORT] !== 0) this.counters['endpoint-changes']++
+    copyEndpoint(peer.endpoint, 0, from, at)
+  }
+
+  private postponePersistent(peer: TunnelPeer): void {
+    const interval = peer.conf.keepaliveSeconds
+    if (interval === 0) return
+    peer.persistentAt = this.now + interval * 1_000_000
+    if (peer.persistentAt < this.pollAt) this.pollAt = peer.persistentAt
+  }
+
+  // ---- handshakes
+
+  /** Sets the address that the name of a peer's endpoint has now. A pending handshake starts again there. */
+  locate(peer: TunnelPeer, endpoint: Int32Array): void {
+    const isPending = peer.retryAt !== NEVER
+    const isUnknown = peer.endpoint[ENDPOINT_PORT] === 0
+    if ((!isPending && !isUnknown) || sameEndpoint(peer.endpoint, 0, endpoint, 0)) return
+    peer.endpoint.set(endpoint)
+    if (isPending) this.initiate(peer)
+  }
+
+  private askForHandshake(peer: TunnelPeer): void {
+    peer.retries = 0
+    if (peer.retryAt !== NEVER || !isReachable(peer)) return
+    // §6.1: at most one handshake message in REKEY_TIMEOUT. A response may still lead to a session meanwhile.
+    const wait = peer.handshakeSentAt + REKEY_TIMEOUT - this.now
+    if (wait > 0) peer.retryAt = this.deadline(wait + this.jitter())
+    else this.initiate(peer)
+  }
+
+  private initiate(peer: TunnelPeer): void {
+    peer.retryAt = this.deadline(REKEY_TIMEOUT + this.jitter())
+    peer.unanswered++
+    this.forgetInitiation(peer)
+    if (peer.endpoint[ENDPOINT_PORT] === 0) return
+    // The peer refuses a timestamp that does not grow, and the time of day may step back.
+    peer.initiationWallMs = Math.max(this.effects.wallMs(), peer.initiationWallMs + INITIATION_GAP / 1_000)
+    const timestamp = timestampOf(peer.initiationWallMs)
+    const { message, sent } = writeInitiation(this.own, peer, this.newEphemeral(), this.newIndex(), timestamp)
+    peer.initiation = sent
+    this.initiating.set(sent.index, peer)
+    this.counters['initiations-sent']++
+    this.sendHandshake(peer, message)
+  }
+
+  private sendHandshake(peer: TunnelPeer, message: Uint8Array): void {
+    peer.cookies.stamp(message, this.now)
+    peer.handshakeSentAt = this.now
+    peer.sentBytes += message.length
+    this.sentAuthentic(peer)
+    this.effects.send(message, peer.endpoint)
+  }
+
+  /** Handles an initiation, a response or a cookie reply. @param message - borrowed; has the size of its type */
+  receiveHandshake(message: Uint8Array, from: Int32Array): void {
+    this.counters[this.handle(message, from)]++
+  }
+
+  /** @returns the counter of the outcome */
+  private handle(message: Uint8Array, from: Int32Array): keyof TunnelCounters {
+    if (message[0] === COOKIE_REPLY) {
+      const index = i32le(message, RECEIVER)
+      const peer = this.initiating.get(index) ?? this.sessions.get(index)?.peer
+      if (peer === undefined) return 'handshake-unexpected'
+      // §6.6: the next repetition uses the cookie. An immediate one would add to the load.
+      return peer.cookies.accept(message, this.now) ? 'cookies-received' : 'handshake-invalid'
+    }
+    const verdict = this.gate.check(message, from, this.now)
+    if (typeof verdict === 'string') return verdict
+    if (verdict === null)
+      return message[0] === INITIATION ? this.respond(message, from) : this.finish(message, from)
+    this.effects.send(verdict, from)
+    return 'cookies-sent'
+  }
+
+  private respond(message: Uint8Array, from: Int32Array): keyof TunnelCounters {
+    const initiation = readInitiation(this.own, message, key => this.peers.get(formatKey(key)))
+    if (typeof initiation === 'string') return initiation
+    const { peer, timestamp } = initiation
+    if (Buffer.compare(timestamp, peer.timestamp) <= 0) return 'handshake-replayed'
+    if (this.now - peer.initiationAcceptedAt < INITIATION_GAP) return 'handshake-limited'
+    peer.timestamp = timestamp
+    peer.initiationAcceptedAt = this.now
+    peer.receivedBytes += message.length
+    this.receivedAuthentic(peer, from, 0)
+    const [index, remoteIndex] = [this.newIndex(), i32le(message, SENDER)]
+    const response = writeResponse(initiation, this.newEphemeral(), index, remoteIndex)
+    this.retire(peer.next)
+    peer.next = this.register(new TunnelSession(peer, response.keys, false, index, remoteIndex, this.now))
+    this.sendHandshake(peer, response.message)
+    return 'responses-sent'
+  }
+
+  private finish(message: Uint8Array, from: Int32Array): keyof TunnelCounters {
+    const index = i32le(message, RESPONSE_RECEIVER)
+    const peer = this.initiating.get(index)
+    if (peer === undefined) return 'handshake-unexpected'
+    const keys = readResponse(this.own, peer, peer.initiation!, message)
+    if (keys === null) return 'handshake-invalid'
+    this.forgetInitiation(peer)
+    peer.receivedBytes += message.length
+    this.receivedAuthentic(peer, from, 0)
+    const session = this.register(
+      new TunnelSession(peer, keys, true, index, i32le(message, SENDER), this.now),
+    )
+    // §5.4.5: the responder cannot send before it has received, so send even if no packet waits.
+    if (peer.staged.length === 0) this.effects.sendKeepalive(peer)
+    this.establish(session)
+    return 'responses-received'
+  }
+
+  /** §6.3: makes a session the one for sending. */
+  private establish(session: TunnelSession): void {
+    const { peer } = session
+    this.retire(peer.previous)
+    peer.previous = peer.current
+    peer.current = session
+    if (peer.handshakeWallMs === 0 || peer.unanswered > 1) this.effects.connected(peer)
+    peer.retryAt = NEVER
+    peer.retries = 0
+    peer.unanswered = 0
+    peer.isRenewing = false
+    peer.handshakeWallMs = this.effects.wallMs()
+    this.counters.handshakes++
+    this.stagedCount -= peer.staged.length
+    if (peer.staged.length > 0) this.effects.resume(peer.staged.splice(0))
+  }
+
+  private register(session: TunnelSession): TunnelSession {
+    this.sessions.set(session.index, session)
+    session.peer.jitter = this.jitter()
+    session.peer.eraseAt = this.deadline(3 * REJECT_AFTER_TIME)
+    return session
+  }
+
+  private retire(session: TunnelSession | null): void {
+    if (session === null) return
+    this.sessions.delete(session.index)
+    session.keys.send.fill(0)
+    session.keys.receive.fill(0)
+  }
+
+  private forgetInitiation(peer: TunnelPeer): void {
+    if (peer.initiation !== null) this.initiating.delete(peer.initiation.index)
+    peer.initiation = null
+  }
+
+  private newEphemeral(): KeyPair {
+    const secret = this.effects.random(KEY_BYTES)
+    const pair = new KeyPair(secret)
+    secret.fill(0)
+    return pair
+  }
+
+  private newIndex(): number {
+    for (;;) {
+      const index = i32le(this.effects.random(4), 0)
+      if (!this.sessions.has(index) && !this.initiating.has(index)) return index
+    }
+  }
+
+  // ---- timers
+
+  /** Runs the timers that are due. */
+  expire(): void {
+    this.pollAt = NEVER
+    for (const peer of this.peers.values()) {
+      this.expirePeer(peer)
+      const { retryAt, keepaliveAt, answerDueAt, persistentAt, eraseAt } = peer
+      this.pollAt = Math.min(this.pollAt, retryAt, keepaliveAt, answerDueAt, persistentAt, eraseAt)
+    }
+  }
+
+  private expirePeer(peer: TunnelPeer): void {
+    const { now } = this
+    if (now >= peer.eraseAt) this.erase(peer)
+    if (now >= peer.retryAt) this.retry(peer)
+    if (now >= peer.answerDueAt) {
+      peer.answerDueAt = NEVER
+      this.askForHandshake(peer)
+    }
+    if (now >= peer.keepaliveAt || now >= peer.persistentAt) {
+      this.sentAuthentic(peer)
+      if (this.sessionTo(peer) !== null) this.effects.sendKeepalive(peer)
+    }
+  }
+
+  /** §6.4. */
+  private retry(peer: TunnelPeer): void {
+    if (peer.unanswered > 0) this.effects.unanswered(peer)
+    if (peer.retries++ < RETRIES_MAX) return this.initiate(peer)
+    peer.retryAt = NEVER
+    peer.keepaliveAt = NEVER
+    this.counters['handshakes-given-up']++
+    this.forgetInitiation(peer)
+    this.dropStaged(peer)
+  }
+
+  private dropStaged(peer: TunnelPeer): void {
+    this.counters['tx-staged-dropped'] += peer.staged.length
+    this.stagedCount -= peer.staged.length
+    for (const mp of peer.staged.splice(0)) freemsg(mp)
+  }
+
+  private erase(peer: TunnelPeer): void {
+    for (const slot of ['previous', 'current', 'next'] as const) {
+      this.retire(peer[slot])
+      peer[slot] = null
+    }
+    peer.eraseAt = NEVER
+    if (peer.retryAt === NEVER) this.forgetInitiation(peer)
+  }
+
+  private deadline(delay: number): number {
+    const at = this.now + delay
+    if (at < this.pollAt) this.pollAt = at
+    return at
+  }
+
+  private jitter(): number {
+    return (i32le(this.effects.random(4), 0) >>> 0) % JITTER_MAX
+  }
+}
+
+/** Whether the peer has an endpoint, or a name that may give one. */
+const isReachable = (peer: TunnelPeer): boolean =>
+  peer.endpoint[ENDPOINT_PORT] !== 0 || peer.conf.endpoint !== null

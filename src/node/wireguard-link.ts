@@ -1,0 +1,104 @@
+/** Opens a link `driver: wireguard` from its `.conf` file. Only nodes with such a link load this file. */
+import { statSync } from 'node:fs'
+import { basename, resolve } from 'node:path'
+import { formatPrefix, type Prefix, prefixContains } from '../base/address.ts'
+import { StackError } from '../base/errors.ts'
+import { HostRandom } from '../base/host-random.ts'
+import { IPV6_MTU_MIN } from '../base/wire.ts'
+import { parseConf, type WireguardConf } from '../driver/wireguard/conf.ts'
+import { wireguardDriver } from '../driver/wireguard/driver.ts'
+import { tunnelHost } from '../driver/wireguard/host.ts'
+import { readTextFile } from '../host/text-file.ts'
+import type { NameServers } from '../inet/ether/link-configurer.ts'
+import { ROUTES_MAX } from '../inet/ip/routes.ts'
+import { Stream } from '../streams/stream.ts'
+import type { NodeConfigInput, WireguardLinkConfig } from './config-schema.ts'
+import type { NodeLoop } from './loop.ts'
+
+const OTHERS_MAY_READ = 0o004
+
+export interface ImportedSettings {
+  readonly addresses: readonly string[]
+  /** Prefixes that are routed over the link. */
+  readonly routes: readonly string[]
+  readonly dns: NameServers
+}
+
+/**
+ * Reads and checks the file of a link.
+ * @param directory - the folder of the node's file
+ * @throws StackError `ERR_BAD_CONFIG`, `ERR_NOT_FOUND`, `ERR_ACCESS`
+ */
+export function readLinkConf(link: WireguardLinkConfig, directory: string): WireguardConf {
+  const file = resolve(directory, link.file)
+  const conf = parseConf(readTextFile(file), link.file)
+  const refuse = (text: string, hint: string): never => {
+    throw new StackError('ERR_BAD_CONFIG', `${link.file}: ${text}`, { hint })
+  }
+  conf.mtu = link.mtu ?? conf.mtu
+  if ((conf.mtu ?? IPV6_MTU_MIN) < IPV6_MTU_MIN && conf.addresses.some(({ address }) => address.family === 6))
+    refuse(`an IPv6 Address needs an MTU of ${IPV6_MTU_MIN} or more`, 'raise the MTU, or remove that address')
+  const routes = routesOf(conf).length
+  if (routes >= ROUTES_MAX)
+    refuse(
+      `AllowedIPs needs ${routes} routes, and a node has room for ${ROUTES_MAX}`,
+      'set "Table = off", and give the link fewer and wider routes in a node file',
+    )
+  if (conf.addresses.length + link.addresses.length === 0)
+    conf.warnings.push(`${link.file}: [Interface] has no Address, so programs cannot use the link`)
+  if ((statSync(file).mode & OTHERS_MAY_READ) !== 0)
+    conf.warnings.push(`${link.file} has a private key, and every user may read it: run "chmod 600" on it`)
+  return conf
+}
+
+/** As wg-quick(8) does, routes each allowed prefix that is not part of a subnet of the link. */
+function routesOf({ makesRoutes, peers, addresses }: WireguardConf): Prefix[] {
+  const isOnLink = ({ address, length }: Prefix): boolean =>
+    addresses.some(own => own.length <= length && prefixContains(own, address))
+  return makesRoutes ? peers.flatMap(({ allowedIps }) => allowedIps).filter(prefix => !isOnLink(prefix)) : []
+}
+
+/** @returns the link's stream, and the settings that its file adds to `config` */
+export function openTunnel(
+  config: WireguardLinkConfig,
+  loop: NodeLoop,
+  directory: string,
+): { stream: Stream; imported: ImportedSettings } {
+  const { runtime } = loop
+  if (!(runtime.identity instanceof HostRandom))
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      "a simulated node has none of the host's sockets for WireGuard",
+      {
+        hint: 'join simulated nodes with "driver: wire"',
+      },
+    )
+  const conf = readLinkConf(config, directory)
+  for (const text of conf.warnings) runtime.event('warn', 'wireguard.conf', text)
+  const host = tunnelHost(loop.shim, loop.arenaId, () => loop.run())
+  const stream = Stream.open(runtime, wireguardDriver(host, conf), { name: config.name })
+  const imported = {
+    addresses: conf.addresses.map(formatPrefix),
+    routes: routesOf(conf).map(formatPrefix),
+    dns: { servers: conf.servers, search: conf.search },
+  }
+  return { stream, imported }
+}
+
+/** The node that `putnext node run wg0.conf` starts. It and its one link are named after the file. */
+export function nodeOfConf(file: string): NodeConfigInput {
+  const stem = basename(file).replace(/\.conf$/i, '')
+  const named = (most: number): string =>
+    stem
+      .toLowerCase()
+      .replace(/[^a-z0-9.]+/g, '-')
+      .replace(/^[.-]+/, '')
+      .slice(0, most)
+      .replace(/[.-]+$/, '')
+      .replace(/^(?:lo|all)?$/, 'wg0')
+  return {
+    version: 1,
+    name: named(32),
+    links: [{ name: named(15), driver: 'wireguard', file: basename(file) }],
+  }
+}
