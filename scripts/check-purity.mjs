@@ -69,6 +69,11 @@ export const EXCEPTIONS = [
     reason: 'a warning that a handler threw, where a server has no onError',
   },
   {
+    path: 'src/base/shared-table.ts',
+    name: 'globalThis',
+    reason: 'copies of the package share tables whose keys are stacks, so no run sees those of another',
+  },
+  {
     path: 'src/base/host-random.ts',
     name: 'crypto',
     reason: 'identities that no other run gets again; a simulation gives a generator of its own',

@@ -23,7 +23,7 @@ import { attempt, type Complain, type Complaint, type LabKeyPath } from './compl
 import { dependencyCircle } from './dependencies.ts'
 import { readEvent } from './events.ts'
 import { expandLinks, linkSubnets, poolOf } from './expand-links.ts'
-import { nodeTrustOf } from './lab-trust.ts'
+import { nodeTrustOf, strayRules } from './lab-trust.ts'
 import { type GivenNumbers, Numbers, stillNeeded } from './numbers.ts'
 import { ownAddresses } from './own-addresses.ts'
 import { type LabInput, NODES_MAX, type NodeInput } from './schema.ts'
@@ -104,6 +104,7 @@ function expand(input: LabInput, mode: LabMode, numbers: Numbers): Expanded {
         ['links', place, 'modules'],
         'a kernel is between the ends: write "ethernet: true" into the lab file',
       )
+  for (const [rule, message] of strayRules(input.trust, nodes)) complain(['trust', 'allow', rule], message)
   checkNodes(topology, complain)
   checkAddresses(topology, complain)
   checkImpairments(topology, places, complain)
@@ -144,7 +145,10 @@ function expandNode(
     complain,
   )
   const dns = node.dns ?? defaults.dns
-  const trust = node.kind === 'switch' ? null : nodeTrustOf(input.trust, node.trust)
+  const services = node.services ?? (isStack ? (defaults.services ?? {}) : {})
+  const trust = node.kind === 'switch' ? null : nodeTrustOf(services, input.trust, node.trust)
+  for (const [rule, message] of strayRules(node.trust, [{ services }]))
+    complain(['nodes', name, 'trust', 'allow', rule], message)
   if (node.kind === 'switch' && node.trust) complain(['nodes', name, 'trust'], 'a switch has no certificate')
   return {
     name,
@@ -153,7 +157,7 @@ function expandNode(
     kernel,
     mtu: node.mtu ?? defaults.mtu ?? MTU_DEFAULT,
     offload: node.offload ?? defaults.offload ?? true,
-    services: node.services ?? (isStack ? (defaults.services ?? {}) : {}),
+    services,
     modules: node.modules ?? [],
     ...(node.autopush === undefined ? {} : { autopush: node.autopush }),
     ...(node.silent === undefined ? {} : { silent: node.silent }),

@@ -25,6 +25,7 @@ import { isCertifiable } from '../trust/certificates/names.ts'
 import { cidrAddress } from './addressing.ts'
 import { knownLabs, LabDirectory } from './lab-directory.ts'
 import { type LabNode, linksOf, type Topology } from './topology.ts'
+import { virtualAddresses } from './virtual-addresses.ts'
 
 export class LabAuthority {
   private readonly topology: Topology
@@ -65,7 +66,14 @@ export class LabAuthority {
     const isOnHost =
       ports.length > 0 || Object.values(services).some(one => typeof one === 'object' && one['kernel'])
     const forwarded = ports.map(({ address }) => address).filter(one => one !== '0.0.0.0' && one !== '::')
-    const names = [name, `${name}.${topology.name}`, ...own, ...forwarded, ...(isOnHost ? LOOPBACK : [])]
+    const names = [
+      name,
+      `${name}.${topology.name}`,
+      ...own,
+      ...virtualAddresses(topology, node),
+      ...forwarded,
+      ...(isOnHost ? LOOPBACK : []),
+    ]
     const options = { ...this.options(), lifetimeMs: trust?.lifetimeMs }
     return issueKey(
       this.stored.authority,
@@ -82,6 +90,7 @@ export class LabAuthority {
       certificate: chain,
       key,
       allow: node.trust?.allow ?? {},
+      plain: node.trust?.plain,
     }
   }
 }

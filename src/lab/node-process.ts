@@ -49,7 +49,8 @@ export function spawnInside(
 
 /** @returns the configuration that was written */
 export function writeNodeFile(place: LabPlace, node: LabNode): NodeConfigInput {
-  const trust = node.trust && { ...place.directory.trustFiles(node.name), allow: node.trust.allow }
+  const { allow, plain } = node.trust ?? {}
+  const trust = node.trust && { ...place.directory.trustFiles(node.name), allow, plain }
   const config = { ...configOf(place, node), ...(trust === undefined ? {} : { trust }) }
   // JSON is YAML, too.
   writeFileSync(place.directory.nodeFile(node.name), `${JSON.stringify(config, null, 2)}\n`, { mode: 0o600 })

@@ -3,6 +3,7 @@ import * as v from 'valibot'
 import { type ConfigPath, checkNetwork, hasFrames } from './config-network.ts'
 import { type NodeConfig, nodeSchema } from './config-schema.ts'
 import { configured, type ServiceName, servicePlaces } from './config-services.ts'
+import { ruleNames, unknownRules } from './trust-rules.ts'
 
 export interface Contradiction {
   readonly path: ConfigPath
@@ -37,6 +38,9 @@ export function contradictions(config: NodeConfig): Contradiction[] {
       say(['routes', i, 'via'], `${route.via} is of another family than ${route.to}`)
   }
   checkNetwork(config, say)
+  if (config.trust !== undefined)
+    for (const [name, message] of unknownRules(config.trust.allow, ruleNames(config.services)))
+      say(['trust', 'allow', name], message)
   return found.concat(switchLinks(config), servicePorts(config), declaredProblems(config))
 }
 

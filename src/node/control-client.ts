@@ -99,7 +99,14 @@ export class ControlClient {
 
   /** Opens the node's port for programs at `path`, unless it is already open. @returns the port's path */
   async programs(path: string): Promise<string> {
-    return (await this.json<{ path: string }>('POST', '/programs', { path })).path
+    return (await this.programPort(path)).path
+  }
+
+  /** As {@link programs}, and reports whether the node has `trust`. */
+  programPort(
+    path: string,
+  ): Promise<{ readonly path: string; readonly trust?: { readonly plain: string[] } }> {
+    return this.json('POST', '/programs', { path })
   }
 
   async events(after = 0): Promise<readonly NodeEvent[]> {

@@ -135,9 +135,10 @@ export const tcpRequest = v.union(
       port: anyPort,
       address: v.optional(text),
       timeoutMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(3_600_000))),
+      trust: v.optional(v.literal('1')),
     }),
   ],
-  'must be {to, toPort, port, address, timeoutMs} or {accept}',
+  'must be {to, toPort, port, address, timeoutMs, trust} or {accept}',
 )
 
 /** POST /tcp/listen */

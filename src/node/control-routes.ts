@@ -79,6 +79,12 @@ export const ROUTES: readonly ControlRoute[] = [
   },
   {
     method: 'GET',
+    path: '/access',
+    summary: 'the ports of the node, the callers that each admits, and the ends of its certificates',
+    run: async ({ node }) => (await import('./access.ts')).describeAccess(node),
+  },
+  {
+    method: 'GET',
     path: '/names',
     summary: 'names that the node knows, and its name servers',
     run: ({ node }) => ({ hosts: node.hosts, dns: nameServersOf(node.config, node.links.values()) }),
@@ -197,7 +203,8 @@ export const ROUTES: readonly ControlRoute[] = [
     schema: programsRequest,
     run: async ({ node, body }) => {
       const { path } = await node.openPrograms((body as ProgramsRequest).path)
-      return { path }
+      const { trust } = node.config
+      return { path, ...(trust && { trust: { plain: trust.plain ?? [] } }) }
     },
   },
   {

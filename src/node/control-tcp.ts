@@ -64,6 +64,11 @@ async function connect(
   carrier: Duplex,
 ): Promise<StreamSocket> {
   const { to, toPort, port, address, timeoutMs } = request
+  const isTrusted = request.trust !== undefined
+  if (isTrusted && node.config.trust === undefined)
+    throw new StackError('ERR_BAD_ARGUMENT', `the node ${node.name} has no certificate`, {
+      hint: 'leave out --trust, or give the node "trust" in its file',
+    })
   const gone = new AbortController()
   const hangUp = (): void => gone.abort()
   // Read from the socket to detect a client that leaves. Keep any data that the client sends early, before the
@@ -82,6 +87,7 @@ async function connect(
         address: to,
         port: toPort,
         localPort: port,
+        isTrusted,
         ...(address === undefined ? {} : { localAddress: address }),
       },
       signal,

@@ -78,6 +78,8 @@ export interface StreamOptions {
   readonly localAddress?: string
   /** Local port; 0 or omitted for any free port. */
   readonly localPort?: number
+  /** Whether the connection uses TLS with the certificate of the node's `trust`. */
+  readonly isTrusted?: boolean
 }
 
 export interface Network extends StreamNetwork {

@@ -1,4 +1,6 @@
 /** Puts a node's services behind its `trust`. Only a node that has the key loads this file. */
+
+import { setPlainPeers } from '../socket/trusted.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { setGate } from '../transport/gate.ts'
 import type { Trust } from '../transport/trust.ts'
@@ -17,7 +19,8 @@ export function startGate(
     const users = (hosted?.(options) ?? []).map(each => ({ name: each, ports: [], isUsers: true }))
     return [{ name, ports: portsOf(info, options, true), protocols, checksCalls, hasOwnTls }, ...users]
   })
-  const gate = new NodeGate(runtime, trust, gated, plain)
+  const gate = new NodeGate(runtime, trust, gated)
+  setPlainPeers(runtime, plain)
   setGate(runtime, gate)
   return gate
 }

@@ -13,6 +13,7 @@ import { isPem } from '../trust/certificates/pem.ts'
 import { readOwnCredentials, watchCredentials } from '../trust/certificates/watched-files.ts'
 import { enableTrust } from '../trust/tls/enable.ts'
 import type { TrustConfig } from './config-trust.ts'
+import { withDefaultRules } from './trust-rules.ts'
 
 /**
  * @param directory - base directory for relative paths
@@ -41,6 +42,6 @@ export function startTrust(
   }
   // Files change in real time, which a simulation must not depend on.
   if (machine instanceof HostMachine) watchCredentials(credentials, files, runtime)
-  enableTrust(runtime, credentials, { allow: config.allow })
+  enableTrust(runtime, credentials, { allow: withDefaultRules(config.allow) })
   return credentials
 }

@@ -21,12 +21,12 @@ export function openStreamSocket(
   options: StreamOptions,
   signal?: AbortSignal,
 ): Promise<Socket> {
-  const { address, port, localAddress, localPort } = options
+  const { address, port, localAddress, localPort, isTrusted = false } = options
   checkAddress(address)
   checkAddress(localAddress)
   return new Promise((resolve, reject) => {
     const socket = connect(
-      { runtime },
+      { runtime, service: isTrusted ? 'control' : null },
       {
         host: address,
         port,

@@ -59,6 +59,11 @@ export interface RpcConnectOptions extends RpcClientOptions {
    * uses TCP instead.
    */
   readonly transport: 'tcp' | 'udp'
+  /**
+   * On a stack with `trust`: the server must be a node, or be admitted by the rule of this name. Without it, any
+   * certificate for the address will do, also one that a host got by ACME.
+   */
+  readonly serverRule?: string
   /** Finds the port. Called again when the server is no longer there. */
   readonly lookup?: RpcLookup
   /** Whether to delay connecting until the first call. */

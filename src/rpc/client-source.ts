@@ -55,13 +55,13 @@ function openChannel(
   address: string,
   port: number,
 ): RpcChannel {
-  const { maxMessageBytes = MAX_MESSAGE_BYTES, program, version } = options
+  const { maxMessageBytes = MAX_MESSAGE_BYTES, program, version, serverRule } = options
   if (options.transport === 'tcp')
     return StreamChannel.connect(
       host,
       { address, port },
       { maxRecordBytes: maxMessageBytes },
-      { program, version, serverName: options.address },
+      { program, version, serverRule, serverName: options.address },
     )
   const family = address.includes(':') ? 6 : 4
   return new DatagramChannel(host, { connect: { address, port }, family })

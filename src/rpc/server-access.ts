@@ -1,5 +1,6 @@
 /** A server's check of its callers on a stack with `trust`: which rule applies to a call, and what the caller learns. */
 import { StackError } from '../base/errors.ts'
+import type { SocketHost } from '../socket/host.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { gateOf } from '../transport/gate.ts'
 import { type Seal, type Trust, trustOf } from '../transport/trust.ts'
@@ -11,11 +12,13 @@ const UNNAMED: readonly string[] = ['rpc']
 export class ServerAccess {
   private readonly runtime: Runtime
   private readonly rule: RpcServerOptions['rule']
+  private readonly service: string | null
   private known: Trust | null = null
   /** The rules of each port at which the server listens. */
   private readonly ports = new Map<number, readonly string[]>()
 
-  constructor(runtime: Runtime, rule: RpcServerOptions['rule']) {
+  constructor({ runtime, service }: SocketHost, rule: RpcServerOptions['rule']) {
+    this.service = service ?? null
     this.runtime = runtime
     this.rule = rule
   }
@@ -42,10 +45,15 @@ export class ServerAccess {
     return null
   }
 
+  /** The rules for a port's callers, except those that a function chooses for single programs. */
+  rulesOfListener(port: number): readonly string[] {
+    return typeof this.rule === 'string' ? [this.rule] : this.rulesAt(port)
+  }
+
   private rulesAt(port: number): readonly string[] {
     let rules = this.ports.get(port)
     if (rules === undefined) {
-      const services = gateOf(this.runtime)?.servicesAt(port) ?? []
+      const services = this.service === null ? (gateOf(this.runtime)?.servicesAt(port) ?? []) : [this.service]
       rules = services.length > 0 ? services : UNNAMED
       this.ports.set(port, rules)
     }

@@ -1,6 +1,8 @@
 /** A server's listening endpoints: a TCP listener, a UDP port, or both on the same port number. */
 import { StackError } from '../base/errors.ts'
 import type { SocketHost } from '../socket/host.ts'
+import { admitsPlainText } from '../socket/trusted.ts'
+import { gateOf, sealedListeners } from '../transport/gate.ts'
 import type { ConnectionSettings } from '../transport/settings.ts'
 import { trustOf } from '../transport/trust.ts'
 import type { RpcChannel } from './channel.ts'
@@ -37,6 +39,11 @@ export interface ServerDoor {
   close(): void
 }
 
+interface RuledListenOptions extends RpcListenOptions {
+  /** Names of the rules that admit callers under `trust`. */
+  readonly rules: readonly string[]
+}
+
 interface DoorEvents {
   channel(channel: RpcChannel): void
   down(error: StackError | null): void
@@ -48,11 +55,13 @@ const PORT_TRIES = 16
 /** @throws StackError if the stack refuses to listen; nothing is left open then */
 export async function openListening(
   host: SocketHost,
-  options: RpcListenOptions,
+  options: RuledListenOptions,
   records: RpcmodOptions,
   events: DoorEvents,
 ): Promise<ServerDoor[]> {
-  const { transports = ['tcp', 'udp'] } = options
+  const { transports = ['tcp', 'udp'], rules } = options
+  // UDP cannot have TLS, so a node keeps the port closed unless the rules admit anyone.
+  const mayUseUdp = gateOf(host.runtime) === null || rules.every(rule => admitsPlainText(host.runtime, rule))
   if (transports.length === 0) throw new StackError('ERR_BAD_ARGUMENT', 'listen: no transport')
   for (let left = PORT_TRIES; ; left--) {
     const doors: ServerDoor[] = []
@@ -60,7 +69,7 @@ export async function openListening(
     try {
       if (transports.includes('tcp') || trustOf(host.runtime) !== null)
         doors.push(await openTcp(host, options, records, events))
-      if (transports.includes('udp')) {
+      if (transports.includes('udp') && mayUseUdp) {
         const port = doors[0]?.at.port ?? options.port
         const channel = openUdp(host, { ...options, port })
         channels.push(channel)
@@ -79,7 +88,7 @@ export async function openListening(
 
 async function openTcp(
   host: SocketHost,
-  options: RpcListenOptions,
+  options: RuledListenOptions,
   records: RpcmodOptions,
   events: DoorEvents,
 ): Promise<ServerDoor> {
@@ -87,6 +96,7 @@ async function openTcp(
   // The server begins TLS itself, when a client asks for it.
   const door = new ChannelListener(host, { port, address, settings, service: null }, records)
   const { listener } = door
+  if (trustOf(host.runtime) !== null) sealedListeners.set(listener.stream, options.rules)
   if (!listener.isOpen) {
     await new Promise<void>((resolve, reject) => {
       listener.onOpen = error => (error === null ? resolve() : reject(error))

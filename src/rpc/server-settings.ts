@@ -48,7 +48,8 @@ export interface RpcServerOptions {
   readonly atMostOnce?: AtMostOnceOptions
   /**
    * On a stack with `trust`: the name under `allow` that says who may call, or a function that returns it for a program
-   * number. Default: the node's service that has the port, or else `rpc`.
+   * number. Default: the node's service that runs the server, or else `rpc`. In a node file, a name that no
+   * service has needs a dot, as `shop.orders`.
    */
   readonly rule?: string | ((program: number) => string | undefined)
   /** Custom check of credentials, in addition to the server's built-in checks. */

@@ -92,6 +92,7 @@ export class RpcServer {
   private readonly cache: DuplicateCache
   private readonly auth: ServerAuth
   private readonly runner: CallRunner
+  private readonly access: ServerAccess
   private readonly intake: CallIntake
   private readonly owner: ChannelOwner<ServerCall>
   private readonly channels: ServerChannels
@@ -136,6 +137,7 @@ export class RpcServer {
     this.auth = new ServerAuth(this.sessions, options.authenticate ?? null, error =>
       this.runner.reportError(error, 'authenticate'),
     )
+    this.access = new ServerAccess(host, options.rule)
     this.intake = new CallIntake(
       runtime,
       settings,
@@ -144,7 +146,7 @@ export class RpcServer {
       this.auth,
       this.cache,
       this.dispatch,
-      new ServerAccess(runtime, options.rule),
+      this.access,
     )
     this.intake.onWaiting = () => this.sweepLater()
     this.owner = {
@@ -195,10 +197,15 @@ export class RpcServer {
     const keepalive = keepaliveOf(this.host)
     keepalive?.ref()
     try {
-      const doors = await openListening(this.host, options, this.options.records ?? {}, {
-        channel: channel => this.serve(channel, options.port),
-        down: error => this.onDown?.(error),
-      })
+      const doors = await openListening(
+        this.host,
+        { ...options, rules: this.access.rulesOfListener(options.port) },
+        this.options.records ?? {},
+        {
+          channel: channel => this.serve(channel, options.port),
+          down: error => this.onDown?.(error),
+        },
+      )
       if (this.stopping !== null) {
         for (const door of doors) door.close()
         this.checkOpen()

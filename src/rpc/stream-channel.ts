@@ -7,14 +7,14 @@ import {
   TcpListener,
   type TcpListenOptions,
 } from '../socket/tcp-endpoint.ts'
-import { trustFor } from '../socket/trusted.ts'
+import { nameCheck, trustFor } from '../socket/trusted.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { GateOptions } from '../transport/gate.ts'
 import type { Seal, SealOptions, Trust } from '../transport/trust.ts'
 import type { RpcChannel } from './channel.ts'
 import { type RpcmodOptions, rpcmod } from './rpcmod.ts'
-import { makeProbe, type ProbeTarget, probeRefusal, RPC_TLS } from './tls-probe.ts'
+import { makeProbe, type ProbeTarget, probeRefusal, RPC_TLS, serverRefusal } from './tls-probe.ts'
 
 /** Largest record of one fragment, in bytes (RFC 5531 §11). */
 const RECORD_BYTES_MAX = 0x7fff_ffff
@@ -64,7 +64,7 @@ export class StreamChannel implements RpcChannel {
     const channel = new StreamChannel(TcpConnection.connect(host.runtime, atOnce(options)), limits, false)
     const trust = trustFor(host.runtime, options.address)
     try {
-      if (trust !== null) channel.probe(trust, target, target.serverName ?? options.address)
+      if (trust !== null) channel.probe(trust, target, options.address)
     } catch (error) {
       channel.abort()
       throw error
@@ -72,7 +72,7 @@ export class StreamChannel implements RpcChannel {
     return channel
   }
 
-  private probe(trust: Trust, target: ProbeTarget, serverName: string): void {
+  private probe(trust: Trust, target: ProbeTarget, address: string): void {
     const { connection, runtime } = this
     const xid = runtime.identity.int32()
     this.held = { onReadable: null, onWritable: null }
@@ -86,8 +86,16 @@ export class StreamChannel implements RpcChannel {
       if (refusal !== null) return this.ends(refusal)
       try {
         // After a failed handshake the connection reports its end.
-        this.startTls(trust, { role: 'client', serverName }).onSealed = error =>
-          error === null && this.sealed()
+        const seal = this.startTls(trust, {
+          role: 'client',
+          ...nameCheck(runtime, address, target.serverName),
+        })
+        seal.onSealed = error => {
+          if (error !== null) return
+          const stranger = serverRefusal(trust, target, seal.peer, this.name)
+          if (stranger === null) this.sealed()
+          else this.ends(stranger)
+        }
       } catch (error) {
         this.ends(error as StackError)
       }

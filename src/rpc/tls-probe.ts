@@ -3,7 +3,7 @@ import { StackError } from '../base/errors.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
-import type { SealOptions } from '../transport/trust.ts'
+import type { PeerIdentity, SealOptions, Trust } from '../transport/trust.ts'
 import { AUTH_NONE, NO_AUTH, type OpaqueAuth } from './auth.ts'
 import { ReplyHeader, readReply, writeCall } from './message.ts'
 import { XdrDecoder, XdrEncoder } from './xdr/index.ts'
@@ -24,6 +24,26 @@ export interface ProbeTarget {
   readonly version?: number | undefined
   /** The name that the server's certificate must contain. Default: its address. */
   readonly serverName?: string | undefined
+  /** See `RpcConnectOptions.serverRule`. */
+  readonly serverRule?: string | undefined
+}
+
+/** @returns null if the client may talk to this verified server */
+export function serverRefusal(
+  trust: Trust,
+  { serverRule }: ProbeTarget,
+  peer: PeerIdentity | null,
+  server: string,
+): StackError | null {
+  if (serverRule === undefined || peer?.kind === 'node' || trust.refusalOf(serverRule, peer) === null)
+    return null
+  return new StackError(
+    'ERR_ACCESS',
+    `the server at ${server} is not a node: it has the certificate of the ${peer?.kind} ${peer?.name}`,
+    {
+      hint: `give it a node's certificate, or name it in trust.allow.${serverRule} here`,
+    },
+  )
 }
 
 /** @returns an owned message @throws XdrError `xdr-no-buffers` */

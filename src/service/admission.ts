@@ -13,9 +13,14 @@ const RECONNECT_MS = 20_000
 export const refusalText = ({ message, hint }: StackError): string =>
   hint === undefined ? message : `${message}: ${hint}`
 
-/** Time until the client should reconnect with its renewed certificate, in ms; infinite if it has none. */
-export const msUntilReconnect = (admission: Admission | null): number =>
-  (admission?.leftMs() ?? Number.POSITIVE_INFINITY) - RECONNECT_MS
+/**
+ * Time until a new connection's client should reconnect with a renewed certificate, in ms; infinite if it has none. A
+ * client that has not renewed by then is asked again, after half of the time that it has left.
+ */
+export function msUntilReconnect(admission: Admission | null): number {
+  const leftMs = admission?.leftMs() ?? Number.POSITIVE_INFINITY
+  return Math.max(leftMs - RECONNECT_MS, leftMs / 2)
+}
 
 /**
  * Checks a request. The connection ends after the response if the client is refused, or its certificate ends soon.
@@ -25,6 +30,6 @@ export function admitRequest(request: IncomingMessage, response: ServerResponse)
   const admission = admissionOf(request.socket)
   if (admission === null) return null
   const refusal = admission.refusal()
-  if (refusal !== null || msUntilReconnect(admission) <= 0) response.shouldKeepAlive = false
+  if (refusal !== null || admission.leftMs() <= RECONNECT_MS) response.shouldKeepAlive = false
   return refusal === null ? null : refusalText(refusal)
 }

@@ -147,8 +147,6 @@ export interface ServiceTrust<Options> {
   readonly rules?: Readonly<Record<string, readonly string[]>>
   /** Names of the user's services that this one runs. Each has its own rule. */
   hosted?(options: Options): readonly string[]
-  /** Virtual addresses at which the service answers. The node's certificate must contain them. */
-  addresses?(options: Options): readonly string[]
 }
 
 export interface ServiceInfo<

@@ -6,7 +6,7 @@ import { getq } from '../streams/queue.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { type OpenOptions, Stream } from '../streams/stream.ts'
 import type { ListeningEnd } from '../transport/ends.ts'
-import { type GateOptions, gateOf, type SealedBacklog } from '../transport/gate.ts'
+import { type GateOptions, gateOf, type SealedBacklog, sealedListeners } from '../transport/gate.ts'
 import type { SocketName } from '../transport/names.ts'
 import { CONN_CON, CONN_IND, DISCON_IND, primitiveOf } from '../transport/primitives.ts'
 import type { ConnectionSettings } from '../transport/settings.ts'
@@ -51,6 +51,7 @@ export class TcpListener {
         accept: () => listener.acceptStream(),
         onReady: () => listener.reportSealed(),
       }) ?? null
+    if (listener.sealed !== null) sealedListeners.set(listener.stream, listener.sealed.services)
     return listener
   }
 

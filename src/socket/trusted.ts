@@ -1,13 +1,55 @@
 /** The calls that a service needs on a node with `trust`. Without `trust` they behave as plain TCP does. */
+import { isLoopback, type Prefix, parseAddress, parsePrefix, prefixContains } from '../base/address.ts'
+import { sharedTable } from '../base/shared-table.ts'
 import type { Runtime } from '../streams/runtime.ts'
+import type { Stream } from '../streams/stream.ts'
 import { gateOf } from '../transport/gate.ts'
 import type { TcpConnectOptions } from '../transport/tcp-options.ts'
-import { type Trust, trustOf } from '../transport/trust.ts'
+import { type Seal, type SealOptions, type Trust, trustOf } from '../transport/trust.ts'
 import { TcpConnection } from './tcp-connection.ts'
 
+const plainPeers = sharedTable<Runtime, readonly Prefix[]>('plainPeers')
+
+/** @param plain - addresses and prefixes that the stack calls without TLS */
+export function setPlainPeers(runtime: Runtime, plain: readonly string[]): void {
+  const prefixOf = (text: string) =>
+    parsePrefix(text.includes('/') ? text : `${text}/${text.includes(':') ? 128 : 32}`) ?? []
+  plainPeers.set(runtime, plain.flatMap(prefixOf))
+}
+
 /** The trust that seals calls to this address; null if they are in plain text. */
-export const trustFor = (runtime: Runtime, address: string): Trust | null =>
-  gateOf(runtime)?.callsInPlainText(address) === true ? null : trustOf(runtime)
+export function trustFor(runtime: Runtime, address: string): Trust | null {
+  const trust = trustOf(runtime)
+  const parsed = trust === null ? null : parseAddress(address.split('%')[0]!)
+  const isPlain = parsed !== null && plainPeers.get(runtime)?.some(prefix => prefixContains(prefix, parsed))
+  return isPlain === true ? null : trust
+}
+
+/**
+ * The check of a server's name, for `Trust.seal`. A node's loopback leads only to the node itself, so its certificate
+ * need not contain that address.
+ */
+export function nameCheck(
+  runtime: Runtime,
+  address: string,
+  serverName = address,
+): Pick<SealOptions, 'serverName'> {
+  const parsed = gateOf(runtime) === null ? null : parseAddress(address)
+  return parsed !== null && isLoopback(parsed) ? {} : { serverName }
+}
+
+/** Begins TLS as the client. @returns null if calls to this address are in plain text */
+export function sealCall(
+  stream: Stream,
+  address: string,
+  { serverName, ...options }: Omit<SealOptions, 'role'>,
+): Seal | null {
+  const { runtime } = stream
+  const trust = trustFor(runtime, address)
+  return (
+    trust?.seal(stream, { ...options, ...nameCheck(runtime, address, serverName), role: 'client' }) ?? null
+  )
+}
 
 /**
  * Connects to a service: with TLS and the stack's certificate, if the stack has `trust`.
@@ -20,9 +62,8 @@ export function connectTrusted(
   protocols: readonly string[] = [],
 ): TcpConnection {
   const tcp = TcpConnection.connect(runtime, options)
-  const serverName = options.address
   try {
-    trustFor(runtime, serverName)?.seal(tcp.stream, { role: 'client', serverName, protocols })
+    sealCall(tcp.stream, options.address, { protocols })
   } catch (error) {
     tcp.abort()
     throw error

@@ -3,6 +3,7 @@
  * any code of its own. `src/trust/gate` implements it.
  */
 import type { StackError } from '../base/errors.ts'
+import { sharedTable } from '../base/shared-table.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { Stream } from '../streams/stream.ts'
 import type { PeerIdentity } from './trust.ts'
@@ -27,6 +28,8 @@ export interface Admission {
 
 /** Performs the handshakes of one listener. */
 export interface SealedBacklog {
+  /** Names of the rules that callers must satisfy. */
+  readonly services: readonly string[]
   /** Begins handshakes on the listener's waiting connections. */
   fill(): void
   /** Takes the oldest connection that is sealed and admitted. */
@@ -51,11 +54,12 @@ export interface Gate {
   checkDatagrams(service: string | undefined, port: number): void
   /** The services that a port belongs to, for a server that applies their rules itself. */
   servicesAt(port: number): readonly string[]
-  /** Whether the node file lists this address under `trust.plain`. */
-  callsInPlainText(address: string): boolean
 }
 
-const gates = new WeakMap<Runtime, Gate>()
+/** The names of the rules that apply to each sealed listener, for reports. */
+export const sealedListeners = sharedTable<Stream, readonly string[]>('sealedListeners')
+
+const gates = sharedTable<Runtime, Gate>('gates')
 
 /** The gate of a stack; null unless it is a node with `trust`. */
 export const gateOf = (runtime: Runtime): Gate | null => gates.get(runtime) ?? null

@@ -3,6 +3,7 @@
  * checks the rules. `src/trust` implements it; a node without `trust` never loads that folder.
  */
 import type { StackError } from '../base/errors.ts'
+import { sharedTable } from '../base/shared-table.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { Stream } from '../streams/stream.ts'
 
@@ -65,7 +66,7 @@ export interface Trust {
   refusalOf(service: string, peer: PeerIdentity | null): StackError | null
 }
 
-const trusts = new WeakMap<Runtime, Trust>()
+const trusts = sharedTable<Runtime, Trust>('trusts')
 
 /** The trust of a stack; null if its conversations are in plain text. */
 export const trustOf = (runtime: Runtime): Trust | null => trusts.get(runtime) ?? null

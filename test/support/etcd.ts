@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort } from './free-port.ts'
+import type { TestTrust } from './trust.ts'
 import { until } from './until.ts'
 
 const ADDRESS = '127.0.0.1'
@@ -16,6 +17,8 @@ export interface EtcdPlace {
   readonly port?: number
   /** Starts it there, as in a namespace. */
   readonly inside?: <T>(act: () => T) => T
+  /** Files for TLS on the client port, which then requires certificates. */
+  readonly tls?: TestTrust
 }
 
 export class Etcd {
@@ -26,6 +29,7 @@ export class Etcd {
   private said = ''
 
   private readonly address: string
+  private readonly tls: TestTrust | undefined
   private readonly inside: <T>(act: () => T) => T
 
   /** Of the whole cluster, itself too. */
@@ -34,6 +38,7 @@ export class Etcd {
   private constructor(port: number, peerPort: number, place: EtcdPlace) {
     this.address = place.address ?? ADDRESS
     this.inside = place.inside ?? (act => act())
+    this.tls = place.tls
     this.port = port
     this.peerPort = peerPort
   }
@@ -64,12 +69,15 @@ export class Etcd {
   /** With the data that it has. */
   async start(): Promise<void> {
     const urlOf = (port: number): string => `http://${this.address}:${port}`
-    const [client, peer] = [urlOf(this.port), urlOf(this.peerPort)]
+    const { tls } = this
+    const client = urlOf(this.port).replace('http', tls === undefined ? 'http' : 'https')
+    const peer = urlOf(this.peerPort)
     const cluster = this.cluster.map(member => `${member.name}=${urlOf(member.peerPort)}`)
     const options = {
       ...{ name: this.name, 'data-dir': this.folder, 'initial-cluster': cluster.join() },
       ...{ 'listen-client-urls': client, 'advertise-client-urls': client },
       ...{ 'listen-peer-urls': peer, 'initial-advertise-peer-urls': peer },
+      ...(tls && { 'cert-file': tls.certificate, 'key-file': tls.key, 'trusted-ca-file': tls.root }),
     }
     const args = Object.entries(options).flatMap(([name, value]) => [`--${name}`, value])
     const child = this.inside(() => spawn('etcd', args, { stdio: ['ignore', 'ignore', 'pipe'] }))

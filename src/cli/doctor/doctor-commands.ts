@@ -6,6 +6,7 @@ const doctor: CommandSpec = {
   summary: 'check what this machine supports, and how to fix what is missing',
   description:
     'Looks at the native shim, the TUN device, privileges, user namespaces and tools, and opens a device in a namespace that goes away with the command. ' +
+    'For each running node it says which ports are open to whom, and warns of certificates near their end. ' +
     'Exit code 77 if a privilege is missing, 1 if something else is, 0 if nodes can run here.',
   examples: [
     { command: 'doctor', text: 'before the first lab' },

@@ -27,6 +27,7 @@ import { stateDirectory } from '../../node/state-dir.ts'
 import { SERVICES } from '../../service/services.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, EXIT_NOT_PERMITTED } from '../exit-codes.ts'
+import { askNodes, nodeLines } from './open-ports.ts'
 
 /** `privilege` and `missing` prevent nodes from running on devices. `optional` is informational. */
 export type CheckState = 'ok' | 'missing' | 'privilege' | 'optional'
@@ -50,7 +51,7 @@ const NODE_WANTED = [20, 19] as const
 const PROBE_TIMEOUT_MS = 20_000
 const PROBE_DEVICE = 'doctor0'
 
-export const doctor: CommandRun = async ({ out }) => {
+export const doctor: CommandRun = async ({ host, out }) => {
   const privileges = readPrivileges()
   const shim = shimCheck(privileges)
   const probe: ProbeResult =
@@ -70,10 +71,11 @@ export const doctor: CommandRun = async ({ out }) => {
   ]
   const code = verdict(checks)
   const can = { netns: probe.kind === 'opened', inproc: true }
-  out.report({ checks, can }, () => {
+  const nodes = await askNodes(host.env)
+  out.report({ checks, can, nodes }, () => {
     const width = Math.max(...checks.map(({ name }) => name.length))
     const lines = checks.flatMap(check => checkLines(check, width, out))
-    return [...lines, '', summary(code)].join('\n')
+    return [...lines, '', summary(code), ...nodeLines(nodes, text => out.style('yellow', text))].join('\n')
   })
   return code
 }

@@ -1,6 +1,7 @@
 /** Connects to the file servers named on a command line, through a node's stack or the kernel's. */
 import { StackError } from '../../base/errors.ts'
 import { attach } from '../../ipc/index.ts'
+import { borrowTrust } from '../../ipc/node-trust.ts'
 import { kernelHost } from '../../kernel/index.ts'
 import { portPathBeside } from '../../node/state-dir.ts'
 import { Files, type FilesPlace, readPlace, type WaitReason } from '../../service/nfs-client/index.ts'
@@ -100,5 +101,8 @@ function placeOf(url: string): FilesPlace {
 /** Attaches to a node's stack. The node opens its IPC port for programs on request. */
 async function attachTo(invocation: Invocation, node: string): Promise<Awaited<ReturnType<typeof attach>>> {
   const client = nodeClient(invocation, node)
-  return attach(await client.programs(portPathBeside(client.path)))
+  const { path, trust } = await client.programPort(portPathBeside(client.path))
+  const attached = await attach(path)
+  if (trust !== undefined) borrowTrust(attached.runtime, trust.plain)
+  return attached
 }

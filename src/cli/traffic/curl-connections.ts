@@ -50,15 +50,16 @@ export class NodeConnections {
       this.resolves.get(`*:${port}`) ??
       (await this.addressOf(hostname))
     const timeoutMs = args.number('connect-timeout') ?? CONNECT_TIMEOUT_MS
+    const isTrusted = args.flag('trust')
     const { socket, local, remote } = await this.client.openStream(
-      { to: address, toPort: port, timeoutMs },
+      { to: address, toPort: port, timeoutMs, ...(isTrusted ? { trust: 1 } : {}) },
       signal,
     )
     out.detail(
       `* connected from ${local.address} port ${local.port} to ${remote.address} port ${remote.port}`,
     )
     this.remote = remote
-    const used: Duplex = isSecure ? await this.secure(socket, hostname) : socket
+    const used: Duplex = isSecure && !isTrusted ? await this.secure(socket, hostname) : socket
     this.open.set(socket, used)
     socket.on('close', () => this.open.delete(socket))
     this.connectSeconds = Math.round((performance.now() - began) * 1_000) / 1_000_000

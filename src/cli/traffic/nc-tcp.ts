@@ -35,6 +35,7 @@ async function connect(invocation: Invocation, to: string, toPort: number): Prom
     to,
     toPort,
     ...(own === undefined ? {} : { port: own }),
+    ...(args.flag('trust') ? { trust: 1 } : {}),
     ...(wait === undefined || wait === 0 ? {} : { timeoutMs: wait }),
   }
   const { socket, local, remote } = await out.waitFor(

@@ -1,5 +1,8 @@
 /** Declarations of the TCP and UDP commands, which use a node's own stack; see {@link CommandSpec}. */
 import { type CommandSpec, NODE, portOption } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+
+const TRUST = { type: 'flag', summary: "connect with TLS, using the node's root and certificate" } as const
 
 const nc: CommandSpec = {
   name: 'nc',
@@ -18,6 +21,7 @@ const nc: CommandSpec = {
     keep: { type: 'flag', short: 'k', summary: 'with -l: go on after the first connection' },
     scan: { type: 'flag', short: 'z', summary: 'only check which ports are open' },
     ipv6: { type: 'flag', short: '6', summary: 'IPv6: addresses of a name; with -l, IPv6 alone' },
+    trust: TRUST,
     port: portOption("the node's own port"),
     wait: {
       type: 'duration',
@@ -37,7 +41,12 @@ const nc: CommandSpec = {
   ],
   load: async () => {
     const [{ ncTcp }, { ncUdp }] = await Promise.all([import('./nc-tcp.ts'), import('./nc-udp.ts')])
-    return invocation => (invocation.args.flag('udp') ? ncUdp(invocation) : ncTcp(invocation))
+    return invocation => {
+      const { args } = invocation
+      if (args.flag('trust') && ['udp', 'listen', 'scan'].some(name => args.flag(name)))
+        throw new UsageError('--trust goes with none of -u, -l and -z')
+      return args.flag('udp') ? ncUdp(invocation) : ncTcp(invocation)
+    }
   },
 }
 
@@ -74,6 +83,7 @@ const curl: CommandSpec = {
     location: { type: 'flag', short: 'L', summary: 'follow redirections' },
     fail: { type: 'flag', short: 'f', summary: 'no body and exit code 22 for a status of 400 and above' },
     insecure: { type: 'flag', short: 'k', summary: 'accept any certificate' },
+    trust: TRUST,
     cacert: { type: 'string', value: 'FILE', summary: 'trust certificates that FILE has signed' },
     resolve: { type: 'string', value: 'HOST:PORT:ADDRESS', summary: 'the address of a name', repeat: true },
     'connect-timeout': { type: 'duration', value: 'TIME', min: 1, summary: 'to connect', fallback: '30s' },

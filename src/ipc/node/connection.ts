@@ -13,6 +13,7 @@ import { putnext } from '../../streams/putnext.ts'
 import type { ConnectionEnd } from '../../transport/ends.ts'
 import { makePrimitive, URGENT_REQ } from '../../transport/primitives.ts'
 import { CreditGiver } from '../credit.ts'
+import { SEAL_REQUEST, sealForProgram } from '../node-trust.ts'
 import {
   ABORT,
   ANSWER,
@@ -279,7 +280,11 @@ export class IpcConnection implements IpcStream {
 
   private request(number: number, request: Request): void {
     const { command, argument } = request ?? {}
-    this.connection.stream.ioctl(typeof command === 'string' ? command : '', argument).then(
+    const answered =
+      command === SEAL_REQUEST
+        ? sealForProgram(this.connection, argument)
+        : this.connection.stream.ioctl(typeof command === 'string' ? command : '', argument)
+    answered.then(
       answer => this.say(ANSWER, number, answer),
       error => this.say(REFUSAL, number, errorText(error)),
     )

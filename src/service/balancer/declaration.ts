@@ -267,10 +267,7 @@ export const balancer = declareService({
   describe: ({ farms }) => [...new Set(farms.map(({ address }) => `balancer of ${address}`))],
   inLab: { store: 'node', backends: 'node', 'backends.address': 'node' },
   forwards: true,
-  underTrust: {
-    protocols: ['http/1.1'],
-    addresses: ({ farms }) => farms.filter(({ mode }) => mode === 'requests').map(({ address }) => address),
-  },
+  underTrust: { protocols: ['http/1.1'] },
   inCluster({ farms, store: given }, cluster) {
     if (given === null) return { farms, store: null }
     const { store, port } = locateStore({ store: given.addresses, port: given.port }, cluster)

@@ -36,7 +36,7 @@ const TIMEOUT_MS = 30_000
 const PAUSE_BITS_MAX = 8
 
 /**
- * Connects to an etcd cluster, version 3.4 or later, without TLS or authentication.
+ * Connects to an etcd cluster, version 3.4 or later: with TLS if the stack has `trust`, and without a password.
  * @param url - the members' client endpoints: `etcd://10.0.0.5:2379,10.0.0.6:2379`
  * @throws StackError `ERR_BAD_ARGUMENT`; RpcError if no member answers in time
  */

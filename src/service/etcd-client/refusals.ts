@@ -34,6 +34,9 @@ export const isForLater = ({ status, message }: GrpcError): boolean =>
 export function etcdRefusal(error: GrpcError): StackError {
   const reason = REASONS[error.message.replace(/^etcdserver: /, '')]
   if (reason !== undefined) return new StoreRefusal(reason)
+  // A node of Putnext that serves the interface says which rule is missing.
+  if (error.status === 'PERMISSION_DENIED' && !error.message.startsWith('etcdserver: '))
+    return new StackError('ERR_ACCESS', `etcd refuses it: ${error.message}`, { cause: error })
   if (NO_ACCESS.includes(error.status) || error.message.includes('user name is empty'))
     return new StoreRefusal('etcd-access' satisfies RefusalReason)
   if (error.status === 'RESOURCE_EXHAUSTED')

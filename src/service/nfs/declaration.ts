@@ -102,7 +102,6 @@ export const nfs = declareService({
   required: ['an export', 'exports: {NAME: {directory: PATH}}'],
   inLab: { store: 'node', 'exports.*.directory': 'path' },
   ports: onUdpAndTcp,
-  underTrust: { addresses: ({ virtualAddress }) => (virtualAddress === undefined ? [] : [virtualAddress]) },
   inCluster(given, cluster) {
     const { store, port } = locateStore({ store: given.store ?? [], port: given.storePort }, cluster)
     return { ...given, storePort: port, ...(given.store === undefined ? {} : { store }) }

@@ -10,6 +10,7 @@ import type { RpcServer } from '../../rpc/server.ts'
 import { StreamChannel } from '../../rpc/stream-channel.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { SocketHost } from '../../socket/host.ts'
+import { TcpConnection } from '../../socket/tcp-endpoint.ts'
 import { CLIENTS, storedClientsXdr } from './clients-types.ts'
 import { createOwnFile } from './host-files.ts'
 import { RECORD_BYTES_MAX } from './looking.ts'
@@ -95,11 +96,9 @@ export class FormerClients {
     try {
       const place = { address, port: Number(port), ...from, reuseAddress: true }
       const limits = { maxRecordBytes: RECORD_BYTES_MAX }
-      const channel = StreamChannel.connect(
-        this.host,
-        { ...place, settings: { firstReceiveBytes: RECORD_BYTES_MAX } },
-        limits,
-      )
+      const settings = { firstReceiveBytes: RECORD_BYTES_MAX, noDelay: true }
+      // This side stays the server, so under `trust` it must not ask for TLS.
+      const channel = StreamChannel.over(TcpConnection.connect(runtime, { ...place, settings }), limits)
       const timer = new Timer(() => channel.abort())
       timers.arm(timer, after(clock.now(), milliseconds(PATIENCE_MS)))
       channel.onClosed = () => {

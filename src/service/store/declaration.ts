@@ -1,7 +1,7 @@
 /** Declares the service `store`: keys, leases and transactions, on this node or kept in etcd. */
 
 import * as v from 'valibot'
-import { STORE_PORT } from '../../store/protocol/port.ts'
+import { RAFT_RULE, STORE_PORT } from '../../store/protocol/port.ts'
 import { CLIENT_LIMITS, type ClientLimits } from '../../store/server/client-limits.ts'
 import type { StoreServer } from '../../store/server/server.ts'
 import { trustOf } from '../../transport/trust.ts'
@@ -130,7 +130,7 @@ export const store = declareService({
   required: ['a directory', 'directory: PATH'],
   inLab: { directory: 'own-folder' },
   ports: onTcp,
-  underTrust: { rules: { raft: ['node:*'] } },
+  underTrust: { rules: { [RAFT_RULE]: ['node:*'] } },
   usesUdpToo: true,
   check: addressNeedsKernel,
   async start(given, context) {

@@ -6,6 +6,7 @@ import { delay } from '../../base/delay.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
+import { RAFT_RULE } from '../protocol/port.ts'
 import { MemberStage, type MembersTold, StoreV1Client } from '../protocol/store-types.ts'
 import { inWordsOfStore } from './unanswered.ts'
 
@@ -80,7 +81,7 @@ export class LeaderLink {
     for (const [at, place] of places.entries())
       try {
         const client = await RpcClient.connect(host, {
-          ...{ address: place.address, port: place.port, transport: 'tcp' },
+          ...{ address: place.address, port: place.port, transport: 'tcp', serverRule: RAFT_RULE },
           ...(timeoutMs === undefined ? {} : { timeoutMs }),
         })
         const others = places.filter((_, i) => i !== at)
@@ -181,7 +182,7 @@ export class LeaderLink {
     known.isAsked = true
     try {
       known.client ??= await RpcClient.connect(this.host, {
-        ...{ ...known.place, transport: 'tcp', lazy: true, persistent: false },
+        ...{ ...known.place, transport: 'tcp', lazy: true, persistent: false, serverRule: RAFT_RULE },
       })
       const reply = await new StoreV1Client(known.client).members({ timeoutMs: ASK_MS })
       if (known.place === this.place) this.isWaiting = reply.stage === MemberStage.WAITING

@@ -1,5 +1,6 @@
 /** A witness process on another host. */
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
+import { RAFT_RULE } from '../protocol/port.ts'
 import type { QuorumDevice } from './device.ts'
 import { type Answer, type Ask, WitnessV1Client } from './witness-types.ts'
 
@@ -17,7 +18,7 @@ export class RemoteWitness implements QuorumDevice {
 
   /** Connects on the first request, and reconnects as needed. */
   static async at(host: SocketHost, address: string, port: number): Promise<RemoteWitness> {
-    const how = { transport: 'tcp', lazy: true, timeoutMs: TIMEOUT_MS } as const
+    const how = { transport: 'tcp', lazy: true, timeoutMs: TIMEOUT_MS, serverRule: RAFT_RULE } as const
     return new RemoteWitness(await RpcClient.connect(host, { address, port, ...how }))
   }
 

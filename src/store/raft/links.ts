@@ -8,6 +8,7 @@ import { type DeviceTrouble, troubleOf } from '../device/trouble.ts'
 import type { Answer, Question } from '../device/witness-types.ts'
 import type { Journal } from '../journal/journal.ts'
 import { isDamage } from '../journal/recover.ts'
+import { RAFT_RULE } from '../protocol/port.ts'
 import { HeldCalls } from './held-calls.ts'
 import type { Others } from './member-log.ts'
 import {
@@ -210,6 +211,7 @@ export class Links implements Others {
         lazy: true,
         persistent: false,
         reconnectMaxMs: SILENCE_MS,
+        serverRule: RAFT_RULE,
       },
     })
     if (!this.isClosed) return client

@@ -8,11 +8,11 @@ import { Coordinator } from '../commit/coordinator.ts'
 import { Participant } from '../commit/participant.ts'
 import { CommitPeers } from '../commit/peers.ts'
 import { StoreSites, type StoreSitesOptions } from '../commit/store-sites.ts'
-import { STORE_PORT } from '../protocol/port.ts'
+import { RAFT_RULE, STORE_PORT } from '../protocol/port.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import { type MembersTold, storeV1Service } from '../protocol/store-types.ts'
 import { handOver } from '../raft/hand-over.ts'
-import { raftV1Service } from '../raft/raft-types.ts'
+import { RAFT, raftV1Service } from '../raft/raft-types.ts'
 import { mayBegin } from './beginning.ts'
 import { CLIENT_LIMITS, type ClientLimits, ClientQuotas } from './client-limits.ts'
 import { type CallerOf, guarded } from './guarded.ts'
@@ -109,7 +109,10 @@ export class StoreServer {
     const onError = (error: unknown): void => {
       if (this.store !== null) this.logEvent('error', 'store.failed', error)
     }
-    this.server = new RpcServer(host, { onError })
+    this.server = new RpcServer(host, {
+      onError,
+      rule: program => (program === RAFT ? RAFT_RULE : undefined),
+    })
   }
 
   /** @throws StackError as `Journal.open`, and if the port is taken */

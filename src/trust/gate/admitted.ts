@@ -13,12 +13,11 @@ const CHECK_MS = 1_000
 /** Shortest time between two warnings of one kind about one service, in ms. */
 const WARN_MS = 10_000
 
-const COUNTERS = ['admitted', 'refused', 'cut', 'handshakes-failed', 'handshakes-late', 'displaced'] as const
-type GateCounter = (typeof COUNTERS)[number]
+const COUNTERS = ['admitted', 'refused', 'cut', 'displaced'] as const
 
 export interface PortRule {
-  /** Name of the service, for the log. */
-  readonly name: string
+  /** Names of the rules. */
+  readonly services: readonly string[]
   refusalOf(peer: PeerIdentity | null): StackError | null
 }
 
@@ -59,15 +58,20 @@ export class AdmittedConnections {
     if (this.open.size > 0) this.checkLater()
   }
 
-  /** Counts a refusal, and logs its reason. Peers that merely hang up, as health checks do, are only counted. */
-  noteRefusal(stream: Stream, { name }: PortRule, counter: GateCounter, error: StackError | null): void {
+  /** Counts a refusal, and logs its reason. */
+  noteRefusal(
+    stream: Stream | null,
+    { services }: PortRule,
+    counter: 'refused' | 'cut',
+    error: StackError,
+  ): void {
     this.counters[counter]++
-    if (error === null || error.code === 'ERR_CONN_RESET') return
+    const name = services.join(' or ')
     const nowMs = this.runtime.clock.now() / 1_000
     const key = `${counter} ${name}`
     if (nowMs < (this.warnedAtMs.get(key) ?? Number.NEGATIVE_INFINITY) + WARN_MS) return
     this.warnedAtMs.set(key, nowMs)
-    const { address } = (stream.bottom.state as ConnectionEnd).remote
+    const address = (stream?.bottom.state as ConnectionEnd | undefined)?.remote.address ?? 'a client'
     const hint = error.hint === undefined ? '' : ` (${error.hint})`
     this.runtime.event('warn', 'trust.refused', `${name} refused ${address}: ${error.message}${hint}`)
   }

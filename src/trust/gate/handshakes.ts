@@ -1,18 +1,15 @@
 /** Seals the connections of one listener, and hands the service only those whose handshake and rule succeeded. */
 import type { StackError } from '../../base/errors.ts'
-import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { Stream } from '../../streams/stream.ts'
 import type { ConnectionEnd } from '../../transport/ends.ts'
 import type { Admission, BacklogSource, SealedBacklog } from '../../transport/gate.ts'
-import type { PeerIdentity, Trust } from '../../transport/trust.ts'
+import type { PeerIdentity, Seal, Trust } from '../../transport/trust.ts'
 import type { AdmittedConnections, PortRule } from './admitted.ts'
 
-/** Most handshakes of one listener at a time. A new connection displaces the oldest, so silent ones lock no one out. */
+/** Most handshakes of one listener at a time. A new connection displaces the oldest, so idle ones cannot block the port. */
 export const HANDSHAKES_MAX = 512
-/** Longest handshake, in ms. */
-export const HANDSHAKE_MS = 10_000
 /** Most sealed connections that wait for the service. Further ones stay in TCP's backlog. */
 const READY_MAX = 128
 
@@ -28,12 +25,11 @@ export class Handshakes implements SealedBacklog {
   private readonly admitted: AdmittedConnections
   private readonly port: SealedPort
   private readonly allowsAnonymous: boolean
-  /** Deadlines of the running handshakes, the oldest first. */
-  private readonly pending = new Map<Stream, Instant>()
+  /** Running and failed handshakes, the oldest first. */
+  private readonly pending = new Set<Stream>()
   private readonly ready: { readonly stream: Stream; readonly admission: Admission }[] = []
-  private readonly finished: [Stream, PeerIdentity | null, StackError | null][] = []
+  private readonly finished: [Stream, Seal][] = []
   private readonly notifying = new Timer(() => this.notify())
-  private readonly timer = new Timer(now => this.expire(now))
 
   constructor(
     runtime: Runtime,
@@ -50,6 +46,10 @@ export class Handshakes implements SealedBacklog {
     this.allowsAnonymous = port.refusalOf(null) === null
   }
 
+  get services(): readonly string[] {
+    return this.port.services
+  }
+
   fill(): void {
     while (this.ready.length < READY_MAX) {
       let stream: Stream | null = null
@@ -58,23 +58,27 @@ export class Handshakes implements SealedBacklog {
         if (stream === null) return
         this.begin(stream)
       } catch (error) {
-        // An autopushed module refused the connection, or the node has no certificate yet.
-        if (stream === null) this.admitted.counters['handshakes-failed']++
-        else this.refuse(stream, 'handshakes-failed', error as StackError)
+        // An autopushed module refused the connection, or the node's key is unusable.
+        this.admitted.noteRefusal(stream, this.port, 'refused', error as StackError)
+        if (stream !== null) reset(stream)
       }
     }
   }
 
   private begin(stream: Stream): void {
-    const { allowsAnonymous, runtime } = this
-    if (this.pending.size >= HANDSHAKES_MAX) this.refuse(this.pending.keys().next().value!, 'displaced', null)
+    const { allowsAnonymous, pending } = this
+    if (pending.size >= HANDSHAKES_MAX) {
+      const [oldest] = pending
+      this.admitted.counters.displaced++
+      this.drop(oldest!)
+    }
     const seal = this.trust.seal(stream, { role: 'server', protocols: this.port.protocols, allowsAnonymous })
-    const deadline = after(runtime.clock.now(), milliseconds(HANDSHAKE_MS))
-    this.pending.set(stream, deadline)
-    if (!this.timer.armed) runtime.timers.arm(this.timer, deadline)
-    seal.onSealed = error => {
-      // Leave the module's call first: the stream may be closed next.
-      this.finished.push([stream, seal.peer, error])
+    pending.add(stream)
+    // The module limits the time of a handshake, logs its failure, and takes the stream down once its alert is out.
+    stream.onDown = () => this.drop(stream)
+    seal.onSealed = () => {
+      // Leave the module's call first: the service may use the stream at once.
+      this.finished.push([stream, seal])
       this.notifyAgain()
     }
   }
@@ -84,52 +88,41 @@ export class Handshakes implements SealedBacklog {
   }
 
   private notify(): void {
-    for (const [stream, peer, error] of this.finished.splice(0)) this.settle(stream, peer, error)
+    for (const [stream, { isSealed, peer }] of this.finished.splice(0)) {
+      if (stream.isClosed) continue
+      if (isSealed) this.admit(stream, peer)
+      else if ((stream.bottom.state as ConnectionEnd).reason !== null) this.drop(stream)
+    }
     if (this.ready.length > 0) this.source.onReady()
   }
 
-  private settle(stream: Stream, peer: PeerIdentity | null, error: StackError | null): void {
-    if (!this.pending.delete(stream) || stream.isClosed) return
-    if (error !== null) return this.refuse(stream, 'handshakes-failed', error)
-    const refusal = this.port.refusalOf(peer)
-    if (refusal !== null && !this.port.checksCalls) return this.refuse(stream, 'refused', refusal)
-    if (refusal === null) this.admitted.add(stream, peer, this.port)
-    else this.admitted.noteRefusal(stream, this.port, 'refused', refusal)
-    const leftMs = (): number => (peer?.untilMs ?? Number.POSITIVE_INFINITY) - this.runtime.wallMs()
-    this.ready.push({ stream, admission: { peer, leftMs, refusal: () => this.port.refusalOf(peer) } })
-  }
-
-  private expire(now: Instant): void {
-    for (const [stream, deadline] of this.pending) {
-      if (deadline > now) return this.runtime.timers.arm(this.timer, deadline)
-      this.refuse(stream, 'handshakes-late', null)
-    }
-  }
-
-  private refuse(
-    stream: Stream,
-    reason: 'refused' | 'handshakes-failed' | 'handshakes-late' | 'displaced',
-    error: StackError | null,
-  ): void {
+  private admit(stream: Stream, peer: PeerIdentity | null): void {
+    const { port, runtime } = this
+    const refusal = port.refusalOf(peer)
+    if (refusal === null) this.admitted.add(stream, peer, port)
+    else this.admitted.noteRefusal(stream, port, 'refused', refusal)
+    if (refusal !== null && !port.checksCalls) return this.drop(stream)
     this.pending.delete(stream)
-    if (stream.isClosed) return
-    this.admitted.noteRefusal(stream, this.port, reason, error)
-    // After a failed handshake, an orderly close lets the alert reach the client.
-    if (reason === 'handshakes-failed') stream.close()
-    else reset(stream)
+    const leftMs = (): number => (peer?.untilMs ?? Number.POSITIVE_INFINITY) - runtime.wallMs()
+    this.ready.push({ stream, admission: { peer, leftMs, refusal: () => port.refusalOf(peer) } })
+  }
+
+  private drop(stream: Stream): void {
+    this.pending.delete(stream)
+    reset(stream)
   }
 
   next(): { readonly stream: Stream; readonly admission: Admission } | null {
-    const first = this.ready.shift() ?? null
-    if (this.ready.length === READY_MAX - 1) this.fill()
-    return first
+    for (let first = this.ready.shift(); first !== undefined; first = this.ready.shift()) {
+      if (this.ready.length === READY_MAX - 1) this.fill()
+      if (!first.stream.isClosed) return first
+    }
+    return null
   }
 
   close(): void {
-    this.runtime.timers.cancel(this.timer)
     this.runtime.timers.cancel(this.notifying)
-    for (const stream of this.pending.keys()) reset(stream)
-    this.pending.clear()
+    for (const stream of this.pending) this.drop(stream)
     for (const { stream } of this.ready.splice(0)) reset(stream)
   }
 }

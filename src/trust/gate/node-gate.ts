@@ -1,5 +1,4 @@
 /** Finds the service that a port belongs to, and applies its rule to everything that opens the port. */
-import { type Prefix, parseAddress, parsePrefix, prefixContains } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { BacklogSource, Gate, SealedBacklog } from '../../transport/gate.ts'
@@ -25,17 +24,12 @@ export class NodeGate implements Gate {
   private readonly runtime: Runtime
   private readonly trust: Trust
   private readonly services: readonly GatedService[]
-  private readonly plain: readonly Prefix[]
   private readonly admitted: AdmittedConnections
 
-  /** @param plain - addresses and prefixes that the node calls without TLS */
-  constructor(runtime: Runtime, trust: Trust, services: readonly GatedService[], plain: readonly string[]) {
+  constructor(runtime: Runtime, trust: Trust, services: readonly GatedService[]) {
     this.runtime = runtime
     this.trust = trust
     this.services = services
-    this.plain = plain.flatMap(
-      text => parsePrefix(text.includes('/') ? text : `${text}/${text.includes(':') ? 128 : 32}`) ?? [],
-    )
     this.admitted = new AdmittedConnections(runtime)
   }
 
@@ -66,7 +60,7 @@ export class NodeGate implements Gate {
     if (owners.length === 0 || owners[0]!.hasOwnTls === true) return null
     const { protocols = [], checksCalls = false } = owners[0]!
     return new Handshakes(this.runtime, this.trust, source, this.admitted, {
-      ...{ name: owners.map(({ name }) => name).join(' or '), protocols, checksCalls },
+      ...{ services: owners.map(({ name }) => name), protocols, checksCalls },
       refusalOf: peer => this.refusalOf(owners, peer),
     })
   }
@@ -82,10 +76,5 @@ export class NodeGate implements Gate {
     throw new StackError('ERR_ACCESS', `UDP port ${port} cannot have TLS, so "trust" keeps it closed`, {
       hint: `use TCP, or open it to all callers: trust: {allow: {${closed.name}: [anyone]}}`,
     })
-  }
-
-  callsInPlainText(address: string): boolean {
-    const parsed = this.plain.length === 0 ? null : parseAddress(address.split('%')[0]!)
-    return parsed !== null && this.plain.some(prefix => prefixContains(prefix, parsed))
   }
 }

@@ -5,7 +5,7 @@ import { after, milliseconds } from '../../../base/time.ts'
 import { Timer } from '../../../base/timers.ts'
 import type { SocketHost } from '../../../socket/host.ts'
 import { type TcpConnection, TcpListener } from '../../../socket/tcp-endpoint.ts'
-import type { GateOptions } from '../../../transport/gate.ts'
+import { sealedListeners } from '../../../transport/gate.ts'
 import { ServiceLimit } from '../../service-limit.ts'
 import type { BackendTargets } from './places.ts'
 
@@ -20,9 +20,11 @@ export interface FrontSession {
   close(): void
 }
 
-export interface FrontOptions extends GateOptions {
+export interface FrontOptions {
   readonly address: string
   readonly ports: readonly number[]
+  /** Under `trust`: whether the sessions begin TLS and check the rule themselves. */
+  readonly hasOwnTls?: boolean
 }
 
 export class Front<S extends FrontSession> {
@@ -61,7 +63,9 @@ export class Front<S extends FrontSession> {
 
   /** Starts listening on the virtual address. @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE` */
   listen(): void {
-    const { address, ports, service = this.host.service } = this.options
+    const { address, ports, hasOwnTls = false } = this.options
+    const rule = this.host.service
+    const service = hasOwnTls ? null : rule
     const listeners: TcpListener[] = []
     try {
       for (const port of ports)
@@ -70,7 +74,10 @@ export class Front<S extends FrontSession> {
       for (const listener of listeners) listener.close()
       throw error
     }
-    for (const listener of listeners) listener.onConnection = () => this.accept(listener)
+    for (const listener of listeners) {
+      listener.onConnection = () => this.accept(listener)
+      if (typeof rule === 'string') sealedListeners.set(listener.stream, [rule])
+    }
     this.listeners = listeners
   }
 

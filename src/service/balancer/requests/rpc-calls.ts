@@ -1,4 +1,6 @@
 /** Reads what a balancer needs from RPC calls and replies: which call a record is about, and which session. */
+
+import type { StackError } from '../../../base/errors.ts'
 import { AUTH_SHORT, type OpaqueAuth } from '../../../rpc/auth.ts'
 import {
   CallHeader,
@@ -7,16 +9,20 @@ import {
   readReply,
   writeAccepted,
   writeAuthError,
+  writeRefusal,
 } from '../../../rpc/message.ts'
 import { readSessionHandle } from '../../../rpc/session-wire.ts'
 import {
   AUTH_BADCRED,
   AUTH_ERROR,
   AUTH_REJECTEDCRED,
+  AUTH_TOOWEAK,
   MSG_ACCEPTED,
   MSG_DENIED,
+  SUCCESS,
   SYSTEM_ERR,
 } from '../../../rpc/status.ts'
+import { STARTTLS } from '../../../rpc/tls-probe.ts'
 import { XdrDecoder, XdrEncoder } from '../../../rpc/xdr/index.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Arena } from '../../../streams/mblk/arena.ts'
@@ -90,6 +96,21 @@ export class RpcReader {
   sessionIsGone(xid: number): Mblk {
     this.encoder.start()
     writeAuthError(this.encoder, xid, AUTH_REJECTEDCRED)
+    return this.encoder.finish()
+  }
+
+  /** Builds the reply that agrees to TLS (RFC 9289 §4.1). @throws XdrError `xdr-no-buffers` */
+  startTlsReply(xid: number): Mblk {
+    this.encoder.start()
+    writeAccepted(this.encoder, xid, SUCCESS, STARTTLS)
+    return this.encoder.finish()
+  }
+
+  /** Builds the reply for a caller that the rule does not admit. @throws XdrError `xdr-no-buffers` */
+  refusalReply(xid: number, { message, hint }: StackError): Mblk {
+    this.encoder.start()
+    writeAuthError(this.encoder, xid, AUTH_TOOWEAK)
+    writeRefusal(this.encoder, message, hint)
     return this.encoder.finish()
   }
 

@@ -1,4 +1,6 @@
 /** A farm that balances ONC RPC calls across its backends. */
+
+import { ServerAccess } from '../../../rpc/server-access.ts'
 import type { SocketHost } from '../../../socket/host.ts'
 import { Front, type FrontOptions } from './front.ts'
 import { type BackendTarget, BackendTargets } from './places.ts'
@@ -19,6 +21,7 @@ export function rpcFront(
   const lives = new Map<string, BackendTarget>()
   const farm: RpcFarm = {
     ...{ host, places, lives, idempotent: new Set(idempotent) },
+    access: new ServerAccess(host, undefined),
     reader: new RpcReader(host.runtime.arena),
     get now() {
       return front.now
@@ -32,7 +35,7 @@ export function rpcFront(
   const front: Front<RpcFrontSession> = new Front(
     host,
     places,
-    options,
+    { ...options, hasOwnTls: true },
     client => new RpcFrontSession(farm, client),
   )
   places.onTrouble = place => {

@@ -2,7 +2,10 @@
  * One client's ONC RPC connection. Its calls go to the backends in turn, and replies are returned as they arrive.
  * Session calls (`rpc/session-wire.ts`) stay with the server that granted the session, which runs each of them once.
  */
+
+import type { ServerAccess } from '../../../rpc/server-access.ts'
 import { StreamChannel } from '../../../rpc/stream-channel.ts'
+import { AUTH_TLS } from '../../../rpc/tls-probe.ts'
 import type { SocketHost } from '../../../socket/host.ts'
 import type { TcpConnection } from '../../../socket/tcp-endpoint.ts'
 import { dupmsg, freemsg } from '../../../streams/mblk/alloc.ts'
@@ -34,6 +37,7 @@ export interface RpcFarm {
   readonly host: SocketHost
   readonly places: BackendTargets
   readonly reader: RpcReader
+  readonly access: ServerAccess
   /** Maps each server incarnation to the backend that holds its sessions. */
   readonly lives: Map<string, BackendTarget>
   readonly idempotent: ReadonlySet<number>
@@ -85,7 +89,16 @@ export class RpcFrontSession implements FrontSession {
   /** Whether more calls can be read. A blocked backend pauses the client, which bounds the queued calls. */
   private canSend(): boolean {
     let can = this.flush()
-    for (const upstream of this.upstreams.values()) if (!upstream.flush()) can = false
+    for (const upstream of this.upstreams.values()) {
+      if (!upstream.flush()) can = false
+      if (upstream.channel.seal?.isStale !== true) continue
+      // A certificate was renewed: let the connection's calls finish, then replace it.
+      if (upstream.calls.size > 0) can = false
+      else {
+        this.upstreams.delete(upstream.place)
+        upstream.close()
+      }
+    }
     return can
   }
 
@@ -95,12 +108,37 @@ export class RpcFrontSession implements FrontSession {
   private take(mp: Mblk): void {
     const { idempotent, reader } = this.farm
     if (!reader.readCall(mp)) return freemsg(mp)
+    if (!this.admits()) return freemsg(mp)
     const { procedure, xid } = reader.call
     const { life } = reader
     const isIdempotent = life === null && (procedure === NULL_PROCEDURE || idempotent.has(procedure))
     // Keep even a non-idempotent call: if the backend never connects, the call has not run and may go to another.
     const record = messageBytes(mp) <= HELD_BYTES_MAX ? dupmsg(mp) : null
     this.send({ xid, life, isIdempotent, record, repeats: 0, tried: [] }, mp)
+  }
+
+  /** Under `trust` the backends see only the balancer's identity, so it checks each call. @returns false if it has answered */
+  private admits(): boolean {
+    const { access, reader } = this.farm
+    const { trust } = access
+    if (trust === null) return true
+    const { client } = this
+    const { credentials, program, xid } = reader.call
+    try {
+      if (credentials.flavor !== AUTH_TLS) {
+        const refusal = access.refusalOf(trust, client.seal, this.port, program)
+        if (refusal === null) return true
+        this.sendToClient(reader.refusalReply(xid, refusal))
+      } else if (client.seal !== null || this.callCount > 0) this.leave()
+      else {
+        this.sendToClient(reader.startTlsReply(xid))
+        if (this.answer === null) client.acceptTls(trust)
+        else this.leave()
+      }
+    } catch {
+      this.leave()
+    }
+    return false
   }
 
   /** @param mp - consumed */

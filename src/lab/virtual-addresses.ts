@@ -1,0 +1,25 @@
+/** The addresses at which a lab's node answers besides its own. Its certificate must contain them. */
+import { cidrAddress } from './addressing.ts'
+import type { LabNode, Topology } from './topology.ts'
+
+/** A farm as a lab file writes it. */
+interface WrittenFarm {
+  readonly address: string
+  readonly backends?: readonly (string | { readonly address: string })[]
+}
+
+const farmsOf = ({ services }: LabNode): WrittenFarm[] =>
+  [(services['balancer'] || []) as WrittenFarm | WrittenFarm[]].flat()
+
+export function virtualAddresses({ nodes }: Topology, node: LabNode): string[] {
+  const own = [node.name, ...node.addresses.map(cidrAddress)]
+  // A farm without a list finds its backends by name, so any node may be one.
+  const serves = ({ backends }: WrittenFarm): boolean =>
+    backends?.some(each => own.includes(hostOf(typeof each === 'string' ? each : each.address))) ?? true
+  const farms = [...farmsOf(node), ...nodes.flatMap(farmsOf).filter(serves)]
+  const { virtualAddress } = (node.services['nfs'] || {}) as { readonly virtualAddress?: string }
+  return [...farms.map(({ address }) => address), ...(virtualAddress === undefined ? [] : [virtualAddress])]
+}
+
+/** Removes the port from `HOST:PORT` or `[ADDRESS]:PORT`. */
+const hostOf = (place: string): string => /^\[(.+)\]|^([^:]+):\d+$/.exec(place)?.findLast(Boolean) ?? place

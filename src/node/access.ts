@@ -1,0 +1,139 @@
+/** GET /access: the ports of a running node, and the callers that each admits. */
+import { kernelAddressOf } from '../service/kernel-options.ts'
+import type { Stream } from '../streams/stream.ts'
+import { isDatagramEnd } from '../transport/datagram-end.ts'
+import type { ListeningEnd } from '../transport/ends.ts'
+import { sealedListeners } from '../transport/gate.ts'
+import { trustOf } from '../transport/trust.ts'
+import type { TlsTrust } from '../trust/tls/enable.ts'
+import type { NodeConfig } from './config.ts'
+import { configured, portsOf } from './config-services.ts'
+import type { Node } from './node.ts'
+import { DEFAULT_CALLERS, withDefaultRules } from './trust-rules.ts'
+
+export interface PortAccess {
+  /** Name of the port's rule; `program` for a port that no service declares and that has no TLS. */
+  readonly service: string
+  readonly protocol: 'tcp' | 'udp'
+  readonly port: number
+  /** The kernel's address, for a service with `kernel: true`; otherwise null. */
+  readonly kernel: string | null
+  /** `sealed`: TLS. `open`: plain text. `forwarded`: a balancer passes the packets on, and its backends decide. */
+  readonly state: 'sealed' | 'open' | 'closed' | 'forwarded'
+  /** In the form of `trust.allow`. */
+  readonly callers: readonly string[]
+}
+
+export interface CertificateLife {
+  readonly role: 'own' | 'authority' | 'root'
+  readonly name: string
+  readonly untilMs: number
+  /** Negative after its end. */
+  readonly leftMs: number
+  readonly isNearEnd: boolean
+}
+
+export interface NodeAccess {
+  readonly trust: boolean
+  readonly ports: readonly PortAccess[]
+  /** The servers that the node calls without TLS: `trust.plain`. */
+  readonly plain: readonly string[]
+  readonly certificates: readonly CertificateLife[]
+}
+
+/** A certificate is near its end in the last fifth of its life, when a renewal is overdue, but no earlier than this. */
+const WARN_MS_MAX = 30 * 86_400_000
+const ANYONE = ['anyone']
+
+export async function describeAccess(node: Node): Promise<NodeAccess> {
+  const { config } = node
+  const declared = declaredPorts(config)
+  const others = [...node.runtime.streams]
+    .flatMap(stream => openPorts(stream, config))
+    .filter(one => !declared.some(({ protocol, port }) => protocol === one.protocol && port === one.port))
+  return {
+    trust: config.trust !== undefined,
+    ports: [...declared, ...others, ...forwardedPorts(config)],
+    plain: config.trust?.plain ?? [],
+    certificates: await certificatesOf(node),
+  }
+}
+
+const callersOf = (config: NodeConfig, service: string): readonly string[] =>
+  new Map(Object.entries(withDefaultRules(config.trust?.allow))).get(service) ?? DEFAULT_CALLERS
+
+function declaredPorts(config: NodeConfig): PortAccess[] {
+  const hasTrust = config.trust !== undefined
+  return configured(config.services).flatMap(({ name, info, options }) =>
+    portsOf(info, options, hasTrust).flatMap(({ protocol, port, plain = false }): PortAccess[] => {
+      const place = { protocol, port, kernel: kernelAddressOf(options) }
+      const callers = hasTrust && info.underTrust?.hasOwnTls !== true ? callersOf(config, name) : ANYONE
+      if (hasTrust && protocol === 'tcp' && !plain) {
+        const others = Object.keys(info.underTrust?.rules ?? {}).filter(rule => rule !== name)
+        return [
+          { service: name, ...place, state: 'sealed', callers },
+          ...others.map(
+            (service): PortAccess => ({
+              service,
+              ...place,
+              state: 'sealed',
+              callers: callersOf(config, service),
+            }),
+          ),
+        ]
+      }
+      return callers.includes('anyone')
+        ? [{ service: name, ...place, state: 'open', callers: ANYONE }]
+        : [{ service: name, ...place, state: 'closed', callers: [] }]
+    }),
+  )
+}
+
+/** The port of a listener or of a bound UDP endpoint; none for any other stream. */
+function openPorts(stream: Stream, config: NodeConfig): PortAccess[] {
+  const end: unknown = stream.bottom.state
+  const open = { service: 'program', kernel: null, state: 'open', callers: ANYONE } as const
+  if (isDatagramEnd(end)) {
+    const { local, remote } = end.names
+    return local === null || remote !== null ? [] : [{ ...open, protocol: 'udp', port: local.port }]
+  }
+  if (typeof end !== 'object' || end === null || !('hasNext' in end)) return []
+  const place = { protocol: 'tcp', port: (end as ListeningEnd).local.port } as const
+  const sealed = sealedListeners.get(stream)?.map(
+    (service): PortAccess => ({
+      ...open,
+      ...place,
+      service,
+      state: 'sealed',
+      callers: callersOf(config, service),
+    }),
+  )
+  return sealed ?? [{ ...open, ...place }]
+}
+
+const forwardedPorts = ({ services }: NodeConfig): PortAccess[] =>
+  (services.balancer?.farms ?? [])
+    .filter(({ mode }) => mode !== 'requests')
+    .flatMap(({ protocol, ports }) =>
+      ports.map(port => ({
+        ...{ service: 'balancer', protocol: protocol === 'udp' ? 'udp' : 'tcp', port, kernel: null },
+        ...{ state: 'forwarded', callers: ANYONE },
+      })),
+    )
+
+async function certificatesOf({ runtime }: Node): Promise<CertificateLife[]> {
+  const credentials = (trustOf(runtime) as TlsTrust | null)?.credentials
+  if (credentials === undefined) return []
+  const { holderOf, parseCertificates } = await import('../trust/certificates/certificate.ts')
+  const chain = credentials.own === null ? [] : parseCertificates(credentials.own.chain)
+  const nowMs = runtime.wallMs()
+  return [...chain, ...parseCertificates(credentials.roots)].map((certificate, at) => {
+    const { fromMs, untilMs } = certificate
+    const leftMs = untilMs - nowMs
+    return {
+      role: at >= chain.length ? 'root' : at === 0 ? 'own' : 'authority',
+      ...{ name: holderOf(certificate), untilMs, leftMs },
+      isNearEnd: leftMs < Math.min(WARN_MS_MAX, (untilMs - fromMs) / 5),
+    }
+  })
+}

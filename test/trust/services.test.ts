@@ -1,0 +1,370 @@
+/** `trust` in a node's configuration applies to all its services; in virtual time. */
+import { describe, expect, it } from 'vitest'
+import { describeAccess } from '../../src/node/access.ts'
+import { checkNodeConfig, type NodeConfig } from '../../src/node/config.ts'
+import type { Node } from '../../src/node/node.ts'
+import { RpcClient } from '../../src/rpc/client.ts'
+import { nullProcedure } from '../../src/rpc/client-call.ts'
+import { kvMethods } from '../../src/service/etcd/messages/kv.ts'
+import { connectEtcd } from '../../src/service/etcd-client/connect.ts'
+import { GrpcClient } from '../../src/service/grpc/client.ts'
+import { World } from '../../src/sim/world.ts'
+import { UdpEndpoint } from '../../src/socket/endpoint.ts'
+import { TcpConnection, TcpListener } from '../../src/socket/tcp-endpoint.ts'
+import { connectTrusted } from '../../src/socket/trusted.ts'
+import { foundGroup } from '../../src/store/client/group.ts'
+import { WITNESS_PORT } from '../../src/store/device/port.ts'
+import { connectStore } from '../../src/store/index.ts'
+import { RaftV1Client } from '../../src/store/raft/raft-types.ts'
+import { trustOf } from '../../src/transport/trust.ts'
+import type { HeldCredentials } from '../../src/trust/certificates/held-credentials.ts'
+import { parseRevocationList } from '../../src/trust/certificates/revocation-list.ts'
+import { HANDSHAKES_MAX } from '../../src/trust/gate/handshakes.ts'
+import type { TlsTrust } from '../../src/trust/tls/enable.ts'
+import { place } from '../store/site.ts'
+import { TestAuthority, type TestCertificateOptions } from '../support/trust.ts'
+
+const MINUTE_MS = 60_000
+const addressOf = (number: number): string => `10.0.${number}.2`
+const credentialsOf = ({ runtime }: Node) => (trustOf(runtime) as TlsTrust).credentials as HeldCredentials
+
+interface NodeWish extends TestCertificateOptions {
+  /** Holder of its certificate; null for a node without `trust`. */
+  readonly as?: string | null
+  readonly trust?: object
+  readonly config?: object
+}
+
+/** Up to six nodes around a router; node N has the address 10.0.N.2. */
+class Star {
+  readonly events: string[] = []
+  readonly world = new World({
+    onEvent: (node, { name, text }) => this.events.push(`${node} ${name} ${text}`),
+  })
+  readonly ca = new TestAuthority(() => this.world.machine('router').wallMs())
+
+  static async open(): Promise<Star> {
+    const star = new Star()
+    const links = [1, 2, 3, 4, 5, 6].map(number => wire(number, `10.0.${number}.1/24`))
+    await star.world.start(configOf({ name: 'router', links, forwarding: true }))
+    return star
+  }
+
+  start(number: number, services: object = {}, wish: NodeWish = {}): Promise<Node> {
+    const { as = `n${number}`, trust, config, names = [], ...options } = wish
+    const certificate = { names: [addressOf(number), ...names], ...options }
+    return this.world.start(
+      configOf({
+        ...{ name: `n${number}`, services, ...config },
+        links: [wire(number, `${addressOf(number)}/24`)],
+        routes: [{ to: '0.0.0.0/0', via: `10.0.${number}.1` }],
+        ...(as === null ? {} : { trust: { ...this.ca.config(as, certificate), ...trust } }),
+      }),
+    )
+  }
+
+  /** Sends text, and returns all that arrives within a second; after an error, its code too. */
+  async talk(tcp: TcpConnection, text: string): Promise<string> {
+    let received = ''
+    const bytes = Buffer.alloc(1_024)
+    tcp.onReadable = () => {
+      for (let size = 1; size > 0; received += bytes.toString('latin1', 0, size))
+        size = tcp.fill(bytes, 0, 1_024)
+    }
+    tcp.onClosed = (_, error) => {
+      received += error?.code ?? ''
+    }
+    tcp.write(Buffer.from(text))
+    await this.world.run(1_500)
+    return received
+  }
+}
+
+const wire = (number: number, address: string) => ({
+  ...{ name: `eth${number}`, driver: 'wire', wire: `w${number}` },
+  addresses: [address],
+})
+
+const configOf = (more: object): NodeConfig =>
+  checkNodeConfig({ version: 1, arena: { size: '8MiB' }, control: false, ...more })
+
+const ECHO = { address: addressOf(1), port: 7 }
+const portsOf = async (node: Node): Promise<string[]> =>
+  (await describeAccess(node)).ports.map(one =>
+    `${one.service} ${one.port}/${one.protocol} ${one.state} ${one.callers}`.trim(),
+  )
+
+describe('a service without code for trust', () => {
+  it('answers the callers of its rule over TLS, and no others', async () => {
+    const star = await Star.open()
+    const server = await star.start(1, ['echo'], { trust: { allow: { echo: ['group:admins'] } } })
+    const alice = await star.start(2, {}, { as: 'person:alice', groups: ['admins'] })
+    const other = await star.start(3)
+    expect(await star.talk(connectTrusted(alice.runtime, ECHO), 'hello')).toBe('hello')
+    expect(await star.talk(connectTrusted(other.runtime, ECHO), 'hello')).toBe('ERR_CONN_RESET')
+    expect(await star.talk(TcpConnection.connect(alice.runtime, ECHO), 'hello')).toBe('ERR_CONN_RESET')
+    expect(server.counters()).toMatchObject({
+      gate: { admitted: 1, refused: 1 },
+      services: { 'tcp-echo-accepted': 1 },
+    })
+    expect(star.events).toContainEqual(
+      expect.stringMatching(/^n1 trust.refused echo refused 10.0.3.2: .*node n3/),
+    )
+    await star.world.end()
+  })
+
+  it('opens ports without TLS only if the rule says anyone', async () => {
+    const star = await Star.open()
+    const services = ['echo', 'discard', 'iperf', 'dns', 'rpcbind']
+    const { runtime } = await star.start(1, services, { trust: { allow: { discard: ['anyone'] } } })
+    const open = [...runtime.streams].map(({ name }) => name)
+    expect(open).toContain('discard')
+    for (const [port, isOpen] of [
+      [7, false],
+      [9, true],
+      [53, false],
+      [111, false],
+    ] as const) {
+      const bind = () => UdpEndpoint.open(runtime, { bind: { port }, service: null }).close()
+      if (isOpen) expect(bind).toThrow(/another endpoint/)
+      else bind()
+    }
+    for (const port of [53, 5_201]) TcpListener.open(runtime, { port, service: null }).close()
+    expect(() => UdpEndpoint.open(runtime, { bind: { port: 7_000 }, service: 'mine' })).toThrow(
+      /cannot have TLS/,
+    )
+    TcpListener.open(runtime, { port: 7_000, service: 'mine' })
+    TcpListener.open(runtime, { port: 7_001 })
+    expect(await portsOf(star.world.node('n1'))).toEqual([
+      'echo 7/udp closed',
+      'echo 7/tcp sealed node:*,person:*',
+      'discard 9/udp open anyone',
+      'discard 9/tcp sealed anyone',
+      'iperf 5201/tcp closed',
+      'rpcbind 111/udp closed',
+      'rpcbind 111/tcp sealed node:*,person:*',
+      'dns 853/tcp sealed node:*,person:*',
+      'dns 53/udp closed',
+      'dns 53/tcp closed',
+      'mine 7000/tcp sealed node:*,person:*',
+      'program 7001/tcp open anyone',
+    ])
+    await star.world.end()
+  })
+
+  it("keeps a node's connection past its certificate, but not past a revocation or the end of a ticket", async () => {
+    const star = await Star.open()
+    const server = await star.start(1, ['echo'])
+    const clients = [
+      await star.start(2, {}, { lifetimeMs: MINUTE_MS }),
+      await star.start(3, {}, { lifetimeMs: MINUTE_MS, as: 'person:alice' }),
+      await star.start(4),
+    ]
+    const connections = clients.map(({ runtime }) => connectTrusted(runtime, ECHO))
+    for (const tcp of connections) expect(await star.talk(tcp, 'a')).toBe('a')
+    const list = parseRevocationList(star.ca.revoke(credentialsOf(clients[2]!).own!))
+    credentialsOf(server).replaceRevocations(list)
+    await star.world.run(2 * MINUTE_MS)
+    expect(connections.map(({ closeReason }) => closeReason)).toEqual([null, 'reset', 'reset'])
+    expect(await star.talk(connections[0]!, 'b')).toBe('b')
+    expect(server.counters()['gate']).toMatchObject({ cut: 2 })
+    await star.world.end()
+  })
+
+  it('is not blocked by clients that begin no handshake, and forgets them', async () => {
+    const star = await Star.open()
+    const server = await star.start(1, ['echo'])
+    const { runtime } = await star.start(2)
+    const before = server.runtime.streams.size
+    for (let count = 0; count < HANDSHAKES_MAX; count++) {
+      TcpConnection.connect(runtime, ECHO)
+      if (count % 64 === 0) await star.world.run(10)
+    }
+    await star.world.run(100)
+    expect(await star.talk(connectTrusted(runtime, ECHO), 'hello')).toBe('hello')
+    expect(server.counters()['gate']).toMatchObject({ displaced: 1 })
+    await star.world.run(15_000)
+    expect(server.runtime.streams.size).toBe(before + 1)
+    await star.world.end()
+  })
+
+  it('a rule for an unknown service is a mistake in the file', () => {
+    const trust = { root: 'r', certificate: 'c', key: 'k' }
+    const check = (allow: object) => () =>
+      configOf({ name: 'n1', services: { own: { mine: './m.js' } }, trust: { ...trust, allow } })
+    expect(check({ stor: ['node:*'] })).toThrow(/no service is called "stor".*store/)
+    expect(check({ mine: [], raft: [], nfs: [] })).not.toThrow()
+  })
+})
+
+describe('the store', () => {
+  const member = { store: { directory: '/store', replicated: true, electionMs: 2_000 }, etcd: true }
+
+  it('admits only nodes to Raft and to the quorum device', async () => {
+    const star = await Star.open()
+    await star.start(1, { ...member, witness: { directory: '/witness' } })
+    const callers = [await star.start(2), await star.start(3, {}, { as: 'person:alice' })]
+    await star.world.until(foundGroup(callers[0]!, [place(1)]))
+    const outcomes: string[] = []
+    for (const caller of callers)
+      for (const port of [place(1).port, WITNESS_PORT]) {
+        const rpc = await star.world.until(RpcClient.connect(caller, { ...place(1), port, transport: 'tcp' }))
+        const call =
+          port === WITNESS_PORT
+            ? rpc.call(nullProcedure(0x20706e04, 1), undefined)
+            : new RaftV1Client(rpc).level()
+        outcomes.push(await star.world.until(call.then(() => 'answered', String)))
+        rpc.close()
+      }
+    expect(outcomes).toEqual([
+      'answered',
+      'answered',
+      expect.stringMatching(/raft/),
+      expect.stringMatching(/witness/),
+    ])
+    const store = await star.world.until(connectStore(callers[1]!, place(1)))
+    await star.world.until(store.put('k', 'v'))
+    await star.world.until(store.close())
+    await star.world.end()
+  })
+
+  it("is not believed if it has only a host's certificate for its address", async () => {
+    const star = await Star.open()
+    await star.start(1, { store: { directory: '/store' } }, { as: 'host:n1.example' })
+    const refused = connectStore(await star.start(2), place(1))
+    await expect(star.world.until(refused)).rejects.toThrow(/is not a node/)
+    const naming = await star.start(3, {}, { trust: { allow: { raft: ['host:n1.example'] } } })
+    await star.world.until((await star.world.until(connectStore(naming, place(1)))).close())
+    await star.world.end()
+  })
+
+  it('fails no call while all certificates rotate and expire', async () => {
+    const star = await Star.open()
+    const { world, ca } = star
+    const lifetimeMs = 45_000
+    const nodes: Node[] = []
+    for (const number of [1, 2, 3, 4])
+      nodes.push(await star.start(number, number < 4 ? member : {}, { lifetimeMs }))
+    await world.until(foundGroup(nodes[3]!, [place(1), place(2), place(3)]))
+    const store = await world.until(connectStore(nodes[3]!, place(1)))
+    const etcd = await world.until(connectEtcd(nodes[3]!, `etcd://${addressOf(2)}`))
+    star.events.length = 0
+    let slowestMs = 0
+    for (let second = 1; second <= 80; second++) {
+      const number = (second % 30) / 2 + 1
+      if (second >= 30 && Number.isInteger(number) && number <= 4)
+        credentialsOf(nodes[number - 1]!).own = ca.issue(`n${number}`, {
+          names: [addressOf(number)],
+          lifetimeMs,
+        })
+      const beganMs = world.nowMs
+      await world.until((second % 2 === 0 ? store : etcd).put(`key/${second}`, 'v'))
+      slowestMs = Math.max(slowestMs, world.nowMs - beganMs)
+      await world.run(1_000 - (world.nowMs % 1_000))
+    }
+    expect((await world.until(store.list('key/'))).values).toHaveLength(80)
+    // A call that fails is repeated after a pause, and a member that is not heard causes an election.
+    expect(slowestMs).toBeLessThan(50)
+    expect(star.events).toEqual([])
+    await world.until(Promise.all([store.close(), etcd.close()]))
+    await world.end()
+  })
+
+  it("gives a refused client of etcd's interface the reason", async () => {
+    const star = await Star.open()
+    await star.start(
+      1,
+      { store: { directory: '/store' }, etcd: true },
+      { trust: { allow: { etcd: ['person:*'] } } },
+    )
+    const client = await star.world.until(
+      GrpcClient.connect(await star.start(2), { address: addressOf(1), port: 2_379 }),
+    )
+    await expect(star.world.until(client.call(kvMethods.put, { key: 'k' }))).rejects.toMatchObject({
+      status: 'PERMISSION_DENIED',
+      message: expect.stringMatching(/add node:n2.*trust.allow.etcd/),
+    })
+    await star.world.end()
+  })
+})
+
+describe('the balancer', () => {
+  const FRONT = '10.0.1.100'
+  const rule = { allow: { balancer: ['group:staff'] } }
+
+  it('of HTTP admits by its rule, and has TLS to clients, backends and for its checks', async () => {
+    const star = await Star.open()
+    const backend = await star.start(2, {}, { trust: { allow: { 'web.site': ['node:n1'] } } })
+    const listener = TcpListener.open(backend.runtime, { port: 80, service: 'web.site' })
+    listener.onConnection = () => {
+      for (let tcp = listener.accept(); tcp !== null; tcp = listener.accept())
+        tcp.onReadable = function (this: TcpConnection) {
+          this.fill(Buffer.alloc(1_024), 0, 1_024)
+          this.write(Buffer.from(`HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n${this.admission!.peer!.name}`))
+        }
+    }
+    const balancer = {
+      address: FRONT,
+      port: 80,
+      protocol: 'http',
+      backends: [addressOf(2)],
+      check: { http: '/' },
+    }
+    const front = await star.start(1, { balancer }, { trust: rule, names: [FRONT] })
+    const ask = async (node: Promise<Node>) =>
+      star.talk(
+        connectTrusted((await node).runtime, { address: FRONT, port: 80 }),
+        'GET / HTTP/1.1\r\nhost: a\r\n\r\n',
+      )
+    await star.world.run(5_000)
+    expect(await ask(star.start(3, {}, { as: 'person:alice', groups: ['staff'] }))).toMatch(
+      /^HTTP.1.1 200.*n1$/s,
+    )
+    expect(await ask(star.start(4))).toBe('ERR_CONN_RESET')
+    expect(await portsOf(front)).toEqual(['balancer 80/tcp sealed group:staff'])
+    await star.world.end()
+  })
+
+  it('of RPC checks each call, and goes on after its certificate was renewed', async () => {
+    const star = await Star.open()
+    await star.start(2, ['rpcbind'], { trust: { allow: { rpcbind: ['node:n1'] } } })
+    const balancer = { address: FRONT, port: 111, protocol: 'rpc', backends: [addressOf(2)] }
+    const front = await star.start(1, { balancer }, { trust: rule, names: [FRONT], lifetimeMs: MINUTE_MS })
+    const alice = await star.start(3, {}, { as: 'person:alice', groups: ['staff'] })
+    const other = await star.start(4)
+    await star.world.run(3_000)
+    const { world } = star
+    const connect = (node: Node) =>
+      world.until(RpcClient.connect(node, { address: FRONT, port: 111, transport: 'tcp' }))
+    const ping = (rpc: RpcClient) => world.until(rpc.call(nullProcedure(100_000, 2), undefined))
+    const admitted = await connect(alice)
+    await ping(admitted)
+    await expect(ping(await connect(other))).rejects.toThrow(/balancer does not admit the node n4/)
+    await expect(ping(await connect(await star.start(5, {}, { as: null })))).rejects.toThrow(/only over TLS/)
+    credentialsOf(front).own = star.ca.issue('n1', { names: [FRONT] })
+    await world.run(2 * MINUTE_MS)
+    await ping(admitted)
+    await world.end()
+  })
+})
+
+describe('DNS', () => {
+  it('RFC 7858: resolver and forwarder use TLS, except with the servers in trust.plain', async () => {
+    const star = await Star.open()
+    const asks = (number: number) => ({ dns: { servers: [addressOf(number)] } })
+    await star.start(1, { dns: { domain: 'far' } }, { as: null, config: { hosts: { www: ['192.0.2.1'] } } })
+    await star.start(
+      2,
+      { dns: { domain: 'mid', forward: [addressOf(1)] } },
+      { trust: { plain: ['10.0.1.0/24'] } },
+    )
+    await star.start(3, { dns: { forward: [addressOf(2)] } })
+    const find = async (number: number, wish: NodeWish) =>
+      star.world.until((await star.start(number, {}, wish)).findName('www.far', 4))
+    expect(await find(4, { config: asks(3) })).toEqual(['192.0.2.1'])
+    expect(await find(5, { config: asks(3), as: null })).toBeNull()
+    expect(await find(6, { config: asks(1) })).toBeNull()
+    expect(star.events).toContainEqual(expect.stringMatching(/^n6 dns.no-tls .*plain: \[10.0.1.2\]/))
+    await star.world.end()
+  })
+})
