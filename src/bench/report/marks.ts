@@ -9,6 +9,7 @@ const SHAPES = {
   diamond: 'M0,-5.2L3.6,0L0,5.2L-3.6,0Z',
   cross: 'M-1.5,-4.5H1.5V-1.5H4.5V1.5H1.5V4.5H-1.5V1.5H-4.5V-1.5H-1.5Z',
   star: 'M0,-5.4L1.4,-1.9H5.1L2.2,0.5L3.2,4.4L0,2.2L-3.2,4.4L-2.2,0.5L-5.1,-1.9H-1.4Z',
+  pentagon: 'M0,-4.6L4.4,-1.4L2.7,3.7H-2.7L-4.4,-1.4Z',
   wedge: 'M0,4.8L4.6,-3.2H-4.6Z',
 } as const
 
@@ -49,7 +50,7 @@ const STYLES: Readonly<Record<string, Style>> = {
   q: style(1, 'star', 'full', WIDE),
   g: PLAIN,
   h: style(1, 'diamond', 'full', FINE),
-  i: style(1, 'wedge', 'full', FINE),
+  i: style(1, 'pentagon', 'full', FINE),
   own: style(2, 'wedge', 'hollow', WIDE),
   kernel: style(3, 'cross'),
   nodenet: style(3, 'star', 'hollow', WIDE),
