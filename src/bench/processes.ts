@@ -18,6 +18,7 @@ import type { NamesEndOptions, NamesQuestion } from './names-end.ts'
 import { type PeerProgram, type PeerSite, peerPath, spawnIn } from './peers.ts'
 import { type End, moveTo } from './placement.ts'
 import type { StoreEndOptions, StoreQuestion } from './store-end.ts'
+import type { TlsEndOptions, TlsQuestion } from './tls-end.ts'
 
 const START_TIMEOUT_MS = 15_000
 /** Start timeout of a store, in ms. It loads all its data first, possibly gigabytes on a busy machine. */
@@ -139,6 +140,13 @@ export class EndProcess extends MeasuringProcess<EndQuestion> {
 export class StoreProcess extends MeasuringProcess<StoreQuestion> {
   constructor(place: PeerSite | null, options: StoreEndOptions) {
     super(place, 'bench/store-end.js', options, STORE_START_TIMEOUT_MS)
+  }
+}
+
+/** `tls-end.ts`: a TLS server or its client. */
+export class TlsProcess extends MeasuringProcess<TlsQuestion> {
+  constructor(place: PeerSite, options: TlsEndOptions) {
+    super(place, 'bench/tls-end.js', options)
   }
 }
 

@@ -15,14 +15,14 @@ import { pairOf, pairStack, RIGHT_KERNEL, RIGHT_STACK } from './tcp-site.ts'
 export type RpcLoad = 'turns' | 'flight' | 'blobs'
 
 export const P50 = 'p50 µs'
-const P99 = 'p99 µs'
+export const P99 = 'p99 µs'
 export const RATE = 'calls/s'
 export const ONE = 'Gbit/s, one at a time'
 export const SEVERAL = 'Gbit/s, 4 in flight'
 export const COPIED_STACK = 'copied bytes: stack'
 export const COPIED_EDGE = 'copied bytes: edge'
 
-const IN_FLIGHT = 32
+export const IN_FLIGHT = 32
 const BLOBS_IN_FLIGHT = 4
 
 type Figures = Readonly<Record<string, number>>

@@ -93,6 +93,7 @@ const SHAPES = {
   }),
   names: scenarios,
   nfs: scenarios,
+  tls: scenarios,
   rpc: scenarios,
   store: scenarios,
   tcp: scenarios,

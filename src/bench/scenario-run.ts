@@ -67,7 +67,17 @@ export interface ScenarioReport {
 }
 
 export interface TcpReport {
-  readonly kind: 'tcp' | 'rpc' | 'http' | 'store' | 'farm' | 'mapreduce' | 'names' | 'nfs' | 'wireguard'
+  readonly kind:
+    | 'tcp'
+    | 'rpc'
+    | 'http'
+    | 'store'
+    | 'farm'
+    | 'mapreduce'
+    | 'names'
+    | 'nfs'
+    | 'tls'
+    | 'wireguard'
   readonly machine: MachineInfo
   readonly rounds: number
   readonly seconds: number

@@ -1,6 +1,7 @@
 /** Two ends of a sealed connection on one stack's loopback, in virtual time. */
 import type { StackError } from '../../src/base/errors.ts'
 import { milliseconds } from '../../src/base/time.ts'
+import { tryTlsShim } from '../../src/host/tls-shim.ts'
 import { InetStack } from '../../src/inet/stack.ts'
 import { TcpConnection } from '../../src/socket/tcp-connection.ts'
 import { TcpListener } from '../../src/socket/tcp-listener.ts'
@@ -10,7 +11,8 @@ import type { Credentials } from '../../src/trust/credentials.ts'
 import { TlsTrust } from '../../src/trust/tls/enable.ts'
 
 export type Engine = 'shim' | 'node'
-export const ENGINES: readonly Engine[] = ['shim', 'node']
+/** The engines that work here. */
+export const ENGINES: readonly Engine[] = tryTlsShim() === null ? ['node'] : ['shim', 'node']
 
 /** A connection that records all that happens to it. */
 export class RecordedEnd {

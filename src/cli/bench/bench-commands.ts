@@ -111,6 +111,21 @@ const benchRpc: CommandSpec = {
   load: async () => (await import('./bench.ts')).benchRpc,
 }
 
+const benchTls: CommandSpec = {
+  name: 'bench tls',
+  summary: "TLS, compared with Node's own; RPC with and without it",
+  description:
+    "From namespace to namespace, with certificates at both ends: the module tls on a stack, and Node's tls on the kernel's sockets, in turn each round. " +
+    'Scenarios: bulk, handshakes, turns (RPC null calls one at a time), flight (32 in flight). Needs root.',
+  arguments: [SCENARIOS],
+  options: { rounds: ROUNDS, seconds: seconds('1.5'), check: CHECK },
+  examples: [
+    { command: 'bench tls', text: 'about four minutes, as root' },
+    { command: 'bench tls bulk --rounds 7', text: 'one scenario' },
+  ],
+  load: async () => (await import('./bench.ts')).benchTls,
+}
+
 const benchHttp: CommandSpec = {
   name: 'bench http',
   summary: "Node's HTTP servers on a node, compared with the kernel's sockets",
@@ -267,6 +282,7 @@ export const BENCH_COMMANDS: readonly CommandSpec[] = [
   benchTcp,
   benchWireguard,
   benchRpc,
+  benchTls,
   benchHttp,
   benchStore,
   benchNames,
