@@ -34,6 +34,7 @@ const TITLES = {
   wireguard: 'WireGuard',
   http: 'HTTP',
   rpc: 'RPC',
+  tls: 'TLS',
   store: 'Store',
   names: 'Names',
   farm: 'Farm',
