@@ -6,10 +6,10 @@
 #include "shim.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <pthread.h>
 
 enum { CONTEXT = 0x746c7343, SESSION = 0x746c7353, TEXT_BYTES = 512 };
 /* The words of the status array; src/host/tls-shim.ts has the same numbers. */
@@ -114,7 +114,8 @@ static int verify_chain(X509_STORE_CTX *store, void *unused) {
   return verdict == 0;
 }
 
-static BIO_METHOD *bio_method;
+/* Never freed. Two threads that start at once may each make one, which is harmless. */
+static BIO_METHOD *_Atomic bio_method;
 
 static void make_bio_method(void) {
   BIO_METHOD *m = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "putnext");
@@ -417,11 +418,10 @@ static napi_value call_free(napi_env env, napi_callback_info info) {
 
 /* tlsStart() -> 0, or -ENOSYS if this Node does not export OpenSSL 3. No other call may be made then. */
 static napi_value call_start(napi_env env, napi_callback_info info) {
-  static pthread_once_t once = PTHREAD_ONCE_INIT;
   struct args a = args_begin(env, info);
 #define IS_MISSING(result, name, parameters) name == NULL ||
   if (OPENSSL_TLS_CALLS(IS_MISSING) OPENSSL_version_major() != 3) return result_int(&a, -ENOSYS);
-  pthread_once(&once, make_bio_method);
+  if (bio_method == NULL) make_bio_method();
   return result_int(&a, bio_method != NULL ? 0 : -ENOMEM);
 }
 
