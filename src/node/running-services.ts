@@ -117,7 +117,8 @@ export class RunningServices {
       running: { counters },
     } of this.started.values())
       if (counters !== undefined) parts[part] = { ...parts[part], ...counters }
-    return this.gate === null ? parts : { ...parts, gate: { ...this.gate.counters } }
+    if (this.gate === null) return parts
+    return { ...parts, gate: { ...this.gate.counters }, tls: { ...trustOf(this.node.runtime)?.counters } }
   }
 
   /** Closes all services, even if one fails to close, as a store on a broken disk does. */

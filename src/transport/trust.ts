@@ -55,6 +55,8 @@ export interface Seal {
 }
 
 export interface Trust {
+  /** Handshakes and failures of all connections of the stack. */
+  readonly counters?: Readonly<Record<string, number>>
   /** Pushes the module `tls` on a TCP connection's stream, which may still be connecting. */
   seal(stream: Stream, options: SealOptions): Seal
   /**

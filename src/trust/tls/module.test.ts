@@ -2,6 +2,8 @@ import { randomBytes } from 'node:crypto'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { ENGINES, TlsSite } from '../../../test/support/tls-pair.ts'
 import { TestAuthority } from '../../../test/support/trust.ts'
+import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageFrom } from '../../streams/mblk/pullup.ts'
 import { putnext } from '../../streams/putnext.ts'
 import type { ConnectionEnd } from '../../transport/ends.ts'
@@ -46,7 +48,7 @@ describe.each(ENGINES)('the module tls with the engine %s', engine => {
       version: 'TLSv1.3',
       cipher: 'TLS_AES_128_GCM_SHA256',
     })
-    expect(serving.counters).toMatchObject({ handshakes: 1, 'in-bytes': 5 })
+    expect([serving.counters.handshakes, info.counters!(state)['out-bytes']]).toEqual([1, 5])
   })
 
   it('carries messages of all sizes in order, and each direction ends by itself', () => {
@@ -208,6 +210,21 @@ describe.each(ENGINES)('the module tls with the engine %s', engine => {
     server.seal!.onSealed = () => server.tcp.abort()
     site.run()
     expect(client.events).toEqual(['sealed', 'reset'])
+  })
+
+  it('waits while no block is left, and then continues', () => {
+    const { client, server } = site.pair(calling, serving)
+    site.run()
+    client.send(LARGE.subarray(0, 50_000))
+    const { arena } = site.test
+    const taken: Mblk[] = []
+    for (const size of [60_000, 2_000, 1])
+      for (let mp = allocb(arena, size); mp !== null; mp = allocb(arena, size)) taken.push(mp)
+    site.run()
+    expect(client.tcp.stream.find('tls').state.counters['no-buffers']).toBeGreaterThan(0)
+    taken.forEach(freemsg)
+    site.run()
+    expect(server.received.equals(LARGE.subarray(0, 50_000))).toBe(true)
   })
 
   it('no plain text passes after the module is popped', () => {

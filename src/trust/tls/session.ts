@@ -31,10 +31,9 @@ const FAULTS = [
   'truncated',
 ] as const
 export type TlsFault = (typeof FAULTS)[number]
-export type TlsCounters = Counters<TlsFault | 'handshakes' | 'in-bytes' | 'out-bytes' | 'no-buffers'>
+export type TlsCounters = Counters<TlsFault | 'handshakes'>
 
-export const makeTlsCounters = (): TlsCounters =>
-  makeCounters(['handshakes', 'in-bytes', 'out-bytes', 'no-buffers', ...FAULTS])
+export const makeTlsCounters = (): TlsCounters => makeCounters(['handshakes', ...FAULTS])
 
 /** The options of the module: what a stack's `Trust` provides for one connection. */
 export interface SessionSetup {
@@ -61,7 +60,12 @@ export class TlsSession implements Seal {
   readonly runtime: Runtime
   readonly connection: ConnectionEnd
   readonly engine: TlsEngine
-  readonly counters: TlsCounters
+  /** Bytes of plain text, and waits for memory, of this connection. */
+  readonly counters: Counters<'in-bytes' | 'out-bytes' | 'no-buffers'> = makeCounters([
+    'in-bytes',
+    'out-bytes',
+    'no-buffers',
+  ])
   readonly isServer: boolean
   facts: EngineFacts | null = null
   failure: StackError | null = null
@@ -90,7 +94,6 @@ export class TlsSession implements Seal {
     this.setup = setup
     this.runtime = q.stream.runtime
     this.connection = q.stream.bottom.state as ConnectionEnd
-    this.counters = setup.counters
     this.isServer = role === 'server'
     this.engine = setup.openEngine({
       isServer: this.isServer,
@@ -148,7 +151,7 @@ export class TlsSession implements Seal {
     this.protocol = this.facts.protocol
     this.peer = this.claimed
     this.isSealed = true
-    this.counters.handshakes++
+    this.setup.counters.handshakes++
     qenable(this.q.other)
     this.notify(null)
   }
