@@ -1,5 +1,6 @@
 /** The table of all commands, in help order. Data only: it imports no command implementations. */
 
+import { AUDIT_COMMANDS } from './audit/audit-commands.ts'
 import { BALANCER_COMMANDS } from './balancer/balancer-commands.ts'
 import { BENCH_COMMANDS } from './bench/bench-commands.ts'
 import { BENCH_REPORT_COMMANDS } from './bench/bench-report-commands.ts'
@@ -70,6 +71,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...RUN_COMMANDS,
   ...WG_COMMANDS,
   ...MODULE_COMMANDS,
+  ...AUDIT_COMMANDS,
   ...RPC_COMMANDS,
   ...RPCGEN_COMMANDS,
   ...FS_COMMANDS,

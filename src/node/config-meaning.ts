@@ -37,6 +37,8 @@ export function contradictions(config: NodeConfig): Contradiction[] {
     )
       say(['routes', i, 'via'], `${route.via} is of another family than ${route.to}`)
   }
+  if (config.audit !== undefined && config.trust === undefined)
+    say(['audit'], "the log is signed with the node's certificate: add trust: {root, certificate, key}")
   checkNetwork(config, say)
   if (config.trust !== undefined)
     for (const [name, message] of unknownRules(config.trust.allow, ruleNames(config.services)))

@@ -10,6 +10,7 @@ import { METRIC_MAX, ROUTES_MAX } from '../inet/ip/routes.ts'
 import { isDomain } from '../inet/wire/domain-names.ts'
 import { clusterSchema } from '../service/cluster-options.ts'
 import { size } from '../service/options.ts'
+import { auditSchema } from './config-audit.ts'
 import { modulesSchema, splitModules } from './config-modules.ts'
 import { inCluster, servicesSchema } from './config-services.ts'
 import { tcpSchema } from './config-tcp.ts'
@@ -409,6 +410,7 @@ export const nodeSchema = v.pipe(
     forwarding: v.pipe(v.optional(v.boolean(), false), described('Pass on packets for others (RFC 1812)')),
     cluster: v.optional(clusterSchema),
     trust: v.optional(trustSchema),
+    audit: v.optional(auditSchema),
     services: v.optional(servicesSchema, {}),
     autopush: v.pipe(
       v.optional(v.record(v.string(), v.array(modulePush)), {}),

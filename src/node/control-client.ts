@@ -21,6 +21,7 @@ import type {
   TcpListenInput,
 } from './control-requests.ts'
 import type { ServeLine } from './control-serve.ts'
+import { signatureHeaders } from './control-signing.ts'
 import type { ListenLine } from './control-tcp.ts'
 import type { CopyTotals } from './copy-totals.ts'
 import { DATAGRAMS_PROTOCOL } from './datagram-frames.ts'
@@ -33,6 +34,7 @@ import type { PingSummary } from './ping-statistics.ts'
 import type { StreamView } from './plumbing.ts'
 import type { Reloaded } from './reload.ts'
 import type { RpcCallLine } from './rpc-calls.ts'
+import type { UserEnvironment } from './ticket-place.ts'
 
 /**
  * Sets an empty TLS server name. Otherwise `node:http` checks whether the host is an IP address, which takes 10 ms the
@@ -63,10 +65,15 @@ export class ControlClient {
   readonly path: string
 
   private readonly answerMs: number
+  private readonly env: UserEnvironment
   private answeredMs = Number.NEGATIVE_INFINITY
 
-  /** @param answerMs - how long a node may take to answer */
-  constructor(path: string, answerMs: number = ANSWER_MS) {
+  /**
+   * @param answerMs - how long a node may take to answer
+   * @param env - leads to the user's ticket, whose key signs changes for a node that keeps an audit log
+   */
+  constructor(path: string, answerMs: number = ANSWER_MS, env: UserEnvironment = process.env) {
+    this.env = env
     this.path = path
     this.answerMs = answerMs
   }
@@ -264,7 +271,11 @@ export class ControlClient {
     yield* lines<T>(this.path, await this.send(method, path, body, signal), signal)
   }
 
-  private upgrade(
+  private signature(method: string, target: string, body: string): Promise<Record<string, string>> {
+    return signatureHeaders({ method, target, body }, this.env, () => this.json('GET', '/audit'))
+  }
+
+  private async upgrade(
     path: string,
     query: Readonly<Record<string, string | number>>,
     protocol: string,
@@ -272,12 +283,13 @@ export class ControlClient {
   ): Promise<{ socket: Duplex; headers: IncomingHttpHeaders }> {
     const search = new URLSearchParams()
     for (const [key, value] of Object.entries(query)) search.set(key, String(value))
+    const signature = await this.signature('GET', `${path}?${search}`, '')
     return new Promise((resolve, reject) => {
       const asked = request({
         ...NO_SERVER_NAME,
         socketPath: this.path,
         path: `${path}?${search}`,
-        headers: { connection: 'upgrade', upgrade: protocol },
+        headers: { connection: 'upgrade', upgrade: protocol, ...signature },
         ...(signal === undefined ? {} : { signal }),
       })
       asked.on('upgrade', (response, socket, head) => {
@@ -309,13 +321,19 @@ export class ControlClient {
   }
 
   /** @throws StackError from the node; `ERR_NOT_FOUND` if no node is listening */
-  private send(method: string, path: string, body?: unknown, signal?: AbortSignal): Promise<IncomingMessage> {
+  private async send(
+    method: string,
+    path: string,
+    body?: unknown,
+    signal?: AbortSignal,
+  ): Promise<IncomingMessage> {
+    const text = body === undefined ? '' : JSON.stringify(body)
+    const signature = method === 'POST' ? await this.signature(method, path, text) : {}
     return new Promise((resolve, reject) => {
-      const text = body === undefined ? '' : JSON.stringify(body)
       // Use chunked encoding. After a fixed-length body Node makes an extra empty write, which fails with EPIPE if the
       // node has already closed.
       const length = text === '' ? { 'content-length': 0 } : { 'transfer-encoding': 'chunked' }
-      const headers = { 'content-type': 'application/json', ...length }
+      const headers = { 'content-type': 'application/json', ...length, ...signature }
       const options = { ...NO_SERVER_NAME, socketPath: this.path, method, path, headers, agent: false }
       const asked = request(signal === undefined ? options : { ...options, signal })
       asked.on('error', error => void connectError(this.path, error).then(reject))

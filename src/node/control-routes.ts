@@ -2,6 +2,7 @@
 
 import type { Duplex } from 'node:stream'
 import type { GenericSchema } from 'valibot'
+import { StackError } from '../base/errors.ts'
 import { checkNodeConfig } from './config.ts'
 import {
   codeRequest,
@@ -130,6 +131,17 @@ export const ROUTES: readonly ControlRoute[] = [
     path: '/copies',
     summary: 'bytes copied, by place, and bytes moved for programs',
     run: ({ node }) => copyTotals(node),
+  },
+  {
+    method: 'GET',
+    path: '/audit',
+    summary: 'the last entry of the audit log, and the names that a signed request needs',
+    run: ({ node }) => {
+      if (node.audit !== null) return node.audit.status
+      throw new StackError('ERR_NOT_FOUND', `${node.name} keeps no audit log`, {
+        hint: 'add audit: {directory: PATH} to its file',
+      })
+    },
   },
   { method: 'GET', path: '/metrics', summary: 'everything counted, as Prometheus text', run: getMetrics },
   { method: 'GET', path: '/events', summary: 'what happened; ?after=N, ?follow=1', run: getEvents },

@@ -140,16 +140,22 @@ export class ControlPort {
           })
         response.on('finish', () => setImmediate(onShutdown))
       }
-      const result = await route.run({
-        node: this.node,
-        captures: this.captures,
-        counters: this.connections.counters,
-        url,
-        body,
-        response,
-        signal,
-        shutdown,
-      })
+      const run = (): unknown =>
+        route.run({
+          node: this.node,
+          captures: this.captures,
+          counters: this.connections.counters,
+          url,
+          body,
+          response,
+          signal,
+          shutdown,
+        })
+      const { audit } = this.node
+      const isRecorded = audit !== null && route.method === 'POST'
+      const result = await (isRecorded
+        ? audit.control(request, route.schema === undefined ? '' : text, run)
+        : run())
       if (!response.headersSent) sendJson(response, 200, result ?? {})
       else if (!response.writableEnded) response.end()
     } catch (error) {
@@ -180,7 +186,8 @@ export class ControlPort {
       const run = UPGRADES.get(url.pathname)
       if (run === undefined)
         throw new StackError('ERR_NOT_FOUND', `there is nothing to upgrade to at ${url.pathname}`)
-      await run(this.node, url, socket)
+      const connect = (): Promise<void> => run(this.node, url, socket)
+      await (this.node.audit?.control(request, '', connect) ?? connect())
     }
     begin().catch(error => {
       const { status, document } = errorAnswer(error)

@@ -11,8 +11,7 @@ import { Prng } from '../base/prng.ts'
 import { after, type Instant, milliseconds } from '../base/time.ts'
 import type { Member } from '../cluster/member.ts'
 import { makeSharedMemory, type SharedMemory } from '../host/shared-memory.ts'
-import { loadShim, type Shim } from '../host/shim.ts'
-import type { NameServers } from '../inet/ether/link-configurer.ts'
+import { loadShim } from '../host/shim.ts'
 import { LeaveDeadline } from '../ipc/leaving.ts'
 import type { IpcPort, IpcPortOptions } from '../ipc/node/port.ts'
 import type { ElectionServer } from '../lecture/election/server.ts'
@@ -29,6 +28,7 @@ import type { Hosts } from '../socket/host.ts'
 import { deliverBeforeExit } from '../socket/program-hold.ts'
 import { Arena, type ArenaState } from '../streams/mblk/arena.ts'
 import type { Keepalive, Runtime } from '../streams/runtime.ts'
+import type { NodeAudit } from './audit/node-audit.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config.ts'
 import { EventLog } from './event-log.ts'
@@ -36,7 +36,7 @@ import { givenAddresses, isGiven } from './given-addresses.ts'
 import type { NodeGuard } from './guard/node-guard.ts'
 import { inetNetwork } from './inet-network.ts'
 import type { KernelServices } from './kernel-services.ts'
-import { type LinkStatus, linkStatus } from './link-status.ts'
+import { linkStatus } from './link-status.ts'
 import {
   attachLink,
   isWireguard,
@@ -49,48 +49,16 @@ import {
 import type { InterfacesView } from './live-addresses.ts'
 import { NodeLoop } from './loop.ts'
 import { nameServersOf } from './name-servers.ts'
-import type { Network, NetworkFactory } from './network.ts'
+import type { Network } from './network.ts'
 import { nodeMetrics, type PartCounters } from './node-metrics.ts'
+import type { NodeOptions, NodeStatus } from './node-types.ts'
 import { OwnModules } from './own-modules.ts'
 import { describePlumbing, pushableModules, type StreamView } from './plumbing.ts'
 import type { Reloaded } from './reload.ts'
 import { RunningServices } from './running-services.ts'
 import { Wires } from './wires.ts'
 
-export interface NodeOptions {
-  /** The machine the node runs on: time, randomness, devices. This host by default; a simulation has others. */
-  readonly machine?: Machine
-  /** Arena shared by nodes that are joined by wires. Default: a new arena of the configured size. */
-  readonly arena?: Arena
-  /** Wire registry, shared by the nodes to be joined. */
-  readonly wires?: Wires
-  /** Native shim for this host's devices; null to run without devices. Loaded by default. */
-  readonly shim?: Shim | null
-  /** Base directory for the configuration's module paths; the working directory by default. */
-  readonly directory?: string
-  /** Log that receives all events, including those of startup. */
-  readonly events?: EventLog
-  readonly network?: NetworkFactory
-  /** Stops waiting for a service of `services.own` to start: `start` then throws the signal's reason. */
-  readonly signal?: AbortSignal
-}
-
-export type { LinkStatus }
-
-export interface NodeStatus {
-  readonly name: string
-  readonly version: string
-  readonly pid: number
-  readonly uptimeSeconds: number
-  readonly links: readonly LinkStatus[]
-  /** Host names that the node knows. */
-  readonly hosts: NodeConfig['hosts']
-  /** Name servers for all other names. */
-  readonly dns: NameServers
-  readonly services: NodeConfig['services']
-  readonly arena: { readonly bytes: number; readonly blocksInUse: number }
-  readonly network: unknown
-}
+export type { LinkStatus, NodeOptions, NodeStatus }
 
 /** The result of {@link Node.close}: whether every block of memory was returned. */
 export interface CloseReport {
@@ -113,6 +81,8 @@ export class Node {
   readonly loop: NodeLoop
   readonly events: EventLog
   readonly network: Network
+  /** The audit log; null if the node keeps none. */
+  audit: NodeAudit | null = null
   private readonly ownArena: boolean
   private readonly wires: Wires
   private readonly directory: string
@@ -200,7 +170,12 @@ export class Node {
     if (config.trust !== undefined) {
       await this.machine.atRest?.()
       const { startTrust } = await import('./start-trust.ts')
-      startTrust(this, config.trust, this.machine, directory)
+      const credentials = startTrust(this, config.trust, this.machine, directory)
+      if (config.audit !== undefined) {
+        const { NodeAudit } = await import('./audit/node-audit.ts')
+        this.audit = await NodeAudit.start(this, config.audit, credentials, directory)
+        await this.own.recordLoads()
+      }
     }
     await this.services.start(config.services, resolve(directory ?? '.'), signal, this.own.signed)
     if (config.trust?.authority !== undefined || this.authority !== null) {
@@ -462,6 +437,7 @@ export class Node {
     this.loop.hold()
     if (delivers) await this.services.close()
     else this.services.abandon()
+    if (this.audit !== null) await this.audit.log.close(delivers)
     this.port?.shut()
     for (const patience = this.newPatience(); delivers && patience.waits(this.owes()); ) await this.pause()
     this.port?.close()

@@ -3,6 +3,7 @@ import { StackError } from '../base/errors.ts'
 import type { Disk } from '../machine/disk.ts'
 import type { AnyModule } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
+import { type AuditAction, auditOf } from '../transport/audit.ts'
 import type { CodeSource, SignedCode, SigningConfig } from '../trust/signatures/signed-code.ts'
 import type { NodeConfig } from './config.ts'
 import { loadModuleFile } from './module-loader.ts'
@@ -10,11 +11,15 @@ import { nameModules } from './module-names.ts'
 import { type Reloaded, replaceInstances } from './reload.ts'
 import { answersFor } from './stray-faults.ts'
 
+/** Largest number of loads that wait for an audit log. */
+const EARLY_MAX = 1_024
+
 export class OwnModules {
   /** The gate for all code of users; null if the node runs unsigned code. */
   signed: SignedCode | null = null
   private readonly runtime: Runtime
   private readonly disk: Disk
+  private readonly early: AuditAction[] = []
   private readonly names = new Set<string>()
 
   constructor(runtime: Runtime, disk: Disk) {
@@ -28,7 +33,11 @@ export class OwnModules {
 
   private async requireSignatures(signing: SigningConfig, directory: string): Promise<void> {
     const { SignedCode } = await import('../trust/signatures/signed-code.ts')
-    this.signed = new SignedCode(signing, directory, this.disk, ({ file, keyId, claims }) => {
+    this.signed = new SignedCode(signing, directory, this.disk, ({ file, keyId, claims, digest }) => {
+      this.note({
+        action: 'code.verified',
+        detail: { file, key: keyId, name: claims.name, version: claims.version, digest },
+      })
       const { version = 'none', check = 'unknown' } = claims
       this.runtime.event(
         'info',
@@ -43,6 +52,7 @@ export class OwnModules {
     const { modules, names } = await loadModuleFile(file, directory, this.source(allowsOlder))
     answersFor(this.runtime, names, modules)
     this.register(modules)
+    this.note({ action: 'code.loaded', detail: { file, modules: modules.map(({ name }) => name) } })
     return modules.map(({ name }) => name)
   }
 
@@ -58,6 +68,10 @@ export class OwnModules {
     answersFor(this.runtime, names, modules)
     const reloaded = replaceInstances(this.runtime, modules)
     this.register(modules)
+    this.note({
+      action: 'code.replaced',
+      detail: { file, modules: reloaded.map(({ module, instances }) => ({ module, instances })) },
+    })
     return reloaded
   }
 
@@ -76,6 +90,18 @@ export class OwnModules {
       registry.setAutopush(driver, specs)
     }
     return links
+  }
+
+  /** Writes to the audit log, which opens only after the first modules were loaded. */
+  private note(action: AuditAction): void {
+    const audit = auditOf(this.runtime)
+    if (audit !== null) audit.record(action).catch(() => {})
+    else if (this.early.length < EARLY_MAX) this.early.push(action)
+  }
+
+  /** Records the loads that happened before the audit log was open. */
+  async recordLoads(): Promise<void> {
+    await Promise.all(this.early.splice(0).map(action => auditOf(this.runtime)?.record(action)))
   }
 
   private register(modules: readonly AnyModule[]): void {

@@ -8,6 +8,7 @@ import { NO_CLUSTER } from '../service/cluster-options.ts'
 import type { RunningService, ServiceContext, ServiceInfo } from '../service/declaration.ts'
 import type { SocketHost } from '../socket/host.ts'
 import type { ListenOptions } from '../socket/stream-listener.ts'
+import { auditOf } from '../transport/audit.ts'
 import { trustOf } from '../transport/trust.ts'
 import type { NodeGate } from '../trust/gate/node-gate.ts'
 import type { SignedCode } from '../trust/signatures/signed-code.ts'
@@ -92,6 +93,7 @@ export class RunningServices {
       importFile: file => importFile(file, directory, this.signedCode),
       signedCode: this.signedCode,
       machineSockets: async () => (await import('./machine-sockets.ts')).machineSockets(node.runtime),
+      audit: auditOf(node.runtime),
       programEnvironment: () => programEnvironment(node),
     }
   }

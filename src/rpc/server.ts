@@ -57,6 +57,7 @@ import {
   serverSettings,
 } from './server-settings.ts'
 import { type ServiceOptions, ServiceQueue } from './service-queue.ts'
+import { wrapped } from './service-wrapper.ts'
 import type { SessionRecord } from './session.ts'
 import { SessionTable } from './session-table.ts'
 import type { RpcService } from './stub-types.ts'
@@ -169,7 +170,7 @@ export class RpcServer {
    */
   add(service: RpcService, options?: ServiceOptions): this {
     const queue = options === undefined ? this.queue : new ServiceQueue<ServerCall>(options)
-    this.dispatch.add(service, queue)
+    this.dispatch.add(wrapped(this.runtime, service), queue)
     return this
   }
 

@@ -8,6 +8,7 @@ import type { Disk } from '../machine/disk.ts'
 import type { SocketHost } from '../socket/host.ts'
 import type { StreamNetwork } from '../socket/stream-listener.ts'
 import type { StoreClient } from '../store/client/client.ts'
+import type { Audit } from '../transport/audit.ts'
 import type { SignedCode } from '../trust/signatures/signed-code.ts'
 import type { PacketBalancer } from './balancer/packets.ts'
 import type { LimitReporter } from './service-limit.ts'
@@ -102,6 +103,8 @@ export interface ServiceContext {
   machineSockets(): Promise<SocketHost>
   /** Loads a file or package that the node file names. @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
   importFile(file: string): Promise<ImportedFile>
+  /** The node's audit log; null if it keeps none. */
+  readonly audit?: Audit | null
   /** Set if the node runs only signed code: a service must get all code of users through it or `importFile`. */
   readonly signedCode?: SignedCode | null
   /** Returns the environment variables that make a Node.js program use this node's sockets, as `putnext run` does. */

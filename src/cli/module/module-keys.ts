@@ -12,8 +12,7 @@ import {
 } from '../../trust/signatures/minisign.ts'
 import { formatSecretKey, newSigningKey, parseSecretKey } from '../../trust/signatures/secret-key.ts'
 import type { CommandRun, Invocation } from '../command.ts'
-import { UsageError } from '../exit-codes.ts'
-import { askPassword } from '../password.ts'
+import { readNewPassword, readPassword } from '../people/password.ts'
 
 /** The place where minisign looks for a secret key. */
 export function defaultKeyPath({ host: { env } }: Invocation): string {
@@ -37,15 +36,6 @@ export function writeFile(path: string, text: string, mode = 0o666): void {
   }
 }
 
-async function newPassword(invocation: Invocation): Promise<string> {
-  const password = await askPassword(invocation, 'Password of the new key')
-  if (password === '') throw new UsageError('the password is empty', 'type one, or use --no-password')
-  const isTyped = (invocation.host.stdin as { isTTY?: boolean }).isTTY === true
-  if (isTyped && password !== (await askPassword(invocation, 'The same again')))
-    throw new UsageError('the two passwords differ')
-  return password
-}
-
 export const moduleKeygen: CommandRun = async invocation => {
   const { args, out } = invocation
   const secretFile = keyPath(invocation)
@@ -56,7 +46,10 @@ export const moduleKeygen: CommandRun = async invocation => {
       hint: 'name another file with --key; --force replaces the key for ever',
     })
   const key = newSigningKey()
-  const secret = formatSecretKey(key, args.flag('no-password') ? null : await newPassword(invocation))
+  const secret = formatSecretKey(
+    key,
+    args.flag('no-password') ? null : await readNewPassword(invocation, secretFile),
+  )
   mkdirSync(dirname(secretFile), { recursive: true, mode: 0o700 })
   // An existing file would keep its mode.
   rmSync(secretFile, { force: true })
@@ -77,5 +70,5 @@ export function readSecretKey(invocation: Invocation): () => Promise<SigningKey>
       hint: 'make one with "putnext module keygen", or name yours with --key',
     })
   const { hasPassword, open } = parseSecretKey(readTextFile(path), path)
-  return async () => open(hasPassword ? await askPassword(invocation, `Password of ${path}`) : '')
+  return async () => open(hasPassword ? await readPassword(invocation, `Password of ${path}: `) : '')
 }

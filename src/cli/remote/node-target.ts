@@ -8,5 +8,5 @@ import type { Invocation } from '../command.ts'
  * @throws StackError `ERR_NOT_FOUND` if no node has that name
  */
 export function nodeClient({ args, host }: Invocation, node = args.required('NODE')): ControlClient {
-  return new ControlClient(resolveNode(node, host.env))
+  return new ControlClient(resolveNode(node, host.env), undefined, host.env)
 }

@@ -29,7 +29,7 @@ function stackMaker({ args, host, signal }: Invocation): CallMaker {
     )
   }
   if (name !== undefined) {
-    const client = new ControlClient(resolveNode(name, host.env))
+    const client = new ControlClient(resolveNode(name, host.env), undefined, host.env)
     return helpful(`--node ${name}`, async (request, report) => {
       for await (const line of client.rpc(request, signal)) report(line)
     })

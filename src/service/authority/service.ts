@@ -70,6 +70,7 @@ export class AuthorityService implements CertificateSource {
       report: (action, text, by) => {
         this.counted[action]++
         runtime.event('info', `authority.${action}`, `${text}; by ${by}`)
+        context.audit?.record({ action: `authority.${action}`, detail: { text, cause: by } }).catch(() => {})
         if (action === 'revoked') this.onRevoked?.()
       },
     })

@@ -2,6 +2,7 @@
 import type { People } from '../../store/people/people.ts'
 import { Permit, type StoreCaller } from '../../store/people/permit.ts'
 import type { Runtime } from '../../streams/runtime.ts'
+import { type AuditAsker, networkAsker } from '../../transport/audit.ts'
 import type { CallHeaders } from '../grpc/exchange.ts'
 import { etcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
@@ -39,10 +40,23 @@ export class EtcdCallers {
     }
   }
 
+  /** The caller for an audit entry, with the evidence for its name. */
+  askerOf(call: CallHeaders): AuditAsker {
+    const token = this.tokenOf(this.store.people, call)
+    const name = token === '' ? null : userOfToken(this.store.people, token, this.runtime.wallMs())
+    return name === null ? networkAsker(call.peer, 'anonymous') : { by: `person:${name}`, proof: 'password' }
+  }
+
+  private tokenOf(people: People, call: CallHeaders): string {
+    return people.isEnforced
+      ? (call.header('token') || call.header('authorization')).replace(/^Bearer (?=.)/, '')
+      : ''
+  }
+
   private callerOf(people: People, call: CallHeaders, atMs: number): StoreCaller | null {
-    const token = people.isEnforced ? call.header('token') || call.header('authorization') : ''
+    const token = this.tokenOf(people, call)
     if (token === '') return call.peer
-    const name = userOfToken(people, token.replace(/^Bearer /, ''), atMs)
+    const name = userOfToken(people, token, atMs)
     if (name === null) throw etcdError('invalid-token')
     return { kind: 'person', name }
   }

@@ -11,6 +11,7 @@ import { ELECTION_MS } from '../../store/server/replica.ts'
 import type { Served } from '../grpc/exchange.ts'
 import { GrpcServer } from '../grpc/server.ts'
 import { type LimitReporter, ServiceLimit } from '../service-limit.ts'
+import { audited } from './audited.ts'
 import { authService } from './auth-service.ts'
 import { EtcdCallers } from './callers.ts'
 import { clusterService } from './cluster-service.ts'
@@ -192,5 +193,5 @@ function servicesOf(
     ...clusterService(store),
     ...maintenanceService(store, pacer),
     ...authService(store, callers, runtime),
-  ].map(served => withPermissions(served, store, callers))
+  ].map(served => withPermissions(audited(served, runtime, callers), store, callers))
 }

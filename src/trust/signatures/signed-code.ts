@@ -39,6 +39,8 @@ export class SignedCode implements CodeSource {
   private readonly keys: readonly SigningKey[]
   private readonly versions: LoadedVersions
   private readonly allowsOlder: boolean
+  /** The digest that was last reported for each name. The list of versions bounds it. */
+  private readonly reported = new Map<string, string>()
   private readonly onLoaded: ((signed: SignedFiles) => void) | null
 
   /**
@@ -62,7 +64,10 @@ export class SignedCode implements CodeSource {
   private async remember(signed: SignedFiles, allowsOlder: boolean): Promise<void> {
     if (this.onLoaded === null) return
     await this.versions.remember(signed, allowsOlder)
-    this.onLoaded(signed)
+    // Each task of a job is verified anew, so report only changes.
+    const name = signed.claims.name ?? signed.file
+    if (this.reported.get(name) !== signed.digest) this.onLoaded(signed)
+    this.reported.set(name, signed.digest)
   }
 
   /** Verifies a program and remembers its version. @throws StackError `ERR_ACCESS` */

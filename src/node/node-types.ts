@@ -1,0 +1,43 @@
+/** The options of a node's start, and its status. */
+import type { Shim } from '../host/shim.ts'
+import type { NameServers } from '../inet/ether/link-configurer.ts'
+import type { Machine } from '../machine/machine.ts'
+import type { Arena } from '../streams/mblk/arena.ts'
+import type { NodeConfig } from './config.ts'
+import type { EventLog } from './event-log.ts'
+import type { LinkStatus } from './link-status.ts'
+import type { NetworkFactory } from './network.ts'
+import type { Wires } from './wires.ts'
+
+export interface NodeOptions {
+  /** The machine the node runs on: time, randomness, devices. This host by default; a simulation has others. */
+  readonly machine?: Machine
+  /** Arena shared by nodes that are joined by wires. Default: a new arena of the configured size. */
+  readonly arena?: Arena
+  /** Wire registry, shared by the nodes to be joined. */
+  readonly wires?: Wires
+  /** Native shim for this host's devices; null to run without devices. Loaded by default. */
+  readonly shim?: Shim | null
+  /** Base directory for the configuration's module paths; the working directory by default. */
+  readonly directory?: string
+  /** Log that receives all events, including those of startup. */
+  readonly events?: EventLog
+  readonly network?: NetworkFactory
+  /** Stops waiting for a service of `services.own` to start: `start` then throws the signal's reason. */
+  readonly signal?: AbortSignal
+}
+
+export interface NodeStatus {
+  readonly name: string
+  readonly version: string
+  readonly pid: number
+  readonly uptimeSeconds: number
+  readonly links: readonly LinkStatus[]
+  /** Host names that the node knows. */
+  readonly hosts: NodeConfig['hosts']
+  /** Name servers for all other names. */
+  readonly dns: NameServers
+  readonly services: NodeConfig['services']
+  readonly arena: { readonly bytes: number; readonly blocksInUse: number }
+  readonly network: unknown
+}

@@ -1,0 +1,72 @@
+/** An audit log on a virtual disk, with the means to sign requests and to verify a copy. */
+import { Prng } from '../../src/base/prng.ts'
+import type { Instant } from '../../src/base/time.ts'
+import { VirtualDisk } from '../../src/sim/disk.ts'
+import type { AuditAction, AuditAsker } from '../../src/transport/audit.ts'
+import { firstEntryOf } from '../../src/trust/audit/entry.ts'
+import { AuditLog, type AuditLogOptions } from '../../src/trust/audit/log.ts'
+import { RequestCheck } from '../../src/trust/audit/request-check.ts'
+import { signRequest } from '../../src/trust/audit/signed-request.ts'
+import { AuditSigner } from '../../src/trust/audit/signing.ts'
+import { type AuditReport, type AuditVerifyOptions, verifyAudit } from '../../src/trust/audit/verify.ts'
+import { readWhole } from '../../src/trust/whole-file.ts'
+import { TestAuthority } from './trust.ts'
+
+/** The text of each file, by its name. */
+export type AuditCopy = Record<string, string>
+
+export class AuditCluster {
+  nowMs = Date.UTC(2030, 0, 1)
+  readonly wallMs = (): number => this.nowMs
+  readonly authority = new TestAuthority(this.wallMs)
+  readonly credentials = this.authority.credentials('node:n1')
+  readonly alice = new AuditSigner(this.authority.issue('person:alice'))
+  readonly target = { node: 'node:n1', run: 'one' }
+  readonly check = new RequestCheck(this.target, this.credentials, this.wallMs)
+
+  sign(action: AuditAction, signer = this.alice): string {
+    return signRequest(signer, this.target, action, 'content', this.nowMs)
+  }
+
+  asker(action: AuditAction): AuditAsker {
+    return this.check.askerOf(this.sign(action), action, 'content')
+  }
+
+  verify(copy: AuditCopy, options: Partial<AuditVerifyOptions> = {}): AuditReport {
+    const files = Object.entries(copy).map(([name, text]) => ({
+      name,
+      read: () => Buffer.from(text, 'latin1'),
+    }))
+    return verifyAudit(files, { roots: this.authority.root.chain, isWhole: true, ...options })
+  }
+}
+
+export class AuditMachine {
+  readonly disk: VirtualDisk
+  readonly events: string[] = []
+  private readonly cluster: AuditCluster
+
+  constructor(cluster: AuditCluster, seed = 1) {
+    this.cluster = cluster
+    const time = { now: () => 0 as Instant, setAlarm: (_: Instant, ring: () => void) => setImmediate(ring) }
+    this.disk = new VirtualDisk(time, new Prng(seed))
+  }
+
+  open(options: Partial<AuditLogOptions> = {}): Promise<AuditLog> {
+    const { credentials, wallMs } = this.cluster
+    return AuditLog.open({
+      ...{ disk: this.disk.mount(), directory: '/audit', node: 'node:n1', credentials, wallMs },
+      ...{ fileBytes: 2 ** 20, files: 100, whenFull: 'refuse', onEvent: (_, name) => this.events.push(name) },
+      ...options,
+    })
+  }
+
+  async copy(): Promise<AuditCopy> {
+    const disk = this.disk.share()
+    const copy: AuditCopy = {}
+    for (const name of await disk.list('/audit'))
+      if (firstEntryOf(name) !== null)
+        copy[name] = (await readWhole(disk, `/audit/${name}`, 2 ** 24))!.toString('latin1')
+    return copy
+  }
+}
