@@ -58,7 +58,8 @@ import type { Reloaded } from './reload.ts'
 import { RunningServices } from './running-services.ts'
 import { Wires } from './wires.ts'
 
-export type { LinkStatus, NodeOptions, NodeStatus }
+export type { LinkStatus } from './link-status.ts'
+export type { NodeOptions, NodeStatus }
 
 /** The result of {@link Node.close}: whether every block of memory was returned. */
 export interface CloseReport {

@@ -136,7 +136,7 @@ describe('audit log of a node', { timeout: 120_000 }, () => {
   it.skipIf(lacks !== '')(`vouches for the certificate or the password of etcdctl${lacks}`, async () => {
     const port = await freePort()
     await start('etcd', '', `, etcd: {kernel: true, port: ${port}}`)
-    const { certificate, key } = authority.files(folder, 'person:carol', { groups: ['root'] })
+    const { certificate, key } = authority.files(folder, 'person:carol')
     const etcdctl = (line: string) =>
       promisify(execFile)('etcdctl', [
         ...`--endpoints https://127.0.0.1:${port} --dial-timeout=60s --command-timeout=60s`.split(' '),
@@ -144,7 +144,8 @@ describe('audit log of a node', { timeout: 120_000 }, () => {
       ])
     await etcdctl(`put a ${SECRET}`)
     await shown('etcd', 'person:carol (tls)  etcd.write writes=[{"put":"a","bytes":7}]')
-    await local('user add n1 root --group root', { stdin: `${SECRET}\n` })
+    for (const name of ['root', 'carol'])
+      await local(`user add n1 ${name} --group root`, { stdin: `${SECRET}\n` })
     await etcdctl('auth enable')
     await etcdctl(`--user root:${SECRET} del a`)
     await shown('etcd', 'etcd.Authenticate name="root"')
