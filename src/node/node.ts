@@ -447,7 +447,7 @@ export class Node {
     // Otherwise the next turn would give each open socket an error, which ends a program that has no listener for it.
     for (const stream of [...runtime.streams]) if (stream.bottom.info.name === 'tcp') stream.close()
     // The resets of open connections still wait in the queues of the devices.
-    if (this.loop.shim !== null) this.loop.run()
+    if (this.loop.shim !== null || this.config.links.some(isWireguard)) this.loop.run()
     const guardGone = this.guard?.close()
     for (const link of this.open.values()) link.close()
     this.open.clear()

@@ -16,6 +16,8 @@ import type { NodeConfigInput, WireguardLinkConfig } from './config-schema.ts'
 import type { NodeLoop } from './loop.ts'
 
 const OTHERS_MAY_READ = 0o004
+/** Texts that `node run` has read, by path, until their links take them. A pipe cannot be read twice. */
+const readAlready = new Map<string, string>()
 
 export interface ImportedSettings {
   readonly addresses: readonly string[]
@@ -31,9 +33,11 @@ export interface ImportedSettings {
  */
 export function readLinkConf(link: WireguardLinkConfig, directory: string): WireguardConf {
   const file = resolve(directory, link.file)
-  const conf = parseConf(readTextFile(file), link.file)
-  const refuse = (text: string, hint: string): never => {
-    throw new StackError('ERR_BAD_CONFIG', `${link.file}: ${text}`, { hint })
+  const text = readAlready.get(file) ?? readTextFile(file)
+  readAlready.delete(file)
+  const conf = parseConf(text, link.file)
+  const refuse = (problem: string, hint: string): never => {
+    throw new StackError('ERR_BAD_CONFIG', `${link.file}: ${problem}`, { hint })
   }
   conf.mtu = link.mtu ?? conf.mtu
   if ((conf.mtu ?? IPV6_MTU_MIN) < IPV6_MTU_MIN && conf.addresses.some(({ address }) => address.family === 6))
@@ -85,9 +89,14 @@ export function openTunnel(
   return { stream, imported }
 }
 
-/** The node that `putnext node run wg0.conf` starts. It and its one link are named after the file. */
-export function nodeOfConf(file: string): NodeConfigInput {
-  const stem = basename(file).replace(/\.conf$/i, '')
+/**
+ * The node that `putnext node run wg0.conf` starts. It and its one link are named after the file, or `wg0` for a pipe.
+ * @param text - the file's content, if the caller has read it
+ */
+export function nodeOfConf(file: string, text?: string): NodeConfigInput {
+  if (text !== undefined) readAlready.set(resolve(file), text)
+  const isPipe = /^\/(?:dev\/(?:stdin$|fd\/)|proc\/)/.test(file)
+  const stem = isPipe ? '' : basename(file).replace(/\.conf$/i, '')
   const named = (most: number): string =>
     stem
       .toLowerCase()

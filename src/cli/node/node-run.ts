@@ -117,7 +117,7 @@ async function readConfig(file: string): Promise<NodeConfig> {
   if (/^[ \t]*\[[ \t]*(?:interface|peer)[ \t]*\]|^[ \t]*privatekey[ \t]*=/im.test(text)) {
     const { nodeOfConf } = await import('../../node/wireguard-link.ts')
     const { checkNodeConfig } = await import('../../node/config.ts')
-    return checkNodeConfig(nodeOfConf(file))
+    return checkNodeConfig(nodeOfConf(file, text))
   }
   const { parseNodeConfig } = await import('../../node/config.ts')
   return parseNodeConfig(text, file)

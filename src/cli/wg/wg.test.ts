@@ -9,8 +9,9 @@ import { findProgram } from '../../host/privilege.ts'
 import { titled } from '../../host/testing/requirements.ts'
 import { checkNodeConfig } from '../../node/config.ts'
 import { ControlPort } from '../../node/control.ts'
+import { isWireguard } from '../../node/links.ts'
 import { Node } from '../../node/node.ts'
-import { nodeOfConf } from '../../node/wireguard-link.ts'
+import { nodeOfConf, readLinkConf } from '../../node/wireguard-link.ts'
 import { World } from '../../sim/world.ts'
 import { COMMANDS, GROUPS } from '../commands.ts'
 
@@ -104,6 +105,11 @@ describe('putnext node run FILE.conf', () => {
       'wg0 wg0',
       'wg0 wg0',
     ])
+  })
+
+  it('takes the text that the command has read, as it must for a pipe', () => {
+    const { name, links } = checkNodeConfig(nodeOfConf('/dev/stdin', confText(1, 'ListenPort = 4500')))
+    expect([name, readLinkConf(links.find(isWireguard)!, '/dev').listenPort]).toEqual(['wg0', 4_500])
   })
 
   it('is refused in a simulation, whose random numbers are no secret', async () => {

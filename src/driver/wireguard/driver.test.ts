@@ -8,6 +8,8 @@ import {
   type TunnelMember,
   TunnelNetwork,
 } from '../../../test/support/driver/wireguard.ts'
+import { putU16 } from '../../base/bytes.ts'
+import { sumBytes } from '../../base/checksum.ts'
 import { tryShim } from '../../host/shim.ts'
 import { InetStack } from '../../inet/stack.ts'
 import { TcpConnection } from '../../socket/tcp-connection.ts'
@@ -316,6 +318,22 @@ describe.each(CIPHERS)('wireguard/driver, with the $way cipher', ({ cipher }) =>
     net.advance(25)
     a.send(innerPacket(1, 2))
     expect(b.take()).toHaveLength(1)
+  })
+
+  it('a hub that forwards passes packets from one peer to another', () => {
+    const hub = net.add(2, peerSection(1), peerSection(3))
+    const stack = new InetStack(hub.stream.runtime)
+    stack.attachLink(hub.stream, { name: 'wg0', addresses: ['10.9.0.2/24'] })
+    stack.setForwarding(true)
+    const spoke = (n: number) =>
+      net.add(n, peerSection(2, AT_B, 'AllowedIPs = 10.9.0.0/24', 'PersistentKeepalive = 25'))
+    const [a, c] = [spoke(1), spoke(3)]
+    net.advance(1)
+    const packet = innerPacket(1, 3)
+    putU16(packet, 10, ~sumBytes(packet, 0, 20))
+    a.send(packet)
+    expect([c.take().map(({ 8: ttl }) => ttl), a.take()]).toEqual([[63], []])
+    stack.close()
   })
 
   it.each([

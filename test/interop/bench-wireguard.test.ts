@@ -1,0 +1,27 @@
+/** `putnext bench wireguard` runs and gives figures. Their size is not judged here. */
+import { expect, it } from 'vitest'
+import { run } from '../../src/bench/wireguard.ts'
+import { findProgram } from '../../src/host/privilege.ts'
+import { missing, titled } from '../../src/host/testing/requirements.ts'
+import { nightly } from '../support/nightly.ts'
+
+const tools = ['wireguard-go', 'wg'].filter(name => findProgram([name]) === null).map(name => `no ${name}`)
+const reason = [
+  nightly(true).length === 0 ? 'only at night' : '',
+  missing('shim', 'namespaces', 'tun'),
+  ...tools,
+]
+  .filter(Boolean)
+  .join(', ')
+
+it.skipIf(reason !== '')(
+  titled('bench wireguard measures both directions of both arms', reason),
+  async () => {
+    const { scenarios, requirements } = await run({ rounds: 1, seconds: 1, warmupSeconds: 0.5 })
+    const medians = scenarios[0]!.arms.flatMap(({ figures }) =>
+      Object.values(figures).map(({ median }) => median),
+    )
+    expect([medians.map(median => median > 0), requirements.length]).toEqual([[true, true, true, true], 2])
+  },
+  180_000,
+)
