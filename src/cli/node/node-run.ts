@@ -113,8 +113,7 @@ async function readConfig(file: string): Promise<NodeConfig> {
   const text = readTextFile(file)
   const config = validNodeConfig(writtenByProgram(text))
   if (config !== null) return config
-  // The content decides, since a node's file may have any name. No node file has such a line.
-  if (/^[ \t]*\[[ \t]*(?:interface|peer)[ \t]*\]|^[ \t]*privatekey[ \t]*=/im.test(text)) {
+  if (isWireguardConf(text)) {
     const { nodeOfConf } = await import('../../node/wireguard-link.ts')
     const { checkNodeConfig } = await import('../../node/config.ts')
     return checkNodeConfig(nodeOfConf(file, text))
@@ -122,6 +121,11 @@ async function readConfig(file: string): Promise<NodeConfig> {
   const { parseNodeConfig } = await import('../../node/config.ts')
   return parseNodeConfig(text, file)
 }
+
+/** The content decides, since a node's file may have any name. Every node file has the key `version`. */
+const isWireguardConf = (text: string): boolean =>
+  /^[ \t]*(?:\[[ \t]*(?:interface|peer)[ \t]*\]|privatekey[ \t]*=)/im.test(text) &&
+  !/^[^#=\n]*\bversion["']?[ \t]*:/m.test(text)
 
 /**
  * Parses JSON that a program generated.

@@ -20,6 +20,7 @@ import { COOKIE_REPLY, DATA, INITIATION, RESPONSE } from './messages.ts'
 import { hasNativeWay, nativeCipher } from './native.ts'
 import type { TunnelPeer } from './peer.ts'
 import { portableCipher } from './portable.ts'
+import { decrypt, NOTHING } from './primitives.ts'
 import { REJECT_AFTER_MESSAGES, REKEY_AFTER_MESSAGES, STAGED_PER_PEER } from './tunnel.ts'
 
 const KEEPALIVE = 0
@@ -65,6 +66,13 @@ describe.each(CIPHERS)('wireguard/driver, with the $way cipher', ({ cipher }) =>
     a.send(...packets, innerPacket(1, 2, 1_421), new Uint8Array(30), innerPacket(1, 3))
     expect(b.take()).toEqual(packets)
     expect(net.from(1, DATA).map(({ bytes }) => bytes.length - 32)).toEqual([32, 48, 48, 1_420, 1_420, 32])
+    const plain = decrypt(
+      peerOf(b).current!.keys.receive,
+      new Uint8Array(12),
+      net.from(1, DATA)[0]!.bytes.subarray(16),
+      NOTHING,
+    )
+    expect([...plain!.subarray(20)]).toEqual(new Array(12).fill(0))
     expect(Buffer.concat(net.sent.map(({ bytes }) => bytes)).includes(Buffer.alloc(8, 0xab))).toBe(false)
     expect(a.counters).toMatchObject({ 'tx-bad-packet': 2, 'tx-no-peer': 1, handshakes: 1 })
   })
