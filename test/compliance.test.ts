@@ -10,6 +10,7 @@ import { makeWire } from '../src/driver/wire.ts'
 import { parseConf } from '../src/driver/wireguard/conf.ts'
 import { wireguardDriver } from '../src/driver/wireguard/driver.ts'
 import { makeEtherModule } from '../src/inet/ether/module.ts'
+import { filterModule } from '../src/inet/filter/module.ts'
 import { plumbIp } from '../src/inet/ip/plumb.ts'
 import { InetStack } from '../src/inet/stack.ts'
 import { switchDriver } from '../src/inet/switch/module.ts'
@@ -57,6 +58,10 @@ const IMPAIRED_BADLY = {
 const RECORDING = { sink: { startedAtUs: 0, write: () => {} }, comments: true }
 const BAD_CAPTURES = [{ snapln: 1 }, { snaplen: 'all' }, { filter: 'and' }, 'x']
 
+const BAD_FILTERS = [{ rules: 'table' }, { rules: 7 }, { rule: '' }, { connections: 1 }, 'x']
+const filterOf = (rule: string): string =>
+  `table inet t { chain i { type filter hook input priority 0; ${rule}; }; chain o { type filter hook output priority 0; ${rule}; }; }`
+
 const MODULES: readonly ModuleEntry[] = [
   { what: 'null', info: nullModule },
   { what: 'impair, harmless', info: impairModule, options: { bad: BAD_IMPAIRMENTS } },
@@ -67,6 +72,19 @@ const MODULES: readonly ModuleEntry[] = [
       open: { secret: 'only for this test' },
       transparent: false,
       bad: [undefined, { secret: 'short' }, { secret: 'only for this test', more: 1 }],
+    },
+  },
+  {
+    what: 'filter, accepting',
+    info: filterModule,
+    options: { open: { rules: filterOf('ct state new counter accept'), connections: 64 }, bad: BAD_FILTERS },
+  },
+  {
+    what: 'filter, dropping',
+    info: filterModule,
+    options: {
+      open: { rules: filterOf('limit rate over 9/second drop'), connections: 64 },
+      transparent: false,
     },
   },
   { what: 'capture, off', info: captureModule, options: { bad: BAD_CAPTURES } },

@@ -40,6 +40,7 @@ const TITLES = {
   farm: 'Farm',
   mapreduce: 'MapReduce',
   nfs: 'Files',
+  filter: 'Filter',
   modules: 'Modules',
   copies: 'Copies',
 }

@@ -16,6 +16,7 @@ import { HEAP_BYTES_MAX, type HeapGrowth, HeapWatch, heapGrowth } from './heap.t
 import { describeMachine, type MachineInfo, warningsOf } from './machine.ts'
 import { NULL_MODULES } from './null-modules.ts'
 import { makeOperations } from './operations.ts'
+import { priced, type Repeated } from './priced.ts'
 import type { OnProgress } from './progress.ts'
 import { type BenchRequirement, byMedian, overRounds } from './requirements.ts'
 import { fitLine, type Summary, summarizeSamples } from './statistics.ts'
@@ -57,13 +58,9 @@ const MODULE_COUNTS = [0, 1, 2, 4, 8, 16] as const
 const PAYLOAD_BYTES = 64
 const ARENA_BYTES = 8 * 1024 * 1024
 const MODULE_NANOSECONDS_MAX = 10
-/** Target time between two clock reads, in ms. */
-const SLICE_MS = 4
 /** Warm-up in seconds, capped at the measuring time of one point. */
 const WARMUP_SECONDS = 0.15
 const HEAP_MESSAGES = 1_000_000
-
-type Repeated = (count: number) => void
 
 /** @throws the signal's abort reason, or StackError `ERR_BAD_ARGUMENT` */
 export async function run(options: ModulesBenchOptions = {}): Promise<ModulesReport> {
@@ -164,24 +161,3 @@ const sender =
       stream.putmsg(mp)
     }
   }
-
-/** An arm that repeats an operation and reports nanoseconds per repetition. Yields to the event loop between slices. */
-function priced(name: string, repeat: Repeated): Arm {
-  let count = 64
-  const run: Arm['run'] = async ({ seconds, signal }) => {
-    let spentMs = 0
-    let done = 0
-    while (spentMs < seconds * 1_000) {
-      signal?.throwIfAborted()
-      const start = performance.now()
-      repeat(count)
-      const sliceMs = performance.now() - start
-      spentMs += sliceMs
-      done += count
-      if (sliceMs < SLICE_MS / 2) count *= 2
-      await new Promise<void>(resolve => setImmediate(resolve))
-    }
-    return { nanoseconds: (spentMs / done) * 1e6 }
-  }
-  return { name, title: name, parts: [], run }
-}

@@ -83,6 +83,7 @@ const SHAPES = {
     operations,
   }),
   farm: scenarios,
+  filter: scenarios,
   http: scenarios,
   mapreduce: scenarios,
   modules: v.object({
@@ -116,7 +117,7 @@ export function reportIn(document: unknown, name: string): BenchReport {
   if (!Object.hasOwn(SHAPES, kind) || kind === 'inproc')
     return refuse(
       'is not a report of putnext bench',
-      'it takes what putnext bench copies, farm, http, mapreduce, modules, names, nfs, rpc, store, tcp or udp wrote with --json',
+      'it takes what putnext bench copies, farm, filter, http, mapreduce, modules, names, nfs, rpc, store, tcp or udp wrote with --json',
     )
   if (kind === 'copies' && report?.version !== COPIES_VERSION)
     refuse(

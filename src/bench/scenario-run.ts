@@ -73,6 +73,7 @@ export interface TcpReport {
     | 'http'
     | 'store'
     | 'farm'
+    | 'filter'
     | 'mapreduce'
     | 'names'
     | 'nfs'

@@ -13,6 +13,7 @@ import { SHELLS, type Shell } from './completion.ts'
 import { DOCTOR_COMMANDS, DOCTOR_PROBE } from './doctor/doctor-commands.ts'
 import { ELECTION_COMMANDS } from './election/election-commands.ts'
 import { UsageError } from './exit-codes.ts'
+import { FILTER_COMMANDS } from './filter/filter-commands.ts'
 import { FS_COMMANDS } from './fs/fs-commands.ts'
 import { JOB_COMMANDS } from './job/job-commands.ts'
 import { JOURNAL_COMMANDS } from './journal/journal-commands.ts'
@@ -68,6 +69,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...LAB_COMMANDS,
   ...NODE_COMMANDS,
   ...TRAFFIC_COMMANDS,
+  ...FILTER_COMMANDS,
   ...RUN_COMMANDS,
   ...WG_COMMANDS,
   ...MODULE_COMMANDS,

@@ -15,6 +15,7 @@ import { readTcpSettings } from '../transport/setting-ranges.ts'
 import type { TcpSettings } from '../transport/settings.ts'
 import type { Balancer } from './balancer/balancer.ts'
 import { makeEtherModule } from './ether/module.ts'
+import type { RuleFilter } from './filter/filter.ts'
 import { makeIcmpDriver } from './icmp/module.ts'
 import type { RateLimitOptions } from './icmp/rate-limit.ts'
 import type { AddressRole } from './ip/addresses.ts'
@@ -91,6 +92,7 @@ export class InetStack {
   /** Number of each link below IP, by its name. */
   private readonly links = new Map<string, number>()
   private balancer: Balancer | null = null
+  private packetFilter: RuleFilter | null = null
   private closed = false
 
   /** @throws StackError `ERR_ADDR_IN_USE` if the runtime has a stack already, `ERR_BAD_CONFIG` for a wrong setting */
@@ -202,6 +204,20 @@ export class InetStack {
     return this.balancer
   }
 
+  /**
+   * The packet filter for all links. The first call creates it, without rules.
+   * @param connections - capacity of its connection table; counts only in the first call
+   */
+  async filter(connections?: number): Promise<RuleFilter> {
+    const { IpFilter } = await import('./filter/ip-hooks.ts')
+    if (this.closed) throw new StackError('ERR_STREAM_CLOSED', 'the stack is closed')
+    if (this.packetFilter !== null) return this.packetFilter
+    const hooks = new IpFilter(this.ip, connections)
+    this.ip.filter = hooks
+    this.packetFilter = hooks.filter
+    return hooks.filter
+  }
+
   /** Sets the default TTL and hop limit, 1 to 255. */
   setHopLimit(hopLimit: number): void {
     setHopLimit(this.ip, hopLimit)
@@ -298,6 +314,7 @@ export class InetStack {
       tcp: of(this.tcpControl),
       udp: of(this.udpControl),
       icmp: of(this.icmpControl),
+      ...(this.packetFilter === null ? {} : { filter: this.packetFilter.counters }),
       ...(this.balancer === null ? {} : { balancer: this.balancer.counters }),
     }
   }
@@ -313,6 +330,7 @@ export class InetStack {
     for (const stream of this.above) stream.close()
     for (const id of [...this.ipControl.linked.keys()]) this.ipControl.unlink(id)
     this.links.clear()
+    this.packetFilter?.close()
     for (const stream of this.below) stream.close()
     for (const name of REGISTERED) this.runtime.registry.unregister(name)
   }

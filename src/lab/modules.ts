@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path'
 import { StackError } from '../base/errors.ts'
-import { registerBuiltinModules } from '../node/builtin-modules.ts'
+import { LAZY_MODULES, registerBuiltinModules } from '../node/builtin-modules.ts'
 import { didYouMean } from '../node/did-you-mean.ts'
 import { noModuleFile } from '../node/module-loader.ts'
 import { findModuleFile, isModulePath } from '../node/module-path.ts'
@@ -11,6 +11,7 @@ import { publicKeyWord } from '../trust/signatures/minisign.ts'
 import { readPublicKey } from '../trust/signatures/signed-files.ts'
 import type { Complaint } from './complaints.ts'
 import { ETHER } from './ethernet.ts'
+import { withFilter } from './filters.ts'
 import type { LabInput } from './schema.ts'
 import { replaceOptions } from './service-places.ts'
 import type { LabModule, LabNode } from './topology.ts'
@@ -103,7 +104,7 @@ export function placeModules(input: LabInput, nodes: readonly LabNode[], directo
       ...(Object.keys(autopush).length === 0 ? {} : { autopush }),
     }
   }
-  return { nodes: nodes.map(withModules), complaints }
+  return { nodes: nodes.map(node => withFilter(input, withModules(node), directory, complaints)), complaints }
 }
 
 const filesOf = ({ modules = [] }: LabInput): readonly string[] =>
@@ -122,7 +123,7 @@ function placed(push: LabModule, directory: string, loads: boolean): LabModule {
   if (name === undefined || more.length > 0 || name === ETHER || BUILTIN.has(name)) return push
   const file = isModulePath(name) ? fileOf(name, directory) : findModuleFile(name, directory)
   if (file !== null) return typeof push === 'string' ? file : { [file]: push[name] }
-  if (loads) return push
+  if (loads || LAZY_MODULES.includes(name)) return push
   throw new StackError('ERR_NOT_FOUND', `no module named "${name}"`, {
     hint: didYouMean(name, BUILTIN.names()),
   })

@@ -42,10 +42,12 @@ export function inheritedConfig({
   signing,
   autopush,
   dns,
+  filter,
   cluster,
-}: LabNode): Pick<NodeConfigInput, 'modules' | 'autopush' | 'dns' | 'cluster'> {
+}: LabNode): Pick<NodeConfigInput, 'modules' | 'autopush' | 'dns' | 'filter' | 'cluster'> {
   return {
     ...(cluster === undefined ? {} : { cluster }),
+    ...(filter === undefined ? {} : { filter }),
     ...(dns === undefined ? {} : { dns }),
     ...(load === undefined ? {} : { modules: [...load] }),
     ...(signing === undefined

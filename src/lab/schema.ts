@@ -2,6 +2,7 @@
 import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { IPV6_MTU_MIN, MTU_MAX } from '../base/wire.ts'
+import { filterSchema } from '../node/config-filter.ts'
 import { MODULES_FORMS, signedEntries } from '../node/config-modules.ts'
 import { dnsSchema } from '../node/config-schema.ts'
 import { clusterName, STORES_MAX } from '../service/cluster-options.ts'
@@ -157,6 +158,7 @@ const nodeSchema = v.strictObject({
     v.description('Modules pushed on the link, nearest to IP first'),
   ),
   autopush,
+  filter: v.optional(filterSchema),
   dns: v.pipe(
     v.optional(dnsSchema),
     v.description(

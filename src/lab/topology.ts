@@ -57,6 +57,8 @@ export interface LabNode {
   readonly cluster?: NonNullable<NodeConfigInput['cluster']>
   /** Absent for a node without a certificate. */
   readonly trust?: LabNodeTrust
+  /** Rules and settings of the packet filter; absent for none. */
+  readonly filter?: { readonly rules: string; readonly connections?: number }
   /** Whether other processes may use the node's sockets. */
   readonly ipc: boolean
   /** Addresses for which the node accepts packets, while another node answers neighbour requests for them. */

@@ -13,3 +13,16 @@ const BUILTIN: readonly AnyModule[] = [captureModule, impairModule, integrityMod
 export function registerBuiltinModules(registry: Registry): void {
   for (const info of BUILTIN) registry.register(info)
 }
+
+/** Modules that are loaded at their first use. A user's module of the same name comes first. */
+const LAZY: ReadonlyMap<string, () => Promise<AnyModule>> = new Map([
+  ['filter', async () => (await import('../inet/filter/module.ts')).filterModule],
+])
+
+export const LAZY_MODULES: readonly string[] = [...LAZY.keys()]
+
+/** Registers the module of that name, if it is one of {@link LAZY_MODULES} and the name is free. */
+export async function loadLazyModule(registry: Registry, name: string): Promise<void> {
+  const info = registry.has(name) ? undefined : await LAZY.get(name)?.()
+  if (info !== undefined && !registry.has(name)) registry.register(info)
+}

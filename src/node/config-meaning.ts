@@ -59,6 +59,8 @@ function switchLinks(config: NodeConfig): Contradiction[] {
   }
   if (config.routes.length > 0 || config.forwarding)
     found.push({ path: ['kind'], message: 'a switch has no routes; a host routes with {forwarding: true}' })
+  if (config.filter !== undefined)
+    found.push({ path: ['filter'], message: 'a switch has no IP; push the module "filter" on its links' })
   if (servicePlaces(config.services).length > 0)
     found.push({ path: ['services'], message: 'a switch has no addresses, so they would be unreachable' })
   return found

@@ -11,6 +11,7 @@ import { isDomain } from '../inet/wire/domain-names.ts'
 import { clusterSchema } from '../service/cluster-options.ts'
 import { size } from '../service/options.ts'
 import { auditSchema } from './config-audit.ts'
+import { filterSchema } from './config-filter.ts'
 import { modulesSchema, splitModules } from './config-modules.ts'
 import { inCluster, servicesSchema } from './config-services.ts'
 import { tcpSchema } from './config-tcp.ts'
@@ -408,6 +409,7 @@ export const nodeSchema = v.pipe(
       ),
     ),
     forwarding: v.pipe(v.optional(v.boolean(), false), described('Pass on packets for others (RFC 1812)')),
+    filter: v.optional(filterSchema),
     cluster: v.optional(clusterSchema),
     trust: v.optional(trustSchema),
     audit: v.optional(auditSchema),

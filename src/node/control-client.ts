@@ -261,12 +261,7 @@ export class ControlClient {
   }
 
   /** Yields a node's streamed response line by line. */
-  private async *follow<T>(
-    method: string,
-    path: string,
-    body: unknown,
-    signal?: AbortSignal,
-  ): AsyncGenerator<T> {
+  async *follow<T>(method: string, path: string, body: unknown, signal?: AbortSignal): AsyncGenerator<T> {
     await this.checkAnswers()
     yield* lines<T>(this.path, await this.send(method, path, body, signal), signal)
   }

@@ -88,6 +88,25 @@ export const farmRequest = v.strictObject({
 })
 export type FarmRequest = v.InferOutput<typeof farmRequest>
 
+/** POST /filter: changes the packet filter of the node, or of one link. */
+export const filterRequest = v.strictObject({
+  /** Commands in the syntax of nft. */
+  commands: v.string(),
+  /** Name of the commands in messages, such as their file. */
+  source: v.optional(v.pipe(v.string(), v.maxLength(4_096)), 'command'),
+  /** Begin with an empty rule set. */
+  replace: v.optional(v.boolean(), false),
+  link: v.optional(text),
+})
+export type FilterRequest = v.InferOutput<typeof filterRequest>
+
+/** POST /filter/trace */
+export const filterTraceRequest = v.strictObject({
+  matches: v.optional(v.pipe(v.string(), v.maxLength(4_096)), ''),
+  link: v.optional(text),
+})
+export type FilterTraceRequest = v.InferOutput<typeof filterTraceRequest>
+
 /** POST /config: a whole node file, as JSON. */
 export const configRequest = v.strictObject({
   config: v.unknown(),

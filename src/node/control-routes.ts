@@ -3,6 +3,7 @@
 import type { Duplex } from 'node:stream'
 import type { GenericSchema } from 'valibot'
 import { StackError } from '../base/errors.ts'
+import { loadLazyModule } from './builtin-modules.ts'
 import { checkNodeConfig } from './config.ts'
 import {
   codeRequest,
@@ -26,6 +27,8 @@ import {
   type FaultRequest,
   farmRequest,
   faultRequest,
+  filterRequest,
+  filterTraceRequest,
   type InjectRequest,
   injectRequest,
   iperfRequest,
@@ -228,6 +231,26 @@ export const ROUTES: readonly ControlRoute[] = [
   },
   {
     method: 'GET',
+    path: '/filter',
+    summary: 'the rules of the packet filter, with their counters; ?handles=1, ?link=LINK',
+    run: async context => (await import('./control-filter.ts')).getFilter(context),
+  },
+  {
+    method: 'POST',
+    path: '/filter',
+    summary: 'commands of nft for the packet filter: all take effect, or none',
+    schema: filterRequest,
+    run: async context => (await import('./control-filter.ts')).postFilter(context),
+  },
+  {
+    method: 'POST',
+    path: '/filter/trace',
+    summary: 'the rules that take each packet, as lines of JSON',
+    schema: filterTraceRequest,
+    run: async context => (await import('./control-filter.ts')).postFilterTrace(context),
+  },
+  {
+    method: 'GET',
     path: '/farm',
     summary: 'the backends behind the virtual addresses of a balancer, and the load of each',
     run: ({ node }) => balancerOf(node).status(),
@@ -334,6 +357,7 @@ async function getEvents({ node, url, response, signal }: ControlContext): Promi
 
 async function changePlumbing(node: Node, request: PlumbingRequest): Promise<unknown> {
   const { runtime } = node
+  if (request.op === 'push' || request.op === 'insert') await loadLazyModule(runtime.registry, request.module)
   switch (request.op) {
     case 'load':
       return { loaded: await node.loadModules(request.file, undefined, request.allowOlder) }

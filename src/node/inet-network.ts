@@ -1,5 +1,6 @@
 /** The Internet protocols as the network of a node. */
 import { milliseconds } from '../base/time.ts'
+import type { RuleFilter } from '../inet/filter/filter.ts'
 import type { RouteOptions } from '../inet/ip/control.ts'
 import type { IpOptions } from '../inet/ip/ip.ts'
 import { InetStack, type StackView } from '../inet/stack.ts'
@@ -106,6 +107,10 @@ class InetNetwork implements Network {
 
   balance(): Promise<PacketBalancer> {
     return this.stack.balance()
+  }
+
+  filter(connections?: number): Promise<RuleFilter> {
+    return this.stack.filter(connections)
   }
 
   ping(request: EchoRequest): Promise<EchoResult> {

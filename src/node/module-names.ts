@@ -4,6 +4,7 @@
  */
 import { StackError } from '../base/errors.ts'
 import type { PushSpec, Registry } from '../streams/registry.ts'
+import { loadLazyModule } from './builtin-modules.ts'
 import type { NodeConfig } from './config.ts'
 import { findModuleFile, isModulePath } from './module-path.ts'
 
@@ -42,7 +43,10 @@ export async function nameModules({ links, autopush }: Pushing, source: ModuleSo
 async function nameOf(module: string, { registry, directory, load }: ModuleSource): Promise<string> {
   if (registry.has(module)) return module
   // An unknown name is reported later, when the module is pushed.
-  if (!isModulePath(module) && findModuleFile(module, directory) === null) return module
+  if (!isModulePath(module) && findModuleFile(module, directory) === null) {
+    await loadLazyModule(registry, module)
+    return module
+  }
   const loaded = await load(module)
   if (loaded.length === 1) return loaded[0]!
   throw new StackError('ERR_BAD_CONFIG', `${module} has ${loaded.length} modules: ${loaded.join(', ')}`, {

@@ -105,6 +105,8 @@ export interface Network extends StreamNetwork {
   releaseAddress?(address: string): void
   /** For the node's guard: see `InetStack.mirrorTo`. */
   mirrorTo?: InetStack['mirrorTo']
+  /** See `InetStack.filter`. */
+  filter?: InetStack['filter']
   /** Makes this network a load balancer in front of other nodes. Call it only once. */
   balance?(): Promise<PacketBalancer>
   /**

@@ -31,6 +31,7 @@ import type { Keepalive, Runtime } from '../streams/runtime.ts'
 import type { NodeAudit } from './audit/node-audit.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config.ts'
+import { startFilter } from './config-filter.ts'
 import { EventLog } from './event-log.ts'
 import { givenAddresses, isGiven } from './given-addresses.ts'
 import type { NodeGuard } from './guard/node-guard.ts'
@@ -159,6 +160,8 @@ export class Node {
     if (shim?.abstractListen !== undefined && this.network.mirrorTo !== undefined)
       this.guard = new (await import('./guard/node-guard.ts')).NodeGuard(this, shim)
     if (config.links.some(isWireguard)) await loadWireguard()
+    // The rules come before the links, so that no packet passes without them.
+    if (config.filter !== undefined) await startFilter(this.network, config.filter, directory)
     for (const link of await this.own.setUp(config, directory)) this.addLink(link)
     if (config.links.some(isGiven)) await givenAddresses(runtime, config.links, this.network)
     for (const route of config.routes) this.addRoute(route)

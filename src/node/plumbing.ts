@@ -22,6 +22,7 @@ import {
   WR,
 } from '../streams/index.ts'
 import { noteOptions } from '../streams/instance.ts'
+import { LAZY_MODULES } from './builtin-modules.ts'
 import { didYouMean, nearest } from './did-you-mean.ts'
 
 /** The queue of one direction of an instance. */
@@ -321,5 +322,7 @@ export async function requestOf(
 
 /** Names of the modules that can be pushed. */
 export function pushableModules(runtime: Runtime): string[] {
-  return runtime.registry.names().filter(name => !isDriver(runtime.registry.find(name)))
+  const { registry } = runtime
+  const names = registry.names().filter(name => !isDriver(registry.find(name)))
+  return [...names, ...LAZY_MODULES.filter(name => !registry.has(name))].sort()
 }

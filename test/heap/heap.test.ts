@@ -19,7 +19,7 @@ beforeAll(() => {
 })
 
 describe('heap', () => {
-  it.each(['modules', 'fragments', 'ether', 'udp', 'echo', 'tcp'])(
+  it.each(['modules', 'fragments', 'ether', 'udp', 'echo', 'filter', 'tcp'])(
     '10^6 packets (%s) allocate nothing, and no collection runs',
     program => {
       const output = execFileSync(process.execPath, [join(BUILD, `${program}.js`)], { cwd: ROOT })

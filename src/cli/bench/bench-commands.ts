@@ -243,6 +243,27 @@ const benchModules: CommandSpec = {
   load: async () => (await import('./bench.ts')).benchModules,
 }
 
+const benchFilter: CommandSpec = {
+  name: 'bench filter',
+  summary: 'the time that the packet filter takes for a packet, with 1,000 rules',
+  description:
+    'In one process, without a device: packets of known connections, and first packets of new ones, which pass all rules.',
+  options: {
+    rounds: { ...ROUNDS, fallback: '7' },
+    seconds: {
+      type: 'number',
+      value: 'N',
+      min: 0.01,
+      max: 3_600,
+      summary: 'duration of each load in a round',
+      fallback: '0.3',
+    },
+    check: CHECK,
+  },
+  examples: [{ command: 'bench filter', text: 'anywhere, in less than a minute' }],
+  load: async () => (await import('./bench.ts')).benchFilter,
+}
+
 const benchCopies: CommandSpec = {
   name: 'bench copies',
   arguments: [
@@ -290,5 +311,6 @@ export const BENCH_COMMANDS: readonly CommandSpec[] = [
   benchMapreduce,
   benchNfs,
   benchModules,
+  benchFilter,
   benchCopies,
 ]

@@ -13,6 +13,7 @@ import { Uncaught } from '../../host/uncaught.ts'
 import { checkModules } from '../../node/check-modules.ts'
 import { checkOwnServices } from '../../node/check-own-services.ts'
 import type { NodeConfig } from '../../node/config.ts'
+import { checkFilter } from '../../node/config-filter.ts'
 import { validNodeConfig } from '../../node/config-meaning.ts'
 import { ControlPort } from '../../node/control.ts'
 import { EventLog, type NodeEvent } from '../../node/event-log.ts'
@@ -44,6 +45,7 @@ export const nodeRun: CommandRun = async invocation => {
       ...Object.entries(config.autopush).map(([driver, specs]) => [`autopush of ${driver}`, specs] as const),
       ...config.links.map(({ name, modules }) => [`link ${name}`, modules] as const),
     ])
+    if (config.filter !== undefined) await checkFilter(config.filter, dirname(file))
     await checkModules(config.modules, pushes, dirname(file), config.signing)
     for (const link of config.links) {
       if (link.driver !== 'wireguard') continue

@@ -31,7 +31,7 @@ import { DEST_INTERFACE, DEST_KIND, DEST_MTU, DEST_SOURCE, nextHopOf } from '../
 import { HeaderWalk, skipHeaders } from '../ip/extension-headers.ts'
 import type { IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
-import { transmit } from '../ip/transmit.ts'
+import { transmitUnfiltered } from '../ip/transmit.ts'
 import { emitIcmp, icmpType, isIcmp4Error, isIcmp6Error, setIcmpChecksum } from '../wire/icmp.ts'
 import {
   emitIpv4,
@@ -214,5 +214,6 @@ function sendQuote(ip: Ip, mp: Mblk, family: number, wire: number, rest: number)
   setIcmpChecksum(bytes, head.rptr + headerBytes, ~fold(sumMessage(head, headerBytes, length, fold(pseudo))))
   ip.counters['icmp-errors-out']++
   head.nextHop = path.nextHop
-  transmit(ip, path.out!, head, family, headerBytes + length, path.mtu)
+  if (ip.filter !== null && !ip.filter.error(head, headerBytes + length, path.out!)) return
+  transmitUnfiltered(ip, path.out!, head, family, headerBytes + length, path.mtu)
 }

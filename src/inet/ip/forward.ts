@@ -35,7 +35,7 @@ import { HEADERS_BYTES_MAX, walkHeaders } from './extension-headers.ts'
 import { atFront } from './front.ts'
 import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
-import { largestPacket, transmit } from './transmit.ts'
+import { largestPacket, transmitUnfiltered } from './transmit.ts'
 
 /**
  * @param mp - consumed: a validated packet to a unicast address that is not ours
@@ -60,6 +60,7 @@ export function forward(
   const out = ip.interfaces[table[at + DEST_INTERFACE]!] ?? null
   const nextHop = nextHopOf(table, at)
   if (!mayPass(ip, front, family, headerBytes, size, out, false)) return
+  if (ip.filter !== null && !ip.filter.forward(front, size, from, out!)) return
   const writable = makeWritable(front, headerBytes)
   if (writable === null) ip.counters['no-buffers']++
   else pass(ip, writable, family, size, out!, nextHop)
@@ -102,7 +103,7 @@ export function pass(
   else setIpv6HopLimit(bytes, mp.rptr, ipv6HopLimit(bytes, mp.rptr) - 1)
   mp.nextHop = nextHop
   ip.counters['packets-forwarded']++
-  transmit(ip, out, mp, family, size, out.mtu)
+  transmitUnfiltered(ip, out, mp, family, size, out.mtu)
 }
 
 function refuse(

@@ -138,6 +138,7 @@ function local4(
   const protocol = ipv4Protocol(mp.bytes, mp.rptr)
   if (mp.offload !== 0 && !offloadFits(mp, 4, protocol, headerBytes, size))
     return drop(ip, mp, 'offload-mismatch')
+  if (ip.filter !== null && !ip.filter.input(mp, size, from, notUnicast)) return
   if (ip.frontEnd !== null) {
     const ours = ip.frontEnd.take(from, mp, 4, protocol, headerBytes, size)
     if (ours === null) return

@@ -179,6 +179,7 @@ function local6(
   notUnicast: boolean,
 ): void {
   if (mp.offload !== 0 && !offloadFits(mp, 6, protocol, offset, size)) return drop(ip, mp, 'offload-mismatch')
+  if (ip.filter !== null && !ip.filter.input(mp, size, from, notUnicast)) return
   if (ip.frontEnd !== null) {
     const ours = ip.frontEnd.take(from, mp, 6, protocol, offset, size)
     if (ours === null) return

@@ -16,6 +16,7 @@ import { AddressTable } from './addresses.ts'
 import { type IpCounters, makeIpCounters } from './counters.ts'
 import { Destinations, type RoutingTables } from './destinations.ts'
 import { HeaderWalk } from './extension-headers.ts'
+import type { FilterHooks } from './filter-hooks.ts'
 import type { FrontEnd } from './front-end.ts'
 import { GroupTable } from './groups.ts'
 import type { IpInterface } from './interfaces.ts'
@@ -59,6 +60,8 @@ export class Ip implements RoutingTables {
   forwarding = false
   /** Null unless this node balances load. */
   frontEnd: FrontEnd | null = null
+  /** Null unless this node filters packets. */
+  filter: FilterHooks | null = null
   hopLimit = HOP_LIMIT_DEFAULT
   /** Scratch records of the data path; nothing in them outlives a call. */
   readonly walk = new HeaderWalk()

@@ -41,13 +41,26 @@ export function largestPacket(mp: Mblk, headerBytes: number, size: number): numb
   return Math.min(size, headerBytes + segmentHeaderBytes(mp, headerBytes) + mp.gsoSize)
 }
 
+/** Sends a packet of this stack, if the filter lets it out. The arguments are those of {@link transmitUnfiltered}. */
+export function transmit(
+  ip: Ip,
+  out: IpInterface,
+  mp: Mblk,
+  family: number,
+  size: number,
+  mtu: number,
+): void {
+  if (ip.filter === null || ip.filter.output(mp, size, out))
+    transmitUnfiltered(ip, out, mp, family, size, mtu)
+}
+
 /**
  * Sends a packet, in as many pieces as it takes. The caller must have checked that it may be split.
  * @param mp - consumed; IP header first, contiguous
  * @param size - its bytes
  * @param mtu - the path's, or the link's
  */
-export function transmit(
+export function transmitUnfiltered(
   ip: Ip,
   out: IpInterface,
   mp: Mblk,

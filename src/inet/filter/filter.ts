@@ -1,0 +1,351 @@
+/**
+ * A packet filter: one rule set and one connection table. `ip-hooks.ts` puts it into IP, `module.ts` on a link.
+ * An accepting verdict is cached in its connection, with the counters that it adds to, unless a statement on its way
+ * could decide otherwise for the next packet. So a known connection costs the same with any number of rules.
+ */
+import { StackError } from '../../base/errors.ts'
+import { after, seconds } from '../../base/time.ts'
+import { Timer } from '../../base/timers.ts'
+import { IPPROTO_TCP, TCP_FLAGS } from '../../base/wire.ts'
+import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
+import { readMessage } from '../../streams/mblk/pullup.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import { mayAnswer } from './answer.ts'
+import { ACCEPT, DROP, FilterProgram, REJECT } from './compile.ts'
+import { TrackingTable, VERDICT, VERDICT_WORDS } from './connection-table.ts'
+import { type FilterCounters, makeFilterCounters } from './counters.ts'
+import type { DynamicSet } from './dynamic-set.ts'
+import { Evaluation } from './evaluate.ts'
+import {
+  CT_INVALID,
+  CT_NEW,
+  CT_RELATED,
+  CT_UNTRACKED,
+  F_CT_DIRECTION,
+  F_CT_STATE,
+  F_IN_LINK,
+  linkNameWords,
+} from './fields.ts'
+import { FIRST_DROPPED, FIRST_UNSEEN, FragmentVerdicts } from './fragments.ts'
+import { FIRST_FRAGMENT, FilteredPacket, LATER_FRAGMENT, READ_BYTES_MAX, WHOLE } from './packet.ts'
+import { fieldsText, loadFields } from './packet-fields.ts'
+import { RateLimiter } from './rate-limiter.ts'
+import { ruleSetText, ruleText } from './rules/print.ts'
+import { readCommands } from './rules/read-commands.ts'
+import type { RuleSet, RuleStatement } from './rules/rule-set.ts'
+import { type FilterTraceLine, FilterTraces } from './traces.ts'
+import { Tracker } from './tracker.ts'
+
+/** Result of {@link RuleFilter.judge} for a fragment that has to wait for the first of its datagram. */
+export const HOLD = -1
+
+const CONNECTIONS_DEFAULT = 65_536
+const CONNECTIONS_MIN = 16
+const CONNECTIONS_MAX = 4_194_304
+/** Entries of each table that are checked for expiry in a second. */
+const SWEEP_ENTRIES = 8_192
+const LOG_LINES = { rate: 10, seconds: 1, burst: 50 }
+/** The limit that Linux has for ICMP errors. Resets count too. */
+const ANSWERS = { rate: 1_000, seconds: 1, burst: 50 }
+
+/** Value of `ct direction` for a packet without a connection. It is neither direction. */
+const NO_DIRECTION = 0xff
+/** Bits of a cached verdict's circumstances that hold the path, and the path with both links. */
+const PATH_BITS = 3
+const WAY_BITS = 0xfffff
+
+/** A link as rules see it. */
+export interface FilteredLink {
+  /** Below 512, and unique among the links of one filter. 0 for no link. */
+  readonly id: number
+  readonly name: Int32Array
+}
+
+export const filteredLink = (id: number, name: string): FilteredLink => ({ id, name: linkNameWords(name) })
+export const NO_LINK = filteredLink(0, '')
+
+export interface FilterListing {
+  /** The rule set in the syntax of nft. */
+  readonly rules: string
+  readonly chains: readonly {
+    /** Family and name. */
+    readonly table: string
+    readonly chain: string
+    readonly hook: string | null
+    readonly rules: readonly { readonly handle: number; readonly rule: string }[]
+  }[]
+  readonly connections: { readonly tracked: number; readonly capacity: number }
+  readonly counters: Readonly<FilterCounters>
+}
+
+export class RuleFilter {
+  readonly counters: FilterCounters = makeFilterCounters()
+  /** The packet that was judged last, and the run of the rules over it. */
+  readonly packet = new FilteredPacket()
+  readonly evaluation: Evaluation
+  /** Set while an ICMP error of this stack is judged. It is related even if the packet that caused it was new. */
+  isOwnError = false
+  private readonly traces = new FilterTraces()
+  private readonly runtime: Runtime
+  private readonly tracker: Tracker
+  private readonly fragments: FragmentVerdicts
+  private readonly gathered = new Uint8Array(READ_BYTES_MAX)
+  private readonly logLimit = new RateLimiter(LOG_LINES)
+  private readonly answerLimit = new RateLimiter(ANSWERS)
+  private readonly timer = new Timer(() => this.tick())
+  private rules: RuleSet = new Map()
+  private program = new FilterProgram(this.rules)
+  private dynamicSets: readonly DynamicSet[] = []
+  /** Cached verdicts hold while this number stays the same. */
+  private generation = 1
+
+  /** @param connections - capacity of the connection table @throws StackError `ERR_BAD_CONFIG` */
+  constructor(runtime: Runtime, connections: number = CONNECTIONS_DEFAULT) {
+    if (!Number.isInteger(connections) || connections < CONNECTIONS_MIN || connections > CONNECTIONS_MAX)
+      throw new StackError(
+        'ERR_BAD_CONFIG',
+        `filter: connections must be ${CONNECTIONS_MIN} to ${CONNECTIONS_MAX}`,
+      )
+    this.runtime = runtime
+    this.tracker = new Tracker(new TrackingTable(connections, runtime.identity, this.counters))
+    this.fragments = new FragmentVerdicts(runtime.identity, this.counters)
+    this.evaluation = new Evaluation(runtime.recent, this.counters, statement => this.log(statement))
+  }
+
+  /**
+   * Runs commands of nft: all of them, or none. Connections stay, and so do the counters and limits of rules that stay.
+   * @param source - name of the text in messages
+   * @param replaces - begin with an empty rule set
+   * @throws StackError `ERR_BAD_CONFIG` with line and column
+   */
+  change(text: string, source: string, replaces = false): void {
+    const { rules, deferred } = readCommands(text, source, replaces ? new Map() : this.rules)
+    this.program = new FilterProgram(rules)
+    this.rules = rules
+    this.dynamicSets = [...rules.values()].flatMap(({ sets }) =>
+      [...sets.values()].flatMap(set => set.dynamic ?? []),
+    )
+    for (const set of this.dynamicSets) set.open(this.runtime.identity)
+    for (const change of deferred) change(this.runtime.clock.now())
+    this.forgetVerdicts()
+    this.tick()
+  }
+
+  list(hasHandles = false): FilterListing {
+    const { count: tracked, capacity } = this.tracker.table
+    const rules = ruleSetText(this.rules, this.runtime.clock.now(), hasHandles)
+    return {
+      rules,
+      chains: this.chains(),
+      connections: { tracked, capacity },
+      counters: { ...this.counters },
+    }
+  }
+
+  chains(): FilterListing['chains'] {
+    return [...this.rules].flatMap(([table, { chains }]) =>
+      [...chains.values()].map(({ name, base, rules }) => ({
+        table,
+        chain: name,
+        hook: base?.hook ?? null,
+        rules: rules.map(rule => ({ handle: rule.handle, rule: ruleText(rule) })),
+      })),
+    )
+  }
+
+  forgetVerdicts(): void {
+    this.generation++
+  }
+
+  close(): void {
+    this.runtime.timers.cancel(this.timer)
+    this.fragments.expire(Number.POSITIVE_INFINITY)
+  }
+
+  /** Whether any chain has a hook. Otherwise no packet is looked at. */
+  get isActive(): boolean {
+    return !this.program.isEmpty
+  }
+
+  /**
+   * Decides about a packet. Afterwards the caller calls {@link releaseFragments} if it may be a fragment.
+   * @param offset - position of the IP header in the message
+   * @param size - length of the packet in bytes; the message has at least `offset + size`
+   * @param notUnicast - the packet is a broadcast or goes to a group
+   * @returns `ACCEPT`, `DROP`, `REJECT` if an answer is due, or {@link HOLD}
+   */
+  judge(
+    mp: BorrowedMblk,
+    offset: number,
+    size: number,
+    path: number,
+    from: FilteredLink,
+    to: FilteredLink,
+    notUnicast: boolean,
+  ): number {
+    const { packet, tracker, program } = this
+    const at = mp.rptr + offset
+    const isRead = packet.read(mp.bytes, at, Math.min(mp.wptr, at + size), false)
+    // The tracker reads beyond the header of ICMP, so a chain is gathered for that too.
+    if ((!isRead || (mp.cont !== null && packet.isIcmp)) && !this.gather(mp, offset, size)) return DROP
+    packet.size = size
+    const way = path | (from.id << 2) | (to.id << 11)
+    if (packet.fragment === LATER_FRAGMENT) return this.judgeFragment(way)
+    const early = program.untracked[path]!
+    if (early.length > 0) {
+      this.load(from, notUnicast)
+      const verdict = this.evaluation.run(program, early, path, packet.family, to.name)
+      if (verdict !== ACCEPT) return this.conclude(verdict, way, false)
+    }
+    const state = tracker.track(packet)
+    const flags =
+      packet.protocol === IPPROTO_TCP ? packet.bytes[packet.transport + TCP_FLAGS]! & program.flagMask : 0
+    const circumstances = way | (flags << 20) | (state << 28)
+    const { words } = tracker.table
+    const cached = tracker.entry + VERDICT + tracker.direction * VERDICT_WORDS
+    // Entry 0 is never written, so a packet without a connection finds no verdict.
+    if (
+      words[cached] !== this.generation ||
+      words[cached + 1] !== circumstances ||
+      packet.fragment !== WHOLE
+    ) {
+      if (early.length === 0) this.load(from, notUnicast)
+      return this.evaluate(state, circumstances, to)
+    }
+    if (words[cached + 2] !== 0) this.count(words[cached + 2]!, words[cached + 3]!, size)
+    this.counters.accepted++
+    return ACCEPT
+  }
+
+  /** Keeps the fragment that was just judged. @param mp - consumed @param resume - offers it to the filter again */
+  hold(mp: Mblk, resume: (mp: Mblk) => void): void {
+    this.fragments.hold(mp, this.tracker.nowSeconds, resume)
+  }
+
+  /** If the last packet was a first fragment, resumes those that waited for it. */
+  releaseFragments(): void {
+    if (this.packet.fragment === FIRST_FRAGMENT) this.fragments.release()
+  }
+
+  /** Starts a trace; see {@link FilterTraces.start}. */
+  trace(matches: string, report: (line: FilterTraceLine) => void): () => void {
+    const stop = this.traces.start(matches, report)
+    this.forgetVerdicts()
+    return stop
+  }
+
+  private gather(mp: BorrowedMblk, offset: number, size: number): boolean {
+    const length = Math.min(size, READ_BYTES_MAX)
+    readMessage(mp, offset, this.gathered, 0, length, 'stack')
+    if (this.packet.read(this.gathered, 0, length, false)) return true
+    this.packet.fragment = WHOLE
+    this.counters.malformed++
+    return false
+  }
+
+  private count(first: number, second: number, bytes: number): void {
+    for (let low = first, high = second; low !== 0; low = (low >>> 16) | (high << 16), high >>>= 16) {
+      const counter = this.program.counters[low & 0xffff]!
+      counter.packets++
+      counter.bytes += bytes
+    }
+  }
+
+  private judgeFragment(way: number): number {
+    const first = this.fragments.find(this.packet, way, this.tracker.nowSeconds)
+    if (first === FIRST_UNSEEN) return HOLD
+    const isAccepted = first !== FIRST_DROPPED && this.packet.fragmentOffset >= first
+    this.counters[
+      isAccepted ? 'accepted' : first === FIRST_DROPPED ? 'fragment-of-dropped' : 'fragment-overlaps-header'
+    ]++
+    return isAccepted ? ACCEPT : DROP
+  }
+
+  /** Prepares a run of the rules over the packet, which has no connection yet. */
+  private load(from: FilteredLink, notUnicast: boolean): void {
+    const { evaluation } = this
+    const { fields } = evaluation
+    loadFields(fields, this.packet, notUnicast)
+    for (let i = 0; i < 4; i++) fields[F_IN_LINK + i] = from.name[i]!
+    fields[F_CT_STATE] = CT_INVALID
+    fields[F_CT_DIRECTION] = NO_DIRECTION
+    evaluation.taken = this.traces.running.length > 0 ? [] : null
+  }
+
+  /** Runs the rules over a packet whose fields are loaded and whose connection is looked up. */
+  private evaluate(tracked: number, circumstances: number, to: FilteredLink): number {
+    const { packet, tracker, evaluation, program } = this
+    const { fields } = evaluation
+    const path = circumstances & PATH_BITS
+    const state = this.isOwnError ? CT_RELATED : tracked
+    fields[F_CT_STATE] = state
+    if (state === CT_INVALID) this.counters['state-invalid']++
+    else if (state !== CT_UNTRACKED) fields[F_CT_DIRECTION] = tracker.direction
+    const verdict = evaluation.run(program, program.tracked[path]!, path, packet.family, to.name)
+    if (verdict === ACCEPT && tracker.entry !== 0 && !evaluation.isVolatile && evaluation.taken === null)
+      this.cache(circumstances)
+    const isNew = verdict === ACCEPT && state === CT_NEW && tracker.entry === 0 && !tracker.isAborted
+    // Rules that ask for no state need no connection either.
+    const isFull = isNew && !tracker.confirm(packet) && program.isStateful
+    return this.conclude(isFull ? DROP : verdict, circumstances & WAY_BITS, isFull)
+  }
+
+  /** Counts, traces and remembers the verdict of the rules. @param isFull - the connection table caused it */
+  private conclude(verdict: number, way: number, isFull: boolean): number {
+    const { packet, evaluation, counters } = this
+    if (evaluation.taken !== null) this.traces.report(evaluation, verdict, isFull, this.runtime.recent)
+    if (packet.fragment !== WHOLE)
+      this.fragments.note(packet, way, this.tracker.nowSeconds, verdict === ACCEPT)
+    if (verdict === REJECT) return this.reject()
+    if (verdict === ACCEPT) counters.accepted++
+    else if (isFull) counters['connection-table-full']++
+    else if (evaluation.isByPolicy) counters['dropped-by-policy']++
+    else counters['dropped-by-rule']++
+    return verdict
+  }
+
+  private cache(circumstances: number): void {
+    const { table, entry, direction } = this.tracker
+    const { counted } = this.evaluation
+    const at = entry + VERDICT + direction * VERDICT_WORDS
+    table.words[at] = this.generation
+    table.words[at + 1] = circumstances
+    table.words[at + 2] = counted[0]! | (counted[1]! << 16)
+    table.words[at + 3] = counted[2]! | (counted[3]! << 16)
+  }
+
+  private reject(): number {
+    this.counters.rejected++
+    if (
+      mayAnswer(this.packet, this.evaluation.fields, this.evaluation.rejection) &&
+      this.answerLimit.matches(this.runtime.recent, 0)
+    )
+      return REJECT
+    this.counters['answers-suppressed']++
+    return DROP
+  }
+
+  private log(statement: RuleStatement): void {
+    if (statement.kind !== 'log') return
+    if (!this.logLimit.matches(this.runtime.recent, 0)) this.counters['log-suppressed']++
+    else
+      this.runtime.event(
+        statement.level,
+        'filter.log',
+        `${statement.prefix.trimEnd()} ${fieldsText(this.evaluation.fields)}`.trimStart(),
+      )
+  }
+
+  /** Runs every second: advances the time of the connections, and removes what has expired. */
+  private tick(): void {
+    const { runtime, tracker } = this
+    runtime.refresh()
+    const now = runtime.clock.now()
+    tracker.nowSeconds = Math.floor(now / 1_000_000) | 0
+    tracker.table.sweep(tracker.nowSeconds, SWEEP_ENTRIES)
+    this.fragments.expire(this.isActive ? tracker.nowSeconds : Number.POSITIVE_INFINITY)
+    for (const set of this.dynamicSets) set.sweep(runtime.recent, SWEEP_ENTRIES)
+    if (this.isActive) runtime.timers.arm(this.timer, after(now, seconds(1)))
+    else runtime.timers.cancel(this.timer)
+  }
+}

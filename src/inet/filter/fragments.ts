@@ -1,0 +1,114 @@
+/**
+ * Lets the fragments of a datagram share the verdict of the first, which has the headers, without reassembling them.
+ * A fragment that overtakes the first waits for it. One that would overwrite the headers is dropped (RFC 1858 §4).
+ */
+import type { Random } from '../../base/prng.ts'
+import { SipHash } from '../../base/siphash.ts'
+import { freemsg } from '../../streams/mblk/alloc.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import type { FilterCounters } from './counters.ts'
+import type { FilteredPacket } from './packet.ts'
+
+/** Verdicts that are kept. A new one replaces the one in its slot. */
+const SLOTS = 4_096
+const VERDICT_SECONDS = 30
+/** Fragments that wait for their first one, and for how long. */
+const WAITING_MAX = 64
+const WAITING_SECONDS = 2
+
+/** Words of a slot: 64 bits of a keyed hash in place of the key, the expiry, and the verdict. */
+const TAG = 0
+const EXPIRES = 2
+const VERDICT = 3
+const SLOT_WORDS = 4
+
+/** Verdicts other than the offset at which the headers of an accepted datagram end. */
+export const FIRST_UNSEEN = -1
+export const FIRST_DROPPED = -2
+
+interface WaitingFragment {
+  readonly mp: Mblk
+  readonly tag: number
+  readonly expires: number
+  readonly resume: (mp: Mblk) => void
+}
+
+export class FragmentVerdicts {
+  private readonly slots = new Int32Array(SLOTS * SLOT_WORDS)
+  private readonly key = new Int32Array(11)
+  private readonly hasher: SipHash
+  private readonly counters: FilterCounters
+  private waiting: WaitingFragment[] = []
+  /** Lower half of the hash of the last fragment. */
+  private tag = 0
+
+  constructor(random: Random, counters: FilterCounters) {
+    this.hasher = new SipHash(Int32Array.from({ length: 4 }, () => random.int32()))
+    this.counters = counters
+  }
+
+  /** @param way - the path and the links, so that a verdict holds only for fragments that come the same way */
+  find(packet: FilteredPacket, way: number, nowSeconds: number): number {
+    const { slots } = this
+    const at = this.slotOf(packet, way)
+    const isKnown = slots[at + TAG] === this.tag && slots[at + TAG + 1] === this.hasher.high
+    return isKnown && slots[at + EXPIRES]! > nowSeconds ? slots[at + VERDICT]! : FIRST_UNSEEN
+  }
+
+  note(packet: FilteredPacket, way: number, nowSeconds: number, isAccepted: boolean): void {
+    const { slots } = this
+    // A second first fragment with shorter headers must not expose those of the earlier one.
+    const before = this.find(packet, way, nowSeconds)
+    const at = (this.tag & (SLOTS - 1)) * SLOT_WORDS
+    slots[at + TAG] = this.tag
+    slots[at + TAG + 1] = this.hasher.high
+    slots[at + EXPIRES] = nowSeconds + VERDICT_SECONDS
+    slots[at + VERDICT] = isAccepted ? Math.max(before, packet.fragmentOffset) : FIRST_DROPPED
+  }
+
+  /** Keeps the fragment of the last {@link find}. @param mp - consumed */
+  hold(mp: Mblk, nowSeconds: number, resume: (mp: Mblk) => void): void {
+    if (this.waiting.length === WAITING_MAX) this.dropOldest()
+    // Without a holder, the message is not freed if the module that passed it fails.
+    mp.at = null
+    this.waiting.push({ mp, tag: this.tag, expires: nowSeconds + WAITING_SECONDS, resume })
+  }
+
+  /** Offers again the fragments that waited for the datagram of the last {@link note}. */
+  release(): void {
+    if (this.waiting.length > 0) this.resumeAll(this.tag)
+  }
+
+  /** Drops the fragments that have waited too long. */
+  expire(nowSeconds: number): void {
+    while (this.waiting.length > 0 && this.waiting[0]!.expires <= nowSeconds) this.dropOldest()
+  }
+
+  private resumeAll(tag: number): void {
+    const ready = this.waiting.filter(one => one.tag === tag)
+    this.waiting = this.waiting.filter(one => one.tag !== tag)
+    for (const { mp, resume } of ready) resume(mp)
+  }
+
+  private dropOldest(): void {
+    this.counters['fragment-without-first']++
+    freemsg(this.waiting.shift()!.mp)
+  }
+
+  private slotOf(packet: FilteredPacket, way: number): number {
+    const { key, hasher } = this
+    const isV6 = packet.family === 6
+    key[0] = packet.source
+    key[1] = packet.destination
+    key[2] = packet.fragmentId
+    key[3] = way
+    // RFC 8200 §4.5: in IPv6, the protocol is no part of a datagram's identity.
+    key[4] = isV6 ? -1 : packet.protocol
+    for (let i = 0; i < 3 && isV6; i++) {
+      key[5 + i] = packet.sourceWord(i)
+      key[8 + i] = packet.destinationWord(i)
+    }
+    this.tag = hasher.hash(key, isV6 ? key.length : 5)
+    return (this.tag & (SLOTS - 1)) * SLOT_WORDS
+  }
+}

@@ -1,0 +1,157 @@
+/**
+ * The module "filter": a filter of its own on one link, of packets or of Ethernet frames. Packets that go up pass the
+ * hooks prerouting and input; those that go down, output and postrouting. Frames that carry no IP pass.
+ */
+import { StackError } from '../../base/errors.ts'
+import { isTagType, TAG_BYTES } from '../../base/vlan.ts'
+import {
+  ETHERNET_HEADER_SIZE,
+  ETHERTYPE_IPV4,
+  ETHERTYPE_IPV6,
+  IPV4_HEADER_SIZE,
+  IPV4_TOTAL_LENGTH,
+  IPV6_HEADER_SIZE,
+  IPV6_PAYLOAD_LENGTH,
+} from '../../base/wire.ts'
+import { CTL_LINK_INFO, controlCode, LINK_FRAMES, readLinkInfo } from '../../streams/link-info.ts'
+import { freemsg } from '../../streams/mblk/alloc.ts'
+import { byteAt } from '../../streams/mblk/byte-at.ts'
+import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
+import { messageBytes } from '../../streams/mblk/message.ts'
+import { M_DATA } from '../../streams/mblk/types.ts'
+import type { ModuleInfo } from '../../streams/module.ts'
+import { putnext, qreply } from '../../streams/putnext.ts'
+import { canputnext, type Queue } from '../../streams/queue.ts'
+import { makeAnswer } from './answer.ts'
+import { ACCEPT, PATH_INPUT, PATH_OUTPUT, REJECT } from './compile.ts'
+import { F_DESTINATION } from './fields.ts'
+import { type FilteredLink, filteredLink, HOLD, NO_LINK, RuleFilter } from './filter.ts'
+
+const MAC_BYTES = 6
+const VLAN_TAGS_MAX = 4
+/** Results of {@link ipOffset}. */
+const NOT_IP = -1
+const MALFORMED = -2
+
+export class LinkFilter {
+  readonly filter: RuleFilter
+  readonly link: FilteredLink
+  /** Whether messages are Ethernet frames, as the link last reported. */
+  hasFrames = false
+
+  constructor(filter: RuleFilter, name: string) {
+    this.filter = filter
+    this.link = filteredLink(1, name)
+  }
+}
+
+function readOptions(options: unknown, keys: readonly string[]): { rules?: string; connections?: number } {
+  const given = options ?? {}
+  const isRight =
+    typeof given === 'object' &&
+    !Array.isArray(given) &&
+    Object.keys(given).every(key => keys.includes(key)) &&
+    (!('rules' in given) || typeof given.rules === 'string')
+  if (isRight) return given
+  throw new StackError('ERR_BAD_CONFIG', `filter: the settings are ${keys.join(' and ')}`, {
+    hint: 'as in {filter: {rules: "table inet filter { … }"}}',
+  })
+}
+
+export const filterModule: ModuleInfo<LinkFilter> = {
+  name: 'filter',
+  hiwat: 65_536,
+  lowat: 16_384,
+  open: (q, options) => {
+    const { rules = '', connections } = readOptions(options, ['rules', 'connections'])
+    const filter = new RuleFilter(q.stream.runtime, connections)
+    filter.change(rules, 'rules')
+    return new LinkFilter(filter, q.stream.name)
+  },
+  close: q => q.state.filter.close(),
+  read: { put: readPut },
+  write: { put: (q, mp) => (mp.type === M_DATA ? judge(q, mp, PATH_OUTPUT) : putnext(q, mp)) },
+  configure: (q, options) => {
+    const { rules } = readOptions(options, ['rules'])
+    if (rules !== undefined) q.state.filter.change(rules, 'rules', true)
+  },
+  counters: ({ filter }) => filter.counters,
+}
+
+function readPut(q: Queue<LinkFilter>, mp: Mblk): void {
+  if (mp.type === M_DATA) return judge(q, mp, PATH_INPUT)
+  const info = controlCode(mp) === CTL_LINK_INFO ? readLinkInfo(mp) : null
+  if (info !== null) q.state.hasFrames = (info.capabilities & LINK_FRAMES) !== 0
+  putnext(q, mp)
+}
+
+const shortAt = (mp: BorrowedMblk, at: number): number => (byteAt(mp, at) << 8) | byteAt(mp, at + 1)
+
+/** The position of the IP header in a frame, behind any VLAN tags. */
+function ipOffset(mp: BorrowedMblk, size: number): number {
+  for (
+    let tags = 0, at = ETHERNET_HEADER_SIZE;
+    tags <= VLAN_TAGS_MAX && at <= size;
+    tags++, at += TAG_BYTES
+  ) {
+    const type = shortAt(mp, at - 2)
+    if (type === ETHERTYPE_IPV4 || type === ETHERTYPE_IPV6)
+      return at < size && byteAt(mp, at) >> 4 === (type === ETHERTYPE_IPV4 ? 4 : 6) ? at : MALFORMED
+    if (!isTagType(type)) return NOT_IP
+  }
+  return MALFORMED
+}
+
+/** The length of a packet by its header, without the padding of its frame; 0 if the message is shorter. */
+function packetBytes(mp: BorrowedMblk, offset: number, size: number): number {
+  if (offset < 0 || size - offset < IPV4_HEADER_SIZE) return 0
+  const isV4 = byteAt(mp, offset) >> 4 === 4
+  const length = isV4
+    ? shortAt(mp, offset + IPV4_TOTAL_LENGTH)
+    : IPV6_HEADER_SIZE + shortAt(mp, offset + IPV6_PAYLOAD_LENGTH)
+  return length <= size - offset ? length : 0
+}
+
+/** @param mp - consumed */
+function judge(q: Queue<LinkFilter>, mp: Mblk, path: number): void {
+  const { filter, link, hasFrames } = q.state
+  if (!filter.isActive) return putnext(q, mp)
+  const size = mp.cont === null ? mp.wptr - mp.rptr : messageBytes(mp)
+  const offset = hasFrames ? ipOffset(mp, size) : 0
+  if (offset === NOT_IP) return putnext(q, mp)
+  const isUp = path === PATH_INPUT
+  const isForMany = hasFrames && offset > 0 && (byteAt(mp, 0) & 1) === 1
+  const length = packetBytes(mp, offset, size)
+  const verdict = filter.judge(
+    mp,
+    Math.max(offset, 0),
+    length,
+    path,
+    isUp ? link : NO_LINK,
+    isUp ? NO_LINK : link,
+    isForMany,
+  )
+  if (verdict === HOLD) return hold(q, mp, path)
+  if (verdict === ACCEPT) {
+    filter.releaseFragments()
+    return putnext(q, mp)
+  }
+  if (verdict === REJECT && canputnext(q.other)) answer(q, mp, offset)
+  freemsg(mp)
+}
+
+function hold(q: Queue<LinkFilter>, mp: Mblk, path: number): void {
+  q.state.filter.hold(mp, held => judge(q, held, path))
+}
+
+/** Sends the answer of `reject` back the way that the packet came. */
+function answer(q: Queue<LinkFilter>, mp: BorrowedMblk, offset: number): void {
+  const { packet, evaluation } = q.state.filter
+  const reply = makeAnswer(mp.dblk.arena, packet, evaluation.rejection, evaluation.fields, F_DESTINATION)
+  if (reply === null) return
+  reply.rptr -= offset
+  // The frame's header, with its two addresses exchanged.
+  for (let i = 0; i < offset; i++)
+    reply.dblk.bytes[reply.rptr + i] = byteAt(mp, i < 2 * MAC_BYTES ? (i + MAC_BYTES) % (2 * MAC_BYTES) : i)
+  qreply(q, reply)
+}

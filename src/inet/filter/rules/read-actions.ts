@@ -1,0 +1,116 @@
+/** Reads the arguments of the statements `counter`, `limit`, `log` and `reject`. */
+import type { Family } from '../../../base/address.ts'
+import { RateLimiter } from '../rate-limiter.ts'
+import { RuleCounter, type RuleStatement } from './rule-set.ts'
+import type { RuleTokens } from './tokens.ts'
+import { ICMP_CODE, ICMP6_CODE } from './value-types.ts'
+import { readValue, valueText } from './values.ts'
+
+const SECONDS = { second: 1, minute: 60, hour: 3_600, day: 86_400, week: 604_800 } as const
+const BYTES = { bytes: 1, kbytes: 1_024, mbytes: 1_048_576 } as const
+/** Burst of a packet limit that names none, as in nft. */
+const BURST_PACKETS = 5
+const LEVELS = {
+  emerg: 'error',
+  alert: 'error',
+  crit: 'error',
+  err: 'error',
+  warn: 'warn',
+  notice: 'info',
+  info: 'info',
+  debug: 'info',
+} as const
+/** The codes of each family that `icmpx` stands for. */
+const ICMPX = {
+  'port-unreachable': { code4: 3, code6: 4 },
+  'admin-prohibited': { code4: 13, code6: 1 },
+  'no-route': { code4: 0, code6: 0 },
+  'host-unreachable': { code4: 1, code6: 3 },
+} as const
+
+const keyOf = <Key extends string>(tokens: RuleTokens, table: Readonly<Record<Key, unknown>>): Key =>
+  tokens.expect(...(Object.keys(table) as Key[]))
+
+/** Reads the optional `packets N bytes N`. */
+export function readCounts(tokens: RuleTokens): RuleCounter {
+  const counter = new RuleCounter()
+  if (tokens.take('packets')) counter.packets = tokens.integer(0, Number.MAX_SAFE_INTEGER)
+  if (tokens.take('bytes')) counter.bytes = tokens.integer(0, Number.MAX_SAFE_INTEGER)
+  return counter
+}
+
+/** Reads `rate [over] N[ kbytes]/second [burst N packets|kbytes]`. */
+export function readLimit(tokens: RuleTokens): RateLimiter {
+  tokens.expect('rate')
+  const isOver = tokens.take('over')
+  if (!isOver) tokens.take('until')
+  const count = tokens.integer(1, 2 ** 32 - 1)
+  const unit = Object.hasOwn(BYTES, tokens.peek()) ? keyOf(tokens, BYTES) : null
+  tokens.expect('/')
+  const period = keyOf(tokens, SECONDS)
+  const seconds = SECONDS[period]
+  const lead = `rate ${isOver ? 'over ' : ''}${count}${unit === null ? '' : ` ${unit}`}/${period}`
+  const given = tokens.take('burst') ? tokens.integer(0, 2 ** 32 - 1) : null
+  if (unit === null) {
+    if (given !== null) tokens.expect('packets')
+    const burst = given || BURST_PACKETS
+    return new RateLimiter({ rate: count, seconds, burst, isOver, text: `${lead} burst ${burst} packets` })
+  }
+  const burstUnit = given === null ? 'bytes' : keyOf(tokens, BYTES)
+  const rate = count * BYTES[unit]
+  const text = given === null ? lead : `${lead} burst ${given} ${burstUnit}`
+  // As in Linux, the bucket holds the bytes of one period in addition to the burst.
+  return new RateLimiter({
+    rate,
+    seconds,
+    burst: rate + (given ?? 0) * BYTES[burstUnit],
+    isOver,
+    isBytes: true,
+    text,
+  })
+}
+
+export function readLog(tokens: RuleTokens): RuleStatement {
+  let prefix = ''
+  let level: keyof typeof LEVELS = 'warn'
+  for (;;) {
+    if (tokens.take('prefix')) prefix = tokens.string()
+    else if (tokens.take('level')) level = keyOf(tokens, LEVELS)
+    else if (tokens.take('flags')) skipLogFlags(tokens)
+    else if (tokens.peek() === 'group')
+      tokens.fail('"group" is not supported', "remove it: the log is the node's events")
+    else break
+  }
+  const text = `log${prefix === '' ? '' : ` prefix "${prefix}"`}${level === 'warn' ? '' : ` level ${level}`}`
+  return { kind: 'log', prefix, level: LEVELS[level], text }
+}
+
+/** The flags choose details of the kernel's log line. Ours has one form. */
+function skipLogFlags(tokens: RuleTokens): void {
+  const group = tokens.expect('all', 'tcp', 'ip', 'skuid', 'ether')
+  if (group !== 'tcp' && group !== 'ip') return
+  do tokens.expect('sequence', 'options')
+  while (tokens.take(','))
+}
+
+/** @returns the statement, and the family that its answer needs */
+export function readRejection(tokens: RuleTokens): RuleStatement & { kind: 'reject'; family?: Family } {
+  const kind = 'reject'
+  if (!tokens.take('with')) return { kind, rejection: ICMPX['port-unreachable'], text: kind }
+  const protocol = tokens.expect('tcp', 'icmp', 'icmpv6', 'icmpx')
+  if (protocol === 'tcp') return { kind, rejection: tokens.expect('reset'), text: 'reject with tcp reset' }
+  tokens.take('type')
+  if (protocol === 'icmpx') {
+    const name = keyOf(tokens, ICMPX)
+    return { kind, rejection: ICMPX[name], text: `reject with icmpx ${name}` }
+  }
+  const type = protocol === 'icmp' ? ICMP_CODE : ICMP6_CODE
+  const code = readValue(tokens, type)
+  const text = `reject with ${protocol} ${valueText(code, type)}`
+  return {
+    kind,
+    rejection: { code4: Number(code), code6: Number(code) },
+    family: protocol === 'icmp' ? 4 : 6,
+    text,
+  }
+}

@@ -1,0 +1,164 @@
+/** Splits rules in the syntax of nft(8) into tokens, expands variables, and reports errors with line and column. */
+import { StackError } from '../../../base/errors.ts'
+
+export interface RuleToken {
+  /** The token as written, a string with its quotes. `\n` for the end of a line, empty for the end of the text. */
+  readonly text: string
+  /** Position in the text, in characters. */
+  readonly at: number
+}
+
+/** Most tokens that the variables of one text may expand to. Variables of variables grow exponentially. */
+const EXPANDED_MAX = 1_000_000
+/** Characters of the faulty line that an error shows on each side of the mistake. */
+const EXCERPT_CHARACTERS = 60
+
+const BLANK = /(?:[ \t\r\uFEFF]|\\\r?\n|#[^\n]*){1,1000}/y
+const TOKEN = new RegExp(
+  [
+    /"[^"\p{Cc}]*"/u,
+    /[0-9a-fA-F]{0,4}:[0-9a-fA-F]{0,4}:[0-9a-fA-F:.]*/,
+    /\d[\w.]*/,
+    /[$@]?[A-Za-z_][\w.-]*\*?/,
+    /==|!=|<=|>=|[\n{}(),;:./&|=<>!+*@-]/,
+  ]
+    .map(part => part.source)
+    .join('|'),
+  'uy',
+)
+
+export const isName = (text: string): boolean => /^[A-Za-z_][\w.-]{0,254}$/.test(text)
+export const unquoted = (text: string): string => (text.startsWith('"') ? text.slice(1, -1) : text)
+
+export class RuleTokens {
+  private readonly text: string
+  private readonly source: string
+  private readonly variables = new Map<string, readonly RuleToken[]>()
+  /** Tokens that were read ahead or come from a variable, the next one last. */
+  private readonly pending: RuleToken[] = []
+  private position = 0
+  private expanded = 0
+
+  /** @param source - name of the text in messages, such as its file */
+  constructor(text: string, source: string) {
+    this.text = text
+    this.source = source
+  }
+
+  /** The next token, which stays unread. */
+  get token(): RuleToken {
+    const token = this.pending.pop() ?? this.scan()
+    if (!token.text.startsWith('$')) {
+      this.pending.push(token)
+      return token
+    }
+    const value = this.variables.get(token.text.slice(1))
+    if (value === undefined)
+      this.fail(
+        `${token.text} is not defined`,
+        `write "define ${token.text.slice(1)} = …" before its use`,
+        token,
+      )
+    this.expanded += value.length
+    if (this.expanded > EXPANDED_MAX) this.fail('the variables are too large', 'use a named set', token)
+    for (let i = value.length - 1; i >= 0; i--) this.pending.push({ text: value[i]!.text, at: token.at })
+    return this.pending.at(-1)!
+  }
+
+  peek(): string {
+    return this.token.text
+  }
+
+  next(): RuleToken {
+    const { token } = this
+    this.pending.pop()
+    return token
+  }
+
+  /** Reads the next token if it is one of these. */
+  take(...words: readonly string[]): boolean {
+    return words.includes(this.peek()) && this.next() !== undefined
+  }
+
+  /** Reads one of these tokens. */
+  expect<Word extends string>(...words: readonly Word[]): Word {
+    if (!words.includes(this.peek() as Word)) this.unexpected(words.map(word => `"${word}"`).join(' or '))
+    return this.next().text as Word
+  }
+
+  name(of: string): string {
+    if (!isName(unquoted(this.peek()))) this.unexpected(`the name of ${of}`)
+    return unquoted(this.next().text)
+  }
+
+  integer(min: number, max: number): number {
+    const value = /^\d+$/.test(this.peek()) ? Number(this.peek()) : Number.NaN
+    if (!(value >= min && value <= max)) this.unexpected(`a number from ${min} to ${max}`)
+    this.next()
+    return value
+  }
+
+  /** Reads a text in quotes, or a single word. */
+  string(): string {
+    if (!/^["\w]/.test(this.peek()) || this.peek().length > 130)
+      this.unexpected('a text in quotes, of at most 128 characters')
+    return unquoted(this.next().text)
+  }
+
+  get isAtEndOfStatement(): boolean {
+    return ['\n', ';', '}', ''].includes(this.peek())
+  }
+
+  skip(...words: readonly string[]): void {
+    while (this.take(...words));
+  }
+
+  /** Reads `NAME = VALUE`. */
+  define(mayExist: boolean): void {
+    const { token } = this
+    const name = this.name('a variable')
+    if (!mayExist && this.variables.has(name))
+      this.fail(`$${name} is defined already`, 'use "redefine"', token)
+    this.expect('=')
+    const value: RuleToken[] = []
+    for (let depth = 0; depth > 0 ? this.peek() !== '' : !this.isAtEndOfStatement; value.push(this.next()))
+      depth += this.peek() === '{' ? 1 : this.peek() === '}' ? -1 : 0
+    if (value.length === 0) this.unexpected('a value')
+    this.variables.set(name, value)
+  }
+
+  undefine(): void {
+    this.variables.delete(this.name('a variable'))
+  }
+
+  unexpected(wanted: string): never {
+    const text = this.peek()
+    const found = text === '' ? 'end of the rules' : text === '\n' ? 'end of the line' : `"${unquoted(text)}"`
+    return this.fail(`unexpected ${found}`, `write ${wanted} here`)
+  }
+
+  /** @throws StackError `ERR_BAD_CONFIG` that shows the place */
+  fail(message: string, hint: string, { at }: RuleToken = this.token): never {
+    const lines = this.text.slice(0, at).split('\n')
+    const before = lines.at(-1)!
+    const lead = before.slice(-EXCERPT_CHARACTERS).trimStart()
+    const line = (lead + this.text.slice(at, at + EXCERPT_CHARACTERS).split('\n')[0]).replace(/\p{Cc}/gu, ' ')
+    const place = `${this.source}:${lines.length}:${before.length + 1}`
+    const excerpt = `  ${line.trimEnd()}\n  ${' '.repeat(lead.length)}^`
+    throw new StackError('ERR_BAD_CONFIG', `${place}: ${message}\n${excerpt}`, { hint })
+  }
+
+  private scan(): RuleToken {
+    for (BLANK.lastIndex = this.position; BLANK.test(this.text); ) this.position = BLANK.lastIndex
+    const at = this.position
+    if (at === this.text.length) return { text: '', at }
+    TOKEN.lastIndex = at
+    const text = TOKEN.exec(this.text)?.[0]
+    if (text === undefined && this.text[at] === '"')
+      this.fail('this text has no end', 'close it with " on the same line', { text: '', at })
+    if (text === undefined)
+      this.fail(`unexpected character ${JSON.stringify(this.text[at])}`, 'remove it', { text: '', at })
+    this.position += text.length
+    return { text, at }
+  }
+}

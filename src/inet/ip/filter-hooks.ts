@@ -1,0 +1,14 @@
+/** The packet filter's hooks into IP (`../filter/ip-hooks.ts`). Each consumes the packet unless it returns true. */
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import type { IpInterface } from './interfaces.ts'
+
+export interface FilterHooks {
+  /** A complete datagram for this stack. */
+  input(mp: Mblk, size: number, from: IpInterface, notUnicast: boolean): boolean
+  /** A packet or fragment for another host. */
+  forward(mp: Mblk, size: number, from: IpInterface, out: IpInterface): boolean
+  /** A packet of this stack, before it is cut into segments or fragments. */
+  output(mp: Mblk, size: number, out: IpInterface): boolean
+  /** In place of {@link output}: an ICMP error with which this stack answers a packet. */
+  error(mp: Mblk, size: number, out: IpInterface): boolean
+}

@@ -1,0 +1,79 @@
+/** Packets between two ends, for the tests of the filter. */
+import { addressBytes } from '../../../../src/base/address-bytes.ts'
+import { putI32, putU16 } from '../../../../src/base/bytes.ts'
+import { fold, sumBytes } from '../../../../src/base/checksum.ts'
+import {
+  type ExtensionHeader,
+  icmpMessage,
+  ipv4Packet,
+  ipv6Packet,
+  pattern,
+  udpDatagram,
+} from '../packets.ts'
+
+export interface PacketEnds {
+  readonly from: string
+  readonly to: string
+  readonly ports?: readonly [number, number]
+  readonly hopLimit?: number
+  readonly trafficClass?: number
+  readonly headers?: readonly ExtensionHeader[]
+  /** The identification of IPv4, the flow label of IPv6. */
+  readonly id?: number
+}
+
+export const familyOf = ({ from }: PacketEnds): 4 | 6 => (from.includes(':') ? 6 : 4)
+export const octetsOf = (address: string): number[] =>
+  [...addressBytes(address)].slice(address.includes(':') ? 0 : -4)
+
+export function reversed(ends: PacketEnds): PacketEnds {
+  const [source, destination] = ends.ports ?? [0, 0]
+  return { ...ends, from: ends.to, to: ends.from, ports: [destination, source] }
+}
+
+export function ipOf(ends: PacketEnds, protocol: number, payload: Uint8Array): Uint8Array {
+  const { hopLimit = 64, trafficClass = 0, headers = [], id = 0 } = ends
+  const common = { source: octetsOf(ends.from), destination: octetsOf(ends.to), hopLimit }
+  if (familyOf(ends) === 4)
+    return ipv4Packet(payload, { ...common, protocol, typeOfService: trafficClass, identification: id })
+  const packet = ipv6Packet(payload, { ...common, nextHeader: protocol, trafficClass, headers })
+  putU16(packet, 2, id)
+  return packet
+}
+
+export function tcpOf(ends: PacketEnds, flags: number, sequence = 0, acked = 0, dataBytes = 0): Uint8Array {
+  const segment = new Uint8Array(20 + dataBytes)
+  putU16(segment, 0, ends.ports![0])
+  putU16(segment, 2, ends.ports![1])
+  putI32(segment, 4, sequence)
+  putI32(segment, 8, acked)
+  segment.set([0x50, flags, 0xff, 0xff], 12)
+  const addresses = Uint8Array.from([...octetsOf(ends.from), ...octetsOf(ends.to)])
+  const pseudo = fold(sumBytes(addresses, 0, addresses.length) + 6 + segment.length)
+  putU16(segment, 16, ~fold(sumBytes(segment, 0, segment.length, pseudo)))
+  return ipOf(ends, 6, segment)
+}
+
+export function udpOf(ends: PacketEnds, dataBytes = 4): Uint8Array {
+  return ipOf(ends, 17, udpDatagram(pattern(dataBytes), octetsOf(ends.from), octetsOf(ends.to), ends.ports!))
+}
+
+export function icmpOf(ends: PacketEnds, type: number, code: number, body: Uint8Array): Uint8Array {
+  const family = familyOf(ends)
+  return ipOf(
+    ends,
+    family === 4 ? 1 : 58,
+    icmpMessage(family, type, code, body, octetsOf(ends.from), octetsOf(ends.to)),
+  )
+}
+
+export function echoOf(ends: PacketEnds, isReply: boolean, id: number): Uint8Array {
+  const types = familyOf(ends) === 4 ? [8, 0] : [128, 129]
+  return icmpOf(ends, types[Number(isReply)]!, 0, Uint8Array.of(id >> 8, id, 0, 1))
+}
+
+/** A Port Unreachable about `quoted`. */
+export function errorOf(ends: PacketEnds, quoted: Uint8Array): Uint8Array {
+  const [type, code] = familyOf(ends) === 4 ? [3, 3] : [1, 4]
+  return icmpOf(ends, type, code, Uint8Array.of(0, 0, 0, 0, ...quoted))
+}
