@@ -1,4 +1,6 @@
 /** GET /access: the ports of a running node, and the callers that each admits. */
+
+import type { ServiceInfo } from '../service/declaration.ts'
 import { kernelAddressOf } from '../service/kernel-options.ts'
 import type { Stream } from '../streams/stream.ts'
 import { isDatagramEnd } from '../transport/datagram-end.ts'
@@ -53,7 +55,7 @@ export async function describeAccess(node: Node): Promise<NodeAccess> {
     .filter(one => !declared.some(({ protocol, port }) => protocol === one.protocol && port === one.port))
   return {
     trust: config.trust !== undefined,
-    ports: [...declared, ...others, ...forwardedPorts(config)],
+    ports: [...declared, ...others.map(one => named(one, declared, config)), ...forwardedPorts(config)],
     plain: config.trust?.plain ?? [],
     certificates: await certificatesOf(node),
   }
@@ -62,13 +64,19 @@ export async function describeAccess(node: Node): Promise<NodeAccess> {
 const callersOf = (config: NodeConfig, service: string): readonly string[] =>
   new Map(Object.entries(withDefaultRules(config.trust?.allow))).get(service) ?? DEFAULT_CALLERS
 
+function placesOf(info: ServiceInfo, options: unknown, hasTrust: boolean) {
+  const address = kernelAddressOf(options)
+  // A service that listens again on the kernel's sockets also stays on the node's links.
+  const places = address !== null && info.listenAgain !== undefined ? [null, address] : [address]
+  return places.flatMap(kernel => portsOf(info, options, hasTrust).map(port => ({ ...port, kernel })))
+}
+
 function declaredPorts(config: NodeConfig): PortAccess[] {
   const hasTrust = config.trust !== undefined
   return configured(config.services).flatMap(({ name, info, options }) =>
-    portsOf(info, options, hasTrust).flatMap(({ protocol, port, plain = false }): PortAccess[] => {
-      const place = { protocol, port, kernel: kernelAddressOf(options) }
+    placesOf(info, options, hasTrust).flatMap(({ plain = false, ...place }): PortAccess[] => {
       const callers = hasTrust && info.underTrust?.hasOwnTls !== true ? callersOf(config, name) : ANYONE
-      if (hasTrust && protocol === 'tcp' && !plain) {
+      if (hasTrust && place.protocol === 'tcp' && !plain) {
         const others = Object.keys(info.underTrust?.rules ?? {}).filter(rule => rule !== name)
         return [
           { service: name, ...place, state: 'sealed', callers },
@@ -94,8 +102,11 @@ function openPorts(stream: Stream, config: NodeConfig): PortAccess[] {
   const end: unknown = stream.bottom.state
   const open = { service: 'program', kernel: null, state: 'open', callers: ANYONE } as const
   if (isDatagramEnd(end)) {
+    const isKernels = stream.bottom.info.name === 'kernel-udp'
     const { local, remote } = end.names
-    return local === null || remote !== null ? [] : [{ ...open, protocol: 'udp', port: local.port }]
+    return local === null || remote !== null
+      ? []
+      : [{ ...open, protocol: 'udp', port: local.port, kernel: isKernels ? local.address : null }]
   }
   if (typeof end !== 'object' || end === null || !('hasNext' in end)) return []
   const place = { protocol: 'tcp', port: (end as ListeningEnd).local.port } as const
@@ -109,6 +120,17 @@ function openPorts(stream: Stream, config: NodeConfig): PortAccess[] {
     }),
   )
   return sealed ?? [{ ...open, ...place }]
+}
+
+/** Names a port that a service opens without declaring it: the UDP port of an RPC server, or a balancer's. */
+function named(one: PortAccess, declared: readonly PortAccess[], { services }: NodeConfig): PortAccess {
+  if (one.service !== 'program') return one
+  const owner = one.protocol === 'udp' ? declared.find(({ port }) => port === one.port) : undefined
+  if (owner !== undefined) return { ...one, service: owner.service }
+  const isFarm = services.balancer?.farms.some(
+    ({ mode, ports }) => mode === 'requests' && ports.includes(one.port),
+  )
+  return isFarm === true ? { ...one, service: 'balancer' } : one
 }
 
 const forwardedPorts = ({ services }: NodeConfig): PortAccess[] =>

@@ -7,7 +7,7 @@ import {
   TcpListener,
   type TcpListenOptions,
 } from '../socket/tcp-endpoint.ts'
-import { nameCheck, trustFor } from '../socket/trusted.ts'
+import { trustFor } from '../socket/trusted.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { GateOptions } from '../transport/gate.ts'
@@ -88,7 +88,7 @@ export class StreamChannel implements RpcChannel {
         // After a failed handshake the connection reports its end.
         const seal = this.startTls(trust, {
           role: 'client',
-          ...nameCheck(runtime, address, target.serverName),
+          serverName: target.serverName ?? address,
         })
         seal.onSealed = error => {
           if (error !== null) return

@@ -1,9 +1,8 @@
 /** The calls that a service needs on a node with `trust`. Without `trust` they behave as plain TCP does. */
-import { isLoopback, type Prefix, parseAddress, parsePrefix, prefixContains } from '../base/address.ts'
+import { type Prefix, parseAddress, parsePrefix, prefixContains } from '../base/address.ts'
 import { sharedTable } from '../base/shared-table.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { Stream } from '../streams/stream.ts'
-import { gateOf } from '../transport/gate.ts'
 import type { TcpConnectOptions } from '../transport/tcp-options.ts'
 import { type Seal, type SealOptions, type Trust, trustOf } from '../transport/trust.ts'
 import { TcpConnection } from './tcp-connection.ts'
@@ -25,31 +24,9 @@ export function trustFor(runtime: Runtime, address: string): Trust | null {
   return isPlain === true ? null : trust
 }
 
-/**
- * The check of a server's name, for `Trust.seal`. A node's loopback leads only to the node itself, so its certificate
- * need not contain that address.
- */
-export function nameCheck(
-  runtime: Runtime,
-  address: string,
-  serverName = address,
-): Pick<SealOptions, 'serverName'> {
-  const parsed = gateOf(runtime) === null ? null : parseAddress(address)
-  return parsed !== null && isLoopback(parsed) ? {} : { serverName }
-}
-
 /** Begins TLS as the client. @returns null if calls to this address are in plain text */
-export function sealCall(
-  stream: Stream,
-  address: string,
-  { serverName, ...options }: Omit<SealOptions, 'role'>,
-): Seal | null {
-  const { runtime } = stream
-  const trust = trustFor(runtime, address)
-  return (
-    trust?.seal(stream, { ...options, ...nameCheck(runtime, address, serverName), role: 'client' }) ?? null
-  )
-}
+export const sealCall = (stream: Stream, address: string, options: Omit<SealOptions, 'role'>): Seal | null =>
+  trustFor(stream.runtime, address)?.seal(stream, { serverName: address, ...options, role: 'client' }) ?? null
 
 /**
  * Connects to a service: with TLS and the stack's certificate, if the stack has `trust`.

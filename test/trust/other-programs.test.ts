@@ -8,7 +8,9 @@ import { COMMANDS, GROUPS } from '../../src/cli/commands.ts'
 import { findProgram } from '../../src/host/privilege.ts'
 import { titled } from '../../src/host/testing/requirements.ts'
 import { kernelHost } from '../../src/kernel/host.ts'
+import { kvMethods } from '../../src/service/etcd/messages/kv.ts'
 import { connectEtcd } from '../../src/service/etcd-client/connect.ts'
+import { GrpcClient } from '../../src/service/grpc/client.ts'
 import { enableTrust } from '../../src/trust/tls/enable.ts'
 import { runLine, type Said } from '../support/cli/run-line.ts'
 import { Etcd } from '../support/etcd.ts'
@@ -175,7 +177,11 @@ withProgram(
     await store.close()
     await using stranger = kernelHost({})
     enableTrust(stranger.runtime, new TestAuthority(Date.now, 'other').credentials('n2'))
-    await expect(connectEtcd(stranger, etcd.url, { timeoutMs: 1_500 })).rejects.toThrow(/root|in time/)
+    await expect(
+      GrpcClient.connect(stranger, { address: '127.0.0.1', port: etcd.port }).then(client =>
+        client.call(kvMethods.range, { key: 'k' }),
+      ),
+    ).rejects.toThrow(/root/)
   },
 )
 
@@ -196,11 +202,12 @@ describe('commands through the node', () => {
   })
 
   it('doctor says what is open to whom, and which certificate ends soon', async () => {
-    await start('n2', { services: ['echo'] })
+    const store = { directory: 'open', kernel: true, port: await freePort() }
+    await start('n2', { services: { echo: true, store } })
     const nowMs = Date.now() - 9 * 3_600_000
     await start('n3', { trust: ca.files(directory, 'n3', { nowMs, lifetimeMs: 10 * 3_600_000 }) })
     const { stdout } = await putnext('doctor')
-    expect(stdout).toMatch(/^n2: without trust\n {2}echo {2}7\/udp {2}open to anyone/m)
+    expect(stdout).toMatch(/^n2: without trust\n {2}echo +7\/udp +open to anyone/m)
     expect(stdout).toMatch(/^ {2}etcd +\d+\/tcp on the kernel's 127.0.0.1 +TLS, for group:staff$/m)
     expect(stdout).toMatch(/^ {2}whoami +8080\/tcp +TLS, for node:n1$/m)
     expect(stdout).toMatch(/^ {2}nfs +2049\/udp +closed/m)
@@ -212,7 +219,14 @@ describe('commands through the node', () => {
       {
         node: 'n2',
         trust: false,
-        ports: [{ state: 'open' }, { service: 'echo', port: 7, callers: ['anyone'] }],
+        ports: [
+          { service: 'echo', protocol: 'udp', state: 'open', callers: ['anyone'] },
+          { service: 'echo', protocol: 'tcp' },
+          { service: 'store', kernel: null, state: 'open' },
+          { service: 'store', kernel: '127.0.0.1' },
+          { service: 'store', protocol: 'udp', kernel: null },
+          { service: 'store', protocol: 'udp', kernel: '127.0.0.1' },
+        ],
       },
       {
         node: 'n3',

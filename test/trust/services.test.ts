@@ -1,13 +1,20 @@
 /** `trust` in a node's configuration applies to all its services; in virtual time. */
 import { describe, expect, it } from 'vitest'
+import { add as described } from '../../docs/examples/programs/counter.mjs'
+import { LabAuthority } from '../../src/lab/lab-authority.ts'
+import { parseLab, readLab } from '../../src/lab/lab-file.ts'
 import { describeAccess } from '../../src/node/access.ts'
 import { checkNodeConfig, type NodeConfig } from '../../src/node/config.ts'
 import type { Node } from '../../src/node/node.ts'
 import { RpcClient } from '../../src/rpc/client.ts'
 import { nullProcedure } from '../../src/rpc/client-call.ts'
+import type { RpcProcedure } from '../../src/rpc/stub-types.ts'
 import { kvMethods } from '../../src/service/etcd/messages/kv.ts'
 import { connectEtcd } from '../../src/service/etcd-client/connect.ts'
 import { GrpcClient } from '../../src/service/grpc/client.ts'
+import { callByName } from '../../src/service/moving/follow.ts'
+import { moveService } from '../../src/service/moving/move.ts'
+import { Simulation } from '../../src/sim/lab.ts'
 import { World } from '../../src/sim/world.ts'
 import { UdpEndpoint } from '../../src/socket/endpoint.ts'
 import { TcpConnection, TcpListener } from '../../src/socket/tcp-endpoint.ts'
@@ -18,6 +25,7 @@ import { connectStore } from '../../src/store/index.ts'
 import { RaftV1Client } from '../../src/store/raft/raft-types.ts'
 import { trustOf } from '../../src/transport/trust.ts'
 import type { HeldCredentials } from '../../src/trust/certificates/held-credentials.ts'
+import { coversName } from '../../src/trust/certificates/names.ts'
 import { parseRevocationList } from '../../src/trust/certificates/revocation-list.ts'
 import { HANDSHAKES_MAX } from '../../src/trust/gate/handshakes.ts'
 import type { TlsTrust } from '../../src/trust/tls/enable.ts'
@@ -345,6 +353,53 @@ describe('the balancer', () => {
     await world.run(2 * MINUTE_MS)
     await ping(admitted)
     await world.end()
+  })
+})
+
+describe('a lab', () => {
+  const LAB = `version: 1
+name: moving
+cluster: { store: keeper }
+trust: { allow: { counter: [node:caller] } }
+nodes:
+  keeper: { services: { store: { directory: /store } } }
+  a: &able { services: { names: true, programs: { counter: docs/examples/programs/counter.mjs } } }
+  b: *able
+  caller: { services: [names] }
+links: [{ segment: lan, members: [keeper, a, b, caller] }]
+`
+
+  it('gives a service that moves its own rule, wherever it runs', async () => {
+    const lab = await Simulation.start(parseLab('f', LAB, { mode: 'sim' }), { say: () => {}, isSilent: true })
+    const { world } = lab
+    const add = described as unknown as RpcProcedure<number, number>
+    const [caller, other] = [world.node('caller'), world.node('a')].map(node =>
+      callByName(node, node.names!, 'counter'),
+    )
+    const store = await world.until(connectStore(world.node('keeper'), { address: '127.0.0.1' }))
+    expect(await world.until(caller!.call(add, 1))).toBe(1)
+    for (const [at, node] of ['a', 'b'].entries()) {
+      await world.until(moveService(store, 'counter', node))
+      expect(await world.until(caller!.call(add, 1))).toBe(at + 2)
+      await expect(world.until(other!.call(add, 1))).rejects.toThrow(/counter does not admit the node a/)
+    }
+    for (const client of [caller!, other!]) client.close()
+    await lab.end()
+  })
+
+  it('refuses a rule that no node has a service for', () => {
+    expect(() => parseLab('f', LAB.replace('counter: [', 'countr: ['))).toThrow(
+      /no service is called "countr".*counter/,
+    )
+  })
+
+  it("certifies a farm's address for the balancer and its backends", () => {
+    const topology = readLab('docs/examples/labs/farm.yaml')
+    const authority = new LabAuthority(topology)
+    const certified = topology.nodes.filter(node =>
+      coversName(authority.certify(node).chain[0]!, '10.5.0.100'),
+    )
+    expect(certified.map(({ name }) => name)).toEqual(['s1', 's2', 's3', 'front'])
   })
 })
 

@@ -24,7 +24,6 @@ export class Handshakes implements SealedBacklog {
   private readonly source: BacklogSource
   private readonly admitted: AdmittedConnections
   private readonly port: SealedPort
-  private readonly allowsAnonymous: boolean
   /** Running and failed handshakes, the oldest first. */
   private readonly pending = new Set<Stream>()
   private readonly ready: { readonly stream: Stream; readonly admission: Admission }[] = []
@@ -43,7 +42,6 @@ export class Handshakes implements SealedBacklog {
     this.source = source
     this.admitted = admitted
     this.port = port
-    this.allowsAnonymous = port.refusalOf(null) === null
   }
 
   get services(): readonly string[] {
@@ -66,7 +64,8 @@ export class Handshakes implements SealedBacklog {
   }
 
   private begin(stream: Stream): void {
-    const { allowsAnonymous, pending } = this
+    const { pending } = this
+    const allowsAnonymous = this.port.refusalOf(null) === null
     if (pending.size >= HANDSHAKES_MAX) {
       const [oldest] = pending
       this.admitted.counters.displaced++
