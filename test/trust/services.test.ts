@@ -350,7 +350,9 @@ describe('the balancer', () => {
     await expect(ping(await connect(other))).rejects.toThrow(/balancer does not admit the node n4/)
     await expect(ping(await connect(await star.start(5, {}, { as: null })))).rejects.toThrow(/only over TLS/)
     credentialsOf(front).own = star.ca.issue('n1', { names: [FRONT] })
-    await world.run(2 * MINUTE_MS)
+    // Clients of other implementations keep their connection when the server's certificate ends.
+    credentialsOf(alice).lapseOf = () => null
+    await world.run(MINUTE_MS)
     await ping(admitted)
     await world.end()
   })
