@@ -21,7 +21,7 @@ import type {
   TcpListenInput,
 } from './control-requests.ts'
 import type { ServeLine } from './control-serve.ts'
-import { signatureHeaders } from './control-signing.ts'
+import { ControlSigning } from './control-signing.ts'
 import type { ListenLine } from './control-tcp.ts'
 import type { CopyTotals } from './copy-totals.ts'
 import { DATAGRAMS_PROTOCOL } from './datagram-frames.ts'
@@ -65,7 +65,7 @@ export class ControlClient {
   readonly path: string
 
   private readonly answerMs: number
-  private readonly env: UserEnvironment
+  private readonly signing: ControlSigning
   private answeredMs = Number.NEGATIVE_INFINITY
 
   /**
@@ -73,7 +73,7 @@ export class ControlClient {
    * @param env - leads to the user's ticket, whose key signs changes for a node that keeps an audit log
    */
   constructor(path: string, answerMs: number = ANSWER_MS, env: UserEnvironment = process.env) {
-    this.env = env
+    this.signing = new ControlSigning(env, () => this.json('GET', '/audit'))
     this.path = path
     this.answerMs = answerMs
   }
@@ -266,10 +266,6 @@ export class ControlClient {
     yield* lines<T>(this.path, await this.send(method, path, body, signal), signal)
   }
 
-  private signature(method: string, target: string, body: string): Promise<Record<string, string>> {
-    return signatureHeaders({ method, target, body }, this.env, () => this.json('GET', '/audit'))
-  }
-
   private async upgrade(
     path: string,
     query: Readonly<Record<string, string | number>>,
@@ -278,7 +274,7 @@ export class ControlClient {
   ): Promise<{ socket: Duplex; headers: IncomingHttpHeaders }> {
     const search = new URLSearchParams()
     for (const [key, value] of Object.entries(query)) search.set(key, String(value))
-    const signature = await this.signature('GET', `${path}?${search}`, '')
+    const signature = await this.signing.headers('GET', `${path}?${search}`, '')
     return new Promise((resolve, reject) => {
       const asked = request({
         ...NO_SERVER_NAME,
@@ -323,7 +319,7 @@ export class ControlClient {
     signal?: AbortSignal,
   ): Promise<IncomingMessage> {
     const text = body === undefined ? '' : JSON.stringify(body)
-    const signature = method === 'POST' ? await this.signature(method, path, text) : {}
+    const signature = method === 'POST' ? await this.signing.headers(method, path, text) : {}
     return new Promise((resolve, reject) => {
       // Use chunked encoding. After a fixed-length body Node makes an extra empty write, which fails with EPIPE if the
       // node has already closed.

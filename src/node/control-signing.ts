@@ -12,23 +12,35 @@ export interface AuditStatus extends RequestTarget {
   readonly head: AuditHead
 }
 
-/**
- * Signs a request if the user has a ticket and the node keeps a log. Asks anew each time, since both the ticket and
- * the node's run may change during a long command.
- * @returns the headers to add
- */
-export async function signatureHeaders(
-  call: { readonly method: string; readonly target: string; readonly body: string },
-  env: UserEnvironment,
-  askStatus: () => Promise<AuditStatus>,
-): Promise<Record<string, string>> {
-  const place = placeWithTicket(env)
-  if (place === null) return {}
-  const status = await askStatus().catch(error => {
-    if (error instanceof StackError && error.code === 'ERR_NOT_FOUND') return null
-    throw error
-  })
-  if (status === null) return {}
-  const signature = (await import('./audit/control-signer.ts')).signControlCall(place.ticket, status, call)
-  return signature === null ? {} : { [SIGNATURE_HEADER]: signature }
+/** Time for which a node without an audit log is not asked again, in ms. */
+const UNAUDITED_MS = 1_000
+
+export class ControlSigning {
+  private readonly env: UserEnvironment
+  private readonly askStatus: () => Promise<AuditStatus>
+  private unauditedMs = Number.NEGATIVE_INFINITY
+
+  constructor(env: UserEnvironment, askStatus: () => Promise<AuditStatus>) {
+    this.env = env
+    this.askStatus = askStatus
+  }
+
+  /**
+   * Signs a request if the user has a ticket and the node keeps a log. Reads both anew each time, since the ticket and
+   * the node's run may change during a long command.
+   * @returns the headers to add
+   */
+  async headers(method: string, target: string, body: string): Promise<Record<string, string>> {
+    const place = placeWithTicket(this.env)
+    if (place === null || performance.now() - this.unauditedMs < UNAUDITED_MS) return {}
+    const status = await this.askStatus().catch(error => {
+      if (!(error instanceof StackError && error.code === 'ERR_NOT_FOUND')) throw error
+      this.unauditedMs = performance.now()
+      return null
+    })
+    if (status === null) return {}
+    const { signControlCall } = await import('./audit/control-signer.ts')
+    const signature = signControlCall(place.ticket, status, { method, target, body })
+    return signature === null ? {} : { [SIGNATURE_HEADER]: signature }
+  }
 }

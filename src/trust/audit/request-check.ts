@@ -1,7 +1,7 @@
 /** A node's check of signed requests. Each is accepted once. */
-import { X509Certificate } from 'node:crypto'
 import { StackError } from '../../base/errors.ts'
 import type { AuditAction, AuditAsker } from '../../transport/audit.ts'
+import { parseCertificate } from '../certificates/certificate.ts'
 import type { Credentials } from '../credentials.ts'
 import {
   digestOf,
@@ -40,7 +40,7 @@ export class RequestCheck {
     if (request.run !== this.target.run)
       refuse('is meant for another node, or an earlier run of this one', 'run the command again')
     const statement = statementOf(this.target.node, action, request)
-    const { publicKey } = new X509Certificate(chain[0]!)
+    const { publicKey } = parseCertificate(chain[0]!)
     if (
       request.digest !== digestOf(salt, content) ||
       !isSignatureOf(publicKey, 'request', statement, request.signature)
