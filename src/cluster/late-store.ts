@@ -38,6 +38,8 @@ export function lateStore(
     renew: async argument => (await connected).renew(argument),
     release: async argument => (await connected).release(argument),
     compact: async argument => (await connected).compact(argument),
+    people: async argument => (await connected).people!(argument),
+    changePeople: async argument => (await connected).changePeople!(argument),
     changes: async argument => (await connected).changes(argument),
     status: async () => (await connected).status(),
     together: async argument => (await connected).together(argument),

@@ -92,6 +92,7 @@ export class RunningServices {
       addresses: () => currentAddresses(node),
       importFile: file => importFile(file, directory, this.signedCode),
       signedCode: this.signedCode,
+      cluster: node.config.cluster,
       machineSockets: async () => (await import('./machine-sockets.ts')).machineSockets(node.runtime),
       audit: auditOf(node.runtime),
       programEnvironment: () => programEnvironment(node),

@@ -99,6 +99,8 @@ export interface ServiceContext {
    * @param event - name of the warning in the log if the store cannot be reached at first
    */
   store(location?: StoreLocation, event?: string): Promise<StoreClient>
+  /** The key `cluster` of the node file, if it has one. */
+  readonly cluster?: ClusterConfig | null | undefined
   /** The kernel's sockets, for the calls of a service with `kernel: true`. They end with the node. */
   machineSockets(): Promise<SocketHost>
   /** Loads a file or package that the node file names. @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */

@@ -10,6 +10,7 @@ import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { addressFrom, resolveAddress } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
+import { useTicket } from '../remote/use-ticket.ts'
 
 const WAIT_MS = 120_000
 
@@ -35,6 +36,7 @@ export class FileServers {
       node === undefined ? kernelHost({}) : await attachTo(invocation, node),
     )
     try {
+      if (node === undefined) await useTicket(servers.host.runtime, invocation.host.env)
       return await act(servers)
     } catch (error) {
       if (!invocation.signal.aborted) throw error

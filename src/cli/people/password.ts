@@ -10,17 +10,19 @@ const PASSWORD_BYTES_MAX = 1_024
 
 const isTerminal = ({ host }: Invocation): boolean => (host.stdin as { isTTY?: boolean }).isTTY === true
 
-/** @throws UsageError if it is empty or too long */
-export async function readPassword(invocation: Invocation, prompt: string): Promise<string> {
-  const password = await (isTerminal(invocation) ? typed(invocation, prompt) : firstLine(invocation))
+/** @throws UsageError */
+function checked(password = ''): string {
   if (password === '')
-    throw new UsageError(
-      'the password is empty',
-      'type it at the prompt, or give it as the first line of stdin',
-    )
+    throw new UsageError('the password is empty', 'type it at the prompt, or give it as a line of stdin')
   if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX)
     throw new UsageError(`a password has at most ${PASSWORD_BYTES_MAX} bytes`)
   return password
+}
+
+export async function readPassword(invocation: Invocation, prompt: string): Promise<string> {
+  return checked(
+    isTerminal(invocation) ? await typed(invocation, prompt) : (await firstLines(invocation, 1))[0],
+  )
 }
 
 /** On a terminal, asks twice. */
@@ -33,19 +35,39 @@ export async function readNewPassword(invocation: Invocation, user: string): Pro
   return password
 }
 
-async function firstLine({ host, signal }: Invocation): Promise<string> {
+/** Reads the current password, and then the new one. */
+export async function readPasswordChange(
+  invocation: Invocation,
+  prompt: string,
+  user: string,
+): Promise<{ readonly password: string; readonly newPassword: string }> {
+  if (isTerminal(invocation))
+    return {
+      password: await readPassword(invocation, prompt),
+      newPassword: await readNewPassword(invocation, user),
+    }
+  const [password, newPassword] = await firstLines(invocation, 2)
+  return { password: checked(password), newPassword: checked(newPassword) }
+}
+
+async function firstLines({ host, signal }: Invocation, count: number): Promise<string[]> {
   let bytes = Buffer.alloc(0)
+  const lines = (): string[] =>
+    bytes
+      .toString()
+      .replace(/^\uFEFF/, '')
+      .split(/\r?\n/)
   const stop = (): void => void (host.stdin as { destroy?(error: unknown): void }).destroy?.(interrupted())
   signal.addEventListener('abort', stop)
   try {
     for await (const chunk of host.stdin) {
       bytes = Buffer.concat([bytes, Buffer.from(chunk)])
-      if (bytes.includes('\n') || bytes.length > PASSWORD_BYTES_MAX) break
+      if (lines().length > count || bytes.length > 2 * count * PASSWORD_BYTES_MAX) break
     }
   } finally {
     signal.removeEventListener('abort', stop)
   }
-  return bytes.toString().replace(/^\uFEFF|\r?\n.*$/gs, '')
+  return lines()
 }
 
 function typed({ host, signal }: Invocation, prompt: string): Promise<string> {

@@ -11,6 +11,62 @@ const PASSWORD = 'The password is typed at a prompt, or is the first line of std
 const options = STORE_OPTIONS
 const users = () => import('./users.ts')
 
+const login: CommandSpec = {
+  name: 'login',
+  summary: 'get a ticket that all services accept',
+  description: `${PASSWORD} The ticket is a short-lived certificate for a new key. Both are kept in ~/.config/putnext, or in PUTNEXT_TICKET_DIR. While it is there, commands that call an address use it, and only with TLS; PUTNEXT_TICKET_DIR=none makes them call without. Address, root and name are kept for the next login.`,
+  arguments: [
+    { name: 'ADDRESS', summary: 'ADDRESS[:PORT] of the node with services.authority', optional: true },
+  ],
+  options: {
+    root: {
+      type: 'string',
+      value: 'ROOT',
+      summary: "the root's fingerprint, or its file",
+      fallback: 'as last time',
+    },
+    user: {
+      type: 'string',
+      short: 'u',
+      value: 'NAME',
+      summary: 'your name',
+      fallback: 'as last time, or $USER',
+    },
+    lifetime: {
+      type: 'duration',
+      value: 'TIME',
+      min: 1_000,
+      summary: "time until the ticket expires, at most the authority's lifetime",
+      fallback: '12h',
+    },
+    'new-password': {
+      type: 'flag',
+      summary: 'also change your password; on stdin the new one is the second line',
+    },
+  },
+  examples: [
+    { command: 'login 10.77.1.2 --root root.crt --user alice', text: 'the first time' },
+    { command: 'login', text: 'the next morning' },
+  ],
+  load: async () => (await import('./login.ts')).login,
+}
+
+const whoami: CommandSpec = {
+  name: 'whoami',
+  summary: 'check and explain your ticket',
+  description:
+    'Exit code 1 without a ticket, and 77 if it is not valid. It asks the authority whether the ticket was revoked.',
+  examples: [{ command: 'whoami', text: 'with the options that curl and etcdctl need' }],
+  load: async () => (await import('./login.ts')).whoami,
+}
+
+const logout: CommandSpec = {
+  name: 'logout',
+  summary: 'revoke and delete your ticket',
+  examples: [{ command: 'logout', text: 'copies of the ticket end too' }],
+  load: async () => (await import('./login.ts')).logout,
+}
+
 const userAdd: CommandSpec = {
   name: 'user add',
   groupSummary: "The users of a store: the same ones as etcd's.",
@@ -125,6 +181,7 @@ const groupList: CommandSpec = {
 }
 
 export const PEOPLE_COMMANDS: readonly CommandSpec[] = [
+  ...[login, whoami, logout],
   ...[userAdd, userRemove, userPasswd, userGroups, userList, userEnforce],
   ...[groupAllow, groupRevoke, groupRemove, groupList],
 ]

@@ -10,6 +10,7 @@ import { isAway, isNotLeading } from '../../store/client/away.ts'
 import type { WayToLeader } from '../../store/client/group.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { StoreV1Client, storeV1Procedures } from '../../store/protocol/store-types.ts'
+import type { CommandHost } from '../command-host.ts'
 import { type NodeService, throughNode, UnansweredCall } from './node-calls.ts'
 import { type StoreAddress, throughKernel } from './store-address.ts'
 
@@ -46,6 +47,7 @@ export type StorePlace = { readonly port: number } & (
 export class NodeStoreCaller implements RpcCaller {
   private readonly control: ControlClient | null
   private readonly signal: AbortSignal
+  private readonly env: CommandHost['env']
   private readonly places: readonly NodeService[]
   /** The member that is asked first: the named node, or the first listed member that answered. */
   private home: NodeService
@@ -54,8 +56,17 @@ export class NodeStoreCaller implements RpcCaller {
   /** The leader as of the last query; null means `home`. */
   private leader: NodeService | null = null
 
-  /** @param control - control client of the node that makes the calls; null to use this machine's sockets */
-  constructor(control: ControlClient | null, place: StorePlace, signal: AbortSignal) {
+  /**
+   * @param control - control client of the node that makes the calls; null to use this machine's sockets
+   * @param env - names the user's ticket, for calls from this machine's sockets
+   */
+  constructor(
+    control: ControlClient | null,
+    place: StorePlace,
+    signal: AbortSignal,
+    env: CommandHost['env'] = {},
+  ) {
+    this.env = env
     this.control = control
     this.signal = signal
     this.places =
@@ -129,7 +140,9 @@ export class NodeStoreCaller implements RpcCaller {
 
   private at(place: NodeService, until: AbortSignal): RpcCaller {
     const signal = AbortSignal.any([this.signal, until])
-    return this.control === null ? throughKernel(place, signal) : throughNode(this.control, place, signal)
+    return this.control === null
+      ? throughKernel(place, signal, this.env)
+      : throughNode(this.control, place, signal)
   }
 
   /** Selects the first member that answers, so that later calls do not wait for one that is down. */

@@ -32,7 +32,7 @@ export function storeCallerOf(
     throw new UsageError(`${node} is not an address`, '--node goes with the address of a store')
   if (addresses === null) return new NodeStoreCaller(nodeClient(invocation, node), { node, port }, signal)
   const control = through === undefined ? null : nodeClient(invocation, through)
-  return new NodeStoreCaller(control, { addresses, port, hint: ADDRESS_HINT }, signal)
+  return new NodeStoreCaller(control, { addresses, port, hint: ADDRESS_HINT }, signal, invocation.host.env)
 }
 
 /** Returns a client whose calls go to the leader, for requests that a follower cannot answer. */

@@ -1,11 +1,14 @@
 /** Calls a store by address over this machine's sockets, so no local node is needed. */
 import { StackError } from '../../base/errors.ts'
 import { knownNodes } from '../../node/state-dir.ts'
+import { placeWithTicket } from '../../node/ticket-place.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
+import type { SocketHost } from '../../socket/host.ts'
 import type { CommandHost } from '../command-host.ts'
 import { UsageError } from '../exit-codes.ts'
 import { parsePort, resolveAddress } from './host-port.ts'
 import { CALL_MS, type NodeService, UnansweredCall } from './node-calls.ts'
+import { useTicket } from './use-ticket.ts'
 
 export interface StoreAddress {
   /** An IP address or a host's name. */
@@ -32,20 +35,36 @@ export function storeAddresses(text: string, port: number, env: CommandHost['env
   })
 }
 
-/** Opens a new connection per call, as calls through a node do. @param signal - aborts calls */
-export function throughKernel(service: NodeService, signal: AbortSignal): RpcCaller {
+/** A separate stack for each ticket, since the process-wide one must not get a person's identity. */
+const ticketHosts = new Map<string, SocketHost>()
+
+async function callingHost(env: CommandHost['env']): Promise<SocketHost> {
+  const { kernelHost } = await import('../../kernel/host.ts')
+  const file = placeWithTicket(env)?.ticket
+  if (file === undefined) return kernelHost()
+  const host = ticketHosts.get(file) ?? kernelHost({})
+  ticketHosts.set(file, host)
+  await useTicket(host.runtime, env)
+  return host
+}
+
+/**
+ * Opens a new connection per call, as calls through a node do. The caller is the user of the ticket, if there is one.
+ * @param signal - aborts calls
+ */
+export function throughKernel(service: NodeService, signal: AbortSignal, env: CommandHost['env']): RpcCaller {
   const { name, port, hint } = service
   return {
     call: async (procedure, value) => {
-      const [{ kernelHost }, { RpcClient }, { RpcError }, address] = await Promise.all([
-        import('../../kernel/host.ts'),
+      const [host, { RpcClient }, { RpcError }, address] = await Promise.all([
+        callingHost(env),
         import('../../rpc/client.ts'),
         import('../../rpc/outcome.ts'),
         resolveAddress(service.address!),
       ])
       const timeoutMs = service.timeoutMs?.(procedure.name) ?? CALL_MS
       const options = { address, port, timeoutMs, transport: 'tcp', lazy: true, persistent: false } as const
-      const client = await RpcClient.connect(kernelHost(), options)
+      const client = await RpcClient.connect(host, options)
       try {
         return await client.call(procedure, value, { signal })
       } catch (cause) {
@@ -53,6 +72,11 @@ export function throughKernel(service: NodeService, signal: AbortSignal): RpcCal
         if (!(cause instanceof RpcError) || cause.code === 'ERR_BAD_ARGUMENT') throw cause
         const why = cause.message.replace(`${procedure.name}: `, '')
         const place = `${service.address} port ${port}`
+        if (cause.code === 'ERR_ACCESS')
+          throw new StackError(cause.code, `the ${name} at ${place}: ${why}`, {
+            cause,
+            hint: accessHint(cause, env),
+          })
         throw cause.outcome === 'refused'
           ? new StackError(cause.code, `no ${name} is reached at ${place}: ${why}`, { cause, hint })
           : new UnansweredCall('ERR_HOST', `the ${name} at ${place} did not answer: ${why}`, {
@@ -64,4 +88,12 @@ export function throughKernel(service: NodeService, signal: AbortSignal): RpcCal
       }
     },
   }
+}
+
+/** The hints of RPC are written for the node file of a caller, which a person does not have. */
+function accessHint({ message, hint }: StackError, env: CommandHost['env']): string {
+  if (placeWithTicket(env) === null) return 'get a ticket: "putnext login ADDRESS --root FINGERPRINT"'
+  if (message.includes('does not offer RPC with TLS'))
+    return 'you are logged in, so commands use only TLS; PUTNEXT_TICKET_DIR=none calls in plain text'
+  return hint ?? '"putnext whoami" checks your ticket'
 }

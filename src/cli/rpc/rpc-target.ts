@@ -10,6 +10,7 @@ import { UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { addressFrom, resolveAddress } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
+import { useTicket } from '../remote/use-ticket.ts'
 
 const WAIT_MS = 10_000
 
@@ -37,6 +38,7 @@ function stackMaker({ args, host, signal }: Invocation): CallMaker {
   return helpful('--kernel', async (request, report) => {
     const kernel = kernelHost({})
     try {
+      await useTicket(kernel.runtime, host.env)
       await rpcCalls(kernel, request, signal, report)
     } finally {
       await kernel.close()

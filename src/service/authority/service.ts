@@ -18,6 +18,7 @@ import { ACME_PATH, AcmeServer, problemReply } from './acme/server.ts'
 import { credulousTrust } from './client/client-trust.ts'
 import type { CertificateSource } from './client/renewal.ts'
 import { type CertificateOrder, Issuer, type JoinCode } from './issuer.ts'
+import { Logins } from './logins.ts'
 import type { CertificateRecord, NodeGrant } from './records.ts'
 import { RecordsFile } from './records-file.ts'
 import { AUTHORITY_PORT, type AuthorityConfig, REVOCATION_REASONS } from './settings.ts'
@@ -46,6 +47,7 @@ export class AuthorityService implements CertificateSource {
   private readonly web: WebServer
   private readonly routes = new Map<string, WebHandler>()
   private readonly acme: AcmeServer
+  private readonly logins: Logins
   private readonly closing = new AbortController()
   private readonly counted = { code: 0, joined: 0, issued: 0, revoked: 0, acmeProblems: 0 }
 
@@ -88,6 +90,9 @@ export class AuthorityService implements CertificateSource {
     )
     this.publish('/crl.pem', { ...PEM, ...cache }, () => this.revocationsPem())
     this.web = new WebServer(runtime, { port }, trust, request => this.answer(request))
+    this.logins = new Logins(context, this.issuer, () => file.save())
+    this.route('/login', request => this.logins.login(request))
+    this.route('/logout', request => this.logins.logout(request))
   }
 
   /** @throws StackError `ERR_BAD_CONFIG`, or the error of a file or of the port */
@@ -258,6 +263,7 @@ export class AuthorityService implements CertificateSource {
 
   close(): Promise<void> {
     this.closing.abort()
+    this.logins.close()
     this.web.close()
     return this.file.close()
   }

@@ -10,6 +10,7 @@ import type {
   ChangesRequest,
   GrantRequest,
   Holder,
+  PeopleCommand,
   StoreStatus,
   StoreV1Client,
   Together,
@@ -72,6 +73,8 @@ export async function wayToStore(host: SocketHost, options: StoreConnectOptions)
     release: (holder: Holder) => sure(api => api.release(holder), 'lease'),
     compact: (revision: bigint) => sure(api => api.compact(revision), 'compaction'),
     jump: (revision: bigint) => sure(api => api.jump(revision), 'compaction'),
+    people: (known: bigint) => sure(api => api.people(known), 'read'),
+    changePeople: (command: PeopleCommand) => sure(api => api.changePeople(command)),
     changes: (request: ChangesRequest) => {
       const { waitMs } = request
       const ask = (api: StoreV1Client) =>

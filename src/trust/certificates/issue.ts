@@ -19,7 +19,7 @@ export const ROOT_LIFETIME_MS = 20 * 365 * DAY_MS
 export const BACKDATE_MS = 60_000
 /** RFC 5280 appendix A: the longest common name or unit. */
 const NAME_LENGTH_MAX = 64
-const IDENTITY_NAME = /^[A-Za-z0-9_][A-Za-z0-9_.@+-]{0,63}$/
+export const IDENTITY_NAME = /^[A-Za-z0-9_][A-Za-z0-9_.@+-]{0,63}$/
 
 /** A private key with its certificates, parsed. */
 export interface KeyHolder {

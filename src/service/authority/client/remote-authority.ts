@@ -66,6 +66,12 @@ export class RemoteAuthority implements CertificateSource {
     return this.checked(await this.send(path))
   }
 
+  /** @throws StackError */
+  async postJson(path: string, value: object): Promise<WebResponse> {
+    const headers = { 'content-type': 'application/json' }
+    return this.checked(await this.send(path, { headers, body: JSON.stringify(value) }))
+  }
+
   /** @returns the certificate of `key`, followed by the authority's */
   async join({ id, key: secret }: CodeBinding, key: KeyObject): Promise<Certificate[]> {
     return this.order(await this.account(Buffer.from(secret, 'base64url'), { kid: id }), key)

@@ -1,0 +1,218 @@
+/** `putnext login`, `whoami` and `logout`. */
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { dirname } from 'node:path'
+import * as v from 'valibot'
+import { StackError } from '../../base/errors.ts'
+import { writeError } from '../../host/write-error.ts'
+import { machineSockets } from '../../node/machine-sockets.ts'
+import { placeWithTicket, type TicketPlace, ticketPlace } from '../../node/ticket-place.ts'
+import { fetchRoot } from '../../service/authority/client/join.ts'
+import { logIn, loginServer } from '../../service/authority/client/login.ts'
+import { authorityUrl, RemoteAuthority } from '../../service/authority/client/remote-authority.ts'
+import type { SocketHost } from '../../socket/host.ts'
+import { replaceFile } from '../../trust/certificates/authority-files.ts'
+import {
+  type Certificate,
+  certificatesPem,
+  identityOf,
+  timeText,
+} from '../../trust/certificates/certificate.ts'
+import { applyRevocationFile, readCertificates } from '../../trust/certificates/files.ts'
+import { certifiedKeyOf } from '../../trust/certificates/issue.ts'
+import { enableTrust } from '../../trust/tls/enable.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+import { type CheckedTicket, readTicket } from '../remote/ticket.ts'
+import { readPassword, readPasswordChange } from './password.ts'
+
+/** Longest wait for the authority in `whoami` and `logout`, which also work without it, in ms. */
+const ASK_MS = 5_000
+
+const LAST_LOGIN = v.object({ version: v.literal(1), authority: v.string(), user: v.string() })
+
+function lastLogin(place: TicketPlace): v.InferOutput<typeof LAST_LOGIN> | null {
+  try {
+    return v.parse(LAST_LOGIN, JSON.parse(readFileSync(place.login, 'utf8')))
+  } catch {
+    // The file only supplies defaults.
+    return null
+  }
+}
+
+async function onSockets<T>(act: (sockets: SocketHost) => Promise<T>): Promise<T> {
+  const sockets = machineSockets()
+  try {
+    return await act(sockets)
+  } finally {
+    await sockets[Symbol.asyncDispose]()
+  }
+}
+
+const groupsText = (groups: readonly string[]): string => groups.join(', ') || 'none'
+
+export const login: CommandRun = async invocation => {
+  const { args, host, out, signal } = invocation
+  const place = writablePlace(invocation)
+  const last = lastLogin(place)
+  const authority = args.optional('ADDRESS') ?? last?.authority
+  if (authority === undefined)
+    throw new UsageError(
+      "the first login needs the authority's address",
+      'putnext login ADDRESS --root FINGERPRINT',
+    )
+  const url = authorityUrl(authority)
+  const name = args.string('user') ?? last?.user ?? host.env['USER']
+  if (name === undefined) throw new UsageError('--user is missing')
+
+  const { roots, holder } = await onSockets(async sockets => {
+    const roots = await rootsOf(invocation, place, sockets, url)
+    const server = loginServer(sockets, url, roots, signal)
+    // Verify the server first, so that no password is typed in vain.
+    await server.get('/root.crt')
+    const lifetimeMs = args.number('lifetime')
+    const prompt = `Password of ${name} at ${authority}: `
+    const passwords = args.flag('new-password')
+      ? await readPasswordChange(invocation, prompt, name)
+      : { password: await readPassword(invocation, prompt) }
+    return { roots, holder: await logIn(server, roots, { name, ...passwords, lifetimeMs }) }
+  })
+  const { key, chain } = certifiedKeyOf(holder)
+  replaceFile(place.root, certificatesPem(roots), 0o644)
+  replaceFile(place.ticket, key + chain, 0o600)
+  replaceFile(place.login, `${JSON.stringify({ version: 1, authority, user: name })}\n`, 0o600)
+  const { groups, serial, untilMs } = identityOf(holder.chain[0]!)
+  if (args.flag('new-password')) out.note('the password is changed, and your other tickets end')
+  out.report(
+    { name, groups, serial, untilMs, ticket: place.ticket, root: place.root },
+    `logged in as ${name} until ${timeText(untilMs)}; groups: ${groupsText(groups)}`,
+  )
+}
+
+function writablePlace({ host }: Invocation): TicketPlace {
+  const place = ticketPlace(host.env)
+  if (place === null)
+    throw new UsageError('there is no folder for the ticket', 'set PUTNEXT_TICKET_DIR to one')
+  try {
+    mkdirSync(dirname(place.ticket), { recursive: true, mode: 0o700 })
+  } catch (error) {
+    throw writeError(dirname(place.ticket), error)
+  }
+  return place
+}
+
+async function rootsOf(
+  { args, signal }: Invocation,
+  place: TicketPlace,
+  sockets: SocketHost,
+  url: URL,
+): Promise<Certificate[]> {
+  const root = args.string('root') ?? (existsSync(place.root) ? place.root : undefined)
+  if (root === undefined)
+    throw new UsageError(
+      '--root is missing: without it, any server could pose as the authority and read the password',
+      'ask an administrator for the fingerprint that "putnext ca list" prints, or for the file root.crt',
+    )
+  const isFingerprint = !existsSync(root) && !/[./\\]/.test(root)
+  return isFingerprint ? [await fetchRoot(sockets, url, root, signal)] : readCertificates(root)
+}
+
+/** Calls the authority of the last login. @returns the reason if that fails */
+async function askAuthority(
+  { signal }: Invocation,
+  place: TicketPlace,
+  act: (sockets: SocketHost, url: URL, signal: AbortSignal) => Promise<unknown>,
+): Promise<string | null> {
+  const last = lastLogin(place)
+  if (last === null) return 'the address of the authority is not known'
+  const patience = new AbortController()
+  const timer = setTimeout(() => patience.abort(), ASK_MS)
+  try {
+    await onSockets(sockets =>
+      act(sockets, authorityUrl(last.authority), AbortSignal.any([signal, patience.signal])),
+    )
+    return null
+  } catch (error) {
+    if (patience.signal.aborted) return `the authority at ${last.authority} does not answer`
+    if (error instanceof StackError) return error.message
+    throw error
+  } finally {
+    clearTimeout(timer)
+  }
+}
+
+export const whoami: CommandRun = async invocation => {
+  const { host, out } = invocation
+  const place = placeWithTicket(host.env)
+  if (place === null)
+    throw new StackError('ERR_NOT_FOUND', 'you are not logged in', {
+      hint: '"putnext login ADDRESS --root FINGERPRINT" gets a ticket',
+    })
+  const ticket = readTicket(place)
+  const { identity, credentials } = ticket
+  const unchecked = await askAuthority(invocation, place, async (sockets, url, signal) => {
+    const { pem } = await loginServer(sockets, url, credentials.rootCertificates, signal).revocations()
+    if (!pem.includes('-----BEGIN ')) throw new StackError('ERR_PROTOCOL', 'the revocation list is not PEM')
+    applyRevocationFile(credentials, pem)
+  })
+  const lapse = credentials.lapseOf(identity)
+  if (lapse !== null)
+    throw new StackError('ERR_ACCESS', lapse.message, {
+      hint: 'a new password, leaving a group and an administrator each end a ticket; log in again: "putnext login"',
+    })
+  const { name, groups, serial, untilMs } = identity
+  out.report(
+    {
+      name,
+      groups,
+      serial,
+      untilMs,
+      ticket: place.ticket,
+      root: place.root,
+      revocationChecked: unchecked === null,
+    },
+    explained(ticket, place),
+  )
+  if (unchecked !== null) out.warn(`the ticket may have been revoked: ${unchecked}`)
+}
+
+function explained({ identity, chain }: CheckedTicket, place: TicketPlace): string {
+  const { name, groups, serial, untilMs } = identity
+  const minutes = Math.floor((untilMs - Date.now()) / 60_000)
+  const quoted = (path: string): string =>
+    /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`
+  const [root, ticket] = [quoted(place.root), quoted(place.ticket)]
+  return [
+    name,
+    `  groups     ${groupsText(groups)}`,
+    `  until      ${timeText(untilMs)} (${Math.floor(minutes / 60)} h ${minutes % 60} min left)`,
+    `  signed by  ${chain[0]!.issuer.commonName ?? chain[0]!.issuer.text}, serial ${serial}`,
+    `  kept in    ${place.ticket}`,
+    '',
+    'The ticket is a certificate: the authority states that the holder of a key has this name and these groups.',
+    'Services see the ticket, but never the key, so a copy of what they see is useless. The file has both: keep it secret.',
+    'Commands of putnext use it when they call an address. For other programs:',
+    '',
+    `  curl --cacert ${root} --cert ${ticket} https://ADDRESS:PORT/`,
+    `  etcdctl --cacert ${root} --cert ${ticket} --key ${ticket} --endpoints https://ADDRESS:2379 get KEY`,
+  ].join('\n')
+}
+
+export const logout: CommandRun = async invocation => {
+  const { host, out } = invocation
+  const place = placeWithTicket(host.env)
+  if (place === null) return out.report({ revoked: false }, 'you were not logged in')
+  const failure = await askAuthority(invocation, place, (sockets, url, signal) => {
+    const trust = enableTrust(sockets.runtime, readTicket(place).credentials)
+    return new RemoteAuthority(sockets, url, trust, signal).postJson('/logout', {})
+  })
+  try {
+    rmSync(place.ticket)
+  } catch (error) {
+    throw writeError(place.ticket, error)
+  }
+  out.report(
+    { revoked: failure === null },
+    `logged out: the ticket is deleted${failure === null ? ' and revoked' : ''}`,
+  )
+  if (failure !== null) out.note(`it was not revoked now: ${failure}`)
+}

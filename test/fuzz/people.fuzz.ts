@@ -1,0 +1,84 @@
+/** Logins, tokens, and commands that change users. */
+import { assert } from '../../src/base/assert.ts'
+import { StackError } from '../../src/base/errors.ts'
+import { Prng } from '../../src/base/prng.ts'
+import { XdrBytes } from '../../src/rpc/xdr/bytes.ts'
+import { XdrError } from '../../src/rpc/xdr/error.ts'
+import { parseLogin } from '../../src/service/authority/logins.ts'
+import { tokenFor, userOfToken } from '../../src/service/etcd/tokens.ts'
+import { peopleCommand } from '../../src/store/people/commands.ts'
+import { People } from '../../src/store/people/people.ts'
+import { StoreRefusal } from '../../src/store/protocol/refusal.ts'
+import {
+  PeopleChangeKind as Kind,
+  type PeopleChange,
+  peopleCommandXdr,
+} from '../../src/store/protocol/store-types.ts'
+import { newKey } from '../../src/trust/certificates/keys.ts'
+import { toPem } from '../../src/trust/certificates/pem.ts'
+import { makeRequest } from '../../src/trust/certificates/request.ts'
+import type { FuzzTarget } from './target.ts'
+
+const xdr = new XdrBytes()
+const user = {
+  name: 'alice',
+  roles: ['root'],
+  password: { cost: 15, salt: new Uint8Array(16), hash: new Uint8Array(32) },
+}
+const records = { isEnforced: true, users: [user], roles: [{ name: 'shop', permissions: [] }] }
+const people = new People({ records, revision: 1n, tokenKey: new Uint8Array(32), recent: [] })
+const token = tokenFor(people, user, 0)
+const request = toPem('CERTIFICATE REQUEST', makeRequest(newKey('ed25519'), 'ticket'))
+const CHANGES: readonly PeopleChange[] = [
+  { kind: Kind.ADD_USER, user: { ...user, name: 'bob' } },
+  { kind: Kind.REVOKE_ROLE, revoked: { user: 'alice', role: 'root' } },
+  {
+    kind: Kind.PERMIT,
+    permitted: { role: 'shop', permission: { key: 'a', end: 'b', reads: true, writes: false } },
+  },
+  { kind: Kind.REPLACE_PEOPLE, records },
+]
+
+export const targets: readonly FuzzTarget[] = [
+  {
+    name: 'people-login',
+    seeds: [Buffer.from(JSON.stringify({ name: 'alice', password: 'secret', lifetimeMs: 5_000, request }))],
+    run(input) {
+      try {
+        parseLogin(Buffer.from(input).toString())
+        return 'accepted'
+      } catch (error) {
+        if (!(error instanceof StackError)) throw error
+        return error.message.slice(0, 30)
+      }
+    },
+  },
+  {
+    name: 'people-token',
+    seeds: [Buffer.from(token)],
+    run(input) {
+      const given = Buffer.from(input).toString('latin1')
+      const name = userOfToken(people, given, 0)
+      assert((name !== null) === (given === token), 'only the issued token is accepted')
+      return name ?? 'refused'
+    },
+  },
+  {
+    name: 'people-command',
+    seeds: CHANGES.map(change =>
+      Buffer.from(xdr.encode(peopleCommandXdr, peopleCommand(new Prng(1), change))),
+    ),
+    run(input) {
+      try {
+        const next = people.after(xdr.decode(peopleCommandXdr, input))
+        assert(!next.isEnforced || next.hasAdministrator, 'enforced permissions have an administrator')
+        return 'accepted'
+      } catch (error) {
+        // Any other exception would stop every member that applies the command.
+        if (error instanceof StoreRefusal) return error.reason
+        if (error instanceof XdrError) return 'malformed'
+        throw error
+      }
+    },
+  },
+]
