@@ -68,6 +68,7 @@ async function until<T>(promise: Promise<T>): Promise<T> {
     await new Promise(setImmediate)
     if (step > 3 && !isSettled) stacks.advance(milliseconds(10))
   }
+  if (!isSettled) throw new Error('nothing settled the promise')
   return promise
 }
 
