@@ -109,7 +109,10 @@ function loadOf(load: TlsLoad, client: TlsProcess, server: TlsProcess): Arm['run
       await client.ask({ ask: 'flood' })
       const [window, limitMs] = during(times)
       const used = await server.ask<Used>({ ask: 'watch', ...window }, limitMs)
-      return { [BULK]: gbitOf(used.bytes, used.seconds) }
+      return {
+        [BULK]: gbitOf(used.bytes, used.seconds),
+        'processor ms/GB, receiver': (used.cpuUs * 1e6) / used.bytes,
+      }
     }
     const inFlight = load === 'handshakes' ? HANDSHAKES_IN_FLIGHT : IN_FLIGHT
     const result = await client.ask<FlightResult & TurnsResult>(
