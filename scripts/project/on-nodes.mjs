@@ -9,7 +9,7 @@ import { resolve } from 'node:path'
 const VERSIONS = [22, 24, 26]
 /** Versions that run the tests of the sockets. All other stages run on the oldest that is supported. */
 const WITH_TESTS = process.env['PUTNEXT_NIGHTLY'] === '1' ? VERSIONS : VERSIONS.slice(-1)
-const TESTS = ['src/socket', 'src/kernel', 'src/trust/tls']
+const TESTS = ['src/socket', 'src/kernel', ...(WITH_TESTS === VERSIONS ? ['src/trust/tls'] : [])]
 const VITEST = ['node_modules/vitest/vitest.mjs', 'run', '--project=unit']
 const REPORTERS = ['--reporter=default', '--reporter=./scripts/project/vitest-counts.mjs']
 const LAB = ['dist/cli/main.js', 'lab', 'up', '--mode', 'sim', 'docs/examples/labs/storm.yaml']
