@@ -110,6 +110,8 @@ static int verify_chain(X509_STORE_CTX *store, void *unused) {
   const SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
   int32_t verdict = ask_verify(BIO_get_data(SSL_get_rbio(ssl)), X509_STORE_CTX_get0_untrusted(store));
   (void)unused;
+  /* A signature that node:crypto refused in the callback leaves errors, which would fail the handshake later. */
+  ERR_clear_error();
   X509_STORE_CTX_set_error(store, verdict);
   return verdict == 0;
 }

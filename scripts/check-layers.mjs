@@ -47,7 +47,7 @@ export const ALLOWED = {
   store: ['base', 'machine', 'rpc'],
   cluster: ['base', 'rpc', 'store'],
   trust: ['base', 'streams', 'host', 'machine', 'transport', 'socket', 'rpc', 'store'],
-  lecture: ['base', 'machine', 'rpc', 'store', 'trust'],
+  lecture: ['base', 'streams', 'machine', 'transport', 'socket', 'rpc', 'store', 'trust'],
   service: [
     'base',
     'host',

@@ -59,6 +59,7 @@ const ROWS = {
   count: { targets: ['nodes', 2], options: { every: ANY, majority: /^no$/ }, isProgram: true },
   work: { targets: ['nodes', 1], options: { pieces: /^[1-9]\d{0,2}$/ }, isProgram: true },
   believe: { targets: ['nodes', 2], options: { that: ANY, times: /^[1-9]\d{0,4}$/ }, isProgram: true },
+  attack: { targets: ['node', 3], options: { that: ANY }, isProgram: true },
 } as const satisfies Record<string, ActionRules<string>>
 
 export type LabAction = keyof typeof ROWS

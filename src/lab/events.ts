@@ -2,7 +2,7 @@
 import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { didYouMean, suggestion } from '../node/did-you-mean.ts'
 import { ACTIONS } from './actions.ts'
-import { FALLACIES, type FallacyName, TIMES_MAX } from './fallacies.ts'
+import { ATTACKS, type AttackName, FALLACIES, type FallacyName, TIMES_MAX } from './fallacies.ts'
 import { findLink, type LabAction, type LabEvent, nodeOf, type Topology } from './topology.ts'
 
 /** Protocols of `commit`. The first is the default. */
@@ -86,6 +86,8 @@ function checkOptions({ action, targets, options }: LabEvent, topology: Topology
     throw new RangeError(`"${options['every']}" is not a time: write "every=200ms"`)
   const { from, by, as, device } = options
   if (action === 'believe') checkBelief(targets, options)
+  if (action === 'attack' && !ATTACKS.includes(options['that'] as AttackName))
+    throw new RangeError(`attack: say which, as in "that=replay"; there are ${ATTACKS.join(', ')}`)
   const nodes = topology.nodes.map(({ name }) => name)
   if (device !== undefined && !nodes.includes(device))
     throw new RangeError(`${action}: there is no node "${device}"${suggestion(device, nodes)}`)

@@ -14,6 +14,7 @@ import {
 } from '../trust/certificates/authority-files.ts'
 import { certificatesPem } from '../trust/certificates/certificate.ts'
 import {
+  type CertificateSubject,
   certifiedKeyOf,
   type IssueOptions,
   issueKey,
@@ -80,6 +81,10 @@ export class LabAuthority {
       { kind: 'node', name, names: names.filter(isCertifiable) },
       options,
     )
+  }
+
+  issue(subject: CertificateSubject): KeyHolder {
+    return issueKey(this.stored.authority, subject, this.options())
   }
 
   /** The key `trust` for a node of this process, without files. */

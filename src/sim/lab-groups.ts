@@ -26,12 +26,17 @@ interface Begun {
   readonly run: Promise<void>
 }
 
-/** Creates a world that reports when a node gains or loses a store's leadership. */
+const REPORTED: Readonly<Record<string, string>> = {
+  'store.leads': 'leads',
+  'store.follows': 'leads no more',
+}
+
+/** Creates a world that reports each change of a store's leader, and each fault of TLS. */
 export function loggingWorld(seed: number, say: (text: string) => void): World {
   const world: World = new World({
     seed,
     onEvent: (node, { name, text }) => {
-      const what = name === 'store.leads' ? 'leads' : name === 'store.follows' ? 'leads no more' : null
+      const what = name.startsWith('tls.') ? 'logs' : (REPORTED[name] ?? null)
       // A node that is stopping emits this event too: do not report that.
       const isRunning = world.nodes.some(one => one.name === node)
       if (what !== null && isRunning) say(`${(world.nowMs / 1_000).toFixed(3)} s: ${node} ${what}: ${text}`)

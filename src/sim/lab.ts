@@ -8,6 +8,7 @@ import { Prng, type Random } from '../base/prng.ts'
 import { after, milliseconds } from '../base/time.ts'
 import { ACTIONS, type LabAction } from '../lab/actions.ts'
 import { COMMIT_PROTOCOLS, readEvent, readTimeMs } from '../lab/events.ts'
+import type { AttackName } from '../lab/fallacies.ts'
 import type { LabSite } from '../lab/inproc-foreground.ts'
 import { InprocLab, type NodePlace } from '../lab/inproc-lab.ts'
 import type { LiveLab } from '../lab/lab-port.ts'
@@ -16,6 +17,7 @@ import type { WireStatus } from '../lab/wire-faults.ts'
 import { HostMachine } from '../machine/host.ts'
 import { DECLARED } from '../node/config-services.ts'
 import type { Node } from '../node/node.ts'
+import { type AttackReport, LabAttacks, loadAttacks } from './lab-attacks.ts'
 import { type CommitProtocol, type CommitReport, LabCommits } from './lab-commits.ts'
 import { type ElectionStep, LabElections } from './lab-elections.ts'
 import { type BeliefReport, LabFallacies } from './lab-fallacies.ts'
@@ -63,6 +65,7 @@ export interface SimulationReport {
   readonly counts: readonly CountReport[]
   /** Results of the fallacy demonstrations, for the naive program and for Putnext's. */
   readonly beliefs: readonly BeliefReport[]
+  readonly attacks: readonly AttackReport[]
   readonly packets: number
   /** A hash over every packet and event: the same for the same lab and seed. */
   readonly trace: string
@@ -144,6 +147,7 @@ export class Simulation implements LiveLab {
   private readonly groups: LabGroups
   private readonly members: LabMembers
   private readonly fallacies: LabFallacies
+  private readonly attacks: LabAttacks
   /** The file's events, in the order of their times. */
   private readonly events: LabEvent[]
   /** Queued commands, which run once the world is idle. */
@@ -158,6 +162,7 @@ export class Simulation implements LiveLab {
   /** @throws StackError of a node that cannot be started */
   static async start(topology: Topology, options: SimulationPlace): Promise<Simulation> {
     const { say, sockets, onStarted, isSilent = false, mayPlay = () => true } = options
+    if (topology.events?.some(({ action }) => action === 'attack')) await loadAttacks()
     let started: Simulation | null = null
     // At the end all nodes are stopped one after the other: leader changes during that are not worth reporting.
     const report = (text: string): void => {
@@ -206,6 +211,7 @@ export class Simulation implements LiveLab {
     this.groups = new LabGroups(world, lab, report)
     this.members = new LabMembers(world, lab, report)
     this.fallacies = new LabFallacies(world, lab, report)
+    this.attacks = new LabAttacks(world, lab, report)
     this.random = new Prng(~world.seed)
     this.events = [...(lab.topology.events ?? [])].sort((a, b) => a.atMs - b.atMs)
   }
@@ -300,6 +306,7 @@ export class Simulation implements LiveLab {
     elect: name => this.elections.begin(this.lab.node(name)),
     work: (_, { targets, options }) => this.members.begin(targets, Number(options['pieces'] ?? WORK_PIECES)),
     believe: (_, { targets, options }) => this.fallacies.begin(targets, options),
+    attack: (_, { targets, options }) => this.attacks.begin(targets, options['that'] as AttackName),
     found: (_, { targets, options }) => this.groups.found(targets, options['device']),
     count: (from, { targets, options: { every = '1s', majority } }) =>
       this.groups.count(from, targets.slice(1), readTimeMs(every)!, majority !== 'no'),
@@ -353,6 +360,7 @@ export class Simulation implements LiveLab {
     // A paused machine could not shut down.
     for (const { name } of this.topology.nodes) world.machine(name).isPaused = false
     const beliefs = await world.until(this.fallacies.reports())
+    const attacks = await world.until(this.attacks.reports())
     const seconds = Math.round(world.nowMs) / 1_000
     const commits = await world.until(this.commits.reports())
     this.members.end()
@@ -373,6 +381,7 @@ export class Simulation implements LiveLab {
       elections: this.elections.steps,
       counts: this.groups.reports(),
       beliefs,
+      attacks,
       packets,
       trace,
       commands,

@@ -68,11 +68,11 @@ export interface Trust {
   refusalOf(service: string, peer: PeerIdentity | null): StackError | null
 }
 
-const trusts = sharedTable<Runtime, Trust>('trusts')
+const trusts = sharedTable<Runtime, Trust | null>('trusts')
 
 /** The trust of a stack; null if its conversations are in plain text. */
 export const trustOf = (runtime: Runtime): Trust | null => trusts.get(runtime) ?? null
 
-export function setTrust(runtime: Runtime, trust: Trust): void {
+export function setTrust(runtime: Runtime, trust: Trust | null): void {
   trusts.set(runtime, trust)
 }

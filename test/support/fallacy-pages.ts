@@ -8,10 +8,10 @@ export const PRINTED: ReadonlyMap<string, string> = new Map(
   readdirSync(FOLDER).map(file => [file.replace(/\.md$/, ''), readFileSync(new URL(file, FOLDER), 'utf8')]),
 )
 
-/** What a lab prints has long lines, which go on after four spaces to fit on paper: here they are whole. */
+/** Joins the long lines of a lab's output, which go on after four spaces to fit on paper. */
+export const withWholeLines = (page: string): string =>
+  page.replace(/^```console\n[\s\S]*?^```/gm, block => block.replace(/\n {4}(?=\S)/g, ' '))
+
 export const PAGES: ReadonlyMap<string, string> = new Map(
-  [...PRINTED].map(([name, text]) => [
-    name,
-    text.replace(/^```console\n[\s\S]*?^```/gm, block => block.replace(/\n {4}(?=\S)/g, ' ')),
-  ]),
+  [...PRINTED].map(([name, text]) => [name, withWholeLines(text)]),
 )

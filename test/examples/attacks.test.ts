@@ -1,0 +1,38 @@
+/** The pages about attacks: each command prints what stands below it, and each change has the effect in its table. */
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { COMMANDS, GROUPS } from '../../src/cli/commands.ts'
+import { mismatch, stepsOf } from '../interop/guide-text.ts'
+import { runLine } from '../support/cli/run-line.ts'
+import { withWholeLines } from '../support/fallacy-pages.ts'
+
+const PAGES = 'docs/guides/attacks'
+const LABS = 'docs/examples/labs/attacks'
+
+async function outputOf(line: string): Promise<string> {
+  const { stdout, stderr } = await runLine({ commands: COMMANDS, groups: GROUPS }, line)
+  return (stderr + stdout).trimEnd()
+}
+
+describe.each(readdirSync(PAGES))('%s', file => {
+  const page = withWholeLines(readFileSync(join(PAGES, file), 'utf8'))
+  const steps = stepsOf(page)
+
+  it.each(steps)('$command', async ({ command, expected }) => {
+    const output = await outputOf(command.replace('putnext ', ''))
+    expect(mismatch(output.split('\n'), expected), output).toBe('')
+  })
+
+  it('the change in its table turns the outcome round', async () => {
+    const [, old, replacement, seen] = /^\| replace `(.*?)` with `(.*?)`.* \| `(.*?)`/m.exec(page)!
+    const folder = mkdtempSync(join(tmpdir(), 'attacks-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    cpSync(LABS, folder, { recursive: true })
+    const lab = join(folder, basename(steps.at(-1)!.command))
+    for (const path of [lab, join(folder, 'guard/size-guard.mjs')])
+      writeFileSync(path, readFileSync(path, 'utf8').replaceAll(old!, replacement!))
+    expect(await outputOf(`lab up ${lab}`)).toContain(seen)
+  })
+})
