@@ -12,7 +12,9 @@ const FOLDER = new URL('../../docs/examples/labs/fallacies/', import.meta.url).p
 async function story(name: string, seed?: number): Promise<BeliefReport & { said: string[] }> {
   const said: string[] = []
   const lab = readLab(`${FOLDER}${name}.yaml`, seed === undefined ? {} : { seed })
-  const { beliefs } = await simulateLab(lab, { say: line => said.push(line) })
+  // The attacks in the lab of the fourth fallacy have tests of their own.
+  const events = lab.events!.filter(({ action }) => action !== 'attack')
+  const { beliefs } = await simulateLab({ ...lab, events }, { say: line => said.push(line) })
   expect(beliefs).toHaveLength(1)
   // Its page for teachers has the story of the file as it is.
   if (seed === undefined)
