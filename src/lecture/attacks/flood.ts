@@ -1,4 +1,4 @@
-/** An attacker opens connections until a server has no room for anybody else. */
+/** An attacker opens connections until a server has no room for other clients. */
 import { delay } from '../../base/delay.ts'
 import { TcpConnection, TcpListener } from '../../socket/tcp-endpoint.ts'
 import { PORT } from '../fallacies/scene.ts'

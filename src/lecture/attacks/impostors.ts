@@ -1,11 +1,10 @@
 /** Attacks in which a caller or a server is not the one that it claims to be. */
-import { createPublicKey, type KeyObject } from 'node:crypto'
 import { delay } from '../../base/delay.ts'
 import { setTrust, trustOf } from '../../transport/trust.ts'
 import { parseCertificate } from '../../trust/certificates/certificate.ts'
 import { HeldCredentials } from '../../trust/certificates/held-credentials.ts'
 import { certifiedKeyOf, issueKey, type KeyHolder, makeRoot } from '../../trust/certificates/issue.ts'
-import { newKey } from '../../trust/certificates/keys.ts'
+import { newKey, publicKeyOf } from '../../trust/certificates/keys.ts'
 import { enableTrust, type TlsTrust } from '../../trust/tls/enable.ts'
 import type { SceneNode } from '../fallacies/scene.ts'
 import { type Attack, type AttackOutcome, ORDER, pay, payTheBaker, withBank } from './bank.ts'
@@ -72,7 +71,7 @@ export const expiredCertificate: Attack = {
 
 /** A copy of a ticket in which the thief's public key stands in place of the owner's. */
 function withOwnKey({ key, chain: [ticket, ...authorities] }: KeyHolder): KeyHolder {
-  const publicBytes = (of: KeyObject) => createPublicKey(of).export({ type: 'spki', format: 'der' })
+  const publicBytes = (of: KeyHolder['key']) => publicKeyOf(of).export({ type: 'spki', format: 'der' })
   const own = newKey('ed25519')
   const der = Buffer.from(ticket!.der)
   publicBytes(own).copy(der, der.indexOf(publicBytes(key)))
