@@ -47,9 +47,6 @@ function compare(rules: string, forKernel: string, seed: number): Outcome {
     )
   expect(shown(ours)).toEqual(shown(kernel))
   expect(countsOf(ours)).toEqual(countsOf(kernel))
-  expect(inOurs(kernel.listing, packets).verdicts, "the kernel's listing in our filter").toEqual(
-    ours.verdicts,
-  )
   return ours
 }
 
@@ -57,13 +54,34 @@ describe.skipIf(!hasNftables)("the filter and the kernel's nftables", () => {
   for (const seed of seedsOf(16)) {
     const isStateful = seed % 4 !== 1
     it(`seed ${seed}, ${isStateful ? 'stateful' : 'stateless'}: the same verdicts, answers and counters`, () => {
-      const rules = drawRules(seed, isStateful)
+      const drawn = drawRules(seed, isStateful)
+      // For one seed in four, both get the rules as nft lists them.
+      const rules = seed % 4 === 3 ? inKernel(drawn, []).listing : drawn
       // For every other seed, the kernel gets the rules as we list them.
       const { verdicts } = compare(rules, seed % 2 === 0 ? inOurs(rules, []).listing : rules, seed)
       expect(verdicts).toContain('accept')
       expect(verdicts).toContain('drop')
     })
   }
+
+  it('limits, meters and dynamic sets: the same verdicts', () => {
+    const rules = `table inet t {
+      set seen { type ipv4_addr . inet_service; flags dynamic; }
+      set rates { type ipv6_addr; flags dynamic,timeout; timeout 1d; }
+      limit shared { rate 1/day burst 20 packets; }
+      chain limited {
+        ip saddr . udp dport @seen counter delete @seen { ip saddr . udp dport } drop
+        add @seen { ip saddr . udp dport } counter accept
+        ct state new update @rates { ip6 saddr limit rate over 1/day burst 2 packets } counter reject
+        meter each { ip saddr limit rate 1/day burst 3 packets } counter accept
+        meta length > 80 limit rate over 1 kbytes/day burst 500 bytes counter drop
+        tcp flags fin limit name "shared" counter drop
+      }
+      chain i { type filter hook input priority 0; jump limited; }
+      chain f { type filter hook forward priority 0; jump limited; }
+    }`
+    expect(countsOf(compare(rules, inOurs(rules, []).listing, 0)).join()).not.toContain('packets 0 ')
+  })
 
   it.skipIf(!existsSync(EXAMPLES))("Debian's example for a workstation: the same verdicts", () => {
     const rules = readFileSync(`${EXAMPLES}/workstation.nft`, 'utf8')

@@ -127,6 +127,7 @@ export class FilterProgram {
   /** Counters by number, from 1 on. */
   readonly counters: (RuleCounter | null)[] = [null]
   readonly isEmpty: boolean
+  readonly hasUntracked: boolean
   /** The TCP flags that rules look at. */
   flagMask = 0
   isStateful = false
@@ -152,6 +153,7 @@ export class FilterProgram {
         })),
     )
     this.untracked = paths.map(chains => chains.filter(({ isBeforeTracking }) => isBeforeTracking))
+    this.hasUntracked = this.untracked.some(chains => chains.length > 0)
     this.tracked = paths.map(chains => chains.filter(({ isBeforeTracking }) => !isBeforeTracking))
   }
 

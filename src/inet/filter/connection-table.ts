@@ -16,23 +16,31 @@ const PORTS = 2
 const LOWER = 3
 const HIGHER = 4
 /** Second at which the entry expires. */
-export const EXPIRES = 5
-export const STATE = 6
+const EXPIRES = 5
+const STATE = 6
 /** For each direction, the last acknowledgment number; during the handshake, the one that will be expected. */
-export const ACKED = 7
+const ACKED = 7
 /** For each direction, {@link VERDICT_WORDS} of a cached verdict. */
-export const VERDICT = 9
-export const VERDICT_WORDS = 4
+const VERDICT = 9
+const VERDICT_WORDS = 4
 const SLOT = 17
 /** The first three words of both IPv6 addresses. */
 const UPPER_WORDS = 18
-const ENTRY_WORDS = 24
+const UPPER_END = 24
+/** Neighbours in the queue of entries that may be replaced. It is a ring, and entry 0 is its head. */
+const OLDER = 24
+const YOUNGER = 25
+const NOT_QUEUED = -1
+const ENTRY_WORDS = 26
 
-/** Bit of `STATE`: the entry is never replaced. */
-export const ASSURED = 0x100
+/** Bit of `STATE`: a conversation goes on, so the entry is spared once when its turn to be replaced comes. */
+const IN_USE = 0x100
 
-/** Entries that a full table looks at for one that it can replace. */
-const EVICTION_ENTRIES = 128
+/** For other files. V8 would load each constant from its module every time if it were exported itself. */
+export const ENTRY = { EXPIRES, STATE, ACKED, VERDICT, VERDICT_WORDS, IN_USE } as const
+
+/** Most entries that are spared for one new connection. */
+const SPARED_MAX = 1_024
 /** Longest chain of one slot. Random keys come nowhere near it. */
 const CHAIN_MAX = 32
 
@@ -53,10 +61,9 @@ export class TrackingTable {
   /** The key of the last {@link find}, laid out as an entry. */
   private readonly key = new Int32Array(ENTRY_WORDS)
   private depth = 0
-  /** The last entry that was ever used, the first free one, and the last ones that eviction and sweep looked at. */
+  /** The last entry that was ever used, the first free one, and the last one that the sweep looked at. */
   private top = 0
   private free = 0
-  private evictionHand = 0
   private sweepHand = 0
 
   constructor(capacity: number, random: Random, counters: FilterCounters) {
@@ -74,11 +81,11 @@ export class TrackingTable {
    * @param sideBit - a bit that is added to `kind` if the sender is the higher end, or with `isReply` the lower one
    */
   find(packet: FilteredPacket, kind: number, ports: number, sideBit: number, isReply: boolean): number {
-    const { key, factors, words } = this
+    const { key, words } = this
     const { source, destination } = packet
     const isV6 = packet.family === 6
     let order = source === destination ? 0 : source > destination ? 1 : -1
-    if (isV6) order = this.order6(packet, order)
+    if (isV6 && order === 0) order = this.order6(packet)
     if (order === 0) order = (ports >>> 16) - (ports & 0xffff)
     if (order === 0 && isReply) order = 1
     const side = order > 0 ? 1 : 0
@@ -86,13 +93,7 @@ export class TrackingTable {
     const higher = side === 1 ? source : destination
     const ordered = side === 1 ? (ports << 16) | (ports >>> 16) : ports
     const whole = kind | (packet.family << 24) | ((side === 1) === isReply ? 0 : sideBit)
-    let hash =
-      (mix(lower, factors, 0) + mix(higher, factors, 2) + mix(ordered, factors, 4) + mix(whole, factors, 6)) |
-      0
-    if (isV6) hash = (hash + this.load6(packet, side)) | 0
-    // Scramble the sum, or keys in arithmetic progression would crowd into few slots under an unlucky factor.
-    hash = (hash + factors[20]!) | 0
-    const slot = Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d) >>> this.shift
+    const slot = this.slotOf(lower, higher, ordered, whole, isV6 ? this.load6(packet, side) : 0)
     this.side = side
     let depth = 0
     for (let entry = this.heads[slot]!; entry !== 0; entry = words[entry + NEXT]!, depth++)
@@ -102,8 +103,10 @@ export class TrackingTable {
         words[entry + HIGHER] === higher &&
         words[entry + KIND] === whole &&
         (!isV6 || this.isSame6(entry))
-      )
+      ) {
+        if (depth > 0) this.moveToFront(entry)
         return entry
+      }
     key[KIND] = whole
     key[PORTS] = ordered
     key[LOWER] = lower
@@ -113,8 +116,45 @@ export class TrackingTable {
     return 0
   }
 
-  private order6(packet: FilteredPacket, ofLastWords: number): number {
-    let order = ofLastWords
+  /** A short {@link find} for TCP over IPv4. It misses if the entry is not the first of its slot. */
+  peek({ source, destination, ports, protocol }: FilteredPacket): number {
+    const { words } = this
+    const isHigher = source > destination
+    const lower = isHigher ? destination : source
+    const higher = isHigher ? source : destination
+    const ordered = isHigher ? (ports << 16) | (ports >>> 16) : ports
+    const whole = protocol | (4 << 24)
+    const entry = this.heads[this.slotOf(lower, higher, ordered, whole, 0)]!
+    this.side = isHigher ? 1 : 0
+    const differs =
+      (words[entry + PORTS]! ^ ordered) |
+      (words[entry + LOWER]! ^ lower) |
+      (words[entry + HIGHER]! ^ higher) |
+      (words[entry + KIND]! ^ whole)
+    return differs === 0 && source !== destination ? entry : 0
+  }
+
+  /** @param rest - the share of further words in the hash */
+  private slotOf(lower: number, higher: number, ports: number, kind: number, rest: number): number {
+    const { factors } = this
+    const hash =
+      (Math.imul(lower & 0xffff, factors[0]!) +
+        Math.imul(lower >>> 16, factors[1]!) +
+        Math.imul(higher & 0xffff, factors[2]!) +
+        Math.imul(higher >>> 16, factors[3]!) +
+        Math.imul(ports & 0xffff, factors[4]!) +
+        Math.imul(ports >>> 16, factors[5]!) +
+        Math.imul(kind & 0xffff, factors[6]!) +
+        Math.imul(kind >>> 16, factors[7]!) +
+        factors[20]! +
+        rest) |
+      0
+    // Scramble the sum, or keys in arithmetic progression would crowd into few slots under an unlucky factor.
+    return Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d) >>> this.shift
+  }
+
+  private order6(packet: FilteredPacket): number {
+    let order = 0
     for (let i = 0; i < 3 && order === 0; i++) {
       const source = packet.sourceWord(i)
       const destination = packet.destinationWord(i)
@@ -127,35 +167,51 @@ export class TrackingTable {
   private load6(packet: FilteredPacket, side: number): number {
     const { key, factors } = this
     let hash = 0
-    for (let i = 0; i < 3; i++) {
-      key[UPPER_WORDS + 3 * side + i] = packet.sourceWord(i)
-      key[UPPER_WORDS + 3 - 3 * side + i] = packet.destinationWord(i)
+    for (let i = 0, own = 3 * side, other = 3 - own; i < 3; i++, own++, other++) {
+      const source = packet.sourceWord(i)
+      const destination = packet.destinationWord(i)
+      key[UPPER_WORDS + own] = source
+      key[UPPER_WORDS + other] = destination
+      hash = (hash + mix(source, factors, 8 + 2 * own) + mix(destination, factors, 8 + 2 * other)) | 0
     }
-    for (let i = 0; i < 6; i++) hash = (hash + mix(key[UPPER_WORDS + i]!, factors, 8 + 2 * i)) | 0
     return hash
   }
 
   private isSame6(entry: number): boolean {
-    for (let i = UPPER_WORDS; i < ENTRY_WORDS; i++) if (this.words[entry + i] !== this.key[i]) return false
-    return true
+    const { words, key } = this
+    let differs = 0
+    for (let i = UPPER_WORDS; i < UPPER_END; i++) differs |= words[entry + i]! ^ key[i]!
+    return differs === 0
   }
 
   /** Adds the key that the last {@link find} missed. @returns 0 if there is no room */
-  add(nowSeconds: number): number {
-    const { words, key, heads } = this
-    if (this.depth >= CHAIN_MAX || (this.count === this.capacity && !this.evict(nowSeconds))) return 0
+  add(): number {
+    const { words, key } = this
+    if (this.depth >= CHAIN_MAX || (this.count === this.capacity && !this.evict())) return 0
     let entry = this.free
     if (entry !== 0) this.free = words[entry + NEXT]!
     else entry = this.top += ENTRY_WORDS
     for (let i = 0; i < ENTRY_WORDS; i++) words[entry + i] = key[i]!
-    words[entry + NEXT] = heads[key[SLOT]!]!
-    heads[key[SLOT]!] = entry
+    this.link(entry)
+    this.enqueue(entry)
     this.count++
     this.counters['connections-created']++
     return entry
   }
 
-  remove(entry: number): void {
+  /** Keeps busy connections ahead of the entries of a flood in their slot. */
+  private moveToFront(entry: number): void {
+    this.unlink(entry)
+    this.link(entry)
+  }
+
+  private link(entry: number): void {
+    const slot = this.words[entry + SLOT]!
+    this.words[entry + NEXT] = this.heads[slot]!
+    this.heads[slot] = entry
+  }
+
+  private unlink(entry: number): void {
     const { words, heads } = this
     const slot = words[entry + SLOT]!
     if (heads[slot] === entry) heads[slot] = words[entry + NEXT]!
@@ -164,6 +220,12 @@ export class TrackingTable {
       while (words[before + NEXT] !== entry) before = words[before + NEXT]!
       words[before + NEXT] = words[entry + NEXT]!
     }
+  }
+
+  remove(entry: number): void {
+    const { words } = this
+    this.unlink(entry)
+    this.dequeue(entry)
     words[entry + KIND] = 0
     words[entry + NEXT] = this.free
     this.free = entry
@@ -174,7 +236,7 @@ export class TrackingTable {
   sweep(nowSeconds: number, count: number): void {
     const { words } = this
     for (let left = Math.min(count, this.top / ENTRY_WORDS); left > 0 && this.count > 0; left--) {
-      const entry = this.after(this.sweepHand)
+      const entry = this.sweepHand >= this.top ? ENTRY_WORDS : this.sweepHand + ENTRY_WORDS
       this.sweepHand = entry
       if (words[entry + KIND] !== 0 && words[entry + EXPIRES]! <= nowSeconds) this.expire(entry)
     }
@@ -185,21 +247,43 @@ export class TrackingTable {
     this.remove(entry)
   }
 
-  private after(entry: number): number {
-    return entry >= this.top ? ENTRY_WORDS : entry + ENTRY_WORDS
+  /** Sets whether an entry is safe from replacement. */
+  assure(entry: number, isAssured: boolean): void {
+    if (isAssured) this.dequeue(entry)
+    else if (this.words[entry + YOUNGER] === NOT_QUEUED) this.enqueue(entry)
   }
 
-  private evict(nowSeconds: number): boolean {
+  private enqueue(entry: number): void {
     const { words } = this
-    for (let left = EVICTION_ENTRIES; left > 0; left--) {
-      const entry = this.after(this.evictionHand)
-      this.evictionHand = entry
-      const isExpired = words[entry + EXPIRES]! <= nowSeconds
-      if (!isExpired && (words[entry + STATE]! & ASSURED) !== 0) continue
-      this.counters[isExpired ? 'connections-expired' : 'connections-evicted']++
-      this.remove(entry)
-      return true
+    const youngest = words[OLDER]!
+    words[entry + OLDER] = youngest
+    words[entry + YOUNGER] = 0
+    words[youngest + YOUNGER] = entry
+    words[OLDER] = entry
+  }
+
+  private dequeue(entry: number): void {
+    const { words } = this
+    const older = words[entry + OLDER]!
+    const younger = words[entry + YOUNGER]!
+    if (younger === NOT_QUEUED) return
+    words[older + YOUNGER] = younger
+    words[younger + OLDER] = older
+    words[entry + YOUNGER] = NOT_QUEUED
+  }
+
+  private evict(): boolean {
+    const { words } = this
+    let oldest = words[YOUNGER]!
+    if (oldest === 0) return false
+    for (let left = SPARED_MAX; left > 0 && (words[oldest + STATE]! & IN_USE) !== 0; left--) {
+      words[oldest + STATE]! &= ~IN_USE
+      this.dequeue(oldest)
+      this.enqueue(oldest)
+      oldest = words[YOUNGER]!
     }
-    return false
+    this.counters['connections-evicted']++
+    this.remove(oldest)
+    return true
   }
 }

@@ -63,8 +63,8 @@ describe.each([FOUR, SIX])('filter: connections of $from', ends => {
   })
 
   it('a flood of SYNs, even with guessed ACKs, pushes out no open connection and keeps out no new one', () => {
-    forwarding(OUTWARD, '', 64)
-    const open = Array.from({ length: 40 }, (_, i): PacketEnds => ({ ...ends, ports: [i + 1, 80] }))
+    forwarding(OUTWARD, '', 224)
+    const open = Array.from({ length: 200 }, (_, i): PacketEnds => ({ ...ends, ports: [i + 1, 80] }))
     for (const one of open) connect(one)
     for (let port = 1_000; port < 1_500; port++) {
       const spoofed: PacketEnds = { ...ends, ports: [port, 80] }
@@ -72,12 +72,26 @@ describe.each([FOUR, SIX])('filter: connections of $from', ends => {
       router.offer('b0', tcpOf(reversed(spoofed), SYN | ACK, 500, 101))
       router.offer('a0', tcpOf(spoofed, ACK, 101, 0x1234_5678))
     }
-    expect(accepted(40, i => answer(open[i]!))).toBe(40)
+    expect(accepted(200, i => answer(open[i]!))).toBe(200)
     expect(connect(ends)).toEqual(['accept', 'accept', 'accept'])
     expect(router.filter.list()).toMatchObject({
-      connections: { tracked: 64 },
+      connections: { tracked: 224 },
       counters: { 'connections-evicted': 477 },
     })
+  })
+
+  it('a flood of datagrams pushes out no conversation that goes on', () => {
+    forwarding(OUTWARD, '', 16)
+    const exchange = (): string[] => [
+      router.offer('b0', udpOf(reversed(ends))),
+      router.offer('a0', udpOf(ends)),
+    ]
+    router.offer('a0', udpOf(ends))
+    for (let port = 1; port < 100; port++) {
+      if (port % 10 === 1) expect(exchange()).toEqual(['accept', 'accept'])
+      router.offer('a0', udpOf({ ...ends, ports: [port, 80] }))
+    }
+    expect(router.filter.counters['connections-evicted']).toBe(84)
   })
 
   it('drops a new connection when all entries are of open ones', () => {

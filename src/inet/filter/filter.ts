@@ -6,17 +6,17 @@
 import { StackError } from '../../base/errors.ts'
 import { after, seconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import { IPPROTO_TCP, TCP_FLAGS } from '../../base/wire.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { mayAnswer } from './answer.ts'
 import { ACCEPT, DROP, FilterProgram, REJECT } from './compile.ts'
-import { TrackingTable, VERDICT, VERDICT_WORDS } from './connection-table.ts'
+import { ENTRY, TrackingTable } from './connection-table.ts'
 import { type FilterCounters, makeFilterCounters } from './counters.ts'
 import type { DynamicSet } from './dynamic-set.ts'
 import { Evaluation } from './evaluate.ts'
 import {
+  CT_ESTABLISHED,
   CT_INVALID,
   CT_NEW,
   CT_RELATED,
@@ -39,6 +39,10 @@ import { Tracker } from './tracker.ts'
 /** Result of {@link RuleFilter.judge} for a fragment that has to wait for the first of its datagram. */
 export const HOLD = -1
 
+// Local constants, as in `packet.ts`.
+const { VERDICT, VERDICT_WORDS } = ENTRY
+const ACCEPTED = ACCEPT
+const ESTABLISHED = CT_ESTABLISHED
 const CONNECTIONS_DEFAULT = 65_536
 const CONNECTIONS_MIN = 16
 const CONNECTIONS_MAX = 4_194_304
@@ -81,7 +85,7 @@ export interface FilterListing {
 export class RuleFilter {
   readonly counters: FilterCounters = makeFilterCounters()
   /** The packet that was judged last, and the run of the rules over it. */
-  readonly packet = new FilteredPacket()
+  readonly packet: FilteredPacket
   readonly evaluation: Evaluation
   /** Set while an ICMP error of this stack is judged. It is related even if the packet that caused it was new. */
   isOwnError = false
@@ -107,6 +111,7 @@ export class RuleFilter {
         `filter: connections must be ${CONNECTIONS_MIN} to ${CONNECTIONS_MAX}`,
       )
     this.runtime = runtime
+    this.packet = new FilteredPacket(runtime.arena.bytes)
     this.tracker = new Tracker(new TrackingTable(connections, runtime.identity, this.counters))
     this.fragments = new FragmentVerdicts(runtime.identity, this.counters)
     this.evaluation = new Evaluation(runtime.recent, this.counters, statement => this.log(statement))
@@ -183,13 +188,24 @@ export class RuleFilter {
     to: FilteredLink,
     notUnicast: boolean,
   ): number {
-    const { packet, tracker, program } = this
+    const { packet, program } = this
     const at = mp.rptr + offset
-    const isRead = packet.read(mp.bytes, at, Math.min(mp.wptr, at + size), false)
-    // The tracker reads beyond the header of ICMP, so a chain is gathered for that too.
-    if ((!isRead || (mp.cont !== null && packet.isIcmp)) && !this.gather(mp, offset, size)) return DROP
-    packet.size = size
     const way = path | (from.id << 2) | (to.id << 11)
+    packet.size = size
+    const isPlain = packet.readPlain(mp.bytes, at, Math.min(mp.wptr, at + size))
+    if (
+      isPlain &&
+      !program.hasUntracked &&
+      this.tracker.trackPlain(packet) &&
+      this.isCached(way, ESTABLISHED)
+    )
+      return ACCEPTED
+    return isPlain || this.read(mp, offset, size) ? this.decide(way, from, to, notUnicast) : DROP
+  }
+
+  private decide(way: number, from: FilteredLink, to: FilteredLink, notUnicast: boolean): number {
+    const { packet, program } = this
+    const path = way & PATH_BITS
     if (packet.fragment === LATER_FRAGMENT) return this.judgeFragment(way)
     const early = program.untracked[path]!
     if (early.length > 0) {
@@ -197,24 +213,27 @@ export class RuleFilter {
       const verdict = this.evaluation.run(program, early, path, packet.family, to.name)
       if (verdict !== ACCEPT) return this.conclude(verdict, way, false)
     }
-    const state = tracker.track(packet)
-    const flags =
-      packet.protocol === IPPROTO_TCP ? packet.bytes[packet.transport + TCP_FLAGS]! & program.flagMask : 0
-    const circumstances = way | (flags << 20) | (state << 28)
-    const { words } = tracker.table
-    const cached = tracker.entry + VERDICT + tracker.direction * VERDICT_WORDS
-    // Entry 0 is never written, so a packet without a connection finds no verdict.
-    if (
-      words[cached] !== this.generation ||
-      words[cached + 1] !== circumstances ||
-      packet.fragment !== WHOLE
-    ) {
-      if (early.length === 0) this.load(from, notUnicast)
-      return this.evaluate(state, circumstances, to)
-    }
-    if (words[cached + 2] !== 0) this.count(words[cached + 2]!, words[cached + 3]!, size)
+    const state = this.tracker.track(packet)
+    if (packet.fragment === WHOLE && this.isCached(way, state)) return ACCEPT
+    if (early.length === 0) this.load(from, notUnicast)
+    return this.evaluate(state, this.circumstances(way, state), to)
+  }
+
+  /** All that a cached verdict depends on, besides its connection. */
+  private circumstances(way: number, state: number): number {
+    return way | ((this.tracker.flags & this.program.flagMask) << 20) | (state << 28)
+  }
+
+  /** Whether the connection of the packet has a verdict for it. If so, the packet is counted. */
+  private isCached(way: number, state: number): boolean {
+    const { table, entry, direction } = this.tracker
+    const { words } = table
+    // Entry 0 never gets a verdict, so a packet without a connection finds none.
+    const at = entry + VERDICT + direction * VERDICT_WORDS
+    if (words[at] !== this.generation || words[at + 1] !== this.circumstances(way, state)) return false
+    if (words[at + 2] !== 0) this.count(words[at + 2]!, words[at + 3]!, this.packet.size)
     this.counters.accepted++
-    return ACCEPT
+    return true
   }
 
   /** Keeps the fragment that was just judged. @param mp - consumed @param resume - offers it to the filter again */
@@ -234,7 +253,11 @@ export class RuleFilter {
     return stop
   }
 
-  private gather(mp: BorrowedMblk, offset: number, size: number): boolean {
+  private read(mp: BorrowedMblk, offset: number, size: number): boolean {
+    const at = mp.rptr + offset
+    const isRead = this.packet.read(mp.bytes, at, Math.min(mp.wptr, at + size), false)
+    // The tracker reads beyond the header of ICMP, so a chain is gathered for that too.
+    if (isRead && (mp.cont === null || !this.packet.isIcmp)) return true
     const length = Math.min(size, READ_BYTES_MAX)
     readMessage(mp, offset, this.gathered, 0, length, 'stack')
     if (this.packet.read(this.gathered, 0, length, false)) return true

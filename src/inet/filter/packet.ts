@@ -1,7 +1,11 @@
 /** Reads the headers of an IP packet, as far as a filter needs them. */
 import { i32, u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
-import {
+import * as wire from '../../base/wire.ts'
+import { HEADERS_BYTES_MAX, HEADERS_MAX } from '../ip/extension-headers.ts'
+
+// V8 folds local constants into the code of the data path, but loads imported ones each time.
+const {
   FRAGMENT_HEADER_SIZE,
   FRAGMENT_IDENTIFICATION,
   FRAGMENT_OFFSET,
@@ -28,8 +32,7 @@ import {
   NH_HOP_BY_HOP,
   NH_ROUTING,
   TCP_HEADER_SIZE,
-} from '../../base/wire.ts'
-import { HEADERS_BYTES_MAX, HEADERS_MAX } from '../ip/extension-headers.ts'
+} = wire
 
 export const WHOLE = 0
 export const FIRST_FRAGMENT = 1
@@ -60,17 +63,52 @@ export class FilteredPacket {
   /** Offset in bytes: at which a later fragment begins, or at which the headers of a first one end. */
   fragmentOffset = 0
 
+  /** The memory that most packets are in, and a view of it that reads a word in one step. */
+  private readonly usual: ReadonlyBytes
+  private readonly view: DataView
+
+  constructor(usual: Uint8Array = new Uint8Array(0)) {
+    this.usual = usual
+    this.view = new DataView(usual.buffer, usual.byteOffset, usual.length)
+  }
+
+  /** The word at a position in {@link bytes}. */
+  word(at: number): number {
+    return this.bytes === this.usual ? this.view.getInt32(at) : i32(this.bytes, at)
+  }
+
+  /** Reads the most common packet, and only that: TCP over IPv4, without options of IP and not a fragment. */
+  readPlain(bytes: ReadonlyBytes, at: number, end: number): boolean {
+    const { view } = this
+    if (bytes !== this.usual || end - at < IPV4_HEADER_SIZE + TCP_HEADER_SIZE || view.getUint8(at) !== 0x45)
+      return false
+    // Flags and offset of the fragment, time to live, protocol.
+    const middle = view.getInt32(at + IPV4_FRAGMENT)
+    if ((middle & (((IPV4_MF | IPV4_OFFSET_MASK) << 16) | 0xff)) !== IPPROTO_TCP) return false
+    this.bytes = bytes
+    this.at = at
+    this.end = end
+    this.transport = at + IPV4_HEADER_SIZE
+    this.fragment = WHOLE
+    this.family = 4
+    this.protocol = IPPROTO_TCP
+    this.source = view.getInt32(at + IPV4_SOURCE)
+    this.destination = view.getInt32(at + IPV4_DESTINATION)
+    this.ports = view.getInt32(at + IPV4_HEADER_SIZE)
+    return true
+  }
+
   get isIcmp(): boolean {
     return this.protocol === (this.family === 4 ? IPPROTO_ICMP : IPPROTO_ICMPV6)
   }
 
   /** One of the first three words of an IPv6 address. */
   sourceWord(i: number): number {
-    return i32(this.bytes, this.at + IPV6_SOURCE + 4 * i)
+    return this.word(this.at + IPV6_SOURCE + 4 * i)
   }
 
   destinationWord(i: number): number {
-    return i32(this.bytes, this.at + IPV6_DESTINATION + 4 * i)
+    return this.word(this.at + IPV6_DESTINATION + 4 * i)
   }
 
   /**
@@ -89,8 +127,8 @@ export class FilteredPacket {
       this.family = 4
       this.transport = at + ((first & 15) << 2)
       this.protocol = bytes[at + IPV4_PROTOCOL]!
-      this.source = i32(bytes, at + IPV4_SOURCE)
-      this.destination = i32(bytes, at + IPV4_DESTINATION)
+      this.source = this.word(at + IPV4_SOURCE)
+      this.destination = this.word(at + IPV4_DESTINATION)
       const field = u16(bytes, at + IPV4_FRAGMENT) & (IPV4_MF | IPV4_OFFSET_MASK)
       if (field !== 0)
         this.noteFragment(
@@ -105,7 +143,7 @@ export class FilteredPacket {
     if (protocol === IPPROTO_TCP) needed = isQuote ? needed : TCP_HEADER_SIZE
     else if (protocol !== IPPROTO_UDP && protocol !== IPPROTO_SCTP && !this.isIcmp) needed = 0
     if (transport + needed > end) return false
-    this.ports = transport + 4 <= end ? i32(bytes, transport) : 0
+    this.ports = transport + 4 <= end ? this.word(transport) : 0
     if (this.fragment === FIRST_FRAGMENT) this.fragmentOffset += transport + needed
     return true
   }
@@ -132,7 +170,7 @@ export class FilteredPacket {
         if (this.fragment !== WHOLE) return false
         length = FRAGMENT_HEADER_SIZE
         const offset = u16(bytes, header + FRAGMENT_OFFSET) & FRAGMENT_OFFSET_MASK
-        this.noteFragment(offset, i32(bytes, header + FRAGMENT_IDENTIFICATION), header + length)
+        this.noteFragment(offset, this.word(header + FRAGMENT_IDENTIFICATION), header + length)
       }
       next = bytes[header]!
       header += length

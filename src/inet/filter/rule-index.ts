@@ -6,13 +6,13 @@
 import { F_VOLATILE, SIGN } from './fields.ts'
 import { elementsOf, type FilterRule, type FilterTable } from './rules/rule-set.ts'
 import type { ValueRange } from './rules/set-element.ts'
-import { largestOf, wordsOf } from './rules/value-types.ts'
+import { wordsOf } from './rules/value-types.ts'
 import { splitWords } from './rules/values.ts'
 
 /** Rules that one index covers. Its memory grows with the square of this number. */
 export const INDEX_RULES = 1_024
-/** A word gets a column only if this many rules test it: running fewer rules is faster than the search. */
-const COLUMN_RULES_MIN = 4
+/** A word gets a column only if that is likely to spare this many rules: running fewer is faster than the search. */
+const SPARED_RULES_MIN = 1
 /** A match with more elements is left to its own search. */
 const ELEMENTS_MAX = 32
 const WORD_MAX = 0xffff_ffff
@@ -43,11 +43,7 @@ function needsOf(table: FilterTable, { statements }: FilterRule): Map<number, re
       if (word >= F_VOLATILE) continue
       const ranges = elements.map(element => element.ranges[i]!)
       if (one.key.length === 1 && type.bits <= 8 && (not || mask !== undefined)) {
-        const values = Array.from({ length: 256 }, (_, value) => value).filter(value => {
-          const masked = BigInt(value) & (mask ?? largestOf(type))
-          return ranges.some(([low, high]) => low <= masked && masked <= high) !== not
-        })
-        needs.set(word, runsOf(values))
+        needs.set(word, bytesThatMatch(ranges, Number(mask ?? 0xff), not))
       } else if (!not && mask === undefined) {
         const projected = ranges.map(range => project(range, wordsOf(type)))
         for (let k = 0; k < wordsOf(type); k++) {
@@ -61,10 +57,13 @@ function needsOf(table: FilterTable, { statements }: FilterRule): Map<number, re
   return needs
 }
 
-/** Ascending numbers as ranges. */
-function runsOf(values: readonly number[]): WordRange[] {
+/** The values of a one-byte field that pass a match. */
+function bytesThatMatch(ranges: readonly ValueRange[], mask: number, not: boolean): WordRange[] {
+  const isListed = new Uint8Array(256)
+  for (const [low, high] of ranges) isListed.fill(1, Number(low), Number(high) + 1)
   const runs: [number, number][] = []
-  for (const value of values) {
+  for (let value = 0; value < 256; value++) {
+    if ((isListed[value & mask] === 1) === not) continue
     const last = runs.at(-1)
     if (last?.[1] === value - 1) last[1] = value
     else runs.push([value, value])
@@ -80,14 +79,58 @@ interface IndexColumn {
   readonly rows: Int32Array
 }
 
-function makeColumn(
-  word: number,
-  needs: readonly (readonly WordRange[] | undefined)[],
-  rowWords: number,
-): IndexColumn {
-  const edges = needs.flatMap(ranges => ranges?.flatMap(([low, high]) => [low, high + 1]) ?? [])
-  const starts = [...new Set([0, ...edges])].filter(value => value <= WORD_MAX).sort((a, b) => a - b)
-  const rowOf = new Map(starts.map((value, row) => [value, row]))
+/** One word of the fields, with the values that each rule needs there. */
+interface WordNeeds {
+  readonly word: number
+  readonly needs: readonly (readonly WordRange[] | undefined)[]
+  /** The row of each interval by its first value, ascending. */
+  readonly rowOf: ReadonlyMap<number, number>
+  /** For each rule, the estimated share of packets that it allows. */
+  readonly shares: readonly number[]
+}
+
+function wordNeeds(word: number, needs: WordNeeds['needs']): WordNeeds {
+  const edges = new Set([0])
+  for (const ranges of needs) for (const [low, high] of ranges ?? []) edges.add(low).add(high + 1)
+  edges.delete(WORD_MAX + 1)
+  const rowOf = new Map([...Uint32Array.from(edges).sort()].map((value, row) => [value, row]))
+  // Packets are assumed to resemble the rules: an interval weighs more for each range that begins there.
+  const below = new Int32Array(rowOf.size + 1).fill(1, 1)
+  for (const ranges of needs) for (const [low] of ranges ?? []) below[rowOf.get(low)! + 1]! += 2
+  for (let row = 1; row < below.length; row++) below[row]! += below[row - 1]!
+  const total = below[rowOf.size]!
+  const weightOf = ([low, high]: WordRange): number =>
+    below[rowOf.get(high + 1) ?? rowOf.size]! - below[rowOf.get(low)!]!
+  const shares = needs.map(ranges =>
+    Math.min(1, (ranges?.reduce((sum, range) => sum + weightOf(range), 0) ?? total) / total),
+  )
+  return { word, needs, rowOf, shares }
+}
+
+/** Chooses the words that exclude the most rules which the words before have left. */
+function chooseWords(needs: readonly Map<number, readonly WordRange[]>[]): WordNeeds[] {
+  const tested = new Set(needs.flatMap(need => [...need.keys()]))
+  const words = [...tested].map(word =>
+    wordNeeds(
+      word,
+      needs.map(need => need.get(word)),
+    ),
+  )
+  const chosen: WordNeeds[] = []
+  for (let chances = needs.map(() => 1); ; ) {
+    const gains = words.map(({ shares }) =>
+      chances.reduce((sum, chance, i) => sum + chance * (1 - shares[i]!), 0),
+    )
+    const most = Math.max(...gains)
+    if (most < SPARED_RULES_MIN) return chosen
+    const best = words.splice(gains.indexOf(most), 1)[0]!
+    chosen.push(best)
+    chances = chances.map((chance, i) => chance * best.shares[i]!)
+  }
+}
+
+function makeColumn({ word, needs, rowOf }: WordNeeds, rowWords: number): IndexColumn {
+  const starts = [...rowOf.keys()]
   // Flip a rule's bit where its ranges begin and end, then accumulate the rows.
   const rows = new Int32Array(starts.length * rowWords)
   for (const [rule, ranges = [[0, WORD_MAX] as const]] of needs.entries()) {
@@ -115,11 +158,7 @@ export class RuleIndex {
     this.candidates = new Int32Array(rowWords)
     this.all = new Int32Array(rowWords)
     for (let rule = 0; rule < rules.length; rule++) this.all[rule >> 5]! |= 1 << rule
-    const needs = rules.map(rule => needsOf(table, rule))
-    this.columns = Array.from({ length: F_VOLATILE }, (_, word) => needs.map(need => need.get(word))).flatMap(
-      (ofWord, word) =>
-        ofWord.filter(Boolean).length < COLUMN_RULES_MIN ? [] : makeColumn(word, ofWord, rowWords),
-    )
+    this.columns = chooseWords(rules.map(rule => needsOf(table, rule))).map(one => makeColumn(one, rowWords))
   }
 
   select(fields: Int32Array): void {

@@ -3,8 +3,15 @@
  * segments outside the window are left to the endpoints. Sequence numbers decide only whether a handshake is complete
  * and whether a reset ends a connection, so that a blind sender can neither fill the table nor remove an entry.
  */
-import { i32, u16 } from '../../base/bytes.ts'
-import {
+import { u16 } from '../../base/bytes.ts'
+import * as wire from '../../base/wire.ts'
+import { isIcmp4Error } from '../wire/icmp.ts'
+import { ENTRY, type TrackingTable } from './connection-table.ts'
+import { CT_ESTABLISHED, CT_INVALID, CT_NEW, CT_RELATED, CT_UNTRACKED } from './fields.ts'
+import { FilteredPacket, LATER_FRAGMENT, WHOLE } from './packet.ts'
+
+// Local constants, as in `packet.ts`.
+const {
   ACK,
   FIN,
   ICMP_HEADER_SIZE,
@@ -20,11 +27,8 @@ import {
   UDP_HEADER_SIZE,
   UDP_LENGTH,
   URG,
-} from '../../base/wire.ts'
-import { isIcmp4Error } from '../wire/icmp.ts'
-import { ACKED, ASSURED, EXPIRES, STATE, type TrackingTable } from './connection-table.ts'
-import { CT_ESTABLISHED, CT_INVALID, CT_NEW, CT_RELATED, CT_UNTRACKED } from './fields.ts'
-import { FilteredPacket, LATER_FRAGMENT, WHOLE } from './packet.ts'
+} = wire
+const { ACKED, EXPIRES, IN_USE, STATE } = ENTRY
 
 /** Phases of TCP, in the lowest bits of `STATE`. */
 const SYN_SENT = 0
@@ -87,6 +91,8 @@ export class Tracker {
   entry = 0
   /** 1 if the last packet went against its connection's first packet, else 0. */
   direction = 0
+  /** The flags of the last packet if it was TCP, else 0. */
+  flags = 0
   /** The last packet ended a connection that never had a reply, and must not begin one. */
   isAborted = false
   private readonly quote = new FilteredPacket()
@@ -95,11 +101,33 @@ export class Tracker {
     this.table = table
   }
 
+  /** A short {@link track} for the most common packet: a plain ACK of an open connection. @returns whether it is one */
+  trackPlain(packet: FilteredPacket): boolean {
+    const { table, nowSeconds } = this
+    const { words } = table
+    const { transport } = packet
+    const control = packet.word(transport + TCP_DATA_OFFSET) >>> 16
+    const headerBytes = (control >> 12) << 2
+    if ((control & CONTROL_FLAGS) !== ACK || headerBytes < TCP_HEADER_SIZE) return false
+    const entry = table.peek(packet)
+    const state = words[entry + STATE]!
+    if ((state & (PHASE | BOTH_FINS)) !== OPEN || words[entry + EXPIRES]! <= nowSeconds) return false
+    if (transport - packet.at + headerBytes > packet.size) return false
+    const direction = table.side ^ ((state & FROM_HIGHER) >> 3)
+    words[entry + ACKED + direction] = packet.word(transport + TCP_ACKNOWLEDGMENT)
+    words[entry + EXPIRES] = nowSeconds + OPEN_SECONDS
+    this.entry = entry
+    this.direction = direction
+    this.flags = control & 0xff
+    return true
+  }
+
   /** Looks a packet up, and updates its connection. @returns its `CT_*` state */
   track(packet: FilteredPacket): number {
     this.entry = 0
     this.direction = 0
     this.isAborted = false
+    this.flags = 0
     if (packet.protocol === IPPROTO_TCP) return this.trackTcp(packet)
     if (packet.isIcmp) return this.trackIcmp(packet)
     if (packet.protocol !== IPPROTO_UDP) return this.trackDatagram(packet, OTHER_SECONDS, OTHER_SECONDS)
@@ -117,7 +145,7 @@ export class Tracker {
   confirm(packet: FilteredPacket): boolean {
     const { table } = this
     const { words } = table
-    const entry = table.add(this.nowSeconds)
+    const entry = table.add()
     if (entry === 0) return false
     let state = table.side === 1 ? FROM_HIGHER : 0
     let seconds = packet.protocol === IPPROTO_UDP || packet.isIcmp ? SHORT_SECONDS : OTHER_SECONDS
@@ -126,8 +154,8 @@ export class Tracker {
       const isSyn = (bytes[transport + TCP_FLAGS]! & SYN) !== 0
       state |= isSyn ? SYN_SENT : PICKED_UP
       seconds = isSyn ? OPENING_SECONDS : PICKED_UP_SECONDS
-      words[entry + ACKED] = i32(bytes, transport + TCP_ACKNOWLEDGMENT)
-      words[entry + ACKED + 1] = i32(bytes, transport + TCP_SEQUENCE) + (isSyn ? 1 : 0)
+      words[entry + ACKED] = packet.word(transport + TCP_ACKNOWLEDGMENT)
+      words[entry + ACKED + 1] = packet.word(transport + TCP_SEQUENCE) + (isSyn ? 1 : 0)
     }
     words[entry + STATE] = state
     words[entry + EXPIRES] = this.nowSeconds + seconds
@@ -175,6 +203,7 @@ export class Tracker {
     if (this.direction === 1) words[entry + STATE]! |= REPLIED
     const isReplied = (words[entry + STATE]! & REPLIED) !== 0
     // Datagrams prove nothing about their sender, so their entries are never assured.
+    if (isReplied && this.direction === 0) words[entry + STATE]! |= IN_USE
     words[entry + EXPIRES] = this.nowSeconds + (isReplied ? repliedSeconds : unrepliedSeconds)
     return isReplied ? CT_ESTABLISHED : CT_NEW
   }
@@ -202,9 +231,11 @@ export class Tracker {
   }
 
   private trackTcp(packet: FilteredPacket): number {
-    const { bytes, transport } = packet
-    const flags = bytes[transport + TCP_FLAGS]! & CONTROL_FLAGS
-    const headerBytes = (bytes[transport + TCP_DATA_OFFSET]! >> 4) << 2
+    const { transport } = packet
+    const control = packet.word(transport + TCP_DATA_OFFSET) >>> 16
+    const flags = control & CONTROL_FLAGS
+    const headerBytes = (control >> 12) << 2
+    this.flags = control & 0xff
     if (VALID_FLAGS[flags] === 0 || headerBytes < TCP_HEADER_SIZE) return CT_INVALID
     if (transport - packet.at + headerBytes > packet.size) return CT_INVALID
     const entry = this.find(packet, IPPROTO_TCP, packet.ports, 0, false)
@@ -213,7 +244,7 @@ export class Tracker {
     this.entry = entry
     if (flags !== ACK || (words[entry + STATE]! & (PHASE | BOTH_FINS)) !== OPEN)
       return this.advance(packet, entry, flags)
-    words[entry + ACKED + this.direction] = i32(bytes, transport + TCP_ACKNOWLEDGMENT)
+    words[entry + ACKED + this.direction] = packet.word(transport + TCP_ACKNOWLEDGMENT)
     words[entry + EXPIRES] = this.nowSeconds + OPEN_SECONDS
     return CT_ESTABLISHED
   }
@@ -222,8 +253,8 @@ export class Tracker {
   private advance(packet: FilteredPacket, entry: number, flags: number): number {
     const { direction, table } = this
     const { words } = table
-    const sequence = i32(packet.bytes, packet.transport + TCP_SEQUENCE)
-    const acked = i32(packet.bytes, packet.transport + TCP_ACKNOWLEDGMENT)
+    const sequence = packet.word(packet.transport + TCP_SEQUENCE)
+    const acked = packet.word(packet.transport + TCP_ACKNOWLEDGMENT)
     const own = entry + ACKED + direction
     const peer = entry + ACKED + 1 - direction
     let state = words[entry + STATE]!
@@ -268,8 +299,8 @@ export class Tracker {
       if (phase === OPEN || direction === 1) words[own] = acked
       if ((flags & FIN) !== 0) state |= FIN_SEEN << direction
     }
-    state = (state & ~(PHASE | ASSURED)) | phase | (direction === 1 ? REPLIED : 0)
-    if (phase === OPEN && (state & BOTH_FINS) !== BOTH_FINS) state |= ASSURED
+    state = (state & ~PHASE) | phase | (direction === 1 ? REPLIED : 0)
+    table.assure(entry, phase === OPEN && (state & BOTH_FINS) !== BOTH_FINS)
     words[entry + STATE] = state
     words[entry + EXPIRES] = this.nowSeconds + secondsOf(state)
     return result

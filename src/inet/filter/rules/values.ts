@@ -16,9 +16,9 @@ export const joinWords = (words: Iterable<number>): bigint =>
 
 /** A value as int32 words, the most significant first. */
 export function splitWords(value: bigint, count: number): number[] {
-  return Array.from({ length: count }, (_, i) =>
-    Number(BigInt.asIntN(32, value >> BigInt(32 * (count - 1 - i)))),
-  )
+  const words = new Array<number>(count)
+  for (let i = count - 1, rest = value; i >= 0; i--, rest >>= 32n) words[i] = Number(rest & 0xffff_ffffn) | 0
+  return words
 }
 
 function literal(text: string, type: RuleValueType): bigint | null {

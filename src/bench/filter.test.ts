@@ -1,0 +1,14 @@
+import { expect, it } from 'vitest'
+import { run } from './filter.ts'
+import { runOf } from './run.ts'
+import { reportIn } from './saved.ts'
+import { runText } from './tables.ts'
+
+it('bench filter prices known and new connections, in a report that is read back', async () => {
+  const report = reportIn(JSON.parse(JSON.stringify(await run({ rounds: 1, seconds: 0.002 }))), 'report')
+  expect(report.requirements.map(({ limit }) => limit)).toEqual(
+    [30, 30, 30, 2_000, 2_000, 2_000].map(atMost => ({ atMost })),
+  )
+  for (const { measured } of report.requirements) expect(measured).toBeGreaterThan(0)
+  expect(runText(runOf(report))).toContain('known connections, 1000 rules')
+})
