@@ -172,3 +172,17 @@ it('without the store there is no login, and tickets stay valid', async () => {
   await world.run(10_000)
   await login('alice')
 })
+
+it("an authority uses its own node's store, if it has one", async () => {
+  await world.stop('n1')
+  await start(1, { services: { ...AUTHORITY.services, store: { directory: '/own', replicated: true } } })
+  const client = await world.until(RpcClient.connect(world.node('n2'), { ...STORE, address: '10.0.1.2' }))
+  const api = new StoreV1Client(client)
+  await world.until(api.found())
+  await world.run(2_000)
+  const user = { name: 'carol', password, roles: [] }
+  expect(await world.until(api.changePeople(peopleCommand(random, { kind: Kind.ADD_USER, user })))).toBe('')
+  client.close()
+  await login('carol')
+  await expect(login('alice')).rejects.toThrow('wrong name or password')
+})

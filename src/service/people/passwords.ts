@@ -39,7 +39,7 @@ export const scryptOf = (runtime: Runtime): Scrypt =>
 
 export async function hashPassword(derive: Scrypt, random: Random, password: string): Promise<PasswordHash> {
   const salt = randomBytesOf(random, SALT_BYTES)
-  return { cost: COST, salt, hash: await derive(password, salt, COST) }
+  return { cost: COST, salt, hash: new Uint8Array(await derive(password, salt, COST)) }
 }
 
 /** @param stored - null for an unknown user, or one without a password */

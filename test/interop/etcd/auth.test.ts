@@ -1,6 +1,8 @@
 /** etcdctl manages users and uses their permissions, on our store and on a real etcd, with the same results. */
 import { execFile } from 'node:child_process'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
+import { openBackup } from '../../../src/cli/kv/kv-backup.ts'
 import { titled } from '../../../src/host/testing/requirements.ts'
 import { lacking } from '../tcp/site.ts'
 import { complaintOf } from './etcdctl.ts'
@@ -84,6 +86,8 @@ describe.skipIf(reason !== '')(titled('interop/etcd/auth', reason), () => {
   let site: Loopback
   let endpoints: string[]
   beforeAll(async () => {
+    // The cheapest hash, since etcd checks a password for each command.
+    vi.stubEnv('ETCD_BCRYPT_COST', '4')
     site = new Loopback()
     endpoints = [await site.start(), await site.startEtcd()]
   })
@@ -127,5 +131,20 @@ describe.skipIf(reason !== '')(titled('interop/etcd/auth', reason), () => {
     const [ours, theirs] = await Promise.all(answers)
     expect(ours).toEqual(theirs)
     expect(ours![0]).toEqual([200, undefined])
+  })
+
+  it("kv load finds the users in our snapshot, and notices those in etcd's", async () => {
+    const found = endpoints.map(async (endpoint, i) => {
+      const file = join(site.folder, `snapshot${i}`)
+      expect(await etcdctl(endpoint, `R: snapshot save ${file}`)).toMatch(/exit 0$/)
+      expect(await etcdctl(endpoint, `snapshot status ${file}`)).toMatch(/exit 0$/)
+      const backup = await openBackup(file)
+      await backup.close()
+      return [backup.people, backup.hasEtcdUsers]
+    })
+    expect(await Promise.all(found)).toEqual([
+      [site.store.people.saved.records, false],
+      [null, true],
+    ])
   })
 })
