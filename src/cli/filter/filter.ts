@@ -44,11 +44,9 @@ export const filter: CommandRun = async invocation => {
   const added = [...after].filter(line => !before.has(line))
   const removed = [...before].filter(line => !after.has(line))
   const changes = [...removed.map(line => `removed: ${line}`), ...added.map(line => `added: ${line}`)]
-  const isShort = action !== 'load' && changes.length > 0 && changes.length <= 2
-  out.report(
-    { added, removed, chains },
-    isShort ? changes.join('\n') : `done: the filter has ${counted(after.size, 'rule')}`,
-  )
+  const isShort = action !== 'load' && changes.length <= 2
+  const text = isShort ? changes.join('\n') || 'done' : `done: the filter has ${counted(after.size, 'rule')}`
+  out.report({ added, removed, chains }, text)
 }
 
 function linkOf({ args }: Invocation): { link?: string } {
