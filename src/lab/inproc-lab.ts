@@ -2,6 +2,9 @@
  * A whole lab in one process. It needs no privileges or devices and runs on any system. Kernel hosts are replaced by
  * stacks with the same addresses, and their commands are not run. There are no namespaces to run programs in.
  */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
 import { counted } from '../base/counted.ts'
 import { StackError } from '../base/errors.ts'
 import { checkNodeConfig, type NodeConfig } from '../node/config.ts'
@@ -14,6 +17,7 @@ import { hostsOf } from './hosts.ts'
 import { inprocConfigOf, type PlannedWire, wiresOf } from './inproc-wiring.ts'
 import type { LabAuthority } from './lab-authority.ts'
 import type { LiveLab } from './lab-port.ts'
+import { joinedTrust, withLabAuthority } from './lab-renewal.ts'
 import type { Partition } from './partition.ts'
 import type { ImpairInput } from './schema.ts'
 import { type LabEvent, type LabNode, nodeOf, type Topology } from './topology.ts'
@@ -73,6 +77,7 @@ export class InprocLab implements LiveLab {
   readonly topology: Topology
   /** Null for a lab without `trust`. */
   authority: LabAuthority | null = null
+  private temporary: string | null = null
   private readonly wires: readonly PlannedWire[]
   private readonly thisProcess = new ThisProcess()
   private readonly place: NodePlace
@@ -118,11 +123,28 @@ export class InprocLab implements LiveLab {
     }
   }
 
+  /** Place for the state of `services.authority`. It ends with the lab. */
+  private authorityDirectory(controlSocket: string | undefined): string {
+    if (this.place.virtualMs !== undefined) return '/authority'
+    if (controlSocket !== undefined) return join(dirname(controlSocket), 'trust')
+    this.temporary ??= mkdtempSync(join(tmpdir(), 'putnext-authority-'))
+    return this.temporary
+  }
+
   private async run(node: LabNode): Promise<void> {
     const sockets = this.options.sockets?.(node.name) ?? null
     const config = checkNodeConfig(inprocConfigOf(this.topology, node, this.wires, sockets))
-    const trust = node.trust === undefined ? {} : { trust: this.authority!.configOf(node) }
-    const started = await this.place.start({ ...config, ...trust, hosts: this.hosts })
+    const trust = node.trust ? this.authority!.configOf(node) : sockets && joinedTrust(node, sockets.control)
+    const services = withLabAuthority(config.services, () => ({
+      ...this.authority!.signer,
+      directory: this.authorityDirectory(sockets?.control),
+    }))
+    const started = await this.place.start({
+      ...config,
+      ...(trust && { trust }),
+      services,
+      hosts: this.hosts,
+    })
     this.running.set(node.name, { node: started, port: null })
     if (sockets === null) return
     const { ControlPort } = await import('../node/control.ts')
@@ -242,6 +264,7 @@ export class InprocLab implements LiveLab {
     const turnOf = (name: string): number => endingTurn(nodeOf(this.topology, name))
     for (const name of [...this.names].reverse().sort((a, b) => turnOf(a) - turnOf(b)))
       await this.stopNode(name)
+    if (this.temporary !== null) rmSync(this.temporary, { recursive: true, force: true })
     return this.thisProcess.isWhole
   }
 

@@ -96,7 +96,14 @@ export class LabAuthority {
       key,
       allow: node.trust?.allow ?? {},
       plain: node.trust?.plain,
+      authority: node.trust?.authority,
     }
+  }
+
+  /** The options of `services.authority` for a node of this process, without files. */
+  get signer(): { readonly certificate: string; readonly key: string } {
+    const { key, chain } = certifiedKeyOf(this.stored.authority)
+    return { certificate: chain, key }
   }
 }
 

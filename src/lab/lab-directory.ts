@@ -18,6 +18,7 @@ import { makeStateDirectory, SOCKET_PATH_BYTES_MAX } from '../host/socket-file.t
 import { PORT_SUFFIX, stateDirectory } from '../node/state-dir.ts'
 import { hostsText, resolvText } from './hosts.ts'
 import { Journal, type JournalEntry, type ProcessRecord, readJournal, summarize } from './journal.ts'
+import { joinedPlace } from './lab-renewal.ts'
 import { isAlive } from './marks.ts'
 import type { Topology } from './topology.ts'
 
@@ -169,6 +170,7 @@ export class LabDirectory {
     const { certificate, key } = this.trustFiles(node)
     for (const path of [control, ipc, resolv, certificate, key, this.nodeFile(node), this.log(node)])
       rmSync(path, { force: true })
+    rmSync(joinedPlace(control).directory, { recursive: true, force: true })
   }
 
   get hasMemory(): boolean {

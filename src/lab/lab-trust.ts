@@ -12,7 +12,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 }
 const LIFETIME = /^([1-9]\d{0,5})(s|m|min|h|d)$/
 const NOT_A_LIFETIME = 'must be a time as 30s, 10min, 12h or 90d'
-/** A lab's certificates are not renewed while their nodes run. */
+/** Long, since only a lab with `services.authority` renews certificates while their nodes run. */
 const DEFAULT_LIFETIME = '365d'
 
 export const labTrustSchema = v.union(
@@ -37,6 +37,8 @@ export interface LabNodeTrust {
   readonly allow: TrustConfig['allow']
   readonly plain?: string[]
   readonly lifetimeMs: number
+  /** Address at which the node renews; absent unless a node serves the lab's authority. */
+  readonly authority?: string
 }
 
 /**

@@ -12,6 +12,7 @@ import { ethernetConfigOf } from './ethernet.ts'
 import type { HostPorts } from './host-ports.ts'
 import type { Journal, NodeStart, ProcessRecord } from './journal.ts'
 import type { LabDirectory } from './lab-directory.ts'
+import { joinedTrust, withLabAuthority } from './lab-renewal.ts'
 import { withLinkMemory } from './link-memory.ts'
 import { MARK_VARIABLE, recordOf } from './marks.ts'
 import { withNodeView } from './namespace-view.ts'
@@ -49,9 +50,15 @@ export function spawnInside(
 
 /** @returns the configuration that was written */
 export function writeNodeFile(place: LabPlace, node: LabNode): NodeConfigInput {
-  const { allow, plain } = node.trust ?? {}
-  const trust = node.trust && { ...place.directory.trustFiles(node.name), allow, plain }
-  const config = { ...configOf(place, node), ...(trust === undefined ? {} : { trust }) }
+  const { directory } = place
+  const { allow, plain, authority } = node.trust ?? {}
+  const trust =
+    node.trust === undefined
+      ? joinedTrust(node, directory.socket(node.name))
+      : { ...directory.trustFiles(node.name), allow, plain, authority }
+  const bare = configOf(place, node)
+  const services = withLabAuthority(bare.services, () => ({ directory: directory.trust }))
+  const config = { ...bare, services, ...(trust === undefined ? {} : { trust }) }
   // JSON is YAML, too.
   writeFileSync(place.directory.nodeFile(node.name), `${JSON.stringify(config, null, 2)}\n`, { mode: 0o600 })
   return config

@@ -6,6 +6,7 @@ import { suggestion } from '../node/did-you-mean.ts'
 import type { LabMeaning, ServiceInfo } from '../service/declaration.ts'
 import { cidrAddress } from './addressing.ts'
 import type { Complain, LabKeyPath } from './complaints.ts'
+import { placeAuthority } from './lab-renewal.ts'
 import type { LabInput } from './schema.ts'
 import type { LabNode, Topology } from './topology.ts'
 
@@ -60,7 +61,7 @@ export function placeServices(
   { nodes, mode }: Topology,
   base: string,
   complain: Complain,
-): LabNode[] {
+): readonly LabNode[] {
   const names = nodes.map(({ name }) => name)
   const addressOf: Replace = (text, path) => {
     const [address] = nodes.find(({ name }) => name === text)?.addresses ?? []
@@ -83,7 +84,7 @@ export function placeServices(
     name: input.name,
     ...(replaceAt(input.cluster, ['store'], ['cluster'], storeOf) as object),
   }
-  return nodes.map(given => {
+  const placed = nodes.map(given => {
     const node = { ...given, ...(cluster === undefined || given.kind !== 'stack' ? {} : { cluster }) }
     node.services = replaceOptions(node, 'node', addressOf)
     node.services = replaceOptions(node, 'path', path => resolve(base, path))
@@ -92,4 +93,5 @@ export function placeServices(
       node.services = replaceOptions(node, 'own-folder', path => resolve(base, path, node.name))
     return node
   })
+  return placeAuthority(placed, complain)
 }

@@ -59,6 +59,8 @@ export interface LabNode {
   readonly trust?: LabNodeTrust
   /** Rules and settings of the packet filter; absent for none. */
   readonly filter?: { readonly rules: string; readonly connections?: number }
+  /** For a node without a certificate: the lab's rules, which apply once it has joined. */
+  readonly allowAfterJoin?: LabNodeTrust['allow']
   /** Whether other processes may use the node's sockets. */
   readonly ipc: boolean
   /** Addresses for which the node accepts packets, while another node answers neighbour requests for them. */

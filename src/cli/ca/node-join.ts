@@ -5,10 +5,11 @@ import { type Document, isMap, parseDocument } from 'yaml'
 import { StackError } from '../../base/errors.ts'
 import { decodeText, readFileBytes } from '../../host/text-file.ts'
 import { writeError } from '../../host/write-error.ts'
+import { joinedPlace } from '../../lab/lab-renewal.ts'
 import type { JoinedFiles } from '../../node/control-authority.ts'
 import { ControlClient } from '../../node/control-client.ts'
 import { machineSockets } from '../../node/machine-sockets.ts'
-import { resolveNode } from '../../node/state-dir.ts'
+import { resolveNode, stateDirectory } from '../../node/state-dir.ts'
 import { fingerprintDigits, type JoinRequest, joinAuthority } from '../../service/authority/client/join.ts'
 import { holderFiles, ROOT_FILE, replaceFile } from '../../trust/certificates/authority-files.ts'
 import { identityOf, parseCertificates, timeText } from '../../trust/certificates/certificate.ts'
@@ -24,7 +25,8 @@ export const nodeJoin: CommandRun = async invocation => {
   const request = requestOf(invocation)
   const file = args.string('file')
   const document = file === undefined ? null : readNodeFile(file)
-  const directory = args.string('output') ?? dirname(file ?? '.')
+  const inLab = file === undefined ? labPlaceOf(invocation) : null
+  const directory = args.string('output') ?? inLab?.directory ?? dirname(file ?? '.')
   const root = join(directory, ROOT_FILE)
   const hasRoot = existsSync(root) && readCertificates(root).some(one => one.fingerprint === request.root)
   if (!hasRoot && existsSync(root) && !args.flag('force'))
@@ -53,17 +55,26 @@ export const nodeJoin: CommandRun = async invocation => {
     for (const [key, value] of Object.entries(trust)) document.setIn(['trust', key], value)
     writeFileSync(file!, document.toString({ lineWidth: 0 }))
   }
+  if (inLab !== null) replaceFile(inLab.file, JSON.stringify(trust), 0o644)
   const names = [...certificate.dnsNames, ...certificate.addresses]
-  const next =
+  const entries = Object.entries(trust).map(([key, value]) => `${key}: ${JSON.stringify(value)}`)
+  const inFile =
     file === undefined
-      ? `add this to its node file, and start it:\ntrust: ${JSON.stringify(trust)
-          .replace(/"(\w+)":/g, ' $1: ')
-          .replace(/}$/, ' }')}`
+      ? `add this to its node file, and start it:\ntrust: { ${entries.join(', ')} }`
       : `${file} has "trust" now: it applies from the node's next start`
+  const next = inLab === null ? inFile : `it applies after: putnext lab fault restart ${args.string('node')}`
   out.report(
     { name, groups, names, serial, untilMs, trust },
     `joined as node ${name}, for ${names.join(', ')}, until ${timeText(untilMs)}\n${next}`,
   )
+}
+
+/** @returns null unless --node names a node of a lab, which has no node file to edit */
+function labPlaceOf({ args, host }: Invocation): ReturnType<typeof joinedPlace> | null {
+  const node = args.string('node')
+  if (node === undefined) return null
+  const control = resolveNode(node, host.env)
+  return dirname(dirname(control)) === stateDirectory(host.env) ? joinedPlace(control) : null
 }
 
 function requestOf({ args, host }: Invocation): JoinRequest {
