@@ -6,7 +6,7 @@ const hasOpenssl = spawnSync('openssl', ['version']).status === 0
 
 testPage({
   path: 'docs/guides/trust.md',
-  sections: ['Certificates', 'People'],
+  sections: ['Certificates', 'The authority', 'People'],
   lacks: () => (hasOpenssl ? '' : 'openssl is not installed'),
   lab: [],
   data: [],

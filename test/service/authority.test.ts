@@ -153,11 +153,11 @@ describe('an authority in virtual time', () => {
     open.close()
 
     for (const node of ['ca', 'n2']) await world.losePower(node)
-    await world.start(pair.authorityConfig())
+    await world.start(pair.authorityConfig({ refresh: '1d' }))
     await world.start(n2)
     expect(await pair.echoes('n2')).toBe(false)
     await world.stop('n2')
-    await world.run(3 * DAY_MS)
+    await world.run(DAY_MS)
     await world.start(n2)
     await world.run(5_000)
     expect(pair.count('n2 trust.not-renewed the node n2 was revoked')).toBe(1)

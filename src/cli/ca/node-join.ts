@@ -52,6 +52,8 @@ export const nodeJoin: CommandRun = async invocation => {
     authority: request.authority,
   }
   if (document !== null) {
+    if (document.get('name') !== name)
+      out.warn(`${file} names another node than the code: peers will see it as ${name}`)
     for (const [key, value] of Object.entries(trust)) document.setIn(['trust', key], value)
     writeFileSync(file!, document.toString({ lineWidth: 0 }))
   }

@@ -3,10 +3,15 @@ import { StackError } from '../../base/errors.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { trustOf } from '../../transport/trust.ts'
 import { holderFiles, readAuthority } from '../../trust/certificates/authority-files.ts'
-import { type Certificate, certificatesPem, parseCertificates } from '../../trust/certificates/certificate.ts'
+import {
+  type Certificate,
+  certificatesPem,
+  parseCertificates,
+  timeText,
+} from '../../trust/certificates/certificate.ts'
 import { trustedPath, validityError } from '../../trust/certificates/chain.ts'
 import { readKeyHolder } from '../../trust/certificates/files.ts'
-import type { KeyHolder } from '../../trust/certificates/issue.ts'
+import { DAY_MS, type KeyHolder } from '../../trust/certificates/issue.ts'
 import { isPem, toPem } from '../../trust/certificates/pem.ts'
 import { TlsTrust } from '../../trust/tls/enable.ts'
 import type { ServiceContext } from '../declaration.ts'
@@ -34,6 +39,8 @@ export interface AuthorityListing {
 
 export type RevocationReason = keyof typeof REVOCATION_REASONS
 
+/** Time before the end of the authority's own certificate from which it warns daily, in ms. */
+const WARNING_MS = 60 * DAY_MS
 const PEM = { 'content-type': 'application/x-pem-file' }
 
 export class AuthorityService implements CertificateSource {
@@ -48,6 +55,9 @@ export class AuthorityService implements CertificateSource {
   private readonly routes = new Map<string, WebHandler>()
   private readonly acme: AcmeServer
   private readonly logins: Logins
+  /** Entries of the audit log for the decision that was just made. */
+  private readonly entries: Promise<unknown>[] = []
+  private warnedMs = Number.NEGATIVE_INFINITY
   private readonly closing = new AbortController()
   private readonly counted = { code: 0, joined: 0, issued: 0, revoked: 0, acmeProblems: 0 }
 
@@ -72,7 +82,10 @@ export class AuthorityService implements CertificateSource {
       report: (action, text, by) => {
         this.counted[action]++
         runtime.event('info', `authority.${action}`, `${text}; by ${by}`)
-        context.audit?.record({ action: `authority.${action}`, detail: { text, cause: by } }).catch(() => {})
+        const entry = context.audit?.record({ action: `authority.${action}`, detail: { text, cause: by } })
+        if (entry !== undefined) this.entries.push(entry)
+        entry?.catch(() => {})
+        if (action === 'issued') this.warnOfEnd(signer.chain[0]!.untilMs)
         if (action === 'revoked') this.onRevoked?.()
       },
     })
@@ -108,6 +121,16 @@ export class AuthorityService implements CertificateSource {
       await file.close()
       throw error
     }
+  }
+
+  private warnOfEnd(untilMs: number): void {
+    const nowMs = this.context.host.runtime.wallMs()
+    if (untilMs - nowMs > WARNING_MS || nowMs < this.warnedMs + DAY_MS) return
+    this.warnedMs = nowMs
+    this.context.warn(
+      'authority.expires',
+      `at ${timeText(untilMs)}: run "putnext ca init --renew", and restart this node`,
+    )
   }
 
   get counters(): Readonly<Record<string, number>> {
@@ -163,9 +186,9 @@ export class AuthorityService implements CertificateSource {
     }
   }
 
-  /** No result leaves before the change that caused it is durable. */
+  /** No result leaves before the change that caused it is durable, and in the audit log. */
   private async saved<T>(result: T): Promise<T> {
-    await this.file.save()
+    await Promise.all([this.file.save(), ...this.entries.splice(0)])
     return result
   }
 

@@ -88,6 +88,7 @@ export class Renewal {
   private readonly share: number
   /** The last certificate that the authority is known to have seen. */
   private registered: CertifiedKey | null = null
+  private parsed: { readonly own: CertifiedKey; readonly holder: KeyHolder } | null = null
   private lastList = ''
 
   constructor(
@@ -122,25 +123,24 @@ export class Renewal {
 
   private async renewIfDue(): Promise<number> {
     const own = this.credentials.own!
-    const holder = readKeyHolder(own.chain, own.key)
-    const { fromMs, untilMs } = holder.chain[0]!
-    const lifeMs = Math.max(0, untilMs - fromMs - BACKDATE_MS)
-    const dueMs = untilMs - lifeMs * (1 - this.share)
-    if (this.runtime.wallMs() >= dueMs) {
+    if (this.parsed?.own !== own) this.parsed = { own, holder: readKeyHolder(own.chain, own.key) }
+    const { holder } = this.parsed
+    if (this.msUntilDue(holder.chain) <= 0) {
       const chain = await this.source.renew(holder)
       // The files may have been replaced by hand in the meantime.
       if (this.credentials.own === own) this.install({ key: holder.key, chain })
       // A clock that is ahead makes every new certificate look due, and must not cause a flood of them.
-      if (
-        this.runtime.wallMs() >
-        chain[0]!.untilMs - (chain[0]!.untilMs - chain[0]!.fromMs - BACKDATE_MS) / 2
-      )
-        return PAUSE_MS_MAX
-      return RETRY_MS
+      return this.msUntilDue(chain) <= 0 ? PAUSE_MS_MAX : RETRY_MS
     }
     if (this.registered !== own) await this.source.register(holder)
     this.registered = own
-    return Math.min(dueMs - this.runtime.wallMs(), PAUSE_MS_MAX)
+    return Math.min(Math.max(0, this.msUntilDue(holder.chain)), PAUSE_MS_MAX)
+  }
+
+  private msUntilDue([certificate]: readonly Certificate[]): number {
+    const { fromMs, untilMs } = certificate!
+    const lifeMs = Math.max(0, untilMs - fromMs - BACKDATE_MS)
+    return untilMs - lifeMs * (1 - this.share) - this.runtime.wallMs()
   }
 
   private install(holder: KeyHolder): void {
