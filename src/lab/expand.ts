@@ -164,7 +164,9 @@ function expandNode(
     ...(node.forward === undefined ? {} : { forward: node.forward }),
     ...(dns === undefined || node.kind === 'switch' ? {} : { dns }),
     ...(trust === null ? {} : { trust }),
-    ...(node.trust === false && input.trust ? { allowAfterJoin: nodeTrustOf(input.trust)!.allow } : {}),
+    ...(node.trust === false && input.trust
+      ? { allowAfterJoin: nodeTrustOf(services, input.trust)!.allow }
+      : {}),
     ipc: node.ipc ?? (isStack && defaults.ipc === true),
     ...(node.ports === undefined ? {} : { ports: node.ports }),
     exec: node.exec ?? [],

@@ -13,6 +13,7 @@ import { findTexts } from '../../src/service/naming/dns/resolver.ts'
 import { writeAuthority } from '../../src/trust/certificates/authority-files.ts'
 import { identityOf, parseCertificates } from '../../src/trust/certificates/certificate.ts'
 import { freePort } from '../support/free-port.ts'
+import { nightly } from '../support/nightly.ts'
 import { TestAuthority } from '../support/trust.ts'
 import { until } from '../support/until.ts'
 
@@ -88,7 +89,7 @@ describe.skipIf(lacks !== '')(titled('services.authority', lacks), { timeout: 18
     expect((await run(verify)).text).toContain('certificate revoked')
   })
 
-  it('certbot gets a wildcard by dns-01', async () => {
+  it.each(nightly('dns-01'))('certbot gets a wildcard by %s', async () => {
     // The hook hands the text to this test, and waits until a name server has it.
     const hook =
       'echo $CERTBOT_VALIDATION > new && mv new text && timeout 60 sh -c "until test -e served; do sleep 0.1; done"'

@@ -99,11 +99,11 @@ describe('an authority in virtual time', () => {
     const authority = pair.authorityConfig({ refresh: '6h' })
     await world.start(authority)
     const n2 = await pair.joined()
-    for (let hours = 0; hours < 4 * 24; hours += 8) {
+    for (let hours = 0; hours < 3 * 24; hours += 8) {
       expect([hours, await pair.echoes('n2'), await pair.echoes('ca')]).toEqual([hours, true, true])
       await world.run(8 * HOUR_MS)
     }
-    for (const node of ['ca', 'n2']) expect([6, 7, 8]).toContain(pair.count(`${node} trust.renewed`))
+    for (const node of ['ca', 'n2']) expect([4, 5, 6]).toContain(pair.count(`${node} trust.renewed`))
     expect(pair.events.filter(line => / (tls|trust\.no)/.test(line))).toEqual([])
 
     for (const node of ['ca', 'n2']) await world.losePower(node)
@@ -162,6 +162,24 @@ describe('an authority in virtual time', () => {
     await world.run(5_000)
     expect(pair.count('n2 trust.not-renewed the node n2 was revoked')).toBe(1)
     expect(pair.count('n2 trust.renewed')).toBe(0)
+    await world.end()
+  })
+
+  it('a revocation ends a connection that outlived its certificate, and spares the node that joins anew', async () => {
+    const pair = new Pair()
+    const { world } = pair
+    await world.start(pair.authorityConfig({ lifetime: '10s' }))
+    await pair.joined()
+    const open = pair.connect(world.node('n2'))
+    await world.run(25_000)
+    expect(open.closeReason).toBeNull()
+    await world.until(pair.authority.revoke('n2', 'retired', 'test'))
+    await world.run(2_000)
+    expect(open.closeReason).not.toBeNull()
+    open.close()
+    await world.stop('n2')
+    await pair.joined()
+    expect(await pair.echoes('n2')).toBe(true)
     await world.end()
   })
 

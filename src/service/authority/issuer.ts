@@ -184,10 +184,10 @@ export class Issuer {
     const { signer, records, wallMs } = this.setup
     const nowMs = wallMs()
     if (this.list !== null && Math.abs(nowMs - this.list.madeMs) < LIST_MS) return this.list.der
-    // Expired ones stay for a while, for nodes whose clocks are behind.
-    const entries = [...records.certificates.values()].flatMap(({ serial, untilMs, revoked }) =>
-      revoked !== null && untilMs + LIST_MS > nowMs ? { serial, ...revoked } : [],
-    )
+    const entries = [...records.certificates.values()].flatMap(({ kind, name, serial, untilMs, revoked }) => {
+      if (revoked === null || (kind !== 'node' && untilMs < nowMs)) return []
+      return { serial, ...revoked, holder: kind === 'node' ? `putnext:node:${name}` : undefined }
+    })
     this.listNumber = Math.max(this.listNumber + 1, Math.floor(nowMs))
     this.list = {
       der: makeRevocationList(signer, entries, { nowMs, number: this.listNumber }),

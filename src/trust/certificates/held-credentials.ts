@@ -6,6 +6,7 @@ import type { CertifiedKey, Credentials } from '../credentials.ts'
 import { type Certificate, certificatesPem, holderOf, identityOf, parseCertificates } from './certificate.ts'
 import { type CertificatePath, CHAIN_LENGTH_MAX, checkUse, trustedPath, validityError } from './chain.ts'
 import { certificateError } from './faults.ts'
+import { BACKDATE_MS } from './issue.ts'
 import { OfferedChains } from './offered-chains.ts'
 import { isListOf, type RevocationList } from './revocation-list.ts'
 
@@ -108,6 +109,13 @@ export class HeldCredentials implements Credentials {
       const revocation = this.lists.get(path[at]!.keyHash)?.revoked.get(path[at - 1]!.serial)
       if (revocation !== undefined) return certificateError('revoked', holderOf(path[at - 1]!), revocation)
     }
+    const leaf = path[0]!
+    for (const { holders } of this.lists.values())
+      for (const uri of leaf.uris) {
+        const revocation = holders.get(uri)
+        if (revocation !== undefined && leaf.fromMs + BACKDATE_MS < revocation.atMs)
+          return certificateError('revoked', holderOf(leaf), { ...revocation, serial: leaf.serial })
+      }
     const root = path[path.length - 1]!
     for (const { keyHash } of this.rootCertificates) if (keyHash === root.keyHash) return null
     return certificateError('unknown-root', root)

@@ -3,7 +3,13 @@ import * as x509 from '@peculiar/asn1-x509'
 import type { Certificate } from './certificate.ts'
 import { decode, decodeWhole, encode, extension, extensionIn, serialInteger, serialText } from './der.ts'
 import { BACKDATE_MS, DAY_MS, issuerKeyExtensions, type KeyHolder } from './issue.ts'
-import { type DistinguishedName, isSameName, readName } from './names.ts'
+import {
+  type DistinguishedName,
+  isSameName,
+  makeAlternativeNames,
+  readAlternativeNames,
+  readName,
+} from './names.ts'
 import { pemBlocks } from './pem.ts'
 import { isSignedBy, type SignedBytes, signedBytes, signerOf } from './signature.ts'
 
@@ -16,6 +22,11 @@ export interface Revocation {
   readonly atMs: number
   /** Reason code of RFC 5280 §5.3.1, as 1 for a stolen key. */
   readonly reason?: number | undefined
+  /**
+   * The holder's URI, as `putnext:node:n2`, if all its earlier certificates are revoked too: a connection may outlive the
+   * certificate with which it began. It is an alternative name in the entry, which other programs ignore.
+   */
+  readonly holder?: string | undefined
 }
 
 export interface RevocationList {
@@ -27,6 +38,8 @@ export interface RevocationList {
   readonly nextMs: number | null
   /** By serial number, spelled as {@link Certificate.serial}. */
   readonly revoked: ReadonlyMap<string, Revocation>
+  /** The latest revocation of each {@link Revocation.holder}. */
+  readonly holders: ReadonlyMap<string, Revocation>
   readonly signed: SignedBytes
 }
 
@@ -44,16 +57,17 @@ export function makeRevocationList(
   revoked: readonly Revocation[],
   { nowMs, number = Math.floor(nowMs), lifetimeMs = DAY_MS }: RevocationListOptions,
 ): Uint8Array {
-  const entries = revoked.map(
-    ({ serial, atMs, reason }) =>
-      new x509.RevokedCertificate({
-        userCertificate: serialInteger(serial),
-        revocationDate: new x509.Time(new Date(atMs)),
-        ...(reason
-          ? { crlEntryExtensions: [extension(x509.id_ce_cRLReasons, new x509.CRLReason(reason))] }
-          : {}),
-      }),
-  )
+  const entries = revoked.map(({ serial, atMs, reason, holder }) => {
+    const crlEntryExtensions = [
+      ...(reason ? [extension(x509.id_ce_cRLReasons, new x509.CRLReason(reason))] : []),
+      ...(holder ? [extension(x509.id_ce_subjectAltName, makeAlternativeNames([], [holder]))] : []),
+    ]
+    return new x509.RevokedCertificate({
+      userCertificate: serialInteger(serial),
+      revocationDate: new x509.Time(new Date(atMs)),
+      ...(crlEntryExtensions.length === 0 ? {} : { crlEntryExtensions }),
+    })
+  })
   const { algorithm, sign } = signerOf(key)
   const tbsCertList = new x509.TBSCertList({
     version: x509.Version.v2,
@@ -85,6 +99,9 @@ export function parseRevocationList(der: Uint8Array, source = 'the data'): Revoc
         serial: serialText(userCertificate),
         atMs: revocationDate.getTime().getTime() || 0,
         reason: extensionIn(crlEntryExtensions, x509.id_ce_cRLReasons, x509.CRLReason)?.reason,
+        holder: readAlternativeNames(
+          extensionIn(crlEntryExtensions, x509.id_ce_subjectAltName, x509.SubjectAlternativeName),
+        ).uris[0],
       }),
     )
     return {
@@ -93,6 +110,11 @@ export function parseRevocationList(der: Uint8Array, source = 'the data'): Revoc
       fromMs: thisUpdate.getTime().getTime() || 0,
       nextMs: nextUpdate?.getTime().getTime() || null,
       revoked: new Map(entries.map(entry => [entry.serial, entry])),
+      holders: new Map(
+        entries
+          .toSorted((a, b) => a.atMs - b.atMs)
+          .flatMap(entry => (entry.holder === undefined ? [] : [[entry.holder, entry] as const])),
+      ),
       signed: signedBytes(whole.tbsCertListRaw!, whole.signatureAlgorithm, whole.signature),
     }
   })
