@@ -62,13 +62,13 @@ export const caList: CommandRun = async invocation => {
     ...certificates.map(({ kind, name, revoked, untilMs, groups, names, serial }) => [
       `${kind}:${name}`,
       revoked !== null ? 'revoked' : untilMs < listing.nowMs ? 'expired' : 'valid',
-      ...[timeText(untilMs), list(groups), list(names), serial],
+      ...[timeText(untilMs), list(groups), serial, list(names)],
     ]),
     ...listing.codes.map(({ name, untilMs, groups, names }) => [
-      ...[`node:${name}`, 'code', timeText(untilMs), list(groups), list(names), '-'],
+      ...[`node:${name}`, 'code', timeText(untilMs), list(groups), '-', list(names)],
     ]),
   ]
-  const table = tableText([['holder', 'state', 'until', 'groups', 'names', 'serial'], ...rows])
+  const table = tableText([['holder', 'state', 'until', 'groups', 'serial', 'names'], ...rows])
   invocation.out.report({ ...listing, certificates }, `root ${listing.root}\n${table}`)
 }
 
