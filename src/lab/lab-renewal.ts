@@ -12,8 +12,9 @@ const JOINED_FILE = 'trust.json'
 
 type Services = LabNode['services']
 
+/** In a checked node file, a service that is off is null. */
 const optionsOf = ({ authority }: Services): Readonly<Record<string, unknown>> =>
-  typeof authority === 'object' ? authority : {}
+  typeof authority === 'object' && authority !== null ? authority : {}
 
 /** Makes a `services.authority` without a directory serve the lab's authority, and the other nodes renew there. */
 export function placeAuthority(nodes: readonly LabNode[], complain: Complain): readonly LabNode[] {
