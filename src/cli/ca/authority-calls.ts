@@ -24,7 +24,8 @@ async function authorityClient(invocation: Invocation): Promise<ControlClient> {
         .catch(() => null),
     ),
   )
-  const found = names.filter((_, at) => states[at]?.services.authority)
+  // The socket of a lab in one process answers too, without any services.
+  const found = names.filter((_, at) => states[at]?.services?.authority)
   if (found.length === 1) return nodeClient(invocation, found[0])
   if (found.length > 1)
     throw new UsageError(`several authorities run here: ${found.join(', ')}`, 'choose one with --node')
