@@ -1,6 +1,6 @@
 /**
  * Verifies the chains that peers send, at a bounded cost. Decoding takes milliseconds, and a stranger chooses the
- * bytes. So after many failures, only chains whose signatures OpenSSL has traced to a root are decoded.
+ * bytes. So after many failures, only certificates whose signatures OpenSSL has traced to a root are decoded.
  */
 import { X509Certificate } from 'node:crypto'
 import { type Certificate, parseCertificate } from './certificate.ts'
@@ -9,7 +9,7 @@ import { certificateError } from './faults.ts'
 
 /** Largest size of all certificates of a peer together. */
 export const CHAIN_BYTES_MAX = 16 * 1024
-/** Bytes of refused chains in one second, after which refusals are no longer explained. */
+/** Bytes of refused or needless certificates in one second, after which refusals are no longer explained. */
 export const EXPLAINED_BYTES_MAX = 16 * 1024
 /** Number of authorities whose decoded certificates are kept. */
 const AUTHORITIES_MAX = 16
@@ -20,19 +20,21 @@ export class OfferedChains {
   private refusedBytes = 0
 
   /** @throws CertificateError */
-  pathOf(chain: readonly Uint8Array[], roots: readonly Certificate[], nowMs: number): CertificatePath {
-    const bytes = chain.reduce((sum, der) => sum + der.length, 0)
+  pathOf(offered: readonly Uint8Array[], roots: readonly Certificate[], nowMs: number): CertificatePath {
+    const bytes = bytesOf(offered)
     if (bytes > CHAIN_BYTES_MAX) throw certificateError('too-large', CHAIN_BYTES_MAX)
     const second = Math.floor(nowMs / 1_000)
     if (second !== this.second) [this.second, this.refusedBytes] = [second, 0]
-    if (this.refusedBytes > EXPLAINED_BYTES_MAX && !leadsToRoot(chain, roots))
-      throw certificateError('unexplained')
+    const chain = this.refusedBytes > EXPLAINED_BYTES_MAX ? tracedToRoot(offered, roots) : offered
+    if (chain === null) throw certificateError('unexplained')
     try {
       const path = trustedPath(
         chain.map((der, at) => this.parsed(der, at)),
         roots,
       )
       this.authorities = [...new Set([...path.slice(1), ...this.authorities])].slice(0, AUTHORITIES_MAX)
+      // A stranger can copy a trusted chain, such as this node's own, and append anything to it.
+      this.refusedBytes += bytesOf(chain.filter(der => path.every(one => Buffer.compare(one.der, der) !== 0)))
       return path
     } catch (error) {
       this.refusedBytes += bytes
@@ -50,8 +52,13 @@ export class OfferedChains {
   }
 }
 
-/** Works down from the roots, so that no stranger's key is ever used. */
-function leadsToRoot(chain: readonly Uint8Array[], roots: readonly Certificate[]): boolean {
+const bytesOf = (chain: readonly Uint8Array[]): number => chain.reduce((sum, der) => sum + der.length, 0)
+
+/**
+ * Works down from the roots, so that no stranger's key is ever used.
+ * @returns the holder's certificate and those of trusted authorities; null if the holder's leads to no root
+ */
+function tracedToRoot(chain: readonly Uint8Array[], roots: readonly Certificate[]): Uint8Array[] | null {
   try {
     const all = chain.map(der => new X509Certificate(der))
     const reached = new Set<X509Certificate>()
@@ -62,8 +69,9 @@ function leadsToRoot(chain: readonly Uint8Array[], roots: readonly Certificate[]
         reached.add(one)
         if (one.ca) keys.push(one.publicKey)
       }
-    return reached.has(all[0]!)
+    if (!reached.has(all[0]!)) return null
+    return chain.filter((_, at) => at === 0 || (reached.has(all[at]!) && all[at]!.ca))
   } catch {
-    return false
+    return null
   }
 }
