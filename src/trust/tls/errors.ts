@@ -24,6 +24,11 @@ export const oldVersion = (version: string): StackError =>
     hint: 'turn on TLS 1.3 at the peer',
   })
 
+export const renegotiating = (): StackError =>
+  new StackError('ERR_PROTOCOL', 'the peer keeps asking for a new handshake on the same connection', {
+    hint: 'turn off renegotiation at the peer, or turn on TLS 1.3',
+  })
+
 export const handshakeCutOff = (): StackError =>
   new StackError('ERR_CONN_RESET', 'the peer closed the connection during the TLS handshake', {
     hint: `see the peer's log, and ${SAME_TRUST}`,

@@ -102,7 +102,7 @@ function decrypt(q: Queue<TlsSession>): boolean {
   if (plain.wptr === plain.rptr) freemsg(plain)
   else putnext(q, plain)
   if (engine.state === 'failed') session.engineFailed()
-  else session.sendOutput()
+  else session.sendAnswers()
   return true
 }
 

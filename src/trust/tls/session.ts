@@ -15,12 +15,14 @@ import { makePrimitive, ORDREL_REQ } from '../../transport/primitives.ts'
 import type { PeerIdentity, Seal, SealOptions } from '../../transport/trust.ts'
 import type { CertifiedKey, Credentials } from '../credentials.ts'
 import type { CertificateAlert, EngineFacts, EngineOptions, TlsEngine } from './engine.ts'
-import { alertFor, engineError, handshakeTooSlow, oldVersion } from './errors.ts'
+import { alertFor, engineError, handshakeTooSlow, oldVersion, renegotiating } from './errors.ts'
 
 /** Longest handshake, from the moment that TCP is connected, in ms. */
 export const HANDSHAKE_MS = 10_000
 /** Longest wait for the peer to read an alert and close, before the connection is reset, in ms. */
 const LINGER_MS = 1_000
+/** Most times that a peer with TLS 1.2 is refused a new handshake, before its connection ends. */
+const RENEGOTIATIONS_MAX = 4
 
 const FAULTS = [
   'plain-text',
@@ -87,6 +89,7 @@ export class TlsSession implements Seal {
   private readonly timer: Timer
   /** The identity in the peer's chain. It becomes {@link peer} when the peer has proved that it holds the key. */
   private claimed: PeerIdentity | null = null
+  private renegotiations = 0
 
   constructor(q: AnyQueue, setup: SessionSetup) {
     const { role, protocols = [], serverName = '', allowsAnonymous = false } = setup.options
@@ -165,6 +168,12 @@ export class TlsSession implements Seal {
     if (mp === null) this.connection.abort()
     else putnext(this.q.other, mp)
     return true
+  }
+
+  /** Sends what the engine answers to the peer's records. Each request for a new handshake gets an alert, read or not. */
+  sendAnswers(): void {
+    if (this.sendOutput() && this.facts!.version !== 'TLSv1.3' && ++this.renegotiations > RENEGOTIATIONS_MAX)
+      this.fail('protocol-errors', renegotiating())
   }
 
   /** Ends TCP's sending side. */
