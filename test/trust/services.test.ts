@@ -12,6 +12,7 @@ import type { RpcProcedure } from '../../src/rpc/stub-types.ts'
 import { kvMethods } from '../../src/service/etcd/messages/kv.ts'
 import { connectEtcd } from '../../src/service/etcd-client/connect.ts'
 import { GrpcClient } from '../../src/service/grpc/client.ts'
+import { connectJobs } from '../../src/service/jobs/client.ts'
 import { callByName } from '../../src/service/moving/follow.ts'
 import { moveService } from '../../src/service/moving/move.ts'
 import { Simulation } from '../../src/sim/lab.ts'
@@ -22,12 +23,15 @@ import { connectTrusted } from '../../src/socket/trusted.ts'
 import { foundGroup } from '../../src/store/client/group.ts'
 import { WITNESS_PORT } from '../../src/store/device/port.ts'
 import { connectStore } from '../../src/store/index.ts'
+import { MemberWish, StoreV1Client } from '../../src/store/protocol/store-types.ts'
 import { RaftV1Client } from '../../src/store/raft/raft-types.ts'
+import { setGate } from '../../src/transport/gate.ts'
 import { trustOf } from '../../src/transport/trust.ts'
 import type { HeldCredentials } from '../../src/trust/certificates/held-credentials.ts'
 import { coversName } from '../../src/trust/certificates/names.ts'
 import { parseRevocationList } from '../../src/trust/certificates/revocation-list.ts'
 import { HANDSHAKES_MAX } from '../../src/trust/gate/handshakes.ts'
+import { NodeGate } from '../../src/trust/gate/node-gate.ts'
 import type { TlsTrust } from '../../src/trust/tls/enable.ts'
 import { place } from '../store/site.ts'
 import { TestAuthority, type TestCertificateOptions } from '../support/trust.ts'
@@ -196,6 +200,26 @@ describe('a service without code for trust', () => {
     await star.world.end()
   })
 
+  it.each([
+    ['authority', { hasOwnTls: true }],
+    ['files', { checksCalls: true }],
+  ])('is still closed if it has the name of the built-in service %s', async (name, builtIn) => {
+    const star = await Star.open()
+    const { runtime } = await star.start(1, {}, { trust: { allow: { [name]: ['node:n2'] } } })
+    const services = [builtIn, { isUsers: true }].map(each => ({ name, ports: [], ...each }))
+    setGate(runtime, new NodeGate(runtime, trustOf(runtime)!, services))
+    const listener = TcpListener.open(runtime, { port: ECHO.port, service: name })
+    const served: (string | undefined)[] = []
+    listener.onConnection = () => {
+      for (let tcp = listener.accept(); tcp !== null; tcp = listener.accept())
+        served.push(tcp.admission?.peer?.name)
+    }
+    for (const number of [2, 3])
+      await star.talk(connectTrusted((await star.start(number)).runtime, ECHO), 'a')
+    expect(served).toEqual(['n2'])
+    await star.world.end()
+  })
+
   it('a rule for an unknown service is a mistake in the file', () => {
     const trust = { root: 'r', certificate: 'c', key: 'k' }
     const check = (allow: object) => () =>
@@ -243,6 +267,20 @@ describe('the store', () => {
     await expect(star.world.until(refused)).rejects.toThrow(/is not a node/)
     const naming = await star.start(3, {}, { trust: { allow: { raft: ['host:n1.example'] } } })
     await star.world.until((await star.world.until(connectStore(naming, place(1)))).close())
+    await star.world.end()
+  })
+
+  it("takes no member, and gives no job to a server, that has only a host's certificate", async () => {
+    const star = await Star.open()
+    const first = await star.start(1, member)
+    await star.start(2, member, { as: 'host:n2.example' })
+    await star.world.until(foundGroup(first, [place(1)]))
+    const rpc = await star.world.until(RpcClient.connect(first, { ...place(1), transport: 'tcp' }))
+    await star.world.run(5_000)
+    const request = { wish: MemberWish.ADD_MEMBER, name: '', ...place(2) }
+    expect(await star.world.until(new StoreV1Client(rpc).changeMembers(request))).toBe('member-unreachable')
+    rpc.close()
+    await expect(star.world.until(connectJobs(first, place(2)))).rejects.toThrow(/is not a node/)
     await star.world.end()
   })
 

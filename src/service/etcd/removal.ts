@@ -2,9 +2,11 @@
  * Detects that this member was removed from its store. The leader sends nothing to a removed member, so the member has
  * to ask the others.
  */
+
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
+import { RAFT_RULE } from '../../store/protocol/port.ts'
 import {
   MemberStage,
   type MembersTold,
@@ -69,7 +71,7 @@ export class RemovalCheck {
     this.asked.add(id)
     let client: RpcClient | null = null
     try {
-      const place = { address, port, timeoutMs: ASK_MS }
+      const place = { address, port, timeoutMs: ASK_MS, serverRule: RAFT_RULE }
       client = await RpcClient.connect(this.host, {
         ...place,
         transport: 'tcp',

@@ -115,7 +115,7 @@ export async function connectJobs(host: SocketHost, options: JobsConnectOptions)
   need(typeof address === 'string', 'connectJobs() needs an address', 'as in { address: "10.77.1.2" }')
   const { program, version } = jobsV1Procedures.submit
   const way = { address, port, program, version, transport: 'tcp', atMostOnce: true } as const
-  const client = await RpcClient.connect(host, way)
+  const client = await RpcClient.connect(host, { ...way, serverRule: 'jobs' })
   return new Jobs(client, () => client.close(), isOwnHost(address))
 }
 

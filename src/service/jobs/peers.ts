@@ -20,7 +20,7 @@ export class JobPeers {
     const key = `${address} ${port}`
     let client = this.clients.get(key)
     if (client === undefined) {
-      const place = { address, port, transport: 'tcp', timeoutMs: TIMEOUT_MS } as const
+      const place = { address, port, transport: 'tcp', timeoutMs: TIMEOUT_MS, serverRule: 'jobs' } as const
       client = RpcClient.connect(this.host, { ...place, persistent: false, lazy: true })
       this.clients.set(key, client)
     }

@@ -70,7 +70,7 @@ export class Workers {
       const address = reported || LOOPBACK
       let worker = this.known.get(name)
       if (worker === undefined) {
-        const how = { transport: 'tcp', lazy: true, timeoutMs: TIMEOUT_MS } as const
+        const how = { transport: 'tcp', lazy: true, timeoutMs: TIMEOUT_MS, serverRule: 'mapreduce' } as const
         const rpc = RpcClient.connect(host, { address, port, ...how })
         worker = { incarnation, address, rpc, slots: 0, restsUntilMs: 0, isAsked: false }
         this.known.set(name, worker)

@@ -1,7 +1,9 @@
 /** The members of a store: queries about them, and changes to them. */
+
 import { StackError } from '../../base/errors.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { LeaderLost } from '../journal/command-log.ts'
+import { RAFT_RULE } from '../protocol/port.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import {
   type LeaderTold,
@@ -157,7 +159,13 @@ export class ReplicaMembership implements MembershipService {
   private async ask<T>(address: string, port: number, question: (rpc: RpcClient) => Promise<T>): Promise<T> {
     let rpc: RpcClient | null = null
     try {
-      rpc = await RpcClient.connect(this.host, { address, port, transport: 'tcp', timeoutMs: ASK_MS })
+      rpc = await RpcClient.connect(this.host, {
+        address,
+        port,
+        transport: 'tcp',
+        timeoutMs: ASK_MS,
+        serverRule: RAFT_RULE,
+      })
       return await question(rpc)
     } catch {
       return refuse('member-unreachable')

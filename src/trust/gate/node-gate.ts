@@ -39,8 +39,12 @@ export class NodeGate implements Gate {
 
   /** An undeclared port may belong to any of the user's services, so its callers must satisfy the rules of all. */
   private ownersOf(service: string | undefined, protocol: 'tcp' | 'udp', port: number): GatedService[] {
-    if (service !== undefined)
-      return [this.services.find(({ name }) => name === service) ?? { name: service, ports: [] }]
+    if (service !== undefined) {
+      // A user's service may have the name of a built-in one. It must not get that one's exemptions.
+      const named = this.services.filter(({ name }) => name === service)
+      if (named.length === 1) return named
+      return [{ name: service, ports: [], protocols: named[0]?.protocols }]
+    }
     const declared = this.services.filter(({ ports }) =>
       ports.some(each => each.protocol === protocol && each.port === port),
     )
@@ -57,8 +61,9 @@ export class NodeGate implements Gate {
 
   backlogFor(service: string | undefined, port: number, source: BacklogSource): SealedBacklog | null {
     const owners = this.ownersOf(service, 'tcp', port)
-    if (owners.length === 0 || owners[0]!.hasOwnTls === true) return null
-    const { protocols = [], checksCalls = false } = owners[0]!
+    if (owners.every(({ hasOwnTls }) => hasOwnTls === true)) return null
+    const { protocols = [] } = owners[0]!
+    const checksCalls = owners.every(owner => owner.checksCalls === true)
     return new Handshakes(this.runtime, this.trust, source, this.admitted, {
       ...{ services: owners.map(({ name }) => name), protocols, checksCalls },
       refusalOf: peer => this.refusalOf(owners, peer),
