@@ -40,7 +40,8 @@ Ends with the commands that repeat what failed, what was skipped and why, and a 
   --quick        leave out the slow stages: ${STAGES.filter(stage => stage.slow)
     .map(stage => stage.name)
     .join(', ')}
-  --nightly      all seeds of the campaigns, not a quarter of them; longer fuzzing, all versions of Node, the planted mistakes
+  --nightly      all seeds of the campaigns, not a quarter of them; longer fuzzing, all versions of Node, the planted mistakes,
+                 and WireGuard against Linux in QEMU
   --keep-times   write the time of each file to ${TIMES}; later runs name a file whose time has doubled
   --help         this text
 

@@ -1,12 +1,9 @@
-/**
- * WireGuard links against the Linux kernel's own, in QEMU, at night. Needs Debian's qemu-system-x86, busybox-static,
- * cpio, kmod and linux-image-amd64. The last may be unpacked into a folder (dpkg-deb -x, then depmod -b) that
- * PUTNEXT_KERNEL_ROOT names.
- */
+/** WireGuard links against the Linux kernel's own, in QEMU, at night. `scripts/install-peers --nightly` installs both. */
 import { execFile, execFileSync } from 'node:child_process'
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
 import type { WireguardLink } from '../../src/driver/wireguard/driver.ts'
@@ -19,7 +16,7 @@ import { nightly } from '../support/nightly.ts'
 
 const LIMIT_MS = 600_000
 const PSK = `PresharedKey = ${privateKeyOf(7)}`
-const root = process.env['PUTNEXT_KERNEL_ROOT'] ?? '/'
+const root = fileURLToPath(new URL('../../build/peers/kernel', import.meta.url))
 const boot = join(root, 'boot')
 const kernel = (existsSync(boot) ? readdirSync(boot) : []).findLast(name => /^vmlinuz-.*amd64$/.test(name))
 const tools = ['qemu-system-x86_64', 'busybox', 'cpio', 'modprobe', 'wg'].filter(

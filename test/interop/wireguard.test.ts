@@ -30,7 +30,7 @@ import {
 import { until } from '../support/until.ts'
 import { MAIN, readerEnvironment } from './guide-shell.ts'
 
-const tools = ['wireguard-go', 'wg', 'nc', 'ping', 'curl', 'setpriv'].filter(
+const tools = ['wireguard-go', 'wg', 'nc', 'ping', 'curl', 'setpriv', 'dnsmasq'].filter(
   name => findProgram([name]) === null,
 )
 const reason = [missing('shim', 'namespaces', 'tun', 'ip'), ...tools.map(name => `no ${name}`)]
@@ -248,7 +248,7 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
       : 'other users cannot read this clone'
 
   it.skipIf(lacks !== '')(
-    titled('without root: node run FILE.conf, then run, socks and wg show', lacks),
+    titled('without root: node run FILE.conf, then run and socks with its DNS, and wg show', lacks),
     async () => {
       await configure(PSK)
       const server = spawn('ip', [
@@ -261,6 +261,13 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
       ])
       onTestFinished(() => endChild(server))
       await new Promise(done => server.stdout.once('data', done))
+      const dnsmasq = spawn('ip', [
+        ...['netns', 'exec', far, 'dnsmasq', '-d', '-C', '/dev/null', '--no-resolv', '--no-hosts'],
+        ...['--bind-interfaces', '--listen-address=10.9.0.2', '--local=/#/'],
+        '--host-record=wiki.corp.example,10.10.0.1',
+      ])
+      onTestFinished(() => endChild(dnsmasq))
+      await new Promise(done => dnsmasq.stderr.once('data', done))
       const peer = peerSection(2, `Endpoint = 10.73.0.2:${PORT}`, 'AllowedIPs = 0.0.0.0/0, ::/0', PSK)
       const file = join(directory, 'Office VPN.conf')
       const text = confText(1, 'DNS = 10.9.0.2, corp.example', `PostUp = touch ${directory}/hook`, peer)
@@ -282,9 +289,10 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
       )
       expect(events).toContain('Office VPN.conf:5: PostUp is not run')
       const user = (script: string): Promise<string> => sh(script, AS_NOBODY, env)
-      const get = "http.get('http://10.10.0.1/', answer => answer.pipe(process.stdout))"
+      // Only the name server behind the tunnel knows this name, and only with the file's search domain.
+      const get = "http.get('http://wiki/', answer => answer.pipe(process.stdout))"
       expect(await user(`putnext run office-vpn -- ${process.execPath} -e "${get}"`)).toBe('10.9.0.1\n')
-      expect(await user('putnext socks office-vpn -- curl -sS http://10.10.0.1/')).toBe('10.9.0.1\n')
+      expect(await user('putnext socks office-vpn -- curl -sS http://wiki/')).toBe('10.9.0.1\n')
       const shape = (shown: string): string[] => shown.split('\n').map(line => line.replace(/:.*/, ''))
       const shown = await user('putnext wg show')
       expect(shape(shown)).toEqual(shape(await there(`wg show ${device}`)))
