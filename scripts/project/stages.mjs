@@ -31,7 +31,12 @@ const vitest = project =>
 /** @type {readonly Stage[]} */
 export const STAGES = [
   { name: 'setup', title: 'dependencies, native shim, TypeScript', command: ['scripts/setup'] },
-  { name: 'peers', title: 'tools that the tests talk to', command: ['scripts/install-peers', ...(IS_NIGHTLY ? ['--nightly'] : [])], slow: true },
+  {
+    name: 'peers',
+    title: 'tools that the tests talk to',
+    command: ['scripts/install-peers', ...(IS_NIGHTLY ? ['--nightly'] : [])],
+    slow: true,
+  },
   { name: 'lint', title: 'format and lint', command: npx('biome', 'check', '--error-on-warnings', '.') },
   { name: 'types', title: 'type check', command: npx('tsc', '-p', 'tsconfig.json', '--noEmit') },
   {

@@ -6,7 +6,7 @@ import type { NodeConfigInput } from '../node/config-schema.ts'
 import { asHostRoute, cidrAddress } from './addressing.ts'
 import { macOfEnd } from './end-mac.ts'
 import { hostsOf } from './hosts.ts'
-import { inheritedConfig, type NodeSockets, nodeSeed } from './node-file.ts'
+import { inheritedConfig, type NodeSockets, nodeSeed, tunnelLinks } from './node-file.ts'
 import { ownAddresses } from './own-addresses.ts'
 import { routesOf } from './routes.ts'
 import { hasStackBetween, UPLINK_OF_STACK } from './stack-uplink.ts'
@@ -84,7 +84,7 @@ export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: Nod
     ...common,
     ...(node.ipc ? { ipc: sockets.ipc } : {}),
     forwarding: node.forward ?? true,
-    links: [self, ...links],
+    links: [self, ...links, ...tunnelLinks(node)],
     routes,
     hosts: hostsOf(topology),
     services: { ...node.services },

@@ -5,7 +5,7 @@
 import type { NodeConfigInput } from '../node/config-schema.ts'
 import { asHostRoute } from './addressing.ts'
 import { endModules } from './ethernet.ts'
-import { inheritedConfig, type NodeSockets, nodeSeed } from './node-file.ts'
+import { inheritedConfig, type NodeSockets, nodeSeed, tunnelLinks } from './node-file.ts'
 import { ownAddresses } from './own-addresses.ts'
 import type { LabLink, LabNode, Topology } from './topology.ts'
 import { carriesFrames, wireRoutes } from './wire-routes.ts'
@@ -106,7 +106,7 @@ export function inprocConfigOf(
     ...common,
     ...(node.ipc && sockets !== null ? { ipc: sockets.ipc } : {}),
     forwarding: node.forward ?? true,
-    links: [self, ...links],
+    links: [self, ...links, ...tunnelLinks(node)],
     routes: wireRoutes(topology, node, (link, to) => {
       const wire = own.find(one => one.link === link && one.nodes.includes(to))
       return wire === undefined ? null : wireLinkName(own, wire, node.name)

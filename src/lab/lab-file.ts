@@ -45,7 +45,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     // A simulation must give the same run for the same file, whatever other labs are up.
     mode === 'netns' ? options.running?.(input.name)?.numbers : undefined,
   )
-  const { nodes, complaints: ofNodes } = placeModules(input, expanded.nodes, directory)
+  const { nodes, complaints: ofNodes } = placeModules(input, expanded, directory)
   const topology = { ...expanded, nodes }
   const complaints = [...misfits, ...ofNodes, ...ofLinks]
   const placed = {

@@ -14,7 +14,8 @@ import { ETHER } from './ethernet.ts'
 import { withFilter } from './filters.ts'
 import type { LabInput } from './schema.ts'
 import { replaceOptions } from './service-places.ts'
-import type { LabModule, LabNode } from './topology.ts'
+import type { LabModule, LabNode, Topology } from './topology.ts'
+import { tunnelFileOf } from './tunnels.ts'
 
 const BUILTIN = new Registry()
 registerBuiltinModules(BUILTIN)
@@ -60,10 +61,10 @@ export function placeLinkModules(
 }
 
 /**
- * @param nodes - the lab's nodes, without the file's settings for all nodes
+ * @param topology - the lab, without the file's settings for all nodes
  * @param directory - base for relative paths
  */
-export function placeModules(input: LabInput, nodes: readonly LabNode[], directory: string): PlacedModules {
+export function placeModules(input: LabInput, topology: Topology, directory: string): PlacedModules {
   const complaints: Complaint[] = []
   const attempt = attemptInto(complaints)
   const signed = Array.isArray(input.modules) ? undefined : input.modules
@@ -104,7 +105,16 @@ export function placeModules(input: LabInput, nodes: readonly LabNode[], directo
       ...(Object.keys(autopush).length === 0 ? {} : { autopush }),
     }
   }
-  return { nodes: nodes.map(node => withFilter(input, withModules(node), directory, complaints)), complaints }
+  const withTunnel = (node: LabNode): LabNode => {
+    const file = input.nodes[node.name]?.wireguard
+    if (file === undefined) return node
+    const find = (): string => tunnelFileOf(node, file, directory, topology.mode)
+    return { ...node, wireguard: attempt(['nodes', node.name, 'wireguard'], find, file) }
+  }
+  const nodes = topology.nodes.map(node =>
+    withFilter(input, withTunnel(withModules(node)), directory, complaints),
+  )
+  return { nodes, complaints }
 }
 
 const filesOf = ({ modules = [] }: LabInput): readonly string[] =>

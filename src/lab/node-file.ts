@@ -57,6 +57,10 @@ export function inheritedConfig({
   }
 }
 
+/** The node's WireGuard link, if it has one. */
+export const tunnelLinks = ({ wireguard }: LabNode): NonNullable<NodeConfigInput['links']> =>
+  wireguard === undefined ? [] : [{ name: 'wg0', driver: 'wireguard', file: wireguard }]
+
 export function nodeConfigOf(topology: Topology, node: LabNode, sockets: NodeSockets): NodeConfigInput {
   return {
     version: 1,
@@ -75,6 +79,7 @@ export function nodeConfigOf(topology: Topology, node: LabNode, sockets: NodeSoc
         modules: [...node.modules, ...asModules(impairModules(topology, node))],
         kernel: { addresses: [...node.kernel] },
       },
+      ...tunnelLinks(node),
     ],
     ...(anyService(node.services, 'forwards') ? { forwarding: node.forward ?? true } : {}),
     routes: defaultRoutes(node),

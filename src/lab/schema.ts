@@ -159,6 +159,10 @@ const nodeSchema = v.strictObject({
   ),
   autopush,
   filter: v.optional(filterSchema),
+  wireguard: v.pipe(
+    v.optional(v.pipe(v.string(), v.nonEmpty())),
+    v.description('A .conf file of wg-quick, relative to the lab file: the stack gets the link wg0'),
+  ),
   dns: v.pipe(
     v.optional(dnsSchema),
     v.description(

@@ -61,6 +61,8 @@ export interface LabNode {
   readonly filter?: { readonly rules: string; readonly connections?: number }
   /** For a node without a certificate: the lab's rules, which apply once it has joined. */
   readonly allowAfterJoin?: LabNodeTrust['allow']
+  /** Absolute path of the `.conf` file of its WireGuard link; absent for none. */
+  readonly wireguard?: string
   /** Whether other processes may use the node's sockets. */
   readonly ipc: boolean
   /** Addresses for which the node accepts packets, while another node answers neighbour requests for them. */
