@@ -11,7 +11,8 @@ import type { TlsTrust } from '../trust/tls/enable.ts'
 import type { NodeConfig } from './config.ts'
 import { configured, portsOf } from './config-services.ts'
 import type { Node } from './node.ts'
-import { DEFAULT_CALLERS, withDefaultRules } from './trust-rules.ts'
+import type { CertificateProblem } from './node-types.ts'
+import { admitsItself, DEFAULT_CALLERS, withDefaultRules } from './trust-rules.ts'
 
 export interface PortAccess {
   /** Name of the port's rule; `program` for a port that no service declares and that has no TLS. */
@@ -41,6 +42,9 @@ export interface NodeAccess {
   /** The servers that the node calls without TLS: `trust.plain`. */
   readonly plain: readonly string[]
   readonly certificates: readonly CertificateLife[]
+  readonly certificateProblem: CertificateProblem | null
+  /** Whether each service also admits the node itself. */
+  readonly admitsItself: boolean
 }
 
 /** A certificate is near its end in the last fifth of its life, when a renewal is overdue, but no earlier than this. */
@@ -58,6 +62,8 @@ export async function describeAccess(node: Node): Promise<NodeAccess> {
     ports: [...declared, ...others.map(one => named(one, declared, config)), ...forwardedPorts(config)],
     plain: config.trust?.plain ?? [],
     certificates: await certificatesOf(node),
+    certificateProblem: node.status().certificateProblem ?? null,
+    admitsItself: admitsItself(config.services),
   }
 }
 

@@ -17,6 +17,7 @@ import type { AnyDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { NodeConfig } from './config.ts'
 import { configured, portsOf } from './config-services.ts'
+import { hostPortInUse } from './port-in-use.ts'
 
 /** A socket loop with empty hooks, because a node's loop wakes by itself when a callback queues work. */
 const loopOf = (runtime: Runtime): SocketLoop => ({
@@ -75,6 +76,7 @@ export class KernelServices {
       const end: unknown = bottom.state
       if (!(end instanceof KernelListening)) continue
       while (!end.isOpen && end.error === null) await turnOf(this.machine)
+      if (end.error?.code === 'ERR_ADDR_IN_USE') throw hostPortInUse(end.error, 'tcp', end.local.port)
       if (end.error !== null) throw end.error
     }
   }

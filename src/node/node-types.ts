@@ -27,6 +27,14 @@ export interface NodeOptions {
   readonly signal?: AbortSignal
 }
 
+/** The reason why peers refuse a node's own certificate. */
+export interface CertificateProblem {
+  /** `revoked`, `expired`, … */
+  readonly fault: string
+  readonly message: string
+  readonly hint: string
+}
+
 export interface NodeStatus {
   readonly name: string
   readonly version: string
@@ -40,4 +48,5 @@ export interface NodeStatus {
   readonly services: NodeConfig['services']
   readonly arena: { readonly bytes: number; readonly blocksInUse: number }
   readonly network: unknown
+  readonly certificateProblem?: CertificateProblem
 }

@@ -52,7 +52,7 @@ import { NodeLoop } from './loop.ts'
 import { nameServersOf } from './name-servers.ts'
 import type { Network } from './network.ts'
 import { nodeMetrics, type PartCounters } from './node-metrics.ts'
-import type { NodeOptions, NodeStatus } from './node-types.ts'
+import type { CertificateProblem, NodeOptions, NodeStatus } from './node-types.ts'
 import { OwnModules } from './own-modules.ts'
 import { describePlumbing, pushableModules, type StreamView } from './plumbing.ts'
 import type { Reloaded } from './reload.ts'
@@ -101,6 +101,7 @@ export class Node {
   /** The guard process, which resets connections if the node dies. Null if the node cannot have devices. */
   private guard: NodeGuard | null = null
   private kernel: KernelServices | null = null
+  private certificateProblem: () => CertificateProblem | null = () => null
   private started = false
   private closing: Promise<CloseReport> | null = null
   private readonly delivered: () => void
@@ -173,8 +174,9 @@ export class Node {
     }
     if (config.trust !== undefined) {
       await this.machine.atRest?.()
-      const { startTrust } = await import('./start-trust.ts')
+      const { certificateProblemOf, startTrust } = await import('./start-trust.ts')
       const credentials = startTrust(this, config.trust, this.machine, directory)
+      this.certificateProblem = () => certificateProblemOf(credentials)
       if (config.audit !== undefined) {
         const { NodeAudit } = await import('./audit/node-audit.ts')
         this.audit = await NodeAudit.start(this, config.audit, credentials, directory)
@@ -344,6 +346,7 @@ export class Node {
   status(): NodeStatus {
     const { runtime } = this
     const network = this.network.describe()
+    const certificateProblem = this.certificateProblem()
     return {
       name: this.name,
       version: VERSION,
@@ -355,6 +358,7 @@ export class Node {
       services: this.config.services,
       arena: { bytes: runtime.arena.bytes.length, blocksInUse: runtime.arena.state().blocksInUse },
       network,
+      ...(certificateProblem === null ? {} : { certificateProblem }),
     }
   }
 

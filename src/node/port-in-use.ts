@@ -20,3 +20,15 @@ export function portInUse(
     hint: `${holder}choose another port; "putnext plumb NODE --all" shows the listeners`,
   })
 }
+
+/** The error for a service with `kernel: true`, whose port belongs to the machine. */
+export function hostPortInUse(cause: unknown, protocol: 'tcp' | 'udp', port: number): StackError {
+  return new StackError(
+    'ERR_ADDR_IN_USE',
+    `${protocol.toUpperCase()} port ${port} of this machine is in use`,
+    {
+      cause,
+      hint: `a service with "kernel: true" needs it: give the service another port, or stop the process that "ss -lnp${protocol[0]} sport = :${port}" shows`,
+    },
+  )
+}

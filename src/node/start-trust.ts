@@ -12,15 +12,22 @@ import type { HeldCredentials } from '../trust/certificates/held-credentials.ts'
 import { isPem } from '../trust/certificates/pem.ts'
 import { readOwnCredentials, watchCredentials } from '../trust/certificates/watched-files.ts'
 import { enableTrust } from '../trust/tls/enable.ts'
+import type { ServicesConfig } from './config-services.ts'
 import type { TrustConfig } from './config-trust.ts'
-import { withDefaultRules } from './trust-rules.ts'
+import { logCertificateProblems } from './own-certificate.ts'
+import { admitsItself, withDefaultRules } from './trust-rules.ts'
+
+export { certificateProblemOf } from './own-certificate.ts'
 
 /**
  * @param directory - base directory for relative paths
  * @throws StackError if a file is missing or unusable
  */
 export function startTrust(
-  { runtime }: { readonly runtime: Runtime },
+  {
+    runtime,
+    config: { services },
+  }: { readonly runtime: Runtime; readonly config: { readonly services: ServicesConfig } },
   config: TrustConfig,
   machine: Machine,
   directory = '.',
@@ -42,6 +49,10 @@ export function startTrust(
   }
   // Files change in real time, which a simulation must not depend on.
   if (machine instanceof HostMachine) watchCredentials(credentials, files, runtime)
-  enableTrust(runtime, credentials, { allow: withDefaultRules(config.allow) })
+  logCertificateProblems(runtime, credentials, machine instanceof HostMachine)
+  enableTrust(runtime, credentials, {
+    allow: withDefaultRules(config.allow),
+    isSelf: admitsItself(services) ? peer => credentials.isSelf(peer) : undefined,
+  })
   return credentials
 }

@@ -1,11 +1,14 @@
 /** A node's TCP as other components use it: node:net-style sockets that fail with the stack's own errors. */
+
 import { isIP } from 'node:net'
 import { ERROR_CODES, StackError } from '../base/errors.ts'
+import { listenDriver } from '../socket/listen-driver.ts'
 import { connect, createServer, type Socket } from '../socket/net.ts'
 import type { ListenOptions, StreamListener } from '../socket/stream-listener.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { asStackError } from './bridged-stream.ts'
 import type { StreamOptions } from './network.ts'
+import { hostPortInUse } from './port-in-use.ts'
 
 /** Socket buffer size in each direction, in bytes. Also the amount copied at once. */
 const HIGH_WATER_BYTES = 256 * 1024
@@ -60,9 +63,10 @@ function socketError(error: Error, address: string, port: number): StackError {
   return new StackError('ERR_CONN_REFUSED', `nothing listens on ${address} port ${port}`, { cause: error })
 }
 
-function refused(cause: Error, port: number, address: string | undefined): StackError {
+function refused(cause: Error, port: number, address: string | undefined, isHosts: boolean): StackError {
   const { code, message } = asStackError(cause, ERROR_CODES)
   if (code === 'ERR_ADDR_IN_USE') {
+    if (isHosts) return hostPortInUse(cause, 'tcp', port)
     const hint = 'choose another port; "putnext plumb NODE --all" shows the listeners'
     return new StackError(code, `TCP port ${port} is in use on this node`, { cause, hint })
   }
@@ -83,7 +87,9 @@ export function listenForStreams(
       { runtime, service: service ?? null },
       { allowHalfOpen: true, highWaterMark: HIGH_WATER_BYTES },
     )
-    const failed = (error: Error): void => reject(refused(error, port, address))
+    const isHosts =
+      listenDriver(runtime, 'tcp', { port, ...(address === undefined ? {} : { address }) }) !== null
+    const failed = (error: Error): void => reject(refused(error, port, address, isHosts))
     server.once('error', failed)
     server.listen({ port, ...(address === undefined ? {} : { host: address }) }, () => {
       server.off('error', failed)

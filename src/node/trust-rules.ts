@@ -1,5 +1,5 @@
 /** The rules of a node with `trust`: those of its file, and the defaults that its services declare. */
-import { DECLARED } from './config-services.ts'
+import { DECLARED, type ServicesConfig } from './config-services.ts'
 import type { TrustConfig } from './config-trust.ts'
 import { didYouMean } from './did-you-mean.ts'
 
@@ -8,8 +8,17 @@ type Rules = TrustConfig['allow']
 /** The callers of a service that has no rule. */
 export const DEFAULT_CALLERS: readonly string[] = ['node:*', 'person:*']
 
-export const withDefaultRules = (allow: Rules = {}): Rules =>
-  Object.assign({}, ...DECLARED.map(([, { underTrust }]) => underTrust?.rules), allow)
+export function withDefaultRules(allow: Rules = {}): Rules {
+  const defaults = DECLARED.map(([name, { underTrust }]) => {
+    const inherited = underTrust?.inherits === undefined ? undefined : allow[underTrust.inherits]
+    return { ...underTrust?.rules, ...(inherited === undefined ? {} : { [name]: inherited }) }
+  })
+  return Object.assign({}, ...defaults, allow)
+}
+
+/** A balancer of requests calls as its node, so its clients would get past the rules of that node's other services. */
+export const admitsItself = (services: ServicesConfig): boolean =>
+  services.balancer?.farms.some(({ mode }) => mode === 'requests') !== true
 
 /**
  * The names that `trust.allow` may have. Built-in services count even if they are off, so that nodes can share rules.

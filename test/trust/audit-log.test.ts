@@ -46,6 +46,11 @@ describe('audit log: verify', () => {
     })
   })
 
+  it('reads a copy with a byte order mark and Windows line ends like a clean one', () => {
+    const copied = lines.map((line, at) => `${at === 0 ? '\uFEFF' : ''}${line}\r`)
+    expect(verifyLines(copied)).toEqual(verifyLines(lines))
+  })
+
   it.each<[string, number, (all: string[]) => (string | undefined)[]]>([
     ['altered', 3, all => all.with(2, all[2]!.replace('bob', 'eve'))],
     ['altered', 5, all => all.with(4, all[4]!.replace('"d"', '"e"'))],

@@ -316,6 +316,35 @@ describe('the store', () => {
     await world.end()
   })
 
+  it("applies its rule to etcd's interface too, and admits its own node", async () => {
+    const star = await Star.open()
+    const trust = { allow: { store: ['group:staff'] } }
+    const server = await star.start(1, { store: { directory: '/store' }, etcd: true }, { trust })
+    const callers = [
+      await star.start(2, {}, { as: 'person:eve' }),
+      await star.start(3, {}, { as: 'person:n1' }),
+      await star.start(4, {}, { as: 'person:alice', groups: ['staff'] }),
+      server,
+    ]
+    const outcomes: string[] = []
+    for (const caller of callers) {
+      const client = await star.world.until(
+        GrpcClient.connect(caller, { address: addressOf(1), port: 2_379 }),
+      )
+      outcomes.push(
+        await star.world.until(
+          client.call(kvMethods.put, { key: 'k' }).then(
+            () => 'put',
+            ({ status }) => status,
+          ),
+        ),
+      )
+    }
+    expect(outcomes).toEqual(['PERMISSION_DENIED', 'PERMISSION_DENIED', 'put', 'put'])
+    expect(await portsOf(server)).toContain('etcd 2379/tcp sealed group:staff')
+    await star.world.end()
+  })
+
   it("gives a refused client of etcd's interface the reason", async () => {
     const star = await Star.open()
     await star.start(
@@ -367,6 +396,8 @@ describe('the balancer', () => {
       /^HTTP.1.1 200.*n1$/s,
     )
     expect(await ask(star.start(4))).toBe('ERR_CONN_RESET')
+    // Its clients call as this node, so the node has no way past its own rules.
+    expect(await ask(Promise.resolve(front))).toBe('ERR_CONN_RESET')
     expect(await portsOf(front)).toEqual(['balancer 80/tcp sealed group:staff'])
     await star.world.end()
   })
@@ -413,17 +444,18 @@ links: [{ segment: lan, members: [keeper, a, b, caller] }]
     const lab = await Simulation.start(parseLab('f', LAB, { mode: 'sim' }), { say: () => {}, isSilent: true })
     const { world } = lab
     const add = described as unknown as RpcProcedure<number, number>
-    const [caller, other] = [world.node('caller'), world.node('a')].map(node =>
-      callByName(node, node.names!, 'counter'),
+    const clients = ['caller', 'b', 'a'].map(name =>
+      callByName(world.node(name), world.node(name).names!, 'counter'),
     )
+    const [caller, ...others] = clients
     const store = await world.until(connectStore(world.node('keeper'), { address: '127.0.0.1' }))
     expect(await world.until(caller!.call(add, 1))).toBe(1)
     for (const [at, node] of ['a', 'b'].entries()) {
       await world.until(moveService(store, 'counter', node))
       expect(await world.until(caller!.call(add, 1))).toBe(at + 2)
-      await expect(world.until(other!.call(add, 1))).rejects.toThrow(/counter does not admit the node a/)
+      await expect(world.until(others[at]!.call(add, 1))).rejects.toThrow(/counter does not admit the node/)
     }
-    for (const client of [caller!, other!]) client.close()
+    for (const client of clients) client.close()
     await lab.end()
   })
 

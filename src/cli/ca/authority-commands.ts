@@ -96,7 +96,7 @@ const nodeJoin: CommandSpec = {
     'From its next start with the printed "trust", the node renews the certificate by itself.',
   arguments: [{ name: 'ADDRESS', summary: 'the authority: HOST or HOST:PORT; the port is 7443 by default' }],
   options: {
-    root: { type: 'string', value: 'FINGERPRINT', summary: 'fingerprint of the root; required' },
+    root: { type: 'string', value: 'FINGERPRINT', summary: 'fingerprint of the root, or its file; required' },
     code: {
       type: 'string',
       value: 'ONCE',

@@ -59,7 +59,9 @@ it('a join that cannot write its results does not use the code; the joined node 
   expect((await run(`${line} -f @/bad.yaml`)).stderr).toContain('"trust" cannot be added')
   expect((await run(`${line} -o @/bad.yaml/x`)).stderr).toContain('bad.yaml/x')
   expect((await run(line.replace(/--root \w+/, ''))).stderr).toContain('--root is missing')
-  expect((await run(`${line} -f @/n2/n2.yaml --force`)).stdout).toContain(
+  writeFileSync(at('given.crt'), ca.roots)
+  const withFile = line.replace(/--root \w+/, '--root @/given.crt')
+  expect((await run(`${withFile} -f @/n2/n2.yaml --force`)).stdout).toContain(
     'joined as node n2, for n2, 10.0.0.2',
   )
   expect(statSync(at('n2/n2.key')).mode & 0o777).toBe(0o600)

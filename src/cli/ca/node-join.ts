@@ -16,6 +16,7 @@ import { identityOf, parseCertificates, timeText } from '../../trust/certificate
 import { readCertificates } from '../../trust/certificates/files.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
+import { isRootFile } from '../remote/root-option.ts'
 
 /** Longest wait for a node that joins, in ms: each of its seven requests may take ten seconds. */
 const JOIN_MS = 75_000
@@ -85,7 +86,17 @@ function requestOf({ args, host }: Invocation): JoinRequest {
   if (root === undefined)
     throw new UsageError('--root is missing: without it, any server could pose as the authority', hint)
   if (code === undefined) throw new UsageError('--code is missing', hint)
-  return { authority: args.required('ADDRESS'), root: fingerprintDigits(root), code }
+  return { authority: args.required('ADDRESS'), root: fingerprintOf(root), code }
+}
+
+function fingerprintOf(root: string): string {
+  if (!isRootFile(root)) return fingerprintDigits(root)
+  const roots = readCertificates(root)
+  if (roots.length === 1) return roots[0]!.fingerprint
+  throw new UsageError(
+    `${root} holds ${roots.length} certificates`,
+    'give the fingerprint of the one root that "putnext ca code" prints',
+  )
 }
 
 function readNodeFile(file: string): Document {

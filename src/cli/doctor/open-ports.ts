@@ -2,19 +2,40 @@
 import type { CertificateLife, NodeAccess, PortAccess } from '../../node/access.ts'
 import { ControlClient } from '../../node/control-client.ts'
 import { knownNodes, resolveNode } from '../../node/state-dir.ts'
+import { StoreV1Client } from '../../store/protocol/store-types.ts'
 import type { CommandHost } from '../command-host.ts'
+import { NodeStoreCaller } from '../remote/node-store-caller.ts'
+import { peopleOf } from '../remote/store-people.ts'
 
 /** Longest wait for one node, in ms. */
 const ANSWER_MS = 5_000
 
-export type DoctorNode = { readonly node: string } & (NodeAccess | { readonly error: string })
+interface AskedNode extends NodeAccess {
+  /** Whether its store has permissions on keys, but does not enforce them. */
+  readonly hasUnenforcedPermissions: boolean
+}
+
+export type DoctorNode = { readonly node: string } & (AskedNode | { readonly error: string })
+type Warning = readonly [text: string, remedy: string]
+
+async function hasUnenforced(client: ControlClient, node: string, { ports }: NodeAccess): Promise<boolean> {
+  const port = ports.find(({ service }) => service === 'store')?.port
+  if (port === undefined) return false
+  const caller = new NodeStoreCaller(client, { node, port }, AbortSignal.timeout(ANSWER_MS))
+  // A store without a leader, or one that is kept in etcd, cannot say.
+  return peopleOf(new StoreV1Client(caller)).then(
+    ({ isEnforced, roles }) => !isEnforced && roles.some(({ permissions }) => permissions.length > 0),
+    () => false,
+  )
+}
 
 /** Asks all running nodes. Leaves out the sockets of nodes that were killed. */
 export async function askNodes(env: CommandHost['env']): Promise<DoctorNode[]> {
   const ask = async (node: string): Promise<DoctorNode[]> => {
     try {
       const client = new ControlClient(resolveNode(node, env), ANSWER_MS)
-      return [{ node, ...(await client.json<NodeAccess>('GET', '/access')) }]
+      const access = await client.json<NodeAccess>('GET', '/access')
+      return [{ node, ...access, hasUnenforcedPermissions: await hasUnenforced(client, node, access) }]
     } catch (error) {
       const { cause, message } = error as Error & { readonly cause?: NodeJS.ErrnoException }
       return cause?.code === 'ECONNREFUSED' || cause?.code === 'ENOENT' ? [] : [{ node, error: message }]
@@ -35,18 +56,50 @@ export function nodeLines(nodes: readonly DoctorNode[], warning: (text: string) 
     const table = 'error' in one ? `cannot be asked: ${one.error}` : tableOf(one)
     tables.set(table, [...(tables.get(table) ?? []), one.node])
   }
-  const ending = nodes.flatMap(one =>
-    'error' in one
-      ? []
-      : one.certificates.filter(each => each.isNearEnd).map(each => endText(one.node, each)),
-  )
+  const warnings = nodes.flatMap(one => ('error' in one ? [] : warningsOf(one.node, one)))
   return [
     ...[...tables].flatMap(([table, names]) => ['', `${names.join(', ')}: ${table}`]),
-    ...ending.flatMap(([text, remedy]) => ['', `${warning('warning')}  ${text}`, `         -> ${remedy}`]),
+    ...warnings.flatMap(([text, remedy]) => ['', `${warning('warning')}  ${text}`, `         -> ${remedy}`]),
   ]
 }
 
-function tableOf({ trust, ports, plain }: NodeAccess): string {
+function warningsOf(node: string, asked: AskedNode): Warning[] {
+  const warnings = asked.certificates.filter(each => each.isNearEnd).map(each => endText(node, each))
+  // The lines above cover expiry.
+  const problem = asked.certificateProblem
+  if (problem && !problem.fault.endsWith('expired'))
+    warnings.push([`${node}: ${problem.message}`, problem.hint])
+  const around = callersAroundStore(asked.ports)
+  if (around.length > 0)
+    warnings.push([
+      `${node}: the rule of store leaves out ${around.join(', ')}, whose jobs can use the store as this node`,
+      'give trust.allow.jobs only callers of the store',
+    ])
+  if (asked.hasUnenforcedPermissions)
+    warnings.push([
+      `${node}: permissions on keys are not enforced: every admitted caller may use all keys`,
+      `putnext user enforce ${node} on`,
+    ])
+  return warnings
+}
+
+/** The callers that may run jobs on a node, although its store's rule does not list them. */
+function callersAroundStore(ports: readonly PortAccess[]): string[] {
+  const [store, jobs = []] = ['store', 'jobs'].map(name => ports.find(one => one.service === name)?.callers)
+  if (store === undefined || store.includes('anyone')) return []
+  const admitsMembers = store.includes('node:*') && store.includes('person:*')
+  return jobs.filter(
+    caller =>
+      !store.includes(caller) &&
+      !store.includes(caller.replace(/:.*/, ':*')) &&
+      !(admitsMembers && caller.startsWith('group:')),
+  )
+}
+
+function tableOf({ trust, ports, plain, admitsItself }: NodeAccess): string {
+  const leavesOutNodes = ports.some(
+    ({ state, callers }) => state === 'sealed' && !callers.includes('node:*') && !callers.includes('anyone'),
+  )
   const rows = ports.map(one => [one.service, placeOf(one), callersText(one)] as const)
   const widths = [0, 1].map(column => Math.max(...rows.map(row => row[column]!.length)))
   return [
@@ -54,6 +107,7 @@ function tableOf({ trust, ports, plain }: NodeAccess): string {
     ...rows.map(
       ([name, place, text]) => `  ${name.padEnd(widths[0]!)}  ${place.padEnd(widths[1]!)}  ${text}`,
     ),
+    ...(admitsItself && leavesOutNodes ? ['  each service also admits the node itself'] : []),
     ...(plain.length === 0 ? [] : [`  calls without TLS: ${plain.join(', ')}`]),
   ].join('\n')
 }
@@ -80,7 +134,7 @@ const REMEDIES = {
   root: 'make a new root, and add it to trust.root of all nodes',
 } as const
 
-function endText(node: string, { role, name, leftMs }: CertificateLife): [text: string, remedy: string] {
+function endText(node: string, { role, name, leftMs }: CertificateLife): Warning {
   const minutes = Math.ceil(Math.abs(leftMs) / 60_000)
   const time =
     minutes < 120

@@ -122,3 +122,13 @@ it('wrong rules in a node file or a lab file start nothing', async () => {
     /lab.yaml:7.*filter:1:11: unexpected "oops"/s,
   )
 })
+
+it('notes a rule without a statement, and hints at the handle for deleting a rule', async () => {
+  expect((await run('filter f/a add tcp dport 81')).stderr).toContain('has no effect')
+  expect((await run('filter f/a add tcp dport 82 counter')).stderr).toBe('')
+  expect(await run('filter f/a delete tcp dport 81')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('list --handles'),
+  })
+  await run('filter f/a flush')
+})

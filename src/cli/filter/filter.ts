@@ -16,6 +16,9 @@ const HOOKS = ['prerouting', 'input', 'forward', 'output', 'postrouting']
 /** Beginnings of nft's own commands behind the verb. The other words begin a rule. */
 const WHOLE_COMMAND =
   /^(?:table|chain|rule|set|map|element|(?:counter|limit) (?:ip6?|inet) \S+ \S+(?: \{.*| rate.*)?$)(?: |$)/
+/** The words that give a listed rule an effect. */
+const STATEMENT =
+  / (?:accept|drop|reject|jump|goto|return|continue|log|counter|limit|vmap|(?:add|update) @\S+|set)\b/
 
 type Chains = FilterListing['chains']
 type TraceAnswer = { kind: 'tracing'; isActive: boolean } | ({ kind: 'packet' } & FilterTraceLine)
@@ -47,6 +50,8 @@ export const filter: CommandRun = async invocation => {
   const isShort = action !== 'load' && changes.length <= 2
   const text = isShort ? changes.join('\n') || 'done' : `done: the filter has ${counted(after.size, 'rule')}`
   out.report({ added, removed, chains }, text)
+  if (isShort && added.some(line => !STATEMENT.test(line.replace(/"[^"]*"/g, ''))))
+    out.note('this rule only matches, so it has no effect: end it with a statement, as "accept" or "drop"')
 }
 
 function linkOf({ args }: Invocation): { link?: string } {
@@ -88,6 +93,11 @@ async function changeOf(
     )
   const handle = /^(?:handle )?(\d+)$/.exec(words)?.[1]
   if (action === 'delete' && handle !== undefined) return { commands: deletionOf(Number(handle), chains) }
+  if (action === 'delete' && !WHOLE_COMMAND.test(words) && !/^(?:counter|limit) (?!rate )/.test(words))
+    throw new UsageError(
+      'a rule is deleted by its handle, not by its text',
+      '"filter NODE list --handles" shows them; then, as in: filter NODE delete 4',
+    )
   if (example !== undefined || WHOLE_COMMAND.test(words)) return { commands: `${action} ${words}` }
   const named = HOOKS.find(hook => words.startsWith(`${hook} `))
   return { commands: additionOf(action, named ?? 'input', words.slice(named?.length ?? 0).trim(), chains) }

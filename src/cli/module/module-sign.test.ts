@@ -1,6 +1,6 @@
 /** Signed code from the commands to running nodes, and against minisign and signify. */
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -54,6 +54,19 @@ beforeAll(() => run('module keygen --no-password'))
 afterAll(() => rmSync(folder, { recursive: true }))
 
 describe('cli/module: keys and signatures', () => {
+  it.skipIf(why !== '')(`sign: finds the module in a folder that is named by a bare word${why}`, () => {
+    mkdirSync(at('hop'))
+    const sign = () =>
+      spawnSync(process.execPath, [MAIN, 'module', 'sign', 'hop', '--no-check'], {
+        cwd: folder,
+        encoding: 'utf8',
+        env: { ...process.env, ...env },
+      })
+    write('hop/hop.mjs', moduleText(''))
+    write('hop/package.json', '{ "exports": "./hop.mjs" }')
+    expect(sign().stdout).toContain('hop/hop.mjs.minisig: signed')
+  })
+
   it('keygen: keeps the key private, and never replaces one unasked', async () => {
     expect(statSync(at('minisign.key')).mode & 0o777).toBe(0o600)
     expect((await run('module keygen --no-password')).stderr).toContain('exists already')

@@ -66,9 +66,13 @@ class Recording implements CodeSource {
 
 function fileOf({ args }: Invocation): string {
   const given = args.required('FILE')
-  const path = findModuleFile(given, '.')
-  if (path === null) throw new StackError('ERR_NOT_FOUND', `there is no file or installed package ${given}`)
-  return path
+  // A bare word names an installed package first, and then a folder, such as that of "module new".
+  const path = findModuleFile(given, '.') ?? findModuleFile(`${given}/`, '.')
+  if (path !== null) return path
+  const what = existsSync(given)
+    ? `the folder ${given} has no package.json`
+    : `there is no file or installed package ${given}`
+  throw new StackError('ERR_NOT_FOUND', what, { hint: "name the module's file, as in hop/hop.mjs" })
 }
 
 /** The name and version from the options, or else from the nearest package.json. */

@@ -28,11 +28,12 @@ export const nodeStatus: CommandRun = async invocation => {
 }
 
 function statusLines(status: NodeStatus): string[] {
-  const { name, version, pid, uptimeSeconds, arena, services } = status
+  const { name, version, pid, uptimeSeconds, arena, services, certificateProblem: problem } = status
   // Older nodes do not report `dns`.
   const { dns = { servers: [], search: [] } } = status
   return [
     `${name}: putnext ${version}, process ${pid}, up ${uptimeSeconds.toFixed(1)} s`,
+    ...(problem === undefined ? [] : [`  warning: ${problem.message}`, `  hint: ${problem.hint}`]),
     ...status.links.map(
       ({ name: link, driver, addresses, modules, state }) =>
         `  link ${link} (${driver}): ${state}; ${addresses.join(', ') || 'no address'}${modules.length === 0 ? '' : `; modules ${modules.join(', ')}`}`,
@@ -65,7 +66,7 @@ async function allNodes({ out, host }: Invocation): Promise<void> {
       .map(({ name, alive, status, trouble }) =>
         status === null
           ? `${name}: ${alive ? trouble : 'dead'}`
-          : `${name}: process ${status.pid}, up ${status.uptimeSeconds.toFixed(1)} s`,
+          : `${name}: process ${status.pid}, up ${status.uptimeSeconds.toFixed(1)} s${status.certificateProblem === undefined ? '' : `; ${status.certificateProblem.message}`}`,
       )
       .join('\n')
   })

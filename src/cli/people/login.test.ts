@@ -141,6 +141,11 @@ it('a logout also ends copies of the ticket, and a person can change the passwor
   expect((await as('bob', 'logout')).stdout).toContain('deleted and revoked')
   expect(await as('eve', 'whoami')).toMatchObject(refused('revoked'))
   expect(await as('eve', `kv get ${store} stock/a`)).toMatchObject(refused('revoked'))
+  expect((await as('eve', `kv get ${store} stock/a`)).stderr).toContain('log in again')
+  expect(await as('eve', 'logout')).toMatchObject({
+    stdout: expect.stringContaining('revoked already'),
+    stderr: '',
+  })
   expect((await as('bob', 'login --new-password', 'secret\nbetter\n')).code).toBe(0)
   expect((await as('bob', 'login --lifetime 1h', 'better\n')).code).toBe(0)
   expect((await as('bob', 'whoami')).stdout).toMatch(/\(0 h 5\d min left\)/)

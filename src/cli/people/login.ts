@@ -22,6 +22,7 @@ import { certifiedKeyOf } from '../../trust/certificates/issue.ts'
 import { enableTrust } from '../../trust/tls/enable.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
+import { isRootFile } from '../remote/root-option.ts'
 import { type CheckedTicket, readTicket } from '../remote/ticket.ts'
 import { readPassword, readPasswordChange } from './password.ts'
 
@@ -112,8 +113,7 @@ async function rootsOf(
       '--root is missing: without it, any server could pose as the authority and read the password',
       'ask an administrator for the fingerprint that "putnext ca list" prints, or for the file root.crt',
     )
-  const isFingerprint = !existsSync(root) && !/[./\\]/.test(root)
-  return isFingerprint ? [await fetchRoot(sockets, url, root, signal)] : readCertificates(root)
+  return isRootFile(root) ? readCertificates(root) : [await fetchRoot(sockets, url, root, signal)]
 }
 
 /** Calls the authority of the last login. @returns the reason if that fails */
@@ -210,9 +210,8 @@ export const logout: CommandRun = async invocation => {
   } catch (error) {
     throw writeError(place.ticket, error)
   }
-  out.report(
-    { revoked: failure === null },
-    `logged out: the ticket is deleted${failure === null ? ' and revoked' : ''}`,
-  )
-  if (failure !== null) out.note(`it was not revoked now: ${failure}`)
+  const wasRevoked = failure !== null && /certificate as revoked/.test(failure)
+  const ending = wasRevoked ? '; it was revoked already' : failure === null ? ' and revoked' : ''
+  out.report({ revoked: failure === null || wasRevoked }, `logged out: the ticket is deleted${ending}`)
+  if (failure !== null && !wasRevoked) out.note(`it was not revoked now: ${failure}`)
 }

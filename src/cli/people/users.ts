@@ -160,6 +160,12 @@ export const groupAllow: CommandRun = async invocation => {
     { group: role, ...permissionJson(permission) },
     `${role} may ${permissionText(permission)}`,
   )
+  await noteIfNotEnforced(invocation, api)
+}
+
+async function noteIfNotEnforced({ args, out }: Invocation, api: StoreV1Client): Promise<void> {
+  if (!(await peopleOf(api)).isEnforced)
+    out.note(`${enforcedText(false)}, until "putnext user enforce ${args.required('NODE')} on"`)
 }
 
 export const groupRevoke: CommandRun = async invocation => {
@@ -167,6 +173,7 @@ export const groupRevoke: CommandRun = async invocation => {
   const permission = permissionOf(invocation, false, false)
   await changePeople(storeApi(invocation), { kind: Kind.PERMIT, permitted: { role, permission } })
   invocation.out.report({ group: role, ...permissionJson(permission) }, `revoked that permission of ${role}`)
+  await noteIfNotEnforced(invocation, storeApi(invocation))
 }
 
 export const groupRemove: CommandRun = async invocation => {

@@ -68,5 +68,9 @@ function refused(
   { name, hint }: NodeService,
 ): StackError {
   if (line === null) return new StackError('ERR_CONN_ABORTED', 'the call was given up')
+  if (line.code === 'ERR_ACCESS') {
+    const reason = line.message.replace(/^procedure [^:]*: (?:the server denied the call: )?/, '')
+    return new StackError('ERR_ACCESS', reason, line.hint === undefined ? {} : { hint: line.hint })
+  }
   return new UnansweredCall('ERR_HOST', `the ${name} did not answer: ${line.message}`, { hint })
 }

@@ -52,7 +52,7 @@ export const etcd = declareService({
   needs: { store: 'it is the interface of a store: add {store: {directory: PATH}}' },
   ports: onTcp,
   // Clients of gRPC offer only h2. Others offer both, and the gateway speaks only HTTP/1.1.
-  underTrust: { protocols: ['http/1.1', 'h2'], checksCalls: true },
+  underTrust: { protocols: ['http/1.1', 'h2'], checksCalls: true, inherits: 'store' },
   check: (_, { services }) =>
     Object.hasOwn(services['store'] ?? {}, 'url')
       ? { message: 'the store is kept in etcd, which clients can ask themselves' }

@@ -118,9 +118,9 @@ const WORDINGS = {
     `the authority ${holderOf(one)} expired at ${timeText(one.untilMs)}`,
     'make a new authority, and issue its certificates again',
   ],
-  revoked: (holder: string, { serial, atMs }: Revocation): Wording => [
+  revoked: (holder: string, { serial, atMs }: Revocation, isPerson = false): Wording => [
     `the certificate of ${holder} (serial ${serial}) was revoked at ${timeText(atMs)}`,
-    `make a new key and ${REISSUE}`,
+    isPerson ? 'log in again: "putnext login"' : `make a new key and ${REISSUE}`,
   ],
 } as const
 

@@ -31,7 +31,10 @@ export class HeldCredentials implements Credentials {
   own: CertifiedKey | null
   roots = ''
   rootCertificates: readonly Certificate[] = []
+  /** Called after a revocation list was applied. */
+  onRevocations: (() => void) | null = null
   private readonly wallMs: () => number
+  private parsedOwn: (VerifiedChain & { readonly own: CertifiedKey }) | null = null
   private readonly offered = new OfferedChains()
   /** By a hash of the chain's bytes. */
   private readonly verified = new Map<string, VerifiedChain>()
@@ -51,6 +54,7 @@ export class HeldCredentials implements Credentials {
     this.rootCertificates = roots
     this.roots = certificatesPem(roots)
     this.verified.clear()
+    this.parsedOwn = null
   }
 
   /**
@@ -78,7 +82,30 @@ export class HeldCredentials implements Credentials {
     )
       return false
     this.lists.set(signer.keyHash, list)
+    this.onRevocations?.()
     return true
+  }
+
+  /** Whether a verified peer is the holder of the own certificate. Only a node's name is unique across certificates. */
+  isSelf({ kind, name, serial }: PeerIdentity): boolean {
+    const own = this.ownChain()?.identity
+    return own?.kind === kind && own.name === name && (kind === 'node' || own.serial === serial)
+  }
+
+  /** The reason why peers with the same roots and lists refuse the own certificate now. */
+  ownLapse(): StackError | null {
+    const path = this.ownChain()?.path
+    return path === undefined ? null : (this.withdrawalOf(path) ?? validityError(path, this.wallMs()))
+  }
+
+  private ownChain(): VerifiedChain | null {
+    const { own } = this
+    if (own === null) return null
+    if (this.parsedOwn?.own !== own) {
+      const path = trustedPath(parseCertificates(own.chain), this.rootCertificates)
+      this.parsedOwn = { own, path, identity: identityOf(path[0]!) }
+    }
+    return this.parsedOwn
   }
 
   verify(chain: readonly Uint8Array[], role: 'client' | 'server', name?: string): PeerIdentity {
@@ -98,23 +125,35 @@ export class HeldCredentials implements Credentials {
   }
 
   /** An identity that was not verified here has no path, so any authority's list counts. */
-  private revocationBySerial({ name, serial }: PeerIdentity): StackError | null {
+  private revocationBySerial({ kind, name, serial }: PeerIdentity): StackError | null {
     for (const { revoked } of this.lists.values())
-      if (revoked.has(serial)) return certificateError('revoked', `"${name}"`, revoked.get(serial)!)
+      if (revoked.has(serial))
+        return certificateError('revoked', `"${name}"`, revoked.get(serial)!, kind === 'person')
     return null
   }
 
   private withdrawalOf(path: CertificatePath): StackError | null {
     for (let at = 1; at < path.length; at++) {
       const revocation = this.lists.get(path[at]!.keyHash)?.revoked.get(path[at - 1]!.serial)
-      if (revocation !== undefined) return certificateError('revoked', holderOf(path[at - 1]!), revocation)
+      if (revocation !== undefined)
+        return certificateError(
+          'revoked',
+          holderOf(path[at - 1]!),
+          revocation,
+          at === 1 && identityOf(path[0]!).kind === 'person',
+        )
     }
     const leaf = path[0]!
     for (const { holders } of this.lists.values())
       for (const uri of leaf.uris) {
         const revocation = holders.get(uri)
         if (revocation !== undefined && leaf.fromMs + BACKDATE_MS < revocation.atMs)
-          return certificateError('revoked', holderOf(leaf), { ...revocation, serial: leaf.serial })
+          return certificateError(
+            'revoked',
+            holderOf(leaf),
+            { ...revocation, serial: leaf.serial },
+            identityOf(leaf).kind === 'person',
+          )
       }
     const root = path[path.length - 1]!
     for (const { keyHash } of this.rootCertificates) if (keyHash === root.keyHash) return null

@@ -31,6 +31,8 @@ const LOG_PAUSE_US = 1_000_000
 export interface TrustOptions {
   /** The callers that each service admits. A service without an entry admits all nodes and people. */
   readonly allow?: AllowRules | undefined
+  /** Recognizes the stack's own identity, which every service then admits. */
+  readonly isSelf?: ((peer: PeerIdentity) => boolean) | undefined
   /** The way to OpenSSL: the native shim, or Node's slower `tls`. Default: the shim, if it loads. */
   readonly engine?: 'shim' | 'node' | undefined
 }
@@ -56,12 +58,13 @@ export class TlsTrust implements Trust {
   readonly credentials: Credentials
   private readonly runtime: Runtime
   private readonly makeEngine: EngineMaker
+  private readonly isSelf: TrustOptions['isSelf']
   private rules: ServiceRules
   private own: CertifiedKey | null
   private openEngine: SessionSetup['openEngine']
   private readonly loggedAt = new Map<TlsFault, number>()
 
-  constructor(runtime: Runtime, credentials: Credentials, { allow = {}, engine }: TrustOptions) {
+  constructor(runtime: Runtime, credentials: Credentials, { allow = {}, isSelf, engine }: TrustOptions) {
     const shim = engine === 'node' ? null : tryTlsShim()
     if (shim === null && engine === 'shim')
       throw new StackError('ERR_SHIM_MISSING', 'the native shim cannot do TLS here', {
@@ -69,6 +72,7 @@ export class TlsTrust implements Trust {
       })
     this.runtime = runtime
     this.credentials = credentials
+    this.isSelf = isSelf
     this.rules = new ServiceRules(allow)
     this.engine = shim === null ? 'node' : 'shim'
     this.makeEngine = shim === null ? nodeEngine : shimEngine(shim)
@@ -105,7 +109,9 @@ export class TlsTrust implements Trust {
   }
 
   refusalOf(service: string, peer: PeerIdentity | null): StackError | null {
-    return (peer === null ? null : this.credentials.lapseOf(peer)) ?? this.rules.refusalOf(service, peer)
+    if (peer === null) return this.rules.refusalOf(service, null)
+    const lapse = this.credentials.lapseOf(peer)
+    return lapse !== null || this.isSelf?.(peer) === true ? lapse : this.rules.refusalOf(service, peer)
   }
 
   private load(own: CertifiedKey | null): SessionSetup['openEngine'] {

@@ -67,7 +67,7 @@ const REASONS: readonly (readonly [RegExp, StackError['code'], string, string])[
     /alert certificate revoked/,
     'ERR_ACCESS',
     "the peer refused this side's certificate as revoked",
-    'get a new certificate from the authority',
+    'get a new one: a node with "putnext node join", a person with "putnext login"',
   ],
   [
     /alert unknown ca/,
