@@ -17,7 +17,7 @@ import type { AnyDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { NodeConfig } from './config.ts'
 import { configured, portsOf } from './config-services.ts'
-import { hostPortInUse } from './port-in-use.ts'
+import { hostPortInUse, rethrowKernelError } from './port-in-use.ts'
 
 /** A socket loop with empty hooks, because a node's loop wakes by itself when a callback queues work. */
 const loopOf = (runtime: Runtime): SocketLoop => ({
@@ -31,6 +31,8 @@ const loopOf = (runtime: Runtime): SocketLoop => ({
 type Configured = ReturnType<typeof configured>[number]
 
 export class KernelServices {
+  /** For errors from the start of the services. */
+  readonly rethrow = rethrowKernelError
   private readonly sockets: KernelSockets
   private readonly drivers: Readonly<Record<'tcp' | 'udp', AnyDriver>>
   private readonly machine: Machine
@@ -70,7 +72,7 @@ export class KernelServices {
       const { info, options } = service
       if (info.listenAgain === undefined) continue
       this.lead(service)
-      await info.listenAgain(options, find(info)!.running)
+      await info.listenAgain(options, find(info)!.running).catch(rethrowKernelError)
     }
     for (const { bottom } of [...this.sockets.runtime.streams]) {
       const end: unknown = bottom.state

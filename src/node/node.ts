@@ -183,7 +183,9 @@ export class Node {
         await this.own.recordLoads()
       }
     }
-    await this.services.start(config.services, resolve(directory ?? '.'), signal, this.own.signed)
+    await this.services
+      .start(config.services, resolve(directory ?? '.'), signal, this.own.signed)
+      .catch(this.kernel?.rethrow)
     if (config.trust?.authority !== undefined || this.authority !== null) {
       await this.machine.atRest?.()
       await (await import('./start-renewal.ts')).startRenewal(this, this.machine, directory)

@@ -32,3 +32,14 @@ export function hostPortInUse(cause: unknown, protocol: 'tcp' | 'udp', port: num
     },
   )
 }
+
+/** Rewords the kernel's own error for a port in use, which services that wait for their port pass on. */
+export function rethrowKernelError(error: unknown): never {
+  const { code, syscall, port } = ((error as Error | null)?.cause ?? {}) as NodeJS.ErrnoException & {
+    port?: number
+  }
+  const isKernels = error instanceof StackError && error.hint === undefined && code === 'EADDRINUSE'
+  throw isKernels && port !== undefined
+    ? hostPortInUse(error, syscall === 'bind' ? 'udp' : 'tcp', port)
+    : error
+}

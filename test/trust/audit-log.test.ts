@@ -47,7 +47,7 @@ describe('audit log: verify', () => {
   })
 
   it('reads a copy with a byte order mark and Windows line ends like a clean one', () => {
-    const copied = lines.map((line, at) => `${at === 0 ? '\uFEFF' : ''}${line}\r`)
+    const copied = lines.map((line, at) => `${at === 0 ? '\xef\xbb\xbf' : ''}${line}\r`)
     expect(verifyLines(copied)).toEqual(verifyLines(lines))
   })
 
