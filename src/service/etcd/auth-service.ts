@@ -47,7 +47,7 @@ export function authService(store: EtcdStore, callers: EtcdCallers, runtime: Run
       return act(request, people, call)
     })
   const mayManage = (permit: Permit): boolean =>
-    trustOf(runtime) === null ? permit.mayAll : permit.mayManage
+    trustOf(runtime) === null ? permit.mayAll : permit.mayChangeUsers
   const change = async (wanted: PeopleChange): Promise<object> => {
     await store.changePeople(peopleCommand(runtime.identity, wanted))
     return {}

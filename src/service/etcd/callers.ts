@@ -3,6 +3,7 @@ import type { People } from '../../store/people/people.ts'
 import { Permit, type StoreCaller } from '../../store/people/permit.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { type AuditAsker, networkAsker } from '../../transport/audit.ts'
+import { trustOf } from '../../transport/trust.ts'
 import type { CallHeaders } from '../grpc/exchange.ts'
 import { etcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
@@ -15,6 +16,10 @@ export class EtcdCallers {
   constructor(store: EtcdStore, runtime: Runtime) {
     this.store = store
     this.runtime = runtime
+  }
+
+  get hasTrust(): boolean {
+    return trustOf(this.runtime) !== null
   }
 
   /**

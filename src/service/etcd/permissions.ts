@@ -68,6 +68,9 @@ export function withPermissions(served: Served, store: EtcdStore, callers: EtcdC
   const may = RULES.get(path)
   const check = (permitOf: () => Permit, request: unknown): void => {
     try {
+      // A snapshot has the users, with the hashes of their passwords.
+      if (path === maintenanceMethods.snapshot.path && callers.hasTrust)
+        failIf(!permitOf().mayManage, 'denied')
       if (!store.people.isEnforced) return
       const permit = permitOf()
       failIf(!permit.mayAll && may?.(permit, request) !== true, 'denied')

@@ -20,6 +20,7 @@ export class Permit {
   readonly isAdministrator: boolean
   /** Whether the caller may use all keys and do maintenance. */
   readonly mayAll: boolean
+  private readonly isPerson: boolean
   private readonly people: People
   private readonly rights: KeyRights
   private readonly keysOf: LeaseKeys
@@ -32,6 +33,7 @@ export class Permit {
     this.user = user?.name ?? null
     this.isAdministrator = caller?.kind === 'node' || user?.roles.includes(ROOT) === true
     this.mayAll = this.isAdministrator || !people.isEnforced
+    this.isPerson = caller?.kind === 'person'
     this.people = people
     this.rights = people.rightsOf(this.user ?? '')
     this.keysOf = keysOf
@@ -43,11 +45,16 @@ export class Permit {
   }
 
   /**
-   * Whether the caller may see and change users on a node with `trust`. Groups open other services there, so this is
+   * Whether the caller may see users on a node with `trust`. Groups open other services there, so this is
    * checked from the first administrator on, even while permissions on keys are not.
    */
   get mayManage(): boolean {
     return this.isAdministrator || !this.people.hasAdministrator
+  }
+
+  /** A user's password gets a ticket, so a host or an anonymous caller that could add one would become a person. */
+  get mayChangeUsers(): boolean {
+    return this.isAdministrator || (this.mayManage && this.isPerson)
   }
 
   mayRead(span: KeySpan): boolean {

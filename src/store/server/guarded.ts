@@ -1,6 +1,7 @@
 /** Applies the permissions of users to the store's RPC interface, on a node whose `trust` identifies callers. */
 import type { Awaitable, RpcContext } from '../../rpc/stub-types.ts'
 import { Permit, type StoreCaller } from '../people/permit.ts'
+import { ROOT } from '../people/records.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import { readSeveral } from '../protocol/several.ts'
 import { Outcome, type StoreV1Service, type TxnReply } from '../protocol/store-types.ts'
@@ -10,7 +11,7 @@ const DENIED = 'denied' satisfies RefusalReason
 const NOT_ADMINISTRATOR = 'not-administrator' satisfies RefusalReason
 
 /** Returns the verified caller; null if it is anonymous. */
-export type CallerOf = (context: RpcContext) => StoreCaller | null
+export type CallerOf = (context: RpcContext) => (StoreCaller & { readonly groups: readonly string[] }) | null
 
 const plain = (refusal: string): string => refusal
 const notDone = (refusal: string): TxnReply => ({ isDone: false, refusal })
@@ -103,8 +104,11 @@ export function guarded(service: StoreV1Service, current: () => Store, callerOf:
     compact: maintenance(service.compact),
     jump: maintenance(service.jump),
     changeMembers: maintenance(service.changeMembers),
-    // A store that waits to be founded has no users yet, and any other one refuses this.
-    found: context => service.found(context),
+    // A member that waits has no users, so the certificate decides. Its founder could make the first administrator.
+    found: context =>
+      isNode(context) || callerOf(context)?.groups.includes(ROOT)
+        ? service.found(context)
+        : NOT_ADMINISTRATOR,
     // The other stores see this node as the caller, and cannot apply the user's permissions.
     together: only(mayManage, service.together, notDone, NOT_ADMINISTRATOR),
     among: only(mayManage, service.among, plain, NOT_ADMINISTRATOR),
@@ -120,7 +124,7 @@ export function guarded(service: StoreV1Service, current: () => Store, callerOf:
       refusal => ({ refusal, revision: 0n, records: null }),
       NOT_ADMINISTRATOR,
     ),
-    changePeople: only(mayManage, service.changePeople, plain, NOT_ADMINISTRATOR),
+    changePeople: only(permit => permit.mayChangeUsers, service.changePeople, plain, NOT_ADMINISTRATOR),
     // Clients need these to find the leader.
     status: context => service.status(context),
     leader: context => service.leader(context),

@@ -1,0 +1,79 @@
+/** A store with `trust` whose permissions on keys are not enforced yet still guards its users; in virtual time. */
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { checkNodeConfig } from '../../src/node/config.ts'
+import type { NodeConfigInput } from '../../src/node/config-schema.ts'
+import { RpcClient } from '../../src/rpc/index.ts'
+import { authMethods } from '../../src/service/etcd/messages/auth.ts'
+import { maintenanceMethods } from '../../src/service/etcd/messages/cluster.ts'
+import { ETCD_PORT } from '../../src/service/etcd/settings.ts'
+import { GrpcClient } from '../../src/service/grpc/client.ts'
+import type { GrpcMethod } from '../../src/service/grpc/exchange.ts'
+import { World } from '../../src/sim/world.ts'
+import { StoreV1Client } from '../../src/store/protocol/store-types.ts'
+import { enableTrust } from '../../src/trust/tls/enable.ts'
+import { place, routerConfig } from '../store/site.ts'
+import { TestAuthority } from '../support/trust.ts'
+
+const world = new World()
+const ca = new TestAuthority(() => world.machine('n1').wallMs())
+const DENIED = 'etcdserver: permission denied'
+
+/** Callers work on the router. @param holder - null for an anonymous one */
+function as(holder: string | null, ...groups: string[]) {
+  const host = world.node('router')
+  enableTrust(host.runtime, ca.credentials(holder, { groups }))
+  return host
+}
+
+async function found(holder: string, ...groups: string[]): Promise<string> {
+  const rpc = await world.until(RpcClient.connect(as(holder, ...groups), { ...place(1), transport: 'tcp' }))
+  return world.until(new StoreV1Client(rpc).found()).finally(() => rpc.close())
+}
+
+async function outcome<Q, A extends object>(
+  holder: string | null,
+  method: GrpcMethod<Q, A>,
+  request: Partial<Q>,
+): Promise<string> {
+  const client = await world.until(GrpcClient.connect(as(holder), { ...place(1), port: ETCD_PORT }))
+  const ended = new Promise<string>(resolve =>
+    client
+      .open(method, { onAnswer() {}, onEnd: error => resolve(error?.message ?? 'done') })
+      .send(request, true),
+  )
+  return world.until(ended).finally(() => client.close())
+}
+
+beforeAll(async () => {
+  const { address } = place(1)
+  await world.start(routerConfig(1))
+  const input = {
+    ...{ version: 1, name: 'n1', arena: { size: '16MiB' }, control: false },
+    links: [{ name: 'eth0', driver: 'wire', wire: 'w1', addresses: [`${address}/24`] }],
+    trust: { ...ca.config('n1', { names: [address] }), allow: { etcd: ['anyone'] } },
+    services: { store: { directory: '/store', replicated: true }, etcd: true },
+  }
+  await world.start(checkNodeConfig(input as unknown as NodeConfigInput))
+})
+afterAll(() => world.end())
+
+it('a member that waits is founded only by a node or the group root', async () => {
+  expect(await found('person:bob')).toBe('not-administrator')
+  expect(await found('person:alice', 'root')).toBe('')
+  await world.run(3_000)
+})
+
+it('a host or an anonymous caller cannot add the first user, whose password would get it a ticket', async () => {
+  for (const holder of [null, 'host:www.lab'])
+    expect(await outcome(holder, authMethods.userAdd, { name: 'mallory' })).toBe(DENIED)
+  expect(await outcome('person:alice', authMethods.userAdd, { name: 'alice' })).toBe('done')
+})
+
+it('a snapshot has the hashes of passwords, so only an administrator gets one', async () => {
+  await outcome('n2', authMethods.roleAdd, { name: 'root' })
+  expect(await outcome('n2', authMethods.userGrantRole, { user: 'alice', role: 'root' })).toBe('done')
+  const outcomes = []
+  for (const holder of [null, 'person:bob', 'person:alice', 'n2'])
+    outcomes.push(await outcome(holder, maintenanceMethods.snapshot, {}))
+  expect(outcomes).toEqual([DENIED, DENIED, 'done', 'done'])
+})
