@@ -63,6 +63,14 @@ export const PLAN = [
     quick: 'names queries --rounds 1 --seconds 0.3',
   },
   { save: 'watchers-names', command: 'names watchers --rounds 5 --seconds 1', minutes: 1, quick: null },
+  { save: 'tls', command: 'tls --rounds 5 --seconds 1', minutes: 4, quick: 'tls --rounds 1 --seconds 0.3' },
+  {
+    save: 'wireguard',
+    command: 'wireguard --rounds 5 --seconds 1',
+    minutes: 1,
+    quick: 'wireguard --rounds 1 --seconds 0.3',
+  },
+  { save: 'filter', command: 'filter --rounds 7', minutes: 1, quick: 'filter --rounds 1 --seconds 0.05' },
   { save: 'modules', command: 'modules --rounds 7', minutes: 1, quick: 'modules --rounds 1 --seconds 0.02' },
   { save: 'copies', command: 'copies --rounds 5', minutes: 14, quick: 'copies --quick --rounds 1' },
 ]

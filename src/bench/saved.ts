@@ -44,7 +44,7 @@ const HEAD = {
   requirements: v.array(v.object({ name: text, verdict: text })),
 }
 
-/** Schema for `bench tcp`, `rpc`, `http`, `store`, `farm`, `mapreduce`, `names` and `nfs`. */
+/** Schema for the benchmarks that consist of scenarios. */
 const scenarios = v.object({
   ...HEAD,
   scenarios: v.array(v.object({ name: text, arms: v.array(v.object({ name: text, title: text, figures })) })),
@@ -99,6 +99,7 @@ const SHAPES = {
   store: scenarios,
   tcp: scenarios,
   udp,
+  wireguard: scenarios,
   inproc: v.object({ ...HEAD, windowPerSecond: summary, pingpongP50Us: summary, pingpongP99Us: summary }),
 }
 
@@ -117,7 +118,7 @@ export function reportIn(document: unknown, name: string): BenchReport {
   if (!Object.hasOwn(SHAPES, kind) || kind === 'inproc')
     return refuse(
       'is not a report of putnext bench',
-      'it takes what putnext bench copies, farm, filter, http, mapreduce, modules, names, nfs, rpc, store, tcp or udp wrote with --json',
+      'it takes what putnext bench copies, farm, filter, http, mapreduce, modules, names, nfs, rpc, store, tcp, tls, udp or wireguard wrote with --json',
     )
   if (kind === 'copies' && report?.version !== COPIES_VERSION)
     refuse(
