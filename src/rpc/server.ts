@@ -203,7 +203,7 @@ export class RpcServer {
         { ...options, rules: this.access.rulesOfListener(options.port) },
         this.options.records ?? {},
         {
-          channel: channel => this.serve(channel, options.port),
+          channel: channel => this.accept(channel, options.port),
           down: error => this.onDown?.(error),
         },
       )
@@ -223,12 +223,9 @@ export class RpcServer {
    * Serves a channel. At the connection limit, it displaces the oldest connection that has sent no call. The new
    * channel is reset if there is no such connection, or if the server is stopping.
    * @param channel - owned by the server from now on
+   * @param port - the listener's port, which selects the rule under `trust`
    */
-  accept(channel: RpcChannel): void {
-    this.serve(channel, -1)
-  }
-
-  private serve(channel: RpcChannel, port: number): void {
+  accept(channel: RpcChannel, port = -1): void {
     if (this.stopping !== null || (channel.isStream && !this.channels.makeRoom())) {
       this.counters['connections-refused']++
       return channel.abort()
