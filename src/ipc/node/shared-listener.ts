@@ -72,7 +72,8 @@ export class SharedListeners {
   open(runtime: Runtime, options: TcpListenOptions, joins: boolean): SharedListener {
     const known = joins ? this.byName.get(keyOf(options)) : undefined
     if (known !== undefined) return known
-    const listener = TcpListener.open(runtime, options)
+    // An attached program is no service of the node: under `trust` it brings its own TLS.
+    const listener = TcpListener.open(runtime, { ...options, service: null })
     const key = keyOf({ ...options, port: listener.local.port })
     const shared = new SharedListener(listener, () => this.byName.delete(key))
     this.byName.set(key, shared)
