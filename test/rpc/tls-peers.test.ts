@@ -14,6 +14,8 @@ import { kernelHost } from '../../src/kernel/index.ts'
 import { RpcClient, RpcServer, rpcHandler, type SocketHost } from '../../src/rpc/index.ts'
 import { XdrOpaque, xdrOpaqueView, xdrString, xdrVoid } from '../../src/rpc/xdr/index.ts'
 import { TcpConnection, TcpListener } from '../../src/socket/tcp-endpoint.ts'
+import { setGate } from '../../src/transport/gate.ts'
+import { NodeGate } from '../../src/trust/gate/node-gate.ts'
 import { enableTrust } from '../../src/trust/index.ts'
 import { Pair } from '../ipc/programs.ts'
 import { Plain } from '../support/kernel/plain.ts'
@@ -118,6 +120,12 @@ describe.each(ENGINES)('TLS with the engine %s', engine => {
   it.skipIf(noShim)(titled('carries large calls of an attached program', noShim), async () => {
     const pair = await Pair.start()
     ends.push(() => pair.finish())
+    // The gate seals the undeclared ports of a user's service, but not those of programs.
+    const { runtime } = pair.near
+    setGate(
+      runtime,
+      new NodeGate(runtime, enableTrust(runtime, credentials), [{ name: 'own', ports: [], isUsers: true }]),
+    )
     const host = await pair.attach()
     enableTrust(host.runtime, credentials, { engine })
     await mirrorsLargeCalls(host)

@@ -16,6 +16,7 @@ import { type AllowRules, ServiceRules } from '../rules.ts'
 import type { EngineMaker } from './engine.ts'
 import { tlsModule } from './module.ts'
 import { nodeEngine } from './node-engine.ts'
+import { HandshakePacer } from './pacer.ts'
 import {
   makeTlsCounters,
   type SessionSetup,
@@ -59,6 +60,7 @@ export class TlsTrust implements Trust {
   private readonly runtime: Runtime
   private readonly makeEngine: EngineMaker
   private readonly isSelf: TrustOptions['isSelf']
+  private readonly pacer: HandshakePacer
   private rules: ServiceRules
   private own: CertifiedKey | null
   private openEngine: SessionSetup['openEngine']
@@ -71,6 +73,7 @@ export class TlsTrust implements Trust {
         hint: 'leave out the option "engine"',
       })
     this.runtime = runtime
+    this.pacer = new HandshakePacer(runtime)
     this.credentials = credentials
     this.isSelf = isSelf
     this.rules = new ServiceRules(allow)
@@ -86,7 +89,7 @@ export class TlsTrust implements Trust {
   }
 
   seal(stream: Stream, options: SealOptions): Seal {
-    const { credentials, counters, onFault } = this
+    const { credentials, counters, onFault, pacer } = this
     const { own } = credentials
     if (own === null && options.role === 'server')
       throw new StackError('ERR_BAD_CONFIG', 'a TLS server needs a certificate, and this stack has none', {
@@ -99,7 +102,15 @@ export class TlsTrust implements Trust {
       )
     if (own !== this.own) this.openEngine = this.load(own)
     this.own = own
-    const setup: SessionSetup = { options, credentials, own, openEngine: this.openEngine, counters, onFault }
+    const setup: SessionSetup = {
+      options,
+      credentials,
+      own,
+      openEngine: this.openEngine,
+      pacer,
+      counters,
+      onFault,
+    }
     stream.push(tlsModule, setup)
     const q = stream.top.other.next!.other
     // Bytes that arrived before the push belong to the handshake. They must never pass as the peer's data.

@@ -51,6 +51,19 @@ describe.each(ENGINES)('the module tls with the engine %s', engine => {
     expect([serving.counters.handshakes, info.counters!(state)['out-bytes']]).toEqual([1, 5])
   })
 
+  it('works on one handshake until the run queue is empty, and passes over those that were closed', () => {
+    const pairs = [1, 2, 3].map(() => site.pair(null, null))
+    const seals = pairs.map(({ client, server }) => {
+      calling.seal(client.tcp.stream, { role: 'client' })
+      return serving.seal(server.tcp.stream, { role: 'server' })
+    })
+    site.test.runtime.scheduler.run()
+    expect(seals.map(({ isSealed }) => isSealed)).toEqual([true, false, false])
+    pairs[1]!.server.tcp.abort()
+    site.run()
+    expect(seals.map(({ isSealed }) => isSealed)).toEqual([true, false, true])
+  })
+
   it('carries messages of all sizes in order, and each direction ends by itself', () => {
     const { client, server } = site.pair(calling, serving)
     let sent = 0

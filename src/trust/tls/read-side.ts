@@ -30,6 +30,7 @@ export function readService(q: Queue<TlsSession>): void {
       if (!hasRoom(q) || !decrypt(q)) return
       continue
     }
+    if (engine.state === 'handshake' && q.first?.type === M_DATA && !session.takesTurn()) return
     const mp = getq(q)
     if (mp === null) return
     if (mp.type !== M_DATA) takeEvent(q, mp)

@@ -16,6 +16,7 @@ import type { PeerIdentity, Seal, SealOptions } from '../../transport/trust.ts'
 import type { CertifiedKey, Credentials } from '../credentials.ts'
 import type { CertificateAlert, EngineFacts, EngineOptions, TlsEngine } from './engine.ts'
 import { alertFor, engineError, handshakeTooSlow, oldVersion, renegotiating } from './errors.ts'
+import type { HandshakePacer } from './pacer.ts'
 
 /** Longest handshake, from the moment that TCP is connected, in ms. */
 export const HANDSHAKE_MS = 10_000
@@ -43,6 +44,7 @@ export interface SessionSetup {
   readonly credentials: Credentials
   readonly own: CertifiedKey | null
   readonly openEngine: (options: EngineOptions) => TlsEngine
+  readonly pacer: HandshakePacer
   /** Counters of all connections of the stack. */
   readonly counters: TlsCounters
   /** Called for each failure, for the log. */
@@ -113,6 +115,11 @@ export class TlsSession implements Seal {
   get isStale(): boolean {
     const { credentials, own } = this.setup
     return credentials.own !== own || (this.peer !== null && credentials.lapseOf(this.peer) !== null)
+  }
+
+  /** Whether this connection may work on its handshake now. If not, its read side is enabled later. */
+  takesTurn(): boolean {
+    return this.setup.pacer.admits(this.q)
   }
 
   /** Starts the handshake's deadline. */
