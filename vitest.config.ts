@@ -20,8 +20,14 @@ const REPEATS = [
   'src/sim/share/share.test.ts',
   // Faults of real processes; test/campaigns has the same faults, and store-kill.test.ts real processes.
   'test/interop/cluster-faults.test.ts',
-  // More loads in the frame that the benchmarks of UDP, TCP and copies use.
-  'test/interop/bench-{http,names,rpc,store}.test.ts',
+  // More loads in the frame that the benchmarks of TCP and copies use.
+  'test/interop/bench-{http,names,rpc,store,udp,wireguard}.test.ts',
+  // Large programs of others on interfaces that smaller peers test on every run.
+  'test/interop/{kubernetes,mapreduce-engines}.test.ts',
+  // A browser draws the report; src/bench/report tests its content.
+  'test/interop/report.test.ts',
+  // Jobs on real processes; guide-jobs.test.ts runs some.
+  'test/interop/jobs.test.ts',
 ]
 
 /** tshark does not find every record where segments were sent again, as a busy machine makes both ends do. */
@@ -36,7 +42,7 @@ const INSTALL = ['test/interop/install.test.ts']
 /** These bring up labs of the same names, so without networks of their own they run one by one. The second line evens out the stages. */
 const LABS = [
   'test/lab/**/*.test.ts',
-  'test/interop/{etcd-members,jobs,patroni,store-in-etcd}.test.ts',
+  'test/interop/{etcd-members,patroni,store-in-etcd}.test.ts',
   'test/interop/{guide,guide-cluster,guide-files,guide-leases,guide-rpc}.test.ts',
 ]
 

@@ -216,9 +216,10 @@ it('putnext/net exports what the guide names, and no part of its own works', () 
       'TcpListener',
       'connect',
       'connectTls',
+      'connectTrusted',
       'createAgent',
       'createConnection',
     ],
-    ...['createSecureAgent', 'createServer', 'createUndiciConnector', 'netOn', 'serve'],
+    ...['createSecureAgent', 'createServer', 'createUndiciConnector', 'netOn', 'peerOf', 'serve'],
   ])
 })

@@ -152,6 +152,8 @@ function header(write: () => void): Uint8Array {
 
 const SYS = sysAuth({ stamp: 1, machineName: 'host', uid: 1, gid: 2, gids: [3] })
 
+const AUTH_ERROR_BYTES = 20
+
 function rewriteReply(reply: ReplyHeader): void {
   const { xid, status } = reply
   if (reply.reply !== MSG_ACCEPTED) {
@@ -185,10 +187,13 @@ function runHeader(mp: Mblk, input: Uint8Array): string {
   }
   const own = reply.reply !== MSG_ACCEPTED && reply.status === RPC_MISMATCH
   if (replyFault === null && !own) {
+    // The explanation behind an AUTH_ERROR is no part of the header, and loses its unprintable characters.
+    const isDenied = reply.reply !== MSG_ACCEPTED
+    assert(/^[ -~]*$/.test(`${reply.refusal?.message}${reply.refusal?.hint}`), 'a refusal is not printable')
     assert(
       same(
         header(() => rewriteReply(reply)),
-        read,
+        isDenied ? read.subarray(0, AUTH_ERROR_BYTES) : read,
       ),
       'a reply is written otherwise than it was read',
     )
