@@ -23,7 +23,7 @@ const REPEATS = [
   // More loads in the frame that the benchmarks of TCP and copies use.
   'test/interop/bench-{http,names,rpc,store,udp,wireguard}.test.ts',
   // Large programs of others on interfaces that smaller peers test on every run.
-  'test/interop/{kubernetes,mapreduce-engines}.test.ts',
+  'test/interop/{kubernetes,mapreduce-engines,unchanged-programs}.test.ts',
   // A browser draws the report; src/bench/report tests its content.
   'test/interop/report.test.ts',
   // Jobs on real processes; guide-jobs.test.ts runs some.

@@ -35,7 +35,7 @@ describe('lab and node files: entries that are not indented', () => {
     expect(ofLab('defaults:', 'node:', '  mtu: 1400', 'modules:', 'nodes:', '  a:', 'links:')).toEqual([
       `3:10: defaults: ${EMPTY}`,
       '4:1: node: "defaults" above it is empty: indent what belongs to it',
-      `6:9: modules: ${EMPTY}`,
+      '6:9: modules: must be a list of files, or {trusted: [KEY], files: [FILE]}, but is empty',
       `9:7: links: ${EMPTY}`,
     ])
     expect(ofNode('services:', '  store:', '  directory: x')).toContain(
