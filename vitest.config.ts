@@ -14,7 +14,7 @@ const CAMPAIGNS = [
 /** They test the campaigns: each mistake is put into the code alone, and has to be found. That takes minutes, and changes seldom. */
 const MISTAKES = ['test/{campaigns,store/raft}/*mistakes.test.ts']
 
-/** They repeat what other files show on every run, and keep both processors busy while they do. */
+/** Files that run only at night, since a run has no time for them. Other files test the same parts on every run. */
 const REPEATS = [
   // Fairness at 1 Gbit/s; src/inet/tcp/transfer.test.ts shows it on a slower link.
   'src/sim/share/share.test.ts',
@@ -28,6 +28,10 @@ const REPEATS = [
   'test/interop/report.test.ts',
   // Jobs on real processes; guide-jobs.test.ts runs some.
   'test/interop/jobs.test.ts',
+  // More faults and loads of stores and MapReduce, which other files test on every run.
+  'test/campaigns/replicated.test.ts',
+  'test/interop/{cluster-watch,store-in-etcd}.test.ts',
+  'test/lab/wordcount.test.ts',
 ]
 
 /** tshark does not find every record where segments were sent again, as a busy machine makes both ends do. */
@@ -42,7 +46,7 @@ const INSTALL = ['test/interop/install.test.ts']
 /** These bring up labs of the same names, so without networks of their own they run one by one. The second line evens out the stages. */
 const LABS = [
   'test/lab/**/*.test.ts',
-  'test/interop/{etcd-members,patroni,store-in-etcd}.test.ts',
+  'test/interop/{etcd-members,patroni}.test.ts',
   'test/interop/{guide,guide-cluster,guide-files,guide-leases,guide-rpc}.test.ts',
 ]
 
@@ -77,7 +81,7 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'unit-campaigns', include: CAMPAIGNS, exclude: MISTAKES, ...LIMITS },
+        test: { name: 'unit-campaigns', include: CAMPAIGNS, exclude: [...MISTAKES, ...REPEATS], ...LIMITS },
       },
       {
         extends: true,
@@ -94,7 +98,7 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'labs', include: LABS, ...APART },
+        test: { name: 'labs', include: LABS, exclude: REPEATS, ...APART },
       },
       {
         extends: true,
