@@ -7,11 +7,13 @@ import { StackError } from '../base/errors.ts'
 import { HostMachine } from '../machine/host.ts'
 import type { Machine } from '../machine/machine.ts'
 import type { Runtime } from '../streams/runtime.ts'
+import { signCalls } from '../trust/audit/call-signer.ts'
 import type { CredentialFiles } from '../trust/certificates/files.ts'
 import type { HeldCredentials } from '../trust/certificates/held-credentials.ts'
 import { isPem } from '../trust/certificates/pem.ts'
 import { readOwnCredentials, watchCredentials } from '../trust/certificates/watched-files.ts'
 import { enableTrust } from '../trust/tls/enable.ts'
+import { knownCall } from './audit/calls.ts'
 import type { ServicesConfig } from './config-services.ts'
 import type { TrustConfig } from './config-trust.ts'
 import { logCertificateProblems } from './own-certificate.ts'
@@ -54,5 +56,6 @@ export function startTrust(
     allow: withDefaultRules(config.allow),
     isSelf: admitsItself(services) ? peer => credentials.isSelf(peer) : undefined,
   })
+  signCalls(runtime, credentials, knownCall)
   return credentials
 }

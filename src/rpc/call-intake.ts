@@ -9,6 +9,7 @@ import { adjmsg, dropEmptyHead, messageBytes } from '../streams/mblk/message.ts'
 import { readMessage } from '../streams/mblk/pullup.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { Trust } from '../transport/trust.ts'
+import { AUTH_SIGNATURE, argumentsOf, optionalText, SIGNATURE_BYTES_MAX, serverAudits } from './call-audit.ts'
 import type { CallRunner } from './call-runner.ts'
 import { takeEnvelope } from './channel.ts'
 import type { Dispatch } from './dispatch.ts'
@@ -128,6 +129,14 @@ export class CallIntake {
       return false
     }
     const refusal = this.access.refusalOf(trust, seal, from.port, header.program)
+    if (header.credentials.flavor === AUTH_SIGNATURE && seal !== null) {
+      // No reply, not even a refusal: the client would take it for that of the signed call.
+      const text = refusal === null ? optionalText(this.runner.decoder, SIGNATURE_BYTES_MAX) : null
+      from.signature = text === null ? null : { xid: header.xid, text }
+      from.isUnadmitted = refusal !== null
+      this.done(body)
+      return false
+    }
     if (refusal !== null) {
       this.refuseCaller(from, envelope, body, refusal)
       return false
@@ -145,7 +154,11 @@ export class CallIntake {
     if (channel.acceptTls === undefined || !isIdle || procedure !== 0 || credentials.body.length > 0)
       return this.deny(from, envelope, body, AUTH_BADCRED)
     this.done(body)
-    this.answer(from, envelope, () => writeAccepted(this.runner.encoder, xid, SUCCESS, STARTTLS))
+    this.answer(from, envelope, () => {
+      const audit = serverAudits.get(this.runtime)
+      writeAccepted(this.runner.encoder, xid, SUCCESS, STARTTLS)
+      if (audit !== undefined) this.runner.encoder.putLatin1('run', audit.run)
+    })
     if (from.isOver || from.unsent > 0) return from.abort()
     try {
       channel.acceptTls(trust)
@@ -286,6 +299,11 @@ export class CallIntake {
     call.entry = entry
     call.principal = auth.principal
     call.verifier = auth.verifier
+    if (from.signature !== null) {
+      const { xid, text } = from.signature
+      if (xid === call.id) call.signature = { text, args: argumentsOf(body, size - runner.decoder.left) }
+      from.signature = null
+    }
     const lane = from.laneOf(queue)
     call.lane = lane
     from.calls++

@@ -29,6 +29,8 @@ export interface RpcChannel {
   readonly isOpen: boolean
   /** The connection's TLS; absent or null for plain text. */
   readonly seal?: Seal | null
+  /** The run of the server's node, if it keeps an audit log; see `call-audit.ts`. */
+  readonly auditRun?: string | null
   /** Begins TLS as the server, after the messages sent so far. Absent if the transport cannot have TLS. */
   acceptTls?(trust: Trust): void
   /** Called once, when a pending connection is established; see {@link isOpen}. */

@@ -8,6 +8,8 @@ import { StackError } from '../base/errors.ts'
 import { dupmsg, freemsg } from '../streams/mblk/alloc.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { OpaqueAuth } from './auth.ts'
+import { argumentsOf, callSigners, makeSignatureCall } from './call-audit.ts'
+import type { RpcChannel } from './channel.ts'
 import {
   ClientCall,
   type ClientCounter,
@@ -195,6 +197,7 @@ export class ClientSender {
     let again = true
     try {
       this.bringUpToDate(call)
+      if (typeof channel.auditRun === 'string' && !this.sendSignature(channel, call)) return false
       again = !this.isStream || call.inSession || call.procedure.isIdempotent
       const mp = again ? dupmsg(call.message!) : call.message!
       if (mp === null) return this.outOfMemory()
@@ -213,6 +216,23 @@ export class ClientSender {
     if (call.transmissions > 0) this.counters.retransmissions++
     this.core.sent(call, this.runtime.recent[0]!)
     return true
+  }
+
+  /**
+   * Signs each transmission anew, since it may reach another node or run, and a signature is valid once.
+   * @returns false if the channel is full
+   */
+  private sendSignature(channel: RpcChannel, { procedure, message, headerBytes, xid }: ClientCall): boolean {
+    const signer = callSigners.get(this.runtime)
+    const server = channel.seal?.peer ?? null
+    if (server === null || signer?.isAudited(procedure) !== true) return true
+    const signature = signer.sign(procedure, argumentsOf(message!, headerBytes), server, channel.auditRun!)
+    if (signature === null) return true
+    const mp = makeSignatureCall(this.encoder, xid, procedure, signature)
+    if (channel.send(mp)) return true
+    freemsg(mp)
+    this.blocked = true
+    return false
   }
 
   /**

@@ -35,6 +35,7 @@ export class ServerCall implements RpcContext, QueueEntry {
   entry: ServerEntry | null = null
   lane: Lane<ServerCall> | null = null
   principal: RpcPrincipal = NOBODY
+  signature: NonNullable<RpcContext['signature']> | null = null
   /** The verifier to send with the reply. */
   verifier: OpaqueAuth = NO_AUTH
   /** The call's arguments, while it is queued. */
@@ -132,6 +133,7 @@ export class ServerCall implements RpcContext, QueueEntry {
     this.entry = null
     this.lane = null
     this.principal = NOBODY
+    this.signature = null
     this.verifier = NO_AUTH
     this.mp = null
     this.session = null

@@ -49,6 +49,8 @@ export class ServerChannel<C extends Call<C>> {
   hasSpoken = false
   /** Whether the last call was a probe for TLS, or was refused by the rules. */
   isUnadmitted = false
+  /** The signature that arrived for the next call, and that call's xid. */
+  signature: { readonly xid: number; readonly text: string } | null = null
   /** Whether the channel is closed. */
   isOver = false
   /** Whether reading has stopped because the server is stopping. */

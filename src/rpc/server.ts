@@ -27,6 +27,7 @@ import { Timer } from '../base/timers.ts'
 import { keepaliveOf, type SocketHost } from '../socket/host.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Runtime } from '../streams/runtime.ts'
+import { serverAudits } from './call-audit.ts'
 import { CallIntake } from './call-intake.ts'
 import { CallRunner } from './call-runner.ts'
 import type { RpcChannel } from './channel.ts'
@@ -57,7 +58,6 @@ import {
   serverSettings,
 } from './server-settings.ts'
 import { type ServiceOptions, ServiceQueue } from './service-queue.ts'
-import { wrapped } from './service-wrapper.ts'
 import type { SessionRecord } from './session.ts'
 import { SessionTable } from './session-table.ts'
 import type { RpcService } from './stub-types.ts'
@@ -170,7 +170,7 @@ export class RpcServer {
    */
   add(service: RpcService, options?: ServiceOptions): this {
     const queue = options === undefined ? this.queue : new ServiceQueue<ServerCall>(options)
-    this.dispatch.add(wrapped(this.runtime, service), queue)
+    this.dispatch.add(serverAudits.get(this.runtime)?.wrap(service) ?? service, queue)
     return this
   }
 

@@ -1,5 +1,5 @@
 /** Channels over TCP: a connection with `rpcmod` pushed on it, and the listener that accepts such connections. */
-import type { StackError } from '../base/errors.ts'
+import { StackError } from '../base/errors.ts'
 import type { SocketHost } from '../socket/host.ts'
 import {
   TcpConnection,
@@ -14,7 +14,7 @@ import type { GateOptions } from '../transport/gate.ts'
 import type { Seal, SealOptions, Trust } from '../transport/trust.ts'
 import type { RpcChannel } from './channel.ts'
 import { type RpcmodOptions, rpcmod } from './rpcmod.ts'
-import { makeProbe, type ProbeTarget, probeRefusal, RPC_TLS, serverRefusal } from './tls-probe.ts'
+import { makeProbe, type ProbeTarget, RPC_TLS, readProbeReply, serverRefusal } from './tls-probe.ts'
 
 /** Largest record of one fragment, in bytes (RFC 5531 §11). */
 const RECORD_BYTES_MAX = 0x7fff_ffff
@@ -26,6 +26,7 @@ export class StreamChannel implements RpcChannel {
   readonly connection: TcpConnection
   isOpen: boolean
   seal: Seal | null = null
+  auditRun: string | null = null
   onOpen: (() => void) | null = null
   onClosed: ((error: StackError | null) => void) | null = null
   onTrouble: ((error: StackError) => void) | null = null
@@ -82,8 +83,9 @@ export class StreamChannel implements RpcChannel {
       const reply = connection.getmsg()
       if (reply === null) return
       connection.onReadable = null
-      const refusal = probeRefusal(reply, xid, this.name)
-      if (refusal !== null) return this.ends(refusal)
+      const agreed = readProbeReply(reply, xid, this.name)
+      if (agreed instanceof StackError) return this.ends(agreed)
+      this.auditRun = agreed.auditRun
       try {
         // After a failed handshake the connection reports its end.
         const seal = this.startTls(trust, {

@@ -62,6 +62,8 @@ export interface RpcContext {
   readonly peer: string
   /** The identity on whose behalf the call is made. */
   readonly principal: RpcPrincipal
+  /** The caller's signature for the audit log, not yet verified, and the arguments as XDR; null if it sent none. */
+  readonly signature?: { readonly text: string; readonly args: Uint8Array } | null
   /** When the caller gives up, in µs on the runtime's clock; null if it sent no deadline. */
   readonly deadline: number | null
   /**

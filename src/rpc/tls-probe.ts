@@ -5,6 +5,7 @@ import type { Arena } from '../streams/mblk/arena.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { PeerIdentity, SealOptions, Trust } from '../transport/trust.ts'
 import { AUTH_NONE, NO_AUTH, type OpaqueAuth } from './auth.ts'
+import { optionalText, RUN_BYTES_MAX } from './call-audit.ts'
 import { ReplyHeader, readReply, writeCall } from './message.ts'
 import { XdrDecoder, XdrEncoder } from './xdr/index.ts'
 
@@ -54,17 +55,21 @@ export function makeProbe(arena: Arena, xid: number, { program = 0, version = 0 
   return xdr.finish()
 }
 
-/** @param mp - consumed @returns null if the server agreed */
-export function probeRefusal(mp: Mblk, xid: number, server: string): StackError | null {
+/**
+ * @param mp - consumed
+ * @returns the error, unless the server agreed; `auditRun` is null if it keeps no audit log
+ */
+export function readProbeReply(mp: Mblk, xid: number, server: string): StackError | { readonly auditRun: string | null } {
   const xdr = new XdrDecoder()
   const reply = new ReplyHeader()
   xdr.start(mp, 'reply')
   const fault = readReply(xdr, reply)
+  const auditRun = fault === null ? optionalText(xdr, RUN_BYTES_MAX) : null
   xdr.abort()
   freemsg(mp)
   const { flavor, body } = reply.verifier
   const agrees = flavor === AUTH_NONE && String(body) === String(STARTTLS.body)
-  if (fault === null && reply.xid === xid && agrees) return null
+  if (fault === null && reply.xid === xid && agrees) return { auditRun }
   return new StackError('ERR_ACCESS', `the server at ${server} does not offer RPC with TLS`, {
     hint: 'give the server "trust" too; to call it in plain text, list its address under trust.plain',
   })

@@ -1,4 +1,4 @@
-/** The interface to a node's audit log. `src/trust/audit` implements it; a node without `audit` never loads that folder. */
+/** The interface to a node's audit log. `src/trust/audit` implements it. */
 import type { Runtime } from '../streams/runtime.ts'
 import type { PeerIdentity } from './trust.ts'
 

@@ -1,9 +1,11 @@
 /** Reads and checks a person's ticket. */
 import { statSync } from 'node:fs'
 import { StackError } from '../../base/errors.ts'
+import { knownCall } from '../../node/audit/calls.ts'
 import type { TicketPlace } from '../../node/ticket-place.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { PeerIdentity } from '../../transport/trust.ts'
+import { signCalls } from '../../trust/audit/call-signer.ts'
 import type { Certificate } from '../../trust/certificates/certificate.ts'
 import { CertificateError, type CertificateFault } from '../../trust/certificates/faults.ts'
 import { readCertificates, readKey, readPemOrDer } from '../../trust/certificates/files.ts'
@@ -65,6 +67,8 @@ export function applyTicket(runtime: Runtime, place: TicketPlace): void {
   const { ino, ctimeMs } = statSync(place.ticket)
   const version = `${ino} ${ctimeMs}`
   if (applied.get(runtime) === version) return
-  enableTrust(runtime, readTicket(place).credentials)
+  const { credentials } = readTicket(place)
+  enableTrust(runtime, credentials)
+  signCalls(runtime, credentials, knownCall)
   applied.set(runtime, version)
 }

@@ -1,8 +1,8 @@
 /** Describes a request of the control port for the audit log. The command that signs it and the node do this alike. */
-import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { AuditAction } from '../../transport/audit.ts'
 import { factsOf, namesOf } from '../../transport/audit-details.ts'
-import { actionOfCall, knownCall } from './calls.ts'
+import { actionOfBytes } from '../../trust/audit/audited-calls.ts'
+import { knownCall } from './calls.ts'
 
 export interface ControlCall {
   readonly method: string
@@ -48,10 +48,7 @@ function callAction(
   const call = knownCall({ program, version, procedure })
   if (call === undefined) return otherwise
   try {
-    const found = actionOfCall(
-      call,
-      new XdrBytes().decode(call.procedure.argument, Buffer.from(args, 'base64')),
-    )
+    const found = actionOfBytes(call, Buffer.from(args, 'base64'))
     return found === null ? null : { action: found.action, detail: { ...found.detail, via: address } }
   } catch {
     // The server will refuse these arguments too.

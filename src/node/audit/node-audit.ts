@@ -1,12 +1,13 @@
-/** A node's `audit`. Only a node that has the key loads this folder. */
+/** A node's `audit`. Only a node that has the key loads this file. */
 import { randomBytes } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { resolve } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 import type { Disk } from '../../machine/disk.ts'
-import { setServiceWrapper } from '../../rpc/service-wrapper.ts'
+import { serverAudits } from '../../rpc/call-audit.ts'
+import type { RpcContext } from '../../rpc/stub-types.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import { type AuditAction, type AuditAsker, setAudit } from '../../transport/audit.ts'
+import { type AuditAction, type AuditAsker, networkAsker, setAudit } from '../../transport/audit.ts'
 import { AuditLog } from '../../trust/audit/log.ts'
 import { RequestCheck } from '../../trust/audit/request-check.ts'
 import { identityOf, parseCertificates } from '../../trust/certificates/certificate.ts'
@@ -14,17 +15,22 @@ import { CertificateError } from '../../trust/certificates/faults.ts'
 import type { Credentials } from '../../trust/credentials.ts'
 import type { AuditConfig } from '../config-audit.ts'
 import { type AuditStatus, SIGNATURE_HEADER } from '../control-signing.ts'
-import { auditedService, codeOf } from './calls.ts'
+import { auditedService, codeOf } from './audited-service.ts'
 import { contentOf, controlAction } from './control-actions.ts'
 
 const LOCAL_USER: AuditAsker = { by: 'local', proof: 'local' }
+/** Shortest time between two warnings about signatures of calls, in ms. */
+const WARNING_PAUSE_MS = 60_000
 
 export class NodeAudit {
   readonly log: AuditLog
+  private readonly runtime: Runtime
   private readonly check: RequestCheck
   private readonly requiresSigned: boolean
+  private warnedMs = Number.NEGATIVE_INFINITY
 
-  private constructor(log: AuditLog, check: RequestCheck, requiresSigned: boolean) {
+  private constructor(runtime: Runtime, log: AuditLog, check: RequestCheck, requiresSigned: boolean) {
+    this.runtime = runtime
     this.log = log
     this.check = check
     this.requiresSigned = requiresSigned
@@ -45,9 +51,13 @@ export class NodeAudit {
       onEvent: (...event) => runtime.event(...event),
     })
     setAudit(runtime, log)
-    setServiceWrapper(runtime, service => auditedService(log, service))
     const target = { node, run: randomBytes(16).toString('hex') }
-    return new NodeAudit(log, new RequestCheck(target, credentials, wallMs), requireSigned)
+    const audit = new NodeAudit(runtime, log, new RequestCheck(target, credentials, wallMs), requireSigned)
+    serverAudits.set(runtime, {
+      run: target.run,
+      wrap: service => auditedService(log, audit.callerOf, service),
+    })
+    return audit
   }
 
   get status(): AuditStatus {
@@ -74,6 +84,27 @@ export class NodeAudit {
     } catch (error) {
       this.log.failed(entry, codeOf(error))
       throw error
+    }
+  }
+
+  /**
+   * The asker of a call over the network. A signature that cannot be used counts as none: the caller could have left it
+   * out, and a wrong clock or another version of Putnext must not stop its calls.
+   */
+  private readonly callerOf = (action: AuditAction, context: RpcContext): AuditAsker => {
+    const vouched = networkAsker(context.principal.identity ?? null, context.peer)
+    if (!context.signature) return vouched
+    try {
+      const signed = this.check.askerOf(context.signature.text, action, context.signature.args)
+      if (signed.by === vouched.by) return signed
+      throw new StackError('ERR_ACCESS', `it is that of ${signed.by}`)
+    } catch (error) {
+      const nowMs = this.runtime.wallMs()
+      if (nowMs < this.warnedMs + WARNING_PAUSE_MS) return vouched
+      this.warnedMs = nowMs
+      const text = `${action.action} of ${vouched.by} is recorded without its signature: ${(error as Error).message}`
+      this.runtime.event('warn', 'audit.unsigned', text)
+      return vouched
     }
   }
 

@@ -28,15 +28,15 @@ export const statementOf = (
   { run, atMs, nonce, digest }: SignedFields,
 ): string => JSON.stringify([node, run, atMs, nonce, action, detail ?? null, digest])
 
-export const digestOf = (salt: string, content: string): string =>
+export const digestOf = (salt: string, content: string | Uint8Array): string =>
   createHmac('sha256', salt).update(content).digest('base64')
 
-/** @param content - the whole request @returns the value of the header that carries the signature */
+/** @param content - the whole request @returns the text that travels with it */
 export function signRequest(
   signer: AuditSigner,
   { node, run }: RequestTarget,
   action: AuditAction,
-  content: string,
+  content: string | Uint8Array,
   atMs: number,
 ): string {
   const [nonce, salt] = [randomBytes(16).toString('base64'), randomBytes(16).toString('base64')]

@@ -11,6 +11,7 @@ import {
   setTrust,
   type Trust,
 } from '../../transport/trust.ts'
+import { signCalls } from '../audit/call-signer.ts'
 import type { CertifiedKey, Credentials } from '../credentials.ts'
 import { type AllowRules, ServiceRules } from '../rules.ts'
 import type { EngineMaker } from './engine.ts'
@@ -49,6 +50,7 @@ export function enableTrust(
 ): TlsTrust {
   const trust = new TlsTrust(runtime, credentials, options)
   setTrust(runtime, trust)
+  signCalls(runtime, credentials)
   return trust
 }
 
