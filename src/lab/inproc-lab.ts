@@ -142,6 +142,7 @@ export class InprocLab implements LiveLab {
     const started = await this.place.start({
       ...config,
       ...(trust && { trust }),
+      ...(node.audit && { audit: node.audit }),
       services,
       hosts: this.hosts,
     })

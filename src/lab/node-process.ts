@@ -58,7 +58,12 @@ export function writeNodeFile(place: LabPlace, node: LabNode): NodeConfigInput {
       : { ...directory.trustFiles(node.name), allow, plain, authority }
   const bare = configOf(place, node)
   const services = withLabAuthority(bare.services, () => ({ directory: directory.trust }))
-  const config = { ...bare, services, ...(trust === undefined ? {} : { trust }) }
+  const config = {
+    ...bare,
+    services,
+    ...(trust === undefined ? {} : { trust }),
+    ...(node.audit && { audit: node.audit }),
+  }
   // JSON is YAML, too.
   writeFileSync(place.directory.nodeFile(node.name), `${JSON.stringify(config, null, 2)}\n`, { mode: 0o600 })
   return config

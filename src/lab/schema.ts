@@ -2,6 +2,7 @@
 import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { IPV6_MTU_MIN, MTU_MAX } from '../base/wire.ts'
+import { auditSchema } from '../node/config-audit.ts'
 import { filterSchema } from '../node/config-filter.ts'
 import { MODULES_FORMS, signedEntries } from '../node/config-modules.ts'
 import { dnsSchema } from '../node/config-schema.ts'
@@ -266,6 +267,10 @@ export const labSchema = v.strictObject({
   trust: v.pipe(
     v.optional(labTrustSchema),
     v.description("Gives every node a certificate of the lab's own authority: true, or {allow, lifetime}"),
+  ),
+  audit: v.pipe(
+    v.optional(auditSchema),
+    v.description('As in a node file, for every stack that has a certificate. Each log is in DIRECTORY/NODE'),
   ),
   addressing: v.optional(
     v.strictObject({ nodes: v.optional(pool), links: v.optional(pool), segments: v.optional(pool) }),

@@ -84,14 +84,23 @@ export function placeServices(
     name: input.name,
     ...(replaceAt(input.cluster, ['store'], ['cluster'], storeOf) as object),
   }
-  const placed = nodes.map(given => {
+  const { audit } = input
+  const placed = nodes.map((given): LabNode => {
     const node = { ...given, ...(cluster === undefined || given.kind !== 'stack' ? {} : { cluster }) }
     node.services = replaceOptions(node, 'node', addressOf)
     node.services = replaceOptions(node, 'path', path => resolve(base, path))
     // In virtual time every node has a disk of its own.
     if (mode !== 'sim')
       node.services = replaceOptions(node, 'own-folder', path => resolve(base, path, node.name))
-    return node
+    if (audit === undefined || node.kind !== 'stack' || node.trust === undefined) return node
+    const directory =
+      mode === 'sim' ? resolve('/', audit.directory) : resolve(base, audit.directory, node.name)
+    return { ...node, audit: { ...audit, directory } }
   })
+  if (audit !== undefined && !placed.some(node => node.audit !== undefined))
+    complain(
+      ['audit'],
+      'a log is signed with the certificate of a stack: write "trust: true" into the lab file',
+    )
   return placeAuthority(placed, complain)
 }

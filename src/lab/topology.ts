@@ -1,5 +1,6 @@
 /** A fully expanded lab as plain values: the file's settings plus all derived ones. */
 
+import type { AuditConfig } from '../node/config-audit.ts'
 import type { NodeConfigInput } from '../node/config-schema.ts'
 import type { SigningConfig } from '../trust/signatures/signed-code.ts'
 import type { LabAction } from './actions.ts'
@@ -57,6 +58,8 @@ export interface LabNode {
   readonly cluster?: NonNullable<NodeConfigInput['cluster']>
   /** Absent for a node without a certificate. */
   readonly trust?: LabNodeTrust
+  /** As in a node file; absent for none. */
+  readonly audit?: AuditConfig
   /** Rules and settings of the packet filter; absent for none. */
   readonly filter?: { readonly rules: string; readonly connections?: number }
   /** For a node without a certificate: the lab's rules, which apply once it has joined. */

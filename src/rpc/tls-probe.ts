@@ -59,7 +59,11 @@ export function makeProbe(arena: Arena, xid: number, { program = 0, version = 0 
  * @param mp - consumed
  * @returns the error, unless the server agreed; `auditRun` is null if it keeps no audit log
  */
-export function readProbeReply(mp: Mblk, xid: number, server: string): StackError | { readonly auditRun: string | null } {
+export function readProbeReply(
+  mp: Mblk,
+  xid: number,
+  server: string,
+): StackError | { readonly auditRun: string | null } {
   const xdr = new XdrDecoder()
   const reply = new ReplyHeader()
   xdr.start(mp, 'reply')

@@ -4,6 +4,8 @@ import type { AuditAction, AuditAsker } from '../../src/transport/audit.ts'
 import { fileNameOf } from '../../src/trust/audit/entry.ts'
 import type { AuditLogOptions } from '../../src/trust/audit/log.ts'
 import { AuditSigner } from '../../src/trust/audit/signing.ts'
+import { parseCertificate } from '../../src/trust/certificates/certificate.ts'
+import { makeRevocationList, parseRevocationList } from '../../src/trust/certificates/revocation-list.ts'
 import { AuditCluster, AuditMachine } from '../support/audit-log.ts'
 import { seedsOf } from '../support/nightly.ts'
 import { TestAuthority } from '../support/trust.ts'
@@ -194,5 +196,28 @@ describe('audit log: on the disk', () => {
       expect(cluster.verify(copy)).toMatchObject({ fault: null, lost: whenFull === 'refuse' ? 0 : 2 })
       expect(machine.events).toEqual(['audit.failed', 'audit.resumed'])
     },
+  )
+})
+
+it('counts the entries of revoked certificates, and refuses the list of another authority', async () => {
+  const cluster = new AuditCluster()
+  const machine = new AuditMachine(cluster)
+  const log = await machine.open()
+  await log.record(put('a'), cluster.asker(put('a')))
+  const atMs = cluster.nowMs + 10_000
+  cluster.nowMs += 20_000
+  await log.record(put('b'))
+  await log.record(put('c'), cluster.asker(put('c')))
+  const copy = await machine.copy()
+  const revokedBy = ({ authority }: TestAuthority, { chain }: AuditSigner) => {
+    const { serial } = parseCertificate(Buffer.from(chain[0]!, 'base64'))
+    const list = parseRevocationList(makeRevocationList(authority, [{ serial, atMs }], { nowMs: atMs }))
+    return cluster.verify(copy, { revocations: [list] }).revoked
+  }
+  expect(revokedBy(cluster.authority, cluster.alice)).toEqual({ before: 1, after: 1, firstAfter: 4 })
+  const node = new AuditSigner(cluster.credentials.own!)
+  expect(revokedBy(cluster.authority, node)).toEqual({ before: 2, after: 2, firstAfter: 3 })
+  expect(() => revokedBy(new TestAuthority(cluster.wallMs), node)).toThrow(
+    'not signed by an authority of this log',
   )
 })

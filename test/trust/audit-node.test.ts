@@ -29,15 +29,16 @@ function runAs(name: string, ticket: CertifiedKey | null) {
     runLine({ commands: COMMANDS, groups: GROUPS }, line.replaceAll('@', `${folder}/`), { env, ...options })
 }
 const local = runAs('local', null)
-const alice = runAs('alice', authority.issue('person:alice', { groups: ['root'] }))
+const aliceTicket = authority.issue('person:alice', { groups: ['root'] })
+const alice = runAs('alice', aliceTicket)
 const expired = runAs(
   'old',
   authority.issue('person:alice', { nowMs: Date.now() - 86_400_000, lifetimeMs: 1_000 }),
 )
 
 /** Runs n1 with new folders until the test ends. */
-async function start(name: string, audit = '', services = ''): Promise<void> {
-  const keys = `trust: ${JSON.stringify(files)}, audit: {directory: ${name}${audit}}, services: {store: {directory: ${name}-data}${services}}`
+async function start(name: string, audit = '', services = '', store = ''): Promise<void> {
+  const keys = `trust: ${JSON.stringify(files)}, audit: {directory: ${name}${audit}}, services: {store: {directory: ${name}-data${store}}${services}}`
   writeFileSync(join(folder, 'n1.yaml'), `{version: 1, name: n1, arena: {size: 16MiB}, ${keys}}`)
   const stop = new AbortController()
   const ended = local('node run @n1.yaml', { signal: stop.signal })
@@ -113,6 +114,18 @@ describe('audit log of a node', { timeout: 120_000 }, () => {
     expect((await local('kv get n1 a')).stdout).toContain('2')
     await shown('strict', 'control.refused action="store.write"')
     await expectIntact('strict')
+  })
+
+  it('has the signature of a command that names an address', async () => {
+    const port = await freePort()
+    await start('remote', '', '', `, kernel: true, port: ${port}`)
+    expect(await alice(`kv put 127.0.0.1:${port} a ${SECRET}`)).toMatchObject({ code: 0 })
+    await shown('remote', 'person:alice (signed)  store.write writes=[{"put":"a","bytes":7}]\n')
+    await expectIntact('remote')
+    writeFileSync(join(folder, 'alice.crl'), authority.revoke(aliceTicket))
+    expect((await local('audit verify @remote --root @root.crt --revoked @alice.crl')).stdout).toMatch(
+      /revoked.*: 1/,
+    )
   })
 
   it('makes no change that a full disk keeps it from recording', async () => {

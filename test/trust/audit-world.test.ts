@@ -46,6 +46,6 @@ it('has an entry for every key in the store, after a kill and a loss of power in
     verifyAudit([{ name, read: () => bytes }], { roots: authority.root.chain, isWhole: true }).fault,
   ).toBeNull()
   for (const key of keys)
-    expect(bytes.toString()).toMatch(new RegExp(`"by":"person:alice","proof":"tls".*"put":"${key}"`))
+    expect(bytes.toString()).toMatch(new RegExp(`"by":"person:alice","proof":"signed".*"put":"${key}"`))
   await world.end()
 })

@@ -42,6 +42,12 @@ const auditVerify: CommandSpec = {
   arguments: [LOG],
   options: {
     root: { type: 'string', value: 'FILE', summary: 'the root certificate' },
+    revoked: {
+      type: 'string',
+      value: 'FILE',
+      repeat: true,
+      summary: 'a revocation list; exit code 3 if a certificate signed after its revocation',
+    },
     head: {
       type: 'string',
       value: 'HEAD',

@@ -21,8 +21,9 @@ import {
   linesOfCopy,
   verifyAudit,
 } from '../../trust/audit/verify.ts'
-import { readCertificates } from '../../trust/certificates/files.ts'
+import { readCertificates, readPemOrDer } from '../../trust/certificates/files.ts'
 import { printable } from '../../trust/certificates/names.ts'
+import { parseRevocationLists } from '../../trust/certificates/revocation-list.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { nodeClient } from '../remote/node-target.ts'
@@ -105,7 +106,7 @@ function knownHead(given: string): KnownHead {
 }
 
 function reportText(
-  { node, first, head, time, proofs, lost, lapsed, tornBytes, fault }: AuditReport,
+  { node, first, head, time, proofs, lost, lapsed, revoked, tornBytes, fault }: AuditReport,
   known?: KnownHead,
 ): string {
   if (fault !== null) {
@@ -123,6 +124,14 @@ function reportText(
     ),
     ...(lost > 0 ? [`actions that the node could not record: ${lost}; see its entries audit.lost`] : []),
     ...(lapsed > 0 ? [`entries that were signed while the node's certificate was not valid: ${lapsed}`] : []),
+    ...(revoked.before > 0
+      ? [`entries that were signed with a certificate that was revoked later: ${revoked.before}`]
+      : []),
+    ...(revoked.after > 0
+      ? [
+          `entries that were signed with a revoked certificate: ${revoked.after}, first entry ${revoked.firstAfter}; do not rely on them`,
+        ]
+      : []),
     ...(tornBytes > 0 ? [`the last ${tornBytes} bytes are an unfinished write, and were ignored`] : []),
     `head: ${head.number}:${head.hash}`,
     known === undefined
@@ -140,9 +149,10 @@ export const auditVerify: CommandRun = async invocation => {
     throw new UsageError('the root certificate is missing', 'give one that you trust: --root root.crt')
   const { files, isWhole } = copyOf(invocation)
   const known = head === undefined ? undefined : knownHead(head)
-  const report = verifyAudit(files, { roots: readCertificates(root), head: known, isWhole })
+  const revocations = args.strings('revoked').flatMap(file => parseRevocationLists(readPemOrDer(file), file))
+  const report = verifyAudit(files, { roots: readCertificates(root), head: known, isWhole, revocations })
   out.report(report, reportText(report, known))
-  return report.fault === null ? EXIT_DONE : EXIT_CHECK_FAILED
+  return report.fault === null && report.revoked.after === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
 }
 
 export const auditHead: CommandRun = async invocation => {

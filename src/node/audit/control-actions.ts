@@ -13,7 +13,7 @@ export interface ControlCall {
 
 /** Fields of requests that hold no secret. Options of modules may, so only their names are shown. */
 const FACTS = new Set(
-  'op name reason stream module below command file allowOlder link backend of weight directory path id role direction filter commands source replace matches address port to toPort accept program version procedure'.split(
+  'op name target reason stream module below command file allowOlder link backend of weight directory path id role direction filter commands source replace matches address port to toPort accept program version procedure'.split(
     ' ',
   ),
 )

@@ -2,6 +2,7 @@
 import type { KeyObject } from 'node:crypto'
 import { StackError } from '../../base/errors.ts'
 import type { Random } from '../../base/prng.ts'
+import type { AuditAsker } from '../../transport/audit.ts'
 import { type Certificate, holderOf, identityOf, timeText } from '../../trust/certificates/certificate.ts'
 import { checkUse, hasIssued, trustedPath } from '../../trust/certificates/chain.ts'
 import {
@@ -19,6 +20,9 @@ export const CODE_MS = 3_600_000
 /** Age at which the revocation list is signed again, in ms. It is valid for a day. */
 const LIST_MS = 3_600_000
 
+/** The cause of a decision, as `account ID`; with its asker, if a person caused it. */
+export type DecisionCause = string | { readonly cause: string; readonly asker: AuditAsker }
+
 export interface IssuerSetup {
   readonly signer: KeyHolder
   readonly roots: readonly Certificate[]
@@ -26,8 +30,8 @@ export interface IssuerSetup {
   readonly lifetimeMs: number
   readonly wallMs: () => number
   readonly random: Random
-  /** Reports a decision, for the logs. @param by - the cause, as `account ID` */
-  readonly report: (action: 'code' | 'joined' | 'issued' | 'revoked', text: string, by: string) => void
+  /** Reports a decision, for the logs. */
+  readonly report: (action: 'code' | 'joined' | 'issued' | 'revoked', text: string, by: DecisionCause) => void
 }
 
 export interface CertificateOrder extends CertificateSubject {
@@ -84,7 +88,7 @@ export class Issuer {
   }
 
   /** @returns the certificate and the authority's @throws StackError `ERR_BAD_ARGUMENT`, `ERR_BUSY` */
-  issue(order: CertificateOrder, by: string, account: string | null = null): Certificate[] {
+  issue(order: CertificateOrder, by: DecisionCause, account: string | null = null): Certificate[] {
     const { signer, records, wallMs, random, report } = this.setup
     const [nowMs, lifetimeMs] = [wallMs(), order.lifetimeMs ?? this.setup.lifetimeMs]
     const chain = issueCertificate(signer, order.publicKey, order, { nowMs, random, lifetimeMs })
@@ -163,7 +167,7 @@ export class Issuer {
    * @param reason - of RFC 5280 §5.3.1
    * @returns the records that were not revoked before
    */
-  revoke(chosen: readonly CertificateRecord[], reason: number, by: string): CertificateRecord[] {
+  revoke(chosen: readonly CertificateRecord[], reason: number, by: DecisionCause): CertificateRecord[] {
     const { records, wallMs, report } = this.setup
     const valid = chosen.filter(({ revoked }) => revoked === null)
     // No bound of a table may prevent a revocation.

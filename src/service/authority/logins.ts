@@ -10,6 +10,7 @@ import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { PeopleChangeKind, type UserRecord } from '../../store/protocol/store-types.ts'
 import type { Runtime } from '../../streams/runtime.ts'
+import { networkAsker } from '../../transport/audit.ts'
 import { certificatesPem } from '../../trust/certificates/certificate.ts'
 import { IDENTITY_NAME } from '../../trust/certificates/issue.ts'
 import { parseRequest } from '../../trust/certificates/request.ts'
@@ -69,7 +70,7 @@ export class Logins {
   private isClosed = false
   private isWarned = false
 
-  /** @param save - makes the issuer's changes durable */
+  /** @param save - makes the issuer's changes durable, and their entries in the audit log */
   constructor(context: ServiceContext, issuer: Issuer, save: () => Promise<void>) {
     this.runtime = context.host.runtime
     this.issuer = issuer
@@ -107,7 +108,8 @@ export class Logins {
         groups: user.roles.filter(role => IDENTITY_NAME.test(role)),
         lifetimeMs: Math.min(lifetimeMs, this.issuer.setup.lifetimeMs),
       }
-      const chain = this.issuer.issue(order, `a login from ${address}`, accountOf(user))
+      const asker = { by: `person:${name}`, proof: 'password' } as const
+      const chain = this.issuer.issue(order, { cause: `a login from ${address}`, asker }, accountOf(user))
       this.reviewLater()
       await this.save()
       return {
@@ -127,7 +129,10 @@ export class Logins {
         throw new StackError('ERR_ACCESS', 'the caller has no open ticket of this authority', {
           hint: 'an administrator revokes other certificates with "putnext ca revoke"',
         })
-      this.issuer.revoke([ticket], REVOCATION_REASONS.retired, `a logout from ${address}`)
+      this.issuer.revoke([ticket], REVOCATION_REASONS.retired, {
+        cause: `a logout from ${address}`,
+        asker: networkAsker(peer, address),
+      })
       await this.save()
       return { status: 204 }
     })

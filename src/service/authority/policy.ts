@@ -32,6 +32,6 @@ export function matchesPolicy(patterns: readonly string[], name: string): boolea
   })
 }
 
-/** Whether a certificate for `name`, which may be a wildcard, is also valid for `other`. */
+/** True if a certificate for `name`, which may be a wildcard, is also valid for `other`. */
 export const nameCovers = (name: string, other: string): boolean =>
   name === other || name === other.replace(/^[^.]+/, '*')

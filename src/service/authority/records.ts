@@ -170,7 +170,7 @@ export class AuthorityRecords {
     this.changes++
   }
 
-  /** A node's last certificate stays, since it holds the node's addresses. So does its last revoked one. */
+  /** Keeps each node's last certificate, which reserves its addresses, and its last revoked one. */
   private forgetExpired(nowMs: number): void {
     const seen = new Set<string>()
     for (const { kind, name, serial, untilMs, revoked } of [...this.certificates.values()].reverse()) {

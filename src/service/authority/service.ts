@@ -80,9 +80,10 @@ export class AuthorityService implements CertificateSource {
       ...{ signer, roots, records: file.records, lifetimeMs: config.lifetime },
       ...{ wallMs: runtime.wallMs, random: runtime.identity },
       report: (action, text, by) => {
+        const { cause, asker } = typeof by === 'string' ? { cause: by, asker: undefined } : by
         this.counted[action]++
-        runtime.event('info', `authority.${action}`, `${text}; by ${by}`)
-        const entry = context.audit?.record({ action: `authority.${action}`, detail: { text, cause: by } })
+        runtime.event('info', `authority.${action}`, `${text}; by ${cause}`)
+        const entry = context.audit?.record({ action: `authority.${action}`, detail: { text, cause } }, asker)
         if (entry !== undefined) this.entries.push(entry)
         entry?.catch(() => {})
         if (action === 'issued') this.warnOfEnd(signer.chain[0]!.untilMs)
@@ -103,7 +104,7 @@ export class AuthorityService implements CertificateSource {
     )
     this.publish('/crl.pem', { ...PEM, ...cache }, () => this.revocationsPem())
     this.web = new WebServer(runtime, { port }, trust, request => this.answer(request))
-    this.logins = new Logins(context, this.issuer, () => file.save())
+    this.logins = new Logins(context, this.issuer, () => this.saved(undefined))
     this.route('/login', request => this.logins.login(request))
     this.route('/logout', request => this.logins.logout(request))
   }

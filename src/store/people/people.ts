@@ -52,7 +52,7 @@ export class People {
     return this.saved.revision
   }
 
-  /** Whether permissions are checked, as after `etcdctl auth enable`. */
+  /** True if permissions are checked, as after `etcdctl auth enable`. */
   get isEnforced(): boolean {
     return this.saved.records.isEnforced
   }

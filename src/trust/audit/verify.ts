@@ -3,6 +3,7 @@ import { StackError } from '../../base/errors.ts'
 import type { AuditProof } from '../../transport/audit.ts'
 import { type Certificate, identityOf, parseCertificate } from '../certificates/certificate.ts'
 import { type CertificatePath, trustedPath, validityError } from '../certificates/chain.ts'
+import { isListOf, type RevocationList } from '../certificates/revocation-list.ts'
 import {
   AUDIT_FORMAT,
   type AuditEntry,
@@ -16,6 +17,7 @@ import {
   ROTATED,
   wholeLength,
 } from './entry.ts'
+import { revokedFromMs } from './revoked.ts'
 import { REQUEST_AGE_MS_MAX, statementOf } from './signed-request.ts'
 import { isSignatureOf } from './signing.ts'
 
@@ -43,7 +45,8 @@ export interface KnownHead {
 export interface AuditVerifyOptions {
   readonly roots: readonly Certificate[]
   readonly head?: KnownHead | undefined
-  /** Whether the files claim to be all that the node keeps. If so, missing old files are a fault. */
+  readonly revocations?: readonly RevocationList[]
+  /** True if the files claim to be all that the node keeps. Missing old files are a fault then. */
   readonly isWhole: boolean
 }
 
@@ -61,6 +64,8 @@ export interface AuditReport {
   lost: number
   /** Number of entries that were signed outside the validity of the node's certificate. */
   lapsed: number
+  /** Numbers of entries whose node or asker signed with a revoked certificate, before and after its revocation. */
+  readonly revoked: { before: number; after: number; firstAfter: number | null }
   /** Size of an interrupted write at the end, in bytes. */
   tornBytes: number
   fault: AuditFault | null
@@ -92,6 +97,7 @@ const nameOf = (path: CertificatePath): string => {
   return `${kind}:${name}`
 }
 
+/** @throws StackError `ERR_BAD_ARGUMENT` for a revocation list of another authority; `ERR_NOT_SUPPORTED` */
 export function verifyAudit(files: readonly AuditCopyFile[], options: AuditVerifyOptions): AuditReport {
   return new Verifier(files, options).run()
 }
@@ -101,6 +107,8 @@ class Verifier {
   private readonly lines: Generator<AuditLine, number>
   /** The certificates so far, or the reason why the root does not vouch for them. */
   private readonly paths = new Map<string, CertificatePath | string>()
+  /** For each of those certificates, the time from which it is revoked. */
+  private readonly revokedMs = new Map<string, number>()
   /** Times of the recent signed requests, by their nonces. */
   private readonly nonces = new Map<string, number>()
   private expected: number | null
@@ -113,6 +121,7 @@ class Verifier {
       time: null,
       lost: 0,
       lapsed: 0,
+      revoked: { before: 0, after: 0, firstAfter: null },
       tornBytes: 0,
       fault: null,
     },
@@ -128,6 +137,7 @@ class Verifier {
   run(): AuditReport {
     const { report } = this
     for (let next = this.lines.next(); ; next = this.lines.next()) {
+      if (next.done && report.first > 0) this.checkLists()
       if (next.done) return { ...report, tornBytes: next.value, fault: this.faultOfEnds() }
       const { place, parsed } = next.value
       const entry = this.expected ?? parsed?.entry.number ?? 1
@@ -136,6 +146,34 @@ class Verifier {
       if (problem !== null) return { ...report, fault: { kind: problem[0], entry, text: problem[1], place } }
       this.accept(parsed!)
     }
+  }
+
+  /** A list that applies to no certificate would silently prove nothing. */
+  private checkLists(): void {
+    const authorities = [...this.paths.values()].flatMap(path => (typeof path === 'string' ? [] : path))
+    const foreign = this.options.revocations?.find(list => !authorities.some(one => isListOf(list, one)))
+    if (foreign !== undefined)
+      throw new StackError(
+        'ERR_BAD_ARGUMENT',
+        `the revocation list of "${foreign.issuer.text}" is not signed by an authority of this log`,
+        {
+          hint: "give the list of the node's own authority",
+        },
+      )
+  }
+
+  private countRevoked({ number, time, certificate, proof, request }: AuditEntry): void {
+    const { revocations = [] } = this.options
+    const { revoked } = this.report
+    const signers = proof === 'signed' ? [certificate, request!.certificate] : [certificate]
+    for (const id of signers)
+      if (!this.revokedMs.has(id))
+        this.revokedMs.set(id, revokedFromMs(this.paths.get(id) as CertificatePath, revocations))
+    const fromMs = Math.min(...signers.map(id => this.revokedMs.get(id)!))
+    if (Date.parse(time) >= fromMs) {
+      revoked.after++
+      revoked.firstAfter ??= number
+    } else if (fromMs !== Number.POSITIVE_INFINITY) revoked.before++
   }
 
   private comesLater(number: number): boolean {
@@ -234,6 +272,7 @@ class Verifier {
       head: { number: entry.number, hash: entryHash(body) },
     })
     report.proofs[entry.proof]++
+    this.countRevoked(entry)
     if (validityError(this.paths.get(entry.certificate) as CertificatePath, Date.parse(entry.time)) !== null)
       report.lapsed++
     if (entry.action === ROTATED) this.keptFrom = Number(entry.detail?.['keptFrom'])

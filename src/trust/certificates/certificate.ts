@@ -129,7 +129,7 @@ export function parseCertificates(data: string | Uint8Array, source = 'the text'
 export const certificatesPem = (certificates: readonly Certificate[]): string =>
   certificates.map(({ der }) => toPem('CERTIFICATE', der)).join('')
 
-/** Whether `text` is this certificate's fingerprint, in any case, with or without colons and `sha256:`. */
+/** Compares `text` with the certificate's fingerprint: in any case, with or without colons and `sha256:`. */
 export const hasFingerprint = ({ fingerprint }: Certificate, text: string): boolean =>
   text.toLowerCase().replace(/^sha-?256( fingerprint)?[:=]|[:\s]/g, '') === fingerprint
 

@@ -13,7 +13,7 @@ import { parseRevocationLists } from './revocation-list.ts'
 
 const FILE_BYTES_MAX = 2 * 1024 * 1024
 
-/** Each is the path of a file, or PEM text itself. */
+/** Each field is the path of a file, or PEM text. */
 export interface CredentialFiles {
   readonly root: string
   readonly certificate?: string | undefined

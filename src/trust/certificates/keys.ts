@@ -31,7 +31,7 @@ export const keyPem = (key: KeyObject): string => key.export({ type: 'pkcs8', fo
 
 export const publicKeyOf = (key: KeyObject): KeyObject => (key.type === 'public' ? key : createPublicKey(key))
 
-/** Whether two keys, each private or public, belong to one pair. */
+/** True if two keys, each private or public, belong to one pair. */
 export const isSamePair = (a: KeyObject, b: KeyObject): boolean =>
   a.asymmetricKeyType === b.asymmetricKeyType && publicKeyOf(a).equals(publicKeyOf(b))
 

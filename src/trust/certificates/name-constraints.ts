@@ -8,7 +8,7 @@ import { formOf, isNameBelow, plainAddress, readName } from './names.ts'
 interface ConstrainedName {
   readonly form: string
   readonly text: string
-  /** Null for a form that cannot be checked. `partly`: a wildcard counts if any name that it stands for does. */
+  /** Null for a form that cannot be checked. With `partly`, a wildcard matches if any name that it covers matches. */
   readonly isWithin: ((base: GeneralName, partly: boolean) => boolean) | null
 }
 

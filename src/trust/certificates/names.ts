@@ -102,7 +102,7 @@ export function plainAddress(text: string): string | null {
 
 const DNS_NAME = /^(?=.{1,253}$)(?:\*\.)?(?:[a-z0-9_-]{1,63}\.)*(?!\d+$)[a-z0-9_-]{1,63}$/i
 
-/** Whether a certificate can be issued for this DNS name or address. */
+/** True if a certificate can be issued for this DNS name or address. */
 export const isCertifiable = (name: string): boolean => plainAddress(name) !== null || DNS_NAME.test(name)
 
 /** @param names - DNS names and addresses @throws StackError `ERR_BAD_ARGUMENT` */

@@ -5,7 +5,7 @@ export interface PemBlock {
   /** The words after BEGIN, as `CERTIFICATE`. */
   readonly label: string
   readonly der: Buffer
-  /** Whether the block has OpenSSL's old header for a passphrase. */
+  /** True if the block has OpenSSL's old header for a passphrase. */
   readonly isEncrypted: boolean
 }
 

@@ -57,7 +57,7 @@ export function makeRequest(
 }
 
 /**
- * Reads a request from PEM or DER, and verifies its signature and the strength of its key. Its names are only wishes.
+ * Reads a request from PEM or DER, and verifies its signature and the strength of its key. Its names are not verified.
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
 export function parseRequest(data: string | Uint8Array, source = 'the request'): CertificateRequest {

@@ -97,7 +97,7 @@ function poller(sources: readonly (string | undefined)[], reload: () => void, ru
       reload()
       failures = 0
     } catch (error) {
-      // The first failure may have caught an administrator between two files.
+      // After the first failure, an administrator may still be replacing the second file.
       if (++failures === 2) runtime.event('warn', 'trust.not-reloaded', explained(error))
     }
   }

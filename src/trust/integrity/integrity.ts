@@ -5,7 +5,8 @@
  *
  *   | IP header, protocol 253 | hash 16 | sender 6 | time in ms 6 | sequence 4 | the packet |
  *
- * The hash covers all that follows it. Packets are hashed where they lie, without a copy.
+ * The hash covers all that follows it. Packets are hashed where they lie, without a copy. Unlike the rest of the data
+ * path, this module allocates for each packet: `node:crypto` cannot use an HMAC object twice.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { makeCounters } from '../../base/counters.ts'

@@ -21,14 +21,14 @@ interface SenderWindow {
 
 export class ReplayGuard {
   private readonly windows = new Map<number, SenderWindow>()
-  /** Packets from before this time of day could have been accepted by a window that is gone, in ms. */
+  /** Earliest time of day of an acceptable packet, in ms. A lost window may have accepted older ones. */
   private oldestMs: number
 
   constructor(nowMs: number) {
     this.oldestMs = nowMs
   }
 
-  /** Call it only for authentic packets. @returns null if the packet is new, which it then no longer is */
+  /** Call it only for authentic packets. Remembers the packet. @returns null if it is new */
   admit(sender: number, sequence: number, sentMs: number, nowMs: number): ReplayDrop | null {
     if (sentMs < this.oldestMs || Math.abs(nowMs - sentMs) > SKEW_MS) return 'stale'
     const window = this.windows.get(sender) ?? this.newWindow(sender, nowMs)

@@ -32,7 +32,7 @@ export interface SignedRequest {
 
 export const accountUrl = (base: string, { id }: AccountRecord): string => `${base}/account/${id}`
 
-/** The member `node` is this server's own: it shows a joining node the names to order. */
+/** The field `node` is an extension of this server: it lists the names that a joining node must order. */
 export const accountView = (base: string, { id, status, contact, grant }: AccountRecord): object => ({
   status,
   contact,

@@ -35,7 +35,7 @@ export function validateChallenge(
   )
 }
 
-/** No problem quotes an answer, or a client could read pages that only the authority can reach. */
+/** Errors never quote the host's answer: a client could read pages that only the authority can reach. */
 async function fetchToken(setup: ChallengeSetup, challenge: PendingChallenge): Promise<AcmeProblem | null> {
   const { name, token, keyAuthorization } = challenge
   const first = new URL(

@@ -4,7 +4,7 @@ import { randomToken } from './nonces.ts'
 import type { AcmeProblem } from './problem.ts'
 
 const ORDER_MS = 3_600_000
-/** Most orders of one account, and of all. The oldest is dropped first; those of nodes last. */
+/** Largest number of orders for one account, and in total. The oldest is dropped first; those of nodes last. */
 export const ORDERS_PER_ACCOUNT_MAX = 32
 const ORDERS_MAX = 4_096
 

@@ -20,7 +20,7 @@ const PAUSE_MS_MAX = 600_000
 
 /** An authority, on this node or on another. */
 export interface CertificateSource {
-  /** Shows the authority a certificate, which it does not know if it was issued by hand. */
+  /** Registers a certificate with the authority, which has no record of one that was issued by hand. */
   register(holder: KeyHolder): Promise<void>
   /** @returns a new certificate for the same key, followed by the authority's */
   renew(holder: KeyHolder): Promise<Certificate[]>
