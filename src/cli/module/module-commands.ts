@@ -75,7 +75,7 @@ const moduleSign: CommandSpec = {
   summary: 'check a module, and sign it with its name, its version and the result',
   description:
     'Runs "module check" first; with a broken rule nothing is signed, and the exit code is 3. A service is only imported, and a program is not run. ' +
-    'Writes FILE.minisig. The files that FILE imports are signed with it: FILE.sha256 lists them.',
+    'Writes FILE.minisig, and FILE.sums.sig for "signify -C". The files that FILE imports are signed with it: FILE.sha256 lists them.',
   arguments: [{ name: 'FILE', summary: 'a module, a service, a step of MapReduce or the program of a job' }],
   options: {
     key: KEY,
@@ -92,7 +92,10 @@ const moduleSign: CommandSpec = {
       repeat: true,
       summary: 'also a file or folder that FILE needs only later',
     },
-    legacy: { type: 'flag', summary: 'sign the bytes and not their hash, so that signify can verify it' },
+    legacy: {
+      type: 'flag',
+      summary: 'sign the bytes and not their hash, so that "signify -V" accepts FILE.minisig',
+    },
     'no-check': { type: 'flag', summary: 'neither import nor check FILE; the signature says so' },
     ...moduleCheck.options,
   },

@@ -95,9 +95,12 @@ describe('cli/module: keys and signatures', () => {
             (await run(`module sign @file.txt --key @${name}.key${ours}`, { stdin: 'secret\n' })).code,
           ).toBe(0)
           expect(tool(`minisign -V -p ${name}.pub -m file.txt`).stdout).toContain('check:none, a program')
+          expect(readFileSync(at('file.txt.minisig'), 'utf8')).toContain('\tputnext:1\t')
           expect(tool(`minisign -S${theirs} -s ${name}.key -m file.txt -t grüße`, 'secret\n').status).toBe(0)
           expect((await run(`module verify @file.txt -t @${name}.pub --json`)).stdout).toContain('grüße')
         }
+      expect(tool('minisign -S -s theirs.key -m file.txt -t putnext:2').status).toBe(0)
+      expect((await run('module verify @file.txt -t @theirs.pub')).stderr).toContain('by a newer Putnext')
       expect(await run('module sign @file.txt --key @locked.key', { stdin: 'wrong\n' })).toMatchObject({
         code: 77,
       })
@@ -106,22 +109,26 @@ describe('cli/module: keys and signatures', () => {
   )
 
   const noSignify = lacks('signify-openbsd')
-  it.skipIf(noSignify !== '')(
-    `signify accepts our legacy signatures, and we accept its${noSignify}`,
-    async () => {
-      await signed('ours.txt', 'text', '--legacy')
-      expect(tool('signify-openbsd -V -p minisign.pub -x ours.txt.minisig -m ours.txt').status).toBe(0)
-      write('bsd.txt', 'text')
-      tool('signify-openbsd -G -n -p bsd.pub -s bsd.sec')
-      tool('signify-openbsd -S -s bsd.sec -m bsd.txt')
-      expect((await run('module verify @bsd.txt -t @bsd.pub')).code).toBe(0)
-      write('bsd.txt', 'test')
-      expect((await run('module verify @bsd.txt -t @bsd.pub')).code).toBe(77)
-      expect((await run('module sign @bsd.txt --key @bsd.sec')).stderr).toContain(
-        'is a secret key of signify',
-      )
-    },
-  )
+  it.skipIf(noSignify !== '')(`signify accepts our signatures, and we accept its${noSignify}`, async () => {
+    write('more.txt', 'more')
+    await signed('ours.txt', 'text', '--with @more.txt')
+    const checked = () => tool('signify-openbsd -C -p minisign.pub -x ours.txt.sums.sig')
+    expect(checked()).toMatchObject({
+      status: 0,
+      stdout: expect.stringMatching(/ours.txt: OK\nmore.txt: OK/),
+    })
+    write('more.txt', 'less')
+    expect(checked().status).toBe(1)
+    await signed('ours.txt', 'text', '--legacy')
+    expect(tool('signify-openbsd -V -p minisign.pub -x ours.txt.minisig -m ours.txt').status).toBe(0)
+    write('bsd.txt', 'text')
+    tool('signify-openbsd -G -n -p bsd.pub -s bsd.sec')
+    tool('signify-openbsd -S -s bsd.sec -m bsd.txt')
+    expect((await run('module verify @bsd.txt -t @bsd.pub')).code).toBe(0)
+    write('bsd.txt', 'test')
+    expect((await run('module verify @bsd.txt -t @bsd.pub')).code).toBe(77)
+    expect((await run('module sign @bsd.txt --key @bsd.sec')).stderr).toContain('is a secret key of signify')
+  })
 })
 
 describe.skipIf(why !== '')(`cli/module: nodes that run only signed code${why}`, { timeout: 120_000 }, () => {

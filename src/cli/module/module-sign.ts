@@ -7,11 +7,12 @@ import { StackError } from '../../base/errors.ts'
 import { importFile, modulesOf } from '../../node/module-loader.ts'
 import { findModuleFile } from '../../node/module-path.ts'
 import { isDriver } from '../../streams/module.ts'
-import { formatClaims, isVersion, type SignedClaims } from '../../trust/signatures/claims.ts'
+import { CLAIMS_FORMAT, formatClaims, isVersion, type SignedClaims } from '../../trust/signatures/claims.ts'
 import { prepareImport } from '../../trust/signatures/memory-import.ts'
-import { keyIdText, makeSignature } from '../../trust/signatures/minisign.ts'
+import { keyIdText, makeSignature, makeSignedChecksums } from '../../trust/signatures/minisign.ts'
 import { type CodeSource, locateBeside } from '../../trust/signatures/signed-code.ts'
 import {
+  CHECKSUMS_ENDING,
   formatFileList,
   LIST_ENDING,
   readPublicKey,
@@ -138,16 +139,18 @@ export const moduleSign: CommandRun = async invocation => {
   const key = await openKey()
   const content = recording.bytesOf(real)
   const others = [...recording.files.keys()].filter(one => one !== real).sort()
-  const list = formatFileList(others.map(one => [relative(dirname(real), one), recording.bytesOf(one)]))
+  const listed = others.map(one => [relative(dirname(real), one), recording.bytesOf(one)] as const)
+  const list = formatFileList(listed)
   const claims: SignedClaims = {
     ...{ timestamp: `${Math.floor(Date.now() / 1_000)}`, file: basename(path), size: `${content.length}` },
-    ...{ ...release, check: result },
+    ...{ ...release, putnext: CLAIMS_FORMAT, check: result },
     ...(list === '' ? {} : { files: sha256(list) }),
   }
   if (list !== '') writeFile(path + LIST_ENDING, list)
   else if (readIfThere(path + SIGNATURE_ENDING).includes('\tfiles:'))
     rmSync(path + LIST_ENDING, { force: true })
   writeFile(path + SIGNATURE_ENDING, makeSignature(content, key, formatClaims(claims), !args.flag('legacy')))
+  writeFile(path + CHECKSUMS_ENDING, makeSignedChecksums([[basename(path), content], ...listed], key))
   const keyId = keyIdText(key.id)
   out.report(
     { file: path, signature: path + SIGNATURE_ENDING, keyId, claims, files: others },

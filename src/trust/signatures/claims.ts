@@ -1,6 +1,11 @@
 /** The statements of a signer in the trusted comment: `KEY:VALUE` with tabs between them, as minisign writes its own. */
 
+/** Version of the fields that `module sign` writes. */
+export const CLAIMS_FORMAT = '1'
+
 export interface SignedClaims {
+  /** The {@link CLAIMS_FORMAT}; absent in the comments of other tools. */
+  readonly putnext?: string
   /** Time of signing, in seconds since 1970. */
   readonly timestamp?: string
   /** Name of the signed file, without its folder. */
@@ -15,7 +20,7 @@ export interface SignedClaims {
   readonly files?: string
 }
 
-const KEYS = ['timestamp', 'file', 'size', 'name', 'version', 'check', 'files'] as const
+const KEYS = ['timestamp', 'putnext', 'file', 'size', 'name', 'version', 'check', 'files'] as const
 const VERSION = /^v?(\d{1,15}(?:\.\d{1,15})*)(?:-([\w.-]+))?(?:\+[\w.-]+)?$/
 
 export const isVersion = (text: string): boolean => VERSION.test(text)

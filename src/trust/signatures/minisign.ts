@@ -90,6 +90,21 @@ export function makeSignature(
   ].join('\n')
 }
 
+/**
+ * Signs checksums for `signify -C`, which knows neither prehashed signatures nor trusted comments. A signature of the
+ * file itself would do too, but nodes would accept that without the file's name and version.
+ */
+export function makeSignedChecksums(
+  files: Iterable<readonly [string, Uint8Array]>,
+  secret: SigningKey,
+): string {
+  const list = [...files]
+    .map(([path, bytes]) => `SHA256 (${path}) = ${createHash('sha256').update(bytes).digest('hex')}\n`)
+    .join('')
+  const [comment, signature] = linesOf(makeSignature(Buffer.from(list), secret, '', false))
+  return `${comment}\n${signature}\n${list}`
+}
+
 /** @throws StackError `ERR_ACCESS` */
 export function parseSignature(file: Buffer, name: string): FileSignature {
   const refuse = (problem: string): never => {

@@ -8,7 +8,7 @@ import { open } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 import { readTextFile } from '../../host/text-file.ts'
-import { parseClaims, type SignedClaims } from './claims.ts'
+import { CLAIMS_FORMAT, parseClaims, type SignedClaims } from './claims.ts'
 import {
   fitsComment,
   fitsContent,
@@ -20,6 +20,8 @@ import {
 
 export const SIGNATURE_ENDING = '.minisig'
 export const LIST_ENDING = '.sha256'
+/** Ending of the signed checksums for `signify -C`. Nodes do not read them. */
+export const CHECKSUMS_ENDING = '.sums.sig'
 /** Endings of signatures, the preferred one first. The second is that of signify. */
 export const SIGNATURE_ENDINGS = [SIGNATURE_ENDING, '.sig']
 /** Largest total size of a signed file and its further files, in bytes. */
@@ -133,6 +135,11 @@ export function verifyContent(
     refuse(`${signatureName} was changed after signing: its trusted comment does not fit`, SIGN_AGAIN)
   const comment = signature.comment?.text.toString() ?? ''
   const claims = parseClaims(comment)
+  if ((claims.putnext ?? CLAIMS_FORMAT) !== CLAIMS_FORMAT)
+    refuse(
+      `${signatureName} was made by a newer Putnext`,
+      'use that version, or sign the file again with this one',
+    )
   if (claims.file !== undefined && claims.file !== basename(shown))
     refuse(
       `${signatureName} is the signature of another file, ${claims.file}`,
