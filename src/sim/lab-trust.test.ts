@@ -7,6 +7,7 @@ const LAB = `version: 1
 name: shop
 mode: sim
 trust: { allow: { echo: [node:a], store: [node:*] } }
+audit: { directory: audit }
 nodes:
   a: { ports: ["8080:80"] }
   b: { trust: { lifetime: 30s, allow: { echo: [anyone] } } }
@@ -28,12 +29,15 @@ describe('trust in a lab file', () => {
     await simulation.runTo(60_000)
     await simulation.lab.happen('restart b')
     expect(leafOf('b').untilMs).toBe(startMs + 90_000)
+    expect(simulation.lab.node('b').audit!.log.head.number).toBeGreaterThan(1)
+    expect(simulation.lab.node('spy').audit).toBeNull()
     await simulation.end()
   })
 
   it.each([
     ['lifetime: 30s', 'lifetime: soon', 'must be a time as 30s'],
     ['node:a', 'a', 'must be node:NAME'],
+    [/^trust.*\n|trust: . lifetime.*(?=.$)/gm, '', 'signed with the certificate of a stack'],
   ])('refuses %s replaced by %s', (right, wrong, message) => {
     expect(() => parseLab('shop.yaml', LAB.replace(right, wrong))).toThrow(message)
   })
