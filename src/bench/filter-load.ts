@@ -1,7 +1,16 @@
 /** The rules and packets of `putnext bench filter`. */
 import { putI32, putU16 } from '../base/bytes.ts'
 import { Prng } from '../base/prng.ts'
-import { ACK, IPPROTO_TCP, IPV4_HEADER_SIZE, IPV6_HEADER_SIZE, SYN, TCP_HEADER_SIZE } from '../base/wire.ts'
+import {
+  ACK,
+  IPPROTO_TCP,
+  IPPROTO_UDP,
+  IPV4_HEADER_SIZE,
+  IPV6_HEADER_SIZE,
+  SYN,
+  TCP_HEADER_SIZE,
+  UDP_LENGTH,
+} from '../base/wire.ts'
 import { ACCEPT, PATH_INPUT, PATH_OUTPUT } from '../inet/filter/compile.ts'
 import { filteredLink, NO_LINK, RuleFilter } from '../inet/filter/filter.ts'
 import { emitIpv4 } from '../inet/wire/ipv4.ts'
@@ -49,43 +58,51 @@ export function benchRules(isStateful: boolean): string {
     chain checks { counter drop; }
     chain input {
       type filter hook input priority filter; policy drop;
-      ${[first, ...variedRules(BENCH_RULES - 3), 'tcp dport 443 counter accept'].join('\n')}
+      ${[first, ...variedRules(BENCH_RULES - 3), 'meta l4proto { tcp, udp } th dport 443 counter accept'].join('\n')}
     }
   }`
 }
 
-/** TCP segments from many clients to one server, which a filter judges. */
+/** TCP segments or UDP datagrams from many clients to one server, which a filter judges. */
 export class FilterLoad {
   readonly filter: RuleFilter
   private readonly family: 4 | 6
+  private readonly protocol: number
   private readonly known: UniqueMblk[] = []
+  private readonly answers: UniqueMblk[] = []
   private readonly fresh: UniqueMblk
   private client = CONNECTIONS
+  /** New connections may have replaced the known ones, which happens to those of UDP. */
+  private isFlooded = false
 
-  constructor(runtime: Runtime, rules: string, family: 4 | 6) {
+  constructor(runtime: Runtime, rules: string, family: 4 | 6, transport: 'tcp' | 'udp') {
     this.filter = new RuleFilter(runtime)
     this.filter.change(rules, 'rules')
     this.family = family
-    this.fresh = allocb(runtime.arena, IPV6_HEADER_SIZE + TCP_HEADER_SIZE)!
+    this.protocol = transport === 'tcp' ? IPPROTO_TCP : IPPROTO_UDP
+    const block = (): UniqueMblk => allocb(runtime.arena, IPV6_HEADER_SIZE + TCP_HEADER_SIZE)!
+    this.fresh = this.write(block(), 0, SYN)
     for (let client = 0; client < CONNECTIONS; client++) {
-      const mp = allocb(runtime.arena, IPV6_HEADER_SIZE + TCP_HEADER_SIZE)!
+      const [mp, answer] = [block(), block()]
       this.judge(this.write(mp, client, SYN), PATH_INPUT)
-      this.judge(this.write(mp, client, SYN | ACK), PATH_OUTPUT)
+      this.judge(this.write(answer, client, SYN | ACK), PATH_OUTPUT)
       this.judge(this.write(mp, client, ACK), PATH_INPUT)
       this.known.push(mp)
+      this.answers.push(answer)
     }
-    this.write(this.fresh, 0, SYN)
   }
 
   sendKnown(count: number): void {
+    if (this.isFlooded && this.protocol === IPPROTO_UDP) this.reconnect()
     for (let i = 0; i < count; i++) this.judge(this.known[i & (CONNECTIONS - 1)]!, PATH_INPUT)
   }
 
-  /** Sends SYNs from new addresses and ports. Once the table is full, each replaces an earlier one. */
+  /** Sends first packets from new addresses and ports. Once the table is full, each replaces an earlier one. */
   sendNew(count: number): void {
     const { fresh } = this
     const { bytes } = fresh.dblk
     const address = fresh.rptr + (this.family === 4 ? 12 : 20)
+    this.isFlooded = true
     for (let i = 0; i < count; i++) {
       this.client = (this.client + 1) | 0
       const scattered = Math.imul(this.client, 0x2c1b3c6d)
@@ -97,7 +114,15 @@ export class FilterLoad {
 
   close(): void {
     this.filter.close()
-    for (const mp of [this.fresh, ...this.known]) freemsg(mp)
+    for (const mp of [this.fresh, ...this.known, ...this.answers]) freemsg(mp)
+  }
+
+  private reconnect(): void {
+    this.isFlooded = false
+    for (let client = 0; client < CONNECTIONS; client++) {
+      this.judge(this.known[client]!, PATH_INPUT)
+      this.judge(this.answers[client]!, PATH_OUTPUT)
+    }
   }
 
   private judge(mp: UniqueMblk, path: number): void {
@@ -114,6 +139,7 @@ export class FilterLoad {
     if (verdict !== ACCEPT) throw new Error('the filter has refused a packet of the load')
   }
 
+  /** A datagram is as long as a segment, and has the same ports. */
   private write(mp: UniqueMblk, client: number, flags: number): UniqueMblk {
     const { bytes } = mp.dblk
     const ends = [
@@ -124,13 +150,14 @@ export class FilterLoad {
     const tcp = mp.rptr + (this.family === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE)
     mp.wptr = tcp + TCP_HEADER_SIZE
     if (this.family === 4)
-      emitIpv4(bytes, mp.rptr, 0, mp.wptr - mp.rptr, 0, 0, 64, IPPROTO_TCP, from.address, to.address)
+      emitIpv4(bytes, mp.rptr, 0, mp.wptr - mp.rptr, 0, 0, 64, this.protocol, from.address, to.address)
     else {
-      emitIpv6(bytes, mp.rptr, 0, TCP_HEADER_SIZE, IPPROTO_TCP, 64)
+      emitIpv6(bytes, mp.rptr, 0, TCP_HEADER_SIZE, this.protocol, 64)
       putIpv6Source(bytes, mp.rptr, PREFIX6, 0, 0, from.address)
       putIpv6Destination(bytes, mp.rptr, PREFIX6, 0, 0, to.address)
     }
     emitTcp(bytes, tcp, from.port, to.port, flags === ACK ? 1 : 0, 1, TCP_HEADER_SIZE, flags, 65_535)
+    if (this.protocol === IPPROTO_UDP) putU16(bytes, tcp + UDP_LENGTH, TCP_HEADER_SIZE)
     return mp
   }
 }

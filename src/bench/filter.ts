@@ -9,20 +9,24 @@ import { type Measured, reportScenarios, type ScenarioOptions, type TcpReport } 
 const KNOWN_NANOSECONDS_MAX = 30
 const NEW_NANOSECONDS_MAX = 2_000
 const ARENA_BYTES = 8 * 1024 * 1024
+/** Name, title, whether the first rule accepts known connections, family and transport. */
+const ARMS = [
+  ['ipv4', 'TCP, IPv4', true, 4, 'tcp'],
+  ['last', 'TCP, IPv4, no rule for established', false, 4, 'tcp'],
+  ['ipv6', 'TCP, IPv6', true, 6, 'tcp'],
+  ['udp4', 'UDP, IPv4', true, 4, 'udp'],
+  ['udp6', 'UDP, IPv6', true, 6, 'udp'],
+] as const
 
 /** @throws the signal's abort reason */
 export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
   const { rounds = 7, seconds = 0.3, signal, onProgress } = options
   const runtime = new Lockstep(new Arena({ sizeBytes: ARENA_BYTES })).add(1)
-  const loads = [
-    { name: 'ipv4', title: 'IPv4', load: new FilterLoad(runtime, benchRules(true), 4) },
-    {
-      name: 'last',
-      title: 'IPv4, no rule for established',
-      load: new FilterLoad(runtime, benchRules(false), 4),
-    },
-    { name: 'ipv6', title: 'IPv6', load: new FilterLoad(runtime, benchRules(true), 6) },
-  ]
+  const loads = ARMS.map(([name, title, isStateful, family, transport]) => ({
+    name,
+    title,
+    load: new FilterLoad(runtime, benchRules(isStateful), family, transport),
+  }))
   const scenario = (name: string, what: string, send: 'sendKnown' | 'sendNew', atMost: number): Measured => ({
     name,
     title: `${what}, ${BENCH_RULES} rules`,

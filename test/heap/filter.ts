@@ -11,12 +11,16 @@ const PER_SOURCE = `
   insert rule inet filter input ct state new limit rate over 10/second counter`
 
 const { runtime, finish } = makeTestRuntime({ arenaOptions: { poison: false } })
-const loads = ([4, 6] as const).map(family => new FilterLoad(runtime, benchRules(true) + PER_SOURCE, family))
+const loads = ([4, 6] as const).flatMap(family =>
+  (['tcp', 'udp'] as const).map(
+    transport => new FilterLoad(runtime, benchRules(true) + PER_SOURCE, family, transport),
+  ),
+)
 
 const measured = await measureAllocation(PACKETS, packets => {
   for (const load of loads) {
-    load.sendKnown(Math.ceil(0.45 * packets))
-    load.sendNew(Math.ceil(0.05 * packets))
+    load.sendKnown(Math.ceil(0.225 * packets))
+    load.sendNew(Math.ceil(0.025 * packets))
   }
 })
 for (const load of loads) load.close()

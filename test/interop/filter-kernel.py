@@ -1,6 +1,6 @@
 """Runs packets through the kernel's nftables, in a network namespace of its own (unshare --net).
 
-Reads {rules, addresses, packets: [[entry, hex]]} as JSON; writes {verdicts, listing}.
+Reads {rules, addresses, packets: [[entry, [hex of each fragment]]]} as JSON; writes {verdicts, listing}.
 """
 import fcntl, json, os, re, socket, struct, subprocess, sys
 
@@ -64,6 +64,8 @@ def answers():
                 packet = os.read(device, 2000)
             except BlockingIOError:
                 break
+            if packet[0] >> 4 == 4 and struct.unpack_from("!H", packet, 6)[0] & 0x3FFF:
+                continue  # A forwarded fragment.
             protocol, at = (packet[9], 20) if packet[0] >> 4 == 4 else (packet[6], 40)
             if protocol == 6 and packet[at + 13] & 4:
                 yield "reset"
@@ -72,10 +74,11 @@ def answers():
 
 
 answered = []
-for entry, text in job["packets"]:
-    packet = bytes.fromhex(text)
+for entry, texts in job["packets"]:
+    packet = bytes.fromhex(texts[0])
     if entry != "out":
-        os.write(devices[entry], packet)
+        for text in texts:
+            os.write(devices[entry], bytes.fromhex(text))
     else:
         sender = senders[packet[0] >> 4]
         address = socket.inet_ntop(sender.family, packet[16:20] if packet[0] >> 4 == 4 else packet[24:40])

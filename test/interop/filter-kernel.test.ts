@@ -2,7 +2,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { type DrawnPacket, drawPackets, drawRules } from '../support/inet/filter/drawn.ts'
+import { type DrawnPacket, drawFragments, drawPackets, drawRules } from '../support/inet/filter/drawn.ts'
 import { FilteringRouter, ROUTER_ADDRESSES } from '../support/inet/filter/router.ts'
 import { seedsOf } from '../support/nightly.ts'
 
@@ -17,7 +17,10 @@ interface Outcome {
 }
 
 function inKernel(rules: string, drawn: readonly DrawnPacket[]): Outcome {
-  const packets = drawn.map(({ entry, bytes }) => [entry, Buffer.from(bytes).toString('hex')])
+  const packets = drawn.map(({ entry, bytes, fragments = [bytes] }) => [
+    entry,
+    fragments.map(one => Buffer.from(one).toString('hex')),
+  ])
   const input = JSON.stringify({ rules, addresses: ROUTER_ADDRESSES, packets })
   return JSON.parse(
     execFileSync('unshare', ['--net', 'python3', SCRIPT], { input, encoding: 'utf8' }),
@@ -26,9 +29,17 @@ function inKernel(rules: string, drawn: readonly DrawnPacket[]): Outcome {
 
 function inOurs(rules: string, drawn: readonly DrawnPacket[]): Outcome {
   const router = new FilteringRouter(rules)
-  const verdicts = drawn.map(({ entry, bytes }) => {
+  const verdicts = drawn.map(({ entry, bytes, fragments = [bytes] }) => {
     router.wait(1)
-    return router.offer(entry, bytes)
+    let forwarded = 0
+    const all = fragments.map(fragment => {
+      const verdict = router.offer(entry, fragment)
+      if (verdict === 'accept') forwarded += router.sent.length
+      return verdict
+    })
+    if (forwarded > 0 && forwarded !== fragments.length)
+      return `${forwarded} of ${fragments.length} fragments`
+    return all.find(verdict => verdict !== 'drop') ?? 'drop'
   })
   const { rules: listing } = router.filter.list()
   router.finish()
@@ -36,9 +47,14 @@ function inOurs(rules: string, drawn: readonly DrawnPacket[]): Outcome {
 }
 
 const countsOf = ({ listing }: Outcome): string[] => listing.match(/counter packets \d+ bytes \d+/g) ?? []
+const packetCountsOf = ({ listing }: Outcome): string[] => listing.match(/counter packets \d+/g) ?? []
 
-function compare(rules: string, forKernel: string, seed: number): Outcome {
-  const packets = drawPackets(seed, PACKETS)
+function compare(
+  rules: string,
+  forKernel: string,
+  packets: readonly DrawnPacket[],
+  counts = countsOf,
+): Outcome {
   const kernel = inKernel(forKernel, packets)
   const ours = inOurs(rules, packets)
   const shown = ({ verdicts }: Outcome): string[] =>
@@ -46,7 +62,7 @@ function compare(rules: string, forKernel: string, seed: number): Outcome {
       ({ entry, bytes }, i) => `${i} ${entry} ${Buffer.from(bytes).toString('hex')}: ${verdicts[i]}`,
     )
   expect(shown(ours)).toEqual(shown(kernel))
-  expect(countsOf(ours)).toEqual(countsOf(kernel))
+  expect(counts(ours)).toEqual(counts(kernel))
   return ours
 }
 
@@ -58,11 +74,26 @@ describe.skipIf(!hasNftables)("the filter and the kernel's nftables", () => {
       // For one seed in four, both get the rules as nft lists them.
       const rules = seed % 4 === 3 ? inKernel(drawn, []).listing : drawn
       // For every other seed, the kernel gets the rules as we list them.
-      const { verdicts } = compare(rules, seed % 2 === 0 ? inOurs(rules, []).listing : rules, seed)
+      const { verdicts } = compare(
+        rules,
+        seed % 2 === 0 ? inOurs(rules, []).listing : rules,
+        drawPackets(seed, PACKETS),
+      )
       expect(verdicts).toContain('accept')
       expect(verdicts).toContain('drop')
     })
   }
+
+  for (const seed of seedsOf(8))
+    it(`seed ${seed}, fragments: the same verdicts, answers and numbers of packets`, () => {
+      // Linux reassembles before its rules, while ours see the length and next header of a forwarded first fragment.
+      const rules = drawRules(seed, true).replace(/^.*(length|nexthdr).*$/gm, '')
+      const packets = drawFragments(seed, drawPackets(seed, PACKETS))
+      const { verdicts } = compare(rules, rules, packets, packetCountsOf)
+      const ofFragments = verdicts.filter((_, i) => (packets[i]!.fragments?.length ?? 1) > 1)
+      expect(ofFragments).toContain('accept')
+      expect(ofFragments.some(verdict => verdict !== 'accept')).toBe(true)
+    })
 
   it('limits, meters and dynamic sets: the same verdicts', () => {
     const rules = `table inet t {
@@ -80,11 +111,13 @@ describe.skipIf(!hasNftables)("the filter and the kernel's nftables", () => {
       chain i { type filter hook input priority 0; jump limited; }
       chain f { type filter hook forward priority 0; jump limited; }
     }`
-    expect(countsOf(compare(rules, inOurs(rules, []).listing, 0)).join()).not.toContain('packets 0 ')
+    expect(countsOf(compare(rules, inOurs(rules, []).listing, drawPackets(0, PACKETS))).join()).not.toContain(
+      'packets 0 ',
+    )
   })
 
   it.skipIf(!existsSync(EXAMPLES))("Debian's example for a workstation: the same verdicts", () => {
     const rules = readFileSync(`${EXAMPLES}/workstation.nft`, 'utf8')
-    compare(rules, rules, 0)
+    compare(rules, rules, drawPackets(0, PACKETS))
   })
 })

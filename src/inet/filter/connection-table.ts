@@ -9,35 +9,45 @@ import type { FilterCounters } from './counters.ts'
 import type { FilteredPacket } from './packet.ts'
 
 /** Words of an entry. The lower of its two ends is first, so that both directions have one key. */
-const NEXT = 0
-/** Protocol, family, and for ICMP the type. 0 in a free entry. */
-const KIND = 1
+const LOWER = 0
+const HIGHER = 1
 const PORTS = 2
-const LOWER = 3
-const HIGHER = 4
+/** Protocol, family, and for ICMP the type. 0 in a free entry. */
+const KIND = 3
+const NEXT = 4
 /** Second at which the entry expires. */
 const EXPIRES = 5
 const STATE = 6
 /** For each direction, the last acknowledgment number; during the handshake, the one that will be expected. */
 const ACKED = 7
-/** For each direction, {@link VERDICT_WORDS} of a cached verdict. */
+/** Eight words for `verdict-cache.ts`. */
 const VERDICT = 9
-const VERDICT_WORDS = 4
 const SLOT = 17
-/** The first three words of both IPv6 addresses. */
+/** The first three words of both IPv6 addresses, of the lower and the higher end in turn. */
 const UPPER_WORDS = 18
 const UPPER_END = 24
 /** Neighbours in the queue of entries that may be replaced. It is a ring, and entry 0 is its head. */
 const OLDER = 24
 const YOUNGER = 25
 const NOT_QUEUED = -1
+/** Even, so that the lowest bit of an entry is free for a side or a direction. */
 const ENTRY_WORDS = 26
 
 /** Bit of `STATE`: a conversation goes on, so the entry is spared once when its turn to be replaced comes. */
 const IN_USE = 0x100
 
 /** For other files. V8 would load each constant from its module every time if it were exported itself. */
-export const ENTRY = { EXPIRES, STATE, ACKED, VERDICT, VERDICT_WORDS, IN_USE } as const
+export const ENTRY = {
+  ADDRESS: LOWER,
+  PORTS,
+  KIND,
+  EXPIRES,
+  STATE,
+  ACKED,
+  VERDICT,
+  UPPER_WORDS,
+  IN_USE,
+} as const
 
 /** Most entries that are spared for one new connection. */
 const SPARED_MAX = 1_024
@@ -116,24 +126,6 @@ export class TrackingTable {
     return 0
   }
 
-  /** A short {@link find} for TCP over IPv4. It misses if the entry is not the first of its slot. */
-  peek({ source, destination, ports, protocol }: FilteredPacket): number {
-    const { words } = this
-    const isHigher = source > destination
-    const lower = isHigher ? destination : source
-    const higher = isHigher ? source : destination
-    const ordered = isHigher ? (ports << 16) | (ports >>> 16) : ports
-    const whole = protocol | (4 << 24)
-    const entry = this.heads[this.slotOf(lower, higher, ordered, whole, 0)]!
-    this.side = isHigher ? 1 : 0
-    const differs =
-      (words[entry + PORTS]! ^ ordered) |
-      (words[entry + LOWER]! ^ lower) |
-      (words[entry + HIGHER]! ^ higher) |
-      (words[entry + KIND]! ^ whole)
-    return differs === 0 && source !== destination ? entry : 0
-  }
-
   /** @param rest - the share of further words in the hash */
   private slotOf(lower: number, higher: number, ports: number, kind: number, rest: number): number {
     const { factors } = this
@@ -167,7 +159,7 @@ export class TrackingTable {
   private load6(packet: FilteredPacket, side: number): number {
     const { key, factors } = this
     let hash = 0
-    for (let i = 0, own = 3 * side, other = 3 - own; i < 3; i++, own++, other++) {
+    for (let i = 0, own = side, other = 1 - side; i < 3; i++, own += 2, other += 2) {
       const source = packet.sourceWord(i)
       const destination = packet.destinationWord(i)
       key[UPPER_WORDS + own] = source

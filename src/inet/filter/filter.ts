@@ -11,12 +11,11 @@ import { readMessage } from '../../streams/mblk/pullup.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { mayAnswer } from './answer.ts'
 import { ACCEPT, DROP, FilterProgram, REJECT } from './compile.ts'
-import { ENTRY, TrackingTable } from './connection-table.ts'
+import { TrackingTable } from './connection-table.ts'
 import { type FilterCounters, makeFilterCounters } from './counters.ts'
 import type { DynamicSet } from './dynamic-set.ts'
 import { Evaluation } from './evaluate.ts'
 import {
-  CT_ESTABLISHED,
   CT_INVALID,
   CT_NEW,
   CT_RELATED,
@@ -35,14 +34,14 @@ import { readCommands } from './rules/read-commands.ts'
 import type { RuleSet, RuleStatement } from './rules/rule-set.ts'
 import { type FilterTraceLine, FilterTraces } from './traces.ts'
 import { Tracker } from './tracker.ts'
+import { VerdictCache } from './verdict-cache.ts'
 
 /** Result of {@link RuleFilter.judge} for a fragment that has to wait for the first of its datagram. */
 export const HOLD = -1
 
 // Local constants, as in `packet.ts`.
-const { VERDICT, VERDICT_WORDS } = ENTRY
 const ACCEPTED = ACCEPT
-const ESTABLISHED = CT_ESTABLISHED
+const NO_FRAGMENT = WHOLE
 const CONNECTIONS_DEFAULT = 65_536
 const CONNECTIONS_MIN = 16
 const CONNECTIONS_MAX = 4_194_304
@@ -54,9 +53,8 @@ const ANSWERS = { rate: 1_000, seconds: 1, burst: 50 }
 
 /** Value of `ct direction` for a packet without a connection. It is neither direction. */
 const NO_DIRECTION = 0xff
-/** Bits of a cached verdict's circumstances that hold the path, and the path with both links. */
+/** Bits of a packet's way that hold the path. The others hold both links. */
 const PATH_BITS = 3
-const WAY_BITS = 0xfffff
 
 /** A link as rules see it. */
 export interface FilteredLink {
@@ -85,13 +83,15 @@ export interface FilterListing {
 export class RuleFilter {
   readonly counters: FilterCounters = makeFilterCounters()
   /** The packet that was judged last, and the run of the rules over it. */
-  readonly packet: FilteredPacket
+  declare readonly packet: FilteredPacket
   readonly evaluation: Evaluation
   /** Set while an ICMP error of this stack is judged. It is related even if the packet that caused it was new. */
   isOwnError = false
   private readonly traces = new FilterTraces()
   private readonly runtime: Runtime
   private readonly tracker: Tracker
+  /** With `declare`, as in `verdict-cache.ts`. */
+  declare private readonly verdicts: VerdictCache
   private readonly fragments: FragmentVerdicts
   private readonly gathered = new Uint8Array(READ_BYTES_MAX)
   private readonly logLimit = new RateLimiter(LOG_LINES)
@@ -100,8 +100,6 @@ export class RuleFilter {
   private rules: RuleSet = new Map()
   private program = new FilterProgram(this.rules)
   private dynamicSets: readonly DynamicSet[] = []
-  /** Cached verdicts hold while this number stays the same. */
-  private generation = 1
 
   /** @param connections - capacity of the connection table @throws StackError `ERR_BAD_CONFIG` */
   constructor(runtime: Runtime, connections: number = CONNECTIONS_DEFAULT) {
@@ -113,6 +111,7 @@ export class RuleFilter {
     this.runtime = runtime
     this.packet = new FilteredPacket(runtime.arena.bytes)
     this.tracker = new Tracker(new TrackingTable(connections, runtime.identity, this.counters))
+    this.verdicts = new VerdictCache(this.tracker, runtime.arena.bytes, this.counters)
     this.fragments = new FragmentVerdicts(runtime.identity, this.counters)
     this.evaluation = new Evaluation(runtime.recent, this.counters, statement => this.log(statement))
   }
@@ -159,7 +158,7 @@ export class RuleFilter {
   }
 
   forgetVerdicts(): void {
-    this.generation++
+    this.verdicts.reset(this.program)
   }
 
   close(): void {
@@ -188,19 +187,11 @@ export class RuleFilter {
     to: FilteredLink,
     notUnicast: boolean,
   ): number {
-    const { packet, program } = this
-    const at = mp.rptr + offset
     const way = path | (from.id << 2) | (to.id << 11)
-    packet.size = size
-    const isPlain = packet.readPlain(mp.bytes, at, Math.min(mp.wptr, at + size))
-    if (
-      isPlain &&
-      !program.hasUntracked &&
-      this.tracker.trackPlain(packet) &&
-      this.isCached(way, ESTABLISHED)
-    )
-      return ACCEPTED
-    return isPlain || this.read(mp, offset, size) ? this.decide(way, from, to, notUnicast) : DROP
+    if (this.program.hasUntracked || !this.verdicts.acceptsPlain(mp, offset, size, way))
+      return this.read(mp, offset, size) ? this.decide(way, from, to, notUnicast) : DROP
+    this.packet.fragment = NO_FRAGMENT
+    return ACCEPTED
   }
 
   private decide(way: number, from: FilteredLink, to: FilteredLink, notUnicast: boolean): number {
@@ -214,26 +205,9 @@ export class RuleFilter {
       if (verdict !== ACCEPT) return this.conclude(verdict, way, false)
     }
     const state = this.tracker.track(packet)
-    if (packet.fragment === WHOLE && this.isCached(way, state)) return ACCEPT
+    if (packet.fragment === WHOLE && this.verdicts.accepts(packet, way, state)) return ACCEPT
     if (early.length === 0) this.load(from, notUnicast)
-    return this.evaluate(state, this.circumstances(way, state), to)
-  }
-
-  /** All that a cached verdict depends on, besides its connection. */
-  private circumstances(way: number, state: number): number {
-    return way | ((this.tracker.flags & this.program.flagMask) << 20) | (state << 28)
-  }
-
-  /** Whether the connection of the packet has a verdict for it. If so, the packet is counted. */
-  private isCached(way: number, state: number): boolean {
-    const { table, entry, direction } = this.tracker
-    const { words } = table
-    // Entry 0 never gets a verdict, so a packet without a connection finds none.
-    const at = entry + VERDICT + direction * VERDICT_WORDS
-    if (words[at] !== this.generation || words[at + 1] !== this.circumstances(way, state)) return false
-    if (words[at + 2] !== 0) this.count(words[at + 2]!, words[at + 3]!, this.packet.size)
-    this.counters.accepted++
-    return true
+    return this.evaluate(state, way, to)
   }
 
   /** Keeps the fragment that was just judged. @param mp - consumed @param resume - offers it to the filter again */
@@ -255,6 +229,7 @@ export class RuleFilter {
 
   private read(mp: BorrowedMblk, offset: number, size: number): boolean {
     const at = mp.rptr + offset
+    this.packet.size = size
     const isRead = this.packet.read(mp.bytes, at, Math.min(mp.wptr, at + size), false)
     // The tracker reads beyond the header of ICMP, so a chain is gathered for that too.
     if (isRead && (mp.cont === null || !this.packet.isIcmp)) return true
@@ -264,14 +239,6 @@ export class RuleFilter {
     this.packet.fragment = WHOLE
     this.counters.malformed++
     return false
-  }
-
-  private count(first: number, second: number, bytes: number): void {
-    for (let low = first, high = second; low !== 0; low = (low >>> 16) | (high << 16), high >>>= 16) {
-      const counter = this.program.counters[low & 0xffff]!
-      counter.packets++
-      counter.bytes += bytes
-    }
   }
 
   private judgeFragment(way: number): number {
@@ -296,21 +263,21 @@ export class RuleFilter {
   }
 
   /** Runs the rules over a packet whose fields are loaded and whose connection is looked up. */
-  private evaluate(tracked: number, circumstances: number, to: FilteredLink): number {
+  private evaluate(tracked: number, way: number, to: FilteredLink): number {
     const { packet, tracker, evaluation, program } = this
     const { fields } = evaluation
-    const path = circumstances & PATH_BITS
+    const path = way & PATH_BITS
     const state = this.isOwnError ? CT_RELATED : tracked
     fields[F_CT_STATE] = state
     if (state === CT_INVALID) this.counters['state-invalid']++
     else if (state !== CT_UNTRACKED) fields[F_CT_DIRECTION] = tracker.direction
     const verdict = evaluation.run(program, program.tracked[path]!, path, packet.family, to.name)
     if (verdict === ACCEPT && tracker.entry !== 0 && !evaluation.isVolatile && evaluation.taken === null)
-      this.cache(circumstances)
+      this.verdicts.store(packet, way, tracked, evaluation.counted)
     const isNew = verdict === ACCEPT && state === CT_NEW && tracker.entry === 0 && !tracker.isAborted
     // Rules that ask for no state need no connection either.
     const isFull = isNew && !tracker.confirm(packet) && program.isStateful
-    return this.conclude(isFull ? DROP : verdict, circumstances & WAY_BITS, isFull)
+    return this.conclude(isFull ? DROP : verdict, way, isFull)
   }
 
   /** Counts, traces and remembers the verdict of the rules. @param isFull - the connection table caused it */
@@ -325,16 +292,6 @@ export class RuleFilter {
     else if (evaluation.isByPolicy) counters['dropped-by-policy']++
     else counters['dropped-by-rule']++
     return verdict
-  }
-
-  private cache(circumstances: number): void {
-    const { table, entry, direction } = this.tracker
-    const { counted } = this.evaluation
-    const at = entry + VERDICT + direction * VERDICT_WORDS
-    table.words[at] = this.generation
-    table.words[at + 1] = circumstances
-    table.words[at + 2] = counted[0]! | (counted[1]! << 16)
-    table.words[at + 3] = counted[2]! | (counted[3]! << 16)
   }
 
   private reject(): number {

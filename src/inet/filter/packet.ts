@@ -77,27 +77,6 @@ export class FilteredPacket {
     return this.bytes === this.usual ? this.view.getInt32(at) : i32(this.bytes, at)
   }
 
-  /** Reads the most common packet, and only that: TCP over IPv4, without options of IP and not a fragment. */
-  readPlain(bytes: ReadonlyBytes, at: number, end: number): boolean {
-    const { view } = this
-    if (bytes !== this.usual || end - at < IPV4_HEADER_SIZE + TCP_HEADER_SIZE || view.getUint8(at) !== 0x45)
-      return false
-    // Flags and offset of the fragment, time to live, protocol.
-    const middle = view.getInt32(at + IPV4_FRAGMENT)
-    if ((middle & (((IPV4_MF | IPV4_OFFSET_MASK) << 16) | 0xff)) !== IPPROTO_TCP) return false
-    this.bytes = bytes
-    this.at = at
-    this.end = end
-    this.transport = at + IPV4_HEADER_SIZE
-    this.fragment = WHOLE
-    this.family = 4
-    this.protocol = IPPROTO_TCP
-    this.source = view.getInt32(at + IPV4_SOURCE)
-    this.destination = view.getInt32(at + IPV4_DESTINATION)
-    this.ports = view.getInt32(at + IPV4_HEADER_SIZE)
-    return true
-  }
-
   get isIcmp(): boolean {
     return this.protocol === (this.family === 4 ? IPPROTO_ICMP : IPPROTO_ICMPV6)
   }

@@ -75,8 +75,8 @@ interface IndexColumn {
   readonly word: number
   /** First value of each interval, with {@link SIGN} flipped. */
   readonly starts: Int32Array
-  /** A row of bits for each interval. */
-  readonly rows: Int32Array
+  /** Position of the column's rows of bits, one for each interval. */
+  readonly first: number
 }
 
 /** One word of the fields, with the values that each rule needs there. */
@@ -129,10 +129,8 @@ function chooseWords(needs: readonly Map<number, readonly WordRange[]>[]): WordN
   }
 }
 
-function makeColumn({ word, needs, rowOf }: WordNeeds, rowWords: number): IndexColumn {
-  const starts = [...rowOf.keys()]
+function fillRows(rows: Int32Array, { needs, rowOf }: WordNeeds, rowWords: number): void {
   // Flip a rule's bit where its ranges begin and end, then accumulate the rows.
-  const rows = new Int32Array(starts.length * rowWords)
   for (const [rule, ranges = [[0, WORD_MAX] as const]] of needs.entries()) {
     let covered = 0
     for (const [low, high] of ranges.toSorted((a, b) => a[0] - b[0])) {
@@ -143,41 +141,62 @@ function makeColumn({ word, needs, rowOf }: WordNeeds, rowWords: number): IndexC
     }
   }
   for (let at = rowWords; at < rows.length; at++) rows[at]! ^= rows[at - rowWords]!
-  return { word, starts: Int32Array.from(starts, value => value ^ SIGN), rows }
 }
 
 export class RuleIndex {
   /** A bit for each candidate, valid after {@link select}. Chains form no loops, so no index is in use twice. */
   readonly candidates: Int32Array
-  private readonly all: Int32Array
   private readonly columns: readonly IndexColumn[]
+  /** A row that has all rules, and then the rows of each column. */
+  private readonly rows: Int32Array
 
   /** @param rules - at most {@link INDEX_RULES} */
   constructor(table: FilterTable, rules: readonly FilterRule[]) {
     const rowWords = Math.ceil(rules.length / 32)
+    const chosen = chooseWords(rules.map(rule => needsOf(table, rule)))
     this.candidates = new Int32Array(rowWords)
-    this.all = new Int32Array(rowWords)
-    for (let rule = 0; rule < rules.length; rule++) this.all[rule >> 5]! |= 1 << rule
-    this.columns = chooseWords(rules.map(rule => needsOf(table, rule))).map(one => makeColumn(one, rowWords))
+    this.rows = new Int32Array(chosen.reduce((sum, { rowOf }) => sum + rowOf.size, 1) * rowWords)
+    for (let rule = 0; rule < rules.length; rule++) this.rows[rule >> 5]! |= 1 << rule
+    let end = rowWords
+    this.columns = chosen.map(one => {
+      const first = end
+      end += one.rowOf.size * rowWords
+      fillRows(this.rows.subarray(first, end), one, rowWords)
+      return { word: one.word, starts: Int32Array.from(one.rowOf.keys(), value => value ^ SIGN), first }
+    })
   }
 
   select(fields: Int32Array): void {
-    const { candidates, columns } = this
+    const { candidates, rows } = this
     const rowWords = candidates.length
-    let before = this.all
-    for (let c = 0; c < columns.length; c++) {
-      const { word, starts, rows } = columns[c]!
-      const value = fields[word]! ^ SIGN
-      // The step is taken by arithmetic, since the processor cannot predict this comparison.
-      let row = 0
-      for (let left = starts.length; left > 1; ) {
-        const half = left >> 1
-        row += Math.imul(half, +(starts[row + half]! <= value))
-        left -= half
-      }
-      for (let i = 0, at = row * rowWords; i < rowWords; i++, at++) candidates[i] = before[i]! & rows[at]!
-      before = candidates
+    // Four columns in one pass, since the loop costs more than its work. Each `| 0` spares a check for overflow.
+    for (let column = 0, unset = -1; unset !== 0 || column < this.columns.length; column += 4, unset = 0) {
+      const a = this.rowAt(column, fields)
+      const b = this.rowAt(column + 1, fields)
+      const c = this.rowAt(column + 2, fields)
+      const d = this.rowAt(column + 3, fields)
+      for (let i = 0; i < rowWords; i++)
+        candidates[i] =
+          (candidates[i]! | unset) &
+          rows[(a + i) | 0]! &
+          rows[(b + i) | 0]! &
+          rows[(c + i) | 0]! &
+          rows[(d + i) | 0]!
     }
-    if (columns.length === 0) for (let i = 0; i < rowWords; i++) candidates[i] = before[i]!
+  }
+
+  /** The position of a packet's row in a column. Behind the last column, it is the row that has all rules. */
+  private rowAt(column: number, fields: Int32Array): number {
+    if (column >= this.columns.length) return 0
+    const { word, starts, first } = this.columns[column]!
+    const value = fields[word]! ^ SIGN
+    // The step is taken by arithmetic, since the processor cannot predict this comparison.
+    let row = 0
+    for (let left = starts.length | 0; left > 1; ) {
+      const half = left >> 1
+      row = (row + Math.imul(half, +(starts[(row + half) | 0]! <= value))) | 0
+      left = (left - half) | 0
+    }
+    return first + Math.imul(row, this.candidates.length)
   }
 }

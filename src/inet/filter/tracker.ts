@@ -62,6 +62,21 @@ const TCP_ACKNOWLEDGMENT = 8
 const REQUESTER_BIT = 1 << 28
 
 const CONTROL_FLAGS = FIN | SYN | RST | ACK | URG
+
+/** For `verdict-cache.ts`, which tracks the most common packets itself. */
+export const TRACKING = {
+  BOTH_FINS,
+  CONTROL_FLAGS,
+  FROM_HIGHER,
+  OPEN,
+  OPEN_SECONDS,
+  PHASE,
+  REPLIED,
+  SHORT_SECONDS,
+  TCP_ACKNOWLEDGMENT,
+  UDP_STREAM_SECONDS,
+} as const
+
 const VALID_FLAGS = new Uint8Array(CONTROL_FLAGS + 1)
 for (const flags of [SYN, SYN | URG, SYN | ACK, RST, RST | ACK, FIN | ACK, FIN | ACK | URG, ACK, ACK | URG])
   VALID_FLAGS[flags] = 1
@@ -99,27 +114,6 @@ export class Tracker {
 
   constructor(table: TrackingTable) {
     this.table = table
-  }
-
-  /** A short {@link track} for the most common packet: a plain ACK of an open connection. @returns whether it is one */
-  trackPlain(packet: FilteredPacket): boolean {
-    const { table, nowSeconds } = this
-    const { words } = table
-    const { transport } = packet
-    const control = packet.word(transport + TCP_DATA_OFFSET) >>> 16
-    const headerBytes = (control >> 12) << 2
-    if ((control & CONTROL_FLAGS) !== ACK || headerBytes < TCP_HEADER_SIZE) return false
-    const entry = table.peek(packet)
-    const state = words[entry + STATE]!
-    if ((state & (PHASE | BOTH_FINS)) !== OPEN || words[entry + EXPIRES]! <= nowSeconds) return false
-    if (transport - packet.at + headerBytes > packet.size) return false
-    const direction = table.side ^ ((state & FROM_HIGHER) >> 3)
-    words[entry + ACKED + direction] = packet.word(transport + TCP_ACKNOWLEDGMENT)
-    words[entry + EXPIRES] = nowSeconds + OPEN_SECONDS
-    this.entry = entry
-    this.direction = direction
-    this.flags = control & 0xff
-    return true
   }
 
   /** Looks a packet up, and updates its connection. @returns its `CT_*` state */

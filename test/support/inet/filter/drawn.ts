@@ -2,7 +2,17 @@
 import { Prng } from '../../../../src/base/prng.ts'
 import { ACK, FIN, PSH, RST, SYN } from '../../../../src/base/wire.ts'
 import { paddingHeader } from '../packets.ts'
-import { echoOf, errorOf, icmpOf, ipOf, type PacketEnds, reversed, tcpOf, udpOf } from './packets.ts'
+import {
+  echoOf,
+  errorOf,
+  fragmentsOf,
+  icmpOf,
+  ipOf,
+  type PacketEnds,
+  reversed,
+  tcpOf,
+  udpOf,
+} from './packets.ts'
 import type { PacketEntry } from './router.ts'
 
 const PORTS = [22, 53, 80, 443, 1_000, 1_500, 2_000, 8_080]
@@ -181,6 +191,8 @@ export function drawRules(seed: number, isStateful: boolean): string {
 export interface DrawnPacket {
   readonly entry: PacketEntry
   readonly bytes: Uint8Array
+  /** The fragments in which it arrives, in their order. */
+  readonly fragments?: readonly Uint8Array[]
 }
 
 type PacketMaker = (ends: PacketEnds) => Uint8Array
@@ -263,5 +275,15 @@ export function drawPackets(seed: number, count: number): DrawnPacket[] {
       entry: entries[Number(isAnswer)]!,
       bytes: make({ ...(isAnswer ? reversed(ends) : ends), ...varied }),
     }
+  })
+}
+
+/** Cuts most of the packets that arrive and are long enough into fragments, in any order. */
+export function drawFragments(seed: number, packets: readonly DrawnPacket[]): DrawnPacket[] {
+  const dice = new Dice(seed + 2_000_000)
+  return packets.map((packet, i) => {
+    if (packet.entry === 'out' || dice.below(4) === 0) return packet
+    const left = fragmentsOf(packet.bytes, dice.of(8, 16), i + 1)
+    return { ...packet, fragments: [...left].map(() => left.splice(dice.below(left.length), 1)[0]!) }
   })
 }

@@ -77,3 +77,33 @@ export function errorOf(ends: PacketEnds, quoted: Uint8Array): Uint8Array {
   const [type, code] = familyOf(ends) === 4 ? [3, 3] : [1, 4]
   return icmpOf(ends, type, code, Uint8Array.of(0, 0, 0, 0, ...quoted))
 }
+
+/** A packet of TCP or UDP as its header and fragments of `size` bytes of data. Other packets stay whole. */
+export function fragmentsOf(packet: Uint8Array, size: number, id: number): Uint8Array[] {
+  const isV4 = packet[0]! >> 4 === 4
+  let [next, data] = isV4 ? [9, 20] : [6, 40]
+  while (!isV4 && [0, 60].includes(packet[next]!)) [next, data] = [data, data + 8 * (packet[data + 1]! + 1)]
+  const protocol = packet[next]!
+  const starts = [0]
+  if (protocol === 6 || protocol === 17)
+    for (let start = protocol === 6 ? 24 : 8; data + start < packet.length; start += size) starts.push(start)
+  if (starts.length === 1) return [packet]
+  return starts.map((start, i) => {
+    const isLast = i === starts.length - 1
+    const piece = packet.subarray(data + start, isLast ? packet.length : data + starts[i + 1]!)
+    const fragment = Uint8Array.of(...packet.subarray(0, data), ...new Uint8Array(isV4 ? 0 : 8), ...piece)
+    if (isV4) {
+      putU16(fragment, 2, fragment.length)
+      putU16(fragment, 6, (start >> 3) | (isLast ? 0 : 0x2000))
+      putU16(fragment, 10, 0)
+      putU16(fragment, 10, ~fold(sumBytes(fragment, 0, data)))
+    } else {
+      putU16(fragment, 4, fragment.length - 40)
+      fragment[next] = 44
+      fragment[data] = protocol
+      putU16(fragment, data + 2, start | (isLast ? 0 : 1))
+      putI32(fragment, data + 4, id)
+    }
+    return fragment
+  })
+}

@@ -1,0 +1,226 @@
+/**
+ * Keeps an accepting verdict in its connection, with the counters that it adds to, and finds it for the next packet.
+ * {@link VerdictCache.acceptsPlain} is the whole way of most packets through the filter. It reaches the connection
+ * by a hint, whose hash is cheap because a collision does no harm: the packet then takes the general way.
+ */
+import * as wire from '../../base/wire.ts'
+import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
+import type { FilterProgram } from './compile.ts'
+import { ENTRY } from './connection-table.ts'
+import type { FilterCounters } from './counters.ts'
+import { CT_ESTABLISHED, CT_NEW } from './fields.ts'
+import type { FilteredPacket } from './packet.ts'
+import type { RuleCounter } from './rules/rule-set.ts'
+import { TRACKING, type Tracker } from './tracker.ts'
+
+// Local constants, as in `packet.ts`.
+const {
+  ACK,
+  IPPROTO_TCP,
+  IPPROTO_UDP,
+  IPV4_DESTINATION,
+  IPV4_FRAGMENT,
+  IPV4_HEADER_SIZE,
+  IPV4_MF,
+  IPV4_OFFSET_MASK,
+  IPV4_SOURCE,
+  IPV6_DESTINATION,
+  IPV6_HEADER_SIZE,
+  IPV6_NEXT_HEADER,
+  IPV6_SOURCE,
+  TCP_DATA_OFFSET,
+  TCP_HEADER_SIZE,
+  UDP_HEADER_SIZE,
+  UDP_LENGTH,
+} = wire
+const { ACKED, ADDRESS, EXPIRES, IN_USE, KIND, PORTS, STATE, UPPER_WORDS, VERDICT } = ENTRY
+const { BOTH_FINS, CONTROL_FLAGS, FROM_HIGHER, OPEN, OPEN_SECONDS, PHASE, REPLIED } = TRACKING
+const { SHORT_SECONDS, TCP_ACKNOWLEDGMENT, UDP_STREAM_SECONDS } = TRACKING
+const ESTABLISHED = CT_ESTABLISHED
+const NEW = CT_NEW
+
+/** Words of a verdict, each once for both directions. The last two hold the numbers of four counters. */
+const GENERATION = VERDICT
+const CIRCUMSTANCES = VERDICT + 2
+const COUNTED = VERDICT + 4
+const MORE_COUNTED = VERDICT + 6
+/** Places of the TCP flags and of `ct state` in the circumstances, above the packet's way. */
+const FLAGS_SHIFT = 20
+const STATE_SHIFT = 28
+
+/** In the word at `IPV4_FRAGMENT`: the bits that are 0 in a whole datagram, and the protocol. */
+const WHOLE_PROTOCOL = ((IPV4_MF | IPV4_OFFSET_MASK) << 16) | 0xff
+
+const hashOf = (source: number, destination: number, ports: number): number =>
+  Math.imul(Math.imul(source, 0x2c1b3c6d) ^ Math.imul(destination, 0x297a2d39) ^ ports, 0x61c88647)
+
+export class VerdictCache {
+  // With `declare`, these fields never hold undefined, so V8 knows their types and checks none on the data path.
+  declare private readonly tracker: Tracker
+  declare private readonly counters: FilterCounters
+  declare private readonly words: Int32Array
+  /** By the hash of a packet: the entry of the last accepted one with that hash, plus the side of its sender. */
+  declare private readonly hints: Int32Array
+  declare private readonly shift: number
+  declare private readonly view: DataView
+  declare private readonly memory: Uint8Array
+  /** Cached verdicts hold while this number stays the same. */
+  private generation = 1
+  private flagMask = 0
+  private ruleCounters: readonly (RuleCounter | null)[] = [null]
+
+  /** @param memory - holds most packets */
+  constructor(tracker: Tracker, memory: Uint8Array, counters: FilterCounters) {
+    this.tracker = tracker
+    this.counters = counters
+    this.words = tracker.table.words
+    this.shift = Math.clz32(2 * tracker.table.capacity - 1)
+    this.hints = new Int32Array(2 ** (32 - this.shift))
+    this.view = new DataView(memory.buffer, memory.byteOffset, memory.length)
+    this.memory = memory
+  }
+
+  /** Forgets all verdicts. The next ones are those of `program`. */
+  reset(program: FilterProgram): void {
+    this.generation++
+    this.flagMask = program.flagMask
+    this.ruleCounters = program.counters
+  }
+
+  /** Caches the acceptance of the packet that was tracked last. @param counted - numbers of its counters */
+  store(packet: FilteredPacket, way: number, state: number, counted: Int32Array): void {
+    const { words, tracker } = this
+    const own = tracker.entry + tracker.direction
+    words[own + GENERATION] = this.generation
+    words[own + CIRCUMSTANCES] = this.circumstances(way, tracker.flags, state)
+    words[own + COUNTED] = counted[0]! | (counted[1]! << 16)
+    words[own + MORE_COUNTED] = counted[2]! | (counted[3]! << 16)
+    this.hint(packet)
+  }
+
+  /** Whether the packet that was tracked last has a verdict. If so, the packet is counted. */
+  accepts(packet: FilteredPacket, way: number, state: number): boolean {
+    const { entry, direction, flags } = this.tracker
+    // Entry 0 never gets a verdict, so a packet without a connection finds none.
+    if (!this.has(entry + direction, this.circumstances(way, flags, state))) return false
+    this.count(entry + direction, packet.size)
+    this.hint(packet)
+    return true
+  }
+
+  /**
+   * Reads, tracks and counts a plain packet that has a verdict: a whole datagram of UDP, or a segment of an open
+   * connection without SYN, FIN, RST or URG, directly behind the fixed header of IP.
+   * It is one function because V8 would not inline its parts, and their calls would add a sixth to its time.
+   * @returns false for any other packet, and then has changed nothing
+   */
+  acceptsPlain(mp: BorrowedMblk, offset: number, size: number, way: number): boolean {
+    const { view, words } = this
+    // Each `| 0` spares a check for overflow.
+    const at = (mp.rptr + offset) | 0
+    const readable = Math.min((mp.wptr - at) | 0, size)
+    if (mp.bytes !== this.memory || readable < IPV4_HEADER_SIZE + UDP_HEADER_SIZE) return false
+    const first = view.getUint8(at)
+    let kind: number
+    // Positions of the last words of both addresses. The transport header follows.
+    let sourceAt = (at + IPV4_SOURCE) | 0
+    let destinationAt = (at + IPV4_DESTINATION) | 0
+    if (first === 0x45) {
+      const protocol = view.getInt32((at + IPV4_FRAGMENT) | 0) & WHOLE_PROTOCOL
+      if (protocol > 0xff) return false
+      kind = protocol | (4 << 24)
+    } else {
+      if (first >> 4 !== 6 || readable < IPV6_HEADER_SIZE + UDP_HEADER_SIZE) return false
+      kind = view.getUint8((at + IPV6_NEXT_HEADER) | 0) | (6 << 24)
+      sourceAt = (at + (IPV6_SOURCE + 12)) | 0
+      destinationAt = (at + (IPV6_DESTINATION + 12)) | 0
+    }
+    const transport = (destinationAt + 4) | 0
+    const source = view.getInt32(sourceAt)
+    const destination = view.getInt32(destinationAt)
+    const ports = view.getInt32(transport)
+    const from = this.hints[hashOf(source, destination, ports) >>> this.shift]!
+    const to = from ^ 1
+    const entry = from & ~1
+    const turn = (from & 1) << 4
+    if (
+      words[(from + ADDRESS) | 0] !== source ||
+      words[(to + ADDRESS) | 0] !== destination ||
+      words[(entry + PORTS) | 0] !== ((ports << turn) | (ports >>> (32 - turn))) ||
+      words[(entry + KIND) | 0] !== kind
+    )
+      return false
+    if (
+      kind >> 24 === 6 &&
+      (words[(from + UPPER_WORDS) | 0] !== view.getInt32((at + IPV6_SOURCE) | 0) ||
+        words[(from + (UPPER_WORDS + 2)) | 0] !== view.getInt32((at + (IPV6_SOURCE + 4)) | 0) ||
+        words[(from + (UPPER_WORDS + 4)) | 0] !== view.getInt32((at + (IPV6_SOURCE + 8)) | 0) ||
+        words[(to + UPPER_WORDS) | 0] !== view.getInt32((at + IPV6_DESTINATION) | 0) ||
+        words[(to + (UPPER_WORDS + 2)) | 0] !== view.getInt32((at + (IPV6_DESTINATION + 4)) | 0) ||
+        words[(to + (UPPER_WORDS + 4)) | 0] !== view.getInt32((at + (IPV6_DESTINATION + 8)) | 0))
+    )
+      return false
+    const { nowSeconds } = this.tracker
+    if (words[(entry + EXPIRES) | 0]! <= nowSeconds) return false
+
+    // The rest does what `Tracker.track` does for such a packet.
+    const state = words[(entry + STATE) | 0]!
+    const own = from ^ ((state & FROM_HIGHER) >> 3)
+    const headerBytes = (transport - at) | 0
+    const payloadBytes = (size - headerBytes) | 0
+    const isTcp = (kind & 0xff) === IPPROTO_TCP
+    let seconds = OPEN_SECONDS
+    let tracked = ESTABLISHED
+    let control = 0
+    if (isTcp) {
+      if (((readable - headerBytes) | 0) < TCP_HEADER_SIZE || (state & (PHASE | BOTH_FINS)) !== OPEN)
+        return false
+      control = view.getInt32((transport + TCP_DATA_OFFSET) | 0) >>> 16
+      const length = (control >> 12) << 2
+      if ((control & CONTROL_FLAGS) !== ACK || length < TCP_HEADER_SIZE || length > payloadBytes) return false
+    } else {
+      const length = view.getInt32((transport + UDP_LENGTH) | 0) >>> 16
+      if ((kind & 0xff) !== IPPROTO_UDP || length < UDP_HEADER_SIZE || length > payloadBytes) return false
+      // The first reply has no verdict yet, so it takes the general way.
+      seconds = (state & REPLIED) !== 0 ? UDP_STREAM_SECONDS : SHORT_SECONDS
+      if ((state & REPLIED) === 0) tracked = NEW
+    }
+    if (!this.has(own, this.circumstances(way, control, tracked))) return false
+    words[(entry + EXPIRES) | 0] = (nowSeconds + seconds) | 0
+    if (isTcp) words[(own + ACKED) | 0] = view.getInt32((transport + TCP_ACKNOWLEDGMENT) | 0)
+    else if (own === entry && tracked === ESTABLISHED) words[(entry + STATE) | 0] = state | IN_USE
+    this.count(own, size)
+    return true
+  }
+
+  /** All that a verdict depends on, besides its connection. */
+  private circumstances(way: number, flags: number, state: number): number {
+    return way | ((flags & this.flagMask) << FLAGS_SHIFT) | (state << STATE_SHIFT)
+  }
+
+  /** @param own - an entry plus a direction */
+  private has(own: number, circumstances: number): boolean {
+    const { words } = this
+    return (
+      words[(own + GENERATION) | 0] === this.generation && words[(own + CIRCUMSTANCES) | 0] === circumstances
+    )
+  }
+
+  private count(own: number, bytes: number): void {
+    this.counters.accepted++
+    for (
+      let low = this.words[(own + COUNTED) | 0]!, high = this.words[(own + MORE_COUNTED) | 0]!;
+      low !== 0;
+      low = (low >>> 16) | (high << 16), high >>>= 16
+    ) {
+      const counter = this.ruleCounters[low & 0xffff]!
+      counter.packets++
+      counter.bytes += bytes
+    }
+  }
+
+  private hint({ source, destination, ports }: FilteredPacket): void {
+    const { entry, table } = this.tracker
+    this.hints[hashOf(source, destination, ports) >>> this.shift] = entry + table.side
+  }
+}
