@@ -51,6 +51,9 @@ const STATE_SHIFT = 28
 /** In the word at `IPV4_FRAGMENT`: the bits that are 0 in a whole datagram, and the protocol. */
 const WHOLE_PROTOCOL = ((IPV4_MF | IPV4_OFFSET_MASK) << 16) | 0xff
 
+/** Covers every position in the table. After this mask, V8 knows that sums cannot overflow. */
+const POSITION = 0x3fff_ffff
+
 const hashOf = (source: number, destination: number, ports: number): number =>
   Math.imul(Math.imul(source, 0x2c1b3c6d) ^ Math.imul(destination, 0x297a2d39) ^ ports, 0x61c88647)
 
@@ -139,33 +142,33 @@ export class VerdictCache {
     const source = view.getInt32(sourceAt)
     const destination = view.getInt32(destinationAt)
     const ports = view.getInt32(transport)
-    const from = this.hints[hashOf(source, destination, ports) >>> this.shift]!
-    const to = from ^ 1
-    const entry = from & ~1
+    const from = this.hints[hashOf(source, destination, ports) >>> this.shift]! & POSITION
+    const to = (from ^ 1) & POSITION
+    const entry = from & (POSITION - 1)
     const turn = (from & 1) << 4
     if (
-      words[(from + ADDRESS) | 0] !== source ||
-      words[(to + ADDRESS) | 0] !== destination ||
-      words[(entry + PORTS) | 0] !== ((ports << turn) | (ports >>> (32 - turn))) ||
-      words[(entry + KIND) | 0] !== kind
+      words[from + ADDRESS] !== source ||
+      words[to + ADDRESS] !== destination ||
+      words[entry + PORTS] !== ((ports << turn) | (ports >>> (32 - turn))) ||
+      words[entry + KIND] !== kind
     )
       return false
     if (
       kind >> 24 === 6 &&
-      (words[(from + UPPER_WORDS) | 0] !== view.getInt32((at + IPV6_SOURCE) | 0) ||
-        words[(from + (UPPER_WORDS + 2)) | 0] !== view.getInt32((at + (IPV6_SOURCE + 4)) | 0) ||
-        words[(from + (UPPER_WORDS + 4)) | 0] !== view.getInt32((at + (IPV6_SOURCE + 8)) | 0) ||
-        words[(to + UPPER_WORDS) | 0] !== view.getInt32((at + IPV6_DESTINATION) | 0) ||
-        words[(to + (UPPER_WORDS + 2)) | 0] !== view.getInt32((at + (IPV6_DESTINATION + 4)) | 0) ||
-        words[(to + (UPPER_WORDS + 4)) | 0] !== view.getInt32((at + (IPV6_DESTINATION + 8)) | 0))
+      (words[from + UPPER_WORDS] !== view.getInt32((at + IPV6_SOURCE) | 0) ||
+        words[from + UPPER_WORDS + 2] !== view.getInt32((at + (IPV6_SOURCE + 4)) | 0) ||
+        words[from + UPPER_WORDS + 4] !== view.getInt32((at + (IPV6_SOURCE + 8)) | 0) ||
+        words[to + UPPER_WORDS] !== view.getInt32((at + IPV6_DESTINATION) | 0) ||
+        words[to + UPPER_WORDS + 2] !== view.getInt32((at + (IPV6_DESTINATION + 4)) | 0) ||
+        words[to + UPPER_WORDS + 4] !== view.getInt32((at + (IPV6_DESTINATION + 8)) | 0))
     )
       return false
     const { nowSeconds } = this.tracker
-    if (words[(entry + EXPIRES) | 0]! <= nowSeconds) return false
+    if (words[entry + EXPIRES]! <= nowSeconds) return false
 
     // The rest does what `Tracker.track` does for such a packet.
-    const state = words[(entry + STATE) | 0]!
-    const own = from ^ ((state & FROM_HIGHER) >> 3)
+    const state = words[entry + STATE]!
+    const own = entry + ((from & 1) ^ ((state & FROM_HIGHER) >> 3))
     const headerBytes = (transport - at) | 0
     const payloadBytes = (size - headerBytes) | 0
     const isTcp = (kind & 0xff) === IPPROTO_TCP
@@ -186,9 +189,9 @@ export class VerdictCache {
       if ((state & REPLIED) === 0) tracked = NEW
     }
     if (!this.has(own, this.circumstances(way, control, tracked))) return false
-    words[(entry + EXPIRES) | 0] = (nowSeconds + seconds) | 0
-    if (isTcp) words[(own + ACKED) | 0] = view.getInt32((transport + TCP_ACKNOWLEDGMENT) | 0)
-    else if (own === entry && tracked === ESTABLISHED) words[(entry + STATE) | 0] = state | IN_USE
+    words[entry + EXPIRES] = (nowSeconds + seconds) | 0
+    if (isTcp) words[own + ACKED] = view.getInt32((transport + TCP_ACKNOWLEDGMENT) | 0)
+    else if (own === entry && tracked === ESTABLISHED) words[entry + STATE] = state | IN_USE
     this.count(own, size)
     return true
   }
@@ -201,21 +204,18 @@ export class VerdictCache {
   /** @param own - an entry plus a direction */
   private has(own: number, circumstances: number): boolean {
     const { words } = this
-    return (
-      words[(own + GENERATION) | 0] === this.generation && words[(own + CIRCUMSTANCES) | 0] === circumstances
-    )
+    return words[own + GENERATION] === this.generation && words[own + CIRCUMSTANCES] === circumstances
   }
 
   private count(own: number, bytes: number): void {
     this.counters.accepted++
-    for (
-      let low = this.words[(own + COUNTED) | 0]!, high = this.words[(own + MORE_COUNTED) | 0]!;
-      low !== 0;
-      low = (low >>> 16) | (high << 16), high >>>= 16
-    ) {
-      const counter = this.ruleCounters[low & 0xffff]!
+    // Each word holds two numbers, and a 0 ends the list.
+    let left = this.words[own + COUNTED]!
+    for (let done = 1; left !== 0; done++) {
+      const counter = this.ruleCounters[left & 0xffff]!
       counter.packets++
       counter.bytes += bytes
+      left = done === 2 ? this.words[own + MORE_COUNTED]! : left >>> 16
     }
   }
 
