@@ -68,7 +68,8 @@ export async function describeAccess(node: Node): Promise<NodeAccess> {
 }
 
 const callersOf = (config: NodeConfig, service: string): readonly string[] =>
-  new Map(Object.entries(withDefaultRules(config.trust?.allow))).get(service) ?? DEFAULT_CALLERS
+  new Map(Object.entries(withDefaultRules(config.services, config.trust?.allow))).get(service) ??
+  DEFAULT_CALLERS
 
 function placesOf(info: ServiceInfo, options: unknown, hasTrust: boolean) {
   const address = kernelAddressOf(options)

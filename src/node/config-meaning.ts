@@ -3,7 +3,7 @@ import * as v from 'valibot'
 import { type ConfigPath, checkNetwork, hasFrames } from './config-network.ts'
 import { type NodeConfig, nodeSchema } from './config-schema.ts'
 import { configured, type ServiceName, servicePlaces } from './config-services.ts'
-import { ruleNames, unknownRules } from './trust-rules.ts'
+import { ruleNames, tooWideRules, unknownRules } from './trust-rules.ts'
 
 export interface Contradiction {
   readonly path: ConfigPath
@@ -41,7 +41,10 @@ export function contradictions(config: NodeConfig): Contradiction[] {
     say(['audit'], "the log is signed with the node's certificate: add trust: {root, certificate, key}")
   checkNetwork(config, say)
   if (config.trust !== undefined)
-    for (const [name, message] of unknownRules(config.trust.allow, ruleNames(config.services)))
+    for (const [name, message] of [
+      ...unknownRules(config.trust.allow, ruleNames(config.services)),
+      ...tooWideRules(config.services, config.trust.allow),
+    ])
       say(['trust', 'allow', name], message)
   return found.concat(switchLinks(config), servicePorts(config), declaredProblems(config))
 }

@@ -2,8 +2,9 @@
 import * as v from 'valibot'
 import { parseAddress, parsePrefix } from '../base/address.ts'
 
-const RULE = /^(?:anyone|(?:node|group|person|host):\S+)$/
-const RULE_FORMS = 'node:NAME, group:NAME, person:NAME, host:NAME (each also with *), or anyone'
+const RULE = /^(?:anyone|(?:node|group|person|host|balancer):\S+)$/
+const RULE_FORMS =
+  'node:NAME, group:NAME, person:NAME, host:NAME, balancer:NAME (each also with *), or anyone'
 
 const file = (text: string) =>
   v.pipe(
@@ -22,7 +23,7 @@ export const allowSchema = v.pipe(
     'must be a map of services, as {store: [node:*]}',
   ),
   v.description(
-    `Callers of each service: ${RULE_FORMS}. A service without an entry admits all nodes and people`,
+    `Callers of each service: ${RULE_FORMS}. A service without an entry admits all nodes, people and balancers`,
   ),
 )
 

@@ -11,6 +11,7 @@ import { rpcbindLookup } from '../rpc/rpcbind/client.ts'
 import { RPCBIND_PROGRAM } from '../rpc/rpcbind/well-known.ts'
 import type { RpcProcedure } from '../rpc/stub-types.ts'
 import type { SocketHost } from '../socket/host.ts'
+import { RAFT_RULE } from '../store/protocol/port.ts'
 import type { ControlContext } from './control-context.ts'
 
 export interface RpcCallsRequest {
@@ -31,6 +32,16 @@ export interface RpcCallsRequest {
   /** User id for AUTH_SYS; without it the call is anonymous (AUTH_NONE). */
   readonly uid?: number | undefined
 }
+
+/** The rules that name the servers of Putnext's own programs, by program number. See `RpcConnectOptions.serverRule`. */
+const SERVER_RULES = new Map([
+  [0x20706e01, RAFT_RULE], // store
+  [0x20706e02, RAFT_RULE],
+  [0x20706e03, 'election'],
+  [0x20706e04, RAFT_RULE], // witness
+  [0x20706e05, 'jobs'],
+  [0x20706e08, 'mapreduce'],
+])
 
 /** POST /rpc: remote calls on the node's own stack, each result a line of JSON. */
 export async function postRpc({ node, body, response, signal }: ControlContext): Promise<void> {
@@ -79,6 +90,7 @@ export async function rpcCalls(
   const { address, port, transport, program, version, timeoutMs } = request
   const credentials = credentialsOf(request)
   const place = port === undefined ? { lookup: rpcbindLookup(host, { address, timeoutMs }) } : { port }
+  const serverRule = SERVER_RULES.get(program)
   const client = await RpcClient.connect(host, {
     address,
     transport,
@@ -88,6 +100,7 @@ export async function rpcCalls(
     persistent: false,
     lazy: true,
     ...place,
+    ...(serverRule === undefined ? {} : { serverRule }),
     ...(credentials === null ? {} : { credentials }),
   })
   // On abort, stop waiting for a server that may never be reached.

@@ -53,7 +53,7 @@ export function startTrust(
   if (machine instanceof HostMachine) watchCredentials(credentials, files, runtime)
   logCertificateProblems(runtime, credentials, machine instanceof HostMachine)
   enableTrust(runtime, credentials, {
-    allow: withDefaultRules(config.allow),
+    allow: withDefaultRules(services, config.allow),
     isSelf: admitsItself(services) ? peer => credentials.isSelf(peer) : undefined,
   })
   signCalls(runtime, credentials, knownCall)

@@ -1,22 +1,43 @@
 /** The rules of a node with `trust`: those of its file, and the defaults that its services declare. */
-import { DECLARED, type ServicesConfig } from './config-services.ts'
+import { configured, DECLARED, type ServicesConfig } from './config-services.ts'
 import type { TrustConfig } from './config-trust.ts'
 import { didYouMean } from './did-you-mean.ts'
 
 type Rules = TrustConfig['allow']
 
 /** The callers of a service that has no rule. */
-export const DEFAULT_CALLERS: readonly string[] = ['node:*', 'person:*']
+export const DEFAULT_CALLERS: readonly string[] = ['node:*', 'person:*', 'balancer:*']
 
-export function withDefaultRules(allow: Rules = {}): Rules {
+/** The services that admit only nodes, each with the reason. */
+const nodesOnly = (services: ServicesConfig): [name: string, reason: string][] =>
+  configured(services).flatMap(({ name, info, options }) => {
+    const reason = info.underTrust?.onlyNodes?.(options) ?? null
+    return reason === null ? [] : [[name, reason]]
+  })
+
+export function withDefaultRules(services: ServicesConfig, allow: Rules = {}): Rules {
   const defaults = DECLARED.map(([name, { underTrust }]) => {
     const inherited = underTrust?.inherits === undefined ? undefined : allow[underTrust.inherits]
     return { ...underTrust?.rules, ...(inherited === undefined ? {} : { [name]: inherited }) }
   })
-  return Object.assign({}, ...defaults, allow)
+  return Object.assign(
+    {},
+    ...defaults,
+    ...nodesOnly(services).map(([name]) => ({ [name]: ['node:*'] })),
+    allow,
+  )
 }
 
-/** A balancer of requests calls as its node, so its clients would get past the rules of that node's other services. */
+/** The rules that would give a node's rights to other callers. */
+export const tooWideRules = (services: ServicesConfig, allow: Rules): [name: string, message: string][] =>
+  nodesOnly(services).flatMap(([name, reason]) => {
+    const others = allow[name]?.filter(caller => !caller.startsWith('node:')) ?? []
+    return others.length === 0
+      ? []
+      : [[name, `${reason}: list only nodes, and leave out ${others.join(', ')}`]]
+  })
+
+/** A port without application protocols sees a balancer as its node, whose clients would get past that port's rule. */
 export const admitsItself = (services: ServicesConfig): boolean =>
   services.balancer?.farms.some(({ mode }) => mode === 'requests') !== true
 

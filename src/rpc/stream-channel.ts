@@ -11,7 +11,7 @@ import { trustFor } from '../socket/trusted.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { GateOptions } from '../transport/gate.ts'
-import type { Seal, SealOptions, Trust } from '../transport/trust.ts'
+import { FORWARDED_PROTOCOL, type Seal, type SealOptions, type Trust } from '../transport/trust.ts'
 import type { RpcChannel } from './channel.ts'
 import { type RpcmodOptions, rpcmod } from './rpcmod.ts'
 import { makeProbe, type ProbeTarget, RPC_TLS, readProbeReply, serverRefusal } from './tls-probe.ts'
@@ -91,6 +91,7 @@ export class StreamChannel implements RpcChannel {
         const seal = this.startTls(trust, {
           role: 'client',
           serverName: target.serverName ?? address,
+          ...(target.isForwarded === true ? { protocols: [...RPC_TLS.protocols, FORWARDED_PROTOCOL] } : {}),
         })
         seal.onSealed = error => {
           if (error !== null) return

@@ -27,6 +27,8 @@ export interface ProbeTarget {
   readonly serverName?: string | undefined
   /** See `RpcConnectOptions.serverRule`. */
   readonly serverRule?: string | undefined
+  /** Whether the calls are those of a balancer's client, which must not get the rights of this node. */
+  readonly isForwarded?: boolean
 }
 
 /** @returns null if the client may talk to this verified server */
@@ -36,7 +38,7 @@ export function serverRefusal(
   peer: PeerIdentity | null,
   server: string,
 ): StackError | null {
-  if (serverRule === undefined || peer?.kind === 'node' || trust.refusalOf(serverRule, peer) === null)
+  if (serverRule === undefined || peer?.kind === 'node' || trust.refusalOf(serverRule, peer, true) === null)
     return null
   return new StackError(
     'ERR_ACCESS',

@@ -9,15 +9,26 @@ import type { Stream } from '../streams/stream.ts'
 
 /** The verified identity of a peer, the same for every protocol. */
 export interface PeerIdentity {
-  /** `node`: joined the cluster. `person`: logged in. `host`: proved only that it has a DNS name or an address. */
-  readonly kind: 'node' | 'person' | 'host'
+  /**
+   * `node`: joined the cluster. `person`: logged in. `host`: proved only that it has a DNS name or an address.
+   * `balancer`: a node that forwards its clients' calls; it has neither the rights nor the groups of that node.
+   */
+  readonly kind: 'node' | 'person' | 'host' | 'balancer'
   readonly name: string
   readonly groups: readonly string[]
   /** Serial number of the certificate, in hexadecimal. */
   readonly serial: string
   /** End of the certificate's validity, in ms since 1970. */
   readonly untilMs: number
+  /** For a balancer: the identity in its certificate. */
+  readonly node?: PeerIdentity
 }
+
+/**
+ * An application protocol (ALPN) that a balancer offers after the real one. A Putnext server that has protocols prefers
+ * it, and then sees a `balancer` in place of the node. Other servers ignore it.
+ */
+export const FORWARDED_PROTOCOL = 'putnext-forwarded'
 
 export interface SealOptions {
   readonly role: 'client' | 'server'
@@ -63,9 +74,10 @@ export interface Trust {
    * Checks the node file's `allow` rules. Every service asks here, for each call, so expiry and revocation also apply to
    * open connections.
    * @param service - a key under `services`, or a name that a program chose
+   * @param needsName - ignores `anyone`, which opens a service to callers and vouches for no server
    * @returns null if the peer may call; otherwise the error for the caller
    */
-  refusalOf(service: string, peer: PeerIdentity | null): StackError | null
+  refusalOf(service: string, peer: PeerIdentity | null, needsName?: boolean): StackError | null
 }
 
 const trusts = sharedTable<Runtime, Trust | null>('trusts')

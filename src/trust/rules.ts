@@ -2,13 +2,13 @@
 import { StackError } from '../base/errors.ts'
 import type { PeerIdentity } from '../transport/trust.ts'
 
-/** For each service, its callers: `node:NAME`, `person:NAME`, `host:NAME`, `group:NAME` (each also with `*`), `anyone`. */
+/** For each service, its callers: `anyone`, or `node`, `person`, `host`, `balancer` or `group` with `:NAME` or `:*`. */
 export type AllowRules = Readonly<Record<string, readonly string[]>>
 
 /** The form of one caller in a rule. */
-const CALLER_PATTERN = /^(?:anyone|(?:node|person|host|group):(?:\*|[^\s*]+))$/
+const CALLER_PATTERN = /^(?:anyone|(?:node|person|host|balancer|group):(?:\*|[^\s*]+))$/
 const CALLER_FORMS =
-  'node:NAME, group:NAME, person:NAME, host:NAME (each also with * as the whole name), or anyone'
+  'node:NAME, group:NAME, person:NAME, host:NAME, balancer:NAME (each also with * as the whole name), or anyone'
 
 /** The callers of one service. */
 class Callers {
@@ -17,6 +17,7 @@ class Callers {
     node: new Set<string>(),
     person: new Set<string>(),
     host: new Set<string>(),
+    balancer: new Set<string>(),
     group: new Set<string>(),
   }
 
@@ -49,7 +50,7 @@ class Callers {
 }
 
 /** A host has proved only that it has an address, which any machine on the network can do. */
-const DEFAULT_CALLERS = new Callers('', ['node:*', 'person:*'])
+const DEFAULT_CALLERS = new Callers('', ['node:*', 'person:*', 'balancer:*'])
 
 export class ServiceRules {
   private readonly services: ReadonlyMap<string, Callers>
@@ -62,9 +63,9 @@ export class ServiceRules {
   }
 
   /** @returns null if the peer may call. The error goes to the caller, so it does not name the other callers */
-  refusalOf(service: string, peer: PeerIdentity | null): StackError | null {
+  refusalOf(service: string, peer: PeerIdentity | null, needsName = false): StackError | null {
     const callers = this.services.get(service) ?? DEFAULT_CALLERS
-    if (callers.admitsAnyone || (peer !== null && callers.admits(peer))) return null
+    if ((callers.admitsAnyone && !needsName) || (peer !== null && callers.admits(peer))) return null
     if (peer === null)
       return new StackError('ERR_ACCESS', `the service ${service} admits only callers with a certificate`, {
         hint: `a node gets one with "putnext node join", a person with "putnext login"; or add "anyone" to trust.allow.${service} on the server`,
@@ -73,7 +74,7 @@ export class ServiceRules {
       'ERR_ACCESS',
       `the service ${service} does not admit the ${peer.kind} ${peer.name}`,
       {
-        hint: `add ${peer.kind}:${peer.name}, or one of its groups, to trust.allow.${service} on the server`,
+        hint: `add ${peer.kind}:${peer.name}${peer.kind === 'balancer' ? '' : ', or one of its groups,'} to trust.allow.${service} on the server`,
       },
     )
   }

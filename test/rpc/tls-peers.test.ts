@@ -13,6 +13,7 @@ import { titled } from '../../src/host/testing/requirements.ts'
 import { kernelHost } from '../../src/kernel/index.ts'
 import { RpcClient, RpcServer, rpcHandler, type SocketHost } from '../../src/rpc/index.ts'
 import { XdrOpaque, xdrOpaqueView, xdrString, xdrVoid } from '../../src/rpc/xdr/index.ts'
+import { UdpEndpoint } from '../../src/socket/endpoint.ts'
 import { TcpConnection, TcpListener } from '../../src/socket/tcp-endpoint.ts'
 import { setGate } from '../../src/transport/gate.ts'
 import { NodeGate } from '../../src/trust/gate/node-gate.ts'
@@ -21,6 +22,7 @@ import { Pair } from '../ipc/programs.ts'
 import { Plain } from '../support/kernel/plain.ts'
 import { ENGINES, type Engine, RecordedEnd } from '../support/tls-pair.ts'
 import { TestAuthority } from '../support/trust.ts'
+import { until } from '../support/until.ts'
 
 const LOCAL = { address: '127.0.0.1' }
 const PATIENCE = { timeout: 20_000, interval: 5 }
@@ -129,6 +131,9 @@ describe.each(ENGINES)('TLS with the engine %s', engine => {
     const host = await pair.attach()
     enableTrust(host.runtime, credentials, { engine })
     await mirrorsLargeCalls(host)
+    const endpoint = UdpEndpoint.open(host.runtime, { bind: { port: 7_000 } })
+    await until(() => endpoint.names.local?.port === 7_000, 'the node binds the UDP port')
+    endpoint.close()
   })
 
   it("RFC 9289: serves Node's TLS, and refuses a second probe and TLS 1.2", async () => {

@@ -78,6 +78,36 @@ it('a member that missed it all forwards no call unchecked, and gets the users w
   expect(await outcome(call(3, tokens.alice, kvMethods.put, { key: 'stock/a' }))).toBe('done')
 })
 
+it('a member that is behind renews no lease with a permission that has ended', async () => {
+  const { id } = await call(1, tokens.root, leaseMethods.grant, { ttl: 600n })
+  await call(1, tokens.root, kvMethods.put, { key: 'stock/a', lease: id })
+  /** Member 3 misses the change, and gets the keep-alives while it is cut off. */
+  const renewAfter = async (change: () => Promise<unknown>): Promise<string[]> => {
+    await world.run(1_500)
+    await world.stop('n3')
+    await change()
+    await world.stop('router')
+    const options = { ...place(3), port: ETCD_PORT, metadata: { token: tokens.alice } }
+    const client = await world.until(GrpcClient.connect(await start(3), options))
+    const seen: string[] = []
+    const ended = new Promise(resolve => {
+      const stream = client.open(leaseMethods.keepAlive, {
+        onAnswer: ({ ttl }) => seen.push(String(ttl)),
+        onEnd: error => resolve(seen.push(error?.message ?? 'end')),
+      })
+      for (const isLast of [false, true]) stream.send({ id }, isLast)
+    })
+    await world.run(50)
+    router = await world.start(routerConfig(3))
+    await world.until(ended)
+    client.close()
+    return seen
+  }
+  const revoke = () => call(1, tokens.root, authMethods.roleRevokePermission, { role: 'shop', ...STOCK })
+  expect(await renewAfter(revoke)).toEqual([DENIED])
+  expect(await renewAfter(permitStock)).toEqual(['600', '600', 'end'])
+})
+
 it('users and tokens survive a restart of all members, and are no keys', async () => {
   for (const member of [1, 2, 3]) await world.stop(`n${member}`)
   for (const member of [1, 2, 3]) await start(member)

@@ -6,15 +6,19 @@ import { parseLab, readLab } from '../../src/lab/lab-file.ts'
 import { describeAccess } from '../../src/node/access.ts'
 import { checkNodeConfig, type NodeConfig } from '../../src/node/config.ts'
 import type { Node } from '../../src/node/node.ts'
+import { rpcCalls } from '../../src/node/rpc-calls.ts'
 import { RpcClient } from '../../src/rpc/client.ts'
 import { nullProcedure } from '../../src/rpc/client-call.ts'
 import type { RpcProcedure } from '../../src/rpc/stub-types.ts'
+import { authMethods } from '../../src/service/etcd/messages/auth.ts'
 import { kvMethods } from '../../src/service/etcd/messages/kv.ts'
+import { watchMethods } from '../../src/service/etcd/messages/watch.ts'
 import { connectEtcd } from '../../src/service/etcd-client/connect.ts'
 import { GrpcClient } from '../../src/service/grpc/client.ts'
 import { connectJobs } from '../../src/service/jobs/client.ts'
 import { callByName } from '../../src/service/moving/follow.ts'
 import { moveService } from '../../src/service/moving/move.ts'
+import type { Names } from '../../src/service/naming/names.ts'
 import { Simulation } from '../../src/sim/lab.ts'
 import { World } from '../../src/sim/world.ts'
 import { UdpEndpoint } from '../../src/socket/endpoint.ts'
@@ -23,7 +27,7 @@ import { connectTrusted } from '../../src/socket/trusted.ts'
 import { foundGroup } from '../../src/store/client/group.ts'
 import { WITNESS_PORT } from '../../src/store/device/port.ts'
 import { connectStore } from '../../src/store/index.ts'
-import { MemberWish, StoreV1Client } from '../../src/store/protocol/store-types.ts'
+import { MemberWish, StoreV1Client, storeV1Procedures } from '../../src/store/protocol/store-types.ts'
 import { RaftV1Client } from '../../src/store/raft/raft-types.ts'
 import { setGate } from '../../src/transport/gate.ts'
 import { trustOf } from '../../src/transport/trust.ts'
@@ -35,6 +39,7 @@ import { NodeGate } from '../../src/trust/gate/node-gate.ts'
 import type { TlsTrust } from '../../src/trust/tls/enable.ts'
 import { place } from '../store/site.ts'
 import { TestAuthority, type TestCertificateOptions } from '../support/trust.ts'
+import { until } from '../support/until.ts'
 
 const MINUTE_MS = 60_000
 const addressOf = (number: number): string => `10.0.${number}.2`
@@ -149,16 +154,16 @@ describe('a service without code for trust', () => {
     TcpListener.open(runtime, { port: 7_001 })
     expect(await portsOf(star.world.node('n1'))).toEqual([
       'echo 7/udp closed',
-      'echo 7/tcp sealed node:*,person:*',
+      'echo 7/tcp sealed node:*,person:*,balancer:*',
       'discard 9/udp open anyone',
       'discard 9/tcp sealed anyone',
       'iperf 5201/tcp closed',
       'rpcbind 111/udp closed',
-      'rpcbind 111/tcp sealed node:*,person:*',
-      'dns 853/tcp sealed node:*,person:*',
+      'rpcbind 111/tcp sealed node:*,person:*,balancer:*',
+      'dns 853/tcp sealed node:*,person:*,balancer:*',
       'dns 53/udp closed',
       'dns 53/tcp closed',
-      'mine 7000/tcp sealed node:*,person:*',
+      'mine 7000/tcp sealed node:*,person:*,balancer:*',
       'program 7001/tcp open anyone',
     ])
     await star.world.end()
@@ -181,6 +186,33 @@ describe('a service without code for trust', () => {
     expect(await star.talk(connections[0]!, 'b')).toBe('b')
     expect(server.counters()['gate']).toMatchObject({ cut: 2 })
     await star.world.end()
+  })
+
+  it('ends streams and watches that a revocation can no longer reach by their serial number', async () => {
+    const star = await Star.open()
+    const { world, ca } = star
+    const allow = { echo: ['node:*', 'host:*'] }
+    const server = await star.start(
+      1,
+      { echo: true, store: { directory: '/s' }, etcd: true },
+      { trust: { allow } },
+    )
+    const node = await star.start(2, {}, { lifetimeMs: MINUTE_MS })
+    const host = await star.start(3, {}, { lifetimeMs: MINUTE_MS, as: 'host:www.example' })
+    const connections = [node, host].map(({ runtime }) => connectTrusted(runtime, ECHO))
+    const etcd = await world.until(GrpcClient.connect(node, { address: addressOf(1), port: 2_379 }))
+    let isWatching = true
+    etcd
+      .open(watchMethods.watch, { onAnswer: () => {}, onEnd: () => void (isWatching = false) })
+      .send({ createRequest: { key: 'k' } as never }, false)
+    await world.run(2 * MINUTE_MS)
+    const state = () => [...connections.map(({ closeReason }) => closeReason), isWatching]
+    expect(state()).toEqual([null, 'reset', true])
+    // The list of another authority names only the node's present certificate.
+    credentialsOf(server).replaceRevocations(parseRevocationList(ca.revoke(ca.issue('n2'))))
+    await world.run(2_000)
+    expect(state()).toEqual(['reset', 'reset', false])
+    await world.end()
   })
 
   it('is not blocked by clients that begin no handshake, and forgets them', async () => {
@@ -267,6 +299,37 @@ describe('the store', () => {
     await expect(star.world.until(refused)).rejects.toThrow(/is not a node/)
     const naming = await star.start(3, {}, { trust: { allow: { raft: ['host:n1.example'] } } })
     await star.world.until((await star.world.until(connectStore(naming, place(1)))).close())
+    const open = await star.start(4, {}, { trust: { allow: { raft: ['anyone'] } } })
+    await expect(star.world.until(connectStore(open, place(1)))).rejects.toThrow(/is not a node/)
+    // Commands call through a node in this way.
+    const { program, version } = storeV1Procedures.leader
+    const once = {
+      procedure: 0,
+      args: '',
+      count: 1,
+      intervalMs: 0,
+      timeoutMs: 1_000,
+      transport: 'tcp',
+    } as const
+    const ask = (node: Node) =>
+      star.world.until(
+        rpcCalls(node, { ...place(1), program, version, ...once }, new AbortController().signal, () => {}),
+      )
+    await expect(ask(open)).rejects.toThrow(/is not a node/)
+    await ask(naming)
+    const instance = { number: 1n, health: 'well', protocol: 'tcp', addresses: [addressOf(1)], ...place(1) }
+    const watch = (_: string, report: (all: unknown[]) => void) => {
+      report([instance])
+      return () => {}
+    }
+    const ping = (node: Node, options = {}) => {
+      const client = callByName(node, { watch } as unknown as Names, 'shop', options)
+      return star.world.until(
+        client.call(nullProcedure(program, version), undefined).finally(() => client.close()),
+      )
+    }
+    await expect(ping(naming)).rejects.toThrow(/is not a node/)
+    await ping(naming, { serverRule: 'raft' })
     await star.world.end()
   })
 
@@ -281,6 +344,21 @@ describe('the store', () => {
     expect(await star.world.until(new StoreV1Client(rpc).changeMembers(request))).toBe('member-unreachable')
     rpc.close()
     await expect(star.world.until(connectJobs(first, place(2)))).rejects.toThrow(/is not a node/)
+    await star.world.end()
+  })
+
+  it('that is kept in etcd admits only nodes, as jobs and mapreduce do by default', async () => {
+    const services = { store: `etcd://${addressOf(3)}:2379` }
+    const star = await Star.open()
+    const { runtime } = await star.start(1, services)
+    const alice = await star.start(2, {}, { as: 'person:alice' })
+    await expect(star.world.until(connectStore(alice, place(1)))).rejects.toThrow(/does not admit the person/)
+    const person = { kind: 'person', name: 'alice', groups: [], serial: '1', untilMs: Infinity } as const
+    for (const rule of ['jobs', 'mapreduce']) expect(trustOf(runtime)!.refusalOf(rule, person)).not.toBeNull()
+    const check = (store: string[]) => () =>
+      configOf({ name: 'n1', services, trust: { root: 'r', certificate: 'c', key: 'k', allow: { store } } })
+    expect(check(['node:*', 'group:staff'])).toThrow(/kept in etcd.*group:staff/s)
+    expect(check(['node:n2'])).not.toThrow()
     await star.world.end()
   })
 
@@ -402,9 +480,54 @@ describe('the balancer', () => {
     await star.world.end()
   })
 
+  it("gives its callers none of its node's rights in a store", async () => {
+    const star = await Star.open()
+    const { world } = star
+    await star.start(2, { store: { directory: '/store', replicated: true }, etcd: true })
+    const balancer = [
+      { address: FRONT, port: place(2).port, protocol: 'rpc', backends: [addressOf(2)] },
+      { address: FRONT, port: 2_379, protocol: 'http', backends: [addressOf(2)] },
+    ]
+    const front = await star.start(1, { balancer }, { names: [FRONT] })
+    await world.until(foundGroup(front, [place(2)]))
+    await world.run(5_000)
+    const eve = await star.start(3, {}, { as: 'person:eve' })
+    const rpc = await world.until(RpcClient.connect(eve, { ...place(2), address: FRONT, transport: 'tcp' }))
+    const etcd = await world.until(GrpcClient.connect(front, { address: addressOf(2), port: 2_379 }))
+    const compact = () => world.until(new StoreV1Client(rpc).compact(1n))
+    expect(await compact()).not.toBe('not-administrator')
+    await world.until(etcd.call(authMethods.roleAdd, { name: 'root' }))
+    // A user with the name of the balancer's node must not count either.
+    for (const name of ['root', 'n1']) {
+      await world.until(etcd.call(authMethods.userAdd, { name, options: { noPassword: true } }))
+      await world.until(etcd.call(authMethods.userGrantRole, { user: name, role: 'root' }))
+    }
+    await world.until(etcd.call(authMethods.enable, {}))
+    await world.until(etcd.call(kvMethods.put, { key: 'k' }))
+    expect(await compact()).toBe('not-administrator')
+    expect(await world.until(new RaftV1Client(rpc).level().then(String, String))).toMatch(
+      /not admit the balancer n1/,
+    )
+    let answer = ''
+    const http = connectTrusted(eve.runtime, { address: FRONT, port: 2_379 })
+    http.write(
+      Buffer.from('POST /v3/kv/range HTTP/1.1\r\nhost: a\r\ncontent-length: 14\r\n\r\n{"key":"aw=="}'),
+    )
+    // The gateway is a server of node:http, which also needs turns of the host's event loop.
+    await until(async () => {
+      await world.run(10)
+      const bytes = Buffer.alloc(1_024)
+      answer += bytes.toString('latin1', 0, http.fill(bytes, 0, 1_024))
+      return answer.includes('}')
+    }, 'the answer')
+    expect(answer).toContain('permission denied')
+    rpc.close()
+    await world.end()
+  })
+
   it('of RPC checks each call, and goes on after its certificate was renewed', async () => {
     const star = await Star.open()
-    await star.start(2, ['rpcbind'], { trust: { allow: { rpcbind: ['node:n1'] } } })
+    await star.start(2, ['rpcbind'], { trust: { allow: { rpcbind: ['balancer:n1'] } } })
     const balancer = { address: FRONT, port: 111, protocol: 'rpc', backends: [addressOf(2)] }
     const front = await star.start(1, { balancer }, { trust: rule, names: [FRONT], lifetimeMs: MINUTE_MS })
     const alice = await star.start(3, {}, { as: 'person:alice', groups: ['staff'] })

@@ -9,6 +9,8 @@ import { runLine, type Said } from '../../../test/support/cli/run-line.ts'
 import { freePort } from '../../../test/support/free-port.ts'
 import { TestAuthority } from '../../../test/support/trust.ts'
 import { until } from '../../../test/support/until.ts'
+import { checkNodeConfig } from '../../node/config.ts'
+import { Node } from '../../node/node.ts'
 import { parseCertificates } from '../../trust/certificates/certificate.ts'
 import { certifiedKeyOf } from '../../trust/certificates/issue.ts'
 import { toPem } from '../../trust/certificates/pem.ts'
@@ -83,6 +85,19 @@ it('the store sees the person: only administrators manage users, and permissions
     )
   const [address, port] = store.split(':')
   expect((await as('bob', `rpc ping ${address} 544239105 1 --port ${port} --kernel`)).code).toBe(0)
+})
+
+it("a person's commands refuse a store that has only a host's certificate", async () => {
+  const port = await freePort()
+  const config = checkNodeConfig({
+    ...{ version: 1, name: 'n2', arena: { size: '8MiB' }, control: false },
+    trust: ca.config('host:www.example', { names: ['127.0.0.1'] }),
+    services: { store: { directory: 'other', kernel: true, port } },
+  })
+  const node = await Node.start(config, { directory })
+  const said = await as('bob', `kv get 127.0.0.1:${port} k`).finally(() => node.close())
+  expect(said).toMatchObject(refused('is not a node'))
+  expect(said.stderr).toContain("give the store a node's certificate")
 })
 
 it.skipIf(!existsSync('/usr/bin/etcdctl') || !existsSync('/usr/bin/curl'))(

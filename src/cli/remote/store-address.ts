@@ -4,6 +4,7 @@ import { knownNodes } from '../../node/state-dir.ts'
 import { placeWithTicket } from '../../node/ticket-place.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
 import type { SocketHost } from '../../socket/host.ts'
+import { RAFT_RULE } from '../../store/protocol/port.ts'
 import type { CommandHost } from '../command-host.ts'
 import { UsageError } from '../exit-codes.ts'
 import { parsePort, resolveAddress } from './host-port.ts'
@@ -64,7 +65,7 @@ export function throughKernel(service: NodeService, signal: AbortSignal, env: Co
       ])
       const timeoutMs = service.timeoutMs?.(procedure.name) ?? CALL_MS
       const options = { address, port, timeoutMs, transport: 'tcp', lazy: true, persistent: false } as const
-      const client = await RpcClient.connect(host, options)
+      const client = await RpcClient.connect(host, { ...options, serverRule: RAFT_RULE })
       try {
         return await client.call(procedure, value, { signal })
       } catch (cause) {
@@ -95,5 +96,6 @@ function accessHint({ message, hint }: StackError, env: CommandHost['env']): str
   if (placeWithTicket(env) === null) return 'get a ticket: "putnext login ADDRESS --root FINGERPRINT"'
   if (message.includes('does not offer RPC with TLS'))
     return 'you are logged in, so commands use only TLS; PUTNEXT_TICKET_DIR=none calls in plain text'
+  if (message.includes('is not a node')) return "check the address, or give the store a node's certificate"
   return hint ?? '"putnext whoami" checks your ticket'
 }

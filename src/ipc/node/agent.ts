@@ -217,7 +217,12 @@ export class IpcAgent implements ChannelUser, StreamAgent {
       this.sendText(id, NAMES, 0, { local, remote, settings })
       this.add(id, new IpcConnection(this, id, connection))
     } else if (kind === ENDPOINT) {
-      const endpoint = UdpEndpoint.open(runtime, options as EndpointOptions, `udp:pid-${this.pid}`)
+      // An attached program is no service of the node, so `trust` does not close its ports.
+      const endpoint = UdpEndpoint.open(
+        runtime,
+        { ...(options as EndpointOptions), service: null },
+        `udp:pid-${this.pid}`,
+      )
       this.sendText(id, NAMES, 0, { ...endpoint.names, zones: linkNames() })
       this.add(id, new IpcEndpoint(this, id, endpoint))
     } else {

@@ -33,7 +33,13 @@ export class ElectionPeers {
     if (client === undefined) {
       const address = this.addresses[member]!
       const transport = 'udp' as const
-      client = RpcClient.connect(this.host, { address, port: this.port, transport, lazy: true })
+      client = RpcClient.connect(this.host, {
+        address,
+        port: this.port,
+        transport,
+        lazy: true,
+        serverRule: 'election',
+      })
       this.clients.set(member, client)
     }
     return client

@@ -194,7 +194,7 @@ export class Issuer {
     })
     this.listNumber = Math.max(this.listNumber + 1, Math.floor(nowMs))
     this.list = {
-      der: makeRevocationList(signer, entries, { nowMs, number: this.listNumber }),
+      der: makeRevocationList(signer, entries, { nowMs, number: this.listNumber, namesNodes: true }),
       madeMs: nowMs,
     }
     return this.list.der

@@ -2,9 +2,9 @@
 import type { Permit } from '../../store/people/permit.ts'
 import type { KeySpan } from '../../store/people/rights.ts'
 import { prefixEnd } from '../../store/protocol/bytes.ts'
-import type { GrpcMethod, Served } from '../grpc/exchange.ts'
+import type { Exchange, GrpcMethod, Served } from '../grpc/exchange.ts'
 import type { EtcdCallers } from './callers.ts'
-import { asEtcdError, failIf } from './errors.ts'
+import { asEtcdError, etcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { authMethods } from './messages/auth.ts'
 import { clusterMethods, maintenanceMethods } from './messages/cluster.ts'
@@ -13,6 +13,9 @@ import { kvMethods } from './messages/kv.ts'
 import { leaseMethods } from './messages/lease.ts'
 import { watchMethods } from './messages/watch.ts'
 import { putOperation, single, txnOf } from './requests.ts'
+
+/** Most keep-alives of one stream that wait for the leader's users. A client may renew all its leases at once. */
+const HELD_REQUESTS_MAX = 65_536
 
 type CallRule<Q> = (permit: Permit, request: Q) => boolean
 
@@ -90,11 +93,12 @@ export function withPermissions(served: Served, store: EtcdStore, callers: EtcdC
           try {
             check(permitOf, request)
           } catch (error) {
-            exchange.onGone()
-            return exchange.end(asEtcdError(error))
+            return fail(exchange, error)
           }
           onRequest(request)
         }
+        if (path === leaseMethods.keepAlive.path)
+          awaitPeople(exchange, store, request => passes(() => check(permitOf, request)))
       },
     }
   const isLocal = (request: unknown): boolean =>
@@ -113,6 +117,35 @@ export function withPermissions(served: Served, store: EtcdStore, callers: EtcdC
       return store.updatePeople().then(answer, error => Promise.reject(asEtcdError(error)))
     },
   }
+}
+
+function fail(exchange: Exchange<unknown, unknown>, error: unknown): void {
+  if (exchange.isOver) return
+  exchange.onGone()
+  exchange.end(asEtcdError(error))
+}
+
+/** Holds back the requests of a stream that the leader serves, until this member's users are recent enough to decide. */
+function awaitPeople(
+  exchange: Exchange<unknown, unknown>,
+  store: EtcdStore,
+  isPermitted: (request: unknown) => boolean,
+): void {
+  const { onRequest, onRequestsEnd } = exchange
+  const held: (() => void)[] = []
+  const release = (): void => {
+    for (const next of held.splice(0)) if (!exchange.isOver) next()
+  }
+  exchange.onRequest = request => {
+    if (held.length === 0 && store.hasRecentPeople && isPermitted(request)) return onRequest(request)
+    if (held.length >= HELD_REQUESTS_MAX) return fail(exchange, etcdError('too-many-requests'))
+    if (held.push(() => onRequest(request)) > 1) return
+    store
+      .updatePeople()
+      .then(release)
+      .catch(error => fail(exchange, error))
+  }
+  exchange.onRequestsEnd = () => (held.length === 0 ? onRequestsEnd() : void held.push(onRequestsEnd))
 }
 
 function passes(check: () => void): boolean {

@@ -64,5 +64,7 @@ export const jobs = declareService({
   needs: { member: 'the jobs are those of a cluster: add {member: true}' },
   inLab: { directory: 'own-folder' },
   ports: onTcp,
+  // A job can do all that its node can.
+  underTrust: { rules: { jobs: ['node:*'] } },
   start: async (given, context) => (await import('./start.ts')).startJobs(given, context),
 })

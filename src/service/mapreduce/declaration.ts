@@ -50,5 +50,7 @@ export const mapreduce = declareService({
   inLab: { directory: 'own-folder' },
   needsRealTime: true,
   ports: onTcp,
+  // A task can do all that its node can.
+  underTrust: { rules: { mapreduce: ['node:*'] } },
   start: async (given, context) => (await import('./start.ts')).startMapReduce(given, context),
 })

@@ -1,7 +1,7 @@
 /** A client that calls a service by name, and follows it when it moves. */
 import { StackError } from '../../base/errors.ts'
 import { RpcClient } from '../../rpc/client.ts'
-import type { RpcClientOptions } from '../../rpc/client-options.ts'
+import type { RpcClientOptions, RpcConnectOptions } from '../../rpc/client-options.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { StreamChannel } from '../../rpc/stream-channel.ts'
 import type { Instance } from '../naming/instance.ts'
@@ -13,7 +13,7 @@ const TIMEOUT_MS = 30_000
 /**
  * Creates a client for the instance registered under a name. If that instance ends, calls in flight go to the next one.
  * Each call runs at most once if `atMostOnce` is set and the state is handed over too.
- * @param options - `timeoutMs` is 30,000 by default
+ * @param options - `timeoutMs` is 30,000 by default, and `serverRule` is the service's name
  * @returns at once: calls wait for a healthy instance
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
@@ -21,9 +21,9 @@ export function callByName(
   host: SocketHost,
   names: Names,
   service: string,
-  options: RpcClientOptions = {},
+  { serverRule = service, ...options }: RpcClientOptions & Pick<RpcConnectOptions, 'serverRule'> = {},
 ): RpcClient {
-  const way = new Way(host, names, service, options.maxMessageBytes)
+  const way = new Way(host, names, service, serverRule, options.maxMessageBytes)
   return RpcClient.over(
     host,
     Object.assign(() => way.open(), { end: () => way.stop() }),
@@ -44,15 +44,23 @@ class Way {
   private readonly host: SocketHost
   private readonly names: Names
   private readonly service: string
+  private readonly serverRule: string
   private readonly limits: { readonly maxRecordBytes?: number }
   private channel: StreamChannel | null = null
   /** Counts attempts, to try the instance's next address after a failure: not all may be reachable from here. */
   private tries = 0
 
-  constructor(host: SocketHost, names: Names, service: string, maxRecordBytes: number | undefined) {
+  constructor(
+    host: SocketHost,
+    names: Names,
+    service: string,
+    serverRule: string,
+    maxRecordBytes: number | undefined,
+  ) {
     this.host = host
     this.names = names
     this.service = service
+    this.serverRule = serverRule
     this.limits = maxRecordBytes === undefined ? {} : { maxRecordBytes }
   }
 
@@ -81,7 +89,9 @@ class Way {
 
   private connect({ addresses, port }: Instance): StreamChannel {
     const address = addresses[this.tries % addresses.length]!
-    this.channel = StreamChannel.connect(this.host, { address, port }, this.limits)
+    this.channel = StreamChannel.connect(this.host, { address, port }, this.limits, {
+      serverRule: this.serverRule,
+    })
     return this.channel
   }
 

@@ -3,9 +3,11 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { type FileClient, FileSite } from '../../../test/support/nfs/file-site.ts'
 import { PathCalls } from '../../../test/support/nfs/path-calls.ts'
+import { TestAuthority } from '../../../test/support/trust.ts'
 import { until } from '../../../test/support/until.ts'
 import { fileCalls } from '../../host/file-calls.ts'
 import { RpcbindClient, RpcRegistration, RpcServer } from '../../rpc/index.ts'
+import { setPlainPeers } from '../../socket/trusted.ts'
 import { NfsServer } from '../nfs/server.ts'
 import {
   type LockArgs,
@@ -30,6 +32,7 @@ let path: string
 let ofClient: { close(): Promise<void> }
 let granted: number[]
 let restarts: Restart[]
+let calledBackBy: (string | undefined)[]
 let isStillWaiting: boolean
 
 async function serve(): Promise<void> {
@@ -40,23 +43,32 @@ async function serve(): Promise<void> {
   nlm = new NlmV4Client(client.rpc)
 }
 
-beforeEach(async () => {
+async function begin(config: object = {}): Promise<void> {
   // The node's rpcbind stands for that of the client, so the server is started by hand and is not entered there.
   site = new FileSite({}, { nfs: false, rpcbind: true })
+  site.config = config
   await site.start()
   await serve()
   path = join(site.directory, 'a')
   writeFileSync(path, '', { mode: 0o644 })
   handle = (await new PathCalls(client.nfs, await site.root(client)).handleOf('a')).data
-  ;[granted, restarts, isStillWaiting] = [[], [], true]
+  ;[granted, restarts, calledBackBy, isStillWaiting] = [[], [], [], true]
   const waiting: Pick<NlmV4Service, 'granted'> = {
-    granted: ({ lock }) => {
+    granted: ({ lock }, { principal }) => {
+      calledBackBy.push(principal.identity?.name)
       granted.push(lock.process)
       return { cookie, status: isStillWaiting ? S.GRANTED : S.DENIED }
     },
   }
   const rpc = new RpcServer(site.node).add(nlmV4Service(waiting as NlmV4Service))
-  rpc.add(statusV1Service({ statusNotify: restart => void restarts.push(restart) }))
+  rpc.add(
+    statusV1Service({
+      statusNotify: (restart, { principal }) => {
+        calledBackBy.push(principal.identity?.name)
+        restarts.push(restart)
+      },
+    }),
+  )
   const rpcbind = new RpcbindClient(site.node, { address: '127.0.0.1' })
   const entries = await RpcRegistration.start(site.node.runtime, rpcbind, rpc, await rpc.listen({ port: 0 }))
   ofClient = {
@@ -66,7 +78,7 @@ beforeEach(async () => {
       await rpc.close()
     },
   }
-})
+}
 afterEach(async () => {
   await server.close()
   await ofClient.close()
@@ -82,7 +94,33 @@ const lock = async (wanted: RangeLock, more: Partial<LockArgs> = {}): Promise<S>
 const unlock = (wanted: RangeLock): Promise<unknown> => nlm.unlock({ cookie, lock: wanted })
 const isLocked = (): boolean => readFileSync('/proc/locks', 'utf8').includes(`:${statSync(path).ino} `)
 
+describe('nlm/lock-manager with trust', () => {
+  beforeEach(() => begin({ trust: new TestAuthority().config('files') }))
+
+  it('locks, calls back and reports a restart over TLS, and refuses plain text', async () => {
+    expect([await lock(range(1)), await lock(range(2), { block: true })]).toEqual([S.GRANTED, S.BLOCKED])
+    await unlock(range(1))
+    await until(() => granted.length === 1, 'the grant')
+    await server.close()
+    await serve()
+    server.locks.recover(3_600_000)
+    await until(() => restarts.length === 1, 'the notification')
+    expect(await lock(range(2), { reclaim: true })).toBe(S.GRANTED)
+    expect(calledBackBy).toEqual(['files', 'files'])
+
+    setPlainPeers(site.node.runtime, ['127.0.0.1'])
+    const { rpc } = await site.client()
+    await expect(new NlmV4Client(rpc).unlock({ cookie, lock: range(2) })).rejects.toThrow('only over TLS')
+    const restart = new StatusV1Client(rpc).statusNotify({ name: 'client', state: 3 })
+    await expect(restart).rejects.toThrow('only over TLS')
+    setPlainPeers(site.node.runtime, [])
+    expect(isLocked()).toBe(true)
+  })
+})
+
 describe('nlm/lock-manager', () => {
+  beforeEach(() => begin())
+
   it('ranges exclude each other, are shared by readers, and split', async () => {
     expect(await lock(range(1, 10n, 30n))).toBe(S.GRANTED)
     expect([await lock(range(2, 39n, 5n)), await lock(range(2, 40n))]).toEqual([S.DENIED, S.GRANTED])

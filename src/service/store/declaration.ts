@@ -130,7 +130,13 @@ export const store = declareService({
   required: ['a directory', 'directory: PATH'],
   inLab: { directory: 'own-folder' },
   ports: onTcp,
-  underTrust: { rules: { [RAFT_RULE]: ['node:*'] } },
+  underTrust: {
+    rules: { [RAFT_RULE]: ['node:*'] },
+    onlyNodes: given =>
+      'url' in given
+        ? 'a store that is kept in etcd has no permissions per user, and calls etcd as this node'
+        : null,
+  },
   usesUdpToo: true,
   check: addressNeedsKernel,
   async start(given, context) {

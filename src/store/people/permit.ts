@@ -6,7 +6,7 @@ import type { KeyRights, KeySpan } from './rights.ts'
 
 /** A caller whose identity was verified, by a certificate or a token. */
 export interface StoreCaller {
-  readonly kind: 'node' | 'person' | 'host'
+  readonly kind: 'node' | 'person' | 'host' | 'balancer'
   readonly name: string
 }
 
@@ -27,7 +27,8 @@ export class Permit {
 
   /** @param caller - null if it is anonymous */
   constructor(people: People, caller: StoreCaller | null, keysOf: LeaseKeys) {
-    const found = caller === null || caller.kind === 'node' ? undefined : people.users.get(caller.name)
+    const found =
+      caller?.kind === 'person' || caller?.kind === 'host' ? people.users.get(caller.name) : undefined
     // A host proves only a DNS name, which must not be enough to become a person who has a password.
     const user = caller?.kind === 'host' && found?.password !== null ? undefined : found
     this.user = user?.name ?? null

@@ -118,10 +118,25 @@ export class HeldCredentials implements Credentials {
 
   /** A copy of an identity may have a later `untilMs`, to exempt an open connection from expiry. */
   lapseOf(peer: PeerIdentity): StackError | null {
-    const path = this.paths.get(peer.groups)
+    const path = this.paths.get((peer.node ?? peer).groups)
     const withdrawal = path === undefined ? this.revocationBySerial(peer) : this.withdrawalOf(path)
-    if (withdrawal !== null || this.wallMs() <= peer.untilMs) return withdrawal
-    return certificateError('expired', `"${peer.name}"`, peer.untilMs, peer.kind === 'person')
+    if (withdrawal !== null) return withdrawal
+    const untilMs =
+      path !== undefined && this.mayMissSuccessor(path)
+        ? Math.min(path[0]!.untilMs, peer.untilMs)
+        : peer.untilMs
+    if (this.wallMs() <= untilMs) return null
+    return certificateError('expired', `"${peer.name}"`, untilMs, peer.kind === 'person')
+  }
+
+  /**
+   * Whether a list that has only serial numbers revoked a certificate after this one's end. That may be the holder's
+   * next certificate, so an exemption from expiry ends.
+   */
+  private mayMissSuccessor(path: CertificatePath): boolean {
+    for (const { namesNodes, latestMs } of this.lists.values())
+      if (!namesNodes && latestMs > path[0]!.untilMs) return true
+    return false
   }
 
   /** An identity that was not verified here has no path, so any authority's list counts. */

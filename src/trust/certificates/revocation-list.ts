@@ -16,6 +16,9 @@ import { isSignedBy, type SignedBytes, signedBytes, signerOf } from './signature
 /** Room for about 20,000 entries. */
 export const REVOCATION_LIST_BYTES_MAX = 1024 * 1024
 
+/** The issuer's alternative name in a list with {@link RevocationList.namesNodes}. */
+const NAMES_NODES = 'putnext:names-nodes'
+
 export interface Revocation {
   readonly serial: string
   /** Time of the revocation, in ms since 1970. */
@@ -40,6 +43,10 @@ export interface RevocationList {
   readonly revoked: ReadonlyMap<string, Revocation>
   /** The latest revocation of each {@link Revocation.holder}. */
   readonly holders: ReadonlyMap<string, Revocation>
+  /** Whether the entry of each revoked node has a {@link Revocation.holder}. */
+  readonly namesNodes: boolean
+  /** Time of the latest revocation, in ms since 1970; 0 if there is none. */
+  readonly latestMs: number
   readonly signed: SignedBytes
 }
 
@@ -49,13 +56,15 @@ export interface RevocationListOptions {
   readonly number?: number
   /** Time until the next list is due; a day by default. */
   readonly lifetimeMs?: number
+  /** See {@link RevocationList.namesNodes}. */
+  readonly namesNodes?: boolean
 }
 
 /** @returns DER; its PEM label is `X509 CRL` */
 export function makeRevocationList(
   { key, chain: [signer] }: KeyHolder,
   revoked: readonly Revocation[],
-  { nowMs, number = Math.floor(nowMs), lifetimeMs = DAY_MS }: RevocationListOptions,
+  { nowMs, number = Math.floor(nowMs), lifetimeMs = DAY_MS, namesNodes = false }: RevocationListOptions,
 ): Uint8Array {
   const entries = revoked.map(({ serial, atMs, reason, holder }) => {
     const crlEntryExtensions = [
@@ -79,6 +88,7 @@ export function makeRevocationList(
     crlExtensions: [
       ...issuerKeyExtensions(signer),
       extension(x509.id_ce_cRLNumber, new x509.CRLNumber(number)),
+      ...(namesNodes ? [extension(x509.id_ce_issuerAltName, makeAlternativeNames([], [NAMES_NODES]))] : []),
     ],
   })
   return encode(
@@ -115,6 +125,10 @@ export function parseRevocationList(der: Uint8Array, source = 'the data'): Revoc
           .toSorted((a, b) => a.atMs - b.atMs)
           .flatMap(entry => (entry.holder === undefined ? [] : [[entry.holder, entry] as const])),
       ),
+      namesNodes: readAlternativeNames(
+        extensionIn(crlExtensions, x509.id_ce_issuerAltName, x509.SubjectAlternativeName),
+      ).uris.includes(NAMES_NODES),
+      latestMs: entries.reduce((latest, { atMs }) => Math.max(latest, atMs), 0),
       signed: signedBytes(whole.tbsCertListRaw!, whole.signatureAlgorithm, whole.signature),
     }
   })

@@ -1,4 +1,4 @@
-/** Watches the admitted connections of a node, and resets those whose client was revoked or whose ticket ended. */
+/** Watches the admitted connections of a node, and resets those whose client was revoked or has expired. */
 import { makeCounters } from '../../base/counters.ts'
 import type { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
@@ -35,9 +35,10 @@ export class AdmittedConnections {
   add(stream: Stream, peer: PeerIdentity | null, rule: PortRule): void {
     this.counters.admitted++
     if (peer === null) return
-    // A byte stream has no calls between which a machine could reconnect, so it outlives the certificate with which it
-    // began. A person's ticket does end it.
-    const lasting = peer.kind === 'person' ? peer : { ...peer, untilMs: Number.POSITIVE_INFINITY }
+    // A byte stream has no calls between which a node could reconnect, so it outlives the certificate with which it
+    // began. People and hosts are revoked only by serial number, and an expired one is on no list.
+    const isNode = (peer.node ?? peer).kind === 'node'
+    const lasting = isNode ? { ...peer, untilMs: Number.POSITIVE_INFINITY } : peer
     this.open.set(stream, { peer: lasting, rule })
     if (!this.timer.armed) this.checkLater()
   }

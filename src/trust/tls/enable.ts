@@ -31,7 +31,7 @@ import { shimEngine } from './shim-engine.ts'
 const LOG_PAUSE_US = 1_000_000
 
 export interface TrustOptions {
-  /** The callers that each service admits. A service without an entry admits all nodes and people. */
+  /** The callers that each service admits. A service without an entry admits all nodes, people and balancers. */
   readonly allow?: AllowRules | undefined
   /** Recognizes the stack's own identity, which every service then admits. */
   readonly isSelf?: ((peer: PeerIdentity) => boolean) | undefined
@@ -121,10 +121,12 @@ export class TlsTrust implements Trust {
     return q.state as TlsSession
   }
 
-  refusalOf(service: string, peer: PeerIdentity | null): StackError | null {
-    if (peer === null) return this.rules.refusalOf(service, null)
+  refusalOf(service: string, peer: PeerIdentity | null, needsName = false): StackError | null {
+    if (peer === null) return this.rules.refusalOf(service, null, needsName)
     const lapse = this.credentials.lapseOf(peer)
-    return lapse !== null || this.isSelf?.(peer) === true ? lapse : this.rules.refusalOf(service, peer)
+    return lapse !== null || this.isSelf?.(peer) === true
+      ? lapse
+      : this.rules.refusalOf(service, peer, needsName)
   }
 
   private load(own: CertifiedKey | null): SessionSetup['openEngine'] {

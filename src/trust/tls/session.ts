@@ -12,7 +12,7 @@ import { qenable } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { ConnectionEnd } from '../../transport/ends.ts'
 import { makePrimitive, ORDREL_REQ } from '../../transport/primitives.ts'
-import type { PeerIdentity, Seal, SealOptions } from '../../transport/trust.ts'
+import { FORWARDED_PROTOCOL, type PeerIdentity, type Seal, type SealOptions } from '../../transport/trust.ts'
 import type { CertifiedKey, Credentials } from '../credentials.ts'
 import type { CertificateAlert, EngineFacts, EngineOptions, TlsEngine } from './engine.ts'
 import { alertFor, engineError, handshakeTooSlow, oldVersion, renegotiating } from './errors.ts'
@@ -103,7 +103,7 @@ export class TlsSession implements Seal {
     this.engine = setup.openEngine({
       isServer: this.isServer,
       needsCertificate: !(this.isServer && allowsAnonymous),
-      protocols,
+      protocols: this.isServer && protocols.length > 0 ? [FORWARDED_PROTOCOL, ...protocols] : protocols,
       // RFC 6066 §3: addresses are not allowed in SNI.
       serverName: this.isServer || /:|^[\d.]*$/.test(serverName) ? '' : serverName,
       verify: chain => this.verify(chain),
@@ -159,7 +159,11 @@ export class TlsSession implements Seal {
       return this.fail('protocol-errors', oldVersion(this.facts.version))
     this.runtime.timers.cancel(this.timer)
     this.protocol = this.facts.protocol
-    this.peer = this.claimed
+    const { claimed } = this
+    this.peer =
+      this.isServer && this.protocol === FORWARDED_PROTOCOL && claimed?.kind === 'node'
+        ? { ...claimed, kind: 'balancer', groups: [], node: claimed }
+        : claimed
     this.isSealed = true
     this.setup.counters.handshakes++
     qenable(this.q.other)

@@ -29,6 +29,8 @@ export interface FileClient {
 export class FileSite {
   readonly directory = mkdtempSync(join(tmpdir(), 'putnext-nfs-'))
   node!: Node
+  /** Further keys of the node's configuration. */
+  config: object = {}
   private readonly clients: RpcClient[] = []
   private readonly options: object
   private readonly services: object
@@ -43,7 +45,7 @@ export class FileSite {
     const data = { directory: this.directory, squash: 'none', ...this.options }
     const services = { nfs: { exports: { data }, ...more }, ...this.services }
     const arena = new Arena({ sizeBytes: 32 * 1024 * 1024, poison: true })
-    this.node = await Node.start(checkNodeConfig({ version: 1, name: 'files', services }), {
+    this.node = await Node.start(checkNodeConfig({ version: 1, name: 'files', services, ...this.config }), {
       arena,
       shim: null,
     })

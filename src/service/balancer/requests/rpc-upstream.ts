@@ -28,7 +28,8 @@ export class RpcUpstream {
     lost: (one: RpcUpstream) => void,
   ) {
     this.place = place
-    this.channel = StreamChannel.connect(host, { address: place.address, port: backendPort(place, port) })
+    const backend = { address: place.address, port: backendPort(place, port) }
+    this.channel = StreamChannel.connect(host, backend, {}, { isForwarded: true })
     this.channel.onReadable = this.channel.onWritable = move
     this.channel.onOpen = () => {
       this.wasOpen = true

@@ -5,6 +5,7 @@ import type { TcpConnection } from '../../../socket/tcp-endpoint.ts'
 import { connectTrusted } from '../../../socket/trusted.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
+import { FORWARDED_PROTOCOL } from '../../../transport/trust.ts'
 import { Inlet } from './inlet.ts'
 import { Outlet } from './outlet.ts'
 import { type BackendTarget, backendPort } from './places.ts'
@@ -47,7 +48,7 @@ export class Upstream {
     this.tcp = connectTrusted(
       runtime,
       { address: place.address, port: backendPort(place, port), settings: { noDelay: true } },
-      ['http/1.1'],
+      ['http/1.1', FORWARDED_PROTOCOL],
     )
     this.inlet = new Inlet(this.tcp)
     this.outlet = new Outlet(this.tcp)
