@@ -1,4 +1,5 @@
 /** A node's check of signed requests. Each is accepted once. */
+import type { KeyObject } from 'node:crypto'
 import { StackError } from '../../base/errors.ts'
 import type { AuditAction, AuditAsker } from '../../transport/audit.ts'
 import { parseCertificate } from '../certificates/certificate.ts'
@@ -14,6 +15,8 @@ import { isSignatureOf } from './signing.ts'
 
 /** Largest number of signed requests within twice {@link REQUEST_AGE_MS_MAX}. */
 const NONCES_MAX = 262_144
+/** Number of askers' keys that are kept. Reading a certificate takes milliseconds. */
+const KEYS_MAX = 1_024
 
 function refuse(problem: string, hint: string): never {
   throw new StackError('ERR_ACCESS', `the signed request ${problem}`, { hint })
@@ -25,6 +28,8 @@ export class RequestCheck {
   private readonly wallMs: () => number
   /** For each nonce, in the order of arrival, the time of signing, in ms since 1970. */
   private readonly nonces = new Map<string, number>()
+  /** Public keys, by their certificates in Base64. */
+  private readonly keys = new Map<string, KeyObject>()
 
   constructor(target: RequestTarget, credentials: Credentials, wallMs: () => number) {
     this.target = target
@@ -40,7 +45,7 @@ export class RequestCheck {
     if (request.run !== this.target.run)
       refuse('is meant for another node, or an earlier run of this one', 'run the command again')
     const statement = statementOf(this.target.node, action, request)
-    const { publicKey } = parseCertificate(chain[0]!)
+    const publicKey = this.keyOf(request.chain[0]!)
     if (
       request.digest !== digestOf(salt, content) ||
       !isSignatureOf(publicKey, 'request', statement, request.signature)
@@ -51,6 +56,15 @@ export class RequestCheck {
       )
     this.useNonce(request.nonce, request.atMs)
     return { by: `${kind}:${name}`, proof: 'signed', request }
+  }
+
+  private keyOf(certificate: string): KeyObject {
+    const { keys } = this
+    const key = keys.get(certificate) ?? parseCertificate(Buffer.from(certificate, 'base64')).publicKey
+    keys.delete(certificate)
+    keys.set(certificate, key)
+    if (keys.size > KEYS_MAX) keys.delete(keys.keys().next().value!)
+    return key
   }
 
   private useNonce(nonce: string, atMs: number): void {
