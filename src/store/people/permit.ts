@@ -16,9 +16,9 @@ export type LeaseKeys = (lease: bigint) => Iterable<string>
 export class Permit {
   /** The caller's user; null if it is none of the store's. */
   readonly user: string | null
-  /** Whether the caller is a node, or a user with the role root. */
+  /** True if the caller is a node, or a user with the role root. */
   readonly isAdministrator: boolean
-  /** Whether the caller may use all keys and do maintenance. */
+  /** True if the caller may use all keys and do maintenance. */
   readonly mayAll: boolean
   private readonly isPerson: boolean
   private readonly people: People
@@ -40,13 +40,13 @@ export class Permit {
     this.keysOf = keysOf
   }
 
-  /** Whether the caller may make calls that name no key, such as granting a lease. */
+  /** True if the caller may make calls that name no key, such as granting a lease. */
   get mayCall(): boolean {
     return this.mayAll || this.user !== null
   }
 
   /**
-   * Whether the caller may see users on a node with `trust`. Groups open other services there, so this is
+   * True if the caller may see users on a node with `trust`. Groups open other services there, so this is
    * checked from the first administrator on, even while permissions on keys are not.
    */
   get mayManage(): boolean {
@@ -67,7 +67,7 @@ export class Permit {
     return this.mayAll || (this.rights.mayWrite(span) && (!previous || this.rights.mayRead(span)))
   }
 
-  /** Whether the caller may end or prolong a lease, or attach a key to it: that affects all of its keys. */
+  /** True if the caller may end or prolong a lease, or attach a key to it: that affects all of its keys. */
   mayUseLease(lease: bigint): boolean {
     return this.allOf(lease, key => this.rights.mayWrite({ key, end: '' }))
   }
@@ -102,7 +102,7 @@ export class Permit {
     return compares.every(compare => this.mayRead(compare)) && success.every(mayDo) && failure.every(mayDo)
   }
 
-  /** Whether the caller may read all values in a result. */
+  /** True if the caller may read all values in a result. */
   maySee({ results }: TxnResult): boolean {
     const mayRead = ({ key }: { readonly key: string }): boolean => this.mayRead({ key, end: '' })
     return results.every(result => {

@@ -86,7 +86,7 @@ export class HeldCredentials implements Credentials {
     return true
   }
 
-  /** Whether a verified peer is the holder of the own certificate. Only a node's name is unique across certificates. */
+  /** True if a verified peer is the holder of the own certificate. Only a node's name is unique across certificates. */
   isSelf({ kind, name, serial }: PeerIdentity): boolean {
     const own = this.ownChain()?.identity
     return own?.kind === kind && own.name === name && (kind === 'node' || own.serial === serial)
@@ -130,7 +130,7 @@ export class HeldCredentials implements Credentials {
   }
 
   /**
-   * Whether a list that has only serial numbers revoked a certificate after this one's end. That may be the holder's
+   * True if a list that has only serial numbers revoked a certificate after this one's end. That may be the holder's
    * next certificate, so an exemption from expiry ends.
    */
   private mayMissSuccessor(path: CertificatePath): boolean {
