@@ -9,6 +9,7 @@
 #define WEAK __attribute__((weak))
 struct evp_cipher_st;
 struct evp_cipher_ctx_st;
+WEAK void ERR_clear_error(void);
 WEAK const struct evp_cipher_st *EVP_chacha20_poly1305(void);
 WEAK struct evp_cipher_ctx_st *EVP_CIPHER_CTX_new(void);
 WEAK void EVP_CIPHER_CTX_free(struct evp_cipher_ctx_st *context);
@@ -28,7 +29,7 @@ struct job {
 
 static bool available(void) {
   return EVP_chacha20_poly1305 && EVP_CIPHER_CTX_new && EVP_CIPHER_CTX_free && EVP_CIPHER_CTX_ctrl &&
-         EVP_CipherInit_ex && EVP_CipherUpdate && EVP_CipherFinal_ex;
+         EVP_CipherInit_ex && EVP_CipherUpdate && EVP_CipherFinal_ex && ERR_clear_error;
 }
 
 static bool run_job(struct evp_cipher_ctx_st *context, const struct job *job, uint8_t *from, uint8_t *to, bool seals) {
@@ -46,8 +47,9 @@ static bool run_job(struct evp_cipher_ctx_st *context, const struct job *job, ui
 static int32_t run_jobs(const uint8_t *key, struct region from, struct region to, struct job *jobs, int32_t count,
                         bool seals) {
   struct evp_cipher_ctx_st *context = EVP_CIPHER_CTX_new();
-  if (context == NULL) return -ENOMEM;
-  int32_t result = EVP_CipherInit_ex(context, EVP_chacha20_poly1305(), NULL, key, NULL, seals) == 1 ? 0 : -ENOTSUP;
+  int32_t result = context == NULL ? -ENOMEM : 0;
+  bool has_failed = false;
+  if (result == 0 && EVP_CipherInit_ex(context, EVP_chacha20_poly1305(), NULL, key, NULL, seals) != 1) result = -ENOTSUP;
   for (int32_t i = 0; i < count && result == 0; i++) {
     const struct job job = jobs[i];
     int64_t sealed = (int64_t)job.length + TAG_BYTES;
@@ -56,10 +58,13 @@ static int32_t run_jobs(const uint8_t *key, struct region from, struct region to
       result = -EINVAL;
     else if (!run_job(context, &job, from.base + job.from, to.base + job.to, seals)) {
       jobs[i].length = -1;
+      has_failed = true;
       if (seals) result = -EIO;
     }
   }
   EVP_CIPHER_CTX_free(context);
+  /* Node shares OpenSSL's error queue, and would take an entry for a failure of its next TLS connection. */
+  if (has_failed || result != 0) ERR_clear_error();
   return result;
 }
 

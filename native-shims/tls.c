@@ -124,6 +124,7 @@ static void make_bio_method(void) {
   if (m != NULL && BIO_meth_set_read(m, bio_read) && BIO_meth_set_write(m, bio_write) &&
       BIO_meth_set_ctrl(m, bio_control))
     bio_method = m;
+  else ERR_clear_error();
 }
 
 /* ---- arguments and results */
@@ -205,6 +206,8 @@ static void free_context(napi_env env, void *data, void *hint) {
 }
 
 static bool use_key(SSL_CTX *ssl, struct region key_text, struct region chain_text) {
+  /* Settings in openssl.cnf that this OpenSSL does not know leave errors, which would pass for the key's fault. */
+  clear_errors();
   BIO *keys = BIO_new_mem_buf(key_text.base, (int)key_text.length);
   BIO *chain = BIO_new_mem_buf(chain_text.base, (int)chain_text.length);
   /* The empty passphrase keeps OpenSSL from asking the terminal for one. */
@@ -213,10 +216,13 @@ static bool use_key(SSL_CTX *ssl, struct region key_text, struct region chain_te
   bool ok = next != NULL && SSL_CTX_use_certificate(ssl, next) == 1 && SSL_CTX_use_PrivateKey(ssl, key) == 1 &&
             SSL_CTX_check_private_key(ssl) == 1;
   X509_free(next);
+  if (ok) clear_errors();
   while (ok && (next = PEM_read_bio_X509(chain, NULL, NULL, "")) != NULL) {
     ok = SSL_CTX_ctrl(ssl, SSL_CTRL_CHAIN_CERT, 1, next) == 1;
     X509_free(next);
   }
+  /* Only the error queue distinguishes the end of the chain from a damaged certificate. */
+  ok = ok && ERR_peek_error() == ERR_PEM_NO_START_LINE;
   EVP_PKEY_free(key);
   BIO_free(keys);
   BIO_free(chain);
@@ -300,8 +306,8 @@ static napi_value call_open(napi_env env, napi_callback_info info) {
   }
   if (ok && !is_server && protocols.length > 0) ok = SSL_set_alpn_protos(s->ssl, s->protocols, s->protocols_bytes) == 0;
   if (ok && name[0] != '\0') ok = SSL_ctrl(s->ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, 0, name) == 1;
+  clear_errors();
   if (ok) return result_external(&a, s, free_session);
-  ERR_clear_error();
   free_session(env, s, NULL);
   return result_int(&a, bio == NULL ? -ENOMEM : -EINVAL);
 }
@@ -320,6 +326,7 @@ static napi_value call_handshake(napi_env env, napi_callback_info info) {
   s->verify = verify;
   int result = SSL_do_handshake(s->ssl);
   s->env = NULL;
+  if (result == 1) clear_errors();
   return finish(&a, s, status, in.length - s->in.length, result == 1 ? 0 : outcome(s, result));
 }
 

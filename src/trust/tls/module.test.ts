@@ -253,6 +253,14 @@ describe.each(ENGINES)('the module tls with the engine %s', engine => {
   it("refuses a key that is not the certificate's", () => {
     const credentials = authority.credentials('n2')
     credentials.own = { chain: credentials.own!.chain, key: n1.own!.key }
+    expect(() => site.trust(credentials)).toThrow(/cannot use this key and certificate: .*mismatch/)
+  })
+
+  it('refuses a chain with a damaged certificate after the first', () => {
+    const credentials = stranger.credentials('n2')
+    const { key, chain } = credentials.own!
+    credentials.own = { key, chain: `${chain}-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n` }
     expect(() => site.trust(credentials)).toThrow(/cannot use this key and certificate/)
+    expect(() => site.trust(n1)).not.toThrow()
   })
 })
