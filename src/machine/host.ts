@@ -56,10 +56,13 @@ export class HostMachine implements Machine {
       if (clock instanceof UptimeClock) clock.catchUp()
       callback()
     }
-    return setTimeout(ring, Math.min(ALARM_MS_MAX, Math.max(0, delayMs))).unref()
+    // A timeout takes at least 1 ms, in which the process would sleep although work is due.
+    if (delayMs <= 0) return setImmediate(ring)
+    return setTimeout(ring, Math.min(ALARM_MS_MAX, delayMs)).unref()
   }
 
   cancelAlarm(alarm: Alarm): void {
-    clearTimeout(alarm as NodeJS.Timeout)
+    if ('refresh' in alarm) clearTimeout(alarm as NodeJS.Timeout)
+    else clearImmediate(alarm as NodeJS.Immediate)
   }
 }

@@ -54,8 +54,8 @@ export interface Machine {
   atRest?(): Promise<void>
 
   /**
-   * Calls back at `at` or slightly later, or early if `at` is far away. An alarm alone does not keep the program
-   * running.
+   * Calls back at `at` or slightly later, or early if `at` is far away. An alarm in the future does not keep the
+   * program running.
    */
   setAlarm(at: Instant, callback: () => void): Alarm
 
