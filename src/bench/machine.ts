@@ -1,10 +1,13 @@
 /** The machine that a measurement was taken on: figures mean nothing without it. */
+import { readFileSync } from 'node:fs'
 import { cpus, loadavg, release, totalmem } from 'node:os'
 import { VERSION } from '../node/node.ts'
 import { ROUNDS_MIN, SPREAD_MAX, type Summary } from './statistics.ts'
 
 /** Load average per processor, before the measurement, above which the machine counts as busy. */
 const IDLE_LOAD = 0.5
+/** Share of the wanted processor time that a hypervisor may withhold before the report warns. */
+const STOLEN_MAX = 0.05
 
 export interface MachineInfo {
   readonly processor: string
@@ -59,4 +62,32 @@ export function warningsOf(
           `${name}: the rounds differ by ${Math.round(spread * 100)} %: too much to tell`,
       ),
   ]
+}
+
+/** Text of `/proc/stat`; empty where there is none. */
+export function readProcessorTimes(): string {
+  try {
+    return readFileSync('/proc/stat', 'utf8')
+  } catch {
+    return ''
+  }
+}
+
+/**
+ * Warns if a hypervisor withheld the processors. The load average does not show that, and a process that sleeps
+ * between calls then waits up to milliseconds for each wake-up.
+ * @param before - result of {@link readProcessorTimes}, as is `after`
+ */
+export function stolenTimeWarnings(before: string, after: string): string[] {
+  const ticksOf = (text: string): number[] => text.split(/\s+/, 9).slice(1).map(Number)
+  const start = ticksOf(before)
+  const [user = 0, nice = 0, system = 0, , , irq = 0, softIrq = 0, stolen = 0] = ticksOf(after).map(
+    (ticks, i) => ticks - start[i]!,
+  )
+  const share = stolen / (user + nice + system + irq + softIrq + stolen)
+  return share > STOLEN_MAX
+    ? [
+        `the hypervisor withheld ${Math.round(share * 100)} % of the processor time: measure again on a quiet host`,
+      ]
+    : []
 }

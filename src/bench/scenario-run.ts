@@ -4,7 +4,13 @@
 import { StackError } from '../base/errors.ts'
 import type { BenchFigure } from './figures.ts'
 import { type Arm, measure } from './harness.ts'
-import { describeMachine, type MachineInfo, warningsOf } from './machine.ts'
+import {
+  describeMachine,
+  type MachineInfo,
+  readProcessorTimes,
+  stolenTimeWarnings,
+  warningsOf,
+} from './machine.ts'
 import { describePlacement } from './placement.ts'
 import type { OnProgress } from './progress.ts'
 import { type BenchRequirement, overRounds } from './requirements.ts'
@@ -139,6 +145,7 @@ export async function reportScenarios(
   const { rounds, seconds, warmupSeconds, signal, onProgress } = given
   const machine = describeMachine()
   const times = { rounds, seconds, warmupSeconds, stepSeconds, signal, onProgress }
+  const before = readProcessorTimes()
   const figures = await measure(scenarios, times)
   const reports = scenarios.map(scenario => reportOf(scenario, figures))
   return {
@@ -155,6 +162,7 @@ export async function reportScenarios(
         rounds,
         figures.map(one => [`${one.scenario}, ${one.arm}, ${one.figure}`, summarizeSamples(one.rounds)]),
       ),
+      ...stolenTimeWarnings(before, readProcessorTimes()),
       ...reports.flatMap(({ missing }) => missing),
     ],
   }
