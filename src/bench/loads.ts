@@ -23,6 +23,18 @@ export type OneCall = () => Promise<unknown>
 const SAMPLES_MAX = 1_000_000
 /** Calls between two clock reads. Reading the clock is a noticeable fraction of a call's cost. */
 const CALLS_PER_LOOK = 16
+/** Calls after which V8 has optimized their path, and the longest time for them, in ms. */
+const WARM_CALLS = 20_000
+const WARM_MS_MAX = 10_000
+
+/**
+ * Warms up by count. On a disturbed machine a warm-up by time makes so few calls that the code stays unoptimized, and
+ * then each call takes ten times as long.
+ */
+export async function warmUp(call: OneCall): Promise<void> {
+  const end = performance.now() + WARM_MS_MAX
+  for (let left = WARM_CALLS; left > 0 && performance.now() < end; left--) await call()
+}
 
 /** Times calls made one at a time. @throws any error from a call */
 export async function turns(call: OneCall, { seconds, warmupSeconds }: LoadSeconds): Promise<TurnsResult> {

@@ -1,9 +1,9 @@
 /** One end of `bench tls`. Started by `processes.ts` with its options as the only argument. */
 import { HeldCredentials } from '../trust/certificates/held-credentials.ts'
-import { enableTrust } from '../trust/tls/enable.ts'
+import { enableTrust, TlsTrust } from '../trust/tls/enable.ts'
 import { openCalls, serveCalls } from './calls.ts'
 import { Meter, type Window } from './copies-meter.ts'
-import { flight, type LoadSeconds, turns } from './loads.ts'
+import { flight, type LoadSeconds, turns, warmUp } from './loads.ts'
 import { answerQuestions } from './questions.ts'
 import { openStack, type StackOptions } from './stack.ts'
 import { nodeCandidate, stackCandidate, type TlsIdentity } from './tls-candidates.ts'
@@ -12,6 +12,8 @@ export interface TlsEndOptions {
   /** Options of the process's own stack; absent for Node's TLS on the kernel's sockets. */
   readonly stack?: StackOptions
   readonly engine?: 'node'
+  /** Whether RPC runs without TLS. */
+  readonly isPlain?: boolean
   readonly identity: TlsIdentity
   /** The server's address; null for the server itself. */
   readonly server: string | null
@@ -23,13 +25,13 @@ export type TlsQuestion =
   | ({ readonly ask: 'watch' } & Window)
   | ({ readonly ask: 'handshakes' | 'turns' | 'flight'; readonly inFlight: number } & LoadSeconds)
 
-const { stack, engine, identity, server } = JSON.parse(process.argv[2]!) as TlsEndOptions
+const { stack, engine, isPlain, identity, server } = JSON.parse(process.argv[2]!) as TlsEndOptions
 const host = stack === undefined ? null : { runtime: (await openStack(stack)).runtime }
 const credentials = new HeldCredentials({ roots: identity.roots, own: identity, wallMs: Date.now })
 const candidate =
   host === null
     ? nodeCandidate(identity)
-    : stackCandidate(host.runtime, enableTrust(host.runtime, credentials, { engine }))
+    : stackCandidate(host.runtime, isPlain ? new TlsTrust(host.runtime, credentials, {}) : enableTrust(host.runtime, credentials, { engine }))
 const received = server === null ? await candidate.serve() : () => 0
 if (server === null && host !== null) await serveCalls('rpc', host, '::')
 const meter = new Meter(null)
@@ -41,6 +43,7 @@ answerQuestions(async (question: TlsQuestion): Promise<unknown> => {
   if (question.ask === 'handshakes')
     return flight(() => candidate.shakeHands(server!).then(() => 0), question.inFlight, question)
   const { call, end } = await openCalls('rpc', host, server!, false)
+  await warmUp(call)
   return (
     question.ask === 'turns' ? turns(call, question) : flight(call, question.inFlight, question)
   ).finally(end)

@@ -9,7 +9,7 @@ import type { Used } from './copies-meter.ts'
 import { type Arm, limitMsOf } from './harness.ts'
 import type { FlightResult, TurnsResult } from './loads.ts'
 import { TlsProcess } from './processes.ts'
-import { callsArm, IN_FLIGHT, P50, P99, RATE } from './rpc-arms.ts'
+import { IN_FLIGHT, P50, P99, RATE } from './rpc-arms.ts'
 import {
   type BenchScenario,
   chooseScenarios,
@@ -30,6 +30,7 @@ const TITLES = {
   stack: 'the module tls on a stack',
   portable: 'the same without TLS in the shim',
   node: "Node's tls over veth",
+  plain: 'RPC without TLS',
 } as const
 
 type TlsLoad = 'bulk' | 'handshakes' | 'turns' | 'flight'
@@ -64,6 +65,7 @@ function scenarios(identities: ReturnType<typeof makeIdentities>): readonly Benc
         server: side === 'left' ? address : null,
         ...(name === 'node' ? {} : { stack: pairStack(pair[side], side) }),
         ...(name === 'portable' ? { engine: 'node' } : {}),
+        isPlain: name === 'plain',
       })
     const [server, client] = [end('right'), end('left')]
     return { name, title: TITLES[name], parts: [server, client], run: loadOf(load, client, server) }
@@ -72,7 +74,7 @@ function scenarios(identities: ReturnType<typeof makeIdentities>): readonly Benc
     (['stack', 'portable', 'node'] as const).map(name => arm(site, load, name))
   const calls = (load: 'turns' | 'flight') => (site: BenchSite) => [
     arm(site, load, 'stack'),
-    { ...callsArm(site, load, 'stack', 'RPC without TLS'), name: 'plain' },
+    arm(site, load, 'plain'),
   ]
   return [
     {
