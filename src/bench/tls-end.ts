@@ -31,7 +31,12 @@ const credentials = new HeldCredentials({ roots: identity.roots, own: identity, 
 const candidate =
   host === null
     ? nodeCandidate(identity)
-    : stackCandidate(host.runtime, isPlain ? new TlsTrust(host.runtime, credentials, {}) : enableTrust(host.runtime, credentials, { engine }))
+    : stackCandidate(
+        host.runtime,
+        isPlain
+          ? new TlsTrust(host.runtime, credentials, {})
+          : enableTrust(host.runtime, credentials, { engine }),
+      )
 const received = server === null ? await candidate.serve() : () => 0
 if (server === null && host !== null) await serveCalls('rpc', host, '::')
 const meter = new Meter(null)
