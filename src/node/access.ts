@@ -12,7 +12,7 @@ import type { NodeConfig } from './config.ts'
 import { configured, portsOf } from './config-services.ts'
 import type { Node } from './node.ts'
 import type { CertificateProblem } from './node-types.ts'
-import { admitsItself, DEFAULT_CALLERS, withDefaultRules } from './trust-rules.ts'
+import { DEFAULT_CALLERS, withDefaultRules } from './trust-rules.ts'
 
 export interface PortAccess {
   /** Name of the port's rule; `program` for a port that no service declares and that has no TLS. */
@@ -43,8 +43,6 @@ export interface NodeAccess {
   readonly plain: readonly string[]
   readonly certificates: readonly CertificateLife[]
   readonly certificateProblem: CertificateProblem | null
-  /** Whether each service also admits the node itself. */
-  readonly admitsItself: boolean
 }
 
 /** A certificate is near its end in the last fifth of its life, when a renewal is overdue, but no earlier than this. */
@@ -63,7 +61,6 @@ export async function describeAccess(node: Node): Promise<NodeAccess> {
     plain: config.trust?.plain ?? [],
     certificates: await certificatesOf(node),
     certificateProblem: node.status().certificateProblem ?? null,
-    admitsItself: admitsItself(config.services),
   }
 }
 

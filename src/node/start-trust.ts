@@ -17,7 +17,7 @@ import { knownCall } from './audit/calls.ts'
 import type { ServicesConfig } from './config-services.ts'
 import type { TrustConfig } from './config-trust.ts'
 import { logCertificateProblems } from './own-certificate.ts'
-import { admitsItself, withDefaultRules } from './trust-rules.ts'
+import { withDefaultRules } from './trust-rules.ts'
 
 export { certificateProblemOf } from './own-certificate.ts'
 
@@ -54,7 +54,7 @@ export function startTrust(
   logCertificateProblems(runtime, credentials, machine instanceof HostMachine)
   enableTrust(runtime, credentials, {
     allow: withDefaultRules(services, config.allow),
-    isSelf: admitsItself(services) ? peer => credentials.isSelf(peer) : undefined,
+    isSelf: peer => credentials.isSelf(peer),
   })
   signCalls(runtime, credentials, knownCall)
   return credentials

@@ -37,10 +37,6 @@ export const tooWideRules = (services: ServicesConfig, allow: Rules): [name: str
       : [[name, `${reason}: list only nodes, and leave out ${others.join(', ')}`]]
   })
 
-/** A port without application protocols sees a balancer as its node, whose clients would get past that port's rule. */
-export const admitsItself = (services: ServicesConfig): boolean =>
-  services.balancer?.farms.some(({ mode }) => mode === 'requests') !== true
-
 /**
  * The names that `trust.allow` may have. Built-in services count even if they are off, so that nodes can share rules.
  * @param services - of a node or lab file

@@ -447,13 +447,16 @@ describe('the balancer', () => {
 
   it('of HTTP admits by its rule, and has TLS to clients, backends and for its checks', async () => {
     const star = await Star.open()
-    const backend = await star.start(2, {}, { trust: { allow: { 'web.site': ['node:n1'] } } })
+    const backend = await star.start(2, {}, { trust: { allow: { 'web.site': ['node:n1', 'balancer:n1'] } } })
     const listener = TcpListener.open(backend.runtime, { port: 80, service: 'web.site' })
     listener.onConnection = () => {
       for (let tcp = listener.accept(); tcp !== null; tcp = listener.accept())
         tcp.onReadable = function (this: TcpConnection) {
           this.fill(Buffer.alloc(1_024), 0, 1_024)
-          this.write(Buffer.from(`HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n${this.admission!.peer!.name}`))
+          const { kind, name } = this.admission!.peer!
+          this.write(
+            Buffer.from(`HTTP/1.1 200 OK\r\ncontent-length: ${kind.length + 3}\r\n\r\n${kind}:${name}`),
+          )
         }
     }
     const balancer = {
@@ -471,11 +474,9 @@ describe('the balancer', () => {
       )
     await star.world.run(5_000)
     expect(await ask(star.start(3, {}, { as: 'person:alice', groups: ['staff'] }))).toMatch(
-      /^HTTP.1.1 200.*n1$/s,
+      /^HTTP.1.1 200.*balancer:n1$/s,
     )
     expect(await ask(star.start(4))).toBe('ERR_CONN_RESET')
-    // Its clients call as this node, so the node has no way past its own rules.
-    expect(await ask(Promise.resolve(front))).toBe('ERR_CONN_RESET')
     expect(await portsOf(front)).toEqual(['balancer 80/tcp sealed group:staff'])
     await star.world.end()
   })

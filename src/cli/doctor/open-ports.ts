@@ -96,7 +96,7 @@ function callersAroundStore(ports: readonly PortAccess[]): string[] {
   )
 }
 
-function tableOf({ trust, ports, plain, admitsItself }: NodeAccess): string {
+function tableOf({ trust, ports, plain }: NodeAccess): string {
   const leavesOutNodes = ports.some(
     ({ state, callers }) => state === 'sealed' && !callers.includes('node:*') && !callers.includes('anyone'),
   )
@@ -107,7 +107,7 @@ function tableOf({ trust, ports, plain, admitsItself }: NodeAccess): string {
     ...rows.map(
       ([name, place, text]) => `  ${name.padEnd(widths[0]!)}  ${place.padEnd(widths[1]!)}  ${text}`,
     ),
-    ...(admitsItself && leavesOutNodes ? ['  each service also admits the node itself'] : []),
+    ...(leavesOutNodes ? ['  each service also admits the node itself'] : []),
     ...(plain.length === 0 ? [] : [`  calls without TLS: ${plain.join(', ')}`]),
   ].join('\n')
 }

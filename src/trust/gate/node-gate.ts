@@ -6,6 +6,9 @@ import type { PeerIdentity, Trust } from '../../transport/trust.ts'
 import { AdmittedConnections } from './admitted.ts'
 import { Handshakes } from './handshakes.ts'
 
+/** A port needs some application protocol, or it could not recognize a balancer: see `FORWARDED_PROTOCOL`. */
+const DEFAULT_PROTOCOLS = ['http/1.1', 'h2']
+
 /** A service, as far as the gate is concerned. */
 export interface GatedService {
   readonly name: string
@@ -62,7 +65,7 @@ export class NodeGate implements Gate {
   backlogFor(service: string | undefined, port: number, source: BacklogSource): SealedBacklog | null {
     const owners = this.ownersOf(service, 'tcp', port)
     if (owners.every(({ hasOwnTls }) => hasOwnTls === true)) return null
-    const { protocols = [] } = owners[0]!
+    const { protocols = DEFAULT_PROTOCOLS } = owners[0]!
     const checksCalls = owners.every(owner => owner.checksCalls === true)
     return new Handshakes(this.runtime, this.trust, source, this.admitted, {
       ...{ services: owners.map(({ name }) => name), protocols, checksCalls },
