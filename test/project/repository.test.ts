@@ -92,6 +92,7 @@ describe('the repository', () => {
       '@peculiar/asn1-schema',
       '@peculiar/asn1-x509',
       'asn1js',
+      'modern-tar',
       'valibot',
       'yaml',
     ])
