@@ -49,7 +49,7 @@ export type JournalEntry =
   | { readonly kind: 'fault'; readonly what: string; readonly value: unknown }
 
 /** The settings that take effect only when a node starts. Other changes are applied to the running node. */
-export type NodeStart = Omit<LabNode, 'dependsOn'>
+export type NodeStart = Omit<LabNode, 'dependsOn' | 'power'>
 
 /** Called after each entry is written, so that a test can kill the command there. */
 export type JournalHook = (entry: JournalEntry) => void

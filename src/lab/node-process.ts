@@ -76,7 +76,7 @@ export async function certifyNode({ directory, topology }: LabPlace, node: LabNo
 }
 
 /** The settings that concern a node's own start, and no other node. */
-export function nodeStart({ dependsOn: _, ...start }: LabNode): NodeStart {
+export function nodeStart({ dependsOn: _, power: __, ...start }: LabNode): NodeStart {
   return start
 }
 

@@ -8,6 +8,7 @@ import { MODULES_FORMS, signedEntries } from '../node/config-modules.ts'
 import { dnsSchema } from '../node/config-schema.ts'
 import { clusterName, STORES_MAX } from '../service/cluster-options.ts'
 import { portNumber } from '../service/options.ts'
+import { powerSchema } from '../service/power/options.ts'
 import { isCidr } from './addressing.ts'
 import { labTrustSchema } from './lab-trust.ts'
 
@@ -194,6 +195,7 @@ const nodeSchema = v.strictObject({
     v.optional(v.string()),
     v.description("Congestion control of the kernel's TCP in the namespace, as reno"),
   ),
+  power: v.optional(powerSchema),
   depends_on: v.pipe(
     v.optional(v.record(v.string(), condition)),
     v.description('Nodes that come first: {n1: healthy} or {n1: started}'),

@@ -10,6 +10,7 @@ import { METRIC_MAX, ROUTES_MAX } from '../inet/ip/routes.ts'
 import { isDomain } from '../inet/wire/domain-names.ts'
 import { clusterSchema } from '../service/cluster-options.ts'
 import { size } from '../service/options.ts'
+import { powerSchema } from '../service/power/options.ts'
 import { auditSchema } from './config-audit.ts'
 import { filterSchema } from './config-filter.ts'
 import { modulesSchema, splitModules } from './config-modules.ts'
@@ -428,6 +429,7 @@ export const nodeSchema = v.pipe(
     ),
     limits: v.optional(limits, {}),
     tcp: v.optional(tcpSchema, {}),
+    power: v.optional(powerSchema),
   }),
   v.title('Putnext node'),
   v.description('One node: its links, routes, services and limits'),
