@@ -1,0 +1,137 @@
+/** Puts a node's file together from its own file and the centre's values. The centre and the node both use this. */
+import type { Assignment, NodeFile } from '../protocol/messages.ts'
+import { entryOf, isTree, parseKey, type Tree, type TreePath, valueAt, withValue } from './tree.ts'
+
+/** Keys that only a node's own file can set: its identity, its way to the centre, and the keys that it trusts. */
+export const OWN_KEYS: readonly TreePath[] = [
+  ...['name', 'version', 'centre', 'control'].map(key => [key]),
+  ...['root', 'certificate', 'key', 'revoked', 'authority'].map(key => ['trust', key]),
+  ...['trusted', 'allowOlder', 'versions'].map(key => ['modules', key]),
+]
+
+/** Services whose entries name a module. */
+const HOSTING_SERVICES = ['own', 'programs']
+const PACKAGE_PREFIX = 'package:'
+
+const mapValues = (tree: unknown, change: (value: unknown) => unknown): unknown =>
+  isTree(tree) ? Object.fromEntries(Object.entries(tree).map(([key, one]) => [key, change(one)])) : tree
+
+const mapItems = (list: unknown, change: (value: unknown) => unknown): unknown =>
+  Array.isArray(list) ? list.map(change) : list
+
+function changedAt(file: NodeFile, path: TreePath, change: (value: unknown) => unknown): NodeFile {
+  const value = valueAt(file, path)
+  return value === undefined ? file : (withValue(file, path, change(value)) as NodeFile)
+}
+
+function linksByName(links: unknown): unknown {
+  if (!Array.isArray(links) || !links.every(link => typeof link?.name === 'string')) return links
+  const byName = Object.fromEntries(links.map(({ name, ...link }) => [name, link]))
+  // A list with a mistake stays as it is, so that the check of the file finds the mistake.
+  return Object.keys(byName).length === links.length ? byName : links
+}
+
+/** Turns short forms into maps, so that each value has one key: `links.eth0.mtu`, `services.echo`, `modules.files`. */
+export function longForm(file: NodeFile): NodeFile {
+  let long = changedAt(file, ['links'], linksByName)
+  long = changedAt(long, ['modules'], modules => (Array.isArray(modules) ? { files: modules } : modules))
+  long = changedAt(long, ['services'], services =>
+    Array.isArray(services) && services.every(name => typeof name === 'string')
+      ? Object.fromEntries(services.map(name => [name, true]))
+      : services,
+  )
+  for (const service of HOSTING_SERVICES)
+    long = changedAt(long, ['services', service], entries =>
+      mapValues(entries, module => (typeof module === 'string' ? { module } : module)),
+    )
+  return long
+}
+
+/** Maps are merged key by key; any other value replaces the lower one. */
+export function merged(lower: unknown, upper: unknown): unknown {
+  if (!isTree(lower) || !isTree(upper)) return upper
+  const entries = Object.entries(upper).map(([key, value]) => [key, merged(entryOf(lower, key), value)])
+  return { ...lower, ...Object.fromEntries(entries) }
+}
+
+/** As {@link merged}, and null removes a key. */
+function overridden(lower: unknown, upper: unknown): unknown {
+  if (!isTree(upper)) return upper
+  const entries = new Map(isTree(lower) ? Object.entries(lower) : [])
+  for (const [key, value] of Object.entries(upper)) {
+    const next = overridden(entries.get(key), value)
+    if (next === null) entries.delete(key)
+    else entries.set(key, next)
+  }
+  // Removing an option of a service that is off must not turn the service on.
+  const onlyRemoves = lower === undefined || lower === false
+  return onlyRemoves && entries.size === 0 && Object.keys(upper).length > 0
+    ? (lower ?? null)
+    : Object.fromEntries(entries)
+}
+
+/** The node's own links keep their order. Values for a link that it lacks apply only if they name a driver. */
+function linkList(links: Tree, own: unknown): unknown[] {
+  const ownNames: string[] = Array.isArray(own) ? own.map(link => link?.name) : []
+  return [...new Set([...ownNames, ...Object.keys(links)])].flatMap(name => {
+    const link = entryOf(links, name)
+    if (!isTree(link)) return link === undefined ? [] : [link]
+    return 'driver' in link || ownNames.includes(name) ? [{ ...link, name }] : []
+  })
+}
+
+/**
+ * Returns the file with which a node runs. The centre's values override the node's own, except for {@link OWN_KEYS} and
+ * for the keys in `local` that the own file has. The result is not validated, and still has its `package:NAME`s.
+ */
+export function nodeFileOf(own: NodeFile, { values, local }: Pick<Assignment, 'values' | 'local'>): NodeFile {
+  const [lower, upper] = [longForm(own), longForm(values)]
+  let file = overridden(lower, upper)
+  for (const path of local.map(parseKey)) {
+    const value = valueAt(lower, path)
+    if (value !== undefined) file = withValue(file, path, merged(valueAt(file, path), value))
+  }
+  for (const path of OWN_KEYS) file = withValue(file, path, valueAt(lower, path))
+  const entries = Object.entries((file ?? {}) as Tree).flatMap(([key, value]) => {
+    if (!Object.hasOwn(upper, key)) return [[key, own[key]]]
+    if (key === 'links' && isTree(value)) return [[key, linkList(value, own[key])]]
+    if (key === 'modules' && isTree(value) && Object.keys(value).every(one => one === 'files'))
+      return [[key, value['files'] ?? []]]
+    // Rules have no meaning for a node without certificates.
+    return key === 'trust' && own[key] === undefined ? [] : [[key, value]]
+  })
+  return Object.fromEntries(entries)
+}
+
+/** Replaces each `package:NAME` that stands where a node file names the file of a module or of a service. */
+export function withPackages(file: NodeFile, fileOf: (name: string) => string): NodeFile {
+  const named = (word: unknown): unknown =>
+    typeof word === 'string' && word.startsWith(PACKAGE_PREFIX)
+      ? fileOf(word.slice(PACKAGE_PREFIX.length))
+      : word
+  const pushed = (push: unknown): unknown =>
+    isTree(push)
+      ? Object.fromEntries(Object.entries(push).map(([module, options]) => [named(module), options]))
+      : named(push)
+  const pushes = (list: unknown): unknown => mapItems(list, pushed)
+  const inLink = (link: unknown): unknown => (isTree(link) ? changedAt(link, ['modules'], pushes) : link)
+  const inEntry = (entry: unknown): unknown =>
+    isTree(entry) ? changedAt(entry, ['module'], named) : named(entry)
+  let result = changedAt(file, ['modules'], modules => mapItems(modules, named))
+  result = changedAt(result, ['modules', 'files'], files => mapItems(files, named))
+  result = changedAt(result, ['links'], links => mapValues(mapItems(links, inLink), inLink))
+  result = changedAt(result, ['autopush'], drivers => mapValues(drivers, pushes))
+  for (const service of HOSTING_SERVICES)
+    result = changedAt(result, ['services', service], entries => mapValues(entries, inEntry))
+  return result
+}
+
+/** Lists the names of the packages that a node file, or a part of one, names. They are sorted, each once. */
+export function packagesIn(file: NodeFile): string[] {
+  const names = new Set<string>()
+  withPackages(file, name => {
+    names.add(name)
+    return name
+  })
+  return [...names].sort()
+}
