@@ -97,7 +97,8 @@ const BUILTINS = {
   kernel: /^node:(crypto|dgram|net|os)$/,
   trust: ANY_BUILTIN,
   // MapReduce runs programs of users, and their functions on threads.
-  service: /^node:(buffer|child_process|crypto|events|fs|http|net|os|path|stream|url|worker_threads)(\/|$)/,
+  service:
+    /^node:(buffer|child_process|crypto|events|fs|http|net|os|path|stream|url|worker_threads|zlib)(\/|$)/,
   node: ANY_BUILTIN,
   lab: ANY_BUILTIN,
   bench: ANY_BUILTIN,
@@ -110,7 +111,7 @@ const BUILTINS = {
  */
 const PACKAGES = {
   trust: ['@peculiar/asn1-csr', '@peculiar/asn1-schema', '@peculiar/asn1-x509'],
-  service: ['valibot'],
+  service: ['modern-tar', 'valibot'],
   node: ['yaml', 'valibot'],
   lab: ['yaml', 'valibot'],
   // gRPC is compared with where it is installed.

@@ -9,7 +9,7 @@ import { HostDisk } from '../machine/host-disk.ts'
 import type { ImportedFile } from '../service/declaration.ts'
 import type { AnyModule } from '../streams/module.ts'
 import type { CodeSource, SignedCode, SigningConfig } from '../trust/signatures/signed-code.ts'
-import { findModuleFile, isModulePath, isTypeScript } from './module-path.ts'
+import { findModuleFile, isModulePath, isTypeScript, mounted } from './module-path.ts'
 import { providePutnext } from './own-package.ts'
 
 /** Timeout for Node to check one file, in ms. */
@@ -65,7 +65,7 @@ export async function importFile(
     const exported = await run()
     return {
       path,
-      names: [url, realpathSync(path)],
+      names: [url, realPathOf(path)],
       exported,
       whereThrown: error => whereThrown(error, path),
     }
@@ -77,7 +77,12 @@ export async function importFile(
   }
 }
 
+const realPathOf = (path: string): string => (mounted.has(path) ? path : realpathSync(path))
+
 async function prepare(path: string, code: CodeSource | null): ReturnType<CodeSource['prepare']> {
+  const fromPackage = mounted.get(path)
+  if (fromPackage !== undefined)
+    return fromPackage(await (await import('./typescript.ts')).ownTranspiler(path))
   const real = realpathSync(path)
   const typescript = isTypeScript(path) || code !== null ? await import('./typescript.ts') : null
   if (code !== null) return code.prepare(path, await typescript!.ownTranspiler(real))
@@ -142,7 +147,8 @@ export function noModuleFile(name: string, directory: string): StackError {
 /** The line of a file that an error refers to; null if it refers to another file, or the line is unknown. */
 function lineOf(error: Error, path: string): string | null {
   const named = lineIn(error.stack ?? '', path)
-  if (named !== null || !(error instanceof SyntaxError) || isTypeScript(path)) return named
+  if (named !== null || !(error instanceof SyntaxError) || isTypeScript(path) || mounted.has(path))
+    return named
   // Node prints the location of a syntax error only to the terminal. `--check` does not run the file.
   const { stderr } = spawnSync(process.execPath, ['--check', path], {
     encoding: 'utf8',
@@ -153,7 +159,7 @@ function lineOf(error: Error, path: string): string | null {
 
 /** Returns the position in a module's file at which `error` was thrown, as precisely as it is known. */
 export function whereThrown(error: unknown, path: string): string {
-  const line = error instanceof Error ? lineIn(error.stack ?? '', realpathSync(path)) : null
+  const line = error instanceof Error ? lineIn(error.stack ?? '', realPathOf(path)) : null
   return line === null ? path : `${path}:${line}`
 }
 

@@ -3,12 +3,17 @@ import { readFileSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 import { StackError } from '../base/errors.ts'
+import type { PreparedImport } from '../trust/signatures/memory-import.ts'
+import type { Transpiler } from './transpilers.ts'
 
 /** The conditions of `exports` that apply to an `import`. */
 const CONDITIONS = ['node', 'import', 'module-sync', 'default']
 /** Matches a package name such as `hop` or `@me/hop`, with an optional subpath as in `hop/fast`. */
 const PACKAGE = /^((?:@[^/\\]+\/)?[^./\\@][^/\\]*)(\/.+)?$/
 const FILE = /\.[cm]?[jt]s$/
+
+/** The entries of packages that a node of this process has verified, by path. Their files exist only in memory. */
+export const mounted = new Map<string, (strip: Transpiler | undefined) => PreparedImport>()
 
 /** Whether `word` is a module's path rather than its name. */
 export function isModulePath(word: string): boolean {
@@ -23,6 +28,7 @@ export const isTypeScript = (path: string): boolean => /\.[cm]?ts$/.test(path)
  * @throws StackError `ERR_BAD_CONFIG` if the package exports nothing under that name
  */
 export function findModuleFile(name: string, directory: string): string | null {
+  if (mounted.has(name)) return name
   const path = resolve(directory, name)
   const stat = statSync(path, { throwIfNoEntry: false })
   if (stat?.isFile() === true) return path

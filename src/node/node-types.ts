@@ -6,6 +6,7 @@ import type { Arena } from '../streams/mblk/arena.ts'
 import type { NodeConfig } from './config.ts'
 import type { EventLog } from './event-log.ts'
 import type { LinkStatus } from './link-status.ts'
+import type { Keeping } from './managed/image.ts'
 import type { NetworkFactory } from './network.ts'
 import type { Wires } from './wires.ts'
 
@@ -25,6 +26,8 @@ export interface NodeOptions {
   readonly network?: NetworkFactory
   /** Stops waiting for a service of `services.own` to start: `start` then throws the signal's reason. */
   readonly signal?: AbortSignal
+  /** The images and the restarts of a node whose file has `centre`. */
+  readonly keeper?: Keeping
 }
 
 /** The reason why peers refuse a node's own certificate. */

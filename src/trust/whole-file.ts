@@ -21,12 +21,12 @@ export async function readWhole(disk: Disk, path: string, bytesMax: number): Pro
 }
 
 /** A crash leaves either the old or the new content. */
-export async function replaceWhole(disk: Disk, path: string, text: string): Promise<void> {
+export async function replaceWhole(disk: Disk, path: string, content: string | Uint8Array): Promise<void> {
   const draft = `${path}.new`
   await disk.remove(draft).catch(unlessMissing)
   const file = await disk.open(draft, 'make')
   try {
-    await file.write(Buffer.from(text), 0)
+    await file.write(typeof content === 'string' ? Buffer.from(content) : content, 0)
     await file.sync()
   } finally {
     await file.close()

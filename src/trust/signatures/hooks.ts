@@ -3,6 +3,7 @@
  * imports. A marked URL is never read from the disk. Before Node 22.15 this file runs in the loader's thread, and gets
  * each source through a port.
  */
+import { isBuiltin } from 'node:module'
 import type { MessagePort } from 'node:worker_threads'
 
 /** Scheme of the replacements for those of Node's modules that load code. */
@@ -10,6 +11,9 @@ export const GUARDED_SCHEME = 'putnext-guarded:'
 export const GUARDED_BUILTINS = ['node:module', 'node:worker_threads']
 /** Matches import specifiers of this package. */
 export const OWN_PACKAGE = /^putnext(?:\/|$)/
+
+/** The folder under which packages in memory appear. No file below it is read from a disk. */
+export const MOUNT_ROOT = '/putnext-packages/'
 
 export const markOf = (url: string | undefined): string | null =>
   /^(?:file|putnext-guarded):[^?]*\?signed=([0-9a-f]+)$/.exec(url ?? '')?.[1] ?? null
@@ -30,6 +34,7 @@ export function resolve<Context extends { readonly parentURL?: string | undefine
   name: string,
   context: Context,
   next: (name: string, context: Context) => MaybeLater<ResolvedUrl>,
+  locate: (url: string, name: string) => MaybeLater<string> = ask,
 ): MaybeLater<ResolvedUrl> {
   const { parentURL } = context
   if (markOf(name) !== null) return { url: name, shortCircuit: true }
@@ -45,6 +50,11 @@ export function resolve<Context extends { readonly parentURL?: string | undefine
       `${url.slice(0, 60)} cannot be verified: signed code imports only files and Node's own modules`,
     )
   }
+  if (parentURL!.startsWith(`file://${MOUNT_ROOT}`) && !isBuiltin(name)) {
+    const located = (url: string): ResolvedUrl => ({ url, shortCircuit: true })
+    const url = locate(parentURL!, name)
+    return url instanceof Promise ? url.then(located) : located(url)
+  }
   const found = next(name, context)
   return found instanceof Promise ? found.then(marked) : marked(found)
 }
@@ -52,7 +62,8 @@ export function resolve<Context extends { readonly parentURL?: string | undefine
 /** An answer of the thread that has the verified bytes. */
 export interface SourceAnswer {
   readonly id: number
-  readonly served?: ServedSource
+  /** The source of a URL, or the URL of a name that it imports. */
+  readonly served?: ServedSource | string
   readonly error?: unknown
 }
 
@@ -71,12 +82,16 @@ export async function load<Context>(
   next: (url: string, context: Context) => unknown,
 ): Promise<unknown> {
   if (markOf(url) === null) return next(url, context)
+  return { ...(await ask<ServedSource>(url)), shortCircuit: true }
+}
+
+async function ask<Served = string>(url: string, name?: string): Promise<Served> {
   const id = ++lastId
   const { served, error } = await new Promise<SourceAnswer>(answered => {
     waiting.set(id, answered)
-    port.postMessage({ id, url })
+    port.postMessage({ id, url, name })
   })
   waiting.delete(id)
   if (served === undefined) throw error
-  return { ...served, shortCircuit: true }
+  return served as Served
 }

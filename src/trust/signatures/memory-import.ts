@@ -3,8 +3,9 @@ import * as nodeModule from 'node:module'
 import { pathToFileURL } from 'node:url'
 import { MessageChannel } from 'node:worker_threads'
 import { PACKAGE_ROOT } from '../../host/package-path.ts'
-import { markOf, resolve, type ServedSource, type SourceAnswer } from './hooks.ts'
+import { MOUNT_ROOT, markOf, resolve, type ServedSource, type SourceAnswer } from './hooks.ts'
 import { MemoryModules, REGISTRY_NAME, type VerifiedBytes } from './memory-modules.ts'
+import { type FilesInMemory, resolveIn } from './memory-resolve.ts'
 import { sha256 } from './signed-files.ts'
 
 /** Verified files in a form that can be sent to a thread. */
@@ -36,21 +37,27 @@ function registry(): ModulesByMark {
 }
 
 function installHooks(all: ModulesByMark): ModulesByMark {
-  const serve = (url: string): ServedSource => {
+  const modulesOf = (url: string): MemoryModules => {
     const modules = all.get(markOf(url)!)
     if (modules === undefined) throw new Error(`${url} belongs to no signed module`)
-    return modules.serve(url)
+    return modules
   }
+  const serve = (url: string): ServedSource => modulesOf(url).serve(url)
+  const locate = (url: string, name: string): string => modulesOf(url).locate(url, name)
   if (registerHooks !== undefined) {
     const load = (url: string, context: object, next: (url: string, context: object) => unknown): unknown =>
       markOf(url) === null ? next(url, context) : { ...serve(url), shortCircuit: true }
-    registerHooks({ resolve, load })
+    const resolveHere: typeof resolve = (name, context, next) => resolve(name, context, next, locate)
+    registerHooks({ resolve: resolveHere, load })
     return all
   }
   const { port1, port2 } = new MessageChannel()
-  port1.on('message', ({ id, url }: { id: number; url: string }) => {
+  port1.on('message', ({ id, url, name }: { id: number; url: string; name?: string }) => {
     try {
-      port1.postMessage({ id, served: serve(url) } satisfies SourceAnswer)
+      port1.postMessage({
+        id,
+        served: name === undefined ? serve(url) : locate(url, name),
+      } satisfies SourceAnswer)
     } catch (error) {
       port1.postMessage({
         id,
@@ -81,3 +88,30 @@ export const prepareVerified = (
   { path, digest, files }: VerifiedModule,
   strip?: VerifiedBytes['strip'],
 ): PreparedImport => prepareImport(path, digest, { bytesOf: file => files.get(file), strip })
+
+/**
+ * Gives the files of a verified package paths that exist only in this process.
+ * @param label - name and version, for stack traces
+ * @returns the path of `entry`, and the way to import it
+ */
+export function mountPackage(
+  label: string,
+  digest: string,
+  files: FilesInMemory,
+  entry: string,
+): { path: string; prepare(strip: VerifiedBytes['strip']): PreparedImport } {
+  const root = `${MOUNT_ROOT}${label}-${digest.slice(0, 16)}/`
+  const source: VerifiedBytes = {
+    bytesOf: path => (path.startsWith(root) ? files.get(path.slice(root.length)) : undefined),
+    resolve(name, from, how) {
+      const found = resolveIn(files, name, from.slice(root.length), how)
+      if (found !== null) return root + found
+      const error = new Error(
+        `the package ${label} lacks "${name}", which ${from.slice(root.length)} imports`,
+      )
+      // Libraries test for these codes to do without an optional dependency.
+      throw Object.assign(error, { code: how === 'import' ? 'ERR_MODULE_NOT_FOUND' : 'MODULE_NOT_FOUND' })
+    },
+  }
+  return { path: root + entry, prepare: strip => prepareImport(root + entry, digest, { ...source, strip }) }
+}

@@ -15,6 +15,8 @@ const PARAMETERS = ['exports', 'require', 'module', '__filename', '__dirname']
 export interface VerifiedBytes {
   /** @param path - absolute, without symbolic links @returns undefined if the file is not signed */
   readonly bytesOf: (path: string) => Uint8Array | undefined
+  /** Finds the file that another one imports. Only files that are not on the host's disk need it. */
+  readonly resolve?: (name: string, from: string, how: 'import' | 'require') => string
   /** Strips types, for a version of Node that cannot. */
   readonly strip?: ((text: string, path: string) => string) | undefined
 }
@@ -38,6 +40,11 @@ export class MemoryModules {
 
   urlOf(path: string): string {
     return `${pathToFileURL(path).href}?signed=${this.mark}`
+  }
+
+  /** The URL of a name that a package in memory imports. */
+  locate(parentUrl: string, name: string): string {
+    return this.urlOf(this.source.resolve!(name, fileURLToPath(parentUrl), 'import'))
   }
 
   /** The source for a marked URL, always that of an ES module. */
@@ -127,7 +134,12 @@ export class MemoryModules {
   }
 
   private requireFrom(place: string | URL): unknown {
-    const { resolve } = nodeModule.createRequire(place)
+    const inMemory = this.source.resolve
+    const from = String(place).startsWith('file:') ? fileURLToPath(place) : String(place)
+    const resolve =
+      inMemory === undefined
+        ? nodeModule.createRequire(place).resolve
+        : (name: string): string => inMemory(name, from, 'require')
     const require = (name: string): unknown => {
       if (OWN_PACKAGE.test(name)) return ownRequire(name)
       return this.exportsOf(nodeModule.isBuiltin(name) ? name.replace(/^(?:node:)?/, 'node:') : resolve(name))
