@@ -44,9 +44,11 @@ export function inheritedConfig({
   dns,
   filter,
   cluster,
-}: LabNode): Pick<NodeConfigInput, 'modules' | 'autopush' | 'dns' | 'filter' | 'cluster'> {
+  centre,
+}: LabNode): Pick<NodeConfigInput, 'modules' | 'autopush' | 'dns' | 'filter' | 'cluster' | 'centre'> {
   return {
     ...(cluster === undefined ? {} : { cluster }),
+    ...(centre === undefined ? {} : { centre }),
     ...(filter === undefined ? {} : { filter }),
     ...(dns === undefined ? {} : { dns }),
     ...(load === undefined ? {} : { modules: [...load] }),

@@ -3,6 +3,7 @@ import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { IPV6_MTU_MIN, MTU_MAX } from '../base/wire.ts'
 import { auditSchema } from '../node/config-audit.ts'
+import { labelsSchema } from '../node/config-centre.ts'
 import { filterSchema } from '../node/config-filter.ts'
 import { MODULES_FORMS, signedEntries } from '../node/config-modules.ts'
 import { dnsSchema } from '../node/config-schema.ts'
@@ -10,6 +11,7 @@ import { clusterName, STORES_MAX } from '../service/cluster-options.ts'
 import { portNumber } from '../service/options.ts'
 import { powerSchema } from '../service/power/options.ts'
 import { isCidr } from './addressing.ts'
+import { labCentreSchema } from './lab-centre.ts'
 import { labTrustSchema } from './lab-trust.ts'
 
 /** Valid names. They appear in namespace names (LAB-NODE) and as interface names, so they have at most 15 bytes. */
@@ -181,6 +183,11 @@ const nodeSchema = v.strictObject({
     v.optional(labTrustSchema),
     v.description("Changes the lab's trust for this node; false: the node gets no certificate"),
   ),
+  labels: v.optional(labelsSchema),
+  centre: v.pipe(
+    v.optional(v.boolean()),
+    v.description("false: the stack does not follow the lab's centre. true: a centre follows it, too"),
+  ),
   ports: v.pipe(
     v.optional(v.array(portOnHost)),
     v.description(
@@ -270,6 +277,7 @@ export const labSchema = v.strictObject({
     v.optional(labTrustSchema),
     v.description("Gives every node a certificate of the lab's own authority: true, or {allow, lifetime}"),
   ),
+  centre: v.optional(labCentreSchema),
   audit: v.pipe(
     v.optional(auditSchema),
     v.description('As in a node file, for every stack that has a certificate. Each log is in DIRECTORY/NODE'),

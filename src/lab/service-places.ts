@@ -6,6 +6,7 @@ import { suggestion } from '../node/did-you-mean.ts'
 import type { LabMeaning, ServiceInfo } from '../service/declaration.ts'
 import { cidrAddress } from './addressing.ts'
 import type { Complain, LabKeyPath } from './complaints.ts'
+import { placeCentre } from './lab-centre.ts'
 import { placeAuthority } from './lab-renewal.ts'
 import type { LabInput } from './schema.ts'
 import type { LabNode, Topology } from './topology.ts'
@@ -102,5 +103,5 @@ export function placeServices(
       ['audit'],
       'a log is signed with the certificate of a stack: write "trust: true" into the lab file',
     )
-  return placeAuthority(placed, complain)
+  return placeCentre(input, placeAuthority(placed, complain), base, complain)
 }

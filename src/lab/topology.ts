@@ -56,6 +56,8 @@ export interface LabNode {
   readonly dns?: NonNullable<NodeConfigInput['dns']>
   /** As in a node file; absent for none. */
   readonly cluster?: NonNullable<NodeConfigInput['cluster']>
+  /** As in a node file; absent for a node that is not managed. */
+  readonly centre?: NonNullable<NodeConfigInput['centre']>
   /** Absent for a node without a certificate. */
   readonly trust?: LabNodeTrust
   /** As in a node file; absent for none. */

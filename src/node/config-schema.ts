@@ -12,6 +12,7 @@ import { clusterSchema } from '../service/cluster-options.ts'
 import { size } from '../service/options.ts'
 import { powerSchema } from '../service/power/options.ts'
 import { auditSchema } from './config-audit.ts'
+import { centreSchema } from './config-centre.ts'
 import { filterSchema } from './config-filter.ts'
 import { modulesSchema, splitModules } from './config-modules.ts'
 import { inCluster, servicesSchema } from './config-services.ts'
@@ -412,6 +413,7 @@ export const nodeSchema = v.pipe(
     forwarding: v.pipe(v.optional(v.boolean(), false), described('Pass on packets for others (RFC 1812)')),
     filter: v.optional(filterSchema),
     cluster: v.optional(clusterSchema),
+    centre: v.optional(centreSchema),
     trust: v.optional(trustSchema),
     audit: v.optional(auditSchema),
     services: v.optional(servicesSchema, {}),

@@ -10,12 +10,11 @@ import { parseJson } from '../../base/json.ts'
 import { assertFree } from '../../host/socket-file.ts'
 import { readTextFile } from '../../host/text-file.ts'
 import { Uncaught } from '../../host/uncaught.ts'
-import { checkModules } from '../../node/check-modules.ts'
 import { checkOwnServices } from '../../node/check-own-services.ts'
 import type { NodeConfig } from '../../node/config.ts'
-import { checkFilter } from '../../node/config-filter.ts'
 import { validNodeConfig } from '../../node/config-meaning.ts'
 import { ControlPort } from '../../node/control.ts'
+import { checkNodeFiles } from '../../node/dry-run.ts'
 import { EventLog, type NodeEvent } from '../../node/event-log.ts'
 import { Node } from '../../node/node.ts'
 import {
@@ -41,17 +40,7 @@ export const nodeRun: CommandRun = async invocation => {
     new ConfigFile(file, readTextFile(file)).refuse(mistakes)
   }
   if (args.flag('dry-run')) {
-    const pushes = Object.fromEntries([
-      ...Object.entries(config.autopush).map(([driver, specs]) => [`autopush of ${driver}`, specs] as const),
-      ...config.links.map(({ name, modules }) => [`link ${name}`, modules] as const),
-    ])
-    if (config.filter !== undefined) await checkFilter(config.filter, dirname(file))
-    await checkModules(config.modules, pushes, dirname(file), config.signing)
-    for (const link of config.links) {
-      if (link.driver !== 'wireguard') continue
-      const { readLinkConf } = await import('../../node/wireguard-link.ts')
-      for (const text of readLinkConf(link, dirname(file)).warnings) out.warn(text)
-    }
+    for (const text of await checkNodeFiles(config, dirname(file))) out.warn(text)
     out.report(
       { file, config },
       `${file}: node ${config.name}, ${counted(config.links.length, 'link')}: nothing wrong`,

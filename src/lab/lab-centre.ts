@@ -1,0 +1,92 @@
+/** The key `centre` of lab files, which makes the other stacks managed nodes. */
+import { resolve } from 'node:path'
+import * as v from 'valibot'
+import { StackError } from '../base/errors.ts'
+import { centreAddresses, centreList, followerEntries } from '../node/config-centre.ts'
+import { suggestion } from '../node/did-you-mean.ts'
+import { publicKeyWord } from '../trust/signatures/minisign.ts'
+import { readPublicKey } from '../trust/signatures/signed-files.ts'
+import { cidrAddress } from './addressing.ts'
+import type { Complain } from './complaints.ts'
+import type { LabNode } from './topology.ts'
+
+const settings = v.strictObject({
+  nodes: v.pipe(centreAddresses, v.description('The node that has services.centre, or several')),
+  directory: v.pipe(
+    v.optional(v.pipe(v.string(), v.nonEmpty('must be a directory'))),
+    v.description('Keeps the images of each node in DIRECTORY/NODE; without it they end with the lab'),
+  ),
+  ...followerEntries,
+})
+
+export const labCentreSchema = v.pipe(
+  v.union([v.string(), centreList, settings], 'must be a node, a list of them, or {nodes, trusted}'),
+  v.description('The node that has services.centre, or several. All other stacks follow it'),
+)
+
+interface CentreKeys {
+  readonly centre?: v.InferOutput<typeof labCentreSchema> | undefined
+  readonly nodes: Readonly<
+    Record<string, { centre?: boolean | undefined; labels?: Record<string, string> | undefined } | null>
+  >
+}
+
+/**
+ * Gives each managed node the key `centre` of its node file.
+ * @param base - directory of the lab file
+ */
+export function placeCentre(
+  input: CentreKeys,
+  nodes: readonly LabNode[],
+  base: string,
+  complain: Complain,
+): readonly LabNode[] {
+  const given = input.centre ?? []
+  const written: Partial<v.InferOutput<typeof settings>> =
+    typeof given === 'string' || Array.isArray(given) ? { nodes: given } : given
+  const { nodes: named = [], directory, trusted, ...times } = written
+  const centres = [named].flat()
+  const address = centres.map(name => addressOf(name, nodes, complain))
+  const keys = trusted && { trusted: trusted.map(key => keyOf(key, base, complain)) }
+  return nodes.map(node => {
+    const { centre: isWanted, labels } = input.nodes[node.name] ?? {}
+    const isManaged = centres.length > 0 && node.kind === 'stack' && (isWanted ?? !centres.includes(node.name))
+    if (isManaged) {
+      const folder = directory === undefined ? {} : { directory: resolve(base, directory, node.name) }
+      return { ...node, centre: { address, labels: labels ?? {}, ...folder, ...keys, ...times } }
+    }
+    if (isWanted === true || labels !== undefined)
+      complain(
+        ['nodes', node.name, isWanted === true ? 'centre' : 'labels'],
+        centres.length === 0
+          ? 'the lab has no centre: write "centre: NODE" at the top level of the lab file'
+          : `${node.name} does not follow the centre: only a stack can, and a centre only with "centre: true"`,
+      )
+    return node
+  })
+}
+
+/** Text that cannot be a node's name is the address of a centre outside the lab. */
+function addressOf(name: string, nodes: readonly LabNode[], complain: Complain): string {
+  const node = nodes.find(each => each.name === name)
+  if (node === undefined) {
+    const names = nodes.map(each => each.name)
+    if (!/[.:]/.test(name)) complain(['centre'], `there is no node ${name}${suggestion(name, names)}`)
+    return name
+  }
+  const { centre } = node.services
+  if (!centre) complain(['centre'], `${name} has no centre: add centre: true to its services`)
+  const address = cidrAddress(node.addresses[0] ?? name)
+  const port = typeof centre === 'object' ? centre['port'] : undefined
+  return port === undefined ? address : `${address.includes(':') ? `[${address}]` : address}:${port}`
+}
+
+function keyOf(key: string, base: string, complain: Complain): string {
+  try {
+    return publicKeyWord(readPublicKey(key, base))
+  } catch (error) {
+    if (!(error instanceof StackError)) throw error
+    complain(['centre', 'trusted'], error.message)
+    return key
+  }
+}

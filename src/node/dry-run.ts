@@ -1,0 +1,25 @@
+/** The checks of `putnext node run --dry-run` that need the node's files. A managed node runs them on each assignment. */
+import { checkModules } from './check-modules.ts'
+import type { NodeConfig } from './config.ts'
+import { checkFilter } from './config-filter.ts'
+
+/**
+ * Reads the filter, the modules and the WireGuard files. `checkOwnServices` covers the user's services.
+ * @returns warnings
+ * @throws StackError as starting the node would
+ */
+export async function checkNodeFiles(config: NodeConfig, directory: string): Promise<string[]> {
+  const pushes = Object.fromEntries([
+    ...Object.entries(config.autopush).map(([driver, specs]) => [`autopush of ${driver}`, specs] as const),
+    ...config.links.map(({ name, modules }) => [`link ${name}`, modules] as const),
+  ])
+  if (config.filter !== undefined) await checkFilter(config.filter, directory)
+  await checkModules(config.modules, pushes, directory, config.signing)
+  const warnings: string[] = []
+  for (const link of config.links) {
+    if (link.driver !== 'wireguard') continue
+    const { readLinkConf } = await import('./wireguard-link.ts')
+    warnings.push(...readLinkConf(link, directory).warnings)
+  }
+  return warnings
+}
