@@ -3,7 +3,7 @@
  * node, and goes back to the last good image if a new one fails. They may be different versions of Putnext in different
  * processes, so they share only the node's folder and a heartbeat.
  */
-import type { Assignment, Release } from '../../service/centre/protocol/messages.ts'
+import type { Assignment, NodeFile, Release } from '../../service/centre/protocol/messages.ts'
 
 /** An assignment that failed on this node. The node does not try it again until it has had another one. */
 export interface Failure {
@@ -36,6 +36,8 @@ export interface Images {
 
 /** The option `keeper` of `Node.start`. A node whose file has `centre` needs it. */
 export interface Keeping {
+  /** The node's own file, as it is written. The node's configuration is `managedConfig` of it and the current image. */
+  readonly own: NodeFile
   readonly images: Images
   /** Ends the node in order, and starts it again from the current image. */
   restart(reason: string): void
