@@ -1,48 +1,28 @@
 /** The key `centre` of lab files, which makes the other stacks managed nodes. */
 import { resolve } from 'node:path'
-import * as v from 'valibot'
 import { StackError } from '../base/errors.ts'
-import { centreAddresses, centreList, followerEntries } from '../node/config-centre.ts'
 import { suggestion } from '../node/did-you-mean.ts'
 import { publicKeyWord } from '../trust/signatures/minisign.ts'
 import { readPublicKey } from '../trust/signatures/signed-files.ts'
 import { cidrAddress } from './addressing.ts'
 import type { Complain } from './complaints.ts'
+import type { LabInput } from './schema.ts'
 import type { LabNode } from './topology.ts'
 
-const settings = v.strictObject({
-  nodes: v.pipe(centreAddresses, v.description('The node that has services.centre, or several')),
-  directory: v.pipe(
-    v.optional(v.pipe(v.string(), v.nonEmpty('must be a directory'))),
-    v.description('Keeps the images of each node in DIRECTORY/NODE; without it they end with the lab'),
-  ),
-  ...followerEntries,
-})
-
-export const labCentreSchema = v.pipe(
-  v.union([v.string(), centreList, settings], 'must be a node, a list of them, or {nodes, trusted}'),
-  v.description('The node that has services.centre, or several. All other stacks follow it'),
-)
-
-interface CentreKeys {
-  readonly centre?: v.InferOutput<typeof labCentreSchema> | undefined
-  readonly nodes: Readonly<
-    Record<string, { centre?: boolean | undefined; labels?: Record<string, string> | undefined } | null>
-  >
-}
+type CentreSettings = Extract<LabInput['centre'], { nodes: unknown }>
 
 /**
  * Gives each managed node the key `centre` of its node file.
  * @param base - directory of the lab file
  */
 export function placeCentre(
-  input: CentreKeys,
+  input: LabInput,
   nodes: readonly LabNode[],
   base: string,
   complain: Complain,
 ): readonly LabNode[] {
   const given = input.centre ?? []
-  const written: Partial<v.InferOutput<typeof settings>> =
+  const written: Partial<CentreSettings> =
     typeof given === 'string' || Array.isArray(given) ? { nodes: given } : given
   const { nodes: named = [], directory, trusted, ...times } = written
   const centres = [named].flat()
@@ -50,7 +30,8 @@ export function placeCentre(
   const keys = trusted && { trusted: trusted.map(key => keyOf(key, base, complain)) }
   return nodes.map(node => {
     const { centre: isWanted, labels } = input.nodes[node.name] ?? {}
-    const isManaged = centres.length > 0 && node.kind === 'stack' && (isWanted ?? !centres.includes(node.name))
+    const isManaged =
+      centres.length > 0 && node.kind === 'stack' && (isWanted ?? !centres.includes(node.name))
     if (isManaged) {
       const folder = directory === undefined ? {} : { directory: resolve(base, directory, node.name) }
       return { ...node, centre: { address, labels: labels ?? {}, ...folder, ...keys, ...times } }

@@ -3,7 +3,7 @@ import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { IPV6_MTU_MIN, MTU_MAX } from '../base/wire.ts'
 import { auditSchema } from '../node/config-audit.ts'
-import { labelsSchema } from '../node/config-centre.ts'
+import { centreAddresses, centreList, followerEntries, labelsSchema } from '../node/config-centre.ts'
 import { filterSchema } from '../node/config-filter.ts'
 import { MODULES_FORMS, signedEntries } from '../node/config-modules.ts'
 import { dnsSchema } from '../node/config-schema.ts'
@@ -11,7 +11,6 @@ import { clusterName, STORES_MAX } from '../service/cluster-options.ts'
 import { portNumber } from '../service/options.ts'
 import { powerSchema } from '../service/power/options.ts'
 import { isCidr } from './addressing.ts'
-import { labCentreSchema } from './lab-centre.ts'
 import { labTrustSchema } from './lab-trust.ts'
 
 /** Valid names. They appear in namespace names (LAB-NODE) and as interface names, so they have at most 15 bytes. */
@@ -231,6 +230,20 @@ const segment = v.strictObject({
 })
 
 const pool = v.strictObject({ ipv4: v.optional(cidr), ipv6: v.optional(cidr) })
+
+const centreSettings = v.strictObject({
+  nodes: v.pipe(centreAddresses, v.description('The node that has services.centre, or several')),
+  directory: v.pipe(
+    v.optional(v.pipe(v.string(), v.nonEmpty('must be a directory'))),
+    v.description('Keeps the images of each node in DIRECTORY/NODE; without it they end with the lab'),
+  ),
+  ...followerEntries,
+})
+
+const labCentreSchema = v.pipe(
+  v.union([v.string(), centreList, centreSettings], 'must be a node, a list of them, or {nodes, trusted}'),
+  v.description('The node that has services.centre, or several. All other stacks follow it'),
+)
 
 export const labSchema = v.strictObject({
   version: v.pipe(v.literal(1), v.description('Version of this format')),
