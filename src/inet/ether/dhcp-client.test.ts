@@ -1,7 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest'
 import { formatV4Word, parseAddress } from '../../base/address.ts'
+import { DHCP_ACK, DHCP_NAK, DHCP_OFFER } from '../../base/dhcp.ts'
 import { Prng } from '../../base/prng.ts'
-import { DHCP_ACK, DHCP_NAK, DHCP_OFFER, type DhcpReply, type DhcpRequest } from '../wire/dhcp.ts'
+import type { DhcpReply, DhcpRequest } from '../wire/dhcp.ts'
 import { DhcpClient } from './dhcp-client.ts'
 
 const SECOND = 1_000_000

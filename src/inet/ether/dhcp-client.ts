@@ -1,16 +1,8 @@
 /** A DHCP client (RFC 2131 §4.4). A state machine without I/O, like `neighbours.ts`. */
 import { isLoopbackV4, isMulticastV4, isReservedV4, isThisNetworkV4 } from '../../base/address.ts'
+import { DHCP_ACK, DHCP_DECLINE, DHCP_DISCOVER, DHCP_NAK, DHCP_OFFER, DHCP_REQUEST } from '../../base/dhcp.ts'
 import type { Random } from '../../base/prng.ts'
-import {
-  DHCP_ACK,
-  DHCP_DECLINE,
-  DHCP_DISCOVER,
-  DHCP_NAK,
-  DHCP_OFFER,
-  DHCP_REQUEST,
-  type DhcpReply,
-  type DhcpRequest,
-} from '../wire/dhcp.ts'
+import type { DhcpReply, DhcpRequest } from '../wire/dhcp.ts'
 
 export type DhcpState = 'idle' | 'selecting' | 'requesting' | 'bound' | 'renewing' | 'rebinding'
 

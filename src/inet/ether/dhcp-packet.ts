@@ -1,6 +1,6 @@
+import { DHCP_CLIENT_PORT } from '../../base/dhcp.ts'
 import { IPPROTO_UDP, IPV4_MF, IPV4_OFFSET_MASK, UDP_HEADER_SIZE } from '../../base/wire.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
-import { DHCP_CLIENT_PORT } from '../wire/dhcp.ts'
 import { ipv4FragmentField, ipv4HeaderBytes, ipv4Protocol } from '../wire/ipv4.ts'
 import { destinationPort } from '../wire/udp.ts'
 

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { BROADCAST_MAC, EtherFixture } from '../../../test/support/inet/ether-fixture.ts'
 import { ipv4Packet, udpDatagram } from '../../../test/support/inet/packets.ts'
+import { DHCP_ACK, DHCP_DECLINE, DHCP_DISCOVER, DHCP_OFFER, DHCP_REQUEST } from '../../base/dhcp.ts'
 import { seconds } from '../../base/time.ts'
 import { ARP_REPLY, ETHERTYPE_ARP, ETHERTYPE_IPV4 } from '../../base/wire.ts'
 import { describeIp } from '../ip/control.ts'
 import { ARP_SIZE, emitArp } from '../wire/arp.ts'
-import { DHCP_ACK, DHCP_DECLINE, DHCP_DISCOVER, DHCP_OFFER, DHCP_REQUEST } from '../wire/dhcp.ts'
 
 const SERVER = [192, 0, 2, 1]
 const ADDRESS = [192, 0, 2, 50]

@@ -5,6 +5,7 @@
 import { formatAddress, formatV4Word, fromV4Word, LIMITED_BROADCAST } from '../../base/address.ts'
 import { putU16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
+import { DHCP_CLIENT_PORT, DHCP_SERVER_PORT } from '../../base/dhcp.ts'
 import { StackError } from '../../base/errors.ts'
 import { MAC_BROADCAST } from '../../base/mac.ts'
 import {
@@ -24,15 +25,7 @@ import { addAddress, removeAddress } from '../ip/control.ts'
 import { nextHopOf } from '../ip/destinations.ts'
 import type { IpInterface } from '../ip/interfaces.ts'
 import { ROUTES_MAX } from '../ip/routes.ts'
-import {
-  DHCP_CLIENT_PORT,
-  DHCP_SERVER_PORT,
-  type DhcpReply,
-  type DhcpRequest,
-  type DhcpRoute,
-  emitDhcp,
-  readDhcp,
-} from '../wire/dhcp.ts'
+import { type DhcpReply, type DhcpRequest, type DhcpRoute, emitDhcp, readDhcp } from '../wire/dhcp.ts'
 import {
   addressSum4,
   checkIpv4,
@@ -116,6 +109,7 @@ export class Dhcp implements DhcpHost, AddressGiver {
       address: this.address,
       server: formatV4Word(lease.server),
       dns: this.nameServers().servers,
+      ...(lease.bootUrl === undefined ? {} : { bootUrl: lease.bootUrl }),
       secondsLeft: endsAt === 0 ? null : Math.round((endsAt - this.ether.ip.now()) / 1_000_000),
     }
   }

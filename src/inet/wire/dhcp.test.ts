@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { parseAddress } from '../../base/address.ts'
-import { DHCP_ACK, DHCP_REQUEST, DHCP_SIZE_MIN, emitDhcp, readDhcp } from './dhcp.ts'
+import { DHCP_ACK, DHCP_REQUEST, DHCP_SIZE_MIN } from '../../base/dhcp.ts'
+import { emitDhcp, readDhcp } from './dhcp.ts'
 
 const MAC = { high: 0x0200, low: 5 }
 const word = (text: string): number => parseAddress(text)!.words[3]

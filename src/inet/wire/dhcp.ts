@@ -1,4 +1,4 @@
-/** DHCP for IPv4: RFC 2131 §2, RFC 2132, RFC 3442. `at` is the index of the message's first byte. */
+/** A client's side of DHCP for IPv4: RFC 2131 §2, RFC 2132, RFC 3442. `at` is the index of the message's first byte. */
 import {
   isMulticastV4,
   isReservedV4,
@@ -8,67 +8,28 @@ import {
 } from '../../base/address.ts'
 import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
+import {
+  BOOT_REPLY,
+  BOOT_REQUEST,
+  COOKIE,
+  DHCP_BOOT_URL,
+  DHCP_DECLINE,
+  DHCP_SIZE_MIN,
+  type DhcpOptions,
+  ETHERNET,
+  FIELD,
+  MESSAGE_BYTES_MIN,
+  OPTION,
+  readDhcpOptions,
+} from '../../base/dhcp.ts'
 import type { MacAddress } from '../../base/mac.ts'
 import { isDomain, readDomainNames } from './domain-names.ts'
 import { putMac } from './ethernet.ts'
 
-const XID = 4
-const SECONDS = 8
-const CLIENT = 12
-const YOURS = 16
-const HARDWARE = 28
-const SERVER_NAME = 44
-const FILE = 108
-const MAGIC = 236
-const OPTIONS = 240
-const COOKIE = 0x63825363
-/** Minimum message size in bytes, because old relays drop shorter ones (RFC 1542 §2.1). */
-export const DHCP_SIZE_MIN = 300
-export const DHCP_CLIENT_PORT = 68
-export const DHCP_SERVER_PORT = 67
-
-const BOOT_REQUEST = 1
-const BOOT_REPLY = 2
-const ETHERNET = 1
-
-export const DHCP_DISCOVER = 1
-export const DHCP_OFFER = 2
-export const DHCP_REQUEST = 3
-export const DHCP_DECLINE = 4
-export const DHCP_ACK = 5
-export const DHCP_NAK = 6
-
-const PAD = 0
-const MASK = 1
-const ROUTER = 3
-const DNS = 6
-const HOST_NAME = 12
-const DOMAIN = 15
-const STATIC_ROUTES = 33
-const REQUESTED = 50
-const LEASE = 51
-const OVERLOAD = 52
-const TYPE = 53
-const SERVER = 54
-const WANTED = 55
-const MESSAGE_SIZE = 57
-const RENEWAL = 58
-const REBINDING = 59
-const SEARCH = 119
-const CLASSLESS_ROUTES = 121
-const END = 255
-
-/** Bits of the overload option, which selects the fields in which options continue (RFC 2132 §9.3). */
-const IN_FILE = 1
-const IN_SERVER_NAME = 2
-/** Message size in bytes that every client must accept (RFC 2132 §9.10). */
-const MESSAGE_BYTES_MIN = 576
 /** Maximum routers, and maximum name servers, read from one lease. */
 const HOSTS_MAX = 8
 /** Maximum length of a DNS label (RFC 1035 §2.3.4). */
 export const HOST_NAME_MAX = 63
-
-type Options = Map<number, Uint8Array>
 
 /** A client's message. Addresses are words; 0 for none. */
 export interface DhcpRequest {
@@ -105,6 +66,8 @@ export interface DhcpReply {
   readonly dns: readonly number[]
   /** Domains that short names are looked up in. */
   readonly search: readonly string[]
+  /** URL of a boot service, if the server names one. */
+  readonly bootUrl?: string
 }
 
 /**
@@ -124,26 +87,39 @@ export function emitDhcp(
   bytes[at] = BOOT_REQUEST
   bytes[at + 1] = ETHERNET
   bytes[at + 2] = 6
-  putI32(bytes, at + XID, request.xid)
-  putU16(bytes, at + SECONDS, request.seconds)
-  putI32(bytes, at + CLIENT, request.client)
-  putMac(bytes, at + HARDWARE, mac.high, mac.low)
-  putI32(bytes, at + MAGIC, COOKIE)
-  let end = at + OPTIONS
+  putI32(bytes, at + FIELD.xid, request.xid)
+  putU16(bytes, at + FIELD.seconds, request.seconds)
+  putI32(bytes, at + FIELD.client, request.client)
+  putMac(bytes, at + FIELD.hardware, mac.high, mac.low)
+  putI32(bytes, at + FIELD.magic, COOKIE)
+  let end = at + FIELD.options
   const option = (code: number, ...values: number[]): void => {
     for (const value of [code, values.length, ...values]) bytes[end++] = value
   }
   const word = (value: number): number[] => [value >>> 24, value >>> 16, value >>> 8, value]
-  option(TYPE, request.type)
-  if (request.requested !== 0) option(REQUESTED, ...word(request.requested))
-  if (request.server !== 0) option(SERVER, ...word(request.server))
+  option(OPTION.type, request.type)
+  if (request.requested !== 0) option(OPTION.requested, ...word(request.requested))
+  if (request.server !== 0) option(OPTION.server, ...word(request.server))
   if (request.type !== DHCP_DECLINE) {
-    option(MESSAGE_SIZE, ...word(Math.max(answerBytes, MESSAGE_BYTES_MIN)).slice(2))
+    option(OPTION.messageSize, ...word(Math.max(answerBytes, MESSAGE_BYTES_MIN)).slice(2))
     // RFC 3442: request classless routes before the two options that they replace.
-    option(WANTED, MASK, CLASSLESS_ROUTES, ROUTER, STATIC_ROUTES, DNS, DOMAIN, RENEWAL, REBINDING, SEARCH)
-    if (hostName !== '') option(HOST_NAME, ...new TextEncoder().encode(hostName).subarray(0, HOST_NAME_MAX))
+    option(
+      OPTION.wanted,
+      OPTION.mask,
+      OPTION.classlessRoutes,
+      OPTION.router,
+      OPTION.staticRoutes,
+      OPTION.dns,
+      OPTION.domain,
+      OPTION.renewal,
+      OPTION.rebinding,
+      OPTION.search,
+      DHCP_BOOT_URL,
+    )
+    if (hostName !== '')
+      option(OPTION.hostName, ...new TextEncoder().encode(hostName).subarray(0, HOST_NAME_MAX))
   }
-  bytes[end++] = END
+  bytes[end++] = OPTION.end
   return Math.max(end - at, DHCP_SIZE_MIN)
 }
 
@@ -153,62 +129,35 @@ export function emitDhcp(
  * @returns null if the message is malformed or not a reply to that client
  */
 export function readDhcp(bytes: ReadonlyBytes, at: number, end: number, mac: MacAddress): DhcpReply | null {
-  if (end - at < OPTIONS || bytes[at] !== BOOT_REPLY || i32(bytes, at + MAGIC) !== COOKIE) return null
-  if (u16(bytes, at + HARDWARE) !== mac.high || i32(bytes, at + HARDWARE + 2) !== mac.low) return null
-  const options = readOptions(bytes, at, end)
+  if (end - at < FIELD.options || bytes[at] !== BOOT_REPLY || i32(bytes, at + FIELD.magic) !== COOKIE)
+    return null
+  if (u16(bytes, at + FIELD.hardware) !== mac.high || i32(bytes, at + FIELD.hardware + 2) !== mac.low)
+    return null
+  const options = readDhcpOptions(bytes, at, end)
   if (options === null) return null
   const word = (code: number): number => {
     const found = options.get(code)
     return found === undefined || found.length < 4 ? 0 : i32(found, 0)
   }
-  const address = i32(bytes, at + YOURS)
-  const mask = options.has(MASK) ? word(MASK) : maskWord(classLength(address))
+  const address = i32(bytes, at + FIELD.yours)
+  const mask = options.has(OPTION.mask) ? word(OPTION.mask) : maskWord(classLength(address))
   const prefixLength = Math.clz32(~mask)
-  const type = options.get(TYPE)?.[0]
+  const type = options.get(OPTION.type)?.[0]
   if (type === undefined || maskWord(prefixLength) !== mask) return null
   return {
     type,
-    xid: i32(bytes, at + XID),
+    xid: i32(bytes, at + FIELD.xid),
     address,
     prefixLength,
-    server: word(SERVER),
-    leaseSeconds: word(LEASE) >>> 0,
-    renewalSeconds: word(RENEWAL) >>> 0,
-    rebindingSeconds: word(REBINDING) >>> 0,
-    routes: readClasslessRoutes(options.get(CLASSLESS_ROUTES)) ?? readOlderRoutes(options),
-    dns: hosts(options.get(DNS)),
-    search: readSearch(options.get(SEARCH), options.get(DOMAIN)),
+    server: word(OPTION.server),
+    leaseSeconds: word(OPTION.lease) >>> 0,
+    renewalSeconds: word(OPTION.renewal) >>> 0,
+    rebindingSeconds: word(OPTION.rebinding) >>> 0,
+    routes: readClasslessRoutes(options.get(OPTION.classlessRoutes)) ?? readOlderRoutes(options),
+    dns: hosts(options.get(OPTION.dns)),
+    search: readSearch(options.get(OPTION.search), options.get(OPTION.domain)),
+    ...readBootUrl(options.get(DHCP_BOOT_URL)),
   }
-}
-
-/** RFC 2131 §4.1, RFC 3396 §5: options may continue in `file` and then in `sname`; parts of one option are joined. */
-function readOptions(bytes: ReadonlyBytes, at: number, end: number): Options | null {
-  const options: Options = new Map()
-  if (!readField(options, bytes, at + OPTIONS, end)) return null
-  const overload = options.get(OVERLOAD)?.[0] ?? 0
-  if ((overload & IN_FILE) !== 0 && !readField(options, bytes, at + FILE, at + MAGIC)) return null
-  if ((overload & IN_SERVER_NAME) !== 0 && !readField(options, bytes, at + SERVER_NAME, at + FILE))
-    return null
-  return options
-}
-
-/** @returns false if an option reaches beyond the field */
-function readField(options: Options, bytes: ReadonlyBytes, at: number, end: number): boolean {
-  for (let i = at; i < end && bytes[i] !== END; ) {
-    if (bytes[i] === PAD) {
-      i++
-      continue
-    }
-    const size = i + 1 < end ? bytes[i + 1]! : end
-    if (i + 2 + size > end) return false
-    const before = options.get(bytes[i]!) ?? new Uint8Array()
-    const whole = new Uint8Array(before.length + size)
-    whole.set(before)
-    for (let j = 0; j < size; j++) whole[before.length + j] = bytes[i + 2 + j]!
-    options.set(bytes[i]!, whole)
-    i += 2 + size
-  }
-  return true
 }
 
 const words = (option: Uint8Array = new Uint8Array()): number[] =>
@@ -233,6 +182,11 @@ function readSearch(list: Uint8Array | undefined, domain: Uint8Array | undefined
   return isDomain(own) ? [own] : []
 }
 
+function readBootUrl(option: Uint8Array | undefined): Pick<DhcpReply, 'bootUrl'> {
+  const bootUrl = new TextDecoder('latin1').decode(option).replace(/\0+$/, '')
+  return /^http:\/\/[!-~]+$/.test(bootUrl) ? { bootUrl } : {}
+}
+
 /** Parses classless routes (RFC 3442). The message size bounds their number. @returns null if there are none */
 function readClasslessRoutes(option: Uint8Array = new Uint8Array()): DhcpRoute[] | null {
   const routes: DhcpRoute[] = []
@@ -249,9 +203,9 @@ function readClasslessRoutes(option: Uint8Array = new Uint8Array()): DhcpRoute[]
 }
 
 /** Parses default routers, preferred first (RFC 2132 §3.5), and host and classful routes (§5.8). */
-function readOlderRoutes(options: Options): DhcpRoute[] {
-  const routes = hosts(options.get(ROUTER)).map(gateway => ({ destination: 0, length: 0, gateway }))
-  const pairs = words(options.get(STATIC_ROUTES))
+function readOlderRoutes(options: DhcpOptions): DhcpRoute[] {
+  const routes = hosts(options.get(OPTION.router)).map(gateway => ({ destination: 0, length: 0, gateway }))
+  const pairs = words(options.get(OPTION.staticRoutes))
   for (let i = 0; i + 1 < pairs.length; i += 2) {
     const [destination, gateway] = [pairs[i]!, pairs[i + 1]!]
     const length = destination << classLength(destination) === 0 ? classLength(destination) : 32
