@@ -4,6 +4,7 @@ import { AUDIT_COMMANDS } from './audit/audit-commands.ts'
 import { BALANCER_COMMANDS } from './balancer/balancer-commands.ts'
 import { BENCH_COMMANDS } from './bench/bench-commands.ts'
 import { BENCH_REPORT_COMMANDS } from './bench/bench-report-commands.ts'
+import { BOOT_COMMANDS } from './boot/boot-commands.ts'
 import { AUTHORITY_COMMANDS } from './ca/authority-commands.ts'
 import { CA_COMMANDS } from './ca/ca-commands.ts'
 import { CLUSTER_COMMANDS } from './cluster/cluster-commands.ts'
@@ -68,6 +69,7 @@ const names: CommandSpec = {
 export const COMMANDS: readonly CommandSpec[] = [
   ...LAB_COMMANDS,
   ...NODE_COMMANDS,
+  ...BOOT_COMMANDS,
   ...TRAFFIC_COMMANDS,
   ...FILTER_COMMANDS,
   ...RUN_COMMANDS,

@@ -18,6 +18,8 @@ export function contradictions(config: NodeConfig): Contradiction[] {
   for (const [i, link] of config.links.entries()) {
     if (links.has(link.name)) say(['links', i, 'name'], `a second link named ${link.name}`)
     links.add(link.name)
+    if ('dhcp' in link && !link.dhcp && link.leaseFile !== undefined)
+      say(['links', i, 'leaseFile'], 'this needs {dhcp: true}')
     if (link.driver === 'wire' && !link.ethernet) {
       for (const key of ['mac', 'dhcp', 'slaac'] as const)
         if (link[key]) say(['links', i, key], 'this needs a wire with {ethernet: true}')

@@ -188,6 +188,10 @@ const mac = v.pipe(
 const ethernetEntries = {
   mac: v.optional(mac),
   dhcp: v.pipe(v.optional(v.boolean(), false), described('Ask a DHCP server for an IPv4 address and routes')),
+  leaseFile: v.pipe(
+    v.optional(v.pipe(v.string(), v.nonEmpty('must be a path'))),
+    described('With dhcp: a file that keeps the lease, so that the node starts while the server is away'),
+  ),
   slaac: v.pipe(
     v.optional(v.boolean(), false),
     described('Take IPv6 addresses and routes from the routers of the link'),

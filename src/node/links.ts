@@ -1,4 +1,5 @@
 /** Opening the links of a node: the device, the kernel's side of it, the modules on it. */
+import { resolve } from 'node:path'
 import { formatPrefix, isLinkLocal, network, parsePrefix } from '../base/address.ts'
 import { type ErrorCode, StackError } from '../base/errors.ts'
 import { formatMac, macOfName } from '../base/mac.ts'
@@ -17,6 +18,7 @@ import type {
 } from './config.ts'
 import type { WireguardLinkConfig } from './config-schema.ts'
 import { refuseOtherDevice, setUpKernelSide, takenAddresses } from './kernel-side.ts'
+import { keepLease } from './lease-file.ts'
 import type { NodeLoop } from './loop.ts'
 import type { Network } from './network.ts'
 import type { ImportedSettings, openTunnel } from './wireguard-link.ts'
@@ -89,6 +91,8 @@ export function openLink(config: LinkConfig, surroundings: LinkSurroundings): No
     const link = openDriver(config, surroundings)
     try {
       pushModules(link.stream, config.modules)
+      if ('dhcp' in config && config.leaseFile !== undefined)
+        keepLease(link.stream, resolve(surroundings.directory, config.leaseFile), surroundings.loop.runtime)
     } catch (error) {
       link.close()
       throw error

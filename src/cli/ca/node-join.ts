@@ -10,13 +10,13 @@ import type { JoinedFiles } from '../../node/control-authority.ts'
 import { ControlClient } from '../../node/control-client.ts'
 import { machineSockets } from '../../node/machine-sockets.ts'
 import { resolveNode, stateDirectory } from '../../node/state-dir.ts'
-import { fingerprintDigits, type JoinRequest, joinAuthority } from '../../service/authority/client/join.ts'
+import { type JoinRequest, joinAuthority } from '../../service/authority/client/join.ts'
 import { holderFiles, ROOT_FILE, replaceFile } from '../../trust/certificates/authority-files.ts'
 import { identityOf, parseCertificates, timeText } from '../../trust/certificates/certificate.ts'
 import { readCertificates } from '../../trust/certificates/files.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
-import { isRootFile } from '../remote/root-option.ts'
+import { rootFingerprint } from '../remote/root-fingerprint.ts'
 
 /** Longest wait for a node that joins, in ms: each of its seven requests may take ten seconds. */
 const JOIN_MS = 75_000
@@ -86,17 +86,7 @@ function requestOf({ args, host }: Invocation): JoinRequest {
   if (root === undefined)
     throw new UsageError('--root is missing: without it, any server could pose as the authority', hint)
   if (code === undefined) throw new UsageError('--code is missing', hint)
-  return { authority: args.required('ADDRESS'), root: fingerprintOf(root), code }
-}
-
-function fingerprintOf(root: string): string {
-  if (!isRootFile(root)) return fingerprintDigits(root)
-  const roots = readCertificates(root)
-  if (roots.length === 1) return roots[0]!.fingerprint
-  throw new UsageError(
-    `${root} holds ${roots.length} certificates`,
-    'give the fingerprint of the one root that "putnext ca code" prints',
-  )
+  return { authority: args.required('ADDRESS'), root: rootFingerprint(root), code }
 }
 
 function readNodeFile(file: string): Document {

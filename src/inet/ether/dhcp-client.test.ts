@@ -156,3 +156,39 @@ describe('ether/dhcp-client', () => {
     expect(client.expire(now + 1e12)).toBe(-1)
   })
 })
+
+describe('ether/dhcp-client with the lease of an earlier life', () => {
+  beforeEach(() => {
+    bind()
+    const lease = client.lease!
+    client.clear()
+    client.resume(lease, now + 100 * SECOND, now)
+  })
+
+  it('RFC 2131 §3.2: uses the address at once, and asks any server to confirm it', () => {
+    expect(sent.at(-1)).toMatchObject({ requested: ADDRESS, server: 0, client: 0 })
+    answer(DHCP_ACK)
+    pass(1_000)
+    expect(log).toEqual(['bound 10.0.0.50', 'request 10.0.0.50'])
+  })
+
+  it('RFC 2131 §3.7: keeps it without a server, but only until it ends', () => {
+    pass(99)
+    expect(new Set(log)).toEqual(new Set(['bound 10.0.0.50', 'request 10.0.0.50', 'discover']))
+    pass(1)
+    expect(log.slice(-2)).toEqual(['unbound: the lease has ended, and no server answers', 'discover'])
+  })
+
+  it('gives it up when a server refuses it', () => {
+    answer(DHCP_NAK)
+    expect(log.slice(2)).toEqual(['unbound: the server refused to renew the lease', 'discover'])
+  })
+
+  it('changes to the address of another network', () => {
+    pass(20)
+    log = []
+    answer(DHCP_OFFER, { address: word('10.9.0.7') })
+    answer(DHCP_ACK, { address: word('10.9.0.7') })
+    expect(log).toEqual(['request 10.9.0.7', 'unbound: the server changed the lease', 'bound 10.9.0.7'])
+  })
+})

@@ -4,7 +4,7 @@ import { DHCP_ACK, DHCP_DECLINE, DHCP_DISCOVER, DHCP_NAK, DHCP_OFFER, DHCP_REQUE
 import type { Random } from '../../base/prng.ts'
 import type { DhcpReply, DhcpRequest } from '../wire/dhcp.ts'
 
-export type DhcpState = 'idle' | 'selecting' | 'requesting' | 'bound' | 'renewing' | 'rebinding'
+export type DhcpState = 'idle' | 'rebooting' | 'selecting' | 'requesting' | 'bound' | 'renewing' | 'rebinding'
 
 /** Services that {@link DhcpClient} needs from its link. */
 export interface DhcpHost {
@@ -23,6 +23,8 @@ const SECOND = 1_000_000
 const RETRY_FIRST = 4 * SECOND
 const RETRY_MAX = 64 * SECOND
 const REQUESTS_MAX = 4
+/** Requests for an earlier lease before the client looks for any server: one that has no record of it stays silent. */
+const REBOOT_REQUESTS_MAX = 2
 /** Minimum delay between renewal attempts (RFC 2131 §4.4.5). */
 const RENEW_RETRY_MIN = 60 * SECOND
 /** RFC 2131 §3.1.5: wait after declining an address that another host had. */
@@ -34,6 +36,8 @@ export class DhcpClient {
   state: DhcpState = 'idle'
   /** The granted lease, or in state `requesting` the offer. */
   lease: DhcpReply | null = null
+  /** The lease in use. After {@link resume} it stays in use while the client looks for a server. */
+  held: DhcpReply | null = null
   private readonly host: DhcpHost
   private readonly random: Random
   private xid = 0
@@ -42,7 +46,7 @@ export class DhcpClient {
   /** Time of the next action; -1 for never. */
   private due = -1
   private rebindAt = 0
-  /** When the lease ends. */
+  /** When the lease in use ends; 0 for never. */
   endsAt = 0
 
   constructor(host: DhcpHost, random: Random) {
@@ -55,10 +59,20 @@ export class DhcpClient {
     this.discover(now)
   }
 
+  /** Starts with the lease of an earlier life, which is valid until it ends or a server refuses it (RFC 2131 §3.2). */
+  resume(lease: DhcpReply, endsAt: number, now: number): void {
+    this.begin(now)
+    this.state = 'rebooting'
+    this.lease = this.held = lease
+    this.endsAt = lease.leaseSeconds === FOR_EVER ? 0 : endsAt
+    this.host.bound(lease)
+    this.ask(now)
+  }
+
   /** Resets the client without notifying the host. */
   clear(): void {
     this.state = 'idle'
-    this.lease = null
+    this.lease = this.held = null
     this.due = -1
   }
 
@@ -87,7 +101,8 @@ export class DhcpClient {
   }
 
   private wait(now: number, delay: number): void {
-    this.due = now + delay
+    const ends = this.held !== null && this.endsAt !== 0
+    this.due = ends ? Math.min(now + delay, this.endsAt) : now + delay
     this.host.schedule(this.due)
   }
 
@@ -101,18 +116,19 @@ export class DhcpClient {
       this.ask(now)
     } else if (this.state === 'selecting') return
     else if (reply.type === DHCP_ACK && isLease(reply)) this.granted(reply, now)
-    else if (reply.type === DHCP_NAK) this.refused(now)
+    else if (reply.type === DHCP_NAK) this.giveUp('the server refused to renew the lease', now)
   }
 
   private granted(lease: DhcpReply, now: number): void {
-    const before = this.state === 'requesting' ? null : this.lease
+    const before = this.held
     this.state = 'bound'
-    this.lease = lease
+    this.lease = this.held = lease
     this.tries = 0
     if (before !== null && !isSame(before, lease)) this.host.unbound('the server changed the lease')
     if (before === null || !isSame(before, lease)) this.host.bound(lease)
     const { leaseSeconds, rebindingSeconds, renewalSeconds } = lease
     this.due = -1
+    this.endsAt = 0
     if (leaseSeconds === FOR_EVER) return
     this.endsAt = now + leaseSeconds * SECOND
     const within = (seconds: number, share: number): number =>
@@ -121,15 +137,17 @@ export class DhcpClient {
     this.wait(now, Math.min(within(renewalSeconds, 0.5), this.rebindAt - now))
   }
 
-  private refused(now: number): void {
-    if (this.state !== 'requesting') this.host.unbound('the server refused to renew the lease')
+  private giveUp(why: string, now: number): void {
+    if (this.held !== null) this.host.unbound(why)
+    this.held = null
     this.start(now)
   }
 
   /** Another host has the address that the server gave. */
   declined(now: number): void {
-    if (this.lease === null) return
-    const { address, server } = this.lease
+    if (this.held === null) return
+    const { address, server } = this.held
+    this.held = null
     this.host.send(this.request(DHCP_DECLINE, now, { requested: address, server }), 0)
     this.begin(now)
     this.wait(now, DECLINED_WAIT)
@@ -138,8 +156,9 @@ export class DhcpClient {
   /** Sends the request for the current state and schedules its retransmission. */
   private ask(now: number): void {
     const { address, server } = this.lease!
-    if (this.state === 'requesting') {
-      this.host.send(this.request(DHCP_REQUEST, now, { requested: address, server }), 0)
+    if (this.state === 'requesting' || this.state === 'rebooting') {
+      const chosen = this.state === 'requesting' ? server : 0
+      this.host.send(this.request(DHCP_REQUEST, now, { requested: address, server: chosen }), 0)
       return this.wait(now, this.retryDelay())
     }
     const isRenewing = this.state === 'renewing'
@@ -155,6 +174,8 @@ export class DhcpClient {
   }
 
   private act(now: number): void {
+    if (this.held !== null && this.endsAt !== 0 && now >= this.endsAt)
+      return this.giveUp('the lease has ended, and no server answers', now)
     switch (this.state) {
       case 'idle':
         this.due = -1
@@ -163,17 +184,15 @@ export class DhcpClient {
         return this.discover(now)
       case 'requesting':
         return this.tries < REQUESTS_MAX ? this.ask(now) : this.start(now)
+      case 'rebooting':
+        return this.tries < REBOOT_REQUESTS_MAX ? this.ask(now) : this.start(now)
       default:
         return this.extend(now)
     }
   }
 
-  /** RFC 2131 §4.4.5: renew with the leasing server, then rebind with any server, and finally drop the address. */
+  /** RFC 2131 §4.4.5: renew with the leasing server, then rebind with any server. */
   private extend(now: number): void {
-    if (now >= this.endsAt) {
-      this.host.unbound('the lease has ended, and no server answers')
-      return this.start(now)
-    }
     if (this.state === 'bound') {
       this.xid = this.random.int32()
       this.begunAt = now

@@ -38,7 +38,7 @@ import {
 import { checkUdp, emitUdp, udpChecksum, udpLength } from '../wire/udp.ts'
 import { DhcpClient, type DhcpHost } from './dhcp-client.ts'
 import type { Ether } from './ether.ts'
-import type { AddressGiver, NameServers } from './link-configurer.ts'
+import type { AddressGiver, DhcpLeaseStore, NameServers } from './link-configurer.ts'
 import { packetOutput } from './output.ts'
 
 const HOP_LIMIT = 64
@@ -50,6 +50,7 @@ const METRIC = 1_024
 const LEASE_ROUTES_MAX = ROUTES_MAX / 2
 
 export class Dhcp implements DhcpHost, AddressGiver {
+  store: DhcpLeaseStore | null = null
   private readonly ether: Ether
   private readonly client: DhcpClient
   private readonly hostName: string
@@ -65,7 +66,14 @@ export class Dhcp implements DhcpHost, AddressGiver {
 
   start(link: IpInterface): void {
     this.link = link
-    this.client.start(this.ether.ip.now())
+    const now = this.ether.ip.now()
+    const kept = this.store?.read() ?? null
+    if (kept === null) this.client.start(now)
+    else this.client.resume(kept.lease, now + kept.leftMs * 1_000, now)
+  }
+
+  get lease(): DhcpReply | null {
+    return this.address === null ? null : this.client.held
   }
 
   stop(): void {
@@ -91,19 +99,21 @@ export class Dhcp implements DhcpHost, AddressGiver {
     if (address !== this.address) return
     this.address = null
     this.takeBack()
+    this.store?.write(null)
     this.client.declined(this.ether.ip.now())
   }
 
   nameServers(): NameServers {
-    const { lease } = this.client
-    if (lease === null || this.address === null) return { servers: [], search: [] }
+    const { lease } = this
+    if (lease === null) return { servers: [], search: [] }
     return { servers: lease.dns.map(formatV4Word), search: lease.search }
   }
 
   /** Describes the DHCP state for display. */
   describe(): Record<string, unknown> {
-    const { endsAt, lease, state } = this.client
-    if (lease === null || this.address === null) return { state }
+    const { endsAt, state } = this.client
+    const { lease } = this
+    if (lease === null) return { state }
     return {
       state,
       address: this.address,
@@ -129,6 +139,7 @@ export class Dhcp implements DhcpHost, AddressGiver {
     freemsg(whole)
     ether.counters['dhcp-in']++
     this.client.received(reply, ether.ip.now())
+    if (this.lease === reply) this.store?.write(reply)
   }
 
   private read(mp: Mblk): DhcpReply | null {
@@ -214,6 +225,7 @@ export class Dhcp implements DhcpHost, AddressGiver {
   unbound(why: string): void {
     const { runtime } = this.ether.ip
     runtime.event('warn', 'ether.address-gone', `${this.link?.name}: ${this.address} is gone: ${why}`)
+    this.store?.write(null)
     this.takeBack()
   }
 

@@ -1,6 +1,7 @@
 import type { AddressWords } from '../../base/address.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { IpInterface } from '../ip/interfaces.ts'
+import type { DhcpReply } from '../wire/dhcp.ts'
 import type { Advertisement } from '../wire/router.ts'
 
 /** The DNS configuration that a link has learned. */
@@ -23,8 +24,20 @@ export interface LinkConfigurer {
   nameServers(): NameServers
 }
 
+/** Keeps a link's DHCP lease from one start of its node to the next. */
+export interface DhcpLeaseStore {
+  /** @returns null if there is no lease, or it has ended */
+  read(): { readonly lease: DhcpReply; readonly leftMs: number } | null
+  /** @param lease - granted at this moment; null if the link has lost its lease */
+  write(lease: DhcpReply | null): void
+}
+
 /** A configurer that asks a server for an address. */
 export interface AddressGiver extends LinkConfigurer {
+  /** Set it before the link is below IP. */
+  store: DhcpLeaseStore | null
+  /** The lease in use. */
+  readonly lease: DhcpReply | null
   /** Called when another host turns out to use one of the link's addresses. */
   lost(address: string): void
   /** @param mp - consumed: a packet from the address server */
