@@ -7,6 +7,9 @@ import { tryShim } from './shim.ts'
 const SIGNAL_EXIT = 128
 const STDERR = 2
 
+/** Environment variable that gives a node in a child process the process id of its keeper. */
+export const KEEPER_VARIABLE = 'PUTNEXT_KEEPER'
+
 /** The exit code as a shell reports it. */
 export const shellExitCode = (code: number | null, signal: NodeJS.Signals | null): number =>
   code ?? SIGNAL_EXIT + (signal === null ? 0 : constants.signals[signal])

@@ -7,9 +7,12 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { counted } from '../base/counted.ts'
 import { StackError } from '../base/errors.ts'
+import { HostMachine } from '../machine/host.ts'
 import { checkNodeConfig, type NodeConfig } from '../node/config.ts'
 import type { ControlPort } from '../node/control.ts'
-import { type CloseReport, Node } from '../node/node.ts'
+import { EventLog } from '../node/event-log.ts'
+import type { KeptNode, LifeListener } from '../node/managed/kept-node.ts'
+import { type CloseReport, Node, type NodeOptions } from '../node/node.ts'
 import { Wires } from '../node/wires.ts'
 import { endingTurn, startingWaves } from './dependencies.ts'
 import { readEvent } from './events.ts'
@@ -25,7 +28,8 @@ import { WireFaults, type WireStatus } from './wire-faults.ts'
 
 /** Runs a lab's nodes, in real time or in a simulation's virtual time. */
 export interface NodePlace {
-  start(config: NodeConfig): Promise<Node>
+  /** @param onLife - called for each life of a managed node, which its keeper may restart */
+  start(config: NodeConfig, onLife?: LifeListener): Promise<Node>
   /** Stops a node gracefully. */
   stop(name: string): Promise<unknown>
   /** Kills a node, like `kill -9`. */
@@ -47,23 +51,41 @@ export interface InprocOptions {
 class ThisProcess implements NodePlace {
   private readonly wires = new Wires({ alwaysUp: true })
   private readonly running = new Map<string, Node>()
+  private readonly kept = new Map<string, KeptNode>()
   /** Whether every node that ended freed all its memory. */
   isWhole = true
 
-  async start(config: NodeConfig): Promise<Node> {
+  async start(config: NodeConfig, onLife?: LifeListener): Promise<Node> {
     // An in-process node needs the shim only for its IPC port.
     const shim = config.ipc === undefined ? { shim: null } : {}
-    const node = await Node.start(config, { wires: this.wires, ...shim })
+    const options = { wires: this.wires, ...shim }
+    if (config.centre !== undefined) return this.startKept(config, options, onLife)
+    const node = await Node.start(config, options)
     this.running.set(config.name, node)
     return node
   }
 
+  private async startKept(config: NodeConfig, options: NodeOptions, onLife?: LifeListener): Promise<Node> {
+    const { KeptNode } = await import('../node/managed/kept-node.ts')
+    const machine = new HostMachine(null)
+    const events = new EventLog()
+    const kept = new KeptNode({
+      ...{ machine, disk: machine.beginLife().disk, events, config, onLife, directory: '.' },
+      start: (whole, given) => Node.start(whole, { ...options, ...given }),
+      onEnded: (_, { arenaWhole }) => {
+        this.isWhole &&= arenaWhole
+      },
+    })
+    this.kept.set(config.name, kept)
+    return kept.first
+  }
+
   stop(name: string): Promise<void> {
-    return this.end(name, node => node.close())
+    return this.kept.get(name)?.stop() ?? this.end(name, node => node.close())
   }
 
   kill(name: string): Promise<void> {
-    return this.end(name, node => node.kill())
+    return this.kept.get(name)?.kill() ?? this.end(name, node => node.kill())
   }
 
   private async end(name: string, how: (node: Node) => Promise<CloseReport>): Promise<void> {
@@ -123,34 +145,44 @@ export class InprocLab implements LiveLab {
     }
   }
 
-  /** Place for the state of `services.authority`. It ends with the lab. */
-  private authorityDirectory(controlSocket: string | undefined): string {
-    if (this.place.virtualMs !== undefined) return '/authority'
-    if (controlSocket !== undefined) return join(dirname(controlSocket), 'trust')
-    this.temporary ??= mkdtempSync(join(tmpdir(), 'putnext-authority-'))
-    return this.temporary
+  /** Place for the state of `services.authority`, or the images of a node. It ends with the lab. */
+  private folderFor(name: string, controlSocket: string | undefined): string {
+    if (this.place.virtualMs !== undefined) return name === 'trust' ? '/authority' : `/${name}`
+    if (controlSocket !== undefined) return join(dirname(controlSocket), name)
+    this.temporary ??= mkdtempSync(join(tmpdir(), 'putnext-lab-'))
+    return join(this.temporary, name)
   }
 
   private async run(node: LabNode): Promise<void> {
     const sockets = this.options.sockets?.(node.name) ?? null
-    const config = checkNodeConfig(inprocConfigOf(this.topology, node, this.wires, sockets))
+    const file = inprocConfigOf(this.topology, node, this.wires, sockets)
+    const config = checkNodeConfig(file)
     const trust = node.trust ? this.authority!.configOf(node) : sockets && joinedTrust(node, sockets.control)
-    const services = withLabAuthority(config.services, () => ({
-      ...this.authority!.signer,
-      directory: this.authorityDirectory(sockets?.control),
-    }))
-    const started = await this.place.start({
-      ...config,
-      ...(trust && { trust }),
-      ...(node.audit && { audit: node.audit }),
-      services,
-      hosts: this.hosts,
+    const signer = () => ({ ...this.authority!.signer, directory: this.folderFor('trust', sockets?.control) })
+    const added = { ...(trust && { trust }), ...(node.audit && { audit: node.audit }), hosts: this.hosts }
+    const attach = async (started: Node): Promise<ControlPort | null> => {
+      this.running.set(node.name, { node: started, port: null })
+      if (sockets === null) return null
+      const { ControlPort } = await import('../node/control.ts')
+      return ControlPort.open(started, { path: sockets.control })
+    }
+    const { centre } = config
+    if (centre === undefined) {
+      const services = withLabAuthority(config.services, signer)
+      const started = await this.place.start({ ...config, ...added, services })
+      this.running.set(node.name, { node: started, port: await attach(started) })
+      return
+    }
+    const directory = centre.directory ?? this.folderFor(`${node.name}.images`, sockets?.control)
+    const services = withLabAuthority(file.services, signer)
+    const own = checkNodeConfig({ ...file, ...added, services, centre: { ...centre, directory } })
+    await this.place.start(own, async started => {
+      const isRestart = this.running.has(node.name)
+      const opened = attach(started)
+      if (isRestart) this.faults.apply()
+      const port = await opened
+      return async () => port?.close()
     })
-    this.running.set(node.name, { node: started, port: null })
-    if (sockets === null) return
-    const { ControlPort } = await import('../node/control.ts')
-    const port = await ControlPort.open(started, { path: sockets.control })
-    this.running.set(node.name, { node: started, port })
   }
 
   /** @throws StackError `ERR_NOT_FOUND` */

@@ -7,7 +7,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { namespaceOf } from '../host/namespace.ts'
-import { statFields } from '../host/processes.ts'
+import { KEEPER_VARIABLE, statFields } from '../host/processes.ts'
 import { GUARD_VARIABLE } from '../host/waiting-guard.ts'
 import type { ProcessRecord } from './journal.ts'
 
@@ -75,11 +75,16 @@ export function markedProcesses(mark: string): ProcessRecord[] {
   return processesThat(pid => (readProc(pid, 'environ') ?? '').split('\0').includes(wanted))
 }
 
-/** The process id of the node that this process guards. Null if it is not a guard. */
-export function guardedBy({ pid }: ProcessRecord): number | null {
-  const entry = (readProc(pid, 'environ') ?? '').split('\0').find(one => one.startsWith(`${GUARD_VARIABLE}=`))
-  return entry === undefined ? null : Number(entry.slice(GUARD_VARIABLE.length + 1))
+function pidIn({ pid }: ProcessRecord, variable: string): number | null {
+  const entry = (readProc(pid, 'environ') ?? '').split('\0').find(one => one.startsWith(`${variable}=`))
+  return entry === undefined ? null : Number(entry.slice(variable.length + 1))
 }
+
+/** The process id of the node that this process guards. Null if it is not a guard. */
+export const guardedBy = (record: ProcessRecord): number | null => pidIn(record, GUARD_VARIABLE)
+
+/** The process id of this node's keeper. Null if it is not a keeper's child. */
+export const keptBy = (record: ProcessRecord): number | null => pidIn(record, KEEPER_VARIABLE)
 
 /**
  * Finds processes by namespace. The lab's mark is not enough: servers such as sshd overwrite their environment with

@@ -4,7 +4,15 @@ import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { openHostPorts } from './host-ports.ts'
 import type { ProcessRecord } from './journal.ts'
 import { asImpairedNow } from './live-impairments.ts'
-import { endProcesses, guardedBy, isAlive, isPaused, markedProcesses, signalProcess } from './marks.ts'
+import {
+  endProcesses,
+  guardedBy,
+  isAlive,
+  isPaused,
+  keptBy,
+  markedProcesses,
+  signalProcess,
+} from './marks.ts'
 import { certifyNode, type StartedNode, startNode } from './node-process.ts'
 import type { RunningLab } from './running-lab.ts'
 import type { LabNode } from './topology.ts'
@@ -17,24 +25,33 @@ function running(lab: RunningLab, node: LabNode): ProcessRecord {
   })
 }
 
+/** The node's process, and the child in which a keeper runs a node with packages. */
+function processesOf(lab: RunningLab, node: LabNode): ProcessRecord[] {
+  const record = running(lab, node)
+  if (node.centre === undefined) return [record]
+  return [record, ...markedProcesses(lab.place.site.mark).filter(one => keptBy(one) === record.pid)]
+}
+
 /**
  * Ends a node gracefully, or kills it like a crash, in which case its guard process resets its connections.
  * @param orderly - send SIGTERM first, and SIGKILL after two seconds
  */
 export async function killNode(lab: RunningLab, name: string, orderly = false): Promise<void> {
   const node = lab.stackNode(name)
-  const record = running(lab, node)
+  const records = processesOf(lab, node)
   lab.record(journal => journal.write({ kind: 'stopped', node: node.name }))
-  await endProcesses(() => (isAlive(record) ? [record] : []), orderly ? 2_000 : 0)
+  await endProcesses(() => records.filter(isAlive), orderly ? 2_000 : 0)
 }
 
 /** Ends a node and its guard, as if its machine had died: no peer is notified. Its files keep what was written. */
 export async function powerOffNode(lab: RunningLab, name: string): Promise<void> {
   const node = lab.stackNode(name)
-  const record = running(lab, node)
+  const records = processesOf(lab, node)
   // Stop the node first, or it would replace its killed guard.
-  signalProcess(record, 'SIGSTOP')
-  const guards = markedProcesses(lab.place.site.mark).filter(one => guardedBy(one) === record.pid)
+  for (const record of records) signalProcess(record, 'SIGSTOP')
+  const guards = markedProcesses(lab.place.site.mark).filter(one =>
+    records.some(({ pid }) => pid === guardedBy(one)),
+  )
   await endProcesses(() => guards.filter(isAlive), 0)
   await killNode(lab, name)
 }
@@ -58,11 +75,11 @@ export async function startAgain(
 }
 
 export function pauseNode(lab: RunningLab, name: string): void {
-  signalProcess(running(lab, lab.stackNode(name)), 'SIGSTOP')
+  for (const record of processesOf(lab, lab.stackNode(name))) signalProcess(record, 'SIGSTOP')
 }
 
 export function continueNode(lab: RunningLab, name: string): void {
-  signalProcess(running(lab, lab.stackNode(name)), 'SIGCONT')
+  for (const record of processesOf(lab, lab.stackNode(name))) signalProcess(record, 'SIGCONT')
 }
 
 /** The state of a node's process. `stopped`: ended on purpose. `dead`: exited by itself or killed from outside. */

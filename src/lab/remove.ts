@@ -7,7 +7,15 @@ import { type Shim, shimHint } from '../host/shim.ts'
 import { endingTurn } from './dependencies.ts'
 import { type JournalSummary, type ProcessRecord, readJournal, summarize } from './journal.ts'
 import type { LabDirectory } from './lab-directory.ts'
-import { endProcesses, guardedBy, isAlive, labMark, markedProcesses, processesInside } from './marks.ts'
+import {
+  endProcesses,
+  guardedBy,
+  isAlive,
+  keptBy,
+  labMark,
+  markedProcesses,
+  processesInside,
+} from './marks.ts'
 import { type NamespaceSite, ownNamespaces, removeNamespace } from './namespaces.ts'
 import { isInside } from './privileges.ts'
 import { removeUplink } from './uplink.ts'
@@ -91,7 +99,7 @@ export async function removeLab(
         : ownNamespaces(site, summary.namespaces),
   )
   const living = (): ProcessRecord[] => livingProcesses(lab, summary, namespaces)
-  const count = living().filter(record => guardedBy(record) === null).length
+  const count = living().filter(record => guardedBy(record) === null && keptBy(record) === null).length
   const ended = endProcesses(() => nextToEnd(living(), summary))
   const left = await reportIfSlow(say, `${count} processes of ${lab} to end`, ended)
   if (left.length > 0) {

@@ -54,6 +54,12 @@ export interface Machine {
   atRest?(): Promise<void>
 
   /**
+   * Runs work that imports code while virtual time stands still, on one machine at a time. The work may use the disk,
+   * but must not wait for a timer or the network. Real machines omit it.
+   */
+  still?<T>(work: () => Promise<T>): Promise<T>
+
+  /**
    * Calls back at `at` or slightly later, or early if `at` is far away. An alarm in the future does not keep the
    * program running.
    */

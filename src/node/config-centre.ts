@@ -42,6 +42,10 @@ export const followerEntries = {
     v.optional(wholeNumber(0, 3_600_000), 10_000),
     v.description('Longest time that the services wait for the centre when the node starts (10000)'),
   ),
+  hangMs: v.pipe(
+    v.optional(wholeNumber(1_000, 3_600_000), 15_000),
+    v.description('Time without a heartbeat after which the keeper kills a node with packages (15000)'),
+  ),
   takeBackMs: v.pipe(
     v.optional(wholeNumber(1_000, 3_600_000), 30_000),
     v.description('Time after which a change is taken back if the node cannot reach the centre (30000)'),

@@ -1,5 +1,7 @@
 /** Checks of a node's configuration as a whole, beyond the shape of each value. Does not deal with files. */
 import * as v from 'valibot'
+import { StackError } from '../base/errors.ts'
+import type { NodeFile } from '../service/centre/protocol/messages.ts'
 import { type ConfigPath, checkNetwork, hasFrames } from './config-network.ts'
 import { type NodeConfig, nodeSchema } from './config-schema.ts'
 import { configured, type ServiceName, servicePlaces } from './config-services.ts'
@@ -102,5 +104,24 @@ function servicePorts({ services, trust }: NodeConfig): Contradiction[] {
 /** @returns null if anything is wrong; `checkNodeConfig` reports the details */
 export function validNodeConfig(value: unknown): NodeConfig | null {
   const result = v.safeParse(nodeSchema, value)
-  return result.success && contradictions(result.output).length === 0 ? result.output : null
+  return result.success && contradictions(result.output).length === 0
+    ? withOwnFile(result.output, value)
+    : null
+}
+
+const ownFiles = new WeakMap<NodeConfig, NodeFile>()
+
+/** Remembers the file of a managed node as it was written: the centre's values are merged with that, without defaults. */
+export function withOwnFile(config: NodeConfig, file: unknown): NodeConfig {
+  if (config.centre !== undefined) ownFiles.set(config, file as NodeFile)
+  return config
+}
+
+/** @throws StackError `ERR_BAD_ARGUMENT` for a configuration that was changed after its check */
+export function ownFileOf(config: NodeConfig): NodeFile {
+  const file = ownFiles.get(config)
+  if (file !== undefined) return file
+  throw new StackError('ERR_BAD_ARGUMENT', `the configuration of the managed node ${config.name} is a copy`, {
+    hint: 'pass the result of checkNodeConfig or readNodeConfig as it is',
+  })
 }

@@ -1,6 +1,6 @@
 /** Reads and validates a node's configuration as a whole. No part of an invalid file is applied. */
 import { readTextFile } from '../host/text-file.ts'
-import { contradictions, validNodeConfig } from './config-meaning.ts'
+import { contradictions, validNodeConfig, withOwnFile } from './config-meaning.ts'
 import { type NodeConfig, nodeSchema } from './config-schema.ts'
 import { ConfigFile } from './yaml-reader.ts'
 
@@ -35,7 +35,7 @@ export function parseNodeConfig(text: string, file: string): NodeConfig {
   const document = new ConfigFile(file, text)
   const config = document.check(nodeSchema)
   document.refuse(contradictions(config))
-  return config
+  return withOwnFile(config, document.value)
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Forwards ports of the host to servers on a node. */
-import { createServer, type Server } from 'node:net'
+import { createServer, type Server, type Socket } from 'node:net'
 import { pipeline } from 'node:stream/promises'
 import { resetSocket } from '../base/reset-socket.ts'
 import { connect } from '../socket/net.ts'
@@ -7,7 +7,7 @@ import { ownAddress } from './live-addresses.ts'
 import type { Node } from './node.ts'
 
 /** Maximum concurrent connections per port. */
-const CONNECTIONS_MAX = 1_024
+export const PUBLISHED_CONNECTIONS_MAX = 1_024
 
 /**
  * @param fd - listening socket that the parent process opened, possibly in another namespace
@@ -22,14 +22,15 @@ export function publish(node: Node, fd: number, port: number): Server {
  * @param target - the node, or null while it does not run
  */
 export function forwardConnections(server: Server, target: () => Node | null, port: number): Server {
-  server.maxConnections = CONNECTIONS_MAX
-  return server.on('connection', socket => {
-    const node = target()
-    if (node === null) return resetSocket(socket)
-    const there = connect(node, { host: publishedHost(node, port), port, allowHalfOpen: true })
-    there.on('error', () => resetSocket(socket))
-    void Promise.allSettled([pipeline(socket, there), pipeline(there, socket)])
-  })
+  server.maxConnections = PUBLISHED_CONNECTIONS_MAX
+  return server.on('connection', socket => forwardConnection(socket, target(), port))
+}
+
+export function forwardConnection(socket: Socket, node: Node | null, port: number): void {
+  if (node === null) return resetSocket(socket)
+  const there = connect(node, { host: publishedHost(node, port), port, allowHalfOpen: true })
+  there.on('error', () => resetSocket(socket))
+  void Promise.allSettled([pipeline(socket, there), pipeline(there, socket)])
 }
 
 /**

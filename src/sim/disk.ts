@@ -63,6 +63,8 @@ export class VirtualDisk {
   readonly platter = new Platter()
   /** Whether operations take no time. Set while a node starts, when time stands still. */
   isInstant = false
+  /** Number of kills and power losses so far. Each leaves requests that are never answered. */
+  deaths = 0
   private readonly time: Time
   private readonly random: Random
   private program: ProgramDisk | null = null
@@ -75,7 +77,7 @@ export class VirtualDisk {
 
   /** Mounts the disk for a new program. The previous program's pending requests are never carried out. */
   mount(): Disk {
-    this.unmount()
+    if (this.program !== null) this.program.isGone = true
     this.program = new ProgramDisk(this, this.time, this.random)
     return this.program
   }
@@ -87,8 +89,15 @@ export class VirtualDisk {
     return guest
   }
 
+  /** Ends a mount of {@link share}, as if its program was killed. */
+  unshare(disk: Disk): void {
+    const guest = disk as ProgramDisk
+    if (this.guests.delete(guest)) guest.isGone = true
+  }
+
   /** The program was killed. Its writes stay. */
   unmount(): void {
+    this.deaths++
     if (this.program !== null) this.program.isGone = true
     this.program = null
   }

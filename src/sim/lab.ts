@@ -172,10 +172,16 @@ export class Simulation implements LiveLab {
     const nodes = topology.nodes.map(node => simulated(node, say))
     const elections = new LabElections(world, say)
     const place: NodePlace = {
-      start: async config => {
-        const node = await world.start(config)
-        elections.watch(node)
-        onStarted?.(node)
+      start: async (config, onLife) => {
+        const watch = (node: Node): void => {
+          elections.watch(node)
+          onStarted?.(node)
+        }
+        const node = await world.start(config, life => {
+          watch(life)
+          return onLife?.(life)
+        })
+        if (config.centre === undefined) watch(node)
         return node
       },
       stop: name => world.stop(name),

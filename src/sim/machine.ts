@@ -21,6 +21,10 @@ export class VirtualTime implements Clock {
   private readonly alarms = new Timers(() => {})
   private tasks: (() => void)[] = []
   private readonly resting: (() => void)[] = []
+  /** Work that waits for its turn to hold the time. */
+  private readonly holds: (() => void)[] = []
+  /** The machine whose work on the host keeps time from passing. */
+  holder: { isHolding(): boolean } | null = null
   private done = 0
   private lives = 0
 
@@ -57,6 +61,15 @@ export class VirtualTime implements Clock {
     return new Promise(resolve => this.resting.push(resolve))
   }
 
+  get isHeld(): boolean {
+    return this.holder?.isHolding() === true
+  }
+
+  /** Calls back when nothing else is due, and no other machine holds the time. */
+  whenFree(callback: () => void): void {
+    this.holds.push(callback)
+  }
+
   /** Runs the next task that is due. @returns whether there was one */
   step(): boolean {
     if (this.done === this.tasks.length) {
@@ -65,6 +78,7 @@ export class VirtualTime implements Clock {
       const now = this.now()
       if (this.alarms.isDue(now)) this.alarms.expire(now)
       else if (this.resting.length > 0) this.resting.shift()!()
+      else if (this.holds.length > 0 && !this.isHeld) this.holds.shift()!()
       else return false
       return true
     }
@@ -175,6 +189,9 @@ export class VirtualMachine implements Machine {
   private readonly world: VirtualTime
   private readonly time: MachineTime
   private readonly seed: number
+  private readonly holds = new Set<object>()
+  /** The disk's count when the holds began. */
+  private deaths = 0
 
   constructor(world: VirtualTime, seed: number) {
     this.world = world
@@ -232,6 +249,39 @@ export class VirtualMachine implements Machine {
 
   atRest(): Promise<void> {
     return this.world.atRest()
+  }
+
+  still<T>(work: () => Promise<T>): Promise<T> {
+    const { world, disk } = this
+    const run = async (): Promise<T> => {
+      const hold = {}
+      this.holds.add(hold)
+      world.holder = this
+      this.deaths = disk.deaths
+      disk.isInstant = true
+      try {
+        return await work()
+      } finally {
+        if (this.holds.delete(hold)) disk.isInstant = this.holds.size > 0
+      }
+    }
+    if (this.isHolding()) return run()
+    return new Promise((resolve, reject) => {
+      const begin = (): void => {
+        if (this.isPaused) this.time.push(() => world.whenFree(begin))
+        else run().then(resolve, reject)
+      }
+      world.whenFree(begin)
+    })
+  }
+
+  /** Whether work of {@link still} is in progress. Work on a paused or dead machine may never end. */
+  isHolding(): boolean {
+    if (this.holds.size > 0 && (this.isPaused || this.disk.deaths !== this.deaths)) {
+      this.holds.clear()
+      this.disk.isInstant = false
+    }
+    return this.holds.size > 0
   }
 
   setAlarm(at: Instant, callback: () => void): Timer {

@@ -6,8 +6,10 @@
 import { StackError } from '../base/errors.ts'
 import { type Clock, type Instant, instant } from '../base/time.ts'
 import type { WireOptions } from '../driver/wire.ts'
+import type { Disk } from '../machine/disk.ts'
 import type { NodeConfig } from '../node/config.ts'
 import { EventLog, type NodeEvent } from '../node/event-log.ts'
+import type { KeptNode, LifeListener } from '../node/managed/kept-node.ts'
 import { type CloseReport, Node } from '../node/node.ts'
 import { Wires } from '../node/wires.ts'
 import { type AnyDriver, type AnyQueue, type DriverInfo, M_DATA } from '../streams/index.ts'
@@ -42,6 +44,8 @@ export class World {
     q => this.processors.get(q.stream.runtime.clock)?.takes(q) ?? true,
   )
   private readonly running = new Map<string, Node>()
+  /** The managed nodes, each with its keeper's mount of the disk. */
+  private readonly kept = new Map<string, { readonly keeper: KeptNode; readonly disk: Disk }>()
   private readonly leaks: string[] = []
   private readonly onEvent: WorldOptions['onEvent']
   private steps = 0
@@ -70,12 +74,15 @@ export class World {
 
   /**
    * Starts a node on the machine of its name. Nodes whose links name the same wire are joined; a wire stays when a node
-   * ends, and packets sent to an unattached end are lost.
+   * ends, and packets sent to an unattached end are lost. A node with `centre` gets a keeper, which may restart it:
+   * {@link node} returns its current life.
+   * @param onLife - called for each life of such a node
    * @throws StackError as `Node.start`, and `ERR_ALREADY` if it is running
    */
-  async start(config: NodeConfig): Promise<Node> {
+  async start(config: NodeConfig, onLife?: LifeListener): Promise<Node> {
     const { name } = config
-    if (this.running.has(name)) throw new StackError('ERR_ALREADY', `the node ${name} runs already`)
+    if (this.running.has(name) || this.kept.has(name))
+      throw new StackError('ERR_ALREADY', `the node ${name} runs already`)
     const machine = this.machine(name)
     const events = new EventLog(() => machine.wallMs())
     // Leave out the event's text: error texts differ between Node versions.
@@ -83,6 +90,7 @@ export class World {
       this.trace.event(`${this.time.now()} ${name} ${event.level} ${event.name}`)
       this.onEvent?.(name, event)
     })
+    if (config.centre !== undefined) return this.startKept(config, events, onLife)
     machine.disk.isInstant = true
     const arena = takeArena(config.arena.size)
     const node = await this.still(Node.start(config, { machine, events, wires: this.wires, arena })).finally(
@@ -94,27 +102,65 @@ export class World {
     return node
   }
 
-  /** @throws StackError `ERR_NOT_FOUND` */
+  private async startKept(config: NodeConfig, events: EventLog, onLife?: LifeListener): Promise<Node> {
+    const { KeptNode } = await import('../node/managed/kept-node.ts')
+    const { wires } = this
+    const machine = this.machine(config.name)
+    const disk = machine.disk.share()
+    machine.disk.isInstant = true
+    const keeper = new KeptNode({
+      ...{ machine, disk, events, config, directory: '.' },
+      // A lab opens and closes control ports there, which takes real time.
+      onLife: async node => {
+        const detach = await machine.still(async () => onLife?.(node))
+        return detach && (() => machine.still(detach))
+      },
+      start: (whole, options) =>
+        Node.start(whole, { ...options, machine, wires, arena: takeArena(whole.arena.size) }),
+      onEnded: (node, report) => this.ended(node, report),
+    })
+    this.kept.set(config.name, { keeper, disk })
+    return this.until(keeper.first).catch(error => {
+      machine.disk.isInstant = false
+      this.kept.delete(config.name)
+      throw error
+    })
+  }
+
+  /** @throws StackError `ERR_NOT_FOUND`, also while a keeper restarts the node */
   node(name: string): Node {
-    const node = this.running.get(name)
+    const node = this.running.get(name) ?? this.kept.get(name)?.keeper.node ?? undefined
     if (node === undefined) throw new StackError('ERR_NOT_FOUND', `no node ${name} runs`)
     return node
   }
 
   get nodes(): readonly Node[] {
-    return [...this.running.values()]
+    return [...this.running.values(), ...[...this.kept.values()].flatMap(({ keeper }) => keeper.node ?? [])]
   }
 
   /** Stops a node gracefully. Virtual time passes while its peers receive the remaining data. */
   async stop(name: string): Promise<void> {
+    const kept = this.kept.get(name)
+    if (kept !== undefined) {
+      this.kept.delete(name)
+      this.machine(name).isPaused = false
+      return this.until(kept.keeper.stop())
+    }
     const node = this.node(name)
     this.running.delete(name)
     this.machine(name).isPaused = false
     this.ended(node, await this.until(node.close()))
   }
 
-  /** Ends a node as `kill -9` does. */
+  /** Ends a node, and its keeper if it has one, as `kill -9` does. */
   async kill(name: string): Promise<void> {
+    const kept = this.kept.get(name)
+    if (kept !== undefined) {
+      this.kept.delete(name)
+      this.machine(name).disk.unshare(kept.disk)
+      await this.endKept(name, kept.keeper, () => kept.keeper.kill())
+      return this.machine(name).disk.unmount()
+    }
     const node = this.node(name)
     const machine = this.machine(name)
     this.running.delete(name)
@@ -123,6 +169,22 @@ export class World {
     // Unpausing is safe: the killed node's remaining tasks do nothing.
     machine.isPaused = false
     this.ended(node, await this.still(ended))
+  }
+
+  /** Ends a managed node as a crash does: its keeper stays, and starts it again. @throws StackError `ERR_NOT_FOUND` */
+  async crash(name: string): Promise<void> {
+    const keeper = this.kept.get(name)?.keeper
+    if (keeper === undefined) throw new StackError('ERR_NOT_FOUND', `no keeper of a node ${name} runs`)
+    return this.endKept(name, keeper, () => keeper.crash('the node crashed'))
+  }
+
+  private async endKept(name: string, keeper: KeptNode, end: () => Promise<void>): Promise<void> {
+    const machine = this.machine(name)
+    // A start takes no time, and needs the disk to finish.
+    if (keeper.node !== null) machine.disk.unmount()
+    const ended = end()
+    machine.isPaused = false
+    await this.still(ended)
   }
 
   /** Stops a node as a power loss does: its disk keeps an arbitrary part of the unsynced data. */
@@ -196,8 +258,13 @@ export class World {
   /** Runs all due work. After each step, runs the callbacks of the promises that the step settled. */
   private async rest(): Promise<void> {
     await settled()
-    for (let left = STEPS_MAX; this.time.step(); left--) {
-      if (left === 0) throw new Error(`the world does not come to rest at ${this.nowMs} ms`)
+    for (let left = STEPS_MAX; ; ) {
+      if (!this.time.step()) {
+        if (!this.time.isHeld) return
+        await new Promise(resolve => setImmediate(resolve))
+        continue
+      }
+      if (left-- === 0) throw new Error(`the world does not come to rest at ${this.nowMs} ms`)
       await (++this.steps % STEPS_PER_TURN === 0 ? new Promise(resolve => setImmediate(resolve)) : settled())
     }
   }
@@ -208,7 +275,7 @@ export class World {
    * @throws Error if any memory was leaked, including by nodes that stopped earlier
    */
   async end(): Promise<string> {
-    for (const name of [...this.running.keys()]) await this.stop(name)
+    for (const name of [...this.kept.keys(), ...this.running.keys()]) await this.stop(name)
     if (this.leaks.length > 0) throw new Error(`memory was not freed: ${this.leaks.join('; ')}`)
     return this.trace.text
   }

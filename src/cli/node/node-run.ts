@@ -3,44 +3,44 @@
 import { closeSync, writeSync } from 'node:fs'
 import type { Server } from 'node:net'
 import { dirname } from 'node:path'
-import { setImmediate } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
 import { parseJson } from '../../base/json.ts'
+import { KEEPER_VARIABLE } from '../../host/processes.ts'
 import { assertFree } from '../../host/socket-file.ts'
 import { readTextFile } from '../../host/text-file.ts'
-import { Uncaught } from '../../host/uncaught.ts'
 import { checkOwnServices } from '../../node/check-own-services.ts'
 import type { NodeConfig } from '../../node/config.ts'
-import { validNodeConfig } from '../../node/config-meaning.ts'
-import { ControlPort } from '../../node/control.ts'
+import { ownFileOf, validNodeConfig, withOwnFile } from '../../node/config-meaning.ts'
 import { checkNodeFiles } from '../../node/dry-run.ts'
 import { EventLog, type NodeEvent } from '../../node/event-log.ts'
-import { Node } from '../../node/node.ts'
 import {
   controlSocketPath,
   defaultPortPath,
   removeStaleSockets,
   stateDirectory,
 } from '../../node/state-dir.ts'
-import { blameModules } from '../../node/stray-faults.ts'
 import type { Arguments } from '../arguments.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { compileSooner } from './compile-sooner.ts'
+import { type LifeOutcome, type NodePlan, runLife } from './node-life.ts'
 
 export const nodeRun: CommandRun = async invocation => {
   const { args, out, host, signal } = invocation
   const file = args.required('FILE')
-  const config = withPort(await readConfig(file), args.string('ipc'), args.flag('ipc-mapped'), host.env)
+  const child =
+    host.env[KEEPER_VARIABLE] === undefined ? null : await (await import('./kept-child.ts')).joinKeeper()
+  const text = child?.text ?? readTextFile(file)
+  const config = withPort(await readConfig(file, text), args.string('ipc'), args.flag('ipc-mapped'), host.env)
   const mistakes = await checkOwnServices(config.services, dirname(file), config.signing)
   if (mistakes.length > 0) {
     const { ConfigFile } = await import('../../node/yaml-reader.ts')
-    new ConfigFile(file, readTextFile(file)).refuse(mistakes)
+    new ConfigFile(file, text).refuse(mistakes)
   }
   if (args.flag('dry-run')) {
-    for (const text of await checkNodeFiles(config, dirname(file))) out.warn(text)
+    for (const warning of await checkNodeFiles(config, dirname(file))) out.warn(warning)
     out.report(
       { file, config },
       `${file}: node ${config.name}, ${counted(config.links.length, 'link')}: nothing wrong`,
@@ -56,36 +56,33 @@ export const nodeRun: CommandRun = async invocation => {
   if (config.ipc !== undefined) await assertFree(config.ipc.path)
   const state = stateDirectory(host.env)
   if (control !== null && dirname(control) === state) await removeStaleSockets(state)
-  const faults = new Uncaught(blameModules)
-  const node = await Node.start(config, { events, directory: dirname(file), signal }).catch(error => {
-    faults.forget()
-    throw error
-  })
-  node.loop.hold()
-  const end = new Ending(signal, faults)
-  let port: ControlPort | null = null
+  const plan = { file, text, config, control, events, published: published(args) }
+  const onReady = (ipc: string | null): void => sayReady(invocation, plan, ipc)
+  if (child !== null) return report(out, await child.run(plan, signal))
+  if (config.centre === undefined) return report(out, await runAlone(plan, signal, onReady))
+  const { keepNode } = await import('./keep-node.ts')
+  return report(out, await keepNode(invocation, plan, onReady))
+}
+
+async function runAlone(
+  plan: NodePlan,
+  signal: AbortSignal,
+  onReady: (ipc: string | null) => void,
+): Promise<LifeOutcome> {
   const servers: Server[] = []
-  try {
-    port = control === null ? null : await ControlPort.open(node, { path: control, onShutdown: end.ask })
-    for (const [fd, to] of published(args)) {
-      const { publish } = await import('../../node/publish.ts')
-      servers.push(publish(node, fd, to))
-    }
-    sayReady(invocation, node, control)
-    await end.wait
-  } finally {
-    try {
+  return runLife(plan, {
+    signal,
+    async onReady(node) {
+      for (const [fd, to] of plan.published) {
+        const { publish } = await import('../../node/publish.ts')
+        servers.push(publish(node, fd, to))
+      }
+      onReady(node.ipc?.path ?? null)
+    },
+    onEnding() {
       for (const server of servers) server.close()
-      await node.close()
-      // Close the socket last: a client that sees it disappear knows that the node has ended.
-      await port?.close()
-      await setImmediate()
-    } finally {
-      // Only now: closing aborts sockets, and one without an error listener would hide the first fault.
-      faults.forget()
-    }
-  }
-  return report(out, node, end)
+    },
+  })
 }
 
 /** Pairs each inherited descriptor with the node port that it leads to. @throws UsageError */
@@ -100,8 +97,7 @@ const published = (args: Arguments): [fd: number, port: number][] =>
  * Loads the YAML parser only for hand-written files. A lab generates hundreds of JSON configs, and nodes start faster
  * without it.
  */
-async function readConfig(file: string): Promise<NodeConfig> {
-  const text = readTextFile(file)
+async function readConfig(file: string, text: string): Promise<NodeConfig> {
   const config = validNodeConfig(writtenByProgram(text))
   if (config !== null) return config
   if (isWireguardConf(text)) {
@@ -142,6 +138,9 @@ function withPort(
   const before = config.ipc ?? { path: '', mapped: false, clients: 256, connections: 4_096 }
   const own = config.ipc?.path === '' ? defaultPortPath(config.name, env) : before.path
   const ipc = { ...before, path: path ?? own, mapped: mapped || before.mapped }
+  const isChanged = path !== undefined || mapped || config.ipc?.path === ''
+  if (ipc.path !== '' && config.centre !== undefined)
+    return isChanged ? withOwnFile({ ...config, ipc }, { ...ownFileOf(config), ipc }) : config
   if (ipc.path !== '') return { ...config, ipc }
   if (mapped) throw new StackError('ERR_BAD_ARGUMENT', '--ipc-mapped needs a port: give --ipc PATH, too')
   return config
@@ -157,41 +156,11 @@ function controlPath(
   return config.control ?? controlSocketPath(config.name, undefined, env)
 }
 
-/** The causes that end a node: a signal, a request, or an uncaught error that does not belong to a module. */
-class Ending {
-  readonly wait: Promise<void>
-  /** Requests shutdown. */
-  readonly ask: () => void
-  /** The uncaught error; null if there was none. */
-  fault: unknown = null
-
-  constructor(signal: AbortSignal, faults: Uncaught) {
-    const { promise, resolve } = withResolvers()
-    this.wait = promise
-    this.ask = resolve
-    if (signal.aborted) resolve()
-    signal.addEventListener('abort', () => resolve(), { once: true })
-    faults.others = error => {
-      this.fault ??= error
-      this.ask()
-    }
-  }
-}
-
-function withResolvers(): { promise: Promise<void>; resolve: () => void } {
-  let resolve = (): void => {}
-  const promise = new Promise<void>(settle => {
-    resolve = settle
-  })
-  return { promise, resolve }
-}
-
-function sayReady({ args, out, host }: Invocation, node: Node, control: string | null): void {
-  const ipc = node.ipc?.path ?? null
-  const document = { ready: true, name: node.name, pid: process.pid, control, ipc }
+function sayReady({ args, out, host }: Invocation, { config, control }: NodePlan, ipc: string | null): void {
+  const document = { ready: true, name: config.name, pid: process.pid, control, ipc }
   const ports = [control === null ? '' : `, control port ${control}`, ipc === null ? '' : `, IPC port ${ipc}`]
   if (out.json) host.stderr.write(`${JSON.stringify(document)}\n`)
-  else out.note(`ready: ${node.name}${ports.join('')}`)
+  else out.note(`ready: ${config.name}${ports.join('')}`)
   const fd = args.number('ready-fd')
   if (fd === undefined) return
   try {
@@ -214,16 +183,10 @@ function printEvent({ out, host }: Invocation, event: NodeEvent): void {
   )
 }
 
-async function report(out: Output, node: Node, end: Ending): Promise<number> {
-  const { arenaWhole, arena } = await node.close()
-  const left = arena.blocksInUse + arena.viewsInUse + arena.foreignInUse
-  const fault = end.fault === null ? null : String((end.fault as Error).stack ?? end.fault)
-  out.report({ name: node.name, uptimeSeconds: node.uptimeSeconds, arenaWhole, fault })
-  out.note(
-    arenaWhole
-      ? `${node.name} ended: the arena is whole`
-      : `${node.name} ended: ${left} blocks were not freed: ${arena.holders.join('; ')}`,
-  )
+function report(out: Output, { leak, ...outcome }: LifeOutcome): number {
+  const { name, arenaWhole, fault } = outcome
+  out.report(outcome)
+  out.note(`${name} ended: ${arenaWhole ? 'the arena is whole' : leak}`)
   if (fault !== null) out.warn(fault)
   return arenaWhole && fault === null ? EXIT_DONE : EXIT_FAILED
 }

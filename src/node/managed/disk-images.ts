@@ -44,6 +44,7 @@ export class DiskImages implements Images {
   /** The usable images, newest first. */
   private images: StoredImage[] = []
   private lastNumber = 0
+  private isClosed = false
   private readonly verified = new Map<string, PackageContents>()
   /** Changes run one after the other. */
   private changing: Promise<unknown> = Promise.resolve()
@@ -201,7 +202,14 @@ export class DiskImages implements Images {
     if (active !== undefined) this.images = [{ ...active, number: 0, state: 'failed', reason }]
   }
 
+  /** Waits for the changes in progress, and refuses further ones. */
+  async close(): Promise<void> {
+    this.isClosed = true
+    await this.changing
+  }
+
   private change<T>(act: () => Promise<T>): Promise<T> {
+    if (this.isClosed) return Promise.reject(new StackError('ERR_STREAM_CLOSED', 'the node has ended'))
     const done = this.changing.then(act).finally(() => this.onChange())
     this.changing = done.catch(() => {})
     return done
