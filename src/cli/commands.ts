@@ -7,6 +7,7 @@ import { BENCH_REPORT_COMMANDS } from './bench/bench-report-commands.ts'
 import { BOOT_COMMANDS } from './boot/boot-commands.ts'
 import { AUTHORITY_COMMANDS } from './ca/authority-commands.ts'
 import { CA_COMMANDS } from './ca/ca-commands.ts'
+import { CENTRE_COMMANDS } from './centre/centre-commands.ts'
 import { CLUSTER_COMMANDS } from './cluster/cluster-commands.ts'
 import { CLUSTER_WORK_COMMANDS } from './cluster/cluster-work-commands.ts'
 import type { CommandSpec, GroupSpec } from './command.ts'
@@ -85,6 +86,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...PEOPLE_COMMANDS,
   ...CLUSTER_COMMANDS,
   ...CLUSTER_WORK_COMMANDS,
+  ...CENTRE_COMMANDS,
   ...JOB_COMMANDS,
   ...MAPREDUCE_COMMANDS,
   ...SERVICE_COMMANDS,

@@ -41,6 +41,7 @@ const SERVER_RULES = new Map([
   [0x20706e04, RAFT_RULE], // witness
   [0x20706e05, 'jobs'],
   [0x20706e08, 'mapreduce'],
+  [0x20706e11, 'centre-nodes'],
 ])
 
 /** POST /rpc: remote calls on the node's own stack, each result a line of JSON. */

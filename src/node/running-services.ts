@@ -94,6 +94,7 @@ export class RunningServices {
       signedCode: this.signedCode,
       cluster: node.config.cluster,
       machineSockets: async () => (await import('./machine-sockets.ts')).machineSockets(node.runtime),
+      loadFileCheck: async () => (await import('./file-mistakes.ts')).mistakesOf,
       audit: auditOf(node.runtime),
       programEnvironment: () => programEnvironment(node),
     }

@@ -105,6 +105,8 @@ export interface ServiceContext {
   machineSockets(): Promise<SocketHost>
   /** Loads a file or package that the node file names. @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
   importFile(file: string): Promise<ImportedFile>
+  /** Loads the check of `node run --dry-run`, for the files of other nodes. It reads no disk, and returns the mistakes. */
+  loadFileCheck(): Promise<(file: unknown) => readonly string[]>
   /** The node's audit log; null if it keeps none. */
   readonly audit?: Audit | null
   /** Set if the node runs only signed code: a service must get all code of users through it or `importFile`. */
@@ -125,6 +127,7 @@ export interface NodeOutline {
   readonly name: string
   readonly kind: string
   readonly forwarding: boolean
+  readonly cluster?: ClusterConfig | undefined
   readonly services: Readonly<Record<string, unknown>>
 }
 

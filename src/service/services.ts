@@ -2,6 +2,7 @@
 
 import { authority } from './authority/declaration.ts'
 import { balancer } from './balancer/declaration.ts'
+import { centre } from './centre/declaration.ts'
 import { election } from './election/declaration.ts'
 import { etcd } from './etcd/declaration.ts'
 import { files } from './files/declaration.ts'
@@ -39,5 +40,6 @@ export const SERVICES = {
   jobs,
   programs,
   balancer,
+  centre,
   own,
 }

@@ -36,6 +36,8 @@ export interface CentreContext {
   reassign(names?: Iterable<string>): void
   /** Asks nodes to report every second, until the returned function is called. */
   watchClosely(names: Iterable<string>): () => void
+  /** The assignment that a node gets now. Call it only after the parts have opened. */
+  assignmentOf(node: KnownNode): Assignment
   /** Returns the mistakes that `node run --dry-run` finds without the node's disk. */
   mistakesOf(file: NodeFile): readonly string[]
   /** Runs a command of `power` from the centre's values for that node. @returns its output; null if there is none */

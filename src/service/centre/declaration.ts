@@ -1,0 +1,31 @@
+/** Declares the service `centre`: configuration and upgrades for the nodes that follow it. */
+import * as v from 'valibot'
+import { declareService, onTcp } from '../declaration.ts'
+import { addressNeedsKernel, kernelKeys } from '../kernel-options.ts'
+import { portOption, serviceOptions, wholeNumber } from '../options.ts'
+import { CENTRE_PORT, COMMANDS_RULE, NODES_RULE } from './protocol/settings.ts'
+
+const number = (min: number, max: number, standard: number, text: string) =>
+  v.pipe(v.optional(wholeNumber(min, max), standard), v.description(`${text} (${standard})`))
+
+export const centre = declareService({
+  options: serviceOptions('Configures and upgrades the nodes that follow it: true, or a map of options', {
+    port: portOption(CENTRE_PORT, `TCP port (${CENTRE_PORT})`),
+    leaseMs: number(500, 600_000, 5_000, 'Milliseconds after which another centre replaces a dead one'),
+    maxNodes: number(1, 100_000, 20_000, 'Most nodes that it knows; further ones are refused'),
+    downloads: number(1, 1_024, 32, 'Nodes that download a package at the same time'),
+    ...kernelKeys,
+  }),
+  usesClusterStore: true,
+  ports: onTcp,
+  // A command can do all that each of the nodes can.
+  underTrust: { rules: { [COMMANDS_RULE]: ['group:root'], [NODES_RULE]: ['node:*'] } },
+  check: (options, { cluster, services }) =>
+    cluster === undefined && services['store'] === null
+      ? {
+          message:
+            'a centre needs a store: add {store: {directory: PATH}}, or the key cluster: {store: ADDRESS}',
+        }
+      : addressNeedsKernel(options),
+  start: async (options, context) => (await import('./server/centre.ts')).Centre.start(options, context),
+})

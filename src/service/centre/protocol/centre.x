@@ -1,0 +1,58 @@
+/* The calls to a centre. Their bodies are JSON (messages.ts), so versions of Putnext may differ in the keys that they know. */
+
+const REPORT_BYTES = 131072;
+const REQUEST_BYTES = 2097152;
+const ANSWER_BYTES = 4000000;
+
+enum centre_outcome {
+  DONE = 0,
+  REFUSED = 1,
+  STANDBY = 2,                                /* this centre is not the active one, and has done nothing */
+  NEEDS_OWN = 3,                              /* send the report again, with the node's own file */
+  NEEDS_CHANGE = 4,                           /* send the command again, as a change */
+  QUEUED = 5                                  /* other nodes are downloading: ask again to keep the place in the queue */
+};
+
+struct centre_refusal { string code<64>; string message<>; string hint<>; };
+
+/** Where nodes reach a centre. The address is empty if that centre listens on all addresses of its machine. */
+struct centre_place { string node<63>; string address<255>; unsigned port; };
+
+union centre_reply switch (centre_outcome outcome) {
+case DONE: opaque body<ANSWER_BYTES>;
+case REFUSED: centre_refusal refusal;
+case STANDBY: centre_place *active;
+case NEEDS_OWN: void;
+case NEEDS_CHANGE: void;
+case QUEUED: void;
+};
+
+struct package_offset {
+  string digest<64>;
+  unsigned offset;
+  unsigned bytes;                             /* size of the whole archive */
+};
+
+struct command_call {
+  string name<64>;
+  string user<64>;                            /* the caller's claim, for a centre without trust */
+  string request<REQUEST_BYTES>;
+};
+
+typedef string report_text<REPORT_BYTES>;
+
+/** For nodes. */
+program CENTRE {
+  version CENTRE_V1 {
+    centre_reply CENTRE_FOLLOW(report_text) = 1;    /* @idempotent waits for another assignment; empty if there is none */
+    centre_reply CENTRE_FETCH(package_offset) = 2;  /* @idempotent */
+  } = 1;
+} = 0x20706e10;
+
+/** For people. */
+program COMMANDS {
+  version COMMANDS_V1 {
+    centre_reply COMMANDS_ASK(command_call) = 1;    /* @idempotent runs a command that changes nothing */
+    centre_reply COMMANDS_CHANGE(command_call) = 2;
+  } = 1;
+} = 0x20706e11;

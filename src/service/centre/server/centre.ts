@@ -1,0 +1,182 @@
+/** The server of a centre: it checks callers, and passes their calls to the current term. */
+import { StackError } from '../../../base/errors.ts'
+import { RpcServer } from '../../../rpc/server.ts'
+import type { Awaitable, RpcContext } from '../../../rpc/stub-types.ts'
+import type { StoreClient } from '../../../store/client/client.ts'
+import { type AuditAsker, networkAsker } from '../../../transport/audit.ts'
+import { trustOf } from '../../../transport/trust.ts'
+import type { RunningService, ServiceContext } from '../../declaration.ts'
+import { type KernelPlace, kernelAddressOf } from '../../kernel-options.ts'
+import { store as ownStore } from '../../store/declaration.ts'
+import {
+  CENTRE,
+  CentreOutcome,
+  type CentreReply,
+  type CommandCall,
+  centreV1Service,
+  commandsV1Service,
+} from '../protocol/centre-types.ts'
+import { parseJson, parseReport } from '../protocol/parse.ts'
+import { jsonReply, refusedReply } from '../protocol/replies.ts'
+import { COMMANDS_RULE, NODES_RULE } from '../protocol/settings.ts'
+import { Succession } from './succession.ts'
+import { CentreTerm, type TermContext, type TermLimits } from './term.ts'
+
+/** Connections beside those of the nodes. */
+const SPARE_CONNECTIONS = 1_024
+/** Calls of one connection at a time. A balancer puts many nodes on one. */
+const CALLS_PER_CONNECTION = 1_024
+/** Time for the last replies of a centre that closes, in ms. */
+const CLOSE_MS = 1_000
+
+export interface CentreOptions extends TermLimits, KernelPlace {
+  readonly port: number
+  readonly leaseMs: number
+}
+
+export class Centre implements RunningService {
+  private readonly totals = {
+    reports: 0,
+    assignments: 0,
+    'package-bytes': 0,
+    commands: 0,
+    refused: 0,
+    terms: 0,
+  }
+  private readonly context: ServiceContext
+  private readonly server: RpcServer
+  private readonly succession: Succession
+
+  static async start(options: CentreOptions, context: ServiceContext): Promise<Centre> {
+    const own = context.cluster ? null : context.find(ownStore)
+    const store = await context.store(
+      own === null ? undefined : { store: ['127.0.0.1'], port: own.options.port },
+    )
+    const centre = new Centre(options, { ...context, mistakesOf: await context.loadFileCheck() }, store)
+    try {
+      await centre.server.listen({ port: options.port, transports: ['tcp'] })
+    } catch (error) {
+      await centre.close()
+      throw error
+    }
+    return centre
+  }
+
+  private constructor(options: CentreOptions, context: TermContext, store: StoreClient) {
+    const { host, name } = context
+    this.context = context
+    const address = (): string => {
+      const kernel = kernelAddressOf(options)
+      return kernel === '0.0.0.0' || kernel === '::' ? '' : (kernel ?? context.address() ?? '')
+    }
+    this.succession = new Succession({
+      ...{ runtime: host.runtime, store, leaseMs: options.leaseMs },
+      place: () => ({ node: name, address: address(), port: options.port }),
+      makeTerm: leased => {
+        this.totals.terms++
+        return new CentreTerm(context, leased, options, this.totals)
+      },
+    })
+    this.server = new RpcServer(host, {
+      rule: program => (program === CENTRE ? NODES_RULE : COMMANDS_RULE),
+      maxConnections: options.maxNodes + SPARE_CONNECTIONS,
+      maxCallsPerConnection: CALLS_PER_CONNECTION,
+      atMostOnce: { maxSessions: 0 },
+    })
+    const forNodes = centreV1Service({
+      follow: (text, call) =>
+        this.serve(call, term => {
+          const report = parseReport(text)
+          return term.table.follow(report, this.groupsOf(call, report.name), call)
+        }),
+      fetch: (piece, call) =>
+        this.serve(call, term => {
+          this.groupsOf(call)
+          return term.fetch(piece, call)
+        }),
+    })
+    const forPeople = commandsV1Service({
+      ask: (command, call) => this.serve(call, term => this.run(term, command, call, false)),
+      change: (command, call) => this.serve(call, term => this.run(term, command, call, true)),
+    })
+    // Separate queues, so that people get an answer while all nodes call at once.
+    this.server.add(forNodes, { concurrency: options.maxNodes + SPARE_CONNECTIONS }).add(forPeople, {})
+  }
+
+  get counters(): Readonly<Record<string, number>> {
+    return this.totals
+  }
+
+  /** Null on standby. */
+  get term(): CentreTerm | null {
+    return this.succession.term
+  }
+
+  private async serve(
+    call: RpcContext,
+    act: (term: CentreTerm) => Awaitable<CentreReply>,
+  ): Promise<CentreReply> {
+    const { succession } = this
+    try {
+      const term = succession.term ?? (await succession.termSoon())
+      if (term === null) return { outcome: CentreOutcome.STANDBY, active: succession.other }
+      return await act(term)
+    } catch (error) {
+      this.totals.refused++
+      if (!(error instanceof StackError))
+        this.context.warn('centre.failed', `a call of ${call.peer}: ${(error as Error).stack ?? error}`)
+      return refusedReply(error)
+    }
+  }
+
+  private get hasTrust(): boolean {
+    return trustOf(this.context.host.runtime) !== null
+  }
+
+  /** @returns the groups of the calling node @throws StackError `ERR_ACCESS` unless the caller is that node */
+  private groupsOf({ principal: { identity } }: RpcContext, name = identity?.name): readonly string[] {
+    if (!this.hasTrust) return []
+    if (identity?.kind === 'node' && identity.name === name) return identity.groups
+    const caller =
+      identity === undefined ? 'a caller without a certificate' : `the ${identity.kind} ${identity.name}`
+    throw new StackError('ERR_ACCESS', `${caller} may not follow the centre as the node ${name}`, {
+      hint: 'a node needs a certificate for its own name, and must reach the centre without a balancer that ends TLS',
+    })
+  }
+
+  /** @throws StackError `ERR_ACCESS` for a caller who is neither a person nor a node, even if the rule admits it */
+  private askerOf({ principal: { identity }, peer }: RpcContext, user: string): AuditAsker {
+    if (!this.hasTrust)
+      return { by: /^[\w.@+-]+$/.test(user) ? `person:${user}` : peer.replace(/:\d+$/, ''), proof: 'address' }
+    if (identity?.kind === 'person' || identity?.kind === 'node') return networkAsker(identity, peer)
+    throw new StackError('ERR_ACCESS', 'a centre accepts commands only from people and nodes', {
+      hint: 'get a ticket with "putnext login", and call the centre without a balancer that ends TLS',
+    })
+  }
+
+  private async run(
+    term: CentreTerm,
+    { name, user, request }: CommandCall,
+    call: RpcContext,
+    isAudited: boolean,
+  ): Promise<CentreReply> {
+    const asker = this.askerOf(call, user)
+    const command = term.command(name)
+    if (command.changes && !isAudited) return { outcome: CentreOutcome.NEEDS_CHANGE }
+    this.totals.commands++
+    return jsonReply(await command.run(parseJson(request, 'the request'), asker))
+  }
+
+  async close(): Promise<void> {
+    await this.succession.close()
+    await this.server.close({ graceMs: CLOSE_MS })
+  }
+
+  abandon(): void {
+    this.succession.abandon()
+  }
+
+  release(): void {
+    void this.server.close()
+  }
+}

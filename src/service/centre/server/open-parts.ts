@@ -1,0 +1,29 @@
+/** Opens the parts of a centre from the store, each time that it becomes the active one. */
+import type { CentreContext, ConfigPart, UpgradePart } from './parts.ts'
+
+export interface CentreParts {
+  readonly config: ConfigPart
+  readonly upgrade: UpgradePart
+}
+
+const NO_VALUES = { values: {}, local: [], restart: 0 }
+const NO_PACKAGES = { packages: [], onTrial: false }
+
+/** `context.nodes` is complete. If this throws, the centre gives up its lease, and tries again. */
+export async function openParts(_context: CentreContext): Promise<CentreParts> {
+  const config: ConfigPart = {
+    commands: {},
+    problems: () => [],
+    valuesOf: () => NO_VALUES,
+    labelsOf: node => node.report.labels,
+  }
+
+  const upgrade: UpgradePart = {
+    commands: {},
+    problems: () => [],
+    packagesOf: () => NO_PACKAGES,
+    releaseOf: () => null,
+    readPiece: async () => new Uint8Array(0),
+  }
+  return { config, upgrade }
+}
