@@ -1,5 +1,4 @@
 /** The nodes that a centre knows, and their long polls. */
-import { isDeepStrictEqual } from 'node:util'
 import { StackError } from '../../../base/errors.ts'
 import { after, type Instant, milliseconds } from '../../../base/time.ts'
 import { Timer } from '../../../base/timers.ts'
@@ -89,7 +88,7 @@ export class NodeTable {
     if (before !== undefined && !isSameLife) this.changeLife(follower, before, report)
     this.answer(follower, UNCHANGED)
     this.counters.reports++
-    const file = own === undefined || isDeepStrictEqual(own, before?.own) ? before!.own : own
+    const file = own === undefined || JSON.stringify(own) === JSON.stringify(before?.own) ? before!.own : own
     const node = { name, groups, own: file, report, reportedMs: this.runtime.wallMs(), isPresent: true }
     this.arm(follower, HOLD_MS + GRACE_MS)
     this.set(node)

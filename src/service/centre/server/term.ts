@@ -1,8 +1,10 @@
 /** A centre for as long as it holds the lease. */
 import { StackError } from '../../../base/errors.ts'
+import { HostDisk } from '../../../machine/host-disk.ts'
 import type { RpcContext } from '../../../rpc/stub-types.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import type { ServiceContext } from '../../declaration.ts'
+import type { PowerAction } from '../../power/options.ts'
 import { CentreOutcome, type CentreReply, type PackageOffset } from '../protocol/centre-types.ts'
 import { doneReply } from '../protocol/replies.ts'
 import { Assignments } from './assignments.ts'
@@ -61,7 +63,7 @@ export class CentreTerm {
       watchClosely: names => table.watchClosely(names),
       assignmentOf: node => table.assignments.of(node).assignment,
       mistakesOf: context.mistakesOf,
-      power: async () => null,
+      power: (name, action) => this.power(name, action),
     })
     signal.throwIfAborted()
     this.parts = parts
@@ -75,6 +77,19 @@ export class CentreTerm {
       parts,
     })
     this.commands = new Map(Object.entries({ ...parts.config.commands, ...parts.upgrade.commands, ...own }))
+  }
+
+  /** Uses only the centre's values: a command in a node's own file must never run on this machine. */
+  private async power(name: string, action: PowerAction): Promise<string | null> {
+    const node = this.table.nodes.get(name)
+    if (node === undefined) return null
+    const { config } = this.parts
+    const { power } = config.valuesOf(node).values
+    // Programs do not run in virtual time.
+    if (power === undefined || !(this.context.disk instanceof HostDisk)) return null
+    const { runPower } = await import('../../power/run.ts')
+    const options = { directory: this.context.path('.'), signal: this.signal }
+    return runPower(power, action, { name, labels: config.labelsOf(node) }, options)
   }
 
   /** @throws StackError `ERR_NOT_SUPPORTED` */
