@@ -13,6 +13,8 @@ import type { CentreTerm } from './term.ts'
 const PAUSE_MS = 1_000
 /** Longest time for which a call waits for this centre to become active, or a closing centre for its store, in ms. */
 const WAIT_MS = 2_000
+/** The same while another centre seems active, in ms. Its nodes arrive before its lease does when it is stopped. */
+const HAND_OVER_MS = 250
 
 export interface SuccessionOptions {
   readonly runtime: Runtime
@@ -48,17 +50,19 @@ export class Succession {
     return held?.isOpen === true && held.lease.remainingMs > 0 ? held.term : null
   }
 
-  /** Waits a moment unless another centre is known to be active. */
+  /** Waits a moment for this centre to become active. */
   async termSoon(): Promise<CentreTerm | null> {
-    if (this.other !== null || this.stopped.signal.aborted) return this.term
+    if (this.stopped.signal.aborted) return null
     if (this.waiting === null) {
       let end!: () => void
       const ended = new Promise<void>(resolve => {
         end = resolve
       })
-      const over = within(this.options.runtime, WAIT_MS, ended).then(() => {
-        this.waiting = null
-      })
+      const over = within(this.options.runtime, this.other === null ? WAIT_MS : HAND_OVER_MS, ended).then(
+        () => {
+          this.waiting = null
+        },
+      )
       this.waiting = { over, end }
     }
     await this.waiting.over
