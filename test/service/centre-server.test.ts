@@ -8,9 +8,8 @@ import { openCentreLink } from '../../src/service/centre/client/link.ts'
 import type { CentreLink, Report } from '../../src/service/centre/protocol/messages.ts'
 import type { CentreOverview, NodesPage } from '../../src/service/centre/protocol/overview.ts'
 import { CENTRE_PORT } from '../../src/service/centre/protocol/settings.ts'
-import { store } from '../../src/service/store/declaration.ts'
 import { World } from '../../src/sim/world.ts'
-import type { StoreServer } from '../../src/store/server/server.ts'
+import { connectStore } from '../../src/store/client/remote.ts'
 import { enableTrust } from '../../src/trust/tls/enable.ts'
 import { routerConfig } from '../store/site.ts'
 import { TestAuthority } from '../support/trust.ts'
@@ -159,12 +158,13 @@ describe('without trust', () => {
   it('writes nothing while nodes only repeat their reports', async () => {
     await twoCentres()
     for (let n = 0; n < 20; n++) follow(`n${n}`)
-    const revision = () =>
-      (world.node('c3').services.find(store)!.running.server as StoreServer).current().revision
+    const client = await world.until(connectStore(world.node('router'), { address: STORE }))
+    const revision = async () => (await world.until(Promise.resolve(client.api.status()))).revision
     await world.run(1_000)
-    const before = revision()
+    const before = await revision()
     await world.run(60_000)
-    expect(revision()).toEqual(before)
+    expect(await revision()).toEqual(before)
+    await world.until(client.close())
   })
 
   it('refuses nodes beyond its bound, until an absent one is forgotten', async () => {
