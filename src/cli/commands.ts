@@ -36,6 +36,7 @@ import { TCP_COMMANDS } from './tcp/tcp-commands.ts'
 import { TLS_COMMANDS } from './tls/tls-commands.ts'
 import { TRAFFIC_COMMANDS } from './traffic/traffic-commands.ts'
 import { TXN_COMMANDS } from './txn/txn-commands.ts'
+import { UPGRADE_PACK } from './upgrade/pack-command.ts'
 import { WG_COMMANDS } from './wg/wg-commands.ts'
 
 const completion: CommandSpec = {
@@ -76,6 +77,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...RUN_COMMANDS,
   ...WG_COMMANDS,
   ...MODULE_COMMANDS,
+  UPGRADE_PACK,
   ...AUDIT_COMMANDS,
   ...RPC_COMMANDS,
   ...RPCGEN_COMMANDS,

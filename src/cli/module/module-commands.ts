@@ -53,6 +53,9 @@ const KEY = {
   fallback: '~/.minisign/minisign.key',
 } as const
 
+/** Options of the commands that check code and sign it. */
+export const SIGNING_OPTIONS = { key: KEY, ...moduleCheck.options }
+
 const moduleKeygen: CommandSpec = {
   name: 'module keygen',
   summary: 'make a key that signs modules, in the format of minisign',

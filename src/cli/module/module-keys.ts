@@ -26,9 +26,9 @@ const keyPath = (invocation: Invocation): string =>
 export const publicPathOf = (secretPath: string): string => `${secretPath.replace(/\.key$/, '')}.pub`
 
 /** @throws StackError `ERR_ACCESS` */
-export function writeFile(path: string, text: string, mode = 0o666): void {
+export function writeFile(path: string, content: string | Uint8Array, mode = 0o666): void {
   try {
-    writeFileSync(path, text, { mode })
+    writeFileSync(path, content, { mode })
   } catch (cause) {
     throw new StackError('ERR_ACCESS', `cannot write ${path} (${(cause as NodeJS.ErrnoException).code})`, {
       cause,

@@ -31,7 +31,7 @@ import { defaultKeyPath, publicPathOf, readSecretKey, writeFile } from './module
 const NAME = /^[^\p{Cc}]{1,214}$/u
 
 /** Reads each file once, so that the check runs on the same bytes that are signed. */
-class Recording implements CodeSource {
+export class Recording implements CodeSource {
   readonly files = new Map<string, Uint8Array>()
   private bytes = 0
 
@@ -105,7 +105,15 @@ async function check(invocation: Invocation, path: string, recording: Recording)
   // Importing a program would run it.
   if (!/\.[cm]?[jt]s$/.test(path) || start === '#!') return 'none, a program'
   await tryImport(invocation, path)
-  const { exported } = await importFile(path, '.', recording)
+  return checkLoaded(invocation, path, (await importFile(path, '.', recording)).exported)
+}
+
+/** Checks the modules among a file's exports. @returns as {@link check} */
+export function checkLoaded(
+  invocation: Invocation,
+  path: string,
+  exported: Readonly<Record<string, unknown>>,
+): string | null {
   if (modulesOf(exported).every(isDriver)) return 'loads'
   const results = checkExports(invocation, exported)
   const broken = results.filter(({ ok }) => !ok).length

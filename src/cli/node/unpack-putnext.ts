@@ -24,13 +24,7 @@ export async function unpackPutnext(images: DiskImages, folder: string): Promise
   const { files, entry } = images.contentsOf(release)
   const root = join(folder, release.digest)
   try {
-    await mkdir(root, { recursive: true, mode: 0o700 })
-    const missing = new Map(files)
-    await removeOthers(root, '', missing)
-    for (const [path, bytes] of missing) {
-      await mkdir(dirname(join(root, path)), { recursive: true })
-      await writeFile(join(root, path), bytes)
-    }
+    await writeTree(root, files)
   } catch (cause) {
     await remove(root).catch(() => {})
     const { code, message } = cause as NodeJS.ErrnoException
@@ -38,6 +32,17 @@ export async function unpackPutnext(images: DiskImages, folder: string): Promise
     throw new StackError(code === 'ENOSPC' ? 'ERR_DISK_FULL' : 'ERR_HOST', text, { cause })
   }
   return join(root, entry)
+}
+
+/** Makes a folder have exactly these files. */
+export async function writeTree(root: string, files: ReadonlyMap<string, Uint8Array>): Promise<void> {
+  await mkdir(root, { recursive: true, mode: 0o700 })
+  const missing = new Map(files)
+  await removeOthers(root, '', missing)
+  for (const [path, bytes] of missing) {
+    await mkdir(dirname(join(root, path)), { recursive: true })
+    await writeFile(join(root, path), bytes)
+  }
 }
 
 /** Deletes the files that differ from those in `missing`, and takes the others out of it. */
