@@ -37,6 +37,7 @@ import { TLS_COMMANDS } from './tls/tls-commands.ts'
 import { TRAFFIC_COMMANDS } from './traffic/traffic-commands.ts'
 import { TXN_COMMANDS } from './txn/txn-commands.ts'
 import { UPGRADE_PACK } from './upgrade/pack-command.ts'
+import { ROLLOUT_COMMANDS } from './upgrade/rollout-commands.ts'
 import { WG_COMMANDS } from './wg/wg-commands.ts'
 
 const completion: CommandSpec = {
@@ -77,7 +78,6 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...RUN_COMMANDS,
   ...WG_COMMANDS,
   ...MODULE_COMMANDS,
-  UPGRADE_PACK,
   ...AUDIT_COMMANDS,
   ...RPC_COMMANDS,
   ...RPCGEN_COMMANDS,
@@ -89,6 +89,8 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...CLUSTER_COMMANDS,
   ...CLUSTER_WORK_COMMANDS,
   ...CENTRE_COMMANDS,
+  UPGRADE_PACK,
+  ...ROLLOUT_COMMANDS,
   ...JOB_COMMANDS,
   ...MAPREDUCE_COMMANDS,
   ...SERVICE_COMMANDS,

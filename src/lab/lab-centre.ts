@@ -28,7 +28,15 @@ export function placeCentre(
   const centres = [named].flat()
   const address = centres.map(name => addressOf(name, nodes, complain))
   const keys = trusted && { trusted: trusted.map(key => keyOf(key, base, complain)) }
-  return nodes.map(node => {
+  const withKeys = (node: LabNode): LabNode => {
+    const { centre } = node.services
+    if (keys === undefined || !centre) return node
+    return {
+      ...node,
+      services: { ...node.services, centre: { ...keys, ...(typeof centre === 'object' ? centre : {}) } },
+    }
+  }
+  return nodes.map(withKeys).map(node => {
     const { centre: isWanted, labels } = input.nodes[node.name] ?? {}
     const isManaged =
       centres.length > 0 && node.kind === 'stack' && (isWanted ?? !centres.includes(node.name))

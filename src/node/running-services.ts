@@ -95,6 +95,7 @@ export class RunningServices {
       cluster: node.config.cluster,
       machineSockets: async () => (await import('./machine-sockets.ts')).machineSockets(node.runtime),
       loadFileCheck: async () => (await import('./file-mistakes.ts')).mistakesOf,
+      packageKeys: node.config.centre?.trusted ?? node.config.signing?.trusted,
       audit: auditOf(node.runtime),
       programEnvironment: () => programEnvironment(node),
     }

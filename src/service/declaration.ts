@@ -107,6 +107,8 @@ export interface ServiceContext {
   importFile(file: string): Promise<ImportedFile>
   /** Loads the check of `node run --dry-run`, for the files of other nodes. It reads no disk, and returns the mistakes. */
   loadFileCheck(): Promise<(file: unknown) => readonly string[]>
+  /** The public keys that sign packages, or their files, as the node file names them. */
+  readonly packageKeys?: readonly string[] | undefined
   /** The node's audit log; null if it keeps none. */
   readonly audit?: Audit | null
   /** Set if the node runs only signed code: a service must get all code of users through it or `importFile`. */

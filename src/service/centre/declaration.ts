@@ -14,6 +14,17 @@ export const centre = declareService({
     leaseMs: number(500, 600_000, 5_000, 'Milliseconds after which another centre replaces a dead one'),
     maxNodes: number(1, 100_000, 20_000, 'Most nodes that it knows; further ones are refused'),
     downloads: number(1, 1_024, 32, 'Nodes that download a package at the same time'),
+    trusted: v.pipe(
+      v.optional(
+        v.pipe(
+          v.array(v.string(), 'must be a list of public keys, or of their files'),
+          v.maxLength(64, 'at most 64 keys'),
+        ),
+      ),
+      v.description(
+        "Public keys that sign packages, or their files; by default the node's centre.trusted or modules.trusted",
+      ),
+    ),
     ...kernelKeys,
   }),
   usesClusterStore: true,

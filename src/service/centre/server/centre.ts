@@ -5,6 +5,7 @@ import type { Awaitable, RpcContext } from '../../../rpc/stub-types.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import { type AuditAsker, networkAsker } from '../../../transport/audit.ts'
 import { trustOf } from '../../../transport/trust.ts'
+import { readPublicKey } from '../../../trust/signatures/signed-files.ts'
 import type { RunningService, ServiceContext } from '../../declaration.ts'
 import { type KernelPlace, kernelAddressOf } from '../../kernel-options.ts'
 import { store as ownStore } from '../../store/declaration.ts'
@@ -32,6 +33,7 @@ const CLOSE_MS = 1_000
 export interface CentreOptions extends TermLimits, KernelPlace {
   readonly port: number
   readonly leaseMs: number
+  readonly trusted?: readonly string[] | undefined
 }
 
 export class Centre implements RunningService {
@@ -52,7 +54,10 @@ export class Centre implements RunningService {
     const store = await context.store(
       own === null ? undefined : { store: ['127.0.0.1'], port: own.options.port },
     )
-    const centre = new Centre(options, { ...context, mistakesOf: await context.loadFileCheck() }, store)
+    const keys = (options.trusted ?? context.packageKeys ?? []).map(key =>
+      readPublicKey(key, context.path('.')),
+    )
+    const centre = new Centre(options, { ...context, keys, mistakesOf: await context.loadFileCheck() }, store)
     try {
       await centre.server.listen({ port: options.port, transports: ['tcp'] })
     } catch (error) {

@@ -1,4 +1,5 @@
 /** Opens the parts of a centre from the store, each time that it becomes the active one. */
+import { openUpgrades } from '../upgrade/part.ts'
 import type { CentreContext, ConfigPart, UpgradePart } from './parts.ts'
 
 export interface CentreParts {
@@ -7,10 +8,9 @@ export interface CentreParts {
 }
 
 const NO_VALUES = { values: {}, local: [], restart: 0 }
-const NO_PACKAGES = { packages: [], onTrial: false }
 
 /** `context.nodes` is complete. If this throws, the centre gives up its lease, and tries again. */
-export async function openParts(_context: CentreContext): Promise<CentreParts> {
+export async function openParts(context: CentreContext): Promise<CentreParts> {
   const config: ConfigPart = {
     commands: {},
     problems: () => [],
@@ -18,12 +18,6 @@ export async function openParts(_context: CentreContext): Promise<CentreParts> {
     labelsOf: node => node.report.labels,
   }
 
-  const upgrade: UpgradePart = {
-    commands: {},
-    problems: () => [],
-    packagesOf: () => NO_PACKAGES,
-    releaseOf: () => null,
-    readPiece: async () => new Uint8Array(0),
-  }
+  const upgrade = await openUpgrades(context, config)
   return { config, upgrade }
 }

@@ -6,6 +6,7 @@
 import type { SocketHost } from '../../../socket/host.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import type { AuditAsker } from '../../../transport/audit.ts'
+import type { SigningKey } from '../../../trust/signatures/minisign.ts'
 import type { Assignment, Labels, NodeFile, Release, Report } from '../protocol/messages.ts'
 
 /** A node that has reported to a centre at least once. */
@@ -27,6 +28,8 @@ export interface CentreContext {
   readonly host: SocketHost
   /** Writes fail once the centre has lost its lease. */
   readonly store: StoreClient
+  /** The keys that this centre trusts for packages. */
+  readonly keys: readonly SigningKey[]
   /** Aborts when this centre is no longer the active one. */
   readonly signal: AbortSignal
   readonly nodes: ReadonlyMap<string, KnownNode>

@@ -1,0 +1,301 @@
+/**
+ * The pure core of an upgrade: from its record and the nodes' reports it decides the next record. The caller makes that
+ * durable before it acts on it. The core itself only remembers how long it has seen each node in its condition, so a
+ * centre that takes over watches the current batch again, and never counts time in which no centre looked.
+ */
+import { counted } from '../../../base/counted.ts'
+import { chooseBatch, isVital, vitalRolesOf } from './batches.ts'
+import { BASELINE_CALLS_MIN, ERRORS_MIN, judgeRates, type RateSample } from './error-rates.ts'
+import {
+  type NodeBaseline,
+  namesIn,
+  namesText,
+  type PackageUser,
+  type PackageUsers,
+  runs,
+  sumOf,
+  type Upgrade,
+  type UpgradeBatch,
+} from './upgrade.ts'
+
+/** Longest wait for a new report from a chosen node, in ms. A node that was switched off may still count as present. */
+const ROLL_CALL_MS = 5_000
+/** Time that nodes get to find a new centre before it ends an upgrade without them, in ms. */
+const RECONNECT_MS = 30_000
+/** Shortest time for which a check may fail while a service warms up, in ms. */
+const WARM_UP_MS = 10_000
+/** A batch with too few calls for a verdict is watched this many times longer. */
+const DOUBT_FACTOR = 3
+/** Share of the upgraded nodes that may vanish in the last stage, at least one: in a large fleet some always do. */
+const LOST_SHARE = 0.02
+const POWERING_MAX = 16
+
+/** Either the next record, or what the upgrade waits for. */
+export type RolloutStep = { readonly next: Upgrade } | { readonly waiting: string }
+
+interface Observation {
+  readonly condition: 'healthy' | 'unhealthy' | 'missing'
+  readonly life: number
+  readonly sinceMs: number
+}
+
+const seconds = (ms: number): string => `${ms / 1_000} s`
+
+export const goBack = (upgrade: Upgrade, reason: string): Upgrade => ({
+  ...upgrade,
+  state: upgrade.given === 0 ? 'taken-back' : 'going-back',
+  reason,
+  given: Math.max(0, upgrade.given - 1),
+})
+
+export class Rollout {
+  private readonly openedMs: number
+  private readonly observed = new Map<string, Observation>()
+  /** Times at which nodes missed a roll call. They are chosen again after their next report. */
+  private readonly missed = new Map<string, number>()
+  private rollCall: { readonly names: readonly string[]; readonly sinceMs: number } | null = null
+  private phase = ''
+  private phaseMs = 0
+
+  /** @param nowMs - time on any steady clock */
+  constructor(nowMs: number) {
+    this.openedMs = nowMs
+  }
+
+  /** The nodes whose reports are needed every second. */
+  watched({ state, batches, given }: Upgrade): string[] {
+    if (state === 'going-back') return namesIn(batches.slice(given, given + 1))
+    const close = batches.filter(({ stage }, at) => stage < 3 || at === given - 1)
+    return [...namesIn(close), ...(this.rollCall?.names ?? [])]
+  }
+
+  step(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
+    const { state, given, passed, powering } = upgrade
+    const phase = `${state} ${given} ${passed}`
+    if (phase !== this.phase) [this.phase, this.phaseMs, this.rollCall] = [phase, nowMs, null]
+    if (powering.length > 0) return { waiting: `switching ${namesText(powering)} off and on` }
+    if (state === 'going-back') return this.stepBack(upgrade, nodes, nowMs)
+    const step = this.checkGiven(upgrade, nodes, nowMs)
+    if (step !== null) return 'next' in step ? step : this.unlessOverdue(upgrade, step.waiting, nowMs)
+    return passed < given ? this.watchBatch(upgrade, nodes, nowMs) : this.choose(upgrade, nodes, nowMs)
+  }
+
+  /** Ends the power cycles. @param switched - the nodes that have commands for it; they get the timeout once more */
+  powered(upgrade: Upgrade, switched: readonly string[], nowMs: number): Upgrade {
+    for (const name of switched) this.observed.delete(name)
+    if (switched.length > 0) this.phaseMs = nowMs
+    return { ...upgrade, powering: [], cycled: [...upgrade.cycled, ...upgrade.powering] }
+  }
+
+  /** Bounds the wait for nodes that keep changing between conditions. */
+  private unlessOverdue(upgrade: Upgrade, waiting: string, nowMs: number): RolloutStep {
+    const limitMs = 2 * upgrade.timeoutMs + RECONNECT_MS + (DOUBT_FACTOR + 1) * upgrade.watchMs
+    if (nowMs - this.phaseMs < limitMs) return { waiting }
+    return {
+      next: goBack(upgrade, `the nodes did not become stable in ${seconds(limitMs)}: still ${waiting}`),
+    }
+  }
+
+  private observe(node: PackageUser, condition: Observation['condition'], nowMs: number): Observation {
+    const last = this.observed.get(node.name)
+    if (last?.condition === condition && (condition === 'missing' || last.life === node.life)) return last
+    const observation = { condition, life: node.life, sinceMs: nowMs }
+    this.observed.set(node.name, observation)
+    return observation
+  }
+
+  /** Checks all nodes that have the package, also those of earlier stages. @returns null if all are healthy */
+  private checkGiven(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep | null {
+    const { to, timeoutMs, watchMs } = upgrade
+    const back = (reason: string): RolloutStep => ({ next: goBack(upgrade, reason) })
+    const all = baselinesOf(upgrade.batches, nodes, upgrade)
+    const unready: string[] = []
+    const silent: PackageUser[] = []
+    for (const [node, baseline] of all) {
+      const { name, isPresent, refused, health } = node
+      // A node that runs the package has refused something else, such as a value.
+      if (isPresent && refused !== null && !runs(node, to)) return back(`${name} refused it: ${refused}`)
+      const isUp = isPresent && node.serving && runs(node, to)
+      const isHealthy = health.problems.length <= baseline.problems
+      const { condition, sinceMs } = this.observe(
+        node,
+        isUp ? (isHealthy ? 'healthy' : 'unhealthy') : 'missing',
+        nowMs,
+      )
+      if (condition === 'healthy') continue
+      unready.push(name)
+      if (condition === 'unhealthy' && nowMs - sinceMs >= Math.min(timeoutMs, Math.max(watchMs, WARM_UP_MS)))
+        return back(`${name} fails its checks: ${health.problems.join('; ')}`)
+      if (condition === 'unhealthy' || nowMs - sinceMs < timeoutMs) continue
+      if (isPresent) return back(`${name} does not serve with it after ${seconds(timeoutMs)}`)
+      silent.push(node)
+    }
+    const samples = samplesOf(all, upgrade)
+    const worse = samples.find(sample => judgeRates([sample]) === 'higher')
+    if (worse !== undefined) return back(rateText([worse]))
+    if (judgeRates(samples) === 'higher') return back(rateText(samples.filter(({ errors }) => errors > 0)))
+    if (silent.length > 0) return { next: powerCycle(upgrade, silent) ?? this.giveUp(upgrade, silent) }
+    return unready.length === 0
+      ? null
+      : { waiting: `waiting for ${namesText(unready)} to run it and be healthy` }
+  }
+
+  /** Goes on without a few silent nodes if enough others have shown that the package is not the cause. */
+  private giveUp(upgrade: Upgrade, silent: readonly PackageUser[]): Upgrade {
+    const names = silent.map(({ name }) => name)
+    const lost = [...new Set([...upgrade.lost, ...names])]
+    const tolerated = Math.max(1, Math.floor(namesIn(upgrade.batches).length * LOST_SHARE))
+    const isProven = upgrade.passed >= 2 && upgrade.batches.at(-1)!.stage === 3
+    if (isProven && lost.length <= tolerated && !silent.some(isVital)) return { ...upgrade, lost }
+    return goBack(
+      { ...upgrade, lost },
+      `${namesText(names)} did not come back in ${seconds(upgrade.timeoutMs)}`,
+    )
+  }
+
+  /** Passes the newest batch once its reports have shown it healthy for long enough. */
+  private watchBatch(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
+    const batch = baselinesOf(upgrade.batches.slice(-1), nodes, upgrade)
+    const samples = samplesOf(batch, upgrade)
+    const doubt = doubtAbout(samples)
+    const neededMs = upgrade.watchMs * (doubt === null ? 1 : DOUBT_FACTOR)
+    const young = batch.filter(
+      ([node]) => node.reportedAtMs - this.observed.get(node.name)!.sinceMs < neededMs,
+    )
+    if (young.length === 0 && judgeRates(samples, true) === 'higher')
+      return { next: goBack(upgrade, rateText(samples)) }
+    if (young.length === 0) return { next: { ...upgrade, passed: upgrade.given } }
+    const names = namesText(batch.map(([{ name }]) => name))
+    const why = doubt === null ? '' : `, because ${doubt}`
+    return this.unlessOverdue(upgrade, `watching ${names} for ${seconds(neededMs)}${why}`, nowMs)
+  }
+
+  /** Gives the package to the next batch, with baselines from reports that are new. */
+  private choose(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
+    const { batches, isAllAtOnce } = upgrade
+    // A batch whose nodes no longer use the package has shown nothing.
+    const proven = batches.filter(batch => batch.nodes.some(({ name }) => nodes.has(name))).length
+    const stage = (isAllAtOnce ? 3 : Math.min(3, proven + 1)) as UpgradeBatch['stage']
+    if (this.rollCall === null) {
+      const given = new Set(namesIn(batches))
+      const present = [...nodes.values()].filter(({ isPresent }) => isPresent)
+      const waiting = present.filter(node => !given.has(node.name) && this.isReady(node))
+      if (waiting.length === 0) return this.finish(upgrade, nodes, nowMs)
+      const batch = chooseBatch(stage, waiting, present, isAllAtOnce)
+      const partner = absentPartnerOf(batch[0]!, nodes)
+      if (partner !== undefined && nowMs - this.phaseMs < upgrade.timeoutMs)
+        return { waiting: `waiting for ${partner.name} to be back before ${batch[0]!.name} restarts` }
+      this.rollCall = { names: batch.map(({ name }) => name), sinceMs: nowMs }
+    }
+    const { names, sinceMs } = this.rollCall
+    const answered = names.flatMap(name => nodes.get(name) ?? []).filter(node => node.reportedAtMs > sinceMs)
+    const waiting = this.unlessOverdue(upgrade, `asking ${namesText(names)} for a report`, nowMs)
+    if (answered.length < names.length && nowMs - sinceMs < ROLL_CALL_MS) return waiting
+    this.rollCall = null
+    for (const name of names) this.missed.set(name, sinceMs)
+    const baselines = answered.filter(node => this.isReady(node)).map(baselineOf)
+    if (baselines.length === 0) return waiting
+    return {
+      next: { ...upgrade, batches: [...batches, { stage, nodes: baselines }], given: batches.length + 1 },
+    }
+  }
+
+  /** A node that refuses its assignment already would refuse the next one too, whatever the package is like. */
+  private isReady({ name, isPresent, serving, refused, reportedAtMs }: PackageUser): boolean {
+    return isPresent && serving && refused === null && reportedAtMs > (this.missed.get(name) ?? -Infinity)
+  }
+
+  /** The nodes that are left get the package without stages, so they must be the minority. */
+  private finish(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
+    const given = new Set(namesIn(upgrade.batches))
+    const left = [...nodes.values()].filter(({ name }) => !given.has(name))
+    const waiting = `waiting for ${namesText(left.map(({ name }) => name))}`
+    const isInTime = nowMs - this.phaseMs < upgrade.timeoutMs
+    const mayReconnect = given.size < upgrade.expected && nowMs - this.openedMs < RECONNECT_MS
+    const isStarting = left.some(
+      ({ isPresent, serving, refused }) => isPresent && !serving && refused === null,
+    )
+    const isVitalLeft = left.filter(isVital).length > 1
+    if (left.length > 0 && (mayReconnect || (isInTime && (isStarting || isVitalLeft)))) return { waiting }
+    if (2 * given.size >= Math.min(upgrade.expected, nodes.size))
+      return { next: { ...upgrade, state: 'done' } }
+    if (isInTime) return { waiting }
+    const reason = `only ${given.size} of ${counted(upgrade.expected, 'node')} could take it; the others are absent, or refuse their configuration`
+    return { next: goBack(upgrade, reason) }
+  }
+
+  /** Takes the package back batch by batch, the newest first, so that services stay up on the way back too. */
+  private stepBack(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
+    const { batches, given, to, timeoutMs } = upgrade
+    const pending = baselinesOf(batches.slice(given, given + 1), nodes, upgrade)
+      .map(([node]) => node)
+      .filter(node => !(node.isPresent && node.isCurrent && node.serving && !runs(node, to)))
+    if (pending.length > 0 && nowMs - this.phaseMs < timeoutMs)
+      return { waiting: `waiting for ${namesText(pending.map(({ name }) => name))} to go back` }
+    const silent = pending.filter(({ isPresent }) => !isPresent)
+    return { next: powerCycle(upgrade, silent) ?? goBack(upgrade, upgrade.reason!) }
+  }
+}
+
+const baselineOf = ({ name, life, health: { calls, errors, problems } }: PackageUser): NodeBaseline => ({
+  name,
+  life,
+  calls,
+  errors,
+  problems: problems.length,
+})
+
+type Upgraded = readonly [PackageUser, NodeBaseline]
+
+/** The nodes of some batches, but for those that were given up or no longer use the package. */
+function baselinesOf(batches: readonly UpgradeBatch[], nodes: PackageUsers, { lost }: Upgrade): Upgraded[] {
+  return batches
+    .flatMap(batch => batch.nodes)
+    .flatMap(baseline => {
+      const node = nodes.get(baseline.name)
+      return node === undefined || (!node.isPresent && lost.includes(node.name))
+        ? []
+        : [[node, baseline] as const]
+    })
+}
+
+type NamedSample = RateSample & { readonly name: string }
+
+/** The calls that each node has handled with the new package. */
+function samplesOf(all: readonly Upgraded[], { to, fleet }: Upgrade): NamedSample[] {
+  return all
+    .filter(([node]) => runs(node, to))
+    .map(([{ name, life, health }, baseline]) => ({
+      name,
+      calls: health.calls - (life === baseline.life ? baseline.calls : 0),
+      errors: health.errors - (life === baseline.life ? baseline.errors : 0),
+      before: baseline.calls >= BASELINE_CALLS_MIN ? baseline : fleet,
+    }))
+}
+
+function doubtAbout(samples: readonly RateSample[]): string | null {
+  if (judgeRates(samples) === 'doubtful') return 'some calls failed'
+  const hadCalls = samples.some(({ before }) => before.calls >= BASELINE_CALLS_MIN)
+  return hadCalls && sumOf(samples).calls < ERRORS_MIN ? 'there are hardly any calls' : null
+}
+
+function rateText(samples: readonly NamedSample[]): string {
+  const [now, before] = [sumOf(samples), sumOf(new Set(samples.map(sample => sample.before)))]
+  const names = namesText(samples.map(({ name }) => name))
+  return `${now.errors} of ${counted(now.calls, 'call')} failed on ${names}; before, ${before.errors} of ${before.calls} did`
+}
+
+/** @returns null if it was tried for all of these nodes */
+function powerCycle(upgrade: Upgrade, silent: readonly PackageUser[]): Upgrade | null {
+  const cycled = new Set(upgrade.cycled)
+  const powering = silent.map(({ name }) => name).filter(name => !cycled.has(name))
+  return powering.length === 0 ? null : { ...upgrade, powering: powering.slice(0, POWERING_MAX) }
+}
+
+/** Finds an absent member of the store, or an absent centre, whose work would stop if `node` restarted too. */
+function absentPartnerOf(node: PackageUser, nodes: PackageUsers): PackageUser | undefined {
+  const vital = vitalRolesOf(node)
+  return [...nodes.values()].find(
+    ({ isPresent, roles }) => !isPresent && vital.some(role => roles.includes(role)),
+  )
+}

@@ -1,0 +1,183 @@
+/** Runs the core of an upgrade: makes each of its steps durable, and only then changes assignments or switches power. */
+import { delay } from '../../../base/delay.ts'
+import type { Assignment, Release } from '../protocol/messages.ts'
+import type { CentreContext, KnownNode } from '../server/parts.ts'
+import type { UpgradeSummary } from './answers.ts'
+import type { UpgradeFleet } from './fleet.ts'
+import { summaryOf, type UpgradeLedger } from './ledger.ts'
+import { Rollout } from './rollout.ts'
+import { isOver, namesIn, type Upgrade, versionText } from './upgrade.ts'
+
+/** Interval between the steps of the core, in ms. */
+const STEP_MS = 250
+/** Time for which a machine stays off, in ms. */
+const OFF_MS = 2_000
+
+type AssignedPackages = Pick<Assignment, 'packages' | 'onTrial'>
+
+export class UpgradeRunner {
+  /** The reason why the last step could not be stored; null if it was. */
+  stuck: string | null = null
+  private readonly context: CentreContext
+  private readonly ledger: UpgradeLedger
+  private readonly fleet: UpgradeFleet
+  private readonly onEnded: () => Promise<void>
+  private readonly openedMs: number
+  private readonly assigned = new Map<string, AssignedPackages>()
+  private given: ReadonlySet<string> = new Set()
+  private waiting: string | null = null
+  private queue: Promise<unknown> = Promise.resolve()
+  private isLooping = false
+  private rollout: { readonly id: number; readonly core: Rollout } | null = null
+  private watch = { names: '', end: (): void => {} }
+  /** Nodes that the last centre may have left switched off. */
+  private leftOff: readonly string[]
+
+  constructor(
+    context: CentreContext,
+    ledger: UpgradeLedger,
+    fleet: UpgradeFleet,
+    onEnded: () => Promise<void>,
+  ) {
+    this.context = context
+    this.ledger = ledger
+    this.fleet = fleet
+    this.onEnded = onEnded
+    this.openedMs = fleet.nowMs
+    this.leftOff = ledger.running?.powering ?? []
+    this.follow()
+  }
+
+  /** The upgrade that runs, or else the last one. */
+  get summary(): UpgradeSummary | null {
+    const { running, history } = this.ledger
+    if (running === null) return history.at(-1) ?? null
+    return summaryOf(
+      running,
+      null,
+      this.stuck === null ? this.waiting : `waiting for the store: ${this.stuck}`,
+    )
+  }
+
+  releaseFor(node: string, name: string): Release | null {
+    const { running, packages } = this.ledger
+    return running?.name === name && this.given.has(node) ? running.to : (packages.get(name)?.current ?? null)
+  }
+
+  packagesOf(node: KnownNode): AssignedPackages {
+    const names = this.fleet.packagesOf(node)
+    const onTrial = this.given.has(node.name) && names.includes(this.ledger.running?.name ?? '')
+    const packages = names.flatMap(name => this.releaseFor(node.name, name) ?? [])
+    const key = `${onTrial} ${packages.map(({ digest }) => digest)}`
+    if (!this.assigned.has(key)) this.assigned.set(key, { packages, onTrial })
+    return this.assigned.get(key)!
+  }
+
+  /** Runs one change of the ledger at a time, on its true state. */
+  exclusively<T>(change: () => Promise<T>): Promise<T> {
+    const result = this.queue.then(async () => {
+      if (this.ledger.isInDoubt) {
+        await this.ledger.load()
+        this.follow()
+        this.context.reassign()
+      }
+      return change()
+    })
+    this.queue = result.catch(() => {})
+    return result
+  }
+
+  /** Stores a record, and acts on it. Call it inside {@link exclusively}. */
+  async save(next: Upgrade, usedKey?: string): Promise<void> {
+    const { context, given } = this
+    const last = this.ledger.running
+    // After a failure, the loop finds out whether the store has the record.
+    await this.ledger.save(next, context.host.runtime.wallMs(), usedKey).finally(() => this.follow())
+    if (next.state === 'done') context.reassign()
+    else context.reassign(namesIn(next.batches).filter(name => given.has(name) !== this.given.has(name)))
+    if (next.state !== last?.state) {
+      const text = `${next.name} ${versionText(next.to)}${next.reason === null ? '' : `: ${next.reason}`}`
+      context.host.runtime.event(next.reason === null ? 'info' : 'warn', `upgrade.${next.state}`, text)
+    }
+    if (isOver(next)) await this.onEnded()
+  }
+
+  /** Follows a change of the ledger. */
+  private follow(): void {
+    const { running } = this.ledger
+    this.given = new Set(running === null ? [] : namesIn(running.batches.slice(0, running.given)))
+    this.waiting = null
+    if (running === null) this.assigned.clear()
+    if (!this.isLooping) void this.loop()
+  }
+
+  private async loop(): Promise<void> {
+    const { context, ledger } = this
+    this.isLooping = true
+    while ((ledger.running !== null || ledger.isInDoubt) && !context.signal.aborted) {
+      await delay(context.host.runtime, STEP_MS)
+      try {
+        await this.exclusively(() => this.step())
+        await this.switchPower()
+        this.stuck = null
+      } catch (error) {
+        this.stuck = (error as Error).message
+      }
+    }
+    this.watchOnly([])
+    this.isLooping = false
+  }
+
+  private coreOf({ id }: Upgrade): Rollout {
+    if (this.rollout?.id !== id) this.rollout = { id, core: new Rollout(this.openedMs) }
+    return this.rollout.core
+  }
+
+  private async step(): Promise<void> {
+    const { running } = this.ledger
+    if (running === null || this.context.signal.aborted) return
+    const core = this.coreOf(running)
+    const step = core.step(running, this.fleet.usersOf(running.name), this.fleet.nowMs)
+    this.watchOnly(core.watched(running))
+    if ('next' in step) await this.save(step.next)
+    else this.waiting = step.waiting
+  }
+
+  private watchOnly(names: readonly string[]): void {
+    if (names.join() === this.watch.names) return
+    const { end } = this.watch
+    this.watch = { names: names.join(), end: this.context.watchClosely(names) }
+    end()
+  }
+
+  /** Runs outside {@link exclusively}: the commands may be slow, and a person may stop the upgrade meanwhile. */
+  private async switchPower(): Promise<void> {
+    const { powering = [] } = this.ledger.running ?? {}
+    if (powering.length === 0 || this.context.signal.aborted) return
+    const { leftOff } = this
+    // If the next write fails, this runs again, and must not switch the machines off a second time.
+    this.leftOff = powering
+    const results = await Promise.all(powering.map(name => this.cycle(name, leftOff.includes(name))))
+    await this.exclusively(async () => {
+      const { running } = this.ledger
+      const switched = powering.filter((_, at) => results[at])
+      if (running !== null) await this.save(this.coreOf(running).powered(running, switched, this.fleet.nowMs))
+    })
+    this.leftOff = []
+  }
+
+  /** @returns whether the machine was switched on */
+  private async cycle(name: string, isOff: boolean): Promise<boolean> {
+    const { runtime } = this.context.host
+    const power = (action: 'on' | 'off'): Promise<string | null> =>
+      this.context.power(name, action).catch((error: Error) => {
+        runtime.event('warn', 'upgrade.power-failed', `${name} ${action}: ${error.message}`)
+        return null
+      })
+    if (!isOff && (await power('off')) !== null) await delay(runtime, OFF_MS)
+    const isOn = (await power('on')) !== null
+    if (isOn)
+      runtime.event('warn', 'upgrade.power-cycled', `${name} did not come back, and was switched off and on`)
+    return isOn
+  }
+}
