@@ -54,6 +54,9 @@ export interface Audit {
 export const networkAsker = (peer: PeerIdentity | null, address: string): AuditAsker =>
   peer === null ? { by: address, proof: 'address' } : { by: `${peer.kind}:${peer.name}`, proof: 'tls' }
 
+/** The askers that an audit log has recorded, by the arguments of their calls. A service can so keep a signature. */
+export const recordedAskers = new WeakMap<object, AuditAsker>()
+
 const audits = new WeakMap<Runtime, Audit>()
 
 /** The audit log of a stack; null if it keeps none. */

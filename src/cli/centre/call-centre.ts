@@ -10,8 +10,8 @@ import { CENTRE_PORT } from '../../service/centre/protocol/settings.ts'
 import { isAway } from '../../store/client/away.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
-import { throughNode } from '../remote/node-calls.ts'
 import { storeAddresses, throughKernel } from '../remote/store-address.ts'
+import { nodeCaller } from './node-caller.ts'
 
 /** Longest time for which a command waits for a centre to become active, and the pause between attempts, in ms. */
 const TAKEOVER_MS = 15_000
@@ -41,13 +41,11 @@ interface Route {
   to(place: CentrePlace): Route | null
 }
 
-type Scope = Pick<Invocation, 'args' | 'host' | 'signal'>
-
 /** The command must declare `CENTRE_OPTIONS`. @throws UsageError, StackError `ERR_NOT_FOUND` */
-export async function openCentre(scope: Scope): Promise<CentreCall> {
-  const { signal, host } = scope
+export async function openCentre(invocation: Invocation): Promise<CentreCall> {
+  const { signal, host } = invocation
   const user = (host.env['PUTNEXT_USER'] || host.env['SUDO_USER'] || host.env['USER'] || '').slice(0, 32)
-  const given = await findRoutes(scope)
+  const given = await findRoutes(invocation)
   let last: Route[] = []
   return async <Answer>(name: string, request?: unknown): Promise<Answer> => {
     for (const end = performance.now() + TAKEOVER_MS; ; await delay(PAUSE_MS, undefined, { signal })) {
@@ -81,8 +79,11 @@ export async function openCentre(scope: Scope): Promise<CentreCall> {
 }
 
 /** For a command that makes a single call. */
-export const callCentre = async <Answer>(scope: Scope, name: string, request?: unknown): Promise<Answer> =>
-  (await openCentre(scope))<Answer>(name, request)
+export const callCentre = async <Answer>(
+  invocation: Invocation,
+  name: string,
+  request?: unknown,
+): Promise<Answer> => (await openCentre(invocation))<Answer>(name, request)
 
 /** Notes the call that got no reply, since a refusal of the centre may have the same code as a broken connection. */
 function watched(inner: RpcCaller) {
@@ -108,30 +109,30 @@ const mayHaveRun = (error: unknown): unknown =>
       })
     : error
 
-async function findRoutes(scope: Scope): Promise<Route[]> {
-  const { env } = scope.host
-  const given = scope.args.string('centre') ?? (env['PUTNEXT_CENTRE'] || undefined)
+async function findRoutes(invocation: Invocation): Promise<Route[]> {
+  const { env } = invocation.host
+  const given = invocation.args.string('centre') ?? (env['PUTNEXT_CENTRE'] || undefined)
   const addresses = given === undefined ? null : storeAddresses(given, CENTRE_PORT, env)
-  if (addresses !== null) return addresses.map(place => byAddress(scope, place))
-  if (given === undefined) return localCentres(scope)
-  const route = await byNode(scope, given)
+  if (addresses !== null) return addresses.map(place => byAddress(invocation, place))
+  if (given === undefined) return localCentres(invocation)
+  const route = await byNode(invocation, given)
   if (route !== null) return [route]
   throw new StackError('ERR_NOT_FOUND', `the node ${given} has no centre`, { hint: CENTRE.hint })
 }
 
-function byAddress(scope: Scope, { address, port }: Omit<CentrePlace, 'node'>): Route {
+function byAddress(invocation: Invocation, { address, port }: Omit<CentrePlace, 'node'>): Route {
   return {
     key: `${address} ${port}`,
-    caller: throughKernel({ ...CENTRE, address, port }, scope.signal, scope.host.env),
-    to: place => (place.address === '' ? null : byAddress(scope, place)),
+    caller: throughKernel({ ...CENTRE, address, port }, invocation.signal, invocation.host.env),
+    to: place => (place.address === '' ? null : byAddress(invocation, place)),
   }
 }
 
 const labOf = (node: string): string => node.slice(0, node.indexOf('/') + 1)
 
 /** @returns null if the node has no centre */
-async function byNode(scope: Scope, node: string): Promise<Route | null> {
-  const { env } = scope.host
+async function byNode(invocation: Invocation, node: string): Promise<Route | null> {
+  const { env } = invocation.host
   const socket = resolveNode(node, env)
   const { centre } = (await new ControlClient(socket, STATUS_MS, env).status()).services
   if (!centre) return null
@@ -139,27 +140,23 @@ async function byNode(scope: Scope, node: string): Promise<Route | null> {
   const lab = labOf(known.find(name => name.endsWith(node) && resolveNode(name, env) === socket) ?? '')
   const through = (path: string, target: { port: number; address?: string }): Route => ({
     key: `${path} ${target.address}`,
-    caller: throughNode(
-      new ControlClient(path, undefined, env),
-      { ...CENTRE, node, ...target },
-      scope.signal,
-    ),
+    caller: nodeCaller(invocation, new ControlClient(path, undefined, env), { ...CENTRE, node, ...target }),
     // Under `trust`, a centre admits its own node, but not its standby.
     to: ({ node: name, address, port }) => {
       if (known.includes(lab + name)) return through(resolveNode(lab + name, env), { port })
       return address === ''
         ? null
         : centre.kernel
-          ? byAddress(scope, { address, port })
+          ? byAddress(invocation, { address, port })
           : through(socket, { address, port })
     },
   })
   return through(socket, { port: centre.port })
 }
 
-async function localCentres(scope: Scope): Promise<Route[]> {
-  const nodes = knownNodes(scope.host.env)
-  const routes = await Promise.all(nodes.map(node => byNode(scope, node).catch(() => null)))
+async function localCentres(invocation: Invocation): Promise<Route[]> {
+  const nodes = knownNodes(invocation.host.env)
+  const routes = await Promise.all(nodes.map(node => byNode(invocation, node).catch(() => null)))
   const names = nodes.filter((_, index) => routes[index] !== null)
   if (names.length === 0)
     throw new StackError('ERR_NOT_FOUND', 'no centre runs on this machine', {

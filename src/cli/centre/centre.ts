@@ -120,7 +120,7 @@ export const centreForget: CommandRun = async invocation => {
   const call = await openCentre(invocation)
   const nodes = [...new Set(invocation.args.list('NODE'))]
   // Fail for an unknown name before any node is removed.
-  await call('centre.nodes', { names: nodes })
+  if (nodes.length > 1) await call('centre.nodes', { names: nodes })
   for (const node of nodes) await call('centre.forget', { node })
   invocation.out.report({ forgotten: nodes }, `forgot ${nodes.join(', ')}`)
 }

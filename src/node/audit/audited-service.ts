@@ -1,7 +1,7 @@
 /** Records the audited calls of an RPC service. */
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 import type { RpcContext, RpcHandler, RpcService } from '../../rpc/stub-types.ts'
-import type { Audit, AuditAction, AuditAsker } from '../../transport/audit.ts'
+import { type Audit, type AuditAction, type AuditAsker, recordedAskers } from '../../transport/audit.ts'
 import { shortText } from '../../transport/audit-details.ts'
 import { actionOfCall } from '../../trust/audit/audited-calls.ts'
 import { knownCall } from './calls.ts'
@@ -52,9 +52,9 @@ export function auditedService(
           throw error
         }
       }
-      return audit
-        .record(action, askerOf(action, context))
-        .then(run, refusal && (error => refusal(error, argument)))
+      const asker = askerOf(action, context)
+      if (asker.request !== undefined && typeof argument === 'object') recordedAskers.set(argument!, asker)
+      return audit.record(action, asker).then(run, refusal && (error => refusal(error, argument)))
     }
     return { ...handler, handle }
   }

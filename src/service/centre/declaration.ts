@@ -39,4 +39,6 @@ export const centre = declareService({
         }
       : addressNeedsKernel(options),
   start: async (options, context) => (await import('./server/centre.ts')).Centre.start(options, context),
+  // Commands reach it through its node, also with `kernel: true`.
+  listenAgain: ({ port }, running) => running.listen(port),
 })

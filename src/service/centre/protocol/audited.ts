@@ -14,7 +14,7 @@ const FACTS: ReadonlySet<string> = new Set([
 function detail({ name, request }: CommandCall): AuditDetail {
   const command = shortText(name)
   try {
-    return { ...factsOf([JSON.parse(request)].find(one => typeof one === 'object') ?? {}, FACTS, 1), command }
+    return { ...factsOf(Object(JSON.parse(request)), FACTS, 1), command }
   } catch {
     return { command }
   }

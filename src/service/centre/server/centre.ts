@@ -3,7 +3,7 @@ import { StackError } from '../../../base/errors.ts'
 import { RpcServer } from '../../../rpc/server.ts'
 import type { Awaitable, RpcContext } from '../../../rpc/stub-types.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
-import { type AuditAsker, networkAsker } from '../../../transport/audit.ts'
+import { type AuditAsker, networkAsker, recordedAskers } from '../../../transport/audit.ts'
 import { trustOf } from '../../../transport/trust.ts'
 import { readPublicKey } from '../../../trust/signatures/signed-files.ts'
 import type { RunningService, ServiceContext } from '../../declaration.ts'
@@ -59,7 +59,7 @@ export class Centre implements RunningService {
     )
     const centre = new Centre(options, { ...context, keys, mistakesOf: await context.loadFileCheck() }, store)
     try {
-      await centre.server.listen({ port: options.port, transports: ['tcp'] })
+      await centre.listen(options.port)
     } catch (error) {
       await centre.close()
       throw error
@@ -72,7 +72,8 @@ export class Centre implements RunningService {
     this.context = context
     const address = (): string => {
       const kernel = kernelAddressOf(options)
-      return kernel === '0.0.0.0' || kernel === '::' ? '' : (kernel ?? context.address() ?? '')
+      if (kernel === '0.0.0.0' || kernel === '::') return ''
+      return options.address ?? context.address() ?? kernel ?? ''
     }
     this.succession = new Succession({
       ...{ runtime: host.runtime, store, leaseMs: options.leaseMs },
@@ -106,6 +107,10 @@ export class Centre implements RunningService {
     })
     // Separate queues, so that people get an answer while all nodes call at once.
     this.server.add(forNodes, { concurrency: options.maxNodes + SPARE_CONNECTIONS }).add(forPeople, {})
+  }
+
+  listen(port: number): Promise<unknown> {
+    return this.server.listen({ port, transports: ['tcp'] })
   }
 
   get counters(): Readonly<Record<string, number>> {
@@ -161,15 +166,18 @@ export class Centre implements RunningService {
 
   private async run(
     term: CentreTerm,
-    { name, user, request }: CommandCall,
+    given: CommandCall,
     call: RpcContext,
     isAudited: boolean,
   ): Promise<CentreReply> {
-    const asker = this.askerOf(call, user)
+    const { name, user, request } = given
+    const vouched = this.askerOf(call, user)
     const command = term.command(name)
     if (command.changes && !isAudited) return { outcome: CentreOutcome.NEEDS_CHANGE }
     this.totals.commands++
-    return jsonReply(await command.run(parseJson(request, 'the request'), asker))
+    return jsonReply(
+      await command.run(parseJson(request, 'the request'), recordedAskers.get(given) ?? vouched),
+    )
   }
 
   async close(): Promise<void> {

@@ -1,0 +1,56 @@
+/**
+ * Calls a centre through a node of this machine. A person with a ticket calls as that person, since a centre must tell
+ * people apart: the node only carries the bytes of their TLS connection. Without a ticket, the node is the caller.
+ */
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
+import { pipeline } from 'node:stream/promises'
+import { StackError } from '../../base/errors.ts'
+import type { ControlClient } from '../../node/control-client.ts'
+import { placeWithTicket } from '../../node/ticket-place.ts'
+import type { RpcCaller } from '../../rpc/stub-types.ts'
+import type { Invocation } from '../command.ts'
+import { CALL_MS, type NodeService, throughNode } from '../remote/node-calls.ts'
+import { throughKernel } from '../remote/store-address.ts'
+
+const LOOPBACK = '127.0.0.1'
+
+export function nodeCaller(invocation: Invocation, control: ControlClient, service: NodeService): RpcCaller {
+  const asNode = throughNode(control, service, invocation.signal)
+  if (placeWithTicket(invocation.host.env) === null) return asNode
+  let caller = asPerson(invocation, control, service)
+  return {
+    call: (procedure, value) =>
+      caller.call(procedure, value).catch(error => {
+        if (caller === asNode || !(error instanceof StackError) || error.code !== 'ERR_ACCESS') throw error
+        // The ticket may be for another cluster. A user of the control socket controls the node anyway.
+        const reason = error.message.replace(/^the centre at [^:]*: /, '')
+        if (!reason.includes('does not offer RPC with TLS'))
+          invocation.out.warn(`calling as the node, since the centre refuses your ticket: ${reason}`)
+        caller = asNode
+        return asNode.call(procedure, value)
+      }),
+  }
+}
+
+function asPerson({ signal, host }: Invocation, control: ControlClient, service: NodeService): RpcCaller {
+  return {
+    async call(procedure, value) {
+      const target = { to: service.address ?? LOOPBACK, toPort: service.port, timeoutMs: CALL_MS }
+      const { socket: far } = await control.openStream(target, signal)
+      far.on('error', () => {})
+      const relay = createServer(near => {
+        relay.close()
+        void Promise.allSettled([pipeline(near, far), pipeline(far, near)])
+      })
+      try {
+        await once(relay.listen(0, LOOPBACK), 'listening')
+        const place = { ...service, address: LOOPBACK, port: (relay.address() as AddressInfo).port }
+        return await throughKernel(place, signal, host.env).call(procedure, value)
+      } finally {
+        relay.close()
+        far.destroy()
+      }
+    },
+  }
+}
