@@ -17,7 +17,7 @@ import type { Balancer } from './balancer/balancer.ts'
 import { makeEtherModule } from './ether/module.ts'
 import type { RuleFilter } from './filter/filter.ts'
 import { makeIcmpDriver } from './icmp/module.ts'
-import type { RateLimitOptions } from './icmp/rate-limit.ts'
+import { RATE_LIMIT_DEFAULTS, type RateLimitOptions } from './icmp/rate-limit.ts'
 import type { AddressRole } from './ip/addresses.ts'
 import {
   addAddress,
@@ -40,7 +40,7 @@ import {
   withZone,
 } from './ip/control.ts'
 import { groupsOf } from './ip/group-choice.ts'
-import type { Ip, IpOptions } from './ip/ip.ts'
+import { HOP_LIMIT_DEFAULT, type Ip, type IpOptions } from './ip/ip.ts'
 import { lowerPathMtu } from './ip/lower-path-mtu.ts'
 import { plumbIp } from './ip/plumb.ts'
 import { holdAddress, releaseAddress } from './ip/virtual-address.ts'
@@ -226,6 +226,17 @@ export class InetStack {
   /** Sets the rate limits for outgoing ICMP errors. */
   setErrorLimit(limits: Partial<RateLimitOptions>): void {
     setErrorLimit(this.ip, limits)
+  }
+
+  /** Sets the limits of IP. Those that are left out get their defaults again. @throws StackError */
+  setLimits(
+    hopLimit = HOP_LIMIT_DEFAULT,
+    errorsPerSecond = RATE_LIMIT_DEFAULTS.perSecond,
+    { reassembly }: IpOptions = {},
+  ): void {
+    this.ip.reassembly.setLimits(reassembly)
+    this.setHopLimit(hopLimit)
+    this.setErrorLimit({ perSecond: errorsPerSecond })
   }
 
   /** Sets the ephemeral port range. */

@@ -137,6 +137,9 @@ export class InprocLab implements LiveLab {
           say(`${node.name}: its commands are not run, there is no namespace for them`)
         await lab.run(node)
       }
+      // In a simulation, catching up is a part of the run.
+      if (lab.place.virtualMs === undefined)
+        await Promise.all([...lab.running.values()].map(({ node }) => node.serving()))
       say(`${counted(topology.nodes.length, 'node')} and ${counted(lab.wires.length, 'wire')} in one process`)
       return lab
     } catch (error) {

@@ -7,7 +7,7 @@ const CENTRES_MAX = 16
 const LABELS_MAX = 32
 const LABEL = /^[A-Za-z0-9][\w.-]{0,62}$/
 const LABEL_FORM = 'must be 1 to 63 letters, digits and _ . -'
-const ADDRESS_FORM = 'must be an address or a name, as 10.77.1.1, centre.example or [fd00::1]:7400'
+const ADDRESS_FORM = 'must be an address or a name, as 10.77.1.1, centre.example or [fd00::1]:7390'
 
 const label = v.pipe(v.string(LABEL_FORM), v.regex(LABEL, LABEL_FORM))
 

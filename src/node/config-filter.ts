@@ -53,7 +53,7 @@ export function rulesOf({ rules = '', file }: FilterConfig, directory = '.'): [t
   return [readTextFile(resolve(directory, file), { maxBytes: RULES_BYTES_MAX }), file]
 }
 
-/** @throws StackError `ERR_BAD_CONFIG` with line and column, or as {@link rulesOf} */
+/** Replaces all rules. @throws StackError `ERR_BAD_CONFIG` with line and column, or as {@link rulesOf} */
 export async function startFilter(
   network: FilteringNetwork,
   config: FilterConfig,
@@ -62,7 +62,7 @@ export async function startFilter(
   if (network.filter === undefined)
     throw new StackError('ERR_NOT_SUPPORTED', 'the network of this node has no filter')
   const filter = await network.filter(config.connections)
-  filter.change(...rulesOf(config, directory))
+  filter.change(...rulesOf(config, directory), true)
 }
 
 /** Checks the rules without a node. @throws StackError as {@link startFilter} */

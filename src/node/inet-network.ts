@@ -1,4 +1,5 @@
 /** The Internet protocols as the network of a node. */
+import { isDeepStrictEqual } from 'node:util'
 import { milliseconds } from '../base/time.ts'
 import type { RuleFilter } from '../inet/filter/filter.ts'
 import type { RouteOptions } from '../inet/ip/control.ts'
@@ -9,6 +10,7 @@ import type { PacketBalancer } from '../service/balancer/packets.ts'
 import type { ListenOptions, StreamListener, StreamSocket } from '../socket/stream-listener.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { Stream } from '../streams/stream.ts'
+import { TCP_SETTINGS, type TcpSettings } from '../transport/settings.ts'
 import type { NodeConfig, RouteConfig } from './config.ts'
 import { openDatagramEndpoint } from './datagram-endpoint.ts'
 import { EchoClient } from './echo-client.ts'
@@ -51,6 +53,17 @@ class InetNetwork implements Network {
     const { ttl, icmpErrorsPerSecond: perSecond } = config.limits
     if (ttl !== undefined) this.stack.setHopLimit(ttl)
     if (perSecond !== undefined) this.stack.setErrorLimit({ perSecond })
+  }
+
+  configure(before: NodeConfig, { forwarding, limits, tcp }: NodeConfig): void {
+    const { stack } = this
+    if (forwarding !== before.forwarding) stack.setForwarding(forwarding)
+    if (!isDeepStrictEqual(limits, before.limits))
+      stack.setLimits(limits.ttl, limits.icmpErrorsPerSecond, ipOptions(limits))
+    const changed = (Object.keys({ ...before.tcp, ...tcp }) as (keyof TcpSettings)[])
+      .filter(name => tcp[name] !== before.tcp[name])
+      .map(name => [name, tcp[name] ?? TCP_SETTINGS[name]])
+    stack.setTcp(Object.fromEntries(changed))
   }
 
   attach(stream: Stream, options: AttachOptions): void {

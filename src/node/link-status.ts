@@ -14,16 +14,21 @@ export interface LinkStatus {
   readonly joined: boolean
 }
 
-export function linkStatus({ config, stream, isJoined }: NodeLink, network: InterfacesView): LinkStatus {
+/** `up`, or the reason why the link went down. */
+export function linkState({ stream }: NodeLink): string {
   const { error, hangup } = stream.poll()
   const described = stream.bottom.info.describe?.(stream.bottom.state) as { gone?: unknown } | undefined
-  const gone = described?.gone === true
+  return described?.gone === true ? 'device gone' : error !== null ? error.message : hangup ? 'hung up' : 'up'
+}
+
+export function linkStatus(link: NodeLink, network: InterfacesView): LinkStatus {
+  const { config, stream, isJoined } = link
   return {
     name: config.name,
     driver: config.driver,
     addresses: liveAddresses(network, config.name),
     modules: stream.modules,
-    state: gone ? 'device gone' : error !== null ? error.message : hangup ? 'hung up' : 'up',
+    state: linkState(link),
     joined: isJoined(),
   }
 }

@@ -24,7 +24,7 @@ import type { Network } from './network.ts'
 import type { ImportedSettings, openTunnel } from './wireguard-link.ts'
 import type { Wires } from './wires.ts'
 
-const ETHER = 'ether'
+export const ETHER = 'ether'
 
 /** An open link. */
 export interface NodeLink {
@@ -104,9 +104,18 @@ export function openLink(config: LinkConfig, surroundings: LinkSurroundings): No
 }
 
 /** Modules listed after `ether` in the configuration go below it, and see frames. */
-function pushModules(stream: Stream, modules: LinkConfig['modules']): void {
+export function splitAtEther(
+  stream: Stream,
+  modules: LinkConfig['modules'],
+): Record<'above' | 'below', LinkConfig['modules']> {
   const ether = stream.modules.includes(ETHER) ? modules.findIndex(({ module }) => module === ETHER) : -1
-  const [above, below] = ether < 0 ? [modules, []] : [modules.slice(0, ether), modules.slice(ether + 1)]
+  return ether < 0
+    ? { above: modules, below: [] }
+    : { above: modules.slice(0, ether), below: modules.slice(ether + 1) }
+}
+
+function pushModules(stream: Stream, modules: LinkConfig['modules']): void {
+  const { above, below } = splitAtEther(stream, modules)
   // Each push goes on top, so push the lowest module first.
   for (const { module, options } of [...above].reverse()) stream.push(module, options)
   for (const { module, options } of [...below].reverse()) stream.insert(module, options, stream.find(ETHER))

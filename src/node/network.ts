@@ -88,6 +88,8 @@ export interface Network extends StreamNetwork {
   detach(name: string): void
   addRoute(route: RouteConfig): void
   removeRoute(route: RouteConfig): void
+  /** Applies the differences in `forwarding`, `limits` and `tcp`. @throws StackError */
+  configure?(before: NodeConfig, after: NodeConfig): void
   /** Describes interfaces, addresses, routes and endpoints as a JSON value, for display. */
   describe(): unknown
   counters(): PartCounters

@@ -7,6 +7,7 @@ import type { NodeConfig } from './config.ts'
 import type { EventLog } from './event-log.ts'
 import type { LinkStatus } from './link-status.ts'
 import type { Keeping } from './managed/image.ts'
+import type { FollowerStatus } from './managed/node-parts.ts'
 import type { NetworkFactory } from './network.ts'
 import type { Wires } from './wires.ts'
 
@@ -52,4 +53,6 @@ export interface NodeStatus {
   readonly arena: { readonly bytes: number; readonly blocksInUse: number }
   readonly network: unknown
   readonly certificateProblem?: CertificateProblem
+  /** Only a managed node has it. */
+  readonly centre?: FollowerStatus
 }

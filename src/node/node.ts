@@ -49,6 +49,7 @@ import {
 } from './links.ts'
 import type { InterfacesView } from './live-addresses.ts'
 import { NodeLoop } from './loop.ts'
+import type { NodeFollower } from './managed/node-parts.ts'
 import { nameServersOf } from './name-servers.ts'
 import type { Network } from './network.ts'
 import { nodeMetrics, type PartCounters } from './node-metrics.ts'
@@ -74,7 +75,7 @@ export const VERSION = (
 ).version
 
 export class Node {
-  /** Current configuration. Links, routes and names may change; see `take-over.ts`. */
+  /** Current configuration. A lab or the centre may change it. */
   config: NodeConfig
   /** Incarnation number: differs for each start of a node, even with the same configuration. */
   readonly life: number
@@ -85,6 +86,8 @@ export class Node {
   readonly network: Network
   /** The audit log; null if the node keeps none. */
   audit: NodeAudit | null = null
+  /** Returns the reason why peers refuse the node's certificate, or null. */
+  certificateProblem: () => CertificateProblem | null = () => null
   private readonly ownArena: boolean
   private readonly wires: Wires
   private readonly directory: string
@@ -101,7 +104,7 @@ export class Node {
   /** The guard process, which resets connections if the node dies. Null if the node cannot have devices. */
   private guard: NodeGuard | null = null
   private kernel: KernelServices | null = null
-  private certificateProblem: () => CertificateProblem | null = () => null
+  private follower: NodeFollower | null = null
   private started = false
   private closing: Promise<CloseReport> | null = null
   private readonly delivered: () => void
@@ -154,7 +157,7 @@ export class Node {
     return node
   }
 
-  private async setUp({ directory, signal }: NodeOptions): Promise<void> {
+  private async setUp({ directory, signal, keeper }: NodeOptions): Promise<void> {
     const { config, runtime } = this
     const { shim } = this.loop
     // Check for `abstractListen`, which an outdated shim binary in build/ lacks.
@@ -168,10 +171,6 @@ export class Node {
     for (const route of config.routes) this.addRoute(route)
     // A router or switch serves other nodes, so keep running even if no local program is waiting.
     if (servesOthers(config)) this.loop.hold()
-    if (Object.values(config.services).some(options => kernelAddressOf(options) !== null)) {
-      const { KernelServices } = await import('./kernel-services.ts')
-      this.kernel = new KernelServices(runtime, this.machine, config)
-    }
     if (config.trust !== undefined) {
       await this.machine.atRest?.()
       const { certificateProblemOf, startTrust } = await import('./start-trust.ts')
@@ -183,19 +182,41 @@ export class Node {
         await this.own.recordLoads()
       }
     }
-    await this.services
-      .start(config.services, resolve(directory ?? '.'), signal, this.own.signed)
-      .catch(this.kernel?.rethrow)
+    const startServices = (): Promise<void> => this.startServices(signal)
+    if (config.centre === undefined) await startServices()
+    else {
+      const { machine, services, open: links, own: modules } = this
+      const parts = {
+        version: VERSION,
+        machine,
+        directory: this.directory,
+        links,
+        modules,
+        services,
+        startServices,
+      }
+      this.follower = await (await import('./managed/follower.ts')).Follower.open(this, parts, keeper)
+    }
     if (config.trust?.authority !== undefined || this.authority !== null) {
       await this.machine.atRest?.()
       await (await import('./start-renewal.ts')).startRenewal(this, this.machine, directory)
     }
-    await this.kernel?.opened(this.services.find)
     // Wait one turn: the far end of a wire notices this end only then, and the path is not up before that.
     await turnOf(this.machine)
     if (config.ipc !== undefined) this.port = await this.openPort(config.ipc)
     this.started = true
     this.events.add('info', 'node.started', `${config.name}: ${counted(this.open.size, 'link')}`)
+    this.follower?.start()
+  }
+
+  private async startServices(signal?: AbortSignal): Promise<void> {
+    const { config, services } = this
+    if (Object.values(config.services).some(options => kernelAddressOf(options) !== null)) {
+      const { KernelServices } = await import('./kernel-services.ts')
+      this.kernel = new KernelServices(this.runtime, this.machine, config)
+    }
+    await services.start(config.services, this.directory, signal, this.own.signed).catch(this.kernel?.rethrow)
+    await this.kernel?.opened(services.find)
   }
 
   /**
@@ -217,30 +238,7 @@ export class Node {
   }
 
   private async openPort(options: IpcPortOptions & { readonly mapped: boolean }): Promise<IpcPort> {
-    const { IpcPort } = await import('../ipc/node/port.ts')
-    const { name, runtime } = this
-    const path = options.path === '' ? (await import('./state-dir.ts')).defaultPortPath(name) : options.path
-    const { shim, arenaId } = this.loop
-    const node = {
-      name,
-      version: VERSION,
-      runtime,
-      shim,
-      arenaId,
-      run: () => this.loop.run(),
-      pollers: this.loop.pollers,
-      findName: (name: string, family: 0 | 4 | 6) => this.findName(name, family),
-    }
-    if (options.mapped && this.memory === null)
-      throw new StackError(
-        'ERR_NOT_SUPPORTED',
-        'a node whose memory is given to it cannot share it with other processes',
-      )
-    return IpcPort.open(node, {
-      ...options,
-      path,
-      ...(this.memory === null ? {} : { memory: this.memory.fd }),
-    })
+    return (await import('./open-port.ts')).openPort(this, VERSION, this.memory, options)
   }
 
   /**
@@ -361,6 +359,7 @@ export class Node {
       arena: { bytes: runtime.arena.bytes.length, blocksInUse: runtime.arena.state().blocksInUse },
       network,
       ...(certificateProblem === null ? {} : { certificateProblem }),
+      ...(this.follower === null ? {} : { centre: this.follower.status() }),
     }
   }
 
@@ -394,8 +393,14 @@ export class Node {
     return this.services.find(SERVICES.election)?.running.server ?? null
   }
 
+  /** Resolves once a managed node has caught up with its centre and started its services, and at once for others. */
+  async serving(): Promise<void> {
+    await this.follower?.serving
+  }
+
   /** Resolves once other nodes can find the announced services. Their store may start later than this node. */
   async announced(): Promise<void> {
+    await this.serving()
     await this.services.find(SERVICES.names)?.running.announced
   }
 
@@ -443,6 +448,7 @@ export class Node {
   /** @param delivers - wait for gracefully closed connections to deliver their data, as long as they make progress */
   private async end(delivers = true): Promise<CloseReport> {
     const { runtime } = this
+    this.follower?.stop()
     this.delivered()
     this.loop.hold()
     if (delivers) await this.services.close()

@@ -80,11 +80,21 @@ export class OwnModules {
    * @returns the configuration's links, with module names in place of files and packages
    */
   async setUp(config: NodeConfig, directory = '.'): Promise<NodeConfig['links']> {
-    const { registry } = this.runtime
     if (config.signing !== undefined) await this.requireSignatures(config.signing, directory)
-    for (const file of config.modules) await this.load(file, directory)
+    return this.change({ modules: [], autopush: {} }, config, directory)
+  }
+
+  /** As {@link setUp}, on a running node. A file that is no longer listed stays loaded, and open streams keep their modules. */
+  async change(
+    before: Pick<NodeConfig, 'modules' | 'autopush'>,
+    config: NodeConfig,
+    directory: string,
+  ): Promise<NodeConfig['links']> {
+    const { registry } = this.runtime
     const load = (file: string): Promise<string[]> => this.load(file, directory)
+    for (const file of config.modules) if (!before.modules.includes(file)) await load(file)
     const { links, autopush } = await nameModules(config, { registry, directory, load })
+    for (const driver of Object.keys(before.autopush)) registry.setAutopush(driver, [])
     for (const [driver, specs] of Object.entries(autopush)) {
       for (const { module } of specs) registry.find(module)
       registry.setAutopush(driver, specs)

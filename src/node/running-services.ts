@@ -1,5 +1,6 @@
-/** Starts the services in a node's configuration in list order, and stops them in reverse order. */
+/** Starts the services in a node's configuration in list order, changes them, and stops them in reverse order. */
 import { resolve } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import type { SharedStore } from '../cluster/late-store.ts'
 import { PACKAGE_ROOT } from '../host/package-path.ts'
 import type { Disk } from '../machine/disk.ts'
@@ -8,12 +9,13 @@ import { NO_CLUSTER } from '../service/cluster-options.ts'
 import type { RunningService, ServiceContext, ServiceInfo } from '../service/declaration.ts'
 import type { SocketHost } from '../socket/host.ts'
 import type { ListenOptions } from '../socket/stream-listener.ts'
+import { admitsPlainText } from '../socket/trusted.ts'
 import { auditOf } from '../transport/audit.ts'
 import { trustOf } from '../transport/trust.ts'
 import type { NodeGate } from '../trust/gate/node-gate.ts'
 import type { SignedCode } from '../trust/signatures/signed-code.ts'
 import type { NodeConfig } from './config.ts'
-import { configured, type ServicesConfig } from './config-services.ts'
+import { configured, portsOf, type ServicesConfig } from './config-services.ts'
 import { currentAddresses, ownAddress } from './live-addresses.ts'
 import { importFile } from './module-loader.ts'
 import type { Network } from './network.ts'
@@ -27,16 +29,36 @@ interface ServicesHost extends SocketHost {
   openPrograms(path: string): Promise<{ readonly path: string }>
 }
 
-interface Started {
+/** A service, or one of those that a declaration hosts for a user. */
+interface ServiceUnit {
+  /** Its key under `services`. */
   readonly name: string
+  readonly hosted: string | null
+  readonly info: ServiceInfo
   readonly options: unknown
-  readonly running: RunningService
+  /** Whether the rule of `trust` lets it open ports without TLS; null if it has no such ports. */
+  readonly isOpen: boolean | null
 }
+
+interface Started extends ServiceUnit {
+  readonly running: RunningService
+  /** The services that it has looked for. It is restarted with them. */
+  readonly uses: ReadonlySet<object>
+}
+
+const isSame = (one: ServiceUnit, other: ServiceUnit): boolean =>
+  one.name === other.name && one.hosted === other.hosted
 
 export class RunningServices {
   private readonly node: ServicesHost
   private readonly machine: Partial<Machine>
-  private readonly started = new Map<object, Started & { readonly part: string }>()
+  /** In the order of the declarations. */
+  private started: Started[] = []
+  /** Base directory for relative paths; null until the services are started. */
+  private directory: string | null = null
+  private isEnded = false
+  /** The calls and errors of services that were stopped. */
+  private readonly stopped = { calls: 0, errors: 0 }
   private gate: NodeGate | null = null
   /** The clients of stores, by their addresses and port. */
   private readonly stores = new Map<string, SharedStore>()
@@ -57,40 +79,125 @@ export class RunningServices {
     signal?: AbortSignal,
     signedCode: SignedCode | null = null,
   ): Promise<void> {
-    const { config, network, runtime } = this.node
     this.signedCode = signedCode
+    this.directory = directory
+    await this.guard(services)
+    await this.node.network.startServices?.(services, directory)
+    for (const unit of this.unitsOf(services)) await this.startOne(unit, signal)
+  }
+
+  /** Puts the services, and the node's own calls, behind its `trust`. */
+  async guard(services = this.node.config.services): Promise<void> {
+    const { config, runtime } = this.node
     const trust = trustOf(runtime)
-    if (trust !== null) {
-      await this.machine.atRest?.()
-      this.gate = (await import('./service-gate.ts')).startGate(
-        runtime,
-        trust,
-        services,
-        config.trust?.plain ?? [],
+    if (trust === null) return
+    await this.machine.atRest?.()
+    const { startGate } = await this.still(() => import('./service-gate.ts'))
+    this.gate = startGate(runtime, trust, services, config.trust?.plain ?? [], this.gate ?? undefined)
+  }
+
+  /**
+   * Stops, restarts and starts single services, until they are those of the node's configuration.
+   * @throws StackError; it may be called again
+   */
+  async change(): Promise<void> {
+    const { services } = this.node.config
+    if (this.directory === null) return this.guard()
+    const wanted = this.unitsOf(services)
+    const isAmong = (units: readonly ServiceUnit[], unit: ServiceUnit): boolean =>
+      units.some(
+        each =>
+          isSame(each, unit) && each.isOpen === unit.isOpen && isDeepStrictEqual(each.options, unit.options),
       )
+    const changed = new Set<object>(
+      wanted.filter(unit => !isAmong(this.started, unit)).map(({ info }) => info),
+    )
+    const stale: Started[] = []
+    for (const old of this.started) {
+      if (isAmong(wanted, old) && ![...old.uses].some(info => changed.has(info))) continue
+      changed.add(old.info)
+      stale.push(old)
     }
-    await network.startServices?.(services, directory)
-    for (const { name, info, options } of configured(services)) {
-      if (network.startServices !== undefined && info.belongsToNetwork === true) continue
-      await this.machine.atRest?.()
-      const part = info.belongsToNetwork === true ? 'services' : name
-      const context = this.contextOf(name, directory, signal)
-      this.started.set(info, { name, part, options, running: await info.start(options, context) })
+    for (const old of stale.toReversed())
+      if (old.info.change === undefined || !wanted.some(unit => isSame(unit, old))) await this.stopOne(old)
+    await this.guard()
+    const place = (unit: ServiceUnit): number => wanted.findIndex(each => isSame(each, unit))
+    for (const unit of wanted) {
+      const old = this.started.find(each => isSame(each, unit))
+      if (old === undefined) await this.startOne(unit)
+      else if (stale.includes(old)) {
+        Object.assign(old, unit)
+        unit.info.change!(unit.options, old.running)
+      }
+      this.started.sort((a, b) => place(a) - place(b))
     }
   }
 
-  private contextOf(service: string, directory: string, startSignal?: AbortSignal): ServiceContext {
+  private unitsOf(services: ServicesConfig): ServiceUnit[] {
+    const { network, runtime } = this.node
+    return configured(services).flatMap(({ name, info, options }): ServiceUnit[] => {
+      if (network.startServices !== undefined && info.belongsToNetwork === true) return []
+      if (info.split !== undefined)
+        return Object.entries(info.split(options)).map(([hosted, own]) => {
+          return { name, hosted, info, options: own, isOpen: admitsPlainText(runtime, hosted) }
+        })
+      const ports = [...portsOf(info, options, false), ...portsOf(info, options, true)]
+      const mayOpen =
+        info.usesUdpToo === true || ports.some(port => port.protocol === 'udp' || port.plain === true)
+      return [{ name, hosted: null, info, options, isOpen: mayOpen ? admitsPlainText(runtime, name) : null }]
+    })
+  }
+
+  private async startOne(unit: ServiceUnit, signal?: AbortSignal): Promise<void> {
+    const { name, hosted, info, options } = unit
+    const uses = new Set<object>()
+    const start = async () => info.start(options, this.contextOf(name, uses, signal))
+    await this.machine.atRest?.()
+    if (this.isEnded) return
+    // A user's service may wait for other nodes, so virtual time must go on.
+    const running = await (hosted === null ? this.still(start) : start())
+    if (!this.isEnded) return void this.started.push({ ...unit, running, uses })
+    running.abandon?.()
+    running.release?.()
+  }
+
+  private async stopOne(service: Started): Promise<void> {
+    const { name, running } = service
+    if (this.isEnded) return
+    this.started = this.started.filter(each => each !== service)
+    count(this.stopped, running)
+    for (const end of ['close', 'release'] as const)
+      try {
+        await running[end]?.()
+      } catch (error) {
+        this.node.runtime.event('error', `${name}.ended`, (error as Error).message)
+      }
+  }
+
+  /** Runs work that loads code. Virtual time stands still meanwhile. */
+  async still<T>(work: () => Promise<T>): Promise<T> {
+    // The other nodes start services only while their world stands still anyway.
+    const isManaged = this.node.config.centre !== undefined
+    return isManaged && this.machine.still !== undefined ? this.machine.still(work) : work()
+  }
+
+  private contextOf(service: string, uses: Set<object>, startSignal?: AbortSignal): ServiceContext {
+    const directory = this.directory!
     const { node } = this
     const { name, disk } = node
     return {
       ...(this.gate === null ? { host: node, network: node.network } : socketsOf(node, service)),
-      ...{ name, disk, startSignal, find: this.find, store: this.store },
-      forService: hosted => this.contextOf(hosted, directory, startSignal),
+      ...{ name, disk, startSignal, store: this.store },
+      find: other => {
+        uses.add(other)
+        return this.find(other)
+      },
+      forService: hosted => this.contextOf(hosted, uses, startSignal),
       warn: (event, text) => node.runtime.event('warn', event, text),
       path: relative => resolve(directory, relative),
       address: () => ownAddress(node),
       addresses: () => currentAddresses(node),
-      importFile: file => importFile(file, directory, this.signedCode),
+      importFile: file => this.still(() => importFile(file, directory, this.signedCode)),
       signedCode: this.signedCode,
       cluster: node.config.cluster,
       machineSockets: async () => (await import('./machine-sockets.ts')).machineSockets(node.runtime),
@@ -103,7 +210,10 @@ export class RunningServices {
 
   readonly find: ServiceContext['find'] = <Options, Running extends RunningService>(
     service: ServiceInfo<Options, Running>,
-  ) => (this.started.get(service) as { options: Options; running: Running } | undefined) ?? null
+  ) =>
+    (this.started.find(({ info }) => info === (service as object)) as
+      | { options: Options; running: Running }
+      | undefined) ?? null
 
   private readonly store: ServiceContext['store'] = async (location, event = 'cluster.no-store') => {
     const { SharedStore } = await import('../cluster/late-store.ts')
@@ -117,17 +227,41 @@ export class RunningServices {
 
   get counters(): PartCounters {
     const parts: Record<string, Record<string, number>> = {}
-    for (const {
-      part,
-      running: { counters },
-    } of this.started.values())
-      if (counters !== undefined) parts[part] = { ...parts[part], ...counters }
+    for (const { name, hosted, info, running } of this.started) {
+      const { counters } = running
+      if (counters === undefined) continue
+      const part = info.belongsToNetwork === true ? 'services' : name
+      const named = Object.entries(counters).map(([key, value]) => [
+        hosted === null ? key : `${hosted}-${key}`,
+        value,
+      ])
+      parts[part] = { ...parts[part], ...Object.fromEntries(named) }
+    }
     if (this.gate === null) return parts
     return { ...parts, gate: { ...this.gate.counters }, tls: { ...trustOf(this.node.runtime)?.counters } }
   }
 
+  /** The results of the services' health checks, and the calls that they have counted since the node started. */
+  health(): { problems: string[]; calls: number; errors: number } {
+    const sum = { problems: [] as string[], ...this.stopped }
+    for (const { name, hosted, running } of this.started) {
+      let problem: unknown
+      try {
+        count(sum, running)
+        problem = running.health?.() ?? null
+      } catch (error) {
+        problem = `health() threw: ${error instanceof Error ? error.message : error}`
+      }
+      if (problem === null) continue
+      const text = typeof problem === 'string' ? problem : 'health() must return a sentence or null, at once'
+      sum.problems.push(`the service ${hosted ?? name} is unhealthy: ${text}`)
+    }
+    return sum
+  }
+
   /** Closes all services, even if one fails to close, as a store on a broken disk does. */
   async close(): Promise<void> {
+    this.isEnded = true
     for (const { name, running } of this.lastFirst())
       try {
         // Close the store clients first: they end their sessions, which may be in the node's own store.
@@ -145,6 +279,7 @@ export class RunningServices {
   }
 
   abandon(): void {
+    this.isEnded = true
     for (const { running } of this.lastFirst()) running.abandon?.()
   }
 
@@ -153,7 +288,15 @@ export class RunningServices {
   }
 
   private lastFirst(): Started[] {
-    return [...this.started.values()].reverse()
+    return this.started.toReversed()
+  }
+}
+
+/** Adds a service's counters `calls` and `errors`. A user's service may have anything under those names. */
+function count(sum: { calls: number; errors: number }, { counters }: RunningService): void {
+  for (const name of ['calls', 'errors'] as const) {
+    const value = counters?.[name] ?? 0
+    if (Number.isSafeInteger(value) && value > 0) sum[name] += value
   }
 }
 

@@ -7,19 +7,22 @@ import type { Trust } from '../transport/trust.ts'
 import { type GatedService, NodeGate } from '../trust/gate/node-gate.ts'
 import { configured, portsOf, type ServicesConfig } from './config-services.ts'
 
-/** @param plain - addresses and prefixes that the node calls without TLS */
+/**
+ * Starts the gate, or updates the one that a node has.
+ * @param plain - addresses and prefixes that the node calls without TLS
+ */
 export function startGate(
   runtime: Runtime,
   trust: Trust,
   services: ServicesConfig,
   plain: readonly string[],
+  gate = new NodeGate(runtime, trust),
 ): NodeGate {
-  const gated = configured(services).flatMap(({ name, info, options }): GatedService[] => {
+  gate.services = configured(services).flatMap(({ name, info, options }): GatedService[] => {
     const { protocols, checksCalls, hosted, hasOwnTls = false } = info.underTrust ?? {}
     const users = (hosted?.(options) ?? []).map(each => ({ name: each, ports: [], isUsers: true }))
     return [{ name, ports: portsOf(info, options, true), protocols, checksCalls, hasOwnTls }, ...users]
   })
-  const gate = new NodeGate(runtime, trust, gated)
   setPlainPeers(runtime, plain)
   setGate(runtime, gate)
   return gate

@@ -3,9 +3,21 @@
  * connections over unchanged links.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { NodeConfig } from './config.ts'
-import { unless } from './links.ts'
-import type { Node } from './node.ts'
+import type { LinkConfig, NodeConfig, RouteConfig } from './config.ts'
+import type { EventLog } from './event-log.ts'
+import { type NodeLink, unless } from './links.ts'
+import type { Network } from './network.ts'
+
+/** The members of `Node` that a change needs. */
+export interface ChangingNode {
+  config: NodeConfig
+  readonly network: Network
+  readonly events: EventLog
+  readonly links: ReadonlyMap<string, NodeLink>
+  addLink(config: LinkConfig): void
+  removeLink(name: string): void
+  addRoute(route: RouteConfig): void
+}
 
 /**
  * Atomic for packets: nothing else runs meanwhile, so they see either the old routes or the new ones. May be called
@@ -13,7 +25,7 @@ import type { Node } from './node.ts'
  * @param reopen - links that stay in the configuration but have new devices
  * @throws StackError if a link fails to open or a route leads nowhere
  */
-export function takeOver(node: Node, config: NodeConfig, reopen: readonly string[]): void {
+export function takeOver(node: ChangingNode, config: NodeConfig, reopen: readonly string[]): void {
   const { links, routes, hosts } = config
   for (const route of node.config.routes)
     if (!routes.some(one => isDeepStrictEqual(one, route)))

@@ -30,6 +30,7 @@ import type { Runtime } from '../streams/runtime.ts'
 import { serverAudits } from './call-audit.ts'
 import { CallIntake } from './call-intake.ts'
 import { CallRunner } from './call-runner.ts'
+import { callTallies } from './call-tally.ts'
 import type { RpcChannel } from './channel.ts'
 import { Dispatch } from './dispatch.ts'
 import { DuplicateCache } from './duplicate-cache.ts'
@@ -114,6 +115,7 @@ export class RpcServer {
     this.runtime = runtime
     this.options = options
     this.settings = settings
+    callTallies.get(runtime)?.add(this.counters)
     this.channels = new ServerChannels(runtime, settings.maxConnections, this.counters)
     this.queue = new ServiceQueue(options.service)
     const keptBytes = Math.min(settings.maxKeptBytes, runtime.arena.bytes.length * KEPT_SHARE)
@@ -314,6 +316,7 @@ export class RpcServer {
     if (this.graceTimer !== null) timers.cancel(this.graceTimer)
     timers.cancel(this.expiryTimer)
     this.runner.close()
+    callTallies.get(runtime)?.end(this.counters)
     timers.cancel(this.sweepTimer)
     if (this.handedOver !== null) this.handedOver = this.sessions.save()
     this.sessions.close()

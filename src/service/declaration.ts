@@ -29,12 +29,15 @@ export const onUdpAndTcp = ({ port }: { readonly port: number }): ServicePort[] 
 
 /** A running service. Services stop in reverse start order. */
 export interface RunningService {
+  /** A managed node reports the counters `calls` and `errors`, from which an upgrade computes the error rate. */
   readonly counters?: Readonly<Record<string, number>>
+  /** Returns a sentence while the service is unhealthy. A managed node calls it for each report, so it must be quick. */
+  health?(): string | null | undefined
   /** Stops the service gracefully. The node then waits until peers have received what it wrote. */
   close?(): unknown
   /** Stops the service as if its process were killed. Called instead of `close`. */
   abandon?(): unknown
-  /** Called last, after `close` or `abandon`, when the node closes its network. */
+  /** Called last, after `close` or `abandon`, when the node closes its network or goes on without the service. */
   release?(): unknown
 }
 
@@ -195,6 +198,14 @@ export interface ServiceInfo<
   readonly usesUdpToo?: boolean
   /** Whether the service needs the host's files or streams. Labs in virtual time then leave it out. */
   readonly needsRealTime?: boolean
+  /** Whether a centre may depend on the service. A managed node then starts its services without waiting for one. */
+  readonly precedesCentre?: boolean
+  /** Services that a managed node cannot start, stop or change while it has this one, which may be among them. */
+  readonly fixes?: readonly string[]
+  /** Divides the options among users' services, by name. Each is started, and restarted, by itself. */
+  split?(options: NoInfer<Options>): Readonly<Record<string, NoInfer<Options>>>
+  /** Applies new options, or a change of the services that it found, in place of a restart. @throws StackError */
+  change?(options: NoInfer<Options>, running: NoInfer<Running>): void
   readonly underTrust?: ServiceTrust<NoInfer<Options>>
   ports?(options: NoInfer<Options>): readonly ServicePort[]
   /** Details that `putnext node status` shows in addition to its ports. */

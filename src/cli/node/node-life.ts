@@ -56,6 +56,8 @@ export async function runLife(
   let port: ControlPort | null = null
   try {
     port = control === null ? null : await ControlPort.open(node, { path: control, onShutdown: end.ask })
+    // A managed node that catches up answers on its control port already.
+    await Promise.race([node.serving(), end.wait])
     await onReady(node)
     await end.wait
   } finally {

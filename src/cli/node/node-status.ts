@@ -40,7 +40,24 @@ function statusLines(status: NodeStatus): string[] {
     ),
     ...(dns.servers.length === 0 ? [] : [`  dns: ${dnsText(dns)}`]),
     `  services: ${servicesText(services)}`,
+    ...(status.centre === undefined ? [] : centreLines(status.centre)),
     `  arena: ${arena.blocksInUse} blocks in use, ${Math.round(arena.bytes / 1024 / 1024)} MiB`,
+  ]
+}
+
+function centreLines(centre: NonNullable<NodeStatus['centre']>): string[] {
+  const { address, unreachable, applied, isOnTrial, packages, pending, refused, serving, problems } = centre
+  const image =
+    applied === null ? 'only its own file' : `assignment ${applied}${isOnTrial ? ', on trial' : ''}`
+  const versions = Object.entries(packages).map(([name, version]) => `${name} ${version}`)
+  return [
+    `  centre ${address.join(', ')}: ${unreachable === null ? 'reached' : 'not reached'}; ${image}`,
+    ...(unreachable === null ? [] : [`  warning: ${unreachable}`]),
+    ...(versions.length === 0 ? [] : [`  packages: ${versions.join(', ')}`]),
+    ...(pending.length === 0 ? [] : [`  after a restart: ${pending.join(', ')}`]),
+    ...(refused === null ? [] : [`  refused: ${refused.replaceAll('\n', '; ')}`]),
+    ...(serving ? [] : ['  warning: the services have not started']),
+    ...problems.map(problem => `  warning: ${problem}`),
   ]
 }
 

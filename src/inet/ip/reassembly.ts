@@ -166,6 +166,13 @@ export class Reassembly {
     this.options = options
   }
 
+  /** Datagrams that wait already keep their deadlines. @throws StackError `ERR_BAD_CONFIG` */
+  setLimits(given: Partial<ReassemblyLimits> = {}): void {
+    const limits = { ...REASSEMBLY_LIMITS, ...given }
+    checkLimits(limits)
+    Object.assign(this.limits, limits)
+  }
+
   /** Memory that waiting fragments pin, in bytes. */
   get bytes(): number {
     return this.pinned

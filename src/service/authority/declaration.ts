@@ -75,6 +75,9 @@ const options = v.pipe(
 )
 
 export const authority = declareService({
+  precedesCentre: true,
+  // The node renews its own certificate there.
+  fixes: ['authority'],
   options,
   required: ['a directory', 'directory: PATH'],
   inLab: { directory: 'path', nameServers: 'node' },

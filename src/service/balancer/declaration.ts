@@ -262,6 +262,8 @@ function mistakeIn(farms: readonly FarmConfig[], { kind, forwarding, services }:
 }
 
 export const balancer = declareService({
+  // A stack gets its balancer once, and the service keeps the names that it found.
+  fixes: ['balancer', 'names'],
   options,
   required: ['an address', 'address: ADDRESS, port: 80, backends: [ADDRESS]'],
   describe: ({ farms }) => [...new Set(farms.map(({ address }) => `balancer of ${address}`))],

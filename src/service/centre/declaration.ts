@@ -28,6 +28,7 @@ export const centre = declareService({
     ...kernelKeys,
   }),
   usesClusterStore: true,
+  precedesCentre: true,
   ports: onTcp,
   // A command can do all that each of the nodes can.
   underTrust: { rules: { [COMMANDS_RULE]: ['group:root'], [NODES_RULE]: ['node:*'] } },

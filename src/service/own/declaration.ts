@@ -3,7 +3,7 @@
  */
 import * as v from 'valibot'
 import { declareService } from '../declaration.ts'
-import type { OwnServices } from './start.ts'
+import { type OwnServices, startOwn } from './start.ts'
 
 const OWN_MAX = 64
 
@@ -58,5 +58,6 @@ export const own = declareService({
   usesClusterStore: true,
   describe: Object.keys,
   underTrust: { hosted: Object.keys },
-  start: async (given, context) => (await import('./start.ts')).startOwn(given, context),
+  split: all => Object.fromEntries(Object.entries(all).map(([name, given]) => [name, { [name]: given }])),
+  start: startOwn,
 })

@@ -64,34 +64,23 @@ export async function loadOwn(
   return { file, service, options: keys, problems }
 }
 
-/** @throws StackError; services already started are closed then */
-export async function startOwn(all: OwnServices, context: ServiceContext): Promise<RunningService> {
-  const running = new Map<string, RunningService>()
-  /** Stops all services, even if one of them fails to stop. */
+/** @param one - a single service: the node starts each by itself @throws StackError */
+export async function startOwn(one: OwnServices, context: ServiceContext): Promise<RunningService> {
+  const [name, given] = Object.entries(one)[0]!
+  const service = await waitFor(() => startOne(name, given, context.forService(name)), context)
   const end = (how: 'close' | 'abandon' | 'release') => async (): Promise<void> => {
-    for (const [name, service] of [...running].reverse())
-      try {
-        const ending = service[how]?.()
-        if (how === 'close') await ending
-      } catch (error) {
-        context.warn(`${name}.ended`, String(error))
-      }
-  }
-  try {
-    for (const [name, given] of Object.entries(all))
-      running.set(name, await waitFor(() => startOne(name, given, context.forService(name)), context))
-  } catch (error) {
-    await end('close')()
-    await end('release')()
-    throw error
+    try {
+      const ending = service[how]?.()
+      if (how === 'close') await ending
+    } catch (error) {
+      context.warn(`${name}.ended`, String(error))
+    }
   }
   return {
     get counters() {
-      const named = [...running].flatMap(([name, { counters = {} }]) =>
-        Object.entries(counters).map(([key, value]) => [`${name}-${key}`, value]),
-      )
-      return Object.fromEntries(named)
+      return service.counters ?? {}
     },
+    health: () => service.health?.(),
     close: end('close'),
     abandon: end('abandon'),
     release: end('release'),

@@ -65,20 +65,29 @@ export const discard = optionsOnly(9)
 export const chargen = declareService({
   options: smallService(19),
   ...common,
-  start(given, { host, find }) {
-    const portOf = (name: string, ports: ServicePorts, protocol: 'udp' | 'tcp'): number | null =>
-      protocol === 'tcp' || admitsPlainText(host.runtime, name) ? ports[protocol] : null
-    const on = (protocol: 'udp' | 'tcp') => ({
-      echo: portOf('echo', find(echo)!.options, protocol),
-      discard: portOf('discard', find(discard)!.options, protocol),
-      chargen: portOf('chargen', given, protocol),
-    })
-    const datagrams = new SmallServices(host.runtime, on('udp'))
+  start(given, { host: { runtime }, find }) {
+    const on = (protocol: 'udp' | 'tcp', own: ServicePorts) => {
+      const portOf = (name: string, ports: ServicePorts): number | null =>
+        protocol === 'tcp' || admitsPlainText(runtime, name) ? ports[protocol] : null
+      return {
+        echo: portOf('echo', find(echo)!.options),
+        discard: portOf('discard', find(discard)!.options),
+        chargen: portOf('chargen', own),
+      }
+    }
+    let datagrams = new SmallServices(runtime, on('udp', given))
     try {
-      const streams = new StreamServices(host.runtime, on('tcp'))
+      const streams = new StreamServices(runtime, on('tcp', given))
       return {
         get counters() {
           return { ...datagrams.counters, ...streams.counters }
+        },
+        moveTo(own: ServicePorts) {
+          const { counters } = datagrams
+          datagrams.close()
+          datagrams = new SmallServices(runtime, on('udp', own))
+          Object.assign(datagrams.counters, counters)
+          streams.moveTo(on('tcp', own))
         },
         release() {
           streams.close()
@@ -90,4 +99,5 @@ export const chargen = declareService({
       throw error
     }
   },
+  change: (given, running) => running.moveTo(given),
 })

@@ -54,7 +54,10 @@ export class StreamServices {
   private readonly runtime: Runtime
   private readonly connectionsMax: number
   private readonly limit: ServiceLimit
-  private readonly listeners: TcpListener[] = []
+  private readonly listeners = new Map<
+    ServiceName,
+    { readonly port: number; readonly listener: TcpListener }
+  >()
   private readonly connections: Record<ServiceName, Set<TcpConnection>> = {
     echo: new Set(),
     discard: new Set(),
@@ -79,19 +82,33 @@ export class StreamServices {
       () => runtime.clock.now() / 1_000,
     )
     try {
-      this.listen('echo', ports.echo, this.echo())
-      this.listen('discard', ports.discard, this.discard())
-      this.listen('chargen', ports.chargen, this.generate())
+      this.moveTo(ports)
     } catch (error) {
       this.close()
       throw error
     }
   }
 
+  /** A service whose port stays keeps its connections. @throws StackError `ERR_ADDR_IN_USE` */
+  moveTo(ports: SmallServicePorts): void {
+    for (const [name, { port, listener }] of this.listeners) {
+      if (port === ports[name]) continue
+      listener.close()
+      this.listeners.delete(name)
+      for (const conn of [...this.connections[name]]) {
+        conn.abort()
+        this.forget(name, conn)
+      }
+    }
+    this.listen('echo', ports.echo, this.echo())
+    this.listen('discard', ports.discard, this.discard())
+    this.listen('chargen', ports.chargen, this.generate())
+  }
+
   private listen(name: ServiceName, port: number | null, callbacks: Callbacks): void {
-    if (port === null) return
+    if (port === null || this.listeners.has(name)) return
     const listener = TcpListener.open(this.runtime, { port })
-    this.listeners.push(listener)
+    this.listeners.set(name, { port, listener })
     listener.onConnection = () => {
       for (let conn = listener.accept(); conn !== null; conn = listener.accept())
         this.accept(name, conn, callbacks)
@@ -216,13 +233,7 @@ export class StreamServices {
 
   /** Stops the services and closes their connections. */
   close(): void {
-    for (const listener of this.listeners) listener.close()
-    for (const name of ['echo', 'discard', 'chargen'] as const) {
-      for (const conn of [...this.connections[name]]) {
-        conn.abort()
-        this.forget(name, conn)
-      }
-    }
+    this.moveTo({ echo: null, discard: null, chargen: null })
   }
 }
 

@@ -126,6 +126,7 @@ const options = v.pipe(
 )
 
 export const store = declareService({
+  precedesCentre: true,
   options,
   required: ['a directory', 'directory: PATH'],
   inLab: { directory: 'own-folder' },

@@ -36,6 +36,7 @@ const options = v.pipe(
 )
 
 export const witness = declareService({
+  precedesCentre: true,
   options,
   required: ['a directory', 'directory: PATH'],
   inLab: { directory: 'own-folder' },

@@ -26,10 +26,11 @@ export interface GatedService {
 export class NodeGate implements Gate {
   private readonly runtime: Runtime
   private readonly trust: Trust
-  private readonly services: readonly GatedService[]
+  /** Open listeners keep the owners that they had when they were opened. */
+  services: readonly GatedService[]
   private readonly admitted: AdmittedConnections
 
-  constructor(runtime: Runtime, trust: Trust, services: readonly GatedService[]) {
+  constructor(runtime: Runtime, trust: Trust, services: readonly GatedService[] = []) {
     this.runtime = runtime
     this.trust = trust
     this.services = services

@@ -72,6 +72,8 @@ export interface Report {
   /** False while the node catches up, before its services start. */
   readonly serving: boolean
   readonly health: Health
+  /** Asks for an answer at once: the node waits for it to start its services, or to confirm a change. */
+  readonly isUrgent?: boolean | undefined
 }
 
 /** A node's connection to its centre. */

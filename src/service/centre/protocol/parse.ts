@@ -45,6 +45,7 @@ const report = v.object({
   pending: sentences,
   refused: v.nullable(sentence),
   serving: v.boolean(),
+  isUrgent: v.optional(v.boolean()),
   health: v.object({ problems: sentences, calls: count, errors: count }),
 })
 

@@ -71,7 +71,7 @@ export class NodeTable {
 
   /** @throws StackError `ERR_BUSY` if the table is full */
   follow(
-    { own, ...report }: Report,
+    { own, isUrgent, ...report }: Report,
     groups: readonly string[],
     call: Pick<RpcContext, 'signal' | 'stepAside'>,
   ): CentreReply | Promise<CentreReply> {
@@ -94,6 +94,7 @@ export class NodeTable {
     this.set(node)
     const news = this.newsFor(node)
     if (news !== null) return news
+    if (isUrgent === true) return UNCHANGED
     call.stepAside()
     // Nodes that came together, as after a fail-over, must not go on reporting together.
     const spreadMs = this.runtime.random.below(isNew ? HOLD_MS / 2 : HOLD_MS / 10)

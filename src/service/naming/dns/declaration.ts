@@ -67,6 +67,7 @@ const options = v.pipe(
 )
 
 export const dns = declareService({
+  precedesCentre: true,
   options,
   ports: onUdpAndTcp,
   underTrust: {

@@ -1,0 +1,429 @@
+/**
+ * The follower of a managed node. It holds one long poll at the centre, and applies each assignment: live where it can,
+ * and through the keeper where it must restart. An assignment is on trial until the node has reached the centre with it.
+ */
+import { isIP } from 'node:net'
+import { StackError } from '../../base/errors.ts'
+import { after, type Instant, milliseconds } from '../../base/time.ts'
+import { Timer } from '../../base/timers.ts'
+import { CallTally, callTallies } from '../../rpc/call-tally.ts'
+import { openCentreLink } from '../../service/centre/client/link.ts'
+import type { Assignment, CentreLink, Report } from '../../service/centre/protocol/messages.ts'
+import type { SocketHost } from '../../socket/host.ts'
+import { auditOf } from '../../transport/audit.ts'
+import type { NodeConfig } from '../config.ts'
+import type { CentreConfig } from '../config-centre.ts'
+import { configured } from '../config-services.ts'
+import { ownAddress } from '../live-addresses.ts'
+import { applyLive } from './apply-live.ts'
+import { centreSockets } from './centre-sockets.ts'
+import { checkAssignment, hasOtherPackages } from './check-assignment.ts'
+import { healthOf, shortened } from './health.ts'
+import type { Keeping } from './image.ts'
+import { changedKeys, withKeys } from './live-keys.ts'
+import { managedConfig } from './managed-config.ts'
+import type { FollowerStatus, ManagedNode, NodeFollower, NodeParts } from './node-parts.ts'
+
+/** Pause after a failed call, in ms. It doubles with each failure in a row, and a random half of it is left out. */
+const PAUSE_MS_MIN = 100
+const PAUSE_MS_MAX = 5_000
+/** Time between the reports of a node that downloads, in ms. */
+const DOWNLOAD_REPORT_MS = 4_000
+/** Longest time that an assignment waits for services that are starting, in ms. Then the node restarts for it. */
+const STARTING_MS = 5_000
+/** Keys that may keep a new connection from the centre while the open one still works. */
+const PATH_KEYS = /^(?:links|routes|filter|autopush|trust)\b/
+/** The words by which follower and keeper give the reason for going back from a node that was cut off. */
+const CUT_OFF = 'did not reach the centre'
+
+/** The part of the state that a live change replaces. */
+interface Applied {
+  readonly assignment: Assignment | null
+  /** The configuration in force, without changes by hand; null until the first change needs it. */
+  readonly config: NodeConfig | null
+  readonly pending: readonly string[]
+}
+
+const reasonOf = (error: unknown): string => shortened(error instanceof Error ? error.message : String(error))
+
+export class Follower implements NodeFollower {
+  readonly serving: Promise<void>
+  private readonly node: ManagedNode
+  private readonly parts: NodeParts
+  private readonly keeper: Keeping
+  private readonly settings: CentreConfig
+  private readonly host: SocketHost
+  private link: CentreLink
+  private onServing: () => void = () => {}
+  private phase: 'catching-up' | 'starting' | 'serving' | 'failed' = 'catching-up'
+  /** The reason why the services did not start. */
+  private problem: string | null = null
+  private applied: Applied
+  /** The way back from a live change that is on trial. */
+  private undo: { readonly to: Applied; readonly keys: readonly string[] } | null = null
+  private seen: string | null
+  private refused: string | null
+  private unreachable: string | null = 'it has not answered yet'
+  private failures = 0
+  /** Time at which a change was taken back for cutting the node off, until the centre has answered. */
+  private wentBackAt: Instant | null = null
+  private isChanging = false
+  private isOverdue = false
+  private isEnded = false
+  /** Ends the current poll, download or pause. */
+  private waiting = new AbortController()
+  private readonly catchUp = new Timer(() => void this.serve())
+  private readonly trial = new Timer(() => this.overdue())
+
+  private constructor(node: ManagedNode, parts: NodeParts, keeper: Keeping, host: SocketHost) {
+    const { current, failure } = keeper.images
+    this.node = node
+    this.parts = parts
+    this.keeper = keeper
+    this.settings = node.config.centre!
+    this.host = host
+    this.link = openCentreLink(host, this.settings.address)
+    this.applied = { assignment: current, config: null, pending: [] }
+    this.seen = failure?.id ?? current?.id ?? null
+    this.refused = failure?.reason ?? null
+    if (this.refused?.includes(CUT_OFF)) this.wentBackAt = node.runtime.clock.now()
+    this.serving = new Promise(resolve => {
+      this.onServing = resolve
+    })
+  }
+
+  /** Also starts the services if the centre may depend on them. @throws StackError */
+  static async open(node: ManagedNode, parts: NodeParts, keeper: Keeping | undefined): Promise<Follower> {
+    if (keeper === undefined)
+      throw new StackError('ERR_BAD_CONFIG', 'a node with the key "centre" needs a keeper', {
+        hint: 'start it with "putnext node run FILE", in a lab or in a World',
+      })
+    callTallies.set(node.runtime, new CallTally())
+    const follower = new Follower(node, parts, keeper, await centreSockets(node, parts.machine, keeper.own))
+    if (configured(node.config.services).some(({ info }) => info.precedesCentre === true)) {
+      await parts.startServices()
+      follower.phase = 'serving'
+      follower.onServing()
+    } else await parts.services.guard()
+    return follower
+  }
+
+  start(): void {
+    const { catchUpMs, takeBackMs } = this.settings
+    const waitMs = this.phase === 'serving' ? 0 : catchUpMs
+    if (this.phase === 'catching-up') this.arm(this.catchUp, waitMs)
+    if (this.keeper.images.isOnTrial) this.arm(this.trial, waitMs + takeBackMs)
+    void this.run()
+  }
+
+  stop(): void {
+    this.isEnded = true
+    for (const timer of [this.catchUp, this.trial]) this.node.runtime.timers.cancel(timer)
+    this.waiting.abort()
+    this.link.close()
+    this.onServing()
+  }
+
+  status(): FollowerStatus {
+    const { unreachable, refused, settings, keeper } = this
+    const { applied, pending, serving, health } = this.report()
+    const releases = this.applied.assignment?.packages ?? []
+    const packages = Object.fromEntries(releases.map(({ name, version }) => [name, version]))
+    return {
+      ...{ address: settings.address, unreachable, applied, isOnTrial: keeper.images.isOnTrial },
+      ...{ packages, pending, refused, serving, problems: health.problems },
+    }
+  }
+
+  private report(): Report {
+    const { node, parts, seen, refused, problem } = this
+    const { assignment, pending } = this.applied
+    return {
+      ...{ name: node.name, life: node.life, version: parts.version, address: ownAddress(node) },
+      ...{ labels: this.settings.labels, own: this.keeper.own, seen, pending, refused },
+      applied: assignment?.id ?? null,
+      packages: Object.fromEntries((assignment?.packages ?? []).map(({ name, digest }) => [name, digest])),
+      serving: this.phase === 'serving',
+      health: healthOf(node, parts, problem === null ? [] : [problem]),
+    }
+  }
+
+  private async run(): Promise<void> {
+    while (!this.isEnded) {
+      this.waiting = new AbortController()
+      const { signal } = this.waiting
+      try {
+        await (this.isOverdue ? this.takeBackCutOff() : this.follow(signal))
+        this.failures = 0
+      } catch (error) {
+        if (signal.aborted) continue
+        this.noteFailure(error)
+        const ms = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** this.failures++)
+        await this.pause(ms / 2 + this.node.runtime.identity.below(ms / 2), signal)
+      }
+    }
+  }
+
+  private async follow(signal: AbortSignal): Promise<void> {
+    const isProof = this.keeper.images.isOnTrial && this.phase === 'serving'
+    const isUrgent = isProof || this.unreachable !== null || this.phase === 'catching-up'
+    const next = await this.link.follow({ ...this.report(), ...(isUrgent && { isUrgent }) }, signal)
+    signal.throwIfAborted()
+    if (this.unreachable !== null) this.log('info', 'centre.reached', this.settings.address.join(', '))
+    this.unreachable = null
+    this.wentBackAt = null
+    this.node.runtime.timers.cancel(this.catchUp)
+    try {
+      if (isProof) await this.confirm()
+      if (next !== null) await this.take(next)
+    } finally {
+      void this.serve()
+    }
+  }
+
+  private noteFailure(error: unknown): void {
+    const reason = reasonOf(error)
+    if (this.failures === 0) this.log('warn', 'centre.away', reason)
+    this.unreachable = reason
+    const { wentBackAt, settings, node } = this
+    if (
+      wentBackAt === null ||
+      node.runtime.clock.now() < after(wentBackAt, milliseconds(settings.takeBackMs / 2))
+    )
+      return
+    // Going back did not help, so the change was not the cause. Try it again when the centre is back.
+    this.wentBackAt = null
+    this.seen = this.applied.assignment?.id ?? null
+    this.refused = null
+  }
+
+  /** Starts the services, unless that has happened. */
+  private async serve(): Promise<void> {
+    if (this.phase !== 'catching-up' || this.isEnded) return
+    const { images } = this.keeper
+    this.phase = 'starting'
+    try {
+      await this.parts.startServices()
+      this.phase = 'serving'
+    } catch (error) {
+      if (this.isEnded) return
+      const reason = reasonOf(error)
+      if (images.isOnTrial || images.current?.onTrial === true) return this.restartBack(reason)
+      // The node stays within reach of its centre, which can send a repair.
+      this.phase = 'failed'
+      this.problem = `the services did not start: ${reason}`
+      this.log('error', 'node.no-services', reason)
+    }
+    this.onServing()
+    this.waiting.abort()
+  }
+
+  /** @throws StackError if a download fails; the centre then sends the assignment again */
+  private async take(next: Assignment): Promise<void> {
+    if (next.id !== this.applied.assignment?.id) {
+      if (this.phase === 'starting') await this.pause(STARTING_MS, this.waiting.signal)
+      for (const release of next.packages) {
+        if (this.isEnded || this.keeper.images.has(release)) continue
+        const archive = await this.download(next, release)
+        if (archive === null || !(await this.attempt(next, () => this.keeper.images.add(release, archive))))
+          return
+      }
+      if (!(await this.attempt(next, () => this.change(next)))) return
+    }
+    this.seen = next.id
+    this.refused = null
+  }
+
+  /** @returns false if the node has refused the assignment, or has ended */
+  private async attempt(next: Assignment, act: () => Promise<void>): Promise<boolean> {
+    try {
+      if (!this.isEnded) await act()
+    } catch (error) {
+      this.refuse(next.id, reasonOf(error))
+      return false
+    }
+    return !this.isEnded
+  }
+
+  private refuse(id: string, reason: string): void {
+    this.seen = id
+    this.refused = reason
+    this.log('warn', 'centre.refused', reason)
+  }
+
+  /** Goes on reporting meanwhile. @returns null if the centre has another assignment by then */
+  private async download(
+    next: Assignment,
+    release: Assignment['packages'][number],
+  ): Promise<Uint8Array | null> {
+    const ending = new AbortController()
+    const { signal } = ending
+    const report = async (): Promise<null> => {
+      for (;;) {
+        await this.pause(DOWNLOAD_REPORT_MS, signal)
+        if (signal.aborted) return null
+        const current = await this.link.follow({ ...this.report(), isUrgent: true }, signal).catch(() => next)
+        if (current?.id !== next.id) return null
+      }
+    }
+    try {
+      return await Promise.race([this.link.fetch(release, signal), report()])
+    } finally {
+      ending.abort()
+    }
+  }
+
+  /** @throws StackError; the node is as before then */
+  private async change(next: Assignment): Promise<void> {
+    const { node, parts, keeper, phase } = this
+    const { assignment } = this.applied
+    const [running, wanted] = await parts.services.still(
+      async () =>
+        [
+          this.applied.config ?? (await managedConfig(keeper.own, assignment, keeper.images)),
+          await checkAssignment(keeper, parts.directory, assignment, next),
+        ] as const,
+    )
+    if (this.isEnded) return
+    if (wanted === null) return this.restartWith(next, 'other packages')
+    const { live, restart: pending } = changedKeys(running, wanted)
+    if (phase === 'starting' || phase === 'failed')
+      return this.restartWith(next, 'services that did not start')
+    if (phase === 'catching-up' && pending.length > 0) return this.restartWith(next, pending.join(', '))
+    if (phase === 'serving' && assignment !== null && assignment.restart !== next.restart)
+      return this.restartWith(next, 'a request of the centre')
+    await keeper.images.begin(next)
+    if (this.isEnded) return
+    this.undo = { to: { ...this.applied, config: running }, keys: live }
+    this.applied = { assignment: next, config: withKeys(running, wanted, live), pending }
+    this.arm(this.trial, this.settings.takeBackMs)
+    try {
+      await this.apply(live)
+    } catch (error) {
+      await this.takeBack(reasonOf(error))
+      throw error
+    }
+    const waits = pending.length === 0 ? '' : `; after a restart: ${pending.join(', ')}`
+    this.log('info', 'centre.applied', `${live.join(', ') || 'nothing has changed'}${waits}`)
+    const detail = { assignment: next.id, keys: live }
+    if (live.length > 0)
+      auditOf(node.runtime)
+        ?.record({ action: 'config.applied', detail })
+        .catch(() => {})
+  }
+
+  /** Gives these keys of the node the values of {@link applied}. */
+  private async apply(keys: readonly string[]): Promise<void> {
+    const { node, parts, settings } = this
+    this.isChanging = true
+    try {
+      await applyLive(node, parts, withKeys(node.config, this.applied.config!, keys), keys)
+    } finally {
+      this.isChanging = false
+    }
+    const needsNames = settings.address.some(
+      text => isIP(text) === 0 && !/^(?:[\d.]+|\[.*\])(?::\d+)?$/.test(text),
+    )
+    const concernsPath = (key: string): boolean =>
+      PATH_KEYS.test(key) || (needsNames && /^(?:hosts|dns)$/.test(key))
+    if (this.isEnded || !keys.some(concernsPath)) return
+    this.link.close()
+    this.link = openCentreLink(this.host, settings.address)
+  }
+
+  private async confirm(): Promise<void> {
+    this.node.runtime.timers.cancel(this.trial)
+    this.undo = null
+    await this.keeper.images.confirm()
+  }
+
+  private overdue(): void {
+    const seconds = this.settings.takeBackMs / 1_000
+    if (this.isChanging || this.phase === 'starting')
+      return void this.restartBack(`a service did not start or stop within ${seconds} s`)
+    this.isOverdue = true
+    this.waiting.abort()
+  }
+
+  private async takeBackCutOff(): Promise<void> {
+    const { id } = this.applied.assignment!
+    const reason = `the node ${CUT_OFF} within ${this.settings.takeBackMs / 1_000} s of the change, and took it back`
+    this.isOverdue = false
+    if (!this.keeper.images.isOnTrial) return
+    await this.takeBack(reason)
+    this.refuse(id, reason)
+    this.wentBackAt = this.node.runtime.clock.now()
+  }
+
+  /** Ends a trial: live if that is possible, and otherwise by a restart. */
+  private async takeBack(reason: string): Promise<void> {
+    const { undo, keeper } = this
+    if (undo === null || this.isEnded) return this.restartBack(reason)
+    this.undo = null
+    this.applied = undo.to
+    this.arm(this.trial, this.settings.takeBackMs)
+    try {
+      await this.apply(undo.keys)
+      if (this.isEnded) return
+      this.node.runtime.timers.cancel(this.trial)
+      await keeper.images.goBack(reason)
+    } catch {
+      return this.restartBack(reason)
+    }
+    // The assignment before this one was on trial itself.
+    if (keeper.images.current?.id !== undo.to.assignment?.id) this.restart(reason)
+  }
+
+  private async restartWith(next: Assignment, cause: string): Promise<void> {
+    const { assignment } = this.applied
+    try {
+      await this.keeper.images.begin(next)
+    } catch (error) {
+      // A full disk must not keep the node in an upgrade that is being taken back.
+      if (assignment?.onTrial !== true || !hasOtherPackages(assignment, next)) throw error
+      return this.restartBack(reasonOf(error))
+    }
+    this.restart(`the node restarts for ${cause}`)
+  }
+
+  private async restartBack(reason: string): Promise<void> {
+    if (this.isEnded) return
+    const { keeper, node } = this
+    this.log('warn', 'centre.refused', reason)
+    this.stop()
+    await keeper.images
+      .goBack(reason)
+      .catch(error => node.events.add('error', 'centre.no-image', reasonOf(error)))
+    keeper.restart(`the node goes back: ${reason}`)
+  }
+
+  private restart(reason: string): void {
+    if (this.isEnded) return
+    this.stop()
+    this.keeper.restart(reason)
+  }
+
+  private log(level: 'info' | 'warn' | 'error', name: string, text: string): void {
+    if (!this.isEnded) this.node.events.add(level, name, text)
+  }
+
+  private arm(timer: Timer, ms: number): void {
+    const { runtime } = this.node
+    runtime.timers.arm(timer, after(runtime.clock.now(), milliseconds(ms)))
+  }
+
+  /** Resolves after `ms`, or when the signal aborts. */
+  private pause(ms: number, signal: AbortSignal): Promise<void> {
+    return new Promise(resolve => {
+      if (signal.aborted) return resolve()
+      const done = (): void => {
+        this.node.runtime.timers.cancel(timer)
+        signal.removeEventListener('abort', done)
+        resolve()
+      }
+      const timer = new Timer(done)
+      signal.addEventListener('abort', done)
+      this.arm(timer, ms)
+    })
+  }
+}

@@ -1,0 +1,36 @@
+/** The health that a managed node reports. An upgrade compares it before and after each stage. */
+import { callTallies } from '../../rpc/call-tally.ts'
+import type { Health } from '../../service/centre/protocol/messages.ts'
+import { fallenOn } from '../../streams/fallen.ts'
+import { linkState } from '../link-status.ts'
+import type { ManagedNode, NodeParts } from './node-parts.ts'
+
+const PROBLEMS_MAX = 16
+/** Longest sentence in a report, in characters. */
+const SENTENCE_MAX = 1_000
+
+export const shortened = (text: string): string =>
+  text.length <= SENTENCE_MAX ? text : `${text.slice(0, SENTENCE_MAX - 1)}…`
+
+/** @param known - problems that the caller knows of */
+export function healthOf(node: ManagedNode, { services }: NodeParts, known: readonly string[]): Health {
+  const { runtime } = node
+  const { problems, ...ofServices } = services.health()
+  for (const [name, link] of node.links) {
+    const state = linkState(link)
+    if (state !== 'up') problems.push(`the link ${name} is down: ${state}`)
+    for (const { info } of fallenOn(link.stream))
+      problems.push(`the module ${info.name} threw, and was taken off the link ${name}`)
+  }
+  const certificate = node.certificateProblem()
+  if (certificate !== null) problems.push(certificate.message)
+  const ofServers = callTallies.get(runtime)!.sum
+  // A module that throws on a connection resets it, which is a failed call for the client.
+  const faults = runtime.counters['module-faults']
+  const errors = ofServices.errors + ofServers.errors + faults
+  return {
+    problems: [...known, ...problems].slice(0, PROBLEMS_MAX).map(shortened),
+    calls: Math.max(errors, ofServices.calls + ofServers.calls + faults),
+    errors,
+  }
+}

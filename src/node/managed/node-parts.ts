@@ -1,0 +1,53 @@
+/** The insides of a node that its follower may change. */
+import type { Machine } from '../../machine/machine.ts'
+import type { SocketHost } from '../../socket/host.ts'
+import type { NodeLink } from '../links.ts'
+import type { OwnModules } from '../own-modules.ts'
+import type { RunningServices } from '../running-services.ts'
+import type { ChangingNode } from '../take-over.ts'
+
+/** The members of `Node` that a follower uses. */
+export interface ManagedNode extends ChangingNode, SocketHost {
+  readonly name: string
+  readonly life: number
+  certificateProblem(): { readonly message: string } | null
+}
+
+export interface NodeParts {
+  readonly version: string
+  readonly machine: Machine
+  /** Base directory for the paths of the node file. */
+  readonly directory: string
+  readonly links: Map<string, NodeLink>
+  readonly modules: OwnModules
+  readonly services: RunningServices
+  /** Starts the services of the current configuration. Call it once. */
+  startServices(): Promise<void>
+}
+
+/** The part `centre` of a managed node's status. */
+export interface FollowerStatus {
+  readonly address: readonly string[]
+  /** The reason why no centre answers; null if one does. */
+  readonly unreachable: string | null
+  /** Id of the assignment in force; null if the node has only its own file. */
+  readonly applied: string | null
+  readonly isOnTrial: boolean
+  /** Versions of the packages that run, by name. */
+  readonly packages: Readonly<Record<string, string>>
+  /** Keys whose new values apply only after a restart. */
+  readonly pending: readonly string[]
+  /** The reason why the node refused the last assignment, or took it back. */
+  readonly refused: string | null
+  readonly serving: boolean
+  readonly problems: readonly string[]
+}
+
+/** A node's view of its follower. */
+export interface NodeFollower {
+  /** Resolves when the node has caught up and has tried to start its services, or when it ends. */
+  readonly serving: Promise<void>
+  start(): void
+  status(): FollowerStatus
+  stop(): void
+}
