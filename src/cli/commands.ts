@@ -12,6 +12,7 @@ import { CLUSTER_COMMANDS } from './cluster/cluster-commands.ts'
 import { CLUSTER_WORK_COMMANDS } from './cluster/cluster-work-commands.ts'
 import type { CommandSpec, GroupSpec } from './command.ts'
 import { SHELLS, type Shell } from './completion.ts'
+import { CONFIG_COMMANDS } from './config/config-commands.ts'
 import { DOCTOR_COMMANDS, DOCTOR_PROBE } from './doctor/doctor-commands.ts'
 import { ELECTION_COMMANDS } from './election/election-commands.ts'
 import { UsageError } from './exit-codes.ts'
@@ -89,6 +90,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...CLUSTER_COMMANDS,
   ...CLUSTER_WORK_COMMANDS,
   ...CENTRE_COMMANDS,
+  ...CONFIG_COMMANDS,
   UPGRADE_PACK,
   ...ROLLOUT_COMMANDS,
   ...JOB_COMMANDS,

@@ -201,7 +201,7 @@ export class RunningServices {
       signedCode: this.signedCode,
       cluster: node.config.cluster,
       machineSockets: async () => (await import('./machine-sockets.ts')).machineSockets(node.runtime),
-      loadFileCheck: async () => (await import('./file-mistakes.ts')).mistakesOf,
+      loadFileCheck: () => import('./file-mistakes.ts'),
       packageKeys: node.config.centre?.trusted ?? node.config.signing?.trusted,
       audit: auditOf(node.runtime),
       programEnvironment: () => programEnvironment(node),

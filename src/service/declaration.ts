@@ -108,8 +108,11 @@ export interface ServiceContext {
   machineSockets(): Promise<SocketHost>
   /** Loads a file or package that the node file names. @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
   importFile(file: string): Promise<ImportedFile>
-  /** Loads the check of `node run --dry-run`, for the files of other nodes. It reads no disk, and returns the mistakes. */
-  loadFileCheck(): Promise<(file: unknown) => readonly string[]>
+  /** Loads the checks for the files of other nodes: their mistakes, and the changes that need a restart. They read no disk. */
+  loadFileCheck(): Promise<{
+    mistakesOf(file: unknown): readonly string[]
+    restartKeysOf(before: unknown, after: unknown): readonly string[]
+  }>
   /** The public keys that sign packages, or their files, as the node file names them. */
   readonly packageKeys?: readonly string[] | undefined
   /** The node's audit log; null if it keeps none. */

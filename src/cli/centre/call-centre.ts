@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../base/errors.ts'
 import { ControlClient } from '../../node/control-client.ts'
 import { knownNodes, resolveNode } from '../../node/state-dir.ts'
+import { placeWithTicket } from '../../node/ticket-place.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
 import { CentreOnStandby, sendCommand } from '../../service/centre/client/command.ts'
 import type { CentrePlace } from '../../service/centre/protocol/centre-types.ts'
@@ -46,8 +47,11 @@ export async function openCentre(invocation: Invocation): Promise<CentreCall> {
   const { signal, host } = invocation
   const user = (host.env['PUTNEXT_USER'] || host.env['SUDO_USER'] || host.env['USER'] || '').slice(0, 32)
   const given = await findRoutes(invocation)
+  const place = placeWithTicket(host.env)
   let last: Route[] = []
   return async <Answer>(name: string, request?: unknown): Promise<Answer> => {
+    const sign = async (text: string): Promise<string> =>
+      place === null ? '' : (await import('./sign-command.ts')).signCommand(place.ticket, name, text)
     for (const end = performance.now() + TAKEOVER_MS; ; await delay(PAUSE_MS, undefined, { signal })) {
       const tried = new Set<string>()
       const routes = [...last, ...given]
@@ -57,7 +61,7 @@ export async function openCentre(invocation: Invocation): Promise<CentreCall> {
         tried.add(route.key)
         const { caller, calls } = watched(route.caller)
         try {
-          const answer = await sendCommand<Answer>(caller, name, request, user)
+          const answer = await sendCommand<Answer>(caller, name, request, user, sign)
           last = [route]
           return answer
         } catch (error) {

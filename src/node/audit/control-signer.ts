@@ -5,7 +5,7 @@ import { type RequestTarget, signRequest } from '../../trust/audit/signed-reques
 import { AuditSigner } from '../../trust/audit/signing.ts'
 import { type ControlCall, contentOf, controlAction } from './control-actions.ts'
 
-function signerIn(ticket: string): AuditSigner {
+export function signerIn(ticket: string): AuditSigner {
   try {
     const text = readTextFile(ticket)
     return new AuditSigner({ key: text, chain: text })

@@ -29,6 +29,7 @@ export class CentreOnStandby extends StackError {
  * A command is first sent as a question, which is safe to repeat. So a change only goes to a centre that has just
  * answered.
  * @param user - the name under which a centre without `trust` records the command
+ * @param sign - returns the asker's signature over the text of a change
  * @throws CentreOnStandby; StackError with the centre's refusal; the errors of `caller`
  */
 export async function sendCommand<Answer>(
@@ -36,13 +37,17 @@ export async function sendCommand<Answer>(
   name: string,
   request: unknown,
   user = '',
+  sign?: (request: string) => Promise<string>,
 ): Promise<Answer> {
-  const call = { name, user, request: JSON.stringify(request ?? {}) }
+  const call = { name, user, request: JSON.stringify(request ?? {}), signature: '' }
   if (Buffer.byteLength(call.request) > REQUEST_BYTES)
     throw new StackError('ERR_MSG_TOO_LONG', `a request to a centre has at most ${REQUEST_BYTES} bytes`)
   let reply = await caller.call(commandsV1Procedures.ask, call)
   if (reply.outcome === CentreOutcome.NEEDS_CHANGE)
-    reply = await caller.call(commandsV1Procedures.change, call)
+    reply = await caller.call(commandsV1Procedures.change, {
+      ...call,
+      signature: (await sign?.(call.request)) ?? '',
+    })
   if (reply.outcome === CentreOutcome.STANDBY) throw new CentreOnStandby(reply.active)
   return parseJson(bodyOfReply(reply).toString(), "the centre's answer") as Answer
 }

@@ -1,6 +1,6 @@
 /** Puts a node's file together from its own file and the centre's values. The centre and the node both use this. */
 import type { Assignment, NodeFile } from '../protocol/messages.ts'
-import { entryOf, isTree, parseKey, type Tree, type TreePath, valueAt, withValue } from './tree.ts'
+import { entryOf, isTree, parseKey, type TreePath, type ValueTree, valueAt, withValue } from './tree.ts'
 
 /** Keys that only a node's own file can set: its identity, its way to the centre, and the keys that it trusts. */
 export const OWN_KEYS: readonly TreePath[] = [
@@ -71,7 +71,7 @@ function overridden(lower: unknown, upper: unknown): unknown {
 }
 
 /** The node's own links keep their order. Values for a link that it lacks apply only if they name a driver. */
-function linkList(links: Tree, own: unknown): unknown[] {
+function linkList(links: ValueTree, own: unknown): unknown[] {
   const ownNames: string[] = Array.isArray(own) ? own.map(link => link?.name) : []
   return [...new Set([...ownNames, ...Object.keys(links)])].flatMap(name => {
     const link = entryOf(links, name)
@@ -92,7 +92,7 @@ export function nodeFileOf(own: NodeFile, { values, local }: Pick<Assignment, 'v
     if (value !== undefined) file = withValue(file, path, merged(valueAt(file, path), value))
   }
   for (const path of OWN_KEYS) file = withValue(file, path, valueAt(lower, path))
-  const entries = Object.entries((file ?? {}) as Tree).flatMap(([key, value]) => {
+  const entries = Object.entries((file ?? {}) as ValueTree).flatMap(([key, value]) => {
     if (!Object.hasOwn(upper, key)) return [[key, own[key]]]
     if (key === 'links' && isTree(value)) return [[key, linkList(value, own[key])]]
     if (key === 'modules' && isTree(value) && Object.keys(value).every(one => one === 'files'))

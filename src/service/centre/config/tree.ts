@@ -1,14 +1,14 @@
-/** Keys of a node file, as `tcp.congestion`, and pure operations on its nested maps. No function changes its arguments. */
+/** Keys of a node file, as `tcp.ecn`, and pure operations on its nested maps. No function changes its arguments. */
 import { StackError } from '../../../base/errors.ts'
 
-export type Tree = Readonly<Record<string, unknown>>
+export type ValueTree = Readonly<Record<string, unknown>>
 export type TreePath = readonly string[]
 
 /** Largest number of words in a key. */
 const KEY_WORDS_MAX = 32
 const KEY_WORD = /"([^"]+)"|[^."]+/g
 
-export const isTree = (value: unknown): value is Tree =>
+export const isTree = (value: unknown): value is ValueTree =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
 
 /** Reads an entry, but never one of `Object.prototype`: `constructor` is a valid name for a node. */
@@ -28,7 +28,7 @@ export function parseKey(key: string): TreePath {
   const isWhole = words.length > 0 && words.map(([word]) => word).join('.') === key
   if (isWhole && path.length <= KEY_WORDS_MAX && !path.includes('__proto__')) return path
   throw new StackError('ERR_BAD_ARGUMENT', `${JSON.stringify(key)} is not a key of a node file`, {
-    hint: 'write it as tcp.congestion, or with quotes as hosts."db.example"',
+    hint: 'write it as tcp.ecn, or with quotes as hosts."db.example"',
   })
 }
 

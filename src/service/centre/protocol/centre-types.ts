@@ -80,11 +80,14 @@ export interface CommandCall {
   /** the caller's claim, for a centre without trust */
   readonly user: string
   readonly request: string
+  /** of a change, with the key of the asker's ticket; or empty */
+  readonly signature: string
 }
 export const commandCallXdr: XdrCodec<CommandCall> = xdr.struct(() => ({
   name: xdr.string(64),
   user: xdr.string(64),
   request: xdr.string(2097152),
+  signature: xdr.string(32768),
 }))
 
 export type ReportText = string

@@ -37,6 +37,7 @@ struct command_call {
   string name<64>;
   string user<64>;                            /* the caller's claim, for a centre without trust */
   string request<REQUEST_BYTES>;
+  string signature<32768>;                    /* of a change, with the key of the asker's ticket; or empty */
 };
 
 typedef string report_text<REPORT_BYTES>;

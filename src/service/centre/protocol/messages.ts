@@ -29,7 +29,7 @@ export interface Assignment {
   readonly id: string
   /** The values of the node's groups, merged. They override the node's own file. */
   readonly values: NodeFile
-  /** Keys, as `tcp.congestion`, for which the node's own file wins. */
+  /** Keys, as `tcp.ecn`, for which the node's own file wins. */
   readonly local: readonly string[]
   readonly packages: readonly Release[]
   /** True while the upgrade to one of the packages may still be taken back. The node then keeps its previous image. */

@@ -48,6 +48,8 @@ export class Centre implements RunningService {
   private readonly context: ServiceContext
   private readonly server: RpcServer
   private readonly succession: Succession
+  /** Null without `trust`. */
+  private signedAsker: ((call: CommandCall, caller: AuditAsker) => AuditAsker | null) | null = null
 
   static async start(options: CentreOptions, context: ServiceContext): Promise<Centre> {
     const own = context.cluster ? null : context.find(ownStore)
@@ -57,8 +59,10 @@ export class Centre implements RunningService {
     const keys = (options.trusted ?? context.packageKeys ?? []).map(key =>
       readPublicKey(key, context.path('.')),
     )
-    const centre = new Centre(options, { ...context, keys, mistakesOf: await context.loadFileCheck() }, store)
+    const centre = new Centre(options, { ...context, keys, ...(await context.loadFileCheck()) }, store)
     try {
+      if (centre.hasTrust)
+        centre.signedAsker = (await import('./signed-askers.ts')).signedAskers(context.host.runtime)
       await centre.listen(options.port)
     } catch (error) {
       await centre.close()
@@ -174,10 +178,9 @@ export class Centre implements RunningService {
     const vouched = this.askerOf(call, user)
     const command = term.command(name)
     if (command.changes && !isAudited) return { outcome: CentreOutcome.NEEDS_CHANGE }
+    const asker = this.signedAsker?.(given, vouched) ?? recordedAskers.get(given) ?? vouched
     this.totals.commands++
-    return jsonReply(
-      await command.run(parseJson(request, 'the request'), recordedAskers.get(given) ?? vouched),
-    )
+    return jsonReply(await command.run(parseJson(request, 'the request'), asker))
   }
 
   async close(): Promise<void> {

@@ -43,6 +43,8 @@ export interface CentreContext {
   assignmentOf(node: KnownNode): Assignment
   /** Returns the mistakes that `node run --dry-run` finds without the node's disk. */
   mistakesOf(file: NodeFile): readonly string[]
+  /** Returns the differing keys that a running node cannot apply, as `arena.size`; none if a file has mistakes. */
+  restartKeysOf(before: NodeFile, after: NodeFile): readonly string[]
   /** Runs a command of `power` from the centre's values for that node. @returns its output; null if there is none */
   power(name: string, action: 'on' | 'off' | 'state'): Promise<string | null>
 }

@@ -24,7 +24,7 @@ export interface TermCounters extends TableCounters {
   'package-bytes': number
 }
 
-export type TermContext = ServiceContext & Pick<CentreContext, 'mistakesOf' | 'keys'>
+export type TermContext = ServiceContext & Pick<CentreContext, 'mistakesOf' | 'restartKeysOf' | 'keys'>
 
 export class CentreTerm {
   readonly table: NodeTable
@@ -63,6 +63,7 @@ export class CentreTerm {
       watchClosely: names => table.watchClosely(names),
       assignmentOf: node => table.assignments.of(node).assignment,
       mistakesOf: context.mistakesOf,
+      restartKeysOf: context.restartKeysOf,
       keys: context.keys,
       power: (name, action) => this.power(name, action),
     })

@@ -1,0 +1,59 @@
+/** `--wait` of `putnext config`: follows a change until its nodes have it. */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { NodeProgress } from '../../service/centre/config/part.ts'
+import { namesText } from '../../service/centre/config/reach.ts'
+import type { CentreCall } from '../centre/call-centre.ts'
+import type { Invocation } from '../command.ts'
+
+const POLL_MS = 100
+const TIMEOUT_MS = 120_000
+
+export const nodesText = (count: number): string => `${count} node${count === 1 ? '' : 's'}`
+
+/** Text from nodes and from other people must not control the terminal. */
+export const printable = (text: string): string => text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, ' ')
+
+const STATE_TEXTS: Readonly<Record<NodeProgress['state'], string>> = {
+  applied: 'applied by',
+  pending: 'waits for "putnext config restart" on',
+  absent: 'waits for the return of',
+  refused: 'refused by',
+  behind: 'not applied in time by',
+}
+
+export interface WaitOutcome {
+  readonly nodes: readonly NodeProgress[]
+  readonly lines: readonly string[]
+  readonly isGood: boolean
+}
+
+/** @param isRestart - a node may be absent for a while then, and must have nothing pending afterwards */
+export async function waitForNodes(
+  { args, out, signal }: Invocation,
+  call: CentreCall,
+  names: readonly string[],
+  isRestart: boolean,
+): Promise<WaitOutcome> {
+  const isOpen = ({ state }: NodeProgress): boolean =>
+    state === 'behind' || (isRestart && (state === 'pending' || state === 'absent'))
+  const end = performance.now() + (args.number('timeout') ?? TIMEOUT_MS)
+  const latest = new Map<string, NodeProgress>()
+  for (let open = names; open.length > 0; await delay(open.length > 0 ? POLL_MS : 0, undefined, { signal })) {
+    const { nodes } = await call<{ nodes: NodeProgress[] }>('config.progress', { nodes: open })
+    for (const node of nodes) latest.set(node.name, node)
+    open = performance.now() < end ? nodes.filter(isOpen).map(({ name }) => name) : []
+    if (open.length > 0)
+      out.progress(
+        `${names.length - open.length} of ${nodesText(names.length)}; waiting for ${namesText(open)}`,
+      )
+  }
+  out.progressDone()
+  const nodes = [...latest.values()]
+  const lines = Object.entries(STATE_TEXTS).flatMap(([state, text]) => {
+    const found = nodes.filter(node => node.state === state)
+    if (found.length === 0) return []
+    const reason = found[0]!.reason === null ? '' : ` (${printable(found[0]!.reason)})`
+    return `${text} ${nodesText(found.length)}: ${namesText(found.map(({ name }) => name))}${reason}`
+  })
+  return { nodes, lines, isGood: !nodes.some(node => node.state === 'refused' || isOpen(node)) }
+}
