@@ -165,10 +165,13 @@ export class RunningServices {
     const { name, running } = service
     if (this.isEnded) return
     this.started = this.started.filter(each => each !== service)
-    count(this.stopped, running)
-    for (const end of ['close', 'release'] as const)
+    for (const step of [
+      () => count(this.stopped, service),
+      () => running.close?.(),
+      () => running.release?.(),
+    ])
       try {
-        await running[end]?.()
+        await step()
       } catch (error) {
         this.node.runtime.event('error', `${name}.ended`, (error as Error).message)
       }
@@ -244,10 +247,11 @@ export class RunningServices {
   /** The results of the services' health checks, and the calls that they have counted since the node started. */
   health(): { problems: string[]; calls: number; errors: number } {
     const sum = { problems: [] as string[], ...this.stopped }
-    for (const { name, hosted, running } of this.started) {
+    for (const service of this.started) {
+      const { name, hosted, running } = service
       let problem: unknown
       try {
-        count(sum, running)
+        count(sum, service)
         problem = running.health?.() ?? null
       } catch (error) {
         problem = `health() threw: ${error instanceof Error ? error.message : error}`
@@ -292,12 +296,15 @@ export class RunningServices {
   }
 }
 
-/** Adds a service's counters `calls` and `errors`. A user's service may have anything under those names. */
-function count(sum: { calls: number; errors: number }, { counters }: RunningService): void {
-  for (const name of ['calls', 'errors'] as const) {
-    const value = counters?.[name] ?? 0
-    if (Number.isSafeInteger(value) && value > 0) sum[name] += value
-  }
+/** Adds a service's calls and errors. A user's service may have anything under their names. */
+function count(sum: { calls: number; errors: number }, { info, running: { counters = {} } }: Started): void {
+  const total = (names: readonly string[]): number =>
+    names
+      .map(name => counters[name]!)
+      .reduce((all, n) => (Number.isSafeInteger(n) && n > 0 ? all + n : all), 0)
+  const { done = [], failed = [] } = info.errorRate ?? {}
+  sum.calls += total(['calls', ...done, ...failed])
+  sum.errors += total(['errors', ...failed])
 }
 
 /** Views of a node whose sockets follow the rule of one service. */

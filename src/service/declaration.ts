@@ -201,6 +201,8 @@ export interface ServiceInfo<
   readonly usesUdpToo?: boolean
   /** Whether the service needs the host's files or streams. Labs in virtual time then leave it out. */
   readonly needsRealTime?: boolean
+  /** The counters of work that was done and of work that failed, if the service has no `calls` and `errors`. */
+  readonly errorRate?: { readonly done: readonly string[]; readonly failed: readonly string[] }
   /** Whether a centre may depend on the service. A managed node then starts its services without waiting for one. */
   readonly precedesCentre?: boolean
   /** Services that a managed node cannot start, stop or change while it has this one, which may be among them. */

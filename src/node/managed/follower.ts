@@ -165,6 +165,9 @@ export class Follower implements NodeFollower {
   }
 
   private async follow(signal: AbortSignal): Promise<void> {
+    // Most services start at once, which aborts this pause and saves a report.
+    if (this.phase === 'starting') await this.pause(PAUSE_MS_MIN, signal)
+    signal.throwIfAborted()
     const isProof = this.keeper.images.isOnTrial && this.phase === 'serving'
     const isUrgent = isProof || this.unreachable !== null || this.phase === 'catching-up'
     const next = await this.link.follow({ ...this.report(), ...(isUrgent && { isUrgent }) }, signal)
@@ -296,6 +299,7 @@ export class Follower implements NodeFollower {
     if (this.isEnded) return
     this.undo = { to: { ...this.applied, config: running }, keys: live }
     this.applied = { assignment: next, config: withKeys(running, wanted, live), pending }
+    this.isOverdue = false
     this.arm(this.trial, this.settings.takeBackMs)
     try {
       await this.apply(live)

@@ -65,6 +65,17 @@ export const discard = optionsOnly(9)
 export const chargen = declareService({
   options: smallService(19),
   ...common,
+  errorRate: {
+    done: [
+      'echo-answered',
+      'discarded',
+      'chargen-answered',
+      'tcp-echo-accepted',
+      'tcp-discard-accepted',
+      'tcp-chargen-accepted',
+    ],
+    failed: ['refused-full', 'no-buffers', 'tcp-refused-full', 'tcp-no-buffers'],
+  },
   start(given, { host: { runtime }, find }) {
     const on = (protocol: 'udp' | 'tcp', own: ServicePorts) => {
       const portOf = (name: string, ports: ServicePorts): number | null =>

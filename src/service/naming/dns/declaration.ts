@@ -68,6 +68,7 @@ const options = v.pipe(
 
 export const dns = declareService({
   precedesCentre: true,
+  errorRate: { done: ['answered'], failed: ['forward-failed', 'refused-full', 'no-buffers'] },
   options,
   ports: onUdpAndTcp,
   underTrust: {
