@@ -3,7 +3,15 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, describe, expect, it } from 'vitest'
-import type { NodesPage } from '../../src/service/centre/protocol/overview.ts'
+import type { RunningServices } from '../../src/node/running-services.ts'
+import { RpcClient } from '../../src/rpc/client.ts'
+import { RpcServer } from '../../src/rpc/server.ts'
+import {
+  CentreOutcome,
+  centreV1Procedures,
+  centreV1Service,
+} from '../../src/service/centre/protocol/centre-types.ts'
+import { SERVICES } from '../../src/service/services.ts'
 import { TcpConnection } from '../../src/socket/tcp-endpoint.ts'
 import { connectTrusted } from '../../src/socket/trusted.ts'
 import { freemsg } from '../../src/streams/mblk/alloc.ts'
@@ -199,10 +207,13 @@ describe('a bad change', () => {
 
   it('is tried again if it was the centre that was away', async () => {
     await open()
+    const stop = node().events.listen(({ name }) => {
+      site.world.machine('c1').isPaused = name === 'centre.applied'
+      if (name === 'centre.applied') stop()
+    })
     await site.command('config.set', { target: 'n1', values: [['hosts.far', ['10.9.0.1']]] })
-    while (logged(/centre.applied: hosts/).length === 0) await site.world.run(0.05)
-    site.world.machine('c1').isPaused = true
     await site.world.run(100_000)
+    expect(logged(/centre.refused/)).toHaveLength(1)
     expect(node().hosts['far']).toBeUndefined()
     site.world.machine('c1').isPaused = false
     await site.until(() => node().hosts['far'] !== undefined && site.isSettled('n1'))
@@ -273,9 +284,25 @@ it("reports the services' health and error rate to the centre", async () => {
   await open()
   await site.set('n1', { 'services.own.a': service('a', { calls: 10, errors: 3, problem: 'no database' }) })
   await site.set('n1', { 'services.own.b': service('b', { calls: 5 }), 'services.own.a.calls': 20 })
-  await site.world.run(100)
-  const page = await site.command<NodesPage>('centre.nodes')
-  expect(JSON.stringify(page)).toContain(
-    JSON.stringify({ problems: ['the service a is unhealthy: no database'], calls: 35, errors: 6 }),
+  const server = new RpcServer(node(), { onError() {} }).add(
+    centreV1Service({
+      follow: () => ({ outcome: CentreOutcome.QUEUED }),
+      fetch: () => Promise.reject(new Error('bad')),
+    }),
   )
+  await server.listen({ port: 99, transports: ['tcp'] })
+  const place = { address: site.addressOf('n1'), port: 99, transport: 'tcp', lazy: true } as const
+  const client = await RpcClient.connect(site.world.node('core'), place)
+  await site.world.until(client.call(centreV1Procedures.follow, ''))
+  await expect(
+    site.world.until(client.call(centreV1Procedures.fetch, { digest: '', offset: 0, bytes: 0 })),
+  ).rejects.toThrow()
+  await site.world.until(Promise.all([client.close(), server.close()]))
+  await site.world.run(10_000)
+  const { services } = site.world.node('c1') as unknown as { services: RunningServices }
+  expect(services.find(SERVICES.centre)!.running.term!.table.nodes.get('n1')!.report.health).toEqual({
+    problems: ['the service a is unhealthy: no database'],
+    calls: 10 + 20 + 5 + 2,
+    errors: 3 + 3 + 1,
+  })
 })
