@@ -298,6 +298,24 @@ const benchCopies: CommandSpec = {
   load: async () => (await import('./bench.ts')).benchCopies,
 }
 
+const benchCentre: CommandSpec = {
+  name: 'bench centre',
+  summary: 'a change of the configuration on its way to thousands of nodes',
+  description:
+    'Whole nodes in virtual time, each on its own link of 100 Mbit/s with a delay of 5 ms each way. ' +
+    "The centre's work takes as long as it really does on this machine, so runs differ a little.",
+  options: {
+    nodes: { type: 'integer', value: 'N', min: 2, max: 20_000, summary: 'number of nodes', fallback: '1000' },
+    rounds: { ...ROUNDS, max: 100, summary: 'number of changes', fallback: '3' },
+    check: CHECK,
+  },
+  examples: [
+    { command: 'bench centre', text: 'anywhere' },
+    { command: 'bench centre --nodes 10000 --check', text: 'a few minutes' },
+  ],
+  load: async () => (await import('./bench-centre.ts')).benchCentre,
+}
+
 export const BENCH_COMMANDS: readonly CommandSpec[] = [
   benchUdp,
   benchTcp,
@@ -308,6 +326,7 @@ export const BENCH_COMMANDS: readonly CommandSpec[] = [
   benchStore,
   benchNames,
   benchFarm,
+  benchCentre,
   benchMapreduce,
   benchNfs,
   benchModules,
