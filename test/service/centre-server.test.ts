@@ -9,6 +9,7 @@ import type { CentreLink, Report } from '../../src/service/centre/protocol/messa
 import type { CentreOverview, NodesPage } from '../../src/service/centre/protocol/overview.ts'
 import { CENTRE_PORT } from '../../src/service/centre/protocol/settings.ts'
 import { World } from '../../src/sim/world.ts'
+import type { StoreClient } from '../../src/store/client/client.ts'
 import { connectStore } from '../../src/store/client/remote.ts'
 import { enableTrust } from '../../src/trust/tls/enable.ts'
 import { routerConfig } from '../store/site.ts'
@@ -86,6 +87,11 @@ async function command<T>(address: string, name: string, request?: unknown): Pro
   const client = await RpcClient.connect(world.node('router'), options)
   return world.until(sendCommand<T>(client, name, request)).finally(() => client.close())
 }
+async function withStore<T>(act: (store: StoreClient) => Promise<T>): Promise<T> {
+  const store = await world.until(connectStore(world.node('router'), { address: STORE }))
+  return world.until(act(store).finally(() => store.close()))
+}
+
 const status = (address = C1) => command<CentreOverview>(address, 'centre.status')
 const troubles = async (address = C1) =>
   (await status(address)).troubles.map(({ trouble, count, reason }) => `${trouble} ${count} ${reason}`.trim())
@@ -158,13 +164,11 @@ describe('without trust', () => {
   it('writes nothing while nodes only repeat their reports', async () => {
     await twoCentres()
     for (let n = 0; n < 20; n++) follow(`n${n}`)
-    const client = await world.until(connectStore(world.node('router'), { address: STORE }))
-    const revision = async () => (await world.until(Promise.resolve(client.api.status()))).revision
+    const revision = () => withStore(async ({ api }) => (await api.status()).revision)
     await world.run(1_000)
     const before = await revision()
     await world.run(60_000)
     expect(await revision()).toEqual(before)
-    await world.until(client.close())
   })
 
   it('refuses nodes beyond its bound, until an absent one is forgotten', async () => {
@@ -192,6 +196,26 @@ describe('without trust', () => {
     await world.run(10_000)
     expect(await troubles()).toEqual(['twin 1'])
     expect(world.node('c1').counters()['centre']!['reports']).toBeLessThan(50)
+  })
+
+  it("keeps a node's private key out of the store", async () => {
+    await twoCentres()
+    const trust = { root: 'root.crt', key: '-----BEGIN PRIVATE KEY-----' }
+    follow('a', { own: { trust } })
+    await world.run(1_000)
+    const record = await withStore(store => store.get('centre/node-files/a'))
+    expect(JSON.parse(`${Buffer.from(record!.value)}`).own.trust).toEqual({ ...trust, key: '(withheld)' })
+  })
+
+  it('names a record of a later format, and becomes active once it is gone', async () => {
+    await twoCentres()
+    await withStore(store => store.put('centre/nodes/a', '{"format":2}'))
+    await world.stop('c1')
+    await world.run(1_000)
+    await expect(status(C2)).rejects.toThrow('centre/nodes/a has an unknown format')
+    await withStore(store => store.remove('centre/nodes/a'))
+    await world.run(11_000)
+    expect(await status(C2)).toMatchObject({ nodes: 0 })
   })
 
   it('refuses a malformed report and an unknown command', async () => {

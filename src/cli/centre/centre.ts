@@ -87,7 +87,7 @@ export const centreStatus: CommandRun = async invocation => {
 
 function rowOf({ name, address, version, labels, reportedMs, troubles }: NodeOverview): string[] {
   const states = troubles.map(({ trouble, reason }) => {
-    if (trouble === 'absent') return `absent for ${ageText(Date.now() - reportedMs)}`
+    if (trouble === 'absent') return `absent, last known report ${ageText(Date.now() - reportedMs)} ago`
     return reason === '' ? trouble : `${trouble}: ${reason}`
   })
   const pairs = Object.entries(labels).map(([key, value]) => `${key}=${value}`)

@@ -27,6 +27,12 @@ function placeOf(text: string): Place {
 
 const isSame = (a: Place, b: Place): boolean => a.address === b.address && a.port === b.port
 
+/** A node's private key may stand in its file as text. It must not leave the node. */
+function withoutKey(own: NodeFile): NodeFile {
+  const trust = own['trust'] as { readonly key?: unknown } | undefined
+  return String(trust?.key).includes('-----BEGIN') ? { ...own, trust: { ...trust, key: '(withheld)' } } : own
+}
+
 /**
  * Opens no connection before the first call.
  * @param addresses - each `ADDRESS` or `NAME`, with `:PORT` if it is not the default
@@ -51,7 +57,8 @@ class RemoteCentre implements CentreLink {
 
   async follow(report: Report, signal: AbortSignal): Promise<Assignment | null> {
     const own = (this.own = report.own ?? this.own)
-    const text = (): string => JSON.stringify({ ...report, own: own === this.sentOwn ? undefined : own })
+    const text = (): string =>
+      JSON.stringify({ ...report, own: own === this.sentOwn ? undefined : withoutKey(own) })
     const send = (): Promise<CentreReply> =>
       this.call(centreV1Procedures.follow, text, signal, HOLD_MS + GRACE_MS)
     let reply = await send()

@@ -2,6 +2,7 @@
 import { StackError } from '../../../base/errors.ts'
 import { RpcServer } from '../../../rpc/server.ts'
 import type { Awaitable, RpcContext } from '../../../rpc/stub-types.ts'
+import { isAway } from '../../../store/client/away.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import { type AuditAsker, networkAsker, recordedAskers } from '../../../transport/audit.ts'
 import { trustOf } from '../../../transport/trust.ts'
@@ -106,7 +107,8 @@ export class Centre implements RunningService {
         }),
     })
     const forPeople = commandsV1Service({
-      ask: (command, call) => this.serve(call, term => this.run(term, command, call, false)),
+      ask: (command, call) =>
+        this.whyBroken() ?? this.serve(call, term => this.run(term, command, call, false)),
       change: (command, call) => this.serve(call, term => this.run(term, command, call, true)),
     })
     // Separate queues, so that people get an answer while all nodes call at once.
@@ -141,6 +143,12 @@ export class Centre implements RunningService {
         this.context.warn('centre.failed', `a call of ${call.peer}: ${(error as Error).stack ?? error}`)
       return refusedReply(error)
     }
+  }
+
+  /** Only people get this reason. For a node, such a centre is a standby. */
+  private whyBroken(): CentreReply | null {
+    const { failure, other } = this.succession
+    return failure === null || other !== null || isAway(failure) ? null : refusedReply(failure)
   }
 
   private get hasTrust(): boolean {

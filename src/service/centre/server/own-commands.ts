@@ -1,6 +1,7 @@
 /** The commands `centre.status`, `centre.nodes` and `centre.forget`. */
 import * as v from 'valibot'
 import { StackError } from '../../../base/errors.ts'
+import { within } from '../../../cluster/again.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
 import {
@@ -19,6 +20,8 @@ import { groupTroubles, troublesOf, usualVersion } from './troubles.ts'
 
 /** Size at which a page of nodes is full, in bytes. */
 const PAGE_BYTES = 512 * 1024
+/** Longest time for which the status waits for the store, in ms. */
+const STORE_MS = 3_000
 /** Time that nodes get to notice the death of their centre and to find this one, in ms. */
 const ARRIVAL_MS = 2 * (HOLD_MS + GRACE_MS)
 
@@ -33,7 +36,7 @@ export interface CommandScope {
 
 const nodesRequest = v.object({
   after: v.optional(v.string(), ''),
-  /** Names of nodes, labels as `KEY=VALUE`, and troubles. A node must have one of the names, and all the rest. */
+  /** A node must have one of the names, if there are any, and all of the labels. */
   names: v.optional(v.array(v.string()), []),
   labels: v.optional(v.record(v.string(), v.string()), {}),
   trouble: v.optional(v.picklist(NODE_TROUBLES)),
@@ -77,7 +80,14 @@ export function ownCommands(scope: CommandScope): Record<string, CentreCommand> 
   }
 
   async function status(): Promise<CentreOverview> {
-    const candidates = await store.list(CANDIDATES, { keysOnly: true })
+    let centres = 0
+    const counted = store.list(CANDIDATES, { keysOnly: true }).then(({ values }) => (centres = values.length))
+    await within(
+      runtime,
+      STORE_MS,
+      counted.catch(() => {}),
+    )
+    const silent = centres === 0 ? ['the store does not answer: the centre stops when its lease ends'] : []
     const nodes = overviews(table.nodes.values())
     const unwritten =
       records.failure === null ? [] : [`the store does not accept reports: ${records.failure}`]
@@ -85,11 +95,11 @@ export function ownCommands(scope: CommandScope): Record<string, CentreCommand> 
     const full = isFull ? [`the centre refuses further nodes: raise services.centre.maxNodes`] : []
     return {
       ...{ centre: scope.name, activeForMs: activeForMs(), nodes: nodes.length },
-      standbys: Math.max(0, candidates.values.length - 1),
+      standbys: Math.max(0, centres - 1),
       present: nodes.filter(node => node.isPresent).length,
       healthy: nodes.filter(node => node.troubles.length === 0).length,
       troubles: groupTroubles(nodes),
-      problems: [...unwritten, ...full, ...parts.config.problems(), ...parts.upgrade.problems()],
+      problems: [...silent, ...unwritten, ...full, ...parts.config.problems(), ...parts.upgrade.problems()],
     }
   }
 

@@ -1,6 +1,7 @@
 /** Decides which of the centres of one store is active: the holder of a lease. */
 import { delay } from '../../../base/delay.ts'
 import { Again, anyAborted, within } from '../../../cluster/again.ts'
+import { isAway } from '../../../store/client/away.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import type { Lease } from '../../../store/lease/lease.ts'
 import { Leases } from '../../../store/lease/leases.ts'
@@ -9,7 +10,9 @@ import type { CentrePlace } from '../protocol/centre-types.ts'
 import { ACTIVE_KEY, LEASE_NAME } from './keys.ts'
 import type { CentreTerm } from './term.ts'
 
-/** Pause after a failure, and between two reads of the active centre's address, in ms. */
+/** Pause after a failure that will probably recur, as a damaged record, in ms. */
+const BROKEN_MS = 10_000
+/** Pause while the store is away, and between two reads of the active centre's address, in ms. */
 const PAUSE_MS = 1_000
 /** Longest time for which a call waits for this centre to become active, or a closing centre for its store, in ms. */
 const WAIT_MS = 2_000
@@ -96,7 +99,7 @@ export class Succession {
         const { message } = error as Error
         if (message !== this.failure?.message) runtime.event('warn', 'centre.not-active', message)
         this.failure = error as Error
-        await delay(runtime, PAUSE_MS)
+        await delay(runtime, isAway(error) ? PAUSE_MS : BROKEN_MS)
       }
   }
 
@@ -121,6 +124,9 @@ export class Succession {
       )
       await anyAborted(lease.signal)
       if (!this.stopped.signal.aborted) runtime.event('warn', 'centre.standby', lease.signal.reason.message)
+    } catch (error) {
+      // The end of the lease is no fault of the records.
+      if (!lease.signal.aborted) throw error
     } finally {
       this.held = null
       await lease.release().catch(() => {})

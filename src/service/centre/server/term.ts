@@ -58,7 +58,14 @@ export class CentreTerm {
     signal.throwIfAborted()
     const parts = await openParts({
       ...{ host: context.host, store, signal, nodes: table.nodes },
-      onNode: listener => table.onNode(listener),
+      onNode: listener =>
+        table.onNode(node => {
+          try {
+            listener(node)
+          } catch (error) {
+            context.warn('centre.failed', `the report of ${node.name}: ${(error as Error).stack ?? error}`)
+          }
+        }),
       reassign: names => table.reassign(names),
       watchClosely: names => table.watchClosely(names),
       assignmentOf: node => table.assignments.of(node).assignment,
