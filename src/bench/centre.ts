@@ -112,7 +112,7 @@ export async function measureCentre(options: CentreBenchOptions): Promise<Centre
   for (let round = 1; round <= options.rounds; round++) {
     onProgress(`change ${round} of ${options.rounds}`)
     const address = `192.0.2.${round}`
-    const change = { target: 'all', values: [['hosts.gateway', address]] }
+    const change = { target: 'all', values: [['hosts.gateway', [address]]] }
     const { proposal } = await command<{ proposal: string }>('alice', 'config.set', change)
     appliedMs.clear()
     const [beganMs, beganUs] = [world.nowMs, meter.totalUs]

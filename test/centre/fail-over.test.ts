@@ -1,0 +1,67 @@
+/** A centre dies at each moment of a change, and another one goes on. */
+import { expect, it } from 'vitest'
+import { measureCentre } from '../../src/bench/centre.ts'
+import type { CentreOverview } from '../../src/service/centre/protocol/overview.ts'
+import { CentreSite } from '../support/centre.ts'
+import { repeats } from '../support/nightly.ts'
+
+/** The test stops the centre after one in so many packets of a change. */
+const STRIDE = 16 / repeats(8)
+
+it('leaves a change on all nodes or on none, and then it can still be approved', async () => {
+  const site = await CentreSite.open({ nodes: 3, centres: 2 })
+  const { world, names } = site
+  const outcomes = new Set<string>()
+  let [active, standby] = ['c1', 'c2']
+  for (let moment = 0, isOver = false; !isOver; moment += STRIDE) {
+    const ttl = 65 + moment
+    const changed = (): number => names.filter(name => world.node(name).config.limits.ttl === ttl).length
+    const change = { target: 'all', values: [['limits.ttl', ttl]] }
+    const { proposal: id } = await site.command<{ proposal: string }>('config.set', change, {
+      centre: active,
+    })
+    const approve = (centre: string) => site.command('config.approve', { id }, { centre, user: 'bob' })
+
+    const machine = world.machine(active)
+    let left = moment
+    world.trace.listener = () => {
+      if (left-- === 0) machine.isPaused = true
+    }
+    const wasAnswered = await approve(active).then(
+      () => true,
+      () => false,
+    )
+    await world.run(500)
+    world.trace.listener = null
+    isOver = !machine.isPaused
+    await world.losePower(active)
+    await site.start(active)
+    ;[active, standby] = [standby, active]
+    await world.run(25_000)
+
+    const { proposals } = await site.command<{ proposals: unknown[] }>(
+      'config.proposals',
+      {},
+      { centre: active },
+    )
+    const isMade = proposals.length === 0
+    expect(changed(), `moment ${moment}`).toBe(isMade ? names.length : 0)
+    expect(isMade || !wasAnswered, `moment ${moment}`).toBe(true)
+    outcomes.add(wasAnswered ? 'answered' : isMade ? 'made' : 'not made')
+    if (!isMade) await approve(active)
+    await world.run(1_000)
+    expect(changed(), `moment ${moment}`).toBe(names.length)
+    const status = await site.command<CentreOverview>('centre.status', {}, { centre: active })
+    expect(status).toMatchObject({ healthy: names.length, standbys: 1, problems: [] })
+  }
+  expect([...outcomes]).toEqual(expect.arrayContaining(['not made', 'answered']))
+  await site.end()
+}, 300_000)
+
+it('the benchmark brings a change to nodes behind several routers', async () => {
+  const { signal } = new AbortController()
+  const { rounds } = await measureCentre({ nodes: 62, rounds: 1, signal, onProgress() {} })
+  // No node has it before the delay of its link has passed, and the centre has paid for its work.
+  expect(rounds[0]!.firstMs).toBeGreaterThan(5)
+  expect(rounds[0]!.processorMs).toBeGreaterThan(0)
+}, 300_000)
