@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import { routerConfig } from '../../../../test/store/site.ts'
-import { World } from '../../../sim/world.ts'
-import { HOLD_MS } from '../protocol/settings.ts'
-import { Downloads } from './downloads.ts'
+import { HOLD_MS } from '../../src/service/centre/protocol/settings.ts'
+import { Downloads } from '../../src/service/centre/server/downloads.ts'
+import { World } from '../../src/sim/world.ts'
+import { routerConfig } from '../store/site.ts'
 
 it('admits downloads in order, and gives the place of a silent one to the next', async () => {
   const world = new World()
