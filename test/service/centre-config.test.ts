@@ -9,6 +9,7 @@ import { World } from '../../src/sim/world.ts'
 import { StoreClient } from '../../src/store/client/client.ts'
 import { StoreV1Client } from '../../src/store/protocol/store-types.ts'
 import { place, routerConfig, storeConfig } from '../store/site.ts'
+import { IS_NIGHTLY } from '../support/nightly.ts'
 
 let world: World
 let store: StoreClient
@@ -193,7 +194,7 @@ describe('history', () => {
     expect(valuesOf('n1')).toEqual({ limits: { icmpErrorsPerSecond: 5 } })
   })
 
-  it('is bounded in bytes', async () => {
+  it.runIf(IS_NIGHTLY)('is bounded in bytes', async () => {
     const text = (round: number) => ({ module: 'x.mjs', text: String(round % 10).repeat(700_000) })
     addNode('n1')
     for (let round = 1; round <= 14; round++) await set('n1', { 'services.own.x': text(round) })

@@ -1,0 +1,51 @@
+import { assert } from '../../src/base/assert.ts'
+import { StackError } from '../../src/base/errors.ts'
+import { documentEdits, editedExactly, reversed } from '../../src/service/centre/config/changes.ts'
+import { checkDocument, checked, documentSchema } from '../../src/service/centre/config/document.ts'
+import { nodeFileOf, OWN_KEYS, packagesIn } from '../../src/service/centre/config/node-file.ts'
+import { ConfigResolver } from '../../src/service/centre/config/resolver.ts'
+import { isSame, valueAt } from '../../src/service/centre/config/tree.ts'
+import type { FuzzTarget } from './target.ts'
+
+const DOCUMENT = {
+  version: 1,
+  ownLabels: ['site'],
+  groups: {
+    all: { values: { limits: { ttl: 3 }, services: ['echo'] }, local: ['hosts."a.b"'] },
+    base: {},
+    web: { select: { role: ['web', 'db'] }, include: ['base'], priority: 1, values: { modules: ['package:a'] } },
+    'site=x': { values: { links: [{ name: 'e', mtu: 99 }], trust: { allow: {} }, tcp: null } },
+  },
+  nodes: { n1: { labels: { role: 'web' }, values: { services: { own: { g: 'package:g' } } } } },
+}
+const BEFORE = checked(documentSchema, DOCUMENT, 'seed')
+const OWN = { name: 'n1', trust: { root: 'r' }, modules: { trusted: ['k'] }, links: [{ name: 'e' }] }
+
+/** Any document is refused, or can be applied and undone exactly, and leaves a node's identity alone. */
+function run(input: Uint8Array): string {
+  let config: typeof BEFORE
+  try {
+    config = checked(documentSchema, JSON.parse(new TextDecoder().decode(input)), 'document')
+    checkDocument(config)
+  } catch (error) {
+    if (error instanceof StackError || error instanceof SyntaxError) return error.name
+    throw error
+  }
+  const edits = documentEdits(BEFORE, config)
+  assert(isSame(editedExactly(BEFORE, edits), config), 'the edits give another document')
+  assert(isSame(editedExactly(config, reversed(edits)), BEFORE), 'the undo gives another document')
+  const node = { name: 'n1', groups: [], report: { labels: { site: 'x' } } }
+  const file = nodeFileOf(OWN, new ConfigResolver(config, true).valuesOf(node))
+  assert(OWN_KEYS.every(path => isSame(valueAt(file, path), valueAt(OWN, path))), 'a key of the own file has changed')
+  return `${edits.length} ${packagesIn(file).length}`
+}
+
+export const targets: readonly FuzzTarget[] = [
+  {
+    name: 'centre-config',
+    seeds: [DOCUMENT, { version: 1 }, { version: 1, groups: { a: { include: ['b'] }, b: { values: { x: {} } } } }].map(
+      document => new TextEncoder().encode(JSON.stringify(document)),
+    ),
+    run,
+  },
+]
