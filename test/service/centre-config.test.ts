@@ -9,7 +9,7 @@ import { World } from '../../src/sim/world.ts'
 import { StoreClient } from '../../src/store/client/client.ts'
 import { StoreV1Client } from '../../src/store/protocol/store-types.ts'
 import { place, routerConfig, storeConfig } from '../store/site.ts'
-import { IS_NIGHTLY } from '../support/nightly.ts'
+import { nightly } from '../support/nightly.ts'
 
 let world: World
 let store: StoreClient
@@ -104,6 +104,7 @@ describe('precedence', () => {
     addNode('n1', { site: 'berlin' }, { limits: { ttl: 7 } })
     addNode('n2', { site: 'berlin' })
     await run('local', { target: 'site=berlin', keys: ['limits'] })
+    await expect(set('n1', { 'limits.ttl': 0 })).rejects.toThrow('n1: limits.ttl')
     expect((await set('all', { 'limits.ttl': 9 })).effects).toEqual([
       { nodes: ['n2'], keys: ['limits.ttl'], restart: [] },
     ])
@@ -156,6 +157,17 @@ describe('bad changes are refused, and leave no trace', () => {
     expect(answer.state).toBe('made')
   })
 
+  it('also if only the name of a node makes the mistake', async () => {
+    for (const name of ['n1', 'n2']) addNode(name)
+    const election = { directory: 'votes', members: { n1: '10.0.0.1' } }
+    await expect(set('all', { 'services.election': election })).rejects.toThrow('n2 is not among them')
+  })
+
+  it('but a mistake that a node has already blocks nothing', async () => {
+    addNode('n1', {}, { limits: { ttl: 0 } })
+    expect((await set('all', { 'services.echo': true })).state).toBe('made')
+  })
+
   it('also if only a label would bring the values to a node', async () => {
     await set('role=web', { 'services.etcd': true })
     addNode('n1')
@@ -194,10 +206,10 @@ describe('history', () => {
     expect(valuesOf('n1')).toEqual({ limits: { icmpErrorsPerSecond: 5 } })
   })
 
-  it.runIf(IS_NIGHTLY)('is bounded in bytes', async () => {
+  it.each(nightly(14))('is bounded in bytes, after %i large changes', async rounds => {
     const text = (round: number) => ({ module: 'x.mjs', text: String(round % 10).repeat(700_000) })
     addNode('n1')
-    for (let round = 1; round <= 14; round++) await set('n1', { 'services.own.x': text(round) })
+    for (let round = 1; round <= rounds; round++) await set('n1', { 'services.own.x': text(round) })
     expect((await world.until(store.list('centre/config/history/', { keysOnly: true }))).values).toHaveLength(
       11,
     )
@@ -258,12 +270,12 @@ describe('a second person', () => {
   })
 })
 
-it('10,000 nodes in few groups share their values, and the checks of a setting', async () => {
+it('10,000 nodes in few groups share their values, and the checks of a change', async () => {
   for (let number = 0; number < 10_000; number++) {
     const links = [{ name: 'eth0', driver: 'tun', addresses: [`10.${number >> 8}.${number & 255}.1/24`] }]
     addNode(`n${number}`, { role: number % 2 ? 'web' : 'db', serial: `${number}` }, { links })
   }
-  const { effects } = await set('role=web', { 'tcp.ecn': 0, 'arena.size': '8MiB' })
+  const { effects } = await set('role=web', { 'services.echo': true, 'arena.size': '8MiB' })
   expect(effects.map(({ nodes, restart }) => [nodes.length, restart])).toEqual([[5_000, ['arena.size']]])
   expect(checkCount).toBe(2)
   expect(new Set([...nodes.values()].map(node => part.valuesOf(node))).size).toBe(2)

@@ -30,7 +30,6 @@ const run = (line: string, person = 'none', signal?: AbortSignal): Promise<Said>
 async function output(line: string, person?: string): Promise<string> {
   const { code, stdout, stderr } = await run(line, person)
   expect(code, stdout + stderr).toBe(0)
-  if (process.env['SHOW']) console.log(`$ ${line}\n${stdout}${stderr}`)
   return stdout
 }
 
@@ -115,6 +114,5 @@ describe('putnext config', { timeout: 120_000 }, () => {
     const statement = statementOf(ANY_CENTRE.node, commandAction('config.approve', request), approver.request!)
     expect(certificate.subject).toContain('CN=bob')
     expect(isSignatureOf(certificate.publicKey, 'request', statement, signature)).toBe(true)
-if (process.env['SHOW']) for (const l of ['history','groups','why n1','diff --since 2','diff n1 n2','get role=web','group base','group web --select role=web --select role=db --include base','groups n1','local all limits','own-labels site','unset n2 arena','group base --remove','set web limits.ttl=1','set n1 links.x.mtu=1400','set n1 limits.ttl=0','set n1 name=x','get n9', 'set n1 a..b=1','set n1 dns.servers.0=1','set n1 dns.servers=[1','label n1 role=','reject 12345678']) { const r = await run('config '+l); console.log(`$ ${l} -> ${r.code}\n${r.stdout}${r.stderr}`) }
   })
 })

@@ -174,9 +174,8 @@ class CentreConfiguration implements ConfigPart {
     const next = this.resolverOf(edited(ledger.config, edits))
     checkDocument(next.config)
     const changed = new Map<string, ConfigTarget>()
-    // The values of a known node are checked below, together with its own file.
     for (const [section, name = '', key] of edits.map(({ path }) => path))
-      if (key === 'values' && (section === 'groups' || (section === 'nodes' && !nodes.has(name))))
+      if (key === 'values' && (section === 'groups' || section === 'nodes'))
         changed.set(`${section} ${name}`, [section, name])
     await checkValues([...changed.values()], next, this.checks)
     const isOfNodes = edits.every(({ path }) => path[0] === 'nodes')

@@ -7,8 +7,10 @@ import { longForm, nodeFileOf, packagesIn } from './node-file.ts'
 import { type ConfigResolver, cached, type NodeValues } from './resolver.ts'
 import { editsBetween, isTree, keyText, parseKey, startsWith, type ValueTree } from './tree.ts'
 
-/** Keys that no check compares with another key. A change of these is checked once for all nodes with equal values. */
-const INDEPENDENT_KEYS = ['arena', 'dns', 'guard', 'hosts', 'limits', 'seed', 'tcp']
+/** Keys that are checked against each other. No other key is checked against links and routes. */
+const NETWORK_KEYS = ['kind', 'links', 'routes', 'forwarding', 'autopush']
+/** Keys that differ from node to node. They matter for the check of a change only if it has them, or is of the network. */
+const PER_NODE_KEYS = ['name', 'links', 'routes', 'hosts', 'centre', 'control', 'seed', 'power']
 /** Number of checked files after which the centre first does its other work. */
 const CHECKS_PER_TURN = 100
 /** Largest number of mistakes in one error, and of nodes with mistakes after which the check ends. */
@@ -73,9 +75,11 @@ function checkAlone(target: ConfigTarget, values: NodeFile, checks: ChangeChecks
   )
   const own = { version: 1, links, trust: { root: 'root', certificate: 'certificate', key: 'key' } }
   const file = nodeFileOf(own, { values, local: [] })
-  const mistakes = checks.mistakesOf(file).filter(mistake => !/the key \S+ is missing/.test(mistake))
+  // Most values are complete, and a file without mistakes is checked much faster.
+  const isComplete = checks.mistakesOf({ ...file, name: 'sample' }).length === 0
+  const mistakes = isComplete ? [] : checks.mistakesOf(file).filter(mistake => !/the key \S+ is missing/.test(mistake))
   // Rules are read only in a file without other mistakes.
-  if (mistakes.length === 0 && typeof file['filter'] === 'string')
+  if (!isComplete && mistakes.length === 0 && typeof file['filter'] === 'string')
     mistakes.push(...checks.mistakesOf({ version: 1, name: 'sample', filter: file['filter'] }))
   refuse(new Map([...mistakes, ...lackingPackages(file, checks)].map(one => [one, [targetText(target)]])))
 }
@@ -101,8 +105,10 @@ interface ValuesChange {
   readonly keys: readonly string[]
   /** By the text of those keys in a node's own file. Null if the node's file stays as it is. */
   readonly effects: Map<string, ChangeEffect | null>
-  /** By the same text, if all keys are independent. */
-  readonly mistakes: Map<string, readonly string[]> | null
+  /** The shapes of own files that were checked with the new values, and had no mistake. */
+  readonly validShapes: Set<string>
+  /** The new services as JSON. */
+  readonly services: string
 }
 
 function valuesChange(before: NodeValues, after: NodeValues): ValuesChange {
@@ -111,8 +117,16 @@ function valuesChange(before: NodeValues, after: NodeValues): ValuesChange {
   )
   const paths = [...editsBetween(before.values, after.values).map(({ path }) => path), ...local.map(parseKey)]
   const keys = [...new Set(paths.flatMap(path => path[0] ?? []))]
-  const isIndependent = keys.every(key => INDEPENDENT_KEYS.includes(key))
-  return { keys, effects: new Map(), mistakes: isIndependent ? new Map() : null }
+  return { keys, effects: new Map(), validShapes: new Set(), services: JSON.stringify(after.values['services'] ?? {}) }
+}
+
+/** Returns the part of a node's own file that decides whether a change gives it a mistake. */
+function shapeOf({ name, own }: KnownNode, { keys, services }: ValuesChange): string {
+  // The options of a service may have to list the node's name.
+  const isNamed = `${services}${JSON.stringify(own['services'])}`.includes(`"${name}"`)
+  if (isNamed || keys.some(key => NETWORK_KEYS.includes(key))) return name
+  const shared = Object.entries(own).filter(([key]) => keys.includes(key) || !PER_NODE_KEYS.includes(key))
+  return JSON.stringify(shared.map(([key, value]) => (key === 'trust' && isTree(value) ? { allow: value['allow'] } : [key, value])))
 }
 
 /** The leaves in which two files differ. An empty map at the top means the same as none. */
@@ -121,15 +135,9 @@ export const fileEdits = (a: NodeFile, b: NodeFile) =>
     ({ path, before, after }) => path.length > 1 || !isTree(before ?? after),
   )
 
-/** A node whose file has mistakes already must not block the changes of all others, nor its own repair. */
-function newMistakes(own: NodeFile, before: NodeValues, after: NodeValues, checks: ChangeChecks): string[] {
-  const mistakesWith = (values: NodeValues): string[] => {
-    const file = nodeFileOf(own, values)
-    return [...checks.mistakesOf(file), ...lackingPackages(file, checks)]
-  }
-  const mistakes = mistakesWith(after)
-  const old = mistakes.length === 0 ? [] : mistakesWith(before)
-  return mistakes.filter(mistake => !old.includes(mistake))
+function mistakesWith({ own }: KnownNode, values: NodeValues, checks: ChangeChecks): string[] {
+  const file = nodeFileOf(own, values)
+  return [...checks.mistakesOf(file), ...lackingPackages(file, checks)]
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` with the mistakes and their nodes */
@@ -164,9 +172,14 @@ export async function reachOf(
     })
     if (effect === null) continue
     effect.nodes.push(node.name)
-    if (!change.mistakes?.has(ownText) && ++checkCount % CHECKS_PER_TURN === 0) await checks.pause()
-    const check = (): readonly string[] => newMistakes(node.own, before, after, checks)
-    for (const mistake of change.mistakes === null ? check() : cached(change.mistakes, ownText, check)) {
+    const shape = shapeOf(node, change)
+    if (change.validShapes.has(shape)) continue
+    if (++checkCount % CHECKS_PER_TURN === 0) await checks.pause()
+    const found = mistakesWith(node, after, checks)
+    if (found.length === 0) change.validShapes.add(shape)
+    // A node whose file has mistakes already must not block the changes of all others, nor its own repair.
+    const known = found.length === 0 ? [] : mistakesWith(node, before, checks)
+    for (const mistake of found.filter(one => !known.includes(one))) {
       cached(mistakes, mistake, () => []).push(node.name)
       refusing.add(node.name)
     }
