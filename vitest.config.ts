@@ -16,6 +16,8 @@ const MISTAKES = ['test/{campaigns,store/raft}/*mistakes.test.ts']
 
 /** Files that run only at night, since a run has no time for them. Other files test the same parts on every run. */
 const REPEATS = [
+  // A centre's death at many moments of a change; centre-config.test.ts opens the next centre after each step.
+  'test/centre/config-takeover.test.ts',
   // Fairness at 1 Gbit/s; src/inet/tcp/transfer.test.ts shows it on a slower link.
   'src/sim/share/share.test.ts',
   // Faults of real processes; test/campaigns has the same faults, and store-kill.test.ts real processes.

@@ -13,7 +13,12 @@ const DOCUMENT = {
   groups: {
     all: { values: { limits: { ttl: 3 }, services: ['echo'] }, local: ['hosts."a.b"'] },
     base: {},
-    web: { select: { role: ['web', 'db'] }, include: ['base'], priority: 1, values: { modules: ['package:a'] } },
+    web: {
+      select: { role: ['web', 'db'] },
+      include: ['base'],
+      priority: 1,
+      values: { modules: ['package:a'] },
+    },
     'site=x': { values: { links: [{ name: 'e', mtu: 99 }], trust: { allow: {} }, tcp: null } },
   },
   nodes: { n1: { labels: { role: 'web' }, values: { services: { own: { g: 'package:g' } } } } },
@@ -36,16 +41,21 @@ function run(input: Uint8Array): string {
   assert(isSame(editedExactly(config, reversed(edits)), BEFORE), 'the undo gives another document')
   const node = { name: 'n1', groups: [], report: { labels: { site: 'x' } } }
   const file = nodeFileOf(OWN, new ConfigResolver(config, true).valuesOf(node))
-  assert(OWN_KEYS.every(path => isSame(valueAt(file, path), valueAt(OWN, path))), 'a key of the own file has changed')
+  assert(
+    OWN_KEYS.every(path => isSame(valueAt(file, path), valueAt(OWN, path))),
+    'a key of the own file has changed',
+  )
   return `${edits.length} ${packagesIn(file).length}`
 }
 
 export const targets: readonly FuzzTarget[] = [
   {
     name: 'centre-config',
-    seeds: [DOCUMENT, { version: 1 }, { version: 1, groups: { a: { include: ['b'] }, b: { values: { x: {} } } } }].map(
-      document => new TextEncoder().encode(JSON.stringify(document)),
-    ),
+    seeds: [
+      DOCUMENT,
+      { version: 1 },
+      { version: 1, groups: { a: { include: ['b'] }, b: { values: { x: {} } } } },
+    ].map(document => new TextEncoder().encode(JSON.stringify(document))),
     run,
   },
 ]

@@ -35,7 +35,10 @@ async function output(line: string, person?: string): Promise<string> {
 
 async function start(name: string, more: object): Promise<void> {
   const trust = authority.config(name, { names: ['127.0.0.1'] })
-  writeFileSync(join(folder, `${name}.yaml`), JSON.stringify({ version: 1, name, arena: { size: '8MiB' }, trust, ...more }))
+  writeFileSync(
+    join(folder, `${name}.yaml`),
+    JSON.stringify({ version: 1, name, arena: { size: '8MiB' }, trust, ...more }),
+  )
   running.push(run(`node run @${name}.yaml`, 'none', stop.signal))
   await until(async () => (await run(`node status ${name}`)).code === 0)
 }
@@ -48,7 +51,9 @@ beforeAll(async () => {
     writeFileSync(join(folder, name, 'root.crt'), authority.roots)
   }
   const port = await freePort()
-  await start('c1', { services: { store: { directory: 'data' }, centre: { port, kernel: true, leaseMs: 600_000 } } })
+  await start('c1', {
+    services: { store: { directory: 'data' }, centre: { port, kernel: true, leaseMs: 600_000 } },
+  })
   const address = `127.0.0.1:${port}`
   await start('n1', { centre: { address, labels: { role: 'web' } }, limits: { ttl: 9 } })
   await start('n2', { centre: address })
@@ -63,7 +68,9 @@ afterAll(async () => {
 
 describe('putnext config', { timeout: 120_000 }, () => {
   it('gives a node the values of a role only once the centre has given it that role', async () => {
-    expect(await output('config set role=web services.echo=true limits.ttl=32')).toContain('reaches 0 of 2 nodes')
+    expect(await output('config set role=web services.echo=true limits.ttl=32')).toContain(
+      'reaches 0 of 2 nodes',
+    )
     expect((await run('centre status')).stdout).toContain('the label role in the own file of n1 is ignored')
     expect(await output('config label n1 role=web --wait')).toContain('applied by 1 node: n1')
     expect(await output('node status n1')).toContain('echo')
@@ -77,14 +84,19 @@ describe('putnext config', { timeout: 120_000 }, () => {
   it('says where a node must restart, and restarts it', async () => {
     const dry = await output('config set n2 arena.size=4MiB limits.ttl=5 --dry-run')
     expect(dry).toContain('n2: limits.ttl at once; arena.size after a restart\ndry run')
-    expect(await output('config set n2 arena.size 4MiB --wait')).toContain('"putnext config restart" on 1 node: n2')
+    expect(await output('config set n2 arena.size 4MiB --wait')).toContain(
+      '"putnext config restart" on 1 node: n2',
+    )
     expect(await output('config restart --batch 1')).toContain('applied by 1 node: n2')
     expect(await output('config restart')).toBe('nothing to change\n')
   })
 
   it('fails if a node refuses what only the node can check', async () => {
     const refused = await run('config set n2 modules=[./gone.mjs] --wait')
-    expect(refused).toMatchObject({ code: 3, stdout: expect.stringMatching(/refused by 1 node: n2 .*gone.mjs/) })
+    expect(refused).toMatchObject({
+      code: 3,
+      stdout: expect.stringMatching(/refused by 1 node: n2 .*gone.mjs/),
+    })
     expect(await output('config undo')).toContain('made as change')
   })
 
@@ -92,7 +104,10 @@ describe('putnext config', { timeout: 120_000 }, () => {
     writeFileSync(join(folder, 'all.yaml'), await output('config export'))
     expect(await output('config apply @all.yaml')).toBe('nothing to change\n')
     writeFileSync(join(folder, 'all.yaml'), 'version: 1\ngroups:\n  web:\n    selcet: {role: web}\n')
-    expect(await run('config apply @all.yaml')).toMatchObject({ code: 78, stderr: expect.stringContaining('all.yaml:4:5') })
+    expect(await run('config apply @all.yaml')).toMatchObject({
+      code: 78,
+      stderr: expect.stringContaining('all.yaml:4:5'),
+    })
   })
 
   it("keeps a second person's signature over exactly the proposed change", async () => {
@@ -105,13 +120,18 @@ describe('putnext config', { timeout: 120_000 }, () => {
     expect(made).toContain('applied by 2 nodes')
 
     const shown = await output(`config history --json --change ${/as change (\d+)/.exec(made)![1]}`)
-    const { summary, message, edits, asker, approval }: PastChange = JSON.parse(shown).result.changes[0].record
+    const { summary, message, edits, asker, approval }: PastChange =
+      JSON.parse(shown).result.changes[0].record
     const { lines, proposedMs: atMs, approver } = approval!
     const content = canonicalText({ kind: 'config', change: { summary, message, edits }, lines, asker, atMs })
     const request = JSON.stringify({ id: createHash('sha256').update(content).digest('hex') })
     const { chain, signature } = approver.request!
     const certificate = new X509Certificate(Buffer.from(chain[0]!, 'base64'))
-    const statement = statementOf(ANY_CENTRE.node, commandAction('config.approve', request), approver.request!)
+    const statement = statementOf(
+      ANY_CENTRE.node,
+      commandAction('config.approve', request),
+      approver.request!,
+    )
     expect(certificate.subject).toContain('CN=bob')
     expect(isSignatureOf(certificate.publicKey, 'request', statement, signature)).toBe(true)
   })

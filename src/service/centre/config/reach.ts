@@ -77,7 +77,9 @@ function checkAlone(target: ConfigTarget, values: NodeFile, checks: ChangeChecks
   const file = nodeFileOf(own, { values, local: [] })
   // Most values are complete, and a file without mistakes is checked much faster.
   const isComplete = checks.mistakesOf({ ...file, name: 'sample' }).length === 0
-  const mistakes = isComplete ? [] : checks.mistakesOf(file).filter(mistake => !/the key \S+ is missing/.test(mistake))
+  const mistakes = isComplete
+    ? []
+    : checks.mistakesOf(file).filter(mistake => !/the key \S+ is missing/.test(mistake))
   // Rules are read only in a file without other mistakes.
   if (!isComplete && mistakes.length === 0 && typeof file['filter'] === 'string')
     mistakes.push(...checks.mistakesOf({ version: 1, name: 'sample', filter: file['filter'] }))
@@ -117,7 +119,12 @@ function valuesChange(before: NodeValues, after: NodeValues): ValuesChange {
   )
   const paths = [...editsBetween(before.values, after.values).map(({ path }) => path), ...local.map(parseKey)]
   const keys = [...new Set(paths.flatMap(path => path[0] ?? []))]
-  return { keys, effects: new Map(), validShapes: new Set(), services: JSON.stringify(after.values['services'] ?? {}) }
+  return {
+    keys,
+    effects: new Map(),
+    validShapes: new Set(),
+    services: JSON.stringify(after.values['services'] ?? {}),
+  }
 }
 
 /** Returns the part of a node's own file that decides whether a change gives it a mistake. */
@@ -126,7 +133,11 @@ function shapeOf({ name, own }: KnownNode, { keys, services }: ValuesChange): st
   const isNamed = `${services}${JSON.stringify(own['services'])}`.includes(`"${name}"`)
   if (isNamed || keys.some(key => NETWORK_KEYS.includes(key))) return name
   const shared = Object.entries(own).filter(([key]) => keys.includes(key) || !PER_NODE_KEYS.includes(key))
-  return JSON.stringify(shared.map(([key, value]) => (key === 'trust' && isTree(value) ? { allow: value['allow'] } : [key, value])))
+  return JSON.stringify(
+    shared.map(([key, value]) =>
+      key === 'trust' && isTree(value) ? { allow: value['allow'] } : [key, value],
+    ),
+  )
 }
 
 /** The leaves in which two files differ. An empty map at the top means the same as none. */
