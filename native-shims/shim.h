@@ -79,6 +79,7 @@ bool define_namespace(napi_env env, napi_value exports, struct shim *shim);
 bool define_ipc(napi_env env, napi_value exports, struct shim *shim);
 bool define_abstract(napi_env env, napi_value exports, struct shim *shim);
 bool define_process(napi_env env, napi_value exports, struct shim *shim);
+bool define_terminal(napi_env env, napi_value exports, struct shim *shim);
 bool define_netlink(napi_env env, napi_value exports, struct shim *shim);
 bool define_tls(napi_env env, napi_value exports, struct shim *shim);
 

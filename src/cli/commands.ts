@@ -13,6 +13,7 @@ import { CLUSTER_WORK_COMMANDS } from './cluster/cluster-work-commands.ts'
 import type { CommandSpec, GroupSpec } from './command.ts'
 import { SHELLS, type Shell } from './completion.ts'
 import { CONFIG_COMMANDS } from './config/config-commands.ts'
+import { CONSOLE_COMMANDS } from './console/console-commands.ts'
 import { DOCTOR_COMMANDS, DOCTOR_PROBE } from './doctor/doctor-commands.ts'
 import { ELECTION_COMMANDS } from './election/election-commands.ts'
 import { UsageError } from './exit-codes.ts'
@@ -74,6 +75,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   ...LAB_COMMANDS,
   ...NODE_COMMANDS,
   ...BOOT_COMMANDS,
+  ...CONSOLE_COMMANDS,
   ...TRAFFIC_COMMANDS,
   ...FILTER_COMMANDS,
   ...RUN_COMMANDS,

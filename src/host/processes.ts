@@ -1,11 +1,15 @@
 /** Helpers for other local processes: process trees, signals and inherited descriptors. @see proc(5) */
 import { readdirSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
+import { setTimeout as delay } from 'node:timers/promises'
 import { tryShim } from './shim.ts'
 
 /** A shell reports death by signal as this value plus the signal number. */
 const SIGNAL_EXIT = 128
 const STDERR = 2
+/** Time between SIGHUP and SIGKILL, and the interval at which it is checked whether the processes are gone, in ms. */
+const HANGUP_MS = 2_000
+const HANGUP_POLL_MS = 50
 
 /** Environment variable that gives a node in a child process the process id of its keeper. */
 export const KEEPER_VARIABLE = 'PUTNEXT_KEEPER'
@@ -50,6 +54,21 @@ export function descendantsOf(root: number): number[] {
   const found = new Set([root])
   for (const pid of found) for (const child of children.get(pid) ?? []) found.add(child)
   return [...found].slice(1)
+}
+
+/** Ends all processes of a session: with SIGHUP, and a little later with SIGKILL. @param session - its leader's id */
+export async function hangUpSession(session: number): Promise<void> {
+  const signalAll = (signal: NodeJS.Signals | 0): boolean =>
+    numbersIn('/proc').filter(pid => {
+      const [state, , , own] = statFields(pid) ?? []
+      return Number(own) === session && state !== 'Z' && sendSignal(pid, signal)
+    }).length > 0
+  // A stopped job gets its SIGHUP only when it continues.
+  let isLeft = signalAll('SIGHUP') && signalAll('SIGCONT')
+  for (let waitedMs = 0; isLeft && waitedMs < 2 * HANGUP_MS; waitedMs += HANGUP_POLL_MS) {
+    await delay(HANGUP_POLL_MS)
+    isLeft = signalAll(waitedMs < HANGUP_MS ? 0 : 'SIGKILL')
+  }
 }
 
 /**

@@ -204,8 +204,20 @@ export interface ShimProcesses {
   newSession(): number
 }
 
+/** Pseudo-terminals and serial lines; see `terminal.ts`. */
+export interface ShimTerminals {
+  /** @param master - an open `/dev/ptmx` @returns the path of its other end, which can be opened from now on */
+  terminalUnlock(master: number): string | number
+  terminalResize(fd: number, columns: number, rows: number): number
+  /** Makes erasing a character remove all of its bytes (`IUTF8`). */
+  terminalUtf8(fd: number): number
+  /** Calls cfmakeraw(3). @param speed - if not 0, also sets 8N1 at this speed, without flow control or modem lines */
+  terminalRaw(fd: number, speed: number): number
+}
+
 export interface Shim
   extends ShimProcesses,
+    ShimTerminals,
     ShimPorts,
     ShimFiles,
     ShimMemory,

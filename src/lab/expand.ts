@@ -169,7 +169,6 @@ function expandNode(
       : {}),
     ipc: node.ipc ?? (isStack && defaults.ipc === true),
     ...(node.ports === undefined ? {} : { ports: node.ports }),
-    ...(node.power === undefined ? {} : { power: node.power }),
     exec: node.exec ?? [],
     congestion: node.congestion ?? defaults.congestion ?? null,
     dependsOn: Object.entries(node.depends_on ?? {}).map(([on, condition]) => ({ node: on, condition })),

@@ -28,15 +28,23 @@ const LOOPBACK_ROUTES = 2
 export function checkNodes(topology: Topology): Complaint[] {
   if (topology.mode === 'netns') {
     const stacks = topology.nodes.filter(node => node.kind !== 'linux')
-    return stacks.flatMap(node => checkNode(node, () => checkedFile(nodeConfigOf(topology, node, SOCKETS))))
+    return stacks.flatMap(node =>
+      checkNode(node, () => checkedFile(withTrust(node, nodeConfigOf(topology, node, SOCKETS)))),
+    )
   }
   const wires = wiresOf(topology)
   return topology.nodes.flatMap(node => {
     const tooMany = checkWires(topology, node)
     if (tooMany !== null) return [tooMany]
-    return checkNode(node, () => checkedRoutes(inprocConfigOf(topology, node, wires, SOCKETS)))
+    return checkNode(node, () =>
+      checkedRoutes(withTrust(node, inprocConfigOf(topology, node, wires, SOCKETS))),
+    )
   })
 }
+
+/** Some services check whether their node has `trust`. Its files exist only once the lab is up. */
+const withTrust = ({ trust }: LabNode, input: NodeConfigInput): NodeConfigInput =>
+  trust === undefined ? input : { ...input, trust: { root: 'root', certificate: 'certificate', key: 'key' } }
 
 /** Maximum wires per node. One link is reserved for the node's own address. */
 const WIRES_MAX = LINKS_MAX - 1

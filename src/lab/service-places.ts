@@ -88,6 +88,8 @@ export function placeServices(
   const { audit } = input
   const placed = nodes.map((given): LabNode => {
     const node = { ...given, ...(cluster === undefined || given.kind !== 'stack' ? {} : { cluster }) }
+    const commands = input.nodes[node.name]?.power
+    if (commands !== undefined) node.power = { commands, directory: resolve(base) }
     node.services = replaceOptions(node, 'node', addressOf)
     node.services = replaceOptions(node, 'path', path => resolve(base, path))
     // In virtual time every node has a disk of its own.

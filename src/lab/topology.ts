@@ -76,8 +76,8 @@ export interface LabNode {
   readonly forward?: boolean
   /** Ports of the host that lead to servers on the node; absent for none. */
   readonly ports?: readonly PortOnHost[]
-  /** Commands that switch the node's machine; absent for none. */
-  readonly power?: NodeConfigInput['power']
+  /** Commands that switch the node's machine, and their working directory; absent for none. */
+  readonly power?: { readonly commands: NodeConfigInput['power']; readonly directory: string }
   readonly exec: readonly string[]
   readonly congestion: string | null
   readonly dependsOn: readonly Dependency[]

@@ -6,7 +6,7 @@ import { PACKAGE_ROOT } from '../host/package-path.ts'
 import type { Disk } from '../machine/disk.ts'
 import type { Machine } from '../machine/machine.ts'
 import { NO_CLUSTER } from '../service/cluster-options.ts'
-import type { RunningService, ServiceContext, ServiceInfo } from '../service/declaration.ts'
+import type { ObservedNode, RunningService, ServiceContext, ServiceInfo } from '../service/declaration.ts'
 import type { SocketHost } from '../socket/host.ts'
 import type { ListenOptions } from '../socket/stream-listener.ts'
 import { admitsPlainText } from '../socket/trusted.ts'
@@ -21,7 +21,7 @@ import { importFile } from './module-loader.ts'
 import type { Network } from './network.ts'
 import type { PartCounters } from './node-metrics.ts'
 
-interface ServicesHost extends SocketHost {
+interface ServicesHost extends SocketHost, ObservedNode {
   readonly name: string
   readonly config: NodeConfig
   readonly disk: Disk
@@ -190,7 +190,7 @@ export class RunningServices {
     const { name, disk } = node
     return {
       ...(this.gate === null ? { host: node, network: node.network } : socketsOf(node, service)),
-      ...{ name, disk, startSignal, store: this.store },
+      ...{ name, node, disk, startSignal, store: this.store },
       find: other => {
         uses.add(other)
         return this.find(other)

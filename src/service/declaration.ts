@@ -68,6 +68,17 @@ export interface ClusterConfig extends StoreLocation {
   readonly name?: string | undefined
 }
 
+/** The parts of a node that a service may show to people elsewhere. */
+export interface ObservedNode {
+  readonly config: {
+    readonly audit?: { readonly directory: string; readonly whenFull: 'refuse' | 'continue' } | undefined
+  }
+  readonly events: { since(): readonly object[]; listen(listener: (event: object) => void): () => void }
+  status(): { readonly name: string; readonly links: readonly object[] }
+  plumbing(): readonly object[]
+  modules(): readonly string[]
+}
+
 /** The context that a node passes to a service at its start. */
 export interface ServiceContext {
   /**
@@ -77,6 +88,7 @@ export interface ServiceContext {
   readonly host: SocketHost
   /** Name of the node. */
   readonly name: string
+  readonly node: ObservedNode
   readonly disk: Disk
   readonly network: ServiceNetwork
   /** Writes a warning to the node's log. */
@@ -136,6 +148,7 @@ export interface NodeOutline {
   readonly kind: string
   readonly forwarding: boolean
   readonly cluster?: ClusterConfig | undefined
+  readonly trust?: object | undefined
   readonly services: Readonly<Record<string, unknown>>
 }
 

@@ -3,6 +3,7 @@
 import { authority } from './authority/declaration.ts'
 import { balancer } from './balancer/declaration.ts'
 import { centre } from './centre/declaration.ts'
+import { consoleService } from './console/declaration.ts'
 import { election } from './election/declaration.ts'
 import { etcd } from './etcd/declaration.ts'
 import { files } from './files/declaration.ts'
@@ -41,5 +42,6 @@ export const SERVICES = {
   programs,
   balancer,
   centre,
+  console: consoleService,
   own,
 }

@@ -38,6 +38,8 @@ export type CentreCall = <Answer>(name: string, request?: unknown) => Promise<An
 interface Route {
   readonly key: string
   readonly caller: RpcCaller
+  /** Control socket of the node that carries the calls, if one does. */
+  readonly control?: string
   /** Returns the way to the centre that this one names as active. */
   to(place: CentrePlace): Route | null
 }
@@ -88,6 +90,10 @@ export const callCentre = async <Answer>(
   name: string,
   request?: unknown,
 ): Promise<Answer> => (await openCentre(invocation))<Answer>(name, request)
+
+/** The control socket of the centre's node; null if the centre is reached by its address. */
+export const centreControl = async (invocation: Invocation): Promise<string | null> =>
+  (await findRoutes(invocation))[0]?.control ?? null
 
 /** Notes the call that got no reply, since a refusal of the centre may have the same code as a broken connection. */
 function watched(inner: RpcCaller) {
@@ -144,6 +150,7 @@ async function byNode(invocation: Invocation, node: string): Promise<Route | nul
   const lab = labOf(known.find(name => name.endsWith(node) && resolveNode(name, env) === socket) ?? '')
   const through = (path: string, target: { port: number; address?: string }): Route => ({
     key: `${path} ${target.address}`,
+    control: path,
     caller: nodeCaller(invocation, new ControlClient(path, undefined, env), { ...CENTRE, node, ...target }),
     // Under `trust`, a centre admits its own node, but not its standby.
     to: ({ node: name, address, port }) => {

@@ -7,6 +7,7 @@ import type { ControlClient, PlumbingView } from '../../node/control-client.ts'
 import type { PlumbingRequest } from '../../node/control-requests.ts'
 import { didYouMean } from '../../node/did-you-mean.ts'
 import { findModuleFile, isModulePath } from '../../node/module-path.ts'
+import type { NodeStatus } from '../../node/node.ts'
 import type { InstanceView, StreamView } from '../../node/plumbing.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
@@ -211,23 +212,29 @@ function parseWord(text: string): unknown {
 }
 
 async function show(
-  { args, out }: Invocation,
+  invocation: Invocation,
   client: ControlClient,
-  words: readonly string[],
+  [wanted]: readonly string[],
 ): Promise<void> {
-  const [view, status] = await Promise.all([client.plumbing(), client.status()])
+  const [view, { name, links }] = await Promise.all([client.plumbing(), client.status()])
+  reportPlumbing(invocation, { ...view, name, links }, wanted)
+}
+
+export type NodePlumbing = PlumbingView & Pick<NodeStatus, 'name' | 'links'>
+
+/** @param wanted - the name of one link or stream */
+export function reportPlumbing({ args, out }: Invocation, view: NodePlumbing, wanted?: string): void {
   const all = args.flag('all')
-  const [wanted] = words
-  const links = new Map(status.links.map(link => [link.name, link]))
+  const links = new Map(view.links.map(link => [link.name, link]))
   const shown = view.streams.filter(({ name }) =>
     wanted === undefined ? all || links.has(name) : name === wanted,
   )
   if (wanted !== undefined && shown.length === 0) {
     const hint = didYouMean(wanted, [...new Set(view.streams.map(({ name }) => name))])
-    throw new StackError('ERR_NOT_FOUND', `${status.name} has no link or stream "${wanted}"`, { hint })
+    throw new StackError('ERR_NOT_FOUND', `${view.name} has no link or stream "${wanted}"`, { hint })
   }
   const document: PlumbingView & { name: string } = {
-    name: status.name,
+    name: view.name,
     streams: shown,
     modules: view.modules,
   }
@@ -243,7 +250,7 @@ async function show(
     })
     if (wanted === TCP_STREAM && shown.length > 0)
       lines.push(out.style('dim', `its settings: putnext plumb ${args.required('NODE')} set tcp`))
-    return lines.length === 0 ? `${status.name} has no links` : lines.join('\n')
+    return lines.length === 0 ? `${view.name} has no links` : lines.join('\n')
   })
 }
 

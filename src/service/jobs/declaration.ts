@@ -1,20 +1,12 @@
 /** Declares the service `jobs`: a node runs programs for the members of its cluster. */
 
 import * as v from 'valibot'
-import { parseAddress, parsePrefix } from '../../base/address.ts'
+import { addressOrPrefix } from '../address-list.ts'
 import { declareService, onTcp } from '../declaration.ts'
 import { directoryOption, portOption, size, wholeNumber } from '../options.ts'
 import { SUBMITTERS } from './jobs-types.ts'
 import { JOBS_PORT } from './limits.ts'
 import type { JobsConfig } from './start.ts'
-
-const submitter = v.pipe(
-  v.string(),
-  v.check(
-    text => parseAddress(text) !== null || parsePrefix(text) !== null,
-    'must be an address, or a prefix as 10.0.0.0/8',
-  ),
-)
 
 const options = v.pipe(
   v.optional(
@@ -40,7 +32,10 @@ const options = v.pipe(
             v.description('Total size of the files that came with jobs (4GiB)'),
           ),
           submitters: v.pipe(
-            v.optional(v.pipe(v.array(submitter), v.maxLength(SUBMITTERS, `at most ${SUBMITTERS}`)), []),
+            v.optional(
+              v.pipe(v.array(addressOrPrefix), v.maxLength(SUBMITTERS, `at most ${SUBMITTERS}`)),
+              [],
+            ),
             v.description(
               'Clients that may run programs here besides the members of the cluster: addresses, or prefixes as 10.0.0.0/8; none by default',
             ),

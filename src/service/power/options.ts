@@ -45,5 +45,8 @@ export const powerSchema = v.pipe(
   ),
 )
 
-export type PowerConfig = v.InferOutput<typeof powerSchema>
 export type PowerAction = 'on' | 'off' | 'state'
+
+/** The things that a person may ask for. */
+export const POWER_REQUESTS = ['on', 'off', 'cycle', 'state'] as const
+export type PowerRequest = (typeof POWER_REQUESTS)[number]

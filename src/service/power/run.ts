@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import * as v from 'valibot'
 import { StackError } from '../../base/errors.ts'
 import { sendSignal } from '../../host/processes.ts'
-import { PLACEHOLDER, type PowerAction, powerSchema } from './options.ts'
+import { PLACEHOLDER, type PowerAction, type PowerRequest, powerSchema } from './options.ts'
 
 /** Characters that are kept of each of a command's two outputs. */
 const OUTPUT_MAX = 4_096
@@ -11,6 +11,18 @@ const OUTPUT_MAX = 4_096
 const LAST_OUTPUT_MS = 200
 /** A value that no program takes for an option, and that stays one word even if `ssh` passes it to a shell. */
 const PLAIN_VALUE = /^\w[\w.:@+,=/-]{0,255}$/
+
+/** Times that a cycle asks whether the machine is off yet, and the pause after each, in ms. */
+const OFF_CHECKS = 60
+const OFF_PAUSE_MS = 1_000
+
+export interface PowerResult {
+  readonly name: string
+  readonly action: PowerRequest
+  /** For `state`: the meaning of the output; otherwise, and if it has neither word, null. */
+  readonly state: 'on' | 'off' | null
+  readonly output: string
+}
 
 export interface PoweredNode {
   readonly name: string
@@ -36,12 +48,72 @@ export async function runPower(
   node: PoweredNode,
   options: PowerOptions = {},
 ): Promise<string | null> {
+  return (await commandOf(power, action, node, options)?.()) ?? null
+}
+
+/** Carries out a person's request. @throws StackError as {@link runPower}; `ERR_NOT_FOUND` without such a command */
+export async function switchPower(
+  power: unknown,
+  action: PowerRequest,
+  node: PoweredNode,
+  options: PowerOptions = {},
+): Promise<PowerResult> {
+  const needed = (one: PowerAction): (() => Promise<string>) => {
+    const command = commandOf(power, one, node, options)
+    if (command !== null) return command
+    throw new StackError('ERR_NOT_FOUND', `${node.name} has no command power.${one}`, {
+      hint: `set power.${one} to [PROGRAM, ARGUMENT] in its file, or for a managed node in the centre's values`,
+    })
+  }
+  // Find all commands first, so that a cycle cannot leave the machine off for lack of one.
+  const last = needed(action === 'cycle' ? 'on' : action)
+  if (action === 'cycle') {
+    const state = commandOf(power, 'state', node, options)
+    await needed('off')()
+    await untilOff(state, node, options.signal)
+  }
+  const output = await last()
+  return { name: node.name, action, state: action === 'state' ? powerStateOf(output) : null, output }
+}
+
+/** Reads the output of `state`, as ipmitool, virsh and most switched sockets write it. The last such word counts. */
+function powerStateOf(output: string): 'on' | 'off' | null {
+  const word = output
+    .toLowerCase()
+    .match(/\b(?:on|running|off|stopped)\b/g)
+    ?.at(-1)
+  return word === undefined ? null : word === 'on' || word === 'running' ? 'on' : 'off'
+}
+
+async function untilOff(
+  state: (() => Promise<string>) | null,
+  node: PoweredNode,
+  signal?: AbortSignal,
+): Promise<void> {
+  for (let checks = 0; checks < OFF_CHECKS; checks++) {
+    const now = powerStateOf((await state?.().catch(() => '')) ?? '')
+    if (now === 'off') return
+    await new Promise(resolve => setTimeout(resolve, OFF_PAUSE_MS))
+    signal?.throwIfAborted()
+    if (now === null) return
+  }
+  throw new StackError('ERR_TIMED_OUT', `${node.name} is still on after power.off`, {
+    hint: 'make power.off cut the power, in place of asking for a shutdown',
+  })
+}
+
+function commandOf(
+  power: unknown,
+  action: PowerAction,
+  node: PoweredNode,
+  options: PowerOptions,
+): (() => Promise<string>) | null {
   const parsed = v.safeParse(powerSchema, power ?? {})
   if (!parsed.success)
     throw new StackError('ERR_BAD_CONFIG', `power of ${node.name}: ${parsed.issues[0].message}`)
   const words = parsed.output[action]?.map(word => word.replace(PLACEHOLDER, (_, key) => filled(node, key)))
   if (words === undefined) return null
-  return await run(`power.${action} of ${node.name}`, words, node, parsed.output.timeoutMs, options)
+  return () => run(`power.${action} of ${node.name}`, words, node, parsed.output.timeoutMs, options)
 }
 
 function filled({ name, labels }: PoweredNode, key: string | undefined): string {

@@ -42,10 +42,18 @@ const nodesRequest = v.object({
   trouble: v.optional(v.picklist(NODE_TROUBLES)),
 })
 
-function checked<T>(schema: v.GenericSchema<unknown, T>, request: unknown): T {
+export function checked<T>(schema: v.GenericSchema<unknown, T>, request: unknown): T {
   const result = v.safeParse(schema, request)
   if (result.success) return result.output
   throw new StackError('ERR_BAD_ARGUMENT', `the request is malformed: ${result.issues[0].message}`)
+}
+
+export function knownNode(nodes: ReadonlyMap<string, KnownNode>, name: string): KnownNode {
+  const node = nodes.get(name)
+  if (node !== undefined) return node
+  throw new StackError('ERR_NOT_FOUND', `the centre knows no node ${JSON.stringify(name)}`, {
+    hint: '"putnext centre nodes" lists them',
+  })
 }
 
 export function ownCommands(scope: CommandScope): Record<string, CentreCommand> {
@@ -53,13 +61,7 @@ export function ownCommands(scope: CommandScope): Record<string, CentreCommand> 
   const since = runtime.clock.now()
   const activeForMs = (): number => Math.round((runtime.clock.now() - since) / 1_000)
 
-  function known(name: string): KnownNode {
-    const node = table.nodes.get(name)
-    if (node !== undefined) return node
-    throw new StackError('ERR_NOT_FOUND', `the centre knows no node ${JSON.stringify(name)}`, {
-      hint: '"putnext centre nodes" lists them',
-    })
-  }
+  const known = (name: string): KnownNode => knownNode(table.nodes, name)
 
   /** Sorted by name. */
   function overviews(nodes: Iterable<KnownNode>): NodeOverview[] {

@@ -1,14 +1,13 @@
 /** A centre for as long as it holds the lease. */
 import { StackError } from '../../../base/errors.ts'
-import { HostDisk } from '../../../machine/host-disk.ts'
 import type { RpcContext } from '../../../rpc/stub-types.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import type { ServiceContext } from '../../declaration.ts'
-import type { PowerAction } from '../../power/options.ts'
 import { CentreOutcome, type CentreReply, type PackageOffset } from '../protocol/centre-types.ts'
 import { doneReply } from '../protocol/replies.ts'
 import { Assignments } from './assignments.ts'
 import { Downloads } from './downloads.ts'
+import { NodeMachines } from './machine-commands.ts'
 import { NodeRecords } from './node-records.ts'
 import { NodeTable, type TableCounters } from './node-table.ts'
 import { type CentreParts, openParts } from './open-parts.ts'
@@ -56,6 +55,7 @@ export class CentreTerm {
     const { table, records, store, signal, context } = this
     for (const node of await records.load()) table.nodes.set(node.name, node)
     signal.throwIfAborted()
+    const machines = new NodeMachines(context, { nodes: table.nodes, signal }, () => this.parts.config)
     const parts = await openParts({
       ...{ host: context.host, store, signal, nodes: table.nodes },
       onNode: listener =>
@@ -72,7 +72,7 @@ export class CentreTerm {
       mistakesOf: context.mistakesOf,
       restartKeysOf: context.restartKeysOf,
       keys: context.keys,
-      power: (name, action) => this.power(name, action),
+      power: (name, action) => machines.power(name, action),
     })
     signal.throwIfAborted()
     this.parts = parts
@@ -85,20 +85,9 @@ export class CentreTerm {
       records,
       parts,
     })
-    this.commands = new Map(Object.entries({ ...parts.config.commands, ...parts.upgrade.commands, ...own }))
-  }
-
-  /** Uses only the centre's values: a command in a node's own file must never run on this machine. */
-  private async power(name: string, action: PowerAction): Promise<string | null> {
-    const node = this.table.nodes.get(name)
-    if (node === undefined) return null
-    const { config } = this.parts
-    const { power } = config.valuesOf(node).values
-    // Programs do not run in virtual time.
-    if (power === undefined || !(this.context.disk instanceof HostDisk)) return null
-    const { runPower } = await import('../../power/run.ts')
-    const options = { directory: this.context.path('.'), signal: this.signal }
-    return runPower(power, action, { name, labels: config.labelsOf(node) }, options)
+    this.commands = new Map(
+      Object.entries({ ...parts.config.commands, ...parts.upgrade.commands, ...machines.commands, ...own }),
+    )
   }
 
   /** @throws StackError `ERR_NOT_SUPPORTED` */

@@ -1,0 +1,52 @@
+/** Puts TLS with a person's ticket on any stream, such as one that passes through a node. */
+import { once } from 'node:events'
+import type { Duplex } from 'node:stream'
+import { connect, type TLSSocket } from 'node:tls'
+import { isLoopback, parseAddress } from '../../base/address.ts'
+import { StackError } from '../../base/errors.ts'
+import type { TicketPlace } from '../../node/ticket-place.ts'
+import { readTicket } from '../remote/ticket.ts'
+
+const CHAIN_MAX = 8
+
+interface ExpectedServer {
+  readonly address: string
+  /** The name of the node; without it, the certificate must contain the address. */
+  readonly node?: string
+}
+
+/** @throws StackError `ERR_ACCESS` */
+export async function sealWithTicket(
+  socket: Duplex,
+  place: TicketPlace,
+  { address, node }: ExpectedServer,
+  signal: AbortSignal,
+): Promise<TLSSocket> {
+  const { credentials } = readTicket(place)
+  const { key, chain: cert } = credentials.own!
+  // The chain is verified below, by the same rules as everywhere else, before anything is sent.
+  const sealed = connect({ socket, key, cert, rejectUnauthorized: false })
+  sealed.on('error', () => {}).on('close', () => socket.destroy())
+  await once(sealed, 'secureConnect', { signal }).catch((cause: Error) => {
+    throw new StackError('ERR_ACCESS', `the console at ${address} did not complete TLS`, {
+      cause,
+      hint: 'you are logged in, so commands use only TLS; PUTNEXT_TICKET_DIR=none calls in plain text',
+    })
+  })
+  const parsed = parseAddress(address)
+  const needsAddress = node === undefined && (parsed === null || !isLoopback(parsed))
+  const { kind, name } = credentials.verify(chainOf(sealed), 'server', needsAddress ? address : undefined)
+  if (kind === 'node' && name === (node ?? name)) return sealed
+  const wanted = node === undefined ? 'a node' : `the node ${node}`
+  throw new StackError('ERR_ACCESS', `the server at ${address} is the ${kind} ${name}, not ${wanted}`)
+}
+
+function chainOf(socket: TLSSocket): Uint8Array[] {
+  const chain: Uint8Array[] = []
+  let one = socket.getPeerCertificate(true)
+  for (; one?.raw !== undefined && chain.length < CHAIN_MAX; one = one.issuerCertificate) {
+    chain.push(one.raw)
+    if (one.issuerCertificate === one) break
+  }
+  return chain
+}

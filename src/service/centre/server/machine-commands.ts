@@ -1,0 +1,89 @@
+/** The commands for a node's machine: `centre.console` finds its console, and `centre.power` switches it. */
+import * as v from 'valibot'
+import { StackError } from '../../../base/errors.ts'
+import { HostDisk } from '../../../machine/host-disk.ts'
+import { type ConsolePlace, consoleOptions } from '../../console/options.ts'
+import type { ServiceContext } from '../../declaration.ts'
+import { kernelAddressOf } from '../../kernel-options.ts'
+import { POWER_REQUESTS, type PowerAction, type PowerRequest } from '../../power/options.ts'
+import { nodeFileOf } from '../config/node-file.ts'
+import { checked, knownNode } from './own-commands.ts'
+import type { CentreCommand, CentreContext, ConfigPart, KnownNode } from './parts.ts'
+
+const nodeRequest = v.object({ node: v.string() })
+const powerRequest = v.object({ node: v.string(), action: v.picklist(POWER_REQUESTS) })
+
+export class NodeMachines {
+  private readonly context: ServiceContext
+  private readonly centre: Pick<CentreContext, 'nodes' | 'signal'>
+  private readonly config: () => ConfigPart
+
+  constructor(
+    context: ServiceContext,
+    centre: Pick<CentreContext, 'nodes' | 'signal'>,
+    config: () => ConfigPart,
+  ) {
+    this.context = context
+    this.centre = centre
+    this.config = config
+  }
+
+  readonly commands: Readonly<Record<string, CentreCommand>> = {
+    'centre.console': { changes: false, run: request => this.consoleOf(checked(nodeRequest, request).node) },
+    'centre.power-state': {
+      changes: false,
+      run: request => this.switch(checked(nodeRequest, request).node, 'state'),
+    },
+    'centre.power': {
+      changes: true,
+      run: request => {
+        const { node, action } = checked(powerRequest, request)
+        return this.switch(node, action)
+      },
+    },
+  }
+
+  /** See {@link CentreContext.power}. */
+  async power(name: string, action: PowerAction): Promise<string | null> {
+    const node = this.centre.nodes.get(name)
+    if (node === undefined || this.commandsOf(node) === undefined) return null
+    const { runPower } = await import('../../power/run.ts')
+    return await runPower(this.commandsOf(node), action, ...this.surroundingsOf(node))
+  }
+
+  private async switch(name: string, action: PowerRequest): Promise<unknown> {
+    const node = knownNode(this.centre.nodes, name)
+    const { switchPower } = await import('../../power/run.ts')
+    return await switchPower(this.commandsOf(node), action, ...this.surroundingsOf(node))
+  }
+
+  /** Uses only the centre's values: a command in a node's own file must never run on this machine. */
+  private commandsOf(node: KnownNode): unknown {
+    // Programs do not run in virtual time.
+    return this.context.disk instanceof HostDisk ? this.config().valuesOf(node).values['power'] : undefined
+  }
+
+  private surroundingsOf(node: KnownNode) {
+    return [
+      { name: node.name, labels: this.config().labelsOf(node) },
+      { directory: this.context.path('.'), signal: this.centre.signal },
+    ] as const
+  }
+
+  private consoleOf(name: string): ConsolePlace {
+    const node = knownNode(this.centre.nodes, name)
+    const { services = {} } = nodeFileOf(node.own, this.config().valuesOf(node))
+    const given = Array.isArray(services) ? services.includes('console') : Object(services).console
+    const parsed = v.safeParse(consoleOptions, given)
+    if (!parsed.success || parsed.output === null)
+      throw new StackError('ERR_NOT_FOUND', `${name} has no console`, {
+        hint: 'set services.console for it with "putnext config set"; see docs/guides/consoles.md',
+      })
+    const kernel = kernelAddressOf(parsed.output)
+    const address = kernel === null || kernel === '0.0.0.0' || kernel === '::' ? node.report.address : kernel
+    if (address !== null) return { address, port: parsed.output.port, isKernels: kernel !== null }
+    throw new StackError('ERR_NOT_FOUND', `${name} has reported no address`, {
+      hint: 'give its address in place of its name, or set services.console.address',
+    })
+  }
+}
