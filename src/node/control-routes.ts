@@ -298,7 +298,8 @@ export const ROUTES: readonly ControlRoute[] = [
       const { config, reopen } = body as ConfigRequest
       const checked = checkNodeConfig(config)
       if (checked.links.some(isWireguard)) await loadWireguard()
-      takeOver(node, checked, reopen)
+      if (node.follower === null) takeOver(node, checked, reopen)
+      else await node.follower.changeOwn(config as Record<string, unknown>, reopen)
       return { links: [...node.links.keys()] }
     },
   },

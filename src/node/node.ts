@@ -88,6 +88,8 @@ export class Node {
   audit: NodeAudit | null = null
   /** Returns the reason why peers refuse the node's certificate, or null. */
   certificateProblem: () => CertificateProblem | null = () => null
+  /** Null unless the node is managed. */
+  follower: NodeFollower | null = null
   private readonly ownArena: boolean
   private readonly wires: Wires
   private readonly directory: string
@@ -104,7 +106,6 @@ export class Node {
   /** The guard process, which resets connections if the node dies. Null if the node cannot have devices. */
   private guard: NodeGuard | null = null
   private kernel: KernelServices | null = null
-  private follower: NodeFollower | null = null
   private started = false
   private closing: Promise<CloseReport> | null = null
   private readonly delivered: () => void
@@ -195,7 +196,7 @@ export class Node {
         services,
         startServices,
       }
-      this.follower = await (await import('./managed/follower.ts')).Follower.open(this, parts, keeper)
+      this.follower = await (await import('./managed/follower.ts')).CentreFollower.open(this, parts, keeper)
     }
     if (config.trust?.authority !== undefined || this.authority !== null) {
       await this.machine.atRest?.()

@@ -157,6 +157,24 @@ describe('a change of values', () => {
   })
 })
 
+it("a lab's new links, routes and hosts go below the centre's values, and outlast a restart", async () => {
+  await open()
+  await site.set('n1', { 'hosts.far': ['10.9.0.1'], 'arena.size': '2MiB' })
+  const { links, routes } = node().config
+  const file = {
+    links: [...links, { name: 'eth1', driver: 'wire', wire: 'new' }],
+    routes,
+    hosts: { near: ['10.9.0.2'] },
+  }
+  await site.world.until(node().follower!.changeOwn(file, []))
+  const state = () => [[...node().links.keys()], node().hosts]
+  const expected = [['eth0', 'eth1'], { far: ['10.9.0.1'], near: ['10.9.0.2'] }]
+  expect(state()).toEqual(expected)
+  await site.command('config.restart', { target: 'n1' })
+  await site.until(() => site.isSettled('n1') && site.status('n1')!.pending.length === 0)
+  expect(state()).toEqual(expected)
+})
+
 describe('a bad change', () => {
   it('is refused with the reason of a dry run', async () => {
     await open()

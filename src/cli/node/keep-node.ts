@@ -10,6 +10,7 @@ import { resetSocket } from '../../base/reset-socket.ts'
 import { PACKAGE_ROOT } from '../../host/package-path.ts'
 import { KEEPER_VARIABLE, withholdDescriptors } from '../../host/processes.ts'
 import { HostMachine } from '../../machine/host.ts'
+import { ownFileOf, withOwnFile } from '../../node/config-meaning.ts'
 import type { DiskImages } from '../../node/managed/disk-images.ts'
 import { imagesFolder, Keeper, type LifeControl, lifeOf } from '../../node/managed/keeper.ts'
 import { forwardConnection, PUBLISHED_CONNECTIONS_MAX } from '../../node/publish.ts'
@@ -156,6 +157,7 @@ class ProcessKeeper {
     child.on('message', (message: KeptMessage | null) => {
       silentMs = 0
       if (message?.putnext === 'trial') control.onTrial(message.id)
+      else if (message?.putnext === 'own') withOwnFile(this.plan.config, message.file)
       else if (message?.putnext === 'restart') control.restart(message.reason)
       else if (message?.putnext === 'ended') outcome = message.outcome
       else if (message?.putnext === 'failed') failure ??= `the node did not start: ${message.reason}`
@@ -164,7 +166,7 @@ class ProcessKeeper {
         this.ready(control, message.ipc, (socket, port) => send({ putnext: 'connection', port }, socket))
       }
     })
-    send({ putnext: 'file', text: this.plan.text })
+    send({ putnext: 'file', text: `${JSON.stringify(ownFileOf(this.plan.config), null, 2)}\n` })
     control.stop.addEventListener('abort', () => send({ putnext: 'stop' }))
     control.kill.addEventListener('abort', () => kill('the node did not end in time'))
     return new Promise((resolve, reject) => {

@@ -18,6 +18,7 @@ export type KeptMessage =
   | { readonly putnext: 'beat' }
   | { readonly putnext: 'trial'; readonly id: string | null }
   | { readonly putnext: 'ready'; readonly ipc: string | null }
+  | { readonly putnext: 'own'; readonly file: unknown }
   | { readonly putnext: 'restart'; readonly reason: string }
   | { readonly putnext: 'ended'; readonly outcome: LifeOutcome }
   | { readonly putnext: 'failed'; readonly reason: string }

@@ -44,7 +44,12 @@ class KeptChild {
       images.onChange = () => void send({ putnext: 'trial', id: trialOf(images) })
       const outcome = await runLife(plan, {
         signal: AbortSignal.any([signal, this.stop.signal]),
-        ...(await lifeOf(plan.config, images, reason => void send({ putnext: 'restart', reason }))),
+        ...(await lifeOf(
+          plan.config,
+          images,
+          reason => void send({ putnext: 'restart', reason }),
+          file => void send({ putnext: 'own', file }),
+        )),
         onReady: node => {
           this.node = node
           void send({ putnext: 'ready', ipc: node.ipc?.path ?? null })

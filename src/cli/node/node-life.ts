@@ -11,8 +11,6 @@ import { blameModules } from '../../node/stray-faults.ts'
 /** The node that `node run` is to run. */
 export interface NodePlan {
   readonly file: string
-  /** The file's content when the command started. */
-  readonly text: string
   readonly config: NodeConfig
   /** Path of the control socket. */
   readonly control: string | null

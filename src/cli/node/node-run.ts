@@ -56,7 +56,7 @@ export const nodeRun: CommandRun = async invocation => {
   if (config.ipc !== undefined) await assertFree(config.ipc.path)
   const state = stateDirectory(host.env)
   if (control !== null && dirname(control) === state) await removeStaleSockets(state)
-  const plan = { file, text, config, control, events, published: published(args) }
+  const plan = { file, config, control, events, published: published(args) }
   const onReady = (ipc: string | null): void => sayReady(invocation, plan, ipc)
   if (child !== null) return report(out, await child.run(plan, signal))
   if (config.centre === undefined) return report(out, await runAlone(plan, signal, onReady))

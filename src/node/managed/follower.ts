@@ -8,13 +8,14 @@ import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { CallTally, callTallies } from '../../rpc/call-tally.ts'
 import { openCentreLink } from '../../service/centre/client/link.ts'
-import type { Assignment, CentreLink, Report } from '../../service/centre/protocol/messages.ts'
+import type { Assignment, CentreLink, NodeFile, Report } from '../../service/centre/protocol/messages.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { auditOf } from '../../transport/audit.ts'
 import type { NodeConfig } from '../config.ts'
 import type { CentreConfig } from '../config-centre.ts'
 import { configured } from '../config-services.ts'
 import { ownAddress } from '../live-addresses.ts'
+import { takeOver } from '../take-over.ts'
 import { applyLive } from './apply-live.ts'
 import { centreSockets } from './centre-sockets.ts'
 import { checkAssignment, hasOtherPackages } from './check-assignment.ts'
@@ -46,11 +47,11 @@ interface Applied {
 
 const reasonOf = (error: unknown): string => shortened(error instanceof Error ? error.message : String(error))
 
-export class Follower implements NodeFollower {
+export class CentreFollower implements NodeFollower {
   readonly serving: Promise<void>
   private readonly node: ManagedNode
   private readonly parts: NodeParts
-  private readonly keeper: Keeping
+  private keeper: Keeping
   private readonly settings: CentreConfig
   private readonly host: SocketHost
   private link: CentreLink
@@ -93,13 +94,22 @@ export class Follower implements NodeFollower {
   }
 
   /** Also starts the services if the centre may depend on them. @throws StackError */
-  static async open(node: ManagedNode, parts: NodeParts, keeper: Keeping | undefined): Promise<Follower> {
+  static async open(
+    node: ManagedNode,
+    parts: NodeParts,
+    keeper: Keeping | undefined,
+  ): Promise<CentreFollower> {
     if (keeper === undefined)
       throw new StackError('ERR_BAD_CONFIG', 'a node with the key "centre" needs a keeper', {
         hint: 'start it with "putnext node run FILE", in a lab or in a World',
       })
     callTallies.set(node.runtime, new CallTally())
-    const follower = new Follower(node, parts, keeper, await centreSockets(node, parts.machine, keeper.own))
+    const follower = new CentreFollower(
+      node,
+      parts,
+      keeper,
+      await centreSockets(node, parts.machine, keeper.own),
+    )
     if (configured(node.config.services).some(({ info }) => info.precedesCentre === true)) {
       await parts.startServices()
       follower.phase = 'serving'
@@ -133,6 +143,26 @@ export class Follower implements NodeFollower {
       ...{ address: settings.address, unreachable, applied, isOnTrial: keeper.images.isOnTrial },
       ...{ packages, pending, refused, serving, problems: health.problems },
     }
+  }
+
+  async changeOwn({ links, routes, hosts }: NodeFile, reopen: readonly string[]): Promise<void> {
+    const { node, parts } = this
+    const own = { ...this.keeper.own, links, routes, hosts }
+    const wanted = await managedConfig(own, this.applied.assignment, this.keeper.images)
+    const keys = ['links', 'routes', 'hosts']
+    const named = await parts.modules.change(
+      node.config,
+      withKeys(node.config, wanted, keys),
+      parts.directory,
+    )
+    takeOver(node, { ...wanted, links: named }, reopen)
+    const { config } = this.applied
+    this.applied = { ...this.applied, config: config && withKeys(config, wanted, keys) }
+    // The former configuration has the former links, so only a restart can take a change back now.
+    this.undo = null
+    this.keeper = { ...this.keeper, own }
+    this.keeper.changeOwn?.(own)
+    this.waiting.abort()
   }
 
   private report(): Report {

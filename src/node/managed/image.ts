@@ -39,6 +39,8 @@ export interface Keeping {
   /** The node's own file, as it is written. The node's configuration is `managedConfig` of it and the current image. */
   readonly own: NodeFile
   readonly images: Images
+  /** Replaces the own file for the lives that follow: a lab has changed the node's links. */
+  changeOwn?(file: NodeFile): void
   /** Ends the node in order, and starts it again from the current image. */
   restart(reason: string): void
 }

@@ -9,7 +9,7 @@ import type { Disk } from '../../machine/disk.ts'
 import type { Machine } from '../../machine/machine.ts'
 import { readPublicKey } from '../../trust/signatures/signed-files.ts'
 import type { NodeConfig } from '../config.ts'
-import { ownFileOf } from '../config-meaning.ts'
+import { ownFileOf, withOwnFile } from '../config-meaning.ts'
 import type { EventLog } from '../event-log.ts'
 import { DiskImages } from './disk-images.ts'
 import type { Keeping } from './image.ts'
@@ -70,9 +70,13 @@ export async function lifeOf(
   ownConfig: NodeConfig,
   images: DiskImages,
   restart: Keeping['restart'],
+  changeOwn = (file: Keeping['own']): void => void withOwnFile(ownConfig, file),
 ): Promise<{ config: NodeConfig; keeper: Keeping }> {
   const own = ownFileOf(ownConfig)
-  return { config: await managedConfig(own, images.current, images), keeper: { own, images, restart } }
+  return {
+    config: await managedConfig(own, images.current, images),
+    keeper: { own, images, restart, changeOwn },
+  }
 }
 
 export const trialOf = (images: DiskImages): string | null => (images.isOnTrial ? images.current!.id : null)

@@ -1,5 +1,6 @@
 /** The insides of a node that its follower may change. */
 import type { Machine } from '../../machine/machine.ts'
+import type { NodeFile } from '../../service/centre/protocol/messages.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import type { NodeLink } from '../links.ts'
 import type { OwnModules } from '../own-modules.ts'
@@ -48,6 +49,8 @@ export interface NodeFollower {
   /** Resolves when the node has caught up and has tried to start its services, or when it ends. */
   readonly serving: Promise<void>
   start(): void
+  /** Gives the own file the links, routes and hosts of this one, below the centre's values. @throws StackError */
+  changeOwn(file: NodeFile, reopen: readonly string[]): Promise<void>
   status(): FollowerStatus
   stop(): void
 }
