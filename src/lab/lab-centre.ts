@@ -36,7 +36,8 @@ export function placeCentre(
       services: { ...node.services, centre: { ...keys, ...(typeof centre === 'object' ? centre : {}) } },
     }
   }
-  return nodes.map(withKeys).map(node => {
+  return nodes.map(withKeys).map(given => {
+    const node = withBootDefaults(given, { centre: address, ...keys }, key => keyOf(key, base, complain))
     const { centre: isWanted, labels } = input.nodes[node.name] ?? {}
     const isManaged =
       centres.length > 0 && node.kind === 'stack' && (isWanted ?? !centres.includes(node.name))
@@ -53,6 +54,15 @@ export function placeCentre(
       )
     return node
   })
+}
+
+/** Machines that boot from a node follow the lab's centre, unless `services.boot` names another. */
+function withBootDefaults(node: LabNode, defaults: object, readKey: (key: string) => string): LabNode {
+  const { boot } = node.services
+  if (typeof boot !== 'object' || boot === null) return node
+  const own =
+    boot['trusted'] === undefined ? {} : { trusted: [boot['trusted']].flat().map(String).map(readKey) }
+  return { ...node, services: { ...node.services, boot: { ...defaults, ...boot, ...own } } }
 }
 
 /** Text that cannot be a node's name is the address of a centre outside the lab. */

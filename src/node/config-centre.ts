@@ -1,25 +1,12 @@
 /** The key `centre` of node files, and the parts of it that lab files share. */
 import * as v from 'valibot'
-import { wholeNumber } from '../service/options.ts'
+import { labelsSchema, wholeNumber } from '../service/options.ts'
 import { signedEntries } from './config-modules.ts'
 
+export { labelsSchema }
+
 const CENTRES_MAX = 16
-const LABELS_MAX = 32
-const LABEL = /^[A-Za-z0-9][\w.-]{0,62}$/
-const LABEL_FORM = 'must be 1 to 63 letters, digits and _ . -'
 const ADDRESS_FORM = 'must be an address or a name, as 10.77.1.1, centre.example or [fd00::1]:7390'
-
-const label = v.pipe(v.string(LABEL_FORM), v.regex(LABEL, LABEL_FORM))
-
-export const labelsSchema = v.pipe(
-  v.record(
-    label,
-    v.pipe(v.union([v.string(), v.number(), v.boolean()], LABEL_FORM), v.transform(String), label),
-    'must be a map, as {role: web}',
-  ),
-  v.check(labels => Object.keys(labels).length <= LABELS_MAX, `at most ${LABELS_MAX} labels`),
-  v.description('Labels by which groups of the centre select the node, as {role: web, site: berlin}'),
-)
 
 const address = v.pipe(v.string(ADDRESS_FORM), v.regex(/^[\w.:%[\]-]{1,260}$/, ADDRESS_FORM))
 

@@ -9,7 +9,7 @@ import { FILES_MAX } from '../driver/slots.ts'
 import { METRIC_MAX, ROUTES_MAX } from '../inet/ip/routes.ts'
 import { isDomain } from '../inet/wire/domain-names.ts'
 import { clusterSchema } from '../service/cluster-options.ts'
-import { size } from '../service/options.ts'
+import { nodeName as name, size } from '../service/options.ts'
 import { powerSchema } from '../service/power/options.ts'
 import { auditSchema } from './config-audit.ts'
 import { centreSchema } from './config-centre.ts'
@@ -26,7 +26,6 @@ const SEARCH_MAX = 6
 const ARENA_MIN_BYTES = 1024 * 1024
 const ARENA_MAX_BYTES = 2 ** 31 - 1
 
-const NAME = /^[a-z0-9](?:[a-z0-9.-]{0,30}[a-z0-9])?$/
 const LINK_NAME = /^[a-z0-9](?:[a-z0-9_.-]{0,14})$/
 /** Matches a valid Linux interface name. */
 const DEVICE = /^[a-zA-Z0-9_][a-zA-Z0-9_.-]{0,14}$/
@@ -34,12 +33,6 @@ const DEVICE = /^[a-zA-Z0-9_][a-zA-Z0-9_.-]{0,14}$/
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000 }
 
 const described = v.description
-
-const name = v.pipe(
-  v.string(),
-  v.regex(NAME, 'a name has 1 to 32 lower-case letters, digits, and dots or dashes inside'),
-  described('1 to 32 lower-case letters, digits, and dots or dashes inside'),
-)
 
 export { name as nodeName }
 

@@ -5,16 +5,12 @@ import type { JoinRequest } from '../service/authority/client/join.ts'
 import { canonicalSubject } from '../service/authority/policy.ts'
 import type { AuthorityService } from '../service/authority/service.ts'
 import { REVOCATION_REASONS } from '../service/authority/settings.ts'
-import { nodeName } from './config-schema.ts'
+import { certificateGroup, nodeName } from '../service/options.ts'
 import type { ControlContext } from './control-context.ts'
 
 const CODE_MS_MAX = 7 * 86_400_000
 const BY = 'the control port'
 
-const group = v.pipe(
-  v.string(),
-  v.regex(/^\w[\w.@+-]{0,63}$/, 'a group has 1 to 64 letters, digits and _ . @ + -'),
-)
 const subject = v.pipe(
   v.string(),
   v.check(text => canonicalSubject(text) !== null, 'must be a DNS name or an address'),
@@ -22,7 +18,7 @@ const subject = v.pipe(
 
 export const codeRequest = v.strictObject({
   name: nodeName,
-  groups: v.optional(v.pipe(v.array(group), v.maxLength(32)), []),
+  groups: v.optional(v.pipe(v.array(certificateGroup), v.maxLength(32)), []),
   /** Further DNS names and addresses. */
   names: v.optional(v.pipe(v.array(subject), v.maxLength(64)), []),
   lifetimeMs: v.optional(v.pipe(v.number(), v.minValue(1_000), v.maxValue(CODE_MS_MAX))),

@@ -264,6 +264,17 @@ export const ROUTES: readonly ControlRoute[] = [
   },
   {
     method: 'GET',
+    path: '/boot/leases',
+    summary: 'the leases of a boot service, and the last step of each machine',
+    run: ({ node }) => {
+      if (node.boot !== null) return node.boot.list()
+      throw new StackError('ERR_NOT_FOUND', `${node.name} runs no boot service`, {
+        hint: 'a node does if its file has services: {boot: {directory: PATH}}',
+      })
+    },
+  },
+  {
+    method: 'GET',
     path: '/authority',
     summary: 'the certificates and open codes of an authority',
     run: getAuthority,

@@ -1,8 +1,9 @@
 /** Waits for links that get their addresses from a DHCP server or from routers. */
 import { after, milliseconds } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
+import type { Machine } from '../machine/machine.ts'
 import type { Runtime } from '../streams/runtime.ts'
-import type { LinkConfig } from './config.ts'
+import type { LinkConfig, NodeConfig } from './config.ts'
 import { type InterfacesView, liveAddresses } from './live-addresses.ts'
 import type { Network } from './network.ts'
 
@@ -13,6 +14,10 @@ const LOOK_MS = 10
 /** Whether a link gets addresses by DHCP or SLAAC. */
 export const isGiven = (link: LinkConfig): boolean =>
   ('dhcp' in link && link.dhcp) || ('slaac' in link && link.slaac)
+
+/** A simulated start takes no time, so it could never see an answer: the node gets its addresses afterwards. */
+export const waitsForAddresses = ({ links }: NodeConfig, machine: Machine): boolean =>
+  machine.atRest === undefined && links.some(isGiven)
 
 /** Describes what a link is still waiting for; '' if nothing. */
 function missingOn(link: LinkConfig, view: InterfacesView): string {

@@ -33,7 +33,7 @@ import { registerBuiltinModules } from './builtin-modules.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config.ts'
 import { startFilter } from './config-filter.ts'
 import { EventLog } from './event-log.ts'
-import { givenAddresses, isGiven } from './given-addresses.ts'
+import { givenAddresses, waitsForAddresses } from './given-addresses.ts'
 import type { NodeGuard } from './guard/node-guard.ts'
 import { inetNetwork } from './inet-network.ts'
 import type { KernelServices } from './kernel-services.ts'
@@ -168,7 +168,7 @@ export class Node {
     // The rules come before the links, so that no packet passes without them.
     if (config.filter !== undefined) await startFilter(this.network, config.filter, directory)
     for (const link of await this.own.setUp(config, directory)) this.addLink(link)
-    if (config.links.some(isGiven)) await givenAddresses(runtime, config.links, this.network)
+    if (waitsForAddresses(config, this.machine)) await givenAddresses(runtime, config.links, this.network)
     for (const route of config.routes) this.addRoute(route)
     // A router or switch serves other nodes, so keep running even if no local program is waiting.
     if (servesOthers(config)) this.loop.hold()
@@ -274,6 +274,10 @@ export class Node {
 
   get authority(): AuthorityService | null {
     return this.services.find(SERVICES.authority)?.running.service ?? null
+  }
+
+  get boot() {
+    return this.services.find(SERVICES.boot)?.running.service ?? null
   }
 
   /** Host names that this node's sockets can resolve. */

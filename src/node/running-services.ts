@@ -203,6 +203,7 @@ export class RunningServices {
       importFile: file => this.still(() => importFile(file, directory, this.signedCode)),
       signedCode: this.signedCode,
       cluster: node.config.cluster,
+      centres: node.config.centre?.address,
       machineSockets: async () => (await import('./machine-sockets.ts')).machineSockets(node.runtime),
       loadFileCheck: () => import('./file-mistakes.ts'),
       packageKeys: node.config.centre?.trusted ?? node.config.signing?.trusted,

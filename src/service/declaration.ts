@@ -116,6 +116,8 @@ export interface ServiceContext {
   store(location?: StoreLocation, event?: string): Promise<StoreClient>
   /** The key `cluster` of the node file, if it has one. */
   readonly cluster?: ClusterConfig | null | undefined
+  /** Addresses of the centres that the node follows. */
+  readonly centres?: readonly string[] | undefined
   /** The kernel's sockets, for the calls of a service with `kernel: true`. They end with the node. */
   machineSockets(): Promise<SocketHost>
   /** Loads a file or package that the node file names. @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */

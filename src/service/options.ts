@@ -69,3 +69,51 @@ export const addressOption = v.pipe(
   v.optional(ipAddress),
   v.description('One of the addresses of the node; all of them by default'),
 )
+
+const UNIT_MS = { s: 1_000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 }
+
+function timeMs(text: string): number {
+  const [, count, unit] = /^([0-9]+)(s|m|min|h|d)$/.exec(text) ?? []
+  return Number(count) * UNIT_MS[unit as keyof typeof UNIT_MS]
+}
+
+/** A time with a default, as `90s` or `12h`; yields ms. @param text - for the manual */
+export function timeOption(standard: string, least: string, most: string, text: string) {
+  const message = `must be a time from ${least} to ${most}, as ${standard}`
+  const isInRange = (given: string): boolean =>
+    timeMs(given) >= timeMs(least) && timeMs(given) <= timeMs(most)
+  return v.pipe(
+    v.optional(v.pipe(v.string(message), v.check(isInRange, message)), standard),
+    v.description(`${text} (${standard})`),
+    v.transform(timeMs),
+  )
+}
+
+const LABELS_MAX = 32
+const LABEL = /^[A-Za-z0-9][\w.-]{0,62}$/
+const LABEL_FORM = 'must be 1 to 63 letters, digits and _ . -'
+
+const label = v.pipe(v.string(LABEL_FORM), v.regex(LABEL, LABEL_FORM))
+
+export const labelsSchema = v.pipe(
+  v.record(
+    label,
+    v.pipe(v.union([v.string(), v.number(), v.boolean()], LABEL_FORM), v.transform(String), label),
+    'must be a map, as {role: web}',
+  ),
+  v.check(labels => Object.keys(labels).length <= LABELS_MAX, `at most ${LABELS_MAX} labels`),
+  v.description('Labels by which groups of the centre select the node, as {role: web, site: berlin}'),
+)
+
+const NODE_NAME = /^[a-z0-9](?:[a-z0-9.-]{0,30}[a-z0-9])?$/
+
+export const nodeName = v.pipe(
+  v.string(),
+  v.regex(NODE_NAME, 'a name has 1 to 32 lower-case letters, digits, and dots or dashes inside'),
+  v.description('1 to 32 lower-case letters, digits, and dots or dashes inside'),
+)
+
+export const certificateGroup = v.pipe(
+  v.string(),
+  v.regex(/^\w[\w.@+-]{0,63}$/, 'a group has 1 to 64 letters, digits and _ . @ + -'),
+)

@@ -2,6 +2,7 @@
 
 import { authority } from './authority/declaration.ts'
 import { balancer } from './balancer/declaration.ts'
+import { boot } from './boot/declaration.ts'
 import { centre } from './centre/declaration.ts'
 import { consoleService } from './console/declaration.ts'
 import { election } from './election/declaration.ts'
@@ -43,5 +44,6 @@ export const SERVICES = {
   balancer,
   centre,
   console: consoleService,
+  boot,
   own,
 }

@@ -1,5 +1,5 @@
 /** Declarations of the commands that turn a bare process or machine into a node; see {@link CommandSpec}. */
-import type { CommandSpec, OptionSpec } from '../command.ts'
+import { type CommandSpec, NODE, type OptionSpec } from '../command.ts'
 
 const text = (value: string, summary: string, more: Partial<OptionSpec> = {}): OptionSpec => ({
   type: 'string',
@@ -90,4 +90,15 @@ const bootImage: CommandSpec = {
   load: async () => (await import('./boot-image.ts')).bootImage,
 }
 
-export const BOOT_COMMANDS: readonly CommandSpec[] = [nodeBoot, bootImage]
+const bootLeases: CommandSpec = {
+  name: 'boot leases',
+  summary: 'show the addresses that a boot service has given out, and how far each machine got',
+  description:
+    'Also shows the listed machines that have not asked yet, and those that asked but are not admitted. A machine asks as firmware, ' +
+    'then as ipxe, then for its script, and last for its answer.',
+  arguments: [NODE],
+  examples: [{ command: 'boot leases head', text: 'also to find the hardware address of a new machine' }],
+  load: async () => (await import('./boot-leases.ts')).bootLeases,
+}
+
+export const BOOT_COMMANDS: readonly CommandSpec[] = [nodeBoot, bootImage, bootLeases]

@@ -1,7 +1,16 @@
 /** Processing of an IPv4 packet received from a link: RFC 791, RFC 1122 §3.2.1. */
 
+import { LIMITED_BROADCAST } from '../../base/address.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
-import { IPPROTO_ICMP, IPV4_HEADER_SIZE, IPV4_MF, IPV4_OFFSET_MASK } from '../../base/wire.ts'
+import { DHCP_SERVER_PORT } from '../../base/dhcp.ts'
+import {
+  IPPROTO_ICMP,
+  IPPROTO_UDP,
+  IPV4_HEADER_SIZE,
+  IPV4_MF,
+  IPV4_OFFSET_MASK,
+  UDP_HEADER_SIZE,
+} from '../../base/wire.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
 import { adjmsg, messageBytes } from '../../streams/mblk/message.ts'
 import { ERROR_PROTOCOL_UNREACHABLE } from '../../transport/path-errors.ts'
@@ -16,6 +25,7 @@ import {
   ipv4Source,
   ipv4TotalLength,
 } from '../wire/ipv4.ts'
+import { destinationPort } from '../wire/udp.ts'
 import {
   KIND_BROADCAST,
   KIND_LOCAL,
@@ -60,7 +70,12 @@ export function input4(ip: Ip, from: IpInterface, mp: Mblk): void {
   }
   const kind = destinations.table[destinations.find4(destination) + DEST_KIND]!
   const sourceKind = destinations.table[destinations.find4(source) + DEST_KIND]!
-  if (sourceKind !== KIND_UNICAST && sourceKind !== KIND_UNREACHABLE && !isOwnTraffic(from, sourceKind))
+  if (
+    sourceKind !== KIND_UNICAST &&
+    sourceKind !== KIND_UNREACHABLE &&
+    !isOwnTraffic(from, sourceKind) &&
+    !asksForAddress(bytes, rptr, total)
+  )
     return drop(ip, mp, 'martian-source')
   if (headerBytes > IPV4_HEADER_SIZE) {
     const optionFault = checkOptions4(bytes, rptr + IPV4_HEADER_SIZE, rptr + headerBytes)
@@ -86,6 +101,19 @@ export function input4(ip: Ip, from: IpInterface, mp: Mblk): void {
     default:
       return drop(ip, mp, 'martian-destination')
   }
+}
+
+/** RFC 1122 §3.2.1.3 a: a host that has no address yet broadcasts to DHCP servers from 0.0.0.0. */
+function asksForAddress(bytes: ReadonlyBytes, at: number, total: number): boolean {
+  const headerBytes = ipv4HeaderBytes(bytes, at)
+  return (
+    ipv4Source(bytes, at) === 0 &&
+    ipv4Destination(bytes, at) === LIMITED_BROADCAST &&
+    ipv4Protocol(bytes, at) === IPPROTO_UDP &&
+    isWhole(bytes, at) &&
+    total >= headerBytes + UDP_HEADER_SIZE &&
+    destinationPort(bytes, at + headerBytes) === DHCP_SERVER_PORT
+  )
 }
 
 /** Our own addresses are valid as a source only on the loopback. */

@@ -3,27 +3,9 @@
 import * as v from 'valibot'
 import { declareService, onTcp } from '../declaration.ts'
 import { addressNeedsKernel, kernelKeys } from '../kernel-options.ts'
-import { directoryOption, ipAddress, portOption } from '../options.ts'
+import { directoryOption, ipAddress, portOption, timeOption } from '../options.ts'
 import { isNamePattern } from './policy.ts'
 import { AUTHORITY_PORT, type AuthorityConfig } from './settings.ts'
-
-const UNIT_MS = { s: 1_000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 }
-
-function timeMs(text: string): number {
-  const [, count, unit] = /^([0-9]+)(s|m|min|h|d)$/.exec(text) ?? []
-  return Number(count) * UNIT_MS[unit as keyof typeof UNIT_MS]
-}
-
-function time(standard: string, least: string, most: string, text: string) {
-  const message = `must be a time from ${least} to ${most}, as ${standard}`
-  const isInRange = (given: string): boolean =>
-    timeMs(given) >= timeMs(least) && timeMs(given) <= timeMs(most)
-  return v.pipe(
-    v.optional(v.pipe(v.string(message), v.check(isInRange, message)), standard),
-    v.description(`${text} (${standard})`),
-    v.transform(timeMs),
-  )
-}
 
 const file = (text: string) => v.pipe(v.optional(v.string('must be the path of a file')), v.description(text))
 const PATTERN = 'must be a name, *.DOMAIN, an address, or a prefix as 10.0.0.0/24'
@@ -40,8 +22,8 @@ const options = v.pipe(
           certificate: file("The authority's certificate, as a path or PEM text (DIRECTORY/authority.crt)"),
           key: file("The authority's key, as a path or PEM text (DIRECTORY/authority.key)"),
           port: portOption(AUTHORITY_PORT, `TCP port (${AUTHORITY_PORT})`),
-          lifetime: time('1d', '5s', '398d', 'Lifetime of a certificate'),
-          refresh: time(
+          lifetime: timeOption('1d', '5s', '398d', 'Lifetime of a certificate'),
+          refresh: timeOption(
             '1min',
             '1s',
             '1d',

@@ -66,11 +66,11 @@ export class Issuer {
   }
 
   /** @throws StackError `ERR_ALREADY` if the name or an address belongs to a node */
-  makeCode(wanted: NodeGrant, by: string, lifetimeMs = CODE_MS): JoinCode {
+  makeCode(wanted: NodeGrant, by: string, lifetimeMs = CODE_MS, replaces = false): JoinCode {
     const { records, wallMs, report } = this.setup
     const { name, groups } = wanted
     const names = [...new Set([name, ...wanted.names].flatMap(one => canonicalSubject(one) ?? []))]
-    if (records.certificatesOf('node', name).some(({ revoked }) => revoked === null))
+    if (!replaces && records.certificatesOf('node', name).some(({ revoked }) => revoked === null))
       throw new StackError('ERR_ALREADY', `the node ${name} has joined already`, {
         hint: `to replace it, first run "putnext ca revoke node:${name}"`,
       })
@@ -82,7 +82,7 @@ export class Issuer {
     const code = makeCode()
     const { id, key } = bindingOfCode(code)
     const [grant, untilMs] = [{ name, groups, names }, wallMs() + lifetimeMs]
-    records.addCode({ id, key, grant, untilMs, status: 'open' }, wallMs())
+    records.addCode({ id, key, grant, untilMs, status: 'open', ...(replaces && { replaces }) }, wallMs())
     report('code', `${id} for node:${name}, groups [${groups.join(', ')}], names [${names.join(', ')}]`, by)
     return { ...grant, code, untilMs, eabKid: id, eabHmacKey: key }
   }

@@ -26,6 +26,11 @@ export interface CodeRecord {
   readonly key: string
   readonly grant: NodeGrant
   readonly untilMs: number
+  /**
+   * Set for a machine that loses its key when it restarts: the node may have joined already. Its earlier certificates are
+   * revoked only when the code is used, so a request for a code does not stop a running node.
+   */
+  readonly replaces?: boolean
   status: 'open' | 'used' | 'withdrawn'
 }
 

@@ -25,7 +25,7 @@ import type { CertificateSource } from './client/renewal.ts'
 import { type CertificateOrder, Issuer, type JoinCode } from './issuer.ts'
 import { Logins } from './logins.ts'
 import type { CertificateRecord, NodeGrant } from './records.ts'
-import { RecordsFile } from './records-file.ts'
+import { openRecords, type RecordsFile } from './records-file.ts'
 import { AUTHORITY_PORT, type AuthorityConfig, REVOCATION_REASONS } from './settings.ts'
 
 export interface AuthorityListing {
@@ -77,7 +77,7 @@ export class AuthorityService implements CertificateSource {
     this.file = file
     this.root = rootOf(signer, roots, runtime.wallMs())
     this.issuer = new Issuer({
-      ...{ signer, roots, records: file.records, lifetimeMs: config.lifetime },
+      ...{ signer, roots, records: file.state, lifetimeMs: config.lifetime },
       ...{ wallMs: runtime.wallMs, random: runtime.identity },
       report: (action, text, by) => {
         const { cause, asker } = typeof by === 'string' ? { cause: by, asker: undefined } : by
@@ -115,7 +115,7 @@ export class AuthorityService implements CertificateSource {
     ownTrust(context)
     readSigner(config, context)
     const outside = config.kernel === true ? await context.machineSockets() : context.host
-    const file = await RecordsFile.open(context.disk, context.path(config.directory))
+    const file = await openRecords(context.disk, context.path(config.directory))
     try {
       return new AuthorityService(config, context, file, outside)
     } catch (error) {
@@ -145,10 +145,17 @@ export class AuthorityService implements CertificateSource {
 
   /** The address for `node join`: one that the node's certificate contains, if there is such a one. */
   get address(): string {
+    return this.addressNear(null)
+  }
+
+  /** As {@link address}, but prefers an address of the node that the client is known to reach. */
+  addressNear(reached: string | null): string {
     const { config, context } = this
     const { addresses, dnsNames } = parseCertificates(ownTrust(context).credentials.own!.chain)[0]!
     const listening = config.kernel === true ? [config.address ?? KERNEL_ADDRESS] : context.addresses()
-    const host = listening.find(one => addresses.includes(one)) ?? addresses[0] ?? dnsNames[0] ?? context.name
+    const certified = listening.filter(one => addresses.includes(one))
+    const host =
+      certified.find(one => one === reached) ?? certified[0] ?? addresses[0] ?? dnsNames[0] ?? context.name
     return config.port === AUTHORITY_PORT ? host : `${host.includes(':') ? `[${host}]` : host}:${config.port}`
   }
 
@@ -203,9 +210,9 @@ export class AuthorityService implements CertificateSource {
     return this.saved(this.issuer.issue(order, by))
   }
 
-  /** @throws StackError `ERR_ALREADY` */
-  async makeCode(grant: NodeGrant, by: string, lifetimeMs?: number): Promise<JoinCode> {
-    return this.saved(this.issuer.makeCode(grant, by, lifetimeMs))
+  /** @param replaces - see `CodeRecord.replaces` @throws StackError `ERR_ALREADY` */
+  async makeCode(grant: NodeGrant, by: string, lifetimeMs?: number, replaces = false): Promise<JoinCode> {
+    return this.saved(this.issuer.makeCode(grant, by, lifetimeMs, replaces))
   }
 
   /**
@@ -228,7 +235,7 @@ export class AuthorityService implements CertificateSource {
         },
       )
     const revoked = this.issuer.revoke(chosen, REVOCATION_REASONS[reason], by)
-    if (revoked.length > 0 || this.file.records.withdraw(target.replace(/^node:/, '')))
+    if (revoked.length > 0 || this.file.state.withdraw(target.replace(/^node:/, '')))
       return this.saved(revoked)
     await this.file.save()
     if (chosen.length > 0)
@@ -241,7 +248,7 @@ export class AuthorityService implements CertificateSource {
   private recordsOf(target: string): CertificateRecord[] {
     if (isPem(target)) return [this.issuer.recordFor(parseCertificates(target)[0]!)]
     const serial = target.replaceAll(':', '').toUpperCase()
-    const chosen = [...this.file.records.certificates.values()].filter(
+    const chosen = [...this.file.state.certificates.values()].filter(
       one => one.serial === serial || one.name === target || `${one.kind}:${one.name}` === target,
     )
     const holders = [...new Set(chosen.map(({ kind, name }) => `${kind}:${name}`))]

@@ -40,6 +40,8 @@ export class HttpExchange<Head> {
   private reader: WholeMessageReader<Head> | null
   private unsent: Buffer | null = null
   private shutsDown = false
+  private onFlushed: (() => void) | null = null
+  private readonly limitMs: number
   private isOver = false
 
   /** @param tcp - owned from now on @param limitMs - time after which the connection is reset */
@@ -47,6 +49,7 @@ export class HttpExchange<Head> {
     const { timers, clock } = tcp.stream.runtime
     this.tcp = tcp
     this.reader = reader
+    this.limitMs = limitMs
     this.timer = new Timer(() =>
       this.close(new StackError('ERR_TIMED_OUT', `no answer within ${limitMs / 1_000} s`)),
     )
@@ -64,6 +67,18 @@ export class HttpExchange<Head> {
     this.flush()
   }
 
+  /** Sends a part of a long message, and starts the time limit again. @returns false if the exchange is over */
+  async sendPart(bytes: Buffer, isLast: boolean): Promise<boolean> {
+    if (this.isOver) return false
+    const { timers, clock } = this.tcp.stream.runtime
+    timers.arm(this.timer, after(clock.now(), milliseconds(this.limitMs)))
+    await new Promise<void>(resolve => {
+      this.onFlushed = resolve
+      this.send(bytes, isLast)
+    })
+    return !this.isOver
+  }
+
   /** @param error - resets the connection */
   close(error: StackError | null = null): void {
     if (this.isOver) return
@@ -71,6 +86,7 @@ export class HttpExchange<Head> {
     this.tcp.stream.runtime.timers.cancel(this.timer)
     if (error === null) this.tcp.close()
     else this.tcp.abort()
+    this.onFlushed?.()
     this.onOver?.(error)
   }
 
@@ -95,6 +111,7 @@ export class HttpExchange<Head> {
       if (this.unsent.length > 0) return
       this.unsent = null
       if (this.shutsDown) this.tcp.shutdown()
+      this.onFlushed?.()
     } catch (error) {
       this.close(error as StackError)
     }

@@ -1,8 +1,9 @@
-/** An HTTPS server for small requests, one on each connection. */
+/** An HTTP or HTTPS server for small requests, one on each connection. */
 import { STATUS_CODES } from 'node:http'
 import { StackError } from '../../base/errors.ts'
 import { type TcpConnection, TcpListener, type TcpListenOptions } from '../../socket/tcp-endpoint.ts'
 import type { Runtime } from '../../streams/runtime.ts'
+import type { GateOptions } from '../../transport/gate.ts'
 import type { PeerIdentity, Trust } from '../../transport/trust.ts'
 import { HttpExchange, messageBytesOf, type OutgoingContent } from './exchange.ts'
 import type { RequestHead } from './http-head.ts'
@@ -12,18 +13,31 @@ import { parseRequestHead, type WholeMessage, WholeMessageReader } from './whole
 const CONNECTIONS_MAX = 512
 const CONNECTIONS_PER_ADDRESS_MAX = 64
 const BODY_BYTES_MAX = 64 * 1024
-/** Longest life of a connection, in ms. */
+/** Longest life of a connection, in ms. Each piece of a file starts it again. */
 const CONNECTION_MS = 30_000
+const PIECE_BYTES = 128 * 1024
 
 export interface WebRequest extends WholeMessage<RequestHead> {
   /** The client's address. */
   readonly address: string
+  /** The address that the client called. */
+  readonly localAddress?: string
   /** The identity in the client's certificate; null if it sent none. */
   readonly peer: PeerIdentity | null
 }
 
+/** An open file. */
+export interface WebFile {
+  readonly bytes: number
+  /** @returns bytes read, fewer than asked for only at the end of the file */
+  read(into: Uint8Array, position: number): Promise<number>
+  close(): Promise<void>
+}
+
 export interface WebReply extends OutgoingContent {
   readonly status: number
+  /** Sent in pieces, in place of a body. The server closes it. */
+  readonly file?: WebFile
 }
 
 export type WebHandler = (request: WebRequest) => WebReply | Promise<WebReply>
@@ -37,13 +51,18 @@ export const textReply = (status: number, text: string): WebReply => ({
 export class WebServer {
   readonly counters = { requests: 0, malformedRequests: 0, connectionsRefused: 0 }
   private readonly listener: TcpListener
-  private readonly trust: Trust
+  private readonly trust: Trust | null
   private readonly handler: WebHandler
   /** The open connections, with their clients' addresses. */
   private readonly open = new Map<HttpExchange<RequestHead>, string>()
 
-  /** @throws StackError as `TcpListener.open` */
-  constructor(runtime: Runtime, options: TcpListenOptions, trust: Trust, handler: WebHandler) {
+  /** @param trust - null for plain text @throws StackError as `TcpListener.open` */
+  constructor(
+    runtime: Runtime,
+    options: TcpListenOptions & GateOptions,
+    trust: Trust | null,
+    handler: WebHandler,
+  ) {
     this.trust = trust
     this.handler = handler
     this.listener = TcpListener.open(runtime, options)
@@ -60,12 +79,13 @@ export class WebServer {
 
   private serve(tcp: TcpConnection): void {
     const { address } = tcp.remote
+    const localAddress = tcp.local.address
     const fromThere = [...this.open.values()].filter(other => other === address).length
     if (this.open.size >= CONNECTIONS_MAX || fromThere >= CONNECTIONS_PER_ADDRESS_MAX) {
       this.counters.connectionsRefused++
       return tcp.abort()
     }
-    const seal = this.trust.seal(tcp.stream, {
+    const seal = this.trust?.seal(tcp.stream, {
       role: 'server',
       protocols: ['http/1.1'],
       allowsAnonymous: true,
@@ -80,8 +100,8 @@ export class WebServer {
         return send(exchange, textReply(Number.parseInt(message.status, 10), message.why), true)
       }
       this.counters.requests++
-      void this.answer({ ...message, address, peer: seal.peer }).then(reply =>
-        send(exchange, reply, message.method !== 'HEAD'),
+      void this.answer({ ...message, address, localAddress, peer: seal?.peer ?? null }).then(reply =>
+        (reply.file === undefined ? send : sendFile)(exchange, reply, message.method !== 'HEAD'),
       )
     }
   }
@@ -102,6 +122,30 @@ export class WebServer {
 
 function send(exchange: HttpExchange<RequestHead>, reply: WebReply, sendsBody: boolean): void {
   const content = reply.status === 204 ? reply : { body: '', ...reply }
-  const first = `HTTP/1.1 ${reply.status} ${STATUS_CODES[reply.status] ?? ''}`
-  exchange.send(messageBytesOf(first, content, sendsBody), true)
+  exchange.send(messageBytesOf(statusLine(reply), content, sendsBody), true)
+}
+
+const statusLine = ({ status }: WebReply): string => `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}`
+
+async function sendFile(
+  exchange: HttpExchange<RequestHead>,
+  reply: WebReply,
+  sendsBody: boolean,
+): Promise<void> {
+  const file = reply.file!
+  const end = sendsBody ? file.bytes : 0
+  const headers = { ...reply.headers, 'content-length': `${file.bytes}` }
+  const buffer = Buffer.allocUnsafeSlow(Math.min(PIECE_BYTES, end))
+  try {
+    let isOpen = await exchange.sendPart(messageBytesOf(statusLine(reply), { headers }), end === 0)
+    for (let at = 0; isOpen && at < end; at += PIECE_BYTES) {
+      const piece = buffer.subarray(0, end - at)
+      if ((await file.read(piece, at)) < piece.length) throw new Error('the file has become shorter')
+      isOpen = await exchange.sendPart(piece, at + piece.length === end)
+    }
+  } catch (cause) {
+    exchange.close(new StackError('ERR_CONN_ABORTED', 'the file cannot be read', { cause }))
+  } finally {
+    await file.close().catch(() => {})
+  }
 }

@@ -5,6 +5,7 @@ import { parseCertificate, timeText } from '../../../trust/certificates/certific
 import type { Issuer } from '../issuer.ts'
 import { canonicalSubject, isAddress } from '../policy.ts'
 import type { AccountRecord, NodeGrant } from '../records.ts'
+import { REVOCATION_REASONS } from '../settings.ts'
 import { checkSignature, hasMac, type Jws, jwkOf, keyOfJwk, readJws, thumbprintOf } from './jws.ts'
 import { randomToken } from './nonces.ts'
 import { AcmeProblem, shaped } from './problem.ts'
@@ -116,7 +117,8 @@ function checkInner({ header }: Jws, { url }: SignedRequest, what: string): void
   if (header.nonce !== undefined) throw new AcmeProblem('malformed', `${what} must not have a nonce`)
 }
 
-function useCode({ setup: { records, wallMs, report } }: Issuer, binding: Jws, from: string): NodeGrant {
+function useCode(issuer: Issuer, binding: Jws, from: string): NodeGrant {
+  const { records, wallMs, report } = issuer.setup
   const code = records.codes.get(binding.header.kid ?? '')
   if (code === undefined)
     throw new AcmeProblem('unauthorized', 'the authority does not know this code', {
@@ -146,6 +148,12 @@ function useCode({ setup: { records, wallMs, report } }: Issuer, binding: Jws, f
       },
     )
   code.status = 'used'
+  if (code.replaces === true)
+    issuer.revoke(
+      records.certificatesOf('node', grant.name),
+      REVOCATION_REASONS.superseded,
+      `code ${code.id}`,
+    )
   report('joined', `node:${grant.name}, from ${from}`, `code ${code.id}`)
   return { ...grant, names: [...grant.names, ...own] }
 }

@@ -1,0 +1,82 @@
+/** The links on which the service answers, and the networks whose machines may ask. */
+import { StackError } from '../../base/errors.ts'
+import type { ServiceContext } from '../declaration.ts'
+import { type BootConfig, isIn, subnetsOf, type WordPrefix, wordPrefixOf } from './settings.ts'
+
+/** Age at which the links are looked up again, in µs: DHCP or a new node file may change them. */
+const FRESH_US = 1_000_000
+
+interface DescribedLink {
+  readonly name: string
+  readonly index: number
+  readonly mtu: number
+  readonly loopback: boolean
+  readonly addresses: readonly string[]
+}
+
+export interface ServedLink extends DescribedLink {
+  /** Its IPv4 addresses. */
+  readonly own: readonly WordPrefix[]
+}
+
+const prefixesOf = (texts: readonly string[]): WordPrefix[] => texts.flatMap(text => wordPrefixOf(text) ?? [])
+
+export class ServedLinks {
+  readonly names: readonly string[]
+  private readonly context: ServiceContext
+  private readonly networks: readonly WordPrefix[]
+  private found: readonly ServedLink[] = []
+  private foundUs = Number.NEGATIVE_INFINITY
+
+  /** @throws StackError `ERR_BAD_CONFIG` if it is not clear which links are meant */
+  constructor(config: BootConfig, context: ServiceContext) {
+    const subnets = prefixesOf(subnetsOf(config).map(({ subnet }) => subnet))
+    this.context = context
+    this.networks = [...subnets, ...prefixesOf(config.networks)]
+    const all = this.describe()
+    const fitting = all.filter(({ own }) =>
+      own.some(({ address }) => subnets.some(one => isIn(one, address))),
+    )
+    this.names =
+      config.links.length > 0 ? config.links : (all.length === 1 ? all : fitting).map(({ name }) => name)
+    const unknown = this.names.find(name => !all.some(link => link.name === name))
+    if (this.names.length > 0 && unknown === undefined) return
+    const fault =
+      unknown === undefined ? 'it is not clear on which link to answer' : `there is no link ${unknown}`
+    throw new StackError('ERR_BAD_CONFIG', `services.boot: ${fault}`, {
+      hint:
+        all.length === 0
+          ? 'give the node a link'
+          : `list some of these under "links": ${all.map(({ name }) => name).join(', ')}`,
+    })
+  }
+
+  private describe(): ServedLink[] {
+    const { interfaces } = this.context.network.describe() as { interfaces: readonly DescribedLink[] }
+    return interfaces
+      .filter(({ loopback }) => !loopback)
+      .map(link => ({ ...link, own: prefixesOf(link.addresses) }))
+  }
+
+  /** The served links that have an address. */
+  get all(): readonly ServedLink[] {
+    const nowUs = this.context.host.runtime.clock.now()
+    if (nowUs - this.foundUs < FRESH_US) return this.found
+    this.foundUs = nowUs
+    this.found = this.describe().filter(({ name, own }) => this.names.includes(name) && own.length > 0)
+    return this.found
+  }
+
+  withIndex(index: number): ServedLink | undefined {
+    return this.all.find(link => link.index === index)
+  }
+
+  /** Whether a client or a relay with this address may ask. */
+  admits(remote: number): boolean {
+    return [...this.networks, ...this.all.flatMap(({ own }) => own)].some(one => isIn(one, remote))
+  }
+
+  has(local: number): boolean {
+    return this.all.some(({ own }) => own.some(({ address }) => address === local))
+  }
+}
