@@ -11,6 +11,7 @@ import type { Complaint } from './complaints.ts'
 import { expandLab } from './expand.ts'
 import { placeLinkModules, placeModules } from './modules.ts'
 import { checkNodes } from './node-check.ts'
+import { spellOutRanges } from './ranges.ts'
 import { type LabInput, labSchema } from './schema.ts'
 import { placeServices } from './service-places.ts'
 import type { LabMode, Topology } from './topology.ts'
@@ -35,7 +36,7 @@ export interface LabFileOptions {
  */
 export function parseLab(name: string, text: string, options: LabFileOptions = {}): Topology {
   const file = new ConfigFile(name, text)
-  const input = file.check(labSchema)
+  const { input, refuse } = inputOf(file)
   const mode = labMode(options.mode ?? input.mode)
   const directory = options.directory ?? '.'
   const { links, complaints: ofLinks } = placeLinkModules(input, directory)
@@ -57,9 +58,9 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
       (path, message) => void complaints.push({ path, message }),
     ),
   }
-  refuse(file, complaints)
+  refuse(complaints)
   // Node files can be built and checked only for a consistent lab.
-  refuse(file, checkNodes(placed))
+  refuse(checkNodes(placed))
   if (options.warn !== undefined)
     for (const { path, message } of unitlessNumbers(file.value))
       options.warn(problemText(name, file.problem(path, message)))
@@ -81,19 +82,27 @@ export async function checkOwnOptions(path: string, { nodes }: Topology): Promis
   for (const { name, services, signing } of nodes.filter(node => Object.hasOwn(node.services, 'own')))
     for (const { path, message } of await checkOwnServices(v.parse(servicesSchema, services), '/', signing))
       complaints.push({ path: ['nodes', name, ...path], message })
-  if (complaints.length > 0) refuse(new ConfigFile(path, readTextFile(path)), complaints)
+  if (complaints.length > 0) inputOf(new ConfigFile(path, readTextFile(path))).refuse(complaints)
 }
 
-/** Reports complaints at their place in the file: under `defaults` for services that a node inherits from there. */
-function refuse(file: ConfigFile, complaints: readonly Complaint[]): void {
-  const { nodes } = file.value as LabInput
-  file.refuse(
-    complaints.map(({ path, message }) => {
-      const [top, name = '', key] = path
-      const isDefault = top === 'nodes' && key === 'services' && nodes[name]?.services === undefined
-      return { path: isDefault ? ['defaults', 'node', ...path.slice(2)] : path, message }
-    }),
+/**
+ * Checks a file's shape, and spells out its ranges. `refuse` reports complaints at their place in the file: under
+ * `defaults` for services that a node inherits from there.
+ */
+function inputOf(file: ConfigFile): { input: LabInput; refuse(complaints: readonly Complaint[]): void } {
+  const written = file.check(labSchema)
+  const ofRanges: Complaint[] = []
+  const { input, asWritten } = spellOutRanges(
+    written,
+    (path, message) => void ofRanges.push({ path, message }),
   )
+  file.refuse(ofRanges)
+  const placed = ({ path, message }: Complaint): Complaint => {
+    const [top, name = '', key] = path
+    const isDefault = top === 'nodes' && key === 'services' && written.nodes[name]?.services === undefined
+    return { path: isDefault ? ['defaults', 'node', ...path.slice(2)] : path, message }
+  }
+  return { input, refuse: complaints => file.refuse(complaints.map(asWritten).map(placed)) }
 }
 
 function labMode(mode: string): LabMode {

@@ -16,13 +16,23 @@ import { labTrustSchema } from './lab-trust.ts'
 /** Valid names. They appear in namespace names (LAB-NODE) and as interface names, so they have at most 15 bytes. */
 const NAME = /^[a-z0-9](?:[a-z0-9-]{0,13}[a-z0-9])?$/
 export const NODES_MAX = 256
-const LINKS_MAX = 1_024
+export const LINKS_MAX = 1_024
 const EVENTS_MAX = 4_096
 
 const name = v.pipe(
   v.string(),
   v.regex(NAME, 'a name has 1 to 15 lower-case letters, digits and inner dashes'),
   v.description('1 to 15 lower-case letters, digits and inner dashes'),
+)
+export const isName = (text: string): boolean => NAME.test(text)
+
+const nameOrRange = v.pipe(
+  v.string(),
+  v.regex(
+    new RegExp(`${NAME.source}|^[a-z0-9-]{0,13}[a-z-]\\d{1,9}\\.\\.\\d{1,9}$`),
+    'a name has 1 to 15 lower-case letters, digits and inner dashes',
+  ),
+  v.description('1 to 15 lower-case letters, digits and inner dashes; or a range, as n1..25'),
 )
 const cidr = v.pipe(
   v.string(),
@@ -322,7 +332,7 @@ export const labSchema = v.strictObject({
     ),
   ),
   autopush,
-  nodes: v.pipe(v.record(name, v.nullable(nodeSchema)), v.minEntries(1), v.maxEntries(NODES_MAX)),
+  nodes: v.pipe(v.record(nameOrRange, v.nullable(nodeSchema)), v.minEntries(1), v.maxEntries(NODES_MAX)),
   links: v.pipe(
     v.optional(v.array(v.union([v.pipe(v.string(), v.description('n1 -- n2')), longLink, segment])), []),
     v.maxLength(LINKS_MAX),
