@@ -1,4 +1,5 @@
 /** Managed nodes under a real centre, in virtual time. */
+import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,16 +7,22 @@ import { afterAll, afterEach, describe, expect, it } from 'vitest'
 import type { RunningServices } from '../../src/node/running-services.ts'
 import { RpcClient } from '../../src/rpc/client.ts'
 import { RpcServer } from '../../src/rpc/server.ts'
+import { makePackage } from '../../src/service/centre/package/release.ts'
 import {
   CentreOutcome,
   centreV1Procedures,
   centreV1Service,
 } from '../../src/service/centre/protocol/centre-types.ts'
+import type { NodeFile } from '../../src/service/centre/protocol/messages.ts'
+import { sendPackage } from '../../src/service/centre/upgrade/send-package.ts'
 import { SERVICES } from '../../src/service/services.ts'
 import { TcpConnection } from '../../src/socket/tcp-endpoint.ts'
 import { connectTrusted } from '../../src/socket/trusted.ts'
 import { freemsg } from '../../src/streams/mblk/alloc.ts'
+import { publicKeyWord } from '../../src/trust/signatures/minisign.ts'
+import { newSigningKey } from '../../src/trust/signatures/secret-key.ts'
 import { CentreSite, type SiteOptions } from '../support/centre.ts'
+import { nightly } from '../support/nightly.ts'
 
 let site: CentreSite
 const open = async (options?: SiteOptions) => {
@@ -44,6 +51,10 @@ const service = (word: string, more: object = {}) => ({ module: SERVICE, word, .
 const node = () => site.world.node('n1')
 const logged = (pattern: RegExp) => site.log.filter(line => line.startsWith('n1 ') && pattern.test(line))
 const serviceLog = () => logged(/ test\./).map(line => line.slice('n1 test.'.length))
+function knownNode() {
+  const { services } = site.world.node('c1') as unknown as { services: RunningServices }
+  return services.find(SERVICES.centre)!.running.term!.table.nodes.get('n1')!
+}
 const DROP_NEW = 'table inet t { chain out { type filter hook output priority 0; ct state new drop; } }'
 
 /** Connects from the core router. @returns a function that says whether the connection still echoes */
@@ -175,6 +186,25 @@ it("a lab's new links, routes and hosts go below the centre's values, and outlas
   expect(state()).toEqual(expected)
 })
 
+it('goes on reporting and serving during a slow download, and then restarts with the package', async () => {
+  const key = newSigningKey()
+  const centre = { trusted: [publicKeyWord(key)] }
+  await open({ centre, own: () => ({ centre }) })
+  await site.set('n1', { 'links.eth0.modules': [{ impair: { rate: '40kbit' } }] })
+  const files = { 'main.mjs': 'export default { start() {} }', ballast: randomBytes(200_000) }
+  const signed = await makePackage({ kind: 'service', name: 'big', version: '1.0.0', files }, key)
+  await sendPackage((name, request) => site.command(name, request), signed, {})
+  await site.command('config.set', { target: 'n1', values: [['services.own.big', 'package:big']] })
+  await site.world.run(33_000)
+  expect([knownNode().isPresent, knownNode().report.serving, site.status('n1')!.packages]).toEqual([
+    true,
+    true,
+    {},
+  ])
+  await site.until(() => site.status('n1')?.packages['big'] === '1.0.0' && site.isSettled('n1'))
+  expect(logged(/centre.away|centre.refused/)).toEqual([])
+})
+
 describe('a bad change', () => {
   it('is refused with the reason of a dry run', async () => {
     await open()
@@ -208,15 +238,17 @@ describe('a bad change', () => {
     expect(node().config.services.own).toBeNull()
   })
 
-  it.each([
-    ['a route', { routes: [] }],
+  it.each<[string, NodeFile]>([
     ['a filter that lets the open connection through', { filter: DROP_NEW }],
-    ['an address', { 'links.eth0.addresses': ['10.0.1.3/24'] }],
+    ...nightly<[string, NodeFile]>(
+      ['a route', { routes: [] }],
+      ['an address', { 'links.eth0.addresses': ['10.0.1.3/24'] }],
+    ),
   ])('is taken back if it cuts the node off: %s', async (_, values) => {
     await open()
     const { life, config } = node()
     await site.set('n1', values)
-    await site.world.run(120_000)
+    await site.world.run(60_000)
     expect(logged(/centre.refused/)).toEqual([
       expect.stringContaining('did not reach the centre within 30 s'),
     ])
@@ -264,7 +296,7 @@ describe('a start', () => {
     await site.start('n1')
     await site.world.run(9_000)
     expect(site.status('n1')).toMatchObject({ serving: false })
-    await site.world.run(600_000)
+    await site.world.run(40_000)
     expect(site.status('n1')).toMatchObject({
       serving: true,
       unreachable: expect.stringContaining('no centre'),
@@ -317,8 +349,7 @@ it("reports the services' health and error rate to the centre", async () => {
   ).rejects.toThrow()
   await site.world.until(Promise.all([client.close(), server.close()]))
   await site.world.run(10_000)
-  const { services } = site.world.node('c1') as unknown as { services: RunningServices }
-  expect(services.find(SERVICES.centre)!.running.term!.table.nodes.get('n1')!.report.health).toEqual({
+  expect(knownNode().report.health).toEqual({
     problems: ['the service a is unhealthy: no database'],
     calls: 10 + 20 + 5 + 2,
     errors: 3 + 3 + 1,

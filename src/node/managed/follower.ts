@@ -284,25 +284,32 @@ export class CentreFollower implements NodeFollower {
     this.log('warn', 'centre.refused', reason)
   }
 
-  /** Goes on reporting meanwhile. @returns null if the centre has another assignment by then */
+  /** Goes on reporting meanwhile. @returns null if the centre's copy is damaged, or it has another assignment by then */
   private async download(
     next: Assignment,
     release: Assignment['packages'][number],
   ): Promise<Uint8Array | null> {
     const ending = new AbortController()
     const { signal } = ending
+    // On the same connection, a report would time out behind a piece of the package, and end the download.
+    const beside = openCentreLink(this.host, this.settings.address)
     const report = async (): Promise<null> => {
       for (;;) {
         await this.pause(DOWNLOAD_REPORT_MS, signal)
         if (signal.aborted) return null
-        const current = await this.link.follow({ ...this.report(), isUrgent: true }, signal).catch(() => next)
+        const current = await beside.follow({ ...this.report(), isUrgent: true }, signal).catch(() => next)
         if (current?.id !== next.id) return null
       }
     }
     try {
       return await Promise.race([this.link.fetch(release, signal), report()])
+    } catch (error) {
+      if (!(error instanceof StackError) || error.code !== 'ERR_DAMAGED') throw error
+      this.refuse(next.id, error.message)
+      return null
     } finally {
       ending.abort()
+      beside.close()
     }
   }
 

@@ -172,6 +172,7 @@ function ports({ dhcp, port }: BootConfig): ServicePort[] {
 }
 
 export const boot = declareService({
+  precedesCentre: true,
   options,
   required: ['a directory', 'directory: PATH'],
   inLab: { directory: 'path', centre: 'node', 'dhcp.router': 'node', 'dhcp.dns': 'node' },
