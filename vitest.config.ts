@@ -34,6 +34,8 @@ const REPEATS = [
   'test/campaigns/replicated.test.ts',
   'test/interop/{cluster-watch,store-in-etcd}.test.ts',
   'test/lab/wordcount.test.ts',
+  // Upgrades of real processes; test/centre has a keeper with its child, and upgrades in virtual time.
+  'test/lab/upgrades.test.ts',
 ]
 
 /** tshark does not find every record where segments were sent again, as a busy machine makes both ends do. */

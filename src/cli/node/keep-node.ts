@@ -19,7 +19,7 @@ import { BEAT_MS, type KeeperMessage, type KeptMessage } from './keeper-messages
 import { type LifeOutcome, type NodePlan, runLife } from './node-life.ts'
 import { unpackPutnext } from './unpack-putnext.ts'
 
-/** Shortest time that a child gets until it is ready, in ms. Loading code on a busy machine delays heartbeats. */
+/** Shortest time that a child gets to start its node, in ms. Loading code on a busy machine delays heartbeats. */
 const START_MS = 60_000
 
 type Forward = (socket: Socket, port: number) => void
@@ -87,10 +87,9 @@ class ProcessKeeper {
       : await runLife(this.plan, {
           signal: control.stop,
           ...(await lifeOf(this.plan.config, images, control.restart)),
+          onStarted: control.started,
           onReady: node =>
-            this.ready(control, node.ipc?.path ?? null, (socket, port) =>
-              forwardConnection(socket, node, port),
-            ),
+            this.ready(node.ipc?.path ?? null, (socket, port) => forwardConnection(socket, node, port)),
           onEnding: () => {
             this.forward = null
           },
@@ -99,9 +98,8 @@ class ProcessKeeper {
     if (fault !== null) throw new StackError('ERR_HOST', `the node crashed: ${fault.split('\n', 2).join('')}`)
   }
 
-  private ready(control: LifeControl, ipc: string | null, forward: Forward): void {
+  private ready(ipc: string | null, forward: Forward): void {
     this.forward = forward
-    control.started()
     try {
       this.onFirstReady?.(ipc)
     } catch (error) {
@@ -112,11 +110,9 @@ class ProcessKeeper {
 
   private childArguments(): string[] {
     const { args, out } = this.invocation
-    const { file, control, config } = this.plan
+    const { file, control } = this.plan
     return [
       ...(control === null ? [] : [`--control=${control}`]),
-      ...(args.string('ipc') === undefined ? [] : [`--ipc=${config.ipc!.path}`]),
-      ...(args.flag('ipc-mapped') ? ['--ipc-mapped'] : []),
       ...(out.json ? ['--json'] : []),
       ...(out.quiet ? ['--quiet'] : []),
       ...(args.flag('no-color') ? ['--no-color'] : []),
@@ -139,8 +135,14 @@ class ProcessKeeper {
         stdio: ['ignore', out.json ? 'ignore' : 'inherit', 'inherit', 'ipc'],
       },
     )
-    const send = (message: KeeperMessage, socket?: Socket): void =>
-      void child.send?.(message, socket, error => error !== null && socket?.destroy())
+    // Node never closes the sockets that still wait for a child that has died, so keep them until they are sent.
+    const unsent = new Set<Socket>()
+    const send = (message: KeeperMessage, socket?: Socket): void => {
+      if (socket !== undefined) unsent.add(socket)
+      child.send?.(message, socket, { keepOpen: true }, () => {
+        if (socket !== undefined && unsent.delete(socket)) socket.destroy()
+      })
+    }
     let outcome: LifeOutcome | null = null
     let failure: string | null = null
     let limitMs = Math.max(START_MS, hangMs)
@@ -161,9 +163,11 @@ class ProcessKeeper {
       else if (message?.putnext === 'restart') control.restart(message.reason)
       else if (message?.putnext === 'ended') outcome = message.outcome
       else if (message?.putnext === 'failed') failure ??= `the node did not start: ${message.reason}`
-      else if (message?.putnext === 'ready') {
+      else if (message?.putnext === 'started') {
         limitMs = hangMs
-        this.ready(control, message.ipc, (socket, port) => send({ putnext: 'connection', port }, socket))
+        control.started()
+      } else if (message?.putnext === 'ready') {
+        this.ready(message.ipc, (socket, port) => send({ putnext: 'connection', port }, socket))
       }
     })
     send({ putnext: 'file', text: `${JSON.stringify(ownFileOf(this.plan.config), null, 2)}\n` })
@@ -172,6 +176,7 @@ class ProcessKeeper {
     return new Promise((resolve, reject) => {
       const end = (how: string): void => {
         clearInterval(watchdog)
+        for (const socket of unsent) resetSocket(socket)
         this.forward = null
         if (outcome !== null) resolve(outcome)
         else reject(new StackError('ERR_HOST', failure ?? `the node crashed with ${how}`))

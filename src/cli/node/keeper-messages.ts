@@ -17,6 +17,7 @@ export type KeeperMessage =
 export type KeptMessage =
   | { readonly putnext: 'beat' }
   | { readonly putnext: 'trial'; readonly id: string | null }
+  | { readonly putnext: 'started' }
   | { readonly putnext: 'ready'; readonly ipc: string | null }
   | { readonly putnext: 'own'; readonly file: unknown }
   | { readonly putnext: 'restart'; readonly reason: string }

@@ -50,6 +50,7 @@ class KeptChild {
           reason => void send({ putnext: 'restart', reason }),
           file => void send({ putnext: 'own', file }),
         )),
+        onStarted: () => void send({ putnext: 'started' }),
         onReady: node => {
           this.node = node
           void send({ putnext: 'ready', ipc: node.ipc?.path ?? null })

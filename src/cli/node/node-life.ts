@@ -24,6 +24,8 @@ export interface LifeOptions extends Pick<NodeOptions, 'keeper'> {
   readonly config?: NodeConfig
   /** Ends the node in order. */
   readonly signal: AbortSignal
+  /** Called when the node runs. A managed node may still have to catch up before it is ready. */
+  onStarted?(): void
   onReady(node: Node): Promise<void> | void
   onEnding(): void
 }
@@ -43,7 +45,7 @@ export async function runLife(
   { file, config: own, control, events }: NodePlan,
   options: LifeOptions,
 ): Promise<LifeOutcome> {
-  const { config = own, onReady, onEnding, ...given } = options
+  const { config = own, onStarted, onReady, onEnding, ...given } = options
   const faults = new Uncaught(blameModules)
   const node = await Node.start(config, { events, directory: dirname(file), ...given }).catch(error => {
     faults.forget()
@@ -55,8 +57,9 @@ export async function runLife(
   try {
     port = control === null ? null : await ControlPort.open(node, { path: control, onShutdown: end.ask })
     // A managed node that catches up answers on its control port already.
+    onStarted?.()
     await Promise.race([node.serving(), end.wait])
-    await onReady(node)
+    if (config.centre === undefined || hasCaughtUp(node)) await onReady(node)
     await end.wait
   } finally {
     try {
@@ -75,6 +78,12 @@ export async function runLife(
   const fault = end.fault === null ? null : String((end.fault as Error).stack ?? end.fault)
   const leak = `${left} blocks were not freed: ${arena.holders.join('; ')}`
   return { name: node.name, uptimeSeconds: node.uptimeSeconds, arenaWhole, fault, leak }
+}
+
+/** False for a life that ends before its services have started or failed, as one that restarts for a package. */
+function hasCaughtUp(node: Node): boolean {
+  const { serving, problems } = node.status().centre!
+  return serving || problems.length > 0
 }
 
 /** The causes that end a node: a signal, a request, or an uncaught error that does not belong to a module. */
