@@ -28,6 +28,8 @@ const REPEATS = [
   'test/interop/{kubernetes,mapreduce-engines,unchanged-programs}.test.ts',
   // A browser draws the report; src/bench/report tests its content.
   'test/interop/report.test.ts',
+  // src/cli/console runs the same commands in its own process.
+  'test/interop/guide-consoles.test.ts',
   // Jobs on real processes; guide-jobs.test.ts runs some.
   'test/interop/jobs.test.ts',
   // More faults and loads of stores and MapReduce, which other files test on every run.

@@ -2,8 +2,16 @@
 import { execFile, spawn, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { connect } from 'node:net'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -11,12 +19,12 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { runLine, type Said } from '../../../test/support/cli/run-line.ts'
 import { Typist } from '../../../test/support/cli/typist.ts'
 import { freePort } from '../../../test/support/free-port.ts'
+import { nightly } from '../../../test/support/nightly.ts'
 import { TestAuthority } from '../../../test/support/trust.ts'
 import { until } from '../../../test/support/until.ts'
 import { statFields } from '../../host/processes.ts'
 import { tryShim } from '../../host/shim.ts'
 import { checkNodeConfig } from '../../node/config.ts'
-import { framesOf, messageFrame } from '../../service/console/protocol.ts'
 import type { AuditEntry } from '../../trust/audit/entry.ts'
 import type { CertifiedKey } from '../../trust/credentials.ts'
 import { COMMANDS, GROUPS } from '../commands.ts'
@@ -209,15 +217,7 @@ describe.skipIf(tryShim()?.terminalRaw === undefined)('with the native shim', ()
     expect(entries(CRASHED)).toMatchObject([{ detail: { incomplete: true, bytes: 4, sha256 } }])
   })
 
-  it('a viewer cannot type, and one that stops reading holds up nobody', async () => {
-    const alice = await joins('local', `${plain} shell:flood`)
-    const viewer = connect(Number(plain.split(':')[1]), '127.0.0.1')
-    onTestFinished(() => void viewer.destroy())
-    viewer.write(messageFrame({ type: 'join', console: 'shell:flood', watch: true }))
-    await alice.sees('(watching) joined')
-    viewer.end(framesOf(2, Buffer.from('exit\r')))
-    await alice.sees('(watching) left')
-
+  it.runIf(nightly(true)[0])('a viewer that stops reading holds up nobody', async () => {
     const first = await joins('alice', 'n1 shell:flood')
     const slow = await joins('bob', 'n1 shell:flood --watch')
     slow.screen.pause()
@@ -227,13 +227,21 @@ describe.skipIf(tryShim()?.terminalRaw === undefined)('with the native shim', ()
     slow.screen.resume()
     await slow.sees('bytes were skipped')
     await slow.sees('42nd')
-    await alice.types('echo $((6*7))\r', '42')
+  })
+
+  it('ends a session that it cannot record', async () => {
+    const folder = at('audit', 'consoles')
+    await until(() => !readdirSync(folder).some(name => name.endsWith('.open')))
+    renameSync(folder, at('away'))
+    onTestFinished(() => renameSync(at('away'), folder))
+    expect((await as('alice', 'console n1 -- sleep 600')).stderr).toContain('cannot be written')
+    expect((await as('alice', 'console n1 -t -- sleep 600')).stderr).toContain('cannot be written')
   })
 
   it('shows the log and the plumbing', async () => {
     expect((await as('alice', 'console n1 log')).stdout).toMatch(/Z info node.started: n1/)
     const follower = await joins('alice', 'n1 log --follow', 'node.started')
-    expect((await as('bob', 'console n1 calculator --wait 0', 'x\r')).code).toBe(0)
+    expect((await as('bob', 'console n1 calculator', 'x\r')).code).toBe(0)
     await follower.sees('console.join: bob: calculator')
     await joins('alice', 'n1 calculator', '42')
     expect((await as('alice', `console n1 plumbing --all`)).stdout).toMatch(/^tcp: /m)

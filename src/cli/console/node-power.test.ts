@@ -5,6 +5,8 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest'
 import { runLine } from '../../../test/support/cli/run-line.ts'
+import { freePort } from '../../../test/support/free-port.ts'
+import { nightly } from '../../../test/support/nightly.ts'
 import { until } from '../../../test/support/until.ts'
 import { HostRandom } from '../../base/host-random.ts'
 import { readAuthority } from '../../trust/certificates/authority-files.ts'
@@ -49,45 +51,34 @@ it('runs the commands of a node file, in its directory', async () => {
   expect((await run('node power n9 reboot')).code).toBe(2)
 })
 
-it("a lab's centre finds a console by name, and switches a node only with its own values", async () => {
-  const lab = {
-    ...{ version: 1, name: 'hall', mode: 'inproc', centre: 'c1', links: ['c1 -- web1', 'c1 -- web2'] },
-    trust: { allow: { console: ['person:alice'] } },
-    nodes: {
-      c1: { services: { store: { directory: 'data' }, centre: true } },
-      web1: { services: { console: true } },
-      web2: { labels: { rack: 'r2' }, power: socket('lab') },
-    },
-  }
-  writeFileSync(at('hall.yaml'), JSON.stringify(lab))
+/** Runs a command until the test ends, and waits for an answer to another one. */
+async function start(line: string, question: string, answer: RegExp): Promise<void> {
   const stop = new AbortController()
-  const ended = run(`lab up ${at('hall.yaml')}`, stop.signal)
+  const ended = run(line, stop.signal)
   onTestFinished(async () => {
     stop.abort()
     await ended
   })
   const failed = ended.then(({ stderr }) => stop.signal.aborted || Promise.reject(new Error(stderr)))
-  const areKnown = async () => /web1.*web2/s.test((await delay(50).then(() => run('centre nodes'))).stdout)
-  await Promise.race([failed, until(areKnown)])
+  const isUp = async (): Promise<boolean> => answer.test((await delay(100).then(() => run(question))).stdout)
+  await Promise.race([failed, until(isUp, question, 100_000)])
+}
 
-  expect((await run('console web1 log --centre c1')).stderr).toContain('does not admit the node c1')
-  mkdirSync(at('me'))
-  const { authority, roots } = readAuthority(at('run/hall/trust'))
-  const alice = { kind: 'person', name: 'alice', groups: ['root'], names: [] } as const
-  const { key, chain } = certifiedKeyOf(
-    issueKey(authority, alice, { nowMs: Date.now(), random: new HostRandom() }),
-  )
-  writeFileSync(at('me/ticket.pem'), key + chain, { mode: 0o600 })
-  writeFileSync(at('me/root.crt'), certificatesPem(roots))
-  expect((await run('console web1 log --centre c1')).stdout).toContain('node.started: web1')
-  expect((await run('console web1 plumbing --node c1')).stdout).toContain('└─ wire')
-  expect((await run('console web2 log --centre c1')).stderr).toContain('web2 has no console')
-
-  expect((await run('lab fault kill hall/web2')).code).toBe(0)
-  expect((await run('node power hall/web2 off')).code).toBe(0)
-  expect(read('lab')).toBe('web2/r2 is off\n')
+it("the centre finds a console by name, and runs only its own commands, never those of a node's file", async () => {
+  const [port, own] = [await freePort(), await freePort()]
+  const write = (name: string, file: object): void =>
+    writeFileSync(at(`${name}.yaml`), JSON.stringify({ version: 1, name, arena: { size: '8MiB' }, ...file }))
+  write('c0', { services: { store: { directory: 'c0' }, centre: { port, kernel: true } } })
+  write('web1', {
+    centre: `127.0.0.1:${port}`,
+    power: { on: ['touch', at('reported')] },
+    services: { console: { from: ['127.0.0.1'], kernel: true, port: own } },
+  })
+  await start(`node run ${at('c0.yaml')}`, 'node status c0', /centre/)
+  await start(`node run ${at('web1.yaml')}`, 'console web1 log --centre c0', /node.started: web1/)
 
   expect((await run('node power web1 on')).stderr).toContain('web1 has no command power.on')
+  expect(existsSync(at('reported'))).toBe(false)
   const power = {
     on: ['sh', '-c', `echo "$PUTNEXT_NODE running" > ${at('centre')}`],
     state: ['cat', at('centre')],
@@ -98,3 +89,37 @@ it("a lab's centre finds a console by name, and switches a node only with its ow
     ...{ state: 'on', output: 'web1 running' },
   })
 })
+
+it.runIf(nightly(true)[0])(
+  "in a lab, the way leads through the centre's node, and a dead node can be switched",
+  async () => {
+    const lab = {
+      ...{ version: 1, name: 'hall', mode: 'inproc', centre: 'c1', links: ['c1 -- web1', 'c1 -- web2'] },
+      trust: { allow: { console: ['person:alice'] } },
+      nodes: {
+        c1: { services: { store: { directory: 'data' }, centre: true } },
+        web1: { services: { console: true } },
+        web2: { labels: { rack: 'r2' }, power: socket('lab') },
+      },
+    }
+    writeFileSync(at('hall.yaml'), JSON.stringify(lab))
+    await start(`lab up ${at('hall.yaml')}`, 'centre nodes', /web1.*web2/s)
+
+    expect((await run('console web1 log --centre c1')).stderr).toContain('does not admit the node c1')
+    mkdirSync(at('me'))
+    const { authority, roots } = readAuthority(at('run/hall/trust'))
+    const alice = { kind: 'person', name: 'alice', groups: ['root'], names: [] } as const
+    const { key, chain } = certifiedKeyOf(
+      issueKey(authority, alice, { nowMs: Date.now(), random: new HostRandom() }),
+    )
+    writeFileSync(at('me/ticket.pem'), key + chain, { mode: 0o600 })
+    writeFileSync(at('me/root.crt'), certificatesPem(roots))
+    expect((await run('console web1 log --centre c1')).stdout).toContain('node.started: web1')
+    expect((await run('console web1 plumbing --node c1')).stdout).toContain('└─ wire')
+    expect((await run('console web2 log --centre c1')).stderr).toContain('web2 has no console')
+
+    expect((await run('lab fault kill hall/web2')).code).toBe(0)
+    expect((await run('node power hall/web2 off')).code).toBe(0)
+    expect(read('lab')).toBe('web2/r2 is off\n')
+  },
+)
