@@ -93,6 +93,8 @@ export interface Page {
   /** What its commands leave if one of them fails: labs, and folders. */
   readonly lab: string | readonly string[]
   readonly data: readonly string[]
+  /** Longest time of one command, in ms. */
+  readonly commandMs?: number
 }
 
 const COMMAND_MS = 120_000
@@ -101,7 +103,7 @@ const COMMAND_MS = 120_000
 const whoeverLeads = (line: string): string => line.replace(/(?:leads|follows)$/, '...')
 
 /** Runs the commands of a page in one shell, one after the other, and compares what they print, in shape. */
-export function testPage({ path, sections, lacks, lab, data }: Page): void {
+export function testPage({ path, sections, lacks, lab, data, commandMs = COMMAND_MS }: Page): void {
   const steps = stepsOf(readFileSync(join(ROOT, path), 'utf8'))
   const removeData = (): void => {
     for (const folder of data) rmSync(join(ROOT, folder), { recursive: true, force: true })
@@ -133,12 +135,16 @@ export function testPage({ path, sections, lacks, lab, data }: Page): void {
 
     for (const { section, command, expected } of steps) {
       const reason = lacks(section) || (existsSync(MAIN) ? '' : 'dist is not built')
-      it.skipIf(reason !== '')(titled(`${section}: ${command}`, reason), async () => {
-        const said = await shell.run(command, COMMAND_MS)
-        const lines = said.trimEnd().split('\n')
-        const printed = lines.length === 1 && lines[0] === '' ? [] : lines
-        expect(mismatch(printed, expected.map(whoeverLeads)), said).toBe('')
-      })
+      it.skipIf(reason !== '')(
+        titled(`${section}: ${command}`, reason),
+        async () => {
+          const said = await shell.run(command, commandMs)
+          const lines = said.trimEnd().split('\n')
+          const printed = lines.length === 1 && lines[0] === '' ? [] : lines
+          expect(mismatch(printed, expected.map(whoeverLeads)), said).toBe('')
+        },
+        commandMs + 60_000,
+      )
     }
   })
 }

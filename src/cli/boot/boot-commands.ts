@@ -41,7 +41,7 @@ const nodeBoot: CommandSpec = {
       fallback: 'from the boot service, or m-MAC',
     }),
     label: text('KEY=VALUE', 'a label of the node, beside those from the boot service', { repeat: true }),
-    trusted: text('KEY', 'a public key that signs packages', {
+    trusted: text('KEY', 'a public key that signs packages, or its file', {
       repeat: true,
       fallback: 'from the boot service',
     }),

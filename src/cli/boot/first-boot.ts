@@ -15,6 +15,8 @@ import { dhcpOf } from '../../node/lease-file.ts'
 import { isReachable } from '../../node/live-addresses.ts'
 import { Node } from '../../node/node.ts'
 import type { SocketHost } from '../../socket/host.ts'
+import { publicKeyWord } from '../../trust/signatures/minisign.ts'
+import { readPublicKey } from '../../trust/signatures/signed-files.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { rootFingerprint } from '../remote/root-fingerprint.ts'
@@ -85,7 +87,7 @@ function enrolmentOf({ args, host }: Invocation, directory: string): Enrolment {
     centre: args.strings('centre').flatMap(text => text.split(',')),
     root: root === undefined ? undefined : rootFingerprint(root),
     labels: Object.fromEntries(labels),
-    trusted: args.strings('trusted'),
+    trusted: args.strings('trusted').map(key => publicKeyWord(readPublicKey(key, '.'))),
   }
 }
 

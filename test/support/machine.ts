@@ -1,0 +1,26 @@
+/** Debian's kernel for virtual machines, which `scripts/install-peers --nightly` unpacks. */
+import { existsSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import { findProgram } from '../../src/host/privilege.ts'
+import { missing } from '../../src/host/testing/requirements.ts'
+import { nightly } from './nightly.ts'
+
+export const KERNEL_ROOT =
+  process.env['PUTNEXT_KERNEL'] ?? fileURLToPath(new URL('../../build/peers/kernel', import.meta.url))
+/** Longest boot of an emulated machine, in ms. */
+export const MACHINE_MS = 900_000
+
+export const noProgram = (name: string): string => (findProgram([name]) === null ? `no ${name}` : '')
+
+/** The reason why iPXE cannot run here; '' if it can. */
+export const noIpxe = (): string =>
+  missing('shim', 'namespaces', 'tun', 'ip') ||
+  noProgram('qemu-system-x86_64') ||
+  (existsSync('/usr/lib/ipxe/qemu') ? '' : 'no ipxe-qemu')
+
+/** The reason why a whole machine cannot boot here; '' if it can. */
+export const noMachine = (): string =>
+  (nightly(true).length === 0 ? 'only at night' : '') ||
+  noIpxe() ||
+  noProgram('busybox') ||
+  (existsSync(KERNEL_ROOT) && process.arch === 'x64' ? '' : `no kernel for x64 in ${KERNEL_ROOT}`)
