@@ -24,7 +24,7 @@ import { newSigningKey } from '../../src/trust/signatures/secret-key.ts'
 import { CentreSite, type SiteOptions } from '../support/centre.ts'
 import { nightly } from '../support/nightly.ts'
 
-const atNight = it.runIf(nightly(true).length > 0)
+const atNight = (name: string, test: () => Promise<void>) => nightly(name).map(each => it(each, test))
 
 let site: CentreSite
 const open = async (options?: SiteOptions) => {
