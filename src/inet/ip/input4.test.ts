@@ -140,6 +140,17 @@ describe('ip/input4', () => {
       ['class E', [240, 0, 0, 1]],
       ['our own (LAND)', DESTINATION4],
     ])('%s', (_, source) => dropped(packet({ source }), 'martian-source'))
+
+    it('RFC 1122 §3.2.1.3: 0.0.0.0 may only broadcast, and only to DHCP servers', () => {
+      const from = (destination: number[], port: number): Uint8Array => {
+        const bytes = packet({ source: [0, 0, 0, 0], destination })
+        bytes.set([0, port], 22)
+        return bytes
+      }
+      fixture.link.bring(from([...DESTINATION4], 67))
+      for (const port of [67, 69]) fixture.link.bring(from([255, 255, 255, 255], port))
+      expect([fixture.receive(udp).length, fixture.count('martian-source')]).toEqual([1, 2])
+    })
   })
 
   it.each([
