@@ -95,11 +95,13 @@ export class Centre implements RunningService {
       atMostOnce: { maxSessions: 0 },
     })
     const forNodes = centreV1Service({
-      follow: (text, call) =>
-        this.serve(call, term => {
+      follow: async (text, call) => {
+        await this.term?.table.afterChange()
+        return this.serve(call, term => {
           const report = parseReport(text)
           return term.table.follow(report, this.groupsOf(call, report.name), call)
-        }),
+        })
+      },
       fetch: (piece, call) =>
         this.serve(call, term => {
           this.groupsOf(call)

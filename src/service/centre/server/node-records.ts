@@ -23,6 +23,11 @@ const encode = (record: object): Buffer => Buffer.from(JSON.stringify({ format: 
 const stateOf = ({ groups, report }: KnownNode): string =>
   JSON.stringify([groups, { ...report, health: report.health.problems }])
 
+const isUnchanged = (before: KnownNode, node: KnownNode): boolean =>
+  before.isPresent === node.isPresent &&
+  before.report.seen === node.report.seen &&
+  stateOf(before) === stateOf(node)
+
 export class NodeRecords {
   private readonly store: StoreClient
   /** Nodes whose records are out of date; null for a node that is to be removed. */
@@ -67,7 +72,7 @@ export class NodeRecords {
   /** Schedules a write if the node's state has changed. */
   update(before: KnownNode | undefined, node: KnownNode): void {
     if (before?.own !== node.own) this.unwrittenFiles.add(node.name)
-    else if (before.isPresent === node.isPresent && stateOf(before) === stateOf(node)) return
+    else if (!this.unwritten.has(node.name) && isUnchanged(before, node)) return
     this.unwritten.set(node.name, node)
     this.schedule(GATHER_MS)
   }

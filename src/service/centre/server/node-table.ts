@@ -46,6 +46,8 @@ export class NodeTable {
   /** Number of `watchClosely` calls in force, by node. */
   private readonly watched = new Map<string, number>()
   private readonly outdated = new Set<string>()
+  /** Reports that wait until a change has been sent to all nodes. The server bounds its calls, and so this list. */
+  private readonly deferred: (() => void)[] = []
   private readonly reassigner = new Timer(() => this.reassignSome())
   /** Set once the parts are open; no node is served earlier. */
   assignments!: Assignments
@@ -172,6 +174,12 @@ export class NodeTable {
     if (!this.reassigner.armed) this.runtime.timers.arm(this.reassigner, this.in(0))
   }
 
+  /** Lets a report wait while a change is being sent, so that the first nodes do not delay the last ones. */
+  afterChange(): Promise<void> | null {
+    if (this.outdated.size <= NODES_PER_TURN && this.deferred.length === 0) return null
+    return new Promise(resolve => this.deferred.push(resolve))
+  }
+
   private reassignSome(): void {
     let left = NODES_PER_TURN
     for (const name of this.outdated) {
@@ -182,6 +190,8 @@ export class NodeTable {
       const news = this.newsFor(this.nodes.get(name)!)
       if (news !== null) this.answer(follower, news)
     }
+    for (const resume of this.deferred.splice(0, NODES_PER_TURN)) resume()
+    if (this.deferred.length > 0) this.runtime.timers.arm(this.reassigner, this.in(1))
   }
 
   watchClosely(names: Iterable<string>): () => void {
@@ -215,5 +225,6 @@ export class NodeTable {
     }
     this.runtime.timers.cancel(this.reassigner)
     this.followers.clear()
+    for (const resume of this.deferred.splice(0)) resume()
   }
 }
