@@ -71,6 +71,13 @@ it('group allow and doctor say that permissions are not enforced, and doctor nam
         },
   )
   expect(nodeLines(withJobs, String).join()).toContain('leaves out person:*, whose jobs')
+  const withCentre = withJobs.map(one =>
+    'error' in one
+      ? one
+      : { ...one, ports: one.ports.flatMap(port => [port, { ...port, service: 'centre' }]) },
+  )
+  expect(nodeLines(withCentre, String).join()).toContain("who can change the centre's records")
+  expect(text).not.toContain("the centre's records")
   expect(text).toContain('each service also admits the node itself')
 })
 

@@ -75,6 +75,12 @@ function warningsOf(node: string, asked: AskedNode): Warning[] {
       `${node}: the rule of store leaves out ${around.join(', ')}, whose jobs can use the store as this node`,
       'give trust.allow.jobs only callers of the store',
     ])
+  const beside = callersAroundCentre(asked.ports)
+  if (beside.length > 0)
+    warnings.push([
+      `${node}: its store admits ${beside.join(', ')}, who can change the centre's records there`,
+      'give trust.allow.store and trust.allow.raft only the nodes of the centres and of the store',
+    ])
   if (asked.hasUnenforcedPermissions)
     warnings.push([
       `${node}: permissions on keys are not enforced: every admitted caller may use all keys`,
@@ -94,6 +100,14 @@ function callersAroundStore(ports: readonly PortAccess[]): string[] {
       !store.includes(caller.replace(/:.*/, ':*')) &&
       !(admitsMembers && caller.startsWith('group:')),
   )
+}
+
+/** The wildcards in the rules of a store that has the records of this node's centre. */
+function callersAroundCentre(ports: readonly PortAccess[]): string[] {
+  const sealed = ports.filter(({ state }) => state === 'sealed')
+  if (!sealed.some(({ service }) => service === 'centre')) return []
+  const callers = sealed.flatMap(one => (['store', 'raft', 'etcd'].includes(one.service) ? one.callers : []))
+  return [...new Set(callers)].filter(caller => caller === 'anyone' || caller.endsWith(':*'))
 }
 
 function tableOf({ trust, ports, plain }: NodeAccess): string {
