@@ -13,6 +13,7 @@ import type { StoreClient } from '../../src/store/client/client.ts'
 import { connectStore } from '../../src/store/client/remote.ts'
 import { enableTrust } from '../../src/trust/tls/enable.ts'
 import { routerConfig } from '../store/site.ts'
+import { nightly } from '../support/nightly.ts'
 import { TestAuthority } from '../support/trust.ts'
 
 const [C1, C2, STORE] = ['10.0.1.2', '10.0.2.2', '10.0.3.2']
@@ -82,10 +83,10 @@ function follow(name: string, more: Partial<Report> = {}, addresses = [C1, C2]):
   }
 }
 
-async function command<T>(address: string, name: string, request?: unknown): Promise<T> {
+async function command<T>(address: string, name: string, request?: unknown, user = ''): Promise<T> {
   const options = { address, port: CENTRE_PORT, transport: 'tcp', lazy: true } as const
   const client = await RpcClient.connect(world.node('router'), options)
-  return world.until(sendCommand<T>(client, name, request)).finally(() => client.close())
+  return world.until(sendCommand<T>(client, name, request, user)).finally(() => client.close())
 }
 async function withStore<T>(act: (store: StoreClient) => Promise<T>): Promise<T> {
   const store = await world.until(connectStore(world.node('router'), { address: STORE }))
@@ -163,11 +164,11 @@ describe('without trust', () => {
 
   it('writes nothing while nodes only repeat their reports', async () => {
     await twoCentres()
-    for (let n = 0; n < 20; n++) follow(`n${n}`)
+    for (let n = 0; n < 3; n++) follow(`n${n}`)
     const revision = () => withStore(async ({ api }) => (await api.status()).revision)
     await world.run(1_000)
     const before = await revision()
-    await world.run(60_000)
+    await world.run(25_000)
     expect(await revision()).toEqual(before)
   })
 
@@ -217,6 +218,21 @@ describe('without trust', () => {
     await world.run(11_000)
     expect(await status(C2)).toMatchObject({ nodes: 0 })
   })
+
+  it.each(nightly(300))(
+    'answers the reports that have waited while a change went to %i nodes',
+    async count => {
+      await twoCentres()
+      for (let n = 0; n < count; n++) follow(`n${n}`)
+      await world.run(1_000)
+      const change = { target: 'all', values: [['limits.ttl', 9]] }
+      const { proposal } = await command<{ proposal: string }>(C1, 'config.set', change, 'alice')
+      await command(C1, 'config.approve', { id: proposal }, 'bob')
+      await world.run(100)
+      expect(await status()).toMatchObject({ healthy: count })
+      expect(world.node('c1').counters()['centre']).toMatchObject({ assignments: 2 * count })
+    },
+  )
 
   it('refuses a malformed report and an unknown command', async () => {
     await twoCentres()

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import { StackError } from '../../../base/errors.ts'
-import type { AuditAsker } from '../../../transport/audit.ts'
+import { type AuditAsker, auditOf } from '../../../transport/audit.ts'
 import { trustOf } from '../../../transport/trust.ts'
 import type { CentreContext } from '../server/parts.ts'
 import { readRecords, recordText } from './records.ts'
@@ -153,7 +153,12 @@ export class Approvals {
     throw new StackError(
       'ERR_ACCESS',
       `only a person who signs the request can ${verb} a change for nearly all nodes, and ${by} did not`,
-      { hint: 'log in with "putnext login", and run the command again' },
+      {
+        hint:
+          auditOf(this.context.host.runtime) === null
+            ? 'a centre takes signatures only for its audit log: add audit: {directory: PATH} to its file'
+            : 'log in with "putnext login", and run the command again',
+      },
     )
   }
 }
