@@ -40,6 +40,27 @@ export const targets: readonly FuzzTarget[] = [
       }),
   },
   {
+    // Few mutations leave JSON valid, so this one makes it. Lines: a name to import, a key, its target, and paths.
+    name: 'package-imports',
+    seeds: ['a/x/b\n./x/*\n./*.js\nb.js', '#b\n#b\n./b.js\nb.js', '../b\n.\nb\nb/index.js'].map(seed =>
+      Buffer.from(seed),
+    ),
+    run: input =>
+      outcomeOf(() => {
+        const [name = '', key = '', target = '', ...paths] = Buffer.from(input).toString().split('\n')
+        const map = { [key]: { import: target }, '.': './lib/a.js' }
+        const data = Buffer.from(JSON.stringify({ name: 'a', version: '1', exports: map, imports: map }))
+        const { files, entry } = contentsOf(
+          ['package.json', 'lib/a.js', ...paths].map(path => ({
+            header: { name: `p/${path}`, type: 'file' },
+            data,
+          })),
+        )
+        const found = resolveIn(files, name, entry, 'import')
+        assert(found === null || files.has(found), 'imports stay inside')
+      }),
+  },
+  {
     name: 'image-file',
     seeds: [formatImage(ASSIGNMENT)],
     run: input =>
