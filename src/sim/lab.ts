@@ -342,7 +342,8 @@ export class Simulation implements LiveLab {
     return this.world.machine(name).disk
   }
 
-  private plan(event: LabEvent): void {
+  /** Adds an event to those of the file. */
+  plan(event: LabEvent): void {
     const later = this.events.findIndex(({ atMs }) => atMs > event.atMs)
     this.events.splice(later === -1 ? this.events.length : later, 0, event)
   }

@@ -18,13 +18,15 @@ const simRun: CommandSpec = {
   groupSummary: 'Simulations that a seed repeats.',
   summary: 'run simulations, each from a seed',
   description:
-    'SCENARIO is the path of a lab file, or tcp. The same seed gives the same run. Exit code 3 if a run failed.\n\n' +
+    'SCENARIO is the path of a lab file, tcp, bad-upgrade or good-upgrade. The same seed gives the same run. Exit code 3 if a run failed.\n\n' +
     'On a lab, each seed stands for faults: links that lose, delay and double packets or are cut, one way too; nodes that are killed, lose their power or stand still; ' +
     'bad clocks and disks. Clients use the stores of the lab meanwhile. After the faults everything has to work again, and checkers look at the replies that the clients got: ' +
     'keys are linearizable, transactions over one or two stores serializable, changes happen once, and a lease has one holder.\n\n' +
     'tcp is two stacks over a link that loses, delays, doubles, reorders and corrupts, with programs that send both ways and pause. ' +
-    'It fails if bytes differ, nothing goes on, a connection does not end, or memory is not freed.',
-  arguments: [{ name: 'SCENARIO', summary: 'path of a lab file, or tcp' }],
+    'It fails if bytes differ, nothing goes on, a connection does not end, or memory is not freed.\n\n' +
+    'bad-upgrade rolls out a broken service under the same kinds of faults. It fails unless the upgrade is taken back in its first stage, and all nodes end with the old version. ' +
+    'good-upgrade must reach all nodes while the centres die. --verbose shows each event.',
+  arguments: [{ name: 'SCENARIO', summary: 'path of a lab file, tcp, bad-upgrade or good-upgrade' }],
   options: {
     seeds: { type: 'string', value: 'N[-M]', summary: 'one seed, or all from N to M', fallback: '1-20' },
     seconds: { ...SECONDS, summary: 'with a lab: virtual time with faults' },
@@ -33,6 +35,7 @@ const simRun: CommandSpec = {
       value: 'FILE',
       summary: `with a lab: write what clients did in the first run that fails, else in the last; ${FORMAT}`,
     },
+    nodes: { type: 'integer', value: 'N', min: 7, max: 250, summary: 'with an upgrade: number of nodes', fallback: '100' },
     packets: { type: 'flag', summary: "with tcp: show every packet at the client's end of the link" },
   },
   examples: [
@@ -40,6 +43,7 @@ const simRun: CommandSpec = {
       command: 'sim run docs/examples/labs/stores.yaml --seeds 1-100',
       text: 'a hundred runs of a lab with stores',
     },
+    { command: 'sim run bad-upgrade --seeds 1-100', text: 'a hundred bad upgrades among a hundred nodes' },
     { command: 'sim run tcp --seeds 1-1000', text: 'a thousand runs of TCP' },
     { command: 'sim run tcp --seeds 89 --packets', text: 'one of them, packet by packet' },
   ],

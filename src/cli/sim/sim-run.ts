@@ -15,11 +15,13 @@ export const simRun: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const scenario = args.required('SCENARIO')
   const [from, to] = seedsOf(args.string('seeds') ?? '1-20')
+  if (scenario === 'bad-upgrade' || scenario === 'good-upgrade')
+    return (await import('./sim-upgrade.ts')).runUpgrades(invocation, scenario === 'bad-upgrade' ? 'bad' : 'good', [from, to])
   if (scenario !== 'tcp') {
     if (!existsSync(scenario))
       throw new UsageError(
         `there is no scenario "${scenario}"`,
-        similarFileHint(scenario).hint ?? 'known: tcp, and the path of a lab file',
+        similarFileHint(scenario).hint ?? 'known: tcp, bad-upgrade, good-upgrade, and the path of a lab file',
       )
     return (await import('./sim-lab.ts')).runLab(invocation, scenario, [from, to])
   }

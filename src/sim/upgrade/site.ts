@@ -1,0 +1,172 @@
+/**
+ * The site of the campaign: a store of three members, two centres and many nodes around one router. All of them are
+ * managed and run the shop. The router sends the commands, and calls each shop.
+ */
+import { StackError } from '../../base/errors.ts'
+import { cidrAddress } from '../../lab/addressing.ts'
+import { parseLab } from '../../lab/lab-file.ts'
+import { nodeOf, type Topology } from '../../lab/topology.ts'
+import type { NodeEvent } from '../../node/event-log.ts'
+import { RpcClient } from '../../rpc/client.ts'
+import { sendCommand } from '../../service/centre/client/command.ts'
+import { CENTRE_PORT } from '../../service/centre/protocol/settings.ts'
+import { sendPackage, type UpgradeRequest } from '../../service/centre/upgrade/send-package.ts'
+import { publicKeyWord, type SigningKey } from '../../trust/signatures/minisign.ts'
+import { newSigningKey } from '../../trust/signatures/secret-key.ts'
+import { Simulation } from '../lab.ts'
+import { World } from '../world.ts'
+import { SHOP, SHOP_PORT, type ShopFlaw, shopPackage } from './shop.ts'
+
+export const MEMBERS = ['s1', 's2', 's3']
+export const CENTRES = ['c1', 'c2']
+export const [OLD, NEW] = ['1.0.0', '2.0.0']
+const ROUTER = 'router'
+/** Interval between the calls to each shop, and between the tests of a condition, in ms. */
+const CALL_MS = 1_000
+const TEST_MS = 500
+/** Longest wait for a condition, in ms. */
+const WAIT_MS = 600_000
+
+function siteLab(names: readonly string[], seed: number, key: SigningKey): Topology {
+  const fileOf = (name: string): object => {
+    if (MEMBERS.includes(name)) return { services: { store: { directory: '/store', replicated: true } } }
+    return CENTRES.includes(name) ? { centre: true, services: { centre: true } } : {}
+  }
+  const lab = {
+    ...{ version: 1, name: 'upgrade', mode: 'sim', seed, defaults: { link: { impair: { delay: '1ms' } } } },
+    cluster: { store: MEMBERS },
+    centre: { nodes: CENTRES, trusted: [publicKeyWord(key)] },
+    nodes: { [ROUTER]: { centre: false }, ...Object.fromEntries(names.map(name => [name, fileOf(name)])) },
+    links: names.map(name => `${name} -- ${ROUTER}`),
+  }
+  return parseLab('upgrade.yaml', JSON.stringify(lab))
+}
+
+export class UpgradeSite {
+  readonly world: World
+  readonly topology: Topology
+  /** All nodes but the router. */
+  readonly names: readonly string[]
+  /** The nodes on which the new version has ever begun to start. */
+  readonly touched = new Set<string>()
+  /** The version in each shop's last answer; null if its last call was not answered. */
+  readonly answers = new Map<string, string | null>()
+  simulation!: Simulation
+  private readonly key = newSigningKey()
+  private readonly clients: RpcClient[] = []
+  private readonly crashing = new Set<string>()
+  private readonly say: (text: string) => void
+  private isCalling = true
+
+  private constructor(count: number, seed: number, say: (text: string) => void) {
+    const others = Array.from({ length: count - MEMBERS.length - CENTRES.length }, (_, at) => at + 1)
+    this.names = [...MEMBERS, ...CENTRES, ...others.map(number => `n${String(number).padStart(3, '0')}`)]
+    this.topology = siteLab(this.names, seed, this.key)
+    this.say = say
+    this.world = new World({ seed, onEvent: (name, event) => this.note(name, event) })
+  }
+
+  /** Resolves when all nodes serve the old version. @param count - number of nodes, with members and centres */
+  static async open(count: number, seed: number, say: (text: string) => void): Promise<UpgradeSite> {
+    const site = new UpgradeSite(count, seed, say)
+    const { world, topology, names } = site
+    site.simulation = await Simulation.start(topology, { world, say, isSilent: true })
+    await site.start(OLD, null)
+    const values = [['services.own.shop', 'package:shop']]
+    const { proposal } = await site.command<{ proposal: string | null }>('config.set', { target: 'all', values })
+    if (proposal !== null) await site.command('config.approve', { id: proposal }, 'bob')
+    for (const [at, name] of names.entries()) await site.keepCalling(name, (at * CALL_MS) / names.length)
+    await site.until('all nodes serve the old version', () => site.notSettledOn(OLD).length === 0)
+    return site
+  }
+
+  private note(node: string, { name, text }: NodeEvent): void {
+    this.say(`${(this.world.nowMs / 1_000).toFixed(3)} s: ${node}: ${name}: ${text}`)
+    if (name === 'shop.starts' && text === NEW) this.touched.add(node)
+    if (name === 'shop.crashes') this.crashing.add(node)
+  }
+
+  private connect(name: string, port: number, transport: 'tcp' | 'udp'): Promise<RpcClient> {
+    const address = cidrAddress(nodeOf(this.topology, name).addresses[0]!)
+    const options = { address, port, transport, lazy: true, persistent: false }
+    return RpcClient.connect(this.world.node(ROUTER), options)
+  }
+
+  private async keepCalling(name: string, delayMs: number): Promise<void> {
+    const { world } = this
+    const client = await world.until(this.connect(name, SHOP_PORT, 'udp'))
+    this.clients.push(client)
+    const call = (): void => {
+      if (!this.isCalling) return
+      world.at(world.nowMs + CALL_MS, call)
+      void client
+        .call(SHOP.version, undefined, { timeoutMs: CALL_MS / 2 })
+        .catch(() => null)
+        .then(version => this.answers.set(name, version))
+    }
+    world.at(world.nowMs + delayMs, call)
+  }
+
+  /** Sends a command to the active centre. @throws StackError if there is none */
+  private async send<Answer>(command: string, request: unknown, user: string): Promise<Answer> {
+    let failure: unknown
+    for (const centre of CENTRES) {
+      const client = await this.connect(centre, CENTRE_PORT, 'tcp')
+      try {
+        return await sendCommand<Answer>(client, command, request, user)
+      } catch (error) {
+        failure = error
+      } finally {
+        void client.close()
+      }
+    }
+    throw failure
+  }
+
+  /** Repeats a command until a centre has run it. */
+  async command<Answer>(command: string, request?: unknown, user = 'alice'): Promise<Answer> {
+    for (const endMs = this.world.nowMs + WAIT_MS; ; await this.run(TEST_MS))
+      try {
+        return await this.world.until(this.send<Answer>(command, request, user))
+      } catch (error) {
+        if (!(error instanceof StackError) || this.world.nowMs > endMs) throw error
+      }
+  }
+
+  async start(version: string, flaw: ShopFlaw | null, options: UpgradeRequest = {}): Promise<void> {
+    const signed = await this.world.still(shopPackage(version, flaw, this.key))
+    await sendPackage((command, request) => this.command(command, request), signed, options)
+  }
+
+  /** Lets time pass, with the faults that are due and the crashes of the shop. */
+  async run(ms: number): Promise<void> {
+    for (const endMs = this.world.nowMs + ms; this.world.nowMs < endMs - 1; ) {
+      await this.simulation.runTo(Math.min(endMs, this.world.nowMs + TEST_MS))
+      for (const name of this.crashing) if (this.simulation.lab.names.includes(name)) await this.world.crash(name)
+      this.crashing.clear()
+    }
+  }
+
+  /** @throws Error if the condition is not met in time */
+  async until(condition: string, isMet: () => boolean | Promise<boolean>): Promise<void> {
+    for (const endMs = this.world.nowMs + WAIT_MS; !(await isMet()); await this.run(TEST_MS))
+      if (this.world.nowMs > endMs) throw new Error(`not within ${WAIT_MS / 1_000} s: ${condition}`)
+  }
+
+  /** Lists the nodes that do not answer with this version, or whose follower is not at rest with it. */
+  notSettledOn(version: string): string[] {
+    const running = new Map(this.world.nodes.map(node => [node.name, node]))
+    return this.names.filter(name => {
+      if (this.answers.get(name) !== version) return true
+      const status = running.get(name)?.status().centre
+      return status?.packages['shop'] !== version || status.isOnTrial || status.refused !== null || status.unreachable !== null
+    })
+  }
+
+  /** @throws Error if a node has leaked memory */
+  async end(): Promise<void> {
+    this.isCalling = false
+    await this.world.until(Promise.all(this.clients.map(client => client.close())))
+    await this.simulation.end()
+  }
+}
