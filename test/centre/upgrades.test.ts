@@ -4,39 +4,57 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Prng } from '../../src/base/prng.ts'
 import { makePackage, type SignedPackage } from '../../src/service/centre/package/release.ts'
 import { CentreTerm } from '../../src/service/centre/server/term.ts'
-import type { UpgradeStarted, UpgradeStatus, UpgradeSummary } from '../../src/service/centre/upgrade/answers.ts'
+import type {
+  UpgradeStarted,
+  UpgradeStatus,
+  UpgradeSummary,
+} from '../../src/service/centre/upgrade/answers.ts'
 import { sendPackage, type UpgradeRequest } from '../../src/service/centre/upgrade/send-package.ts'
 import { webCall } from '../../src/service/http1/client.ts'
-import { openStore } from '../../src/store/client/remote.ts'
+import { connectStore } from '../../src/store/client/remote.ts'
 import { publicKeyWord, type SigningKey } from '../../src/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/trust/signatures/secret-key.ts'
 import { CentreSite } from '../support/centre.ts'
 
 const key = newSigningKey()
 const STAGES = { watchMs: 2_000, timeoutMs: 30_000 }
-const example = (file: string): Buffer => readFileSync(new URL(`../../docs/examples/upgrades/${file}`, import.meta.url))
+const example = (file: string): Buffer =>
+  readFileSync(new URL(`../../docs/examples/upgrades/${file}`, import.meta.url))
 
-function shop(version: string, { source = version, by = key, more = {} }: { source?: string; by?: SigningKey; more?: object } = {}) {
+function shop(
+  version: string,
+  { source = version, by = key, more = {} }: { source?: string; by?: SigningKey; more?: object } = {},
+) {
   const files = { 'main.mjs': example(`shop-${source}.mjs`), 'shop.mjs': example('shop.mjs'), ...more }
   return makePackage({ kind: 'service', name: 'shop', version, files }, by)
 }
 
 async function openShops(nodes: number, centres = 1) {
   const trusted = [publicKeyWord(key)]
-  const site = await CentreSite.open({ nodes, centres, centre: { trusted }, own: () => ({ centre: { trusted } }) })
+  const site = await CentreSite.open({
+    nodes,
+    centres,
+    centre: { trusted },
+    own: () => ({ centre: { trusted } }),
+  })
   const { world, names } = site
   const at = { centre: 'c1' }
-  const command = <Answer>(name: string, request?: unknown, user = 'alice') => site.command<Answer>(name, request, { ...at, user })
-  const send = (signed: SignedPackage, options: UpgradeRequest = {}) => sendPackage(command, signed, { ...STAGES, ...options })
+  const command = <Answer>(name: string, request?: unknown, user = 'alice') =>
+    site.command<Answer>(name, request, { ...at, user })
+  const send = (signed: SignedPackage, options: UpgradeRequest = {}) =>
+    sendPackage(command, signed, { ...STAGES, ...options })
   const versions = () => names.map(name => site.status(name)?.packages['shop'])
-  const allOn = (version: string) => site.until(() => versions().every(one => one === version) && names.every(name => site.isSettled(name)))
+  const allOn = (version: string) =>
+    site.until(() => versions().every(one => one === version) && names.every(name => site.isSettled(name)))
   const last = async () => (await command<UpgradeSummary[]>('upgrade.history')).at(-1)!
   async function ended(): Promise<UpgradeSummary> {
     for (let left = 300; left > 0 && (await last()).endedMs === null; left--) await world.run(1_000)
     return last()
   }
   async function get(name: string): Promise<string> {
-    const { body } = await world.until(webCall(world.node('core'), new URL(`http://${site.addressOf(name)}:8080/`)))
+    const { body } = await world.until(
+      webCall(world.node('core'), new URL(`http://${site.addressOf(name)}:8080/`)),
+    )
     return Buffer.from(body).toString().trim()
   }
   expect(await send(await shop('1.0.0'))).toMatchObject({ upgrade: { state: 'stored' } })
@@ -45,7 +63,8 @@ async function openShops(nodes: number, centres = 1) {
   await command('config.approve', { id: proposal }, 'bob')
   await allOn('1.0.0')
   site.log.length = 0
-  const restarts = () => site.log.filter(line => line.includes(' keeper.restart')).map(line => line.split(' ')[0])
+  const restarts = () =>
+    site.log.filter(line => line.includes(' keeper.restart')).map(line => line.split(' ')[0])
   return { site, world, at, command, send, versions, allOn, last, ended, get, restarts }
 }
 
@@ -66,11 +85,17 @@ describe('upgrades', { timeout: 120_000 }, () => {
   it('refuses bad packages before any node changes', async () => {
     const { site, world, command, send, restarts } = await openShops(2)
     const good = await shop('1.1.0')
-    const changed = (release: object): SignedPackage => ({ ...good, release: { ...good.release, ...release } })
+    const changed = (release: object): SignedPackage => ({
+      ...good,
+      release: { ...good.release, ...release },
+    })
     const cases: [SignedPackage, string][] = [
       [changed({ signature: '' }), 'is not signed'],
       [await shop('1.1.0', { by: newSigningKey() }), 'which is not trusted'],
-      [{ ...good, archive: good.archive.map((byte, at) => (at === 99 ? ~byte : byte)) }, 'does not fit its signature'],
+      [
+        { ...good, archive: good.archive.map((byte, at) => (at === 99 ? ~byte : byte)) },
+        'does not fit its signature',
+      ],
       [changed({ version: '9.0.0' }), 'not the package that the request names'],
       [changed({ bytes: good.release.bytes + 1 }), 'lacks a part'],
       [await shop('0.9.0', { source: '1.1.0' }), 'is older than 1.0.0'],
@@ -83,7 +108,9 @@ describe('upgrades', { timeout: 120_000 }, () => {
     expect(await send(await shop('1.0.0'))).toHaveProperty('unchanged')
     await world.run(5_000)
     expect(restarts()).toEqual([])
-    expect(await send(await shop('0.9.0', { source: '1.1.0' }), { isOlderAllowed: true })).toHaveProperty('upgrade')
+    expect(await send(await shop('0.9.0', { source: '1.1.0' }), { isOlderAllowed: true })).toHaveProperty(
+      'upgrade',
+    )
     await expect(send(good)).rejects.toThrow('has not ended')
     await site.end()
   })
@@ -91,12 +118,16 @@ describe('upgrades', { timeout: 120_000 }, () => {
   it('passes over a node that is off, says that it is unknown, and lets it catch up; keeps two archives', async () => {
     const { site, world, command, send, ended, allOn, get } = await openShops(4)
     const random = new Prng(1)
-    const large = await shop('1.1.0', { more: { 'prices.bin': Uint8Array.from({ length: 600_000 }, () => random.below(256)) } })
+    const large = await shop('1.1.0', {
+      more: { 'prices.bin': Uint8Array.from({ length: 600_000 }, () => random.below(256)) },
+    })
     await world.losePower('n1')
     const offMs = world.machine('c1').wallMs()
     await send(large)
     expect(await ended()).toMatchObject({ state: 'done', reached: 3 })
-    const { groups } = (await command<UpgradeStatus>('upgrade.status')).packages.find(({ name }) => name === 'shop')!
+    const { groups } = (await command<UpgradeStatus>('upgrade.status')).packages.find(
+      ({ name }) => name === 'shop',
+    )!
     expect(groups).toMatchObject([
       { runs: '1.0.0', assigned: '1.1.0', nodes: [] },
       { runs: '1.1.0', nodes: ['n2', 'n3', 'n4'] },
@@ -107,11 +138,14 @@ describe('upgrades', { timeout: 120_000 }, () => {
     expect(await get('n1')).toBe('welcome to till 1: shop 1.1.0 on n1')
 
     await send(await shop('1.3.0'))
-    expect(await ended()).toMatchObject({ reached: 1, reason: expect.stringContaining('the list of tills is missing') })
+    expect(await ended()).toMatchObject({
+      reached: 1,
+      reason: expect.stringContaining('the list of tills is missing'),
+    })
     await command('upgrade.undo', STAGES)
     expect(await ended()).toMatchObject({ state: 'done', from: '1.1.0', to: '1.0.0', stage: 3 })
     await allOn('1.0.0')
-    const store = await world.until(openStore(world.node('core'), { address: site.addressOf('store') }))
+    const store = await world.until(connectStore(world.node('core'), { address: site.addressOf('store') }))
     const { values } = await world.until(store.list('centre/archive/', { keysOnly: true }))
     // One piece of 1.0.0, three of 1.1.0, and none of 1.3.0.
     expect(values).toHaveLength(4)
@@ -124,7 +158,10 @@ describe('upgrades', { timeout: 120_000 }, () => {
     const { disk } = world.machine('n2')
     disk.settings.sizeBytes = disk.platter.bytes
     await send(await shop('1.1.0'))
-    expect(await ended()).toMatchObject({ state: 'taken-back', reason: expect.stringMatching(/^n2 refused it: .*(full|space)/) })
+    expect(await ended()).toMatchObject({
+      state: 'taken-back',
+      reason: expect.stringMatching(/^n2 refused it: .*ENOSPC/),
+    })
     await allOn('1.0.0')
     disk.settings.sizeBytes = Number.POSITIVE_INFINITY
     await send(await shop('1.1.0'))
@@ -157,7 +194,9 @@ describe('upgrades', { timeout: 120_000 }, () => {
     // Programs do not run in virtual time, so the test is the power switch.
     const switched: string[] = []
     const term = CentreTerm.prototype as unknown as { power(name: string, action: string): Promise<string> }
-    const spy = vi.spyOn(term, 'power').mockImplementation(async (name, action) => String(switched.push(`${name} ${action}`)))
+    const spy = vi
+      .spyOn(term, 'power')
+      .mockImplementation(async (name, action) => String(switched.push(`${name} ${action}`)))
     onTestFinished(() => spy.mockRestore())
     await send(await shop('1.1.0'), { timeoutMs: 20_000 })
     await site.until(() => versions()[0] === '1.1.0')

@@ -35,7 +35,14 @@ const simRun: CommandSpec = {
       value: 'FILE',
       summary: `with a lab: write what clients did in the first run that fails, else in the last; ${FORMAT}`,
     },
-    nodes: { type: 'integer', value: 'N', min: 7, max: 250, summary: 'with an upgrade: number of nodes', fallback: '100' },
+    nodes: {
+      type: 'integer',
+      value: 'N',
+      min: 7,
+      max: 250,
+      summary: 'with an upgrade: number of nodes',
+      fallback: '100',
+    },
     packets: { type: 'flag', summary: "with tcp: show every packet at the client's end of the link" },
   },
   examples: [

@@ -16,7 +16,11 @@ export const simRun: CommandRun = async invocation => {
   const scenario = args.required('SCENARIO')
   const [from, to] = seedsOf(args.string('seeds') ?? '1-20')
   if (scenario === 'bad-upgrade' || scenario === 'good-upgrade')
-    return (await import('./sim-upgrade.ts')).runUpgrades(invocation, scenario === 'bad-upgrade' ? 'bad' : 'good', [from, to])
+    return (await import('./sim-upgrade.ts')).runUpgrades(
+      invocation,
+      scenario === 'bad-upgrade' ? 'bad' : 'good',
+      [from, to],
+    )
   if (scenario !== 'tcp') {
     if (!existsSync(scenario))
       throw new UsageError(

@@ -19,7 +19,10 @@ export async function runUpgrades(
     const verdict = problems.length === 0 ? out.style('green', 'ok') : out.style('red', 'FAILED')
     const end = upgrade === null ? 'no end' : `${upgrade.state} in stage ${upgrade.stage}`
     const reason = upgrade?.reason == null ? '' : `: ${upgrade.reason}`
-    out.record(result, `seed ${seed}: ${verdict}, ${flaw ?? 'good'}, ${counted(faults, 'fault')}, ${end}${reason}`)
+    out.record(
+      result,
+      `seed ${seed}: ${verdict}, ${flaw ?? 'good'}, ${counted(faults, 'fault')}, ${end}${reason}`,
+    )
     for (const problem of problems) out.line(`  ${problem}`)
   }
   if (failed > 0) out.failed({ code: 'ERR_CHECK_FAILED', message: `${failed} of ${runs} runs failed` })

@@ -45,7 +45,9 @@ function faultsFor({ topology, names }: UpgradeSite, seed: number): LabEvent[] {
     return drawFaults({ ...topology, nodes, links }, 2 * seed + salt, FAULTS_MS)
   }
   // Rot is a fault that only the store has to survive, and its own campaign has it.
-  return [...among([...MEMBERS, ...CENTRES], 0), ...among([first, second], 1)].filter(({ action }) => action !== 'rot')
+  return [...among([...MEMBERS, ...CENTRES], 0), ...among([first, second], 1)].filter(
+    ({ action }) => action !== 'rot',
+  )
 }
 
 function deathsOfCentres(seed: number): LabEvent[] {
@@ -53,7 +55,13 @@ function deathsOfCentres(seed: number): LabEvent[] {
   return CENTRES.flatMap(name =>
     Array.from({ length: DEATHS_PER_CENTRE }, (): LabEvent => {
       const action = random.below(2) === 0 ? 'kill' : 'power-off'
-      return { action, targets: [name], options: {}, atMs: random.below(DEATHS_MS), forMs: 1 + random.below(DEAD_MS) }
+      return {
+        action,
+        targets: [name],
+        options: {},
+        atMs: random.below(DEATHS_MS),
+        forMs: 1 + random.below(DEAD_MS),
+      }
     }),
   )
 }
@@ -74,9 +82,11 @@ async function play(site: UpgradeSite, faults: readonly LabEvent[], ms: number):
 /** Requires that all nodes come to run one version, that the centre says so, and that their disks have it too. */
 async function requireAllOn(site: UpgradeSite, version: string): Promise<void> {
   const { simulation, names, answers } = site
-  await site.until(`all nodes run ${version}`, () => site.notSettledOn(version).length === 0).catch(error => {
-    throw new Error(`${error.message}; not ${site.notSettledOn(version).join(', ')}`)
-  })
+  await site
+    .until(`all nodes run ${version}`, () => site.notSettledOn(version).length === 0)
+    .catch(error => {
+      throw new Error(`${error.message}; not ${site.notSettledOn(version).join(', ')}`)
+    })
   await site.until(`the status shows ${version} on all nodes`, async () => {
     const { packages } = await site.command<UpgradeStatus>('upgrade.status')
     const [group] = packages.find(({ name }) => name === 'shop')!.groups
@@ -97,7 +107,11 @@ async function requireAllOn(site: UpgradeSite, version: string): Promise<void> {
 }
 
 /** Runs a bad upgrade, whose flaw the seed chooses, under faults; or a good one, while the centres die. */
-export async function runUpgrade(kind: 'bad' | 'good', seed: number, options: UpgradeRunOptions): Promise<UpgradeRunResult> {
+export async function runUpgrade(
+  kind: 'bad' | 'good',
+  seed: number,
+  options: UpgradeRunOptions,
+): Promise<UpgradeRunResult> {
   const flaw = kind === 'good' ? null : SHOP_FLAWS[seed % SHOP_FLAWS.length]!
   const site = await UpgradeSite.open(options.nodes, seed, options.say ?? (() => {}))
   const faults = flaw === null ? deathsOfCentres(seed) : faultsFor(site, seed)
@@ -108,7 +122,8 @@ export async function runUpgrade(kind: 'bad' | 'good', seed: number, options: Up
     await site.start(NEW, flaw, flaw === null ? GOOD_STAGES : BAD_STAGES)
     upgrade = await play(site, faults, flaw === null ? DEATHS_MS + DEAD_MS : FAULTS_MS)
     const { state, stage, reason } = upgrade
-    if (state !== (flaw === null ? 'done' : 'taken-back')) throw new Error(`the upgrade is ${state}: ${reason}`)
+    if (state !== (flaw === null ? 'done' : 'taken-back'))
+      throw new Error(`the upgrade is ${state}: ${reason}`)
     await requireAllOn(site, flaw === null ? NEW : OLD)
     if (flaw !== null && (stage > 1 || site.touched.size > 1))
       problems.push(`it reached stage ${stage}, and started on ${[...site.touched].join(', ')}`)

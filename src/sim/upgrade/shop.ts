@@ -4,7 +4,12 @@ import { xdrString, xdrVoid } from '../../rpc/xdr/index.ts'
 import { makePackage, type SignedPackage } from '../../service/centre/package/release.ts'
 import type { SigningKey } from '../../trust/signatures/minisign.ts'
 
-export const SHOP_FLAWS = ['throws at start', 'fails its check', 'raises the error rate', 'crashes later'] as const
+export const SHOP_FLAWS = [
+  'throws at start',
+  'fails its check',
+  'raises the error rate',
+  'crashes later',
+] as const
 export type ShopFlaw = (typeof SHOP_FLAWS)[number]
 
 export const SHOP_PORT = 7_100
@@ -43,5 +48,9 @@ export default {
 }
 `
 
-export const shopPackage = (version: string, flaw: ShopFlaw | null, key: SigningKey): Promise<SignedPackage> =>
+export const shopPackage = (
+  version: string,
+  flaw: ShopFlaw | null,
+  key: SigningKey,
+): Promise<SignedPackage> =>
   makePackage({ kind: 'service', name: 'shop', version, files: { 'shop.mjs': sourceOf(version, flaw) } }, key)

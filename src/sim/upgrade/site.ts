@@ -11,6 +11,8 @@ import { RpcClient } from '../../rpc/client.ts'
 import { sendCommand } from '../../service/centre/client/command.ts'
 import { CENTRE_PORT } from '../../service/centre/protocol/settings.ts'
 import { sendPackage, type UpgradeRequest } from '../../service/centre/upgrade/send-package.ts'
+import { foundGroup } from '../../store/client/group.ts'
+import { STORE_PORT } from '../../store/protocol/port.ts'
 import { publicKeyWord, type SigningKey } from '../../trust/signatures/minisign.ts'
 import { newSigningKey } from '../../trust/signatures/secret-key.ts'
 import { Simulation } from '../lab.ts'
@@ -71,9 +73,13 @@ export class UpgradeSite {
     const site = new UpgradeSite(count, seed, say)
     const { world, topology, names } = site
     site.simulation = await Simulation.start(topology, { world, say, isSilent: true })
+    await site.found()
     await site.start(OLD, null)
     const values = [['services.own.shop', 'package:shop']]
-    const { proposal } = await site.command<{ proposal: string | null }>('config.set', { target: 'all', values })
+    const { proposal } = await site.command<{ proposal: string | null }>('config.set', {
+      target: 'all',
+      values,
+    })
     if (proposal !== null) await site.command('config.approve', { id: proposal }, 'bob')
     for (const [at, name] of names.entries()) await site.keepCalling(name, (at * CALL_MS) / names.length)
     await site.until('all nodes serve the old version', () => site.notSettledOn(OLD).length === 0)
@@ -86,9 +92,17 @@ export class UpgradeSite {
     if (name === 'shop.crashes') this.crashing.add(node)
   }
 
+  private addressOf(name: string): string {
+    return cidrAddress(nodeOf(this.topology, name).addresses[0]!)
+  }
+
+  private found(): Promise<unknown> {
+    const [first, ...others] = MEMBERS.map(name => ({ address: this.addressOf(name), port: STORE_PORT }))
+    return this.world.until(foundGroup(this.world.node(ROUTER), [first!, ...others]))
+  }
+
   private connect(name: string, port: number, transport: 'tcp' | 'udp'): Promise<RpcClient> {
-    const address = cidrAddress(nodeOf(this.topology, name).addresses[0]!)
-    const options = { address, port, transport, lazy: true, persistent: false }
+    const options = { address: this.addressOf(name), port, transport, lazy: true, persistent: false }
     return RpcClient.connect(this.world.node(ROUTER), options)
   }
 
@@ -142,7 +156,8 @@ export class UpgradeSite {
   async run(ms: number): Promise<void> {
     for (const endMs = this.world.nowMs + ms; this.world.nowMs < endMs - 1; ) {
       await this.simulation.runTo(Math.min(endMs, this.world.nowMs + TEST_MS))
-      for (const name of this.crashing) if (this.simulation.lab.names.includes(name)) await this.world.crash(name)
+      for (const name of this.crashing)
+        if (this.simulation.lab.names.includes(name)) await this.world.crash(name)
       this.crashing.clear()
     }
   }
@@ -159,7 +174,12 @@ export class UpgradeSite {
     return this.names.filter(name => {
       if (this.answers.get(name) !== version) return true
       const status = running.get(name)?.status().centre
-      return status?.packages['shop'] !== version || status.isOnTrial || status.refused !== null || status.unreachable !== null
+      return (
+        status?.packages['shop'] !== version ||
+        status.isOnTrial ||
+        status.refused !== null ||
+        status.unreachable !== null
+      )
     })
   }
 
