@@ -1,6 +1,6 @@
 /**
- * The site of the campaign: a store of three members, two centres and many nodes around one router. All of them are
- * managed and run the shop. The router sends the commands, and calls each shop.
+ * The site of the campaign: a store of three members, two centres and many nodes, each with its own link. All of them are
+ * managed and run the shop. The desk sends the commands, and calls each shop.
  */
 import { StackError } from '../../base/errors.ts'
 import { cidrAddress } from '../../lab/addressing.ts'
@@ -22,7 +22,9 @@ import { SHOP, SHOP_PORT, type ShopFlaw, shopPackage } from './shop.ts'
 export const MEMBERS = ['s1', 's2', 's3']
 export const CENTRES = ['c1', 'c2']
 export const [OLD, NEW] = ['1.0.0', '2.0.0']
-const ROUTER = 'router'
+const DESK = 'desk'
+/** A node in a simulation has at most 63 neighbours. */
+const NODES_PER_HUB = 50
 /** Interval between the calls to each shop, and between the tests of a condition, in ms. */
 const CALL_MS = 1_000
 const TEST_MS = 500
@@ -34,12 +36,14 @@ function siteLab(names: readonly string[], seed: number, key: SigningKey): Topol
     if (MEMBERS.includes(name)) return { services: { store: { directory: '/store', replicated: true } } }
     return CENTRES.includes(name) ? { centre: true, services: { centre: true } } : {}
   }
+  const hubOf = (at: number): string => `hub${Math.floor(at / NODES_PER_HUB)}`
+  const hubs = [...new Set(names.map((_, at) => hubOf(at)))]
   const lab = {
     ...{ version: 1, name: 'upgrade', mode: 'sim', seed, defaults: { link: { impair: { delay: '1ms' } } } },
     cluster: { store: MEMBERS },
     centre: { nodes: CENTRES, trusted: [publicKeyWord(key)] },
-    nodes: { [ROUTER]: { centre: false }, ...Object.fromEntries(names.map(name => [name, fileOf(name)])) },
-    links: names.map(name => `${name} -- ${ROUTER}`),
+    nodes: Object.fromEntries([...[DESK, ...hubs].map(name => [name, { centre: false }]), ...names.map(name => [name, fileOf(name)])]),
+    links: [...hubs.map(hub => `${hub} -- ${DESK}`), ...names.map((name, at) => `${name} -- ${hubOf(at)}`)],
   }
   return parseLab('upgrade.yaml', JSON.stringify(lab))
 }
@@ -47,7 +51,7 @@ function siteLab(names: readonly string[], seed: number, key: SigningKey): Topol
 export class UpgradeSite {
   readonly world: World
   readonly topology: Topology
-  /** All nodes but the router. */
+  /** The managed nodes. */
   readonly names: readonly string[]
   /** The nodes on which the new version has ever begun to start. */
   readonly touched = new Set<string>()
@@ -98,12 +102,12 @@ export class UpgradeSite {
 
   private found(): Promise<unknown> {
     const [first, ...others] = MEMBERS.map(name => ({ address: this.addressOf(name), port: STORE_PORT }))
-    return this.world.until(foundGroup(this.world.node(ROUTER), [first!, ...others]))
+    return this.world.until(foundGroup(this.world.node(DESK), [first!, ...others]))
   }
 
   private connect(name: string, port: number, transport: 'tcp' | 'udp'): Promise<RpcClient> {
     const options = { address: this.addressOf(name), port, transport, lazy: true, persistent: false }
-    return RpcClient.connect(this.world.node(ROUTER), options)
+    return RpcClient.connect(this.world.node(DESK), options)
   }
 
   private async keepCalling(name: string, delayMs: number): Promise<void> {
