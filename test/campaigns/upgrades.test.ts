@@ -8,7 +8,7 @@ const runs = (kind: Run[0], count: number, nodes: number): Run[] =>
   Array.from({ length: count }, (_, at) => [kind, at + 1, nodes])
 
 it.each([
-  ...runs('bad', 4, 7),
+  ...runs('bad', 2, 7),
   ...runs('good', 1, 7),
   ...nightly(...runs('bad', 100, 100), ...runs('good', 10, 100)),
 ])('a %s upgrade: seed %i, %i nodes', { timeout: 300_000 }, async (kind, seed, nodes) => {

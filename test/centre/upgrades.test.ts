@@ -15,6 +15,7 @@ import { connectStore } from '../../src/store/client/remote.ts'
 import { publicKeyWord, type SigningKey } from '../../src/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/trust/signatures/secret-key.ts'
 import { CentreSite } from '../support/centre.ts'
+import { nightly } from '../support/nightly.ts'
 
 const key = newSigningKey()
 const STAGES = { watchMs: 2_000, timeoutMs: 30_000 }
@@ -69,18 +70,26 @@ async function openShops(nodes: number, centres = 1) {
 }
 
 describe('upgrades', { timeout: 120_000 }, () => {
-  it('a bad upgrade that shows in the second stage reaches three of a hundred nodes, and is taken back', async () => {
-    const { site, send, ended, allOn, get, restarts } = await openShops(100)
-    await send(await shop('1.2.0'))
-    expect(await ended()).toMatchObject({
-      ...{ state: 'taken-back', stage: 2, reached: 3, expected: 100 },
-      reason: expect.stringMatching(/^n100? fails its checks: .*the shop has no till/),
-    })
-    await allOn('1.0.0')
-    expect(restarts().sort()).toEqual(['n1', 'n1', 'n10', 'n10', 'n100', 'n100'])
-    expect(await get('n10')).toBe('welcome to the till: shop 1.0.0 on n10')
-    await site.end()
-  })
+  it.each([11, ...nightly(100)])(
+    'a bad upgrade that shows in the second stage reaches three of %i nodes, and is taken back',
+    async count => {
+      const { site, send, ended, allOn, get, restarts } = await openShops(count)
+      await send(await shop('1.2.0'))
+      expect(await ended()).toMatchObject({
+        ...{ state: 'taken-back', stage: 2, reached: 3, expected: count },
+        reason: expect.stringMatching(/^n1\d+ fails its checks: .*the shop has no till/),
+      })
+      await allOn('1.0.0')
+      expect(restarts().sort()).toEqual(
+        site.names
+          .toSorted()
+          .slice(0, 3)
+          .flatMap(name => [name, name]),
+      )
+      expect(await get('n10')).toBe('welcome to the till: shop 1.0.0 on n10')
+      await site.end()
+    },
+  )
 
   it('refuses bad packages before any node changes', async () => {
     const { site, world, command, send, restarts } = await openShops(2)

@@ -94,16 +94,14 @@ async function requireAllOn(site: UpgradeSite, version: string): Promise<void> {
   })
   const first = names[MEMBERS.length + CENTRES.length]!
   const tested = new Set([first, ...[...site.touched].slice(0, 1)])
-  simulation.lab.setPartition([CENTRES])
+  await site.killAll()
   for (const name of tested) {
-    await simulation.lab.killNode(name)
     site.world.machine(name).disk.losePower()
-    await site.run(1_000)
+    await site.until(`${name} is silent`, () => answers.get(name) === null)
     await simulation.lab.startNode(name)
     await site.until(`${name} serves without a centre`, () => answers.get(name) !== null)
     if (answers.get(name) !== version) throw new Error(`after a power loss ${name} runs ${answers.get(name)}`)
   }
-  simulation.lab.setPartition(null)
 }
 
 /** Runs a bad upgrade, whose flaw the seed chooses, under faults; or a good one, while the centres die. */

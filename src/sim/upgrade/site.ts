@@ -16,6 +16,7 @@ import { STORE_PORT } from '../../store/protocol/port.ts'
 import { publicKeyWord, type SigningKey } from '../../trust/signatures/minisign.ts'
 import { newSigningKey } from '../../trust/signatures/secret-key.ts'
 import { Simulation } from '../lab.ts'
+import type { Platter } from '../platter.ts'
 import { World } from '../world.ts'
 import { SHOP, SHOP_PORT, type ShopFlaw, shopPackage } from './shop.ts'
 
@@ -28,25 +29,41 @@ const NODES_PER_HUB = 50
 /** Interval between the calls to each shop, and between the tests of a condition, in ms. */
 const CALL_MS = 1_000
 const TEST_MS = 500
+/** Only the first nodes get calls that often, because calls take most of the time of a run. */
+const BUSY_NODES = 10
+const QUIET_CALL_MS = 4_000
 /** Longest wait for a condition, in ms. */
 const WAIT_MS = 600_000
 
 function siteLab(names: readonly string[], seed: number, key: SigningKey): Topology {
   const fileOf = (name: string): object => {
-    if (MEMBERS.includes(name)) return { services: { store: { directory: '/store', replicated: true } } }
+    if (MEMBERS.includes(name))
+      return { services: { store: { directory: '/store', replicated: true, electionMs: 400 } } }
     return CENTRES.includes(name) ? { centre: true, services: { centre: true } } : {}
   }
   const hubOf = (at: number): string => `hub${Math.floor(at / NODES_PER_HUB)}`
   const hubs = [...new Set(names.map((_, at) => hubOf(at)))]
   const lab = {
-    ...{ version: 1, name: 'upgrade', mode: 'sim', seed, defaults: { link: { impair: { delay: '1ms' } } } },
+    ...{ version: 1, name: 'upgrade', mode: 'sim', seed },
     cluster: { store: MEMBERS },
     centre: { nodes: CENTRES, trusted: [publicKeyWord(key)] },
-    nodes: Object.fromEntries([...[DESK, ...hubs].map(name => [name, { centre: false }]), ...names.map(name => [name, fileOf(name)])]),
+    nodes: Object.fromEntries([
+      ...[DESK, ...hubs].map(name => [name, { centre: false }]),
+      ...names.map(name => [name, fileOf(name)]),
+    ]),
     links: [...hubs.map(hub => `${hub} -- ${DESK}`), ...names.map((name, at) => `${name} -- ${hubOf(at)}`)],
   }
   return parseLab('upgrade.yaml', JSON.stringify(lab))
 }
+
+interface InstalledSite {
+  readonly count: number
+  readonly key: SigningKey
+  readonly disks: ReadonlyMap<string, Platter>
+}
+
+/** The disks from which every run starts. Making them costs more than a run. */
+let installed: InstalledSite | null = null
 
 export class UpgradeSite {
   readonly world: World
@@ -58,13 +75,14 @@ export class UpgradeSite {
   /** The version in each shop's last answer; null if its last call was not answered. */
   readonly answers = new Map<string, string | null>()
   simulation!: Simulation
-  private readonly key = newSigningKey()
+  private readonly key: SigningKey
   private readonly clients: RpcClient[] = []
   private readonly crashing = new Set<string>()
   private readonly say: (text: string) => void
   private isCalling = true
 
-  private constructor(count: number, seed: number, say: (text: string) => void) {
+  private constructor(count: number, seed: number, key: SigningKey, say: (text: string) => void) {
+    this.key = key
     const others = Array.from({ length: count - MEMBERS.length - CENTRES.length }, (_, at) => at + 1)
     this.names = [...MEMBERS, ...CENTRES, ...others.map(number => `n${String(number).padStart(3, '0')}`)]
     this.topology = siteLab(this.names, seed, this.key)
@@ -74,20 +92,40 @@ export class UpgradeSite {
 
   /** Resolves when all nodes serve the old version. @param count - number of nodes, with members and centres */
   static async open(count: number, seed: number, say: (text: string) => void): Promise<UpgradeSite> {
-    const site = new UpgradeSite(count, seed, say)
-    const { world, topology, names } = site
-    site.simulation = await Simulation.start(topology, { world, say, isSilent: true })
-    await site.found()
-    await site.start(OLD, null)
-    const values = [['services.own.shop', 'package:shop']]
-    const { proposal } = await site.command<{ proposal: string | null }>('config.set', {
-      target: 'all',
-      values,
-    })
-    if (proposal !== null) await site.command('config.approve', { id: proposal }, 'bob')
-    for (const [at, name] of names.entries()) await site.keepCalling(name, (at * CALL_MS) / names.length)
+    if (installed?.count !== count)
+      installed = await new UpgradeSite(count, 0, newSigningKey(), () => {}).install()
+    const site = new UpgradeSite(count, seed, installed.key, say)
+    for (const [name, platter] of installed.disks) site.world.machine(name).disk.platter.restore(platter)
+    await site.boot()
     await site.until('all nodes serve the old version', () => site.notSettledOn(OLD).length === 0)
     return site
+  }
+
+  private async boot(): Promise<void> {
+    const { world, topology, names, say } = this
+    this.simulation = await Simulation.start(topology, { world, say, isSilent: true })
+    for (const [at, name] of names.entries())
+      await this.keepCalling(name, (at * CALL_MS) / names.length, at < BUSY_NODES ? CALL_MS : QUIET_CALL_MS)
+  }
+
+  /** Founds the store, and brings the old version to all nodes. */
+  private async install(): Promise<InstalledSite> {
+    const { world, names, key } = this
+    await this.boot()
+    await this.found()
+    await this.start(OLD, null)
+    const values = [['services.own.shop', 'package:shop']]
+    const { proposal } = await this.command<{ proposal: string }>('config.set', { target: 'all', values })
+    await this.command('config.approve', { id: proposal }, 'bob')
+    await this.until('all nodes serve the old version', () => this.notSettledOn(OLD).length === 0)
+    // A centre that stops in order gives its lease back.
+    for (const name of CENTRES) await this.simulation.lab.stopNode(name)
+    await this.end()
+    return {
+      count: names.length,
+      key,
+      disks: new Map(names.map(name => [name, world.machine(name).disk.platter.copy()])),
+    }
   }
 
   private note(node: string, { name, text }: NodeEvent): void {
@@ -110,13 +148,13 @@ export class UpgradeSite {
     return RpcClient.connect(this.world.node(DESK), options)
   }
 
-  private async keepCalling(name: string, delayMs: number): Promise<void> {
+  private async keepCalling(name: string, delayMs: number, everyMs: number): Promise<void> {
     const { world } = this
     const client = await world.until(this.connect(name, SHOP_PORT, 'udp'))
     this.clients.push(client)
     const call = (): void => {
       if (!this.isCalling) return
-      world.at(world.nowMs + CALL_MS, call)
+      world.at(world.nowMs + everyMs, call)
       void client
         .call(SHOP.version, undefined, { timeoutMs: CALL_MS / 2 })
         .catch(() => null)
@@ -187,10 +225,18 @@ export class UpgradeSite {
     })
   }
 
+  /** Kills the managed nodes; the hubs stay. */
+  async killAll(): Promise<void> {
+    const { lab } = this.simulation
+    for (const name of lab.names) if (this.names.includes(name)) await lab.killNode(name)
+  }
+
   /** @throws Error if a node has leaked memory */
   async end(): Promise<void> {
     this.isCalling = false
     await this.world.until(Promise.all(this.clients.map(client => client.close())))
-    await this.simulation.end()
+    await this.killAll()
+    await this.simulation.lab.close()
+    await this.world.end()
   }
 }

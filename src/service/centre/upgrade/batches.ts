@@ -1,5 +1,5 @@
 /** Chooses the nodes that get a package next. */
-import type { PackageUser, UpgradeBatch } from './upgrade.ts'
+import { type CallCounts, type PackageUser, sumOf, type UpgradeBatch } from './upgrade.ts'
 
 /** Share of the nodes in the second stage, which has at least two. */
 const FEW_SHARE = 0.02
@@ -12,6 +12,10 @@ const VITAL = ['store', 'centre']
 
 export const vitalRolesOf = ({ roles }: PackageUser): string[] => VITAL.filter(role => roles.includes(role))
 export const isVital = ({ roles }: PackageUser): boolean => VITAL.some(role => roles.includes(role))
+
+/** The calls of the store and of the centres are left out: they would outnumber those of a quiet service. */
+export const fleetBaseline = (nodes: readonly PackageUser[]): CallCounts =>
+  sumOf(nodes.filter(node => node.isPresent && !isVital(node)).map(({ health }) => health))
 
 /** A healthy node that has calls shows the most about a package, so it comes first. */
 const rankOf = ({ health }: PackageUser): number =>

@@ -10,12 +10,13 @@ import type { Release } from '../protocol/messages.ts'
 import type { CentreCommand, CentreContext, KnownNode, UpgradePart } from '../server/parts.ts'
 import type { UpgradeStarted, UpgradeStatus, UpgradeSummary } from './answers.ts'
 import { Archives } from './archives.ts'
+import { fleetBaseline } from './batches.ts'
 import { PUTNEXT, type UpgradeConfig, UpgradeFleet } from './fleet.ts'
 import { UpgradeLedger } from './ledger.ts'
 import { goBack } from './rollout.ts'
 import { UpgradeRunner } from './runner.ts'
 import { packageStatuses, upgradeProblems } from './status.ts'
-import { namesText, sumOf, type UpgradeOptions, versionText } from './upgrade.ts'
+import { namesText, type UpgradeOptions, versionText } from './upgrade.ts'
 
 const PROPOSAL_KIND = 'upgrade.start'
 const PACKAGES_MAX = 256
@@ -252,7 +253,7 @@ class Upgrades implements UpgradePart {
         startedMs: this.context.host.runtime.wallMs(),
         state: users.length === 0 ? 'done' : 'running',
         expected: present.length,
-        fleet: sumOf(present.map(({ report }) => report.health)),
+        fleet: fleetBaseline([...this.fleet.usersOf(change.name).values()]),
         ...{ reason: null, batches: [], given: 0, passed: 0, powering: [], cycled: [], lost: [] },
       },
       approval?.key,
