@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Prng } from '../../src/base/prng.ts'
 import { makePackage, type SignedPackage } from '../../src/service/centre/package/release.ts'
-import { CentreTerm } from '../../src/service/centre/server/term.ts'
+import { NodeMachines } from '../../src/service/centre/server/machine-commands.ts'
 import type {
   UpgradeStarted,
   UpgradeStatus,
@@ -176,7 +176,7 @@ describe('upgrades', { timeout: 120_000 }, () => {
     await send(await shop('1.1.0'))
     await site.until(() => versions()[1] === '1.1.0')
     await command('upgrade.stop')
-    expect((await ended()).reason).toContain('stopped by alice')
+    expect((await ended()).reason).toContain('stopped by person:alice')
     expect(versions()).toEqual(['1.0.0', '1.0.0', '1.0.0'])
     await site.end()
   })
@@ -202,9 +202,9 @@ describe('upgrades', { timeout: 120_000 }, () => {
     const { site, world, at, send, ended, versions } = await openShops(2, 2)
     // Programs do not run in virtual time, so the test is the power switch.
     const switched: string[] = []
-    const term = CentreTerm.prototype as unknown as { power(name: string, action: string): Promise<string> }
+
     const spy = vi
-      .spyOn(term, 'power')
+      .spyOn(NodeMachines.prototype, 'power')
       .mockImplementation(async (name, action) => String(switched.push(`${name} ${action}`)))
     onTestFinished(() => spy.mockRestore())
     await send(await shop('1.1.0'), { timeoutMs: 20_000 })
