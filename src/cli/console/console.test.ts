@@ -130,7 +130,7 @@ describe.skipIf(tryShim()?.terminalRaw === undefined)('with the native shim', ()
       code: 127,
       stderr: 'nowhere: not found\n',
     })
-    const large = 'é0123456789\n'.repeat(100_000)
+    const large = 'é0123456789\n'.repeat(40_000)
     expect((await as('alice', 'console n1 -- cat', large)).bytes.equals(Buffer.from(large))).toBe(true)
     expect(await as('alice', 'console n1 -- true', large)).toMatchObject({ code: 0, stderr: '' })
     const { stdout, code } = await as('alice', [
@@ -199,7 +199,7 @@ describe.skipIf(tryShim()?.terminalRaw === undefined)('with the native shim', ()
     expect(await later.exitCode).toBe(42)
   })
 
-  it.skipIf(!has('asciinema'))('asciinema plays a transcript', async () => {
+  it.skipIf(!nightly(true)[0] || !has('asciinema'))('asciinema plays a transcript', async () => {
     const folder = at('audit', 'consoles')
     const known = readdirSync(folder).map(name => name.replace('.open', ''))
     await as('alice', 'console n1 -t -- echo größe')

@@ -64,7 +64,7 @@ async function start(line: string, question: string, answer: RegExp): Promise<vo
   await Promise.race([failed, until(isUp, question, 100_000)])
 }
 
-it("the centre finds a console by name, and runs only its own commands, never those of a node's file", async () => {
+it.runIf(nightly(true)[0])('the centre finds a console by name, and runs only its own commands', async () => {
   const [port, own] = [await freePort(), await freePort()]
   const write = (name: string, file: object): void =>
     writeFileSync(at(`${name}.yaml`), JSON.stringify({ version: 1, name, arena: { size: '8MiB' }, ...file }))

@@ -4,6 +4,10 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { until } from '../../../test/support/until.ts'
 import { sendSignal, statFields } from '../../host/processes.ts'
+import { HostDisk } from '../../machine/host-disk.ts'
+import { NodeMachines } from '../centre/server/machine-commands.ts'
+import type { ConfigPart, KnownNode } from '../centre/server/parts.ts'
+import type { ServiceContext } from '../declaration.ts'
 import { runPower } from './run.ts'
 
 const node = { name: 'n1', labels: { rack: 'r7', 'odd-one': '$(echo x); y', flag: '--all' } }
@@ -46,4 +50,17 @@ it('kills a command and its children when it is given up, and not the machine th
   const machine = Number(await on('sh', '-c', 'sleep 60 & echo $!'))
   expect(isAlive(machine)).toBe(true)
   sendSignal(machine, 'SIGKILL')
+})
+
+it("a centre runs the commands of its own values, and never those of a node's file", async () => {
+  const own = { power: { on: ['echo', 'reported'], off: ['echo', 'reported'] } }
+  const nodes = new Map([['n1', { name: 'n1', own } as unknown as KnownNode]])
+  const values = { power: { on: ['echo', '{label.rack}'] } }
+  const config = { valuesOf: () => ({ values }), labelsOf: () => node.labels } as unknown as ConfigPart
+  const context = {
+    disk: Object.create(HostDisk.prototype),
+    path: () => tmpdir(),
+  } as unknown as ServiceContext
+  const machines = new NodeMachines(context, { nodes, signal: new AbortController().signal }, () => config)
+  expect([await machines.power('n1', 'on'), await machines.power('n1', 'off')]).toEqual(['r7', null])
 })
