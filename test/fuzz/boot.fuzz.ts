@@ -58,7 +58,7 @@ export const targets: readonly FuzzTarget[] = [
       }),
       dhcpRequest({ type: 4, mac, options: { 50: [10, 0, 0, 2] } }),
       dhcpRequest({ type: 7, mac, client: '10.0.0.2', options: { 12: 'name', 52: [3] } }),
-    ],
+    ].map(seed => Uint8Array.from(seed)),
     run: dhcp,
   },
   {
@@ -67,7 +67,7 @@ export const targets: readonly FuzzTarget[] = [
       tftpRequest(1, 'a/b', 'octet', 'blksize', 1_468, 'windowsize', 64, 'timeout', 255, 'tsize', 0),
       tftpRequest(1, '..\\a', 'netascii'),
       tftpAck(1),
-    ],
+    ].map(seed => Uint8Array.from(seed)),
     run: tftp,
   },
 ]
