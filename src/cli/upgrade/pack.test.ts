@@ -116,18 +116,19 @@ describe.skipIf(why !== '')(`upgrade pack${why}`, () => {
   })
 })
 
-it.skipIf(lacksMinisign !== '')(
-  `an archive of npm, signed by minisign, is a package${lacksMinisign}`,
-  async () => {
-    const long = `${'folder/'.repeat(20)}part.js`
-    write({
-      'plain/package.json': { name: 'plain', version: '3.0.0' },
-      'plain/index.js': '',
-      [`plain/${long}`]: '',
-    })
-    expect(tool('npm', 'pack ./plain --offline --ignore-scripts').status).toBe(0)
-    expect(tool('minisign', '-S -s a.key -m plain-3.0.0.tgz').status).toBe(0)
-    const files = [long, 'index.js', 'package.json']
-    expect(await read('plain-3.0.0.tgz')).toMatchObject({ kind: 'service', version: '3.0.0', files })
-  },
-)
+for (const _ of nightly(1))
+  it.skipIf(lacksMinisign !== '')(
+    `an archive of npm, signed by minisign, is a package${lacksMinisign}`,
+    async () => {
+      const long = `${'folder/'.repeat(20)}part.js`
+      write({
+        'plain/package.json': { name: 'plain', version: '3.0.0' },
+        'plain/index.js': '',
+        [`plain/${long}`]: '',
+      })
+      expect(tool('npm', 'pack ./plain --offline --ignore-scripts').status).toBe(0)
+      expect(tool('minisign', '-S -s a.key -m plain-3.0.0.tgz').status).toBe(0)
+      const files = [long, 'index.js', 'package.json']
+      expect(await read('plain-3.0.0.tgz')).toMatchObject({ kind: 'service', version: '3.0.0', files })
+    },
+  )
