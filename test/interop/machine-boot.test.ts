@@ -1,13 +1,15 @@
-/** iPXE and Linux in QEMU against the service `boot`. guide-network-boot.test.ts boots a machine without dnsmasq and disk. */
+/** A process, and iPXE and Linux in QEMU, against the service `boot`. guide-network-boot.test.ts boots a machine without dnsmasq and disk. */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { titled } from '../../src/host/testing/requirements.ts'
+import { COMMANDS, GROUPS } from '../../src/cli/commands.ts'
+import { missing, titled } from '../../src/host/testing/requirements.ts'
 import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config.ts'
 import { Node } from '../../src/node/node.ts'
+import { runLine } from '../support/cli/run-line.ts'
 import { KERNEL_ROOT, MACHINE_MS, noIpxe, noMachine, noProgram } from '../support/machine.ts'
 import { nightly } from '../support/nightly.ts'
 import { until } from '../support/until.ts'
@@ -70,6 +72,50 @@ async function dnsmasq() {
   await server.prints('IP range')
   return server
 }
+
+const noDevices = missing('shim', 'namespaces', 'tun', 'ip')
+
+it.skipIf(noDevices !== '')(
+  titled('a process boots on a bare card, and again without any server', noDevices),
+  async () => {
+    const card = `bootc${process.pid}`
+    sh(
+      `ip link add ${card} address ${MAC} up type veth peer name ${card}p; ip link set ${card}p master ${BRIDGE} up`,
+    )
+    onTestFinished(() => void execFileSync('ip', ['link', 'delete', card]))
+    const machines = { pc1: { mac: MAC, address: '10.31.0.11', labels: { role: 'web' } } }
+    const boot = { directory: 'image', dhcp: { subnet: '10.31.0.0/24' }, machines }
+    const services = { store: { directory: 'data' }, centre: true, boot }
+    const config = { version: 1, name: 'hub', guard: false, control: false, links: [HUB_LINK], services }
+    await using hub = await Node.start(checkNodeConfig(config as NodeConfigInput), { directory })
+    const env = { PUTNEXT_STATE_DIR: join(directory, 'state') }
+    const putnext = (line: string, signal = new AbortController().signal) =>
+      runLine({ commands: COMMANDS, groups: GROUPS }, line, { env, signal })
+
+    /** Runs the node until its status shows all of these texts. @returns its output */
+    async function bootUntil(...texts: string[]): Promise<string> {
+      const stop = new AbortController()
+      const running = putnext(`node boot --device ${card} --directory ${directory}/pc1`, stop.signal)
+      const shows = async (): Promise<boolean> => {
+        const { stdout } = await putnext('node status pc1 --json')
+        return texts.every(text => stdout.includes(text))
+      }
+      const error = await until(shows, texts.join(), 120_000).catch(thrown => thrown)
+      stop.abort()
+      const { stderr } = await running
+      expect(error, stderr).toBeUndefined()
+      return stderr
+    }
+
+    expect(await bootUntil('10.31.0.11/24', '"unreachable":null', '"serving":true')).toContain(
+      `knows ${MAC} as pc1`,
+    )
+    await hub.close()
+    const file = join(directory, 'pc1/node.yaml')
+    writeFileSync(file, readFileSync(file, 'utf8').replace('centre:\n', '$&  catchUpMs: 0\n'))
+    expect(await bootUntil('10.31.0.11/24', '"serving":true')).toContain('booting from')
+  },
+)
 
 const noDnsmasq = noIpxe() || noProgram('dnsmasq') || noProgram('radvd')
 

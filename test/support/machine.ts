@@ -12,6 +12,8 @@ export const MACHINE_MS = 900_000
 
 export const noProgram = (name: string): string => (findProgram([name]) === null ? `no ${name}` : '')
 
+export const notAtNight = (): string => (nightly(true).length === 0 ? 'only at night' : '')
+
 /** The reason why iPXE cannot run here; '' if it can. */
 export const noIpxe = (): string =>
   missing('shim', 'namespaces', 'tun', 'ip') ||
@@ -20,7 +22,7 @@ export const noIpxe = (): string =>
 
 /** The reason why a whole machine cannot boot here; '' if it can. */
 export const noMachine = (): string =>
-  (nightly(true).length === 0 ? 'only at night' : '') ||
+  notAtNight() ||
   noIpxe() ||
   noProgram('busybox') ||
   (existsSync(KERNEL_ROOT) && process.arch === 'x64' ? '' : `no kernel for x64 in ${KERNEL_ROOT}`)
