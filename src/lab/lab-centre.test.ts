@@ -40,3 +40,12 @@ it.each([
 ])('refuses "%s" "%s"', (centre, more, message) => {
   expect(() => labOf(centre, more)).toThrow(message)
 })
+
+it("machines that boot from a node follow the lab's centre, unless its service names another", () => {
+  const centreOf = (more: string): unknown =>
+    labOf('centre: hq', `  pxe: { services: { boot: { directory: b${more} } } }`).nodes.at(-1)!.services[
+      'boot'
+    ]
+  expect(centreOf('')).toEqual({ directory: '/labs/b', centre: ['10.77.1.2:7000'] })
+  expect(centreOf(', centre: hq')).toMatchObject({ centre: '10.77.1.2' })
+})
