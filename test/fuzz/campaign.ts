@@ -51,7 +51,7 @@ export async function runCampaign(
   window: Window,
 ): Promise<CampaignResult> {
   const random = new Prng(limits.seed ^ hashBytes(new TextEncoder().encode(target.name)))
-  const starts = [...corpus, ...target.seeds.map(seed => seed.slice())]
+  const starts = [...corpus, ...target.seeds.map(seed => new Uint8Array(seed))]
   const pool = starts.length > 0 ? [...starts] : [new Uint8Array(0)]
   const outcomes = new Set<string>()
   const start = performance.now()
@@ -63,7 +63,7 @@ export async function runCampaign(
     window.input.set(input)
     Atomics.store(window.numbers, LENGTH, input.length)
     try {
-      const outcome = runOnce(target, input.slice())
+      const outcome = runOnce(target, new Uint8Array(input))
       if (typeof outcome === 'string' && !outcomes.has(outcome) && pool.length < POOL_LIMIT) {
         outcomes.add(outcome)
         if (runs >= starts.length) pool.push(input)

@@ -23,8 +23,8 @@ const campaign = (target: FuzzTarget, corpus: Uint8Array[], limits: { seed: numb
 
 describe('fuzz/mutate', () => {
   it('makes the same inputs from the same seed, never changes the pool, and stays within the bound', () => {
-    const pool = [...SEEDS, new Uint8Array(MAX_INPUT_BYTES - 1), new Uint8Array(0)]
-    const before = pool.map(input => input.slice())
+    const pool = [...SEEDS, Buffer.from(SEEDS[0]!), new Uint8Array(MAX_INPUT_BYTES - 1), new Uint8Array(0)]
+    const before = pool.map(input => (Buffer.isBuffer(input) ? Buffer.from(input) : input.slice()))
     const first = new Prng(7)
     const second = new Prng(7)
     const lengths = new Set<number>()

@@ -99,7 +99,8 @@ const MUTATIONS: readonly Mutation[] = [
  * @returns a new array of at most {@link MAX_INPUT_BYTES}
  */
 export function mutate(pool: readonly Uint8Array[], random: Random): Uint8Array {
-  let input: Uint8Array = pool[random.below(pool.length)]!.slice()
+  // Not slice(): on a Buffer that makes no copy.
+  let input: Uint8Array = new Uint8Array(pool[random.below(pool.length)]!)
   for (let left = 1 + random.below(MAX_MUTATIONS); left > 0; left--) {
     input = MUTATIONS[random.below(MUTATIONS.length)]!(input, random, pool)
   }
