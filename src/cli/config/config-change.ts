@@ -58,8 +58,7 @@ async function conclude(invocation: Invocation, call: CentreCall, answer: Change
   const { out } = invocation
   out.line(answerText(answer, out.verbose))
   if (answer.state !== 'made' || !waits) return { result: answer, exitCode: EXIT_DONE }
-  const names = [...answer.effects.flatMap(({ nodes }) => nodes), ...answer.restarted]
-  const { nodes, lines, isGood } = await waitForNodes(invocation, call, names, answer.restarted.length > 0)
+  const { nodes, lines, isGood } = await waitForNodes(invocation, call, answer)
   for (const line of lines) out.line(line)
   return { result: { ...answer, nodes }, exitCode: isGood ? EXIT_DONE : EXIT_CHECK_FAILED }
 }

@@ -1,6 +1,6 @@
 /** `--wait` of `putnext config`: follows a change until its nodes have it. */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { NodeProgress } from '../../service/centre/config/part.ts'
+import type { ChangeAnswer, NodeProgress } from '../../service/centre/config/part.ts'
 import { namesText } from '../../service/centre/config/reach.ts'
 import type { CentreCall } from '../centre/call-centre.ts'
 import type { Invocation } from '../command.ts'
@@ -13,12 +13,13 @@ export const nodesText = (count: number): string => `${count} node${count === 1 
 /** Text from nodes and from other people must not control the terminal. */
 export const printable = (text: string): string => text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, ' ')
 
-const STATE_TEXTS: Readonly<Record<NodeProgress['state'], string>> = {
+const STATE_TEXTS: Readonly<Record<NodeProgress['state'] | 'lost', string>> = {
   applied: 'applied by',
   pending: 'waits for "putnext config restart" on',
   absent: 'waits for the return of',
   refused: 'refused by',
   behind: 'not applied in time by',
+  lost: 'no return in time of',
 }
 
 export interface WaitOutcome {
@@ -27,20 +28,29 @@ export interface WaitOutcome {
   readonly isGood: boolean
 }
 
-/** @param isRestart - a node may be absent for a while then, and must have nothing pending afterwards */
+/**
+ * Waits for each node that was present at the change or has been since. Such a node may be absent for a while, since it
+ * restarts for a package. After `config restart`, all nodes must return with nothing pending.
+ */
 export async function waitForNodes(
   { args, out, signal }: Invocation,
   call: CentreCall,
-  names: readonly string[],
-  isRestart: boolean,
+  { effects, restarted, absent }: Pick<ChangeAnswer, 'effects' | 'restarted' | 'absent'>,
 ): Promise<WaitOutcome> {
-  const isOpen = ({ state }: NodeProgress): boolean =>
-    state === 'behind' || (isRestart && (state === 'pending' || state === 'absent'))
+  const names = [...effects.flatMap(({ nodes }) => nodes), ...restarted]
+  const isRestart = restarted.length > 0
+  const excused = new Set(isRestart ? [] : absent)
+  const isLost = ({ name, state }: NodeProgress): boolean => state === 'absent' && !excused.has(name)
+  const isOpen = (node: NodeProgress): boolean =>
+    node.state === 'behind' || isLost(node) || (isRestart && node.state === 'pending')
   const end = performance.now() + (args.number('timeout') ?? TIMEOUT_MS)
   const latest = new Map<string, NodeProgress>()
   for (let open = names; open.length > 0; await delay(open.length > 0 ? POLL_MS : 0, undefined, { signal })) {
     const { nodes } = await call<{ nodes: NodeProgress[] }>('config.progress', { nodes: open })
-    for (const node of nodes) latest.set(node.name, node)
+    for (const node of nodes) {
+      latest.set(node.name, node)
+      if (node.state !== 'absent') excused.delete(node.name)
+    }
     open = performance.now() < end ? nodes.filter(isOpen).map(({ name }) => name) : []
     if (open.length > 0)
       out.progress(
@@ -50,7 +60,7 @@ export async function waitForNodes(
   out.progressDone()
   const nodes = [...latest.values()]
   const lines = Object.entries(STATE_TEXTS).flatMap(([state, text]) => {
-    const found = nodes.filter(node => node.state === state)
+    const found = nodes.filter(node => (isLost(node) ? 'lost' : node.state) === state)
     if (found.length === 0) return []
     const reason = found[0]!.reason === null ? '' : ` (${printable(found[0]!.reason)})`
     return `${text} ${nodesText(found.length)}: ${namesText(found.map(({ name }) => name))}${reason}`

@@ -89,6 +89,8 @@ describe('putnext config', { timeout: 120_000 }, () => {
     )
     expect(await output('config restart --batch 1')).toContain('applied by 1 node: n2')
     expect(await output('config restart')).toBe('nothing to change\n')
+    const { result } = JSON.parse(await output('config set n2 limits.ttl=6 --wait --json'))
+    expect(result).toMatchObject({ absent: [], nodes: [{ name: 'n2', state: 'applied' }] })
   })
 
   it('fails if a node refuses what only the node can check', async () => {

@@ -39,6 +39,8 @@ export interface ChangeAnswer {
   readonly effects: readonly ChangeEffect[]
   /** Names of the nodes that it restarts. */
   readonly restarted: readonly string[]
+  /** Names of the nodes that it reaches, but that were absent when it was made. */
+  readonly absent: readonly string[]
   /** Number of the nodes that the centre knows. */
   readonly known: number
 }
@@ -186,7 +188,7 @@ class CentreConfiguration implements ConfigPart {
     return {
       state: edits.length + restart.length === 0 ? 'unchanged' : 'dry-run',
       ...{ number: null, proposal: null, needsApproval: needsApproval(reached, nodes.size) },
-      ...{ lines: editLines(edits), effects, restarted: restart, known: nodes.size },
+      ...{ lines: editLines(edits), effects, restarted: restart, absent: [], known: nodes.size },
     }
   }
 
@@ -231,6 +233,7 @@ class CentreConfiguration implements ConfigPart {
       lines: by.proposal.lines,
       proposedMs: by.proposal.atMs,
     }
+    const absent = reachedBy(answer).filter(name => context.nodes.get(name)?.isPresent !== true)
     try {
       this.adopt(await writeChange(context.store, ledger, approval ? { ...past, approval } : past, by?.key))
     } catch (error) {
@@ -240,7 +243,7 @@ class CentreConfiguration implements ConfigPart {
     } finally {
       if (!context.signal.aborted) context.reassign()
     }
-    return { ...answer, state: 'made', number }
+    return { ...answer, state: 'made', number, absent }
   }
 
   private progressOf(name: string): NodeProgress {
