@@ -49,3 +49,14 @@ it("machines that boot from a node follow the lab's centre, unless its service n
   expect(centreOf('')).toEqual({ directory: '/labs/b', centre: ['10.77.1.2:7000'] })
   expect(centreOf(', centre: hq')).toMatchObject({ centre: '10.77.1.2' })
 })
+
+it("under trust, the lab's stores admit its centres to their keys", () => {
+  const { nodes } = labOf(
+    'trust: true\ncentre: [hq, two]',
+    '  two: { services: { store: { directory: t }, centre: true } }',
+  )
+  expect(nodes[0]!.trust!.allow).toEqual({
+    'centre-keys': ['group:root', 'node:hq', 'node:two'],
+    raft: ['node:hq', 'node:two'],
+  })
+})

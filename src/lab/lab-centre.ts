@@ -2,6 +2,7 @@
 import { resolve } from 'node:path'
 import { StackError } from '../base/errors.ts'
 import { suggestion } from '../node/did-you-mean.ts'
+import { CENTRE_KEYS_RULE, RAFT_RULE } from '../store/protocol/port.ts'
 import { publicKeyWord } from '../trust/signatures/minisign.ts'
 import { readPublicKey } from '../trust/signatures/signed-files.ts'
 import { cidrAddress } from './addressing.ts'
@@ -36,24 +37,43 @@ export function placeCentre(
       services: { ...node.services, centre: { ...keys, ...(typeof centre === 'object' ? centre : {}) } },
     }
   }
-  return nodes.map(withKeys).map(given => {
-    const node = withBootDefaults(given, { centre: address, ...keys }, key => keyOf(key, base, complain))
-    const { centre: isWanted, labels } = input.nodes[node.name] ?? {}
-    const isManaged =
-      centres.length > 0 && node.kind === 'stack' && (isWanted ?? !centres.includes(node.name))
-    if (isManaged) {
-      const folder = directory === undefined ? {} : { directory: resolve(base, directory, node.name) }
-      return { ...node, centre: { address, labels: labels ?? {}, ...folder, ...keys, ...times } }
-    }
-    if (isWanted === true || labels !== undefined)
-      complain(
-        ['nodes', node.name, isWanted === true ? 'centre' : 'labels'],
-        centres.length === 0
-          ? 'the lab has no centre: write "centre: NODE" at the top level of the lab file'
-          : `${node.name} does not follow the centre: only a stack can, and a centre only with "centre: true"`,
-      )
-    return node
-  })
+  return withStoreRules(nodes)
+    .map(withKeys)
+    .map(given => {
+      const node = withBootDefaults(given, { centre: address, ...keys }, key => keyOf(key, base, complain))
+      const { centre: isWanted, labels } = input.nodes[node.name] ?? {}
+      const isManaged =
+        centres.length > 0 && node.kind === 'stack' && (isWanted ?? !centres.includes(node.name))
+      if (isManaged) {
+        const folder = directory === undefined ? {} : { directory: resolve(base, directory, node.name) }
+        return { ...node, centre: { address, labels: labels ?? {}, ...folder, ...keys, ...times } }
+      }
+      if (isWanted === true || labels !== undefined)
+        complain(
+          ['nodes', node.name, isWanted === true ? 'centre' : 'labels'],
+          centres.length === 0
+            ? 'the lab has no centre: write "centre: NODE" at the top level of the lab file'
+            : `${node.name} does not follow the centre: only a stack can, and a centre only with "centre: true"`,
+        )
+      return node
+    })
+}
+
+/** Under `trust`, the stores of a lab with centres admit them to their keys, and only each other as members. */
+function withStoreRules(nodes: readonly LabNode[]): readonly LabNode[] {
+  if (!nodes.some(({ services }) => services['centre'])) return nodes
+  const having = (...names: string[]): string[] =>
+    nodes.flatMap(({ name, services }) => (names.some(one => services[one]) ? `node:${name}` : []))
+  // The authority changes passwords.
+  const rules = {
+    [CENTRE_KEYS_RULE]: ['group:root', ...having('centre', 'authority')],
+    [RAFT_RULE]: having('store'),
+  }
+  return nodes.map(node =>
+    node.trust && node.services['store']
+      ? { ...node, trust: { ...node.trust, allow: { ...rules, ...node.trust.allow } } }
+      : node,
+  )
 }
 
 /** Machines that boot from a node follow the lab's centre, unless `services.boot` names another. */

@@ -113,11 +113,14 @@ export class CentreSite {
   /** Starts a node, a centre or the store; also again, after `world.stop`, `kill` or `losePower`. */
   start(name: string): Promise<Node> {
     const address = this.addressOf(name)
+    const allow = { 'centre-keys': this.centres.map(centre => `node:${centre}`) }
     const base = {
       ...{ version: 1, name, control: false, arena: { size: '8MiB' } },
       links: [wire(name, 'eth0', address)],
       routes: [{ to: 'default', via: this.addressOf(name, 1) }],
-      ...(this.authority && { trust: this.authority.config(name, { names: [address] }) }),
+      ...(this.authority && {
+        trust: { ...this.authority.config(name, { names: [address] }), ...(name === 'store' && { allow }) },
+      }),
     }
     return this.world.start(checkNodeConfig({ ...base, ...this.roleOf(name) }))
   }

@@ -78,8 +78,8 @@ function warningsOf(node: string, asked: AskedNode): Warning[] {
   const beside = callersAroundCentre(asked.ports)
   if (beside.length > 0)
     warnings.push([
-      `${node}: its store admits ${beside.join(', ')}, who can change the centre's records there`,
-      'give trust.allow.store and trust.allow.raft only the nodes of the centres and of the store',
+      `${node}: ${beside.join(', ')} can change the centre's records, through a job here or by the rule centre-keys`,
+      'run no jobs on a centre, and give trust.allow.centre-keys only the centres and group:root',
     ])
   if (asked.hasUnenforcedPermissions)
     warnings.push([
@@ -102,11 +102,13 @@ function callersAroundStore(ports: readonly PortAccess[]): string[] {
   )
 }
 
-/** The wildcards in the rules of a store that has the records of this node's centre. */
+/** The wildcards in the rules that give the rights of this node's centre in its store. */
 function callersAroundCentre(ports: readonly PortAccess[]): string[] {
   const sealed = ports.filter(({ state }) => state === 'sealed')
   if (!sealed.some(({ service }) => service === 'centre')) return []
-  const callers = sealed.flatMap(one => (['store', 'raft', 'etcd'].includes(one.service) ? one.callers : []))
+  const callers = sealed.flatMap(one =>
+    ['centre-keys', 'jobs', 'mapreduce'].includes(one.service) ? one.callers : [],
+  )
   return [...new Set(callers)].filter(caller => caller === 'anyone' || caller.endsWith(':*'))
 }
 

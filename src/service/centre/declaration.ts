@@ -1,5 +1,6 @@
 /** Declares the service `centre`: configuration and upgrades for the nodes that follow it. */
 import * as v from 'valibot'
+import { CENTRE_KEYS_RULE } from '../../store/protocol/port.ts'
 import { declareService, onTcp } from '../declaration.ts'
 import { addressNeedsKernel, kernelKeys } from '../kernel-options.ts'
 import { portOption, serviceOptions, wholeNumber } from '../options.ts'
@@ -31,7 +32,9 @@ export const centre = declareService({
   precedesCentre: true,
   ports: onTcp,
   // A command can do all that each of the nodes can.
-  underTrust: { rules: { [COMMANDS_RULE]: ['group:root'], [NODES_RULE]: ['node:*'] } },
+  underTrust: {
+    rules: { [COMMANDS_RULE]: ['group:root'], [NODES_RULE]: ['node:*'], [CENTRE_KEYS_RULE]: ['group:root'] },
+  },
   check: (options, { cluster, services }) =>
     cluster === undefined && services['store'] === null
       ? {

@@ -1,4 +1,5 @@
 /** Identifies the caller of an etcd call, by its token or else by its certificate. */
+import { isBarred } from '../../store/people/centre-keys.ts'
 import type { People } from '../../store/people/people.ts'
 import { Permit, type StoreCaller } from '../../store/people/permit.ts'
 import type { Runtime } from '../../streams/runtime.ts'
@@ -31,16 +32,25 @@ export class EtcdCallers {
     const { people } = store
     const caller = this.callerOf(people, call, atMs)
     failIf(caller === null && people.isEnforced, 'user-empty')
-    return new Permit(people, caller, lease => store.logged(lease)?.keys ?? [])
+    return new Permit(people, caller, lease => store.logged(lease)?.keys ?? [], this.isBarred(call))
+  }
+
+  /** Whether a centre's keys are closed to the certificate of a call. */
+  isBarred({ peer }: CallHeaders): boolean {
+    if (!this.hasTrust) return false
+    const { history, membership } = this.store
+    return isBarred(trustOf(this.runtime), { history, isReplicated: membership !== null }, peer)
   }
 
   /** Returns the current permit of a stream's caller. The stream outlives its token, but not a change of its user. */
   follow(call: CallHeaders): () => Permit {
     const beganMs = this.runtime.wallMs()
-    let last: { readonly people: People; readonly permit: Permit } | null = null
+    let last: { readonly people: People; readonly isBarred: boolean; readonly permit: Permit } | null = null
     return () => {
       const { people } = this.store
-      if (last?.people !== people) last = { people, permit: this.permitOf(call, beganMs) }
+      const isBarred = this.isBarred(call)
+      if (last?.people !== people || last.isBarred !== isBarred)
+        last = { people, isBarred, permit: this.permitOf(call, beganMs) }
       return last.permit
     }
   }

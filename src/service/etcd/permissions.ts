@@ -2,7 +2,7 @@
 import type { Permit } from '../../store/people/permit.ts'
 import type { KeySpan } from '../../store/people/rights.ts'
 import { prefixEnd } from '../../store/protocol/bytes.ts'
-import type { Exchange, GrpcMethod, Served } from '../grpc/exchange.ts'
+import type { CallHeaders, Exchange, GrpcMethod, Served } from '../grpc/exchange.ts'
 import type { EtcdCallers } from './callers.ts'
 import { asEtcdError, etcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
@@ -63,20 +63,26 @@ const LOCAL = pathsOf(
   ...[leaseMethods.leases, maintenanceMethods.alarm, maintenanceMethods.defragment],
   ...[maintenanceMethods.hash, maintenanceMethods.hashKv, maintenanceMethods.moveLeader],
 )
+/** Maintenance that neither shows nor changes a centre's keys. */
+const HARMLESS = pathsOf(
+  ...[kvMethods.compact, maintenanceMethods.defragment, maintenanceMethods.alarm],
+  ...[maintenanceMethods.hash, maintenanceMethods.hashKv],
+)
 
 /** Wraps a handler so that it serves only requests that their caller may make. */
 export function withPermissions(served: Served, store: EtcdStore, callers: EtcdCallers): Served {
   const { path } = served.method
   if (UNCHECKED.has(path)) return served
   const may = RULES.get(path)
-  const check = (permitOf: () => Permit, request: unknown): void => {
+  const check = (call: CallHeaders, permitOf: () => Permit, request: unknown): void => {
     try {
       // A snapshot has the users, with the hashes of their passwords.
       if (path === maintenanceMethods.snapshot.path && callers.hasTrust)
         failIf(!permitOf().mayManage, 'denied')
-      if (!store.people.isEnforced) return
+      if (!store.people.isEnforced && !callers.isBarred(call)) return
       const permit = permitOf()
-      failIf(!permit.mayAll && may?.(permit, request) !== true, 'denied')
+      const isFree = HARMLESS.has(path) ? permit.mayAll : permit.hasAllKeys
+      failIf(!isFree && may?.(permit, request) !== true, 'denied')
     } catch (error) {
       throw asEtcdError(error)
     }
@@ -91,14 +97,14 @@ export function withPermissions(served: Served, store: EtcdStore, callers: EtcdC
         // A handler may replace `onRequest` later, but only after a request has passed.
         exchange.onRequest = request => {
           try {
-            check(permitOf, request)
+            check(exchange, permitOf, request)
           } catch (error) {
             return fail(exchange, error)
           }
           onRequest(request)
         }
         if (path === leaseMethods.keepAlive.path)
-          awaitPeople(exchange, store, request => passes(() => check(permitOf, request)))
+          awaitPeople(exchange, store, request => passes(() => check(exchange, permitOf, request)))
       },
     }
   const isLocal = (request: unknown): boolean =>
@@ -106,7 +112,7 @@ export function withPermissions(served: Served, store: EtcdStore, callers: EtcdC
   return {
     ...served,
     answer: (request, context) => {
-      const checkCall = (): void => check(() => callers.permitOf(context), request)
+      const checkCall = (): void => check(context, () => callers.permitOf(context), request)
       const answer = (): unknown => {
         checkCall()
         return served.answer(request, context)

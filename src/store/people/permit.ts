@@ -1,5 +1,6 @@
 /** Decides what one caller may do in a store. The store's RPC interface and etcd's interface both ask here. */
 import { type Operation, OperationKind, type Txn, type TxnResult } from '../protocol/store-types.ts'
+import { hasCentreKeys } from './centre-keys.ts'
 import type { People } from './people.ts'
 import { ROOT } from './records.ts'
 import type { KeyRights, KeySpan } from './rights.ts'
@@ -18,15 +19,17 @@ export class Permit {
   readonly user: string | null
   /** True if the caller is a node, or a user with the role root. */
   readonly isAdministrator: boolean
-  /** True if the caller may use all keys and do maintenance. */
+  /** True if the permissions of users do not limit the caller: it may use all keys and do maintenance. */
   readonly mayAll: boolean
+  /** True if a centre's keys are closed to the caller, whatever its permissions. */
+  readonly isBarred: boolean
   private readonly isPerson: boolean
   private readonly people: People
   private readonly rights: KeyRights
   private readonly keysOf: LeaseKeys
 
   /** @param caller - null if it is anonymous */
-  constructor(people: People, caller: StoreCaller | null, keysOf: LeaseKeys) {
+  constructor(people: People, caller: StoreCaller | null, keysOf: LeaseKeys, isBarred = false) {
     const found =
       caller?.kind === 'person' || caller?.kind === 'host' ? people.users.get(caller.name) : undefined
     // A host proves only a DNS name, which must not be enough to become a person who has a password.
@@ -34,10 +37,16 @@ export class Permit {
     this.user = user?.name ?? null
     this.isAdministrator = caller?.kind === 'node' || user?.roles.includes(ROOT) === true
     this.mayAll = this.isAdministrator || !people.isEnforced
+    this.isBarred = isBarred && user?.roles.includes(ROOT) !== true
     this.isPerson = caller?.kind === 'person'
     this.people = people
     this.rights = people.rightsOf(this.user ?? '')
     this.keysOf = keysOf
+  }
+
+  /** True if no key is closed to the caller. */
+  get hasAllKeys(): boolean {
+    return this.mayAll && !this.isBarred
   }
 
   /** True if the caller may make calls that name no key, such as granting a lease. */
@@ -55,36 +64,38 @@ export class Permit {
 
   /** A user's password gets a ticket, so a host or an anonymous caller that could add one would become a person. */
   get mayChangeUsers(): boolean {
-    return this.isAdministrator || (this.mayManage && this.isPerson)
+    return !this.isBarred && (this.isAdministrator || (this.mayManage && this.isPerson))
   }
 
   mayRead(span: KeySpan): boolean {
+    if (this.isBarred && hasCentreKeys(span)) return false
     return this.mayAll || this.rights.mayRead(span)
   }
 
   /** @param previous - whether the answer contains the earlier values */
   mayWrite(span: KeySpan, previous = false): boolean {
+    if (this.isBarred && hasCentreKeys(span)) return false
     return this.mayAll || (this.rights.mayWrite(span) && (!previous || this.rights.mayRead(span)))
   }
 
   /** True if the caller may end or prolong a lease, or attach a key to it: that affects all of its keys. */
   mayUseLease(lease: bigint): boolean {
-    return this.allOf(lease, key => this.rights.mayWrite({ key, end: '' }))
+    return this.allOf(lease, key => this.mayWrite({ key, end: '' }))
   }
 
   mayListLease(lease: bigint): boolean {
-    return this.allOf(lease, key => this.rights.mayRead({ key, end: '' }))
+    return this.allOf(lease, key => this.mayRead({ key, end: '' }))
   }
 
   private allOf(lease: bigint, isPermitted: (key: string) => boolean): boolean {
-    if (this.mayAll) return true
+    if (this.hasAllKeys) return true
     if (lease !== 0n) for (const key of this.keysOf(lease)) if (!isPermitted(key)) return false
     return this.mayCall
   }
 
   /** Checks both branches, so that a refusal reveals nothing about the comparisons. */
   mayRun(txn: Txn): boolean {
-    if (this.mayAll) return true
+    if (this.hasAllKeys) return true
     const leases = new Set<bigint>()
     return this.mayCall && this.mayRunAll(txn, leases) && [...leases].every(lease => this.mayUseLease(lease))
   }

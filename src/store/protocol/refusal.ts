@@ -106,6 +106,10 @@ export const REFUSALS = {
     'ERR_ACCESS',
     'permission denied: only nodes and users in the group root may do this',
   ],
+  'centre-keys': [
+    'ERR_ACCESS',
+    'permission denied: this store has a centre, and reserves its keys (centre/, lease/centre/), its users and its members',
+  ],
   'user-empty': ['ERR_BAD_ARGUMENT', 'the name of the user is empty'],
   'role-empty': ['ERR_BAD_ARGUMENT', 'the name of the group is empty'],
   'name-invalid': [
@@ -157,6 +161,10 @@ const HINTS = new Map([
   ['people-upgrade', 'upgrade all members, and start those that are down'],
   ['denied', '"putnext whoami" shows your groups; an administrator permits keys with "putnext group allow"'],
   ['not-administrator', 'log in as an administrator, or run the command on a node and name that node'],
+  [
+    'centre-keys',
+    "leave those keys out, or add the caller to trust.allow.centre-keys on the store's nodes. A replicated store must also name its members in trust.allow.raft",
+  ],
   ['user-taken', '"putnext user passwd" and "putnext user groups" change a user'],
   ['user-missing', '"putnext user list" lists the users'],
   ['role-missing', '"putnext group list" lists the groups'],

@@ -4,11 +4,12 @@ import { Permit, type StoreCaller } from '../people/permit.ts'
 import { ROOT } from '../people/records.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import { readSeveral } from '../protocol/several.ts'
-import { Outcome, type StoreV1Service, type TxnReply } from '../protocol/store-types.ts'
+import { type Change, Outcome, type StoreV1Service, type TxnReply } from '../protocol/store-types.ts'
 import type { Store } from './store.ts'
 
 const DENIED = 'denied' satisfies RefusalReason
 const NOT_ADMINISTRATOR = 'not-administrator' satisfies RefusalReason
+const CENTRE_KEYS = 'centre-keys' satisfies RefusalReason
 
 /** Returns the verified caller; null if it is anonymous. */
 export type CallerOf = (context: RpcContext) => (StoreCaller & { readonly groups: readonly string[] }) | null
@@ -17,19 +18,38 @@ const plain = (refusal: string): string => refusal
 const notDone = (refusal: string): TxnReply => ({ isDone: false, refusal })
 const notGranted = (refusal: string) => ({ isGranted: false, refusal }) as const
 
-/** @param current - returns the store if this member leads, since only then its users are certain to be current */
-export function guarded(service: StoreV1Service, current: () => Store, callerOf: CallerOf): StoreV1Service {
+/**
+ * @param current - returns the store if this member leads, since only then its users are certain to be current
+ * @param isBarred - whether a centre's keys are closed to the caller
+ */
+export function guarded(
+  service: StoreV1Service,
+  current: () => Store,
+  callerOf: CallerOf,
+  isBarred: (context: RpcContext) => boolean,
+): StoreV1Service {
   /** @returns a refusal if this member cannot decide */
   const permitOf = (context: RpcContext): Permit | string => {
     try {
       const { people, leasesById } = current()
-      return new Permit(people, callerOf(context), lease => leasesById.logged(lease)?.keys ?? [])
+      return new Permit(
+        people,
+        callerOf(context),
+        lease => leasesById.logged(lease)?.keys ?? [],
+        isBarred(context),
+      )
     } catch (error) {
       if (error instanceof StoreRefusal) return error.told
       throw error
     }
   }
   const isNode = (context: RpcContext): boolean => callerOf(context)?.kind === 'node'
+  const isUnlimited = (context: RpcContext): boolean => isNode(context) && !isBarred(context)
+  /** A caller whose permissions cover everything can only have been refused for the centre. */
+  const reasonFor = (permit: Permit, reason: RefusalReason = DENIED): RefusalReason =>
+    permit.isBarred && (reason === DENIED ? permit.mayAll : permit.mayAll && permit.mayManage)
+      ? CENTRE_KEYS
+      : reason
   const only =
     <A, R>(
       may: (permit: Permit, argument: A) => boolean,
@@ -38,24 +58,45 @@ export function guarded(service: StoreV1Service, current: () => Store, callerOf:
       reason: RefusalReason = DENIED,
     ) =>
     (argument: A, context: RpcContext): Awaitable<R> => {
-      if (isNode(context)) return act.call(service, argument, context)
+      if (isUnlimited(context)) return act.call(service, argument, context)
       const permit = permitOf(context)
       if (typeof permit === 'string') return refused(permit, argument)
-      return may(permit, argument) ? act.call(service, argument, context) : refused(reason, argument)
+      return may(permit, argument)
+        ? act.call(service, argument, context)
+        : refused(reasonFor(permit, reason), argument)
     }
-  const maintenance = <A>(act: (argument: A, context: RpcContext) => Awaitable<string>) =>
-    only<A, string>(permit => permit.mayAll, act, plain, NOT_ADMINISTRATOR)
+  const maintenance = <A>(
+    act: (argument: A, context: RpcContext) => Awaitable<string>,
+    may: (permit: Permit, argument: A) => boolean = () => true,
+  ) =>
+    only<A, string>(
+      (permit, argument) => permit.mayAll && may(permit, argument),
+      act,
+      plain,
+      NOT_ADMINISTRATOR,
+    )
+  /** Checks the parts of a transaction over several stores, since any of them may be for this one. */
+  const sparesCentre = (permit: Permit, parts: readonly { readonly change: Change | null }[]): boolean =>
+    !permit.isBarred || parts.every(({ change }) => change === null || permit.mayRun(change.txn))
   const mayManage = (permit: Permit): boolean => permit.mayManage
   const mayCall = (permit: Permit): boolean => permit.mayCall
   /** A repeated request number gets the stored reply, which may be that of another caller's change. */
   const screened = (reply: TxnReply, permit: Permit | string): TxnReply =>
-    !reply.isDone || (typeof permit !== 'string' && (permit.mayAll || permit.maySee(reply.done.result)))
+    !reply.isDone || (typeof permit !== 'string' && (permit.hasAllKeys || permit.maySee(reply.done.result)))
       ? reply
       : notDone(DENIED)
   const txn: StoreV1Service['txn'] = async (change, context) => {
     const permit = permitOf(context)
     if (typeof permit === 'string') return notDone(permit)
-    return permit.mayRun(change.txn) ? screened(await service.txn(change, context), permit) : notDone(DENIED)
+    return permit.mayRun(change.txn)
+      ? screened(await service.txn(change, context), permit)
+      : notDone(reasonFor(permit))
+  }
+  const changeEach: StoreV1Service['changeAll'] = async (command, context) => {
+    const [permit, changes] = [permitOf(context), readSeveral(command)]
+    if (typeof permit === 'string' || !permit.mayAll || !changes.every(({ txn }) => permit.mayRun(txn)))
+      return Promise.all(changes.map(change => txn(change, context)))
+    return (await service.changeAll(command, context)).map(reply => screened(reply, permit))
   }
   const mayAll = (context: RpcContext): boolean => {
     if (isNode(context)) return true
@@ -64,11 +105,11 @@ export function guarded(service: StoreV1Service, current: () => Store, callerOf:
   }
 
   return {
-    txn: (change, context) => (isNode(context) ? service.txn(change, context) : txn(change, context)),
+    txn: (change, context) => (isUnlimited(context) ? service.txn(change, context) : txn(change, context)),
     changeAll: (command, context) =>
-      mayAll(context)
+      mayAll(context) && !isBarred(context)
         ? service.changeAll(command, context)
-        : Promise.all(readSeveral(command).map(change => txn(change, context))),
+        : changeEach(command, context),
     changes: async (request, context) => {
       const check = only(
         permit => permit.mayRead(request),
@@ -103,19 +144,34 @@ export function guarded(service: StoreV1Service, current: () => Store, callerOf:
     },
     compact: maintenance(service.compact),
     jump: maintenance(service.jump),
-    changeMembers: maintenance(service.changeMembers),
+    changeMembers: maintenance(service.changeMembers, permit => !permit.isBarred),
     // A member that waits has no users, so the certificate decides. Its founder could make the first administrator.
     found: context =>
       isNode(context) || callerOf(context)?.groups.includes(ROOT)
         ? service.found(context)
         : NOT_ADMINISTRATOR,
     // The other stores see this node as the caller, and cannot apply the user's permissions.
-    together: only(mayManage, service.together, notDone, NOT_ADMINISTRATOR),
-    among: only(mayManage, service.among, plain, NOT_ADMINISTRATOR),
-    prepare: maintenance(service.prepare),
-    check: maintenance(service.check),
+    together: only(
+      (permit, { own, parts }) => permit.mayManage && sparesCentre(permit, [{ change: own }, ...parts]),
+      service.together,
+      notDone,
+      NOT_ADMINISTRATOR,
+    ),
+    among: only(
+      (permit, { parts }) => permit.mayManage && sparesCentre(permit, parts),
+      service.among,
+      plain,
+      NOT_ADMINISTRATOR,
+    ),
+    prepare: maintenance(service.prepare, (permit, part) => sparesCentre(permit, [part])),
+    check: maintenance(service.check, (permit, part) => sparesCentre(permit, [part])),
     decide: maintenance(service.decide),
-    site: only(mayManage, service.site, plain, NOT_ADMINISTRATOR),
+    site: only(
+      (permit, part) => permit.mayManage && sparesCentre(permit, [part]),
+      service.site,
+      plain,
+      NOT_ADMINISTRATOR,
+    ),
     outcome: only(mayCall, service.outcome, () => Outcome.ELSEWHERE),
     openTxns: context => (mayAll(context) ? service.openTxns(context) : []),
     people: only(

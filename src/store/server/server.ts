@@ -4,10 +4,13 @@ import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import type { Disk } from '../../machine/disk.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
+import type { RpcContext } from '../../rpc/stub-types.ts'
+import { trustOf } from '../../transport/trust.ts'
 import { Coordinator } from '../commit/coordinator.ts'
 import { Participant } from '../commit/participant.ts'
 import { CommitPeers } from '../commit/peers.ts'
 import { StoreSites, type StoreSitesOptions } from '../commit/store-sites.ts'
+import { isBarred } from '../people/centre-keys.ts'
 import { RAFT_RULE, STORE_PORT } from '../protocol/port.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import { type MembersTold, storeV1Service } from '../protocol/store-types.ts'
@@ -141,7 +144,15 @@ export class StoreServer {
         )
       const { requests, transactions } = quotas.limits
       const { callerOf } = options
-      const offered = callerOf === undefined ? service : guarded(service, () => server.current(), callerOf)
+      const offered =
+        callerOf === undefined
+          ? service
+          : guarded(
+              service,
+              () => server.current(),
+              callerOf,
+              context => server.bars(context),
+            )
       server.server.add(storeV1Service(offered), {
         concurrency: CALLS_MAX,
         // Set above the client quotas, so that a client hits its quota first and gets a refusal that names it.
@@ -154,6 +165,15 @@ export class StoreServer {
       await server.close()
       throw error
     }
+  }
+
+  /** Whether a centre's keys are closed to a caller. A store that is being reopened refuses each call anyway. */
+  private bars({ principal }: RpcContext): boolean {
+    const { store, isReplicated, host } = this
+    return (
+      store !== null &&
+      isBarred(trustOf(host.runtime), { history: store.history, isReplicated }, principal.identity ?? null)
+    )
   }
 
   /** Accepts calls on one more port. @throws StackError `ERR_ADDR_IN_USE` */

@@ -5,6 +5,7 @@ import { isAway } from '../../../store/client/away.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import type { Lease } from '../../../store/lease/lease.ts'
 import { Leases } from '../../../store/lease/leases.ts'
+import { CENTRE_MARK } from '../../../store/people/centre-keys.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
 import type { CentrePlace } from '../protocol/centre-types.ts'
 import { ACTIVE_KEY, LEASE_NAME } from './keys.ts'
@@ -91,13 +92,15 @@ export class Succession {
     const { signal } = this.stopped
     while (!signal.aborted && runtime.gone === null)
       try {
+        if ((await store.get(CENTRE_MARK)) === null) await store.put(CENTRE_MARK, '{"format":1}')
         const acquired = new Leases(store, runtime).acquire(LEASE_NAME, { ttlMs: leaseMs, signal })
         this.acquiring = acquired.catch(() => {})
         await this.serve(await acquired)
       } catch (error) {
         if (signal.aborted) return
-        const { message } = error as Error
-        if (message !== this.failure?.message) runtime.event('warn', 'centre.not-active', message)
+        const { message, hint } = error as Error & { readonly hint?: string }
+        if (message !== this.failure?.message)
+          runtime.event('warn', 'centre.not-active', hint === undefined ? message : `${message} (${hint})`)
         this.failure = error as Error
         await delay(runtime, isAway(error) ? PAUSE_MS : BROKEN_MS)
       }
