@@ -90,6 +90,7 @@ describe('requests of HTTP/1', () => {
     expect(post.take()).toMatch(
       /^HTTP\/1.1 502 Bad Gateway[\s\S]*the server went away, and may have done this POST\n$/,
     )
+    expect(front.balancer!.counters).toMatchObject({ 'requests-answered': 1, 'requests-failed': 1 })
     put.connection.close()
   })
 

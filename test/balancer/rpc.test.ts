@@ -108,6 +108,8 @@ describe('calls of RPC', () => {
     expect(await farm.world.until(call)).toBe('unknown')
     expect(runs).toHaveLength(1)
     expect(await ask(rpc, 4)).not.toContain(runs[0])
+    const { counters } = farm.world.node('front').balancer!
+    expect(counters).toMatchObject({ 'requests-answered': 4, 'requests-failed': 1 })
     rpc.close()
   })
 

@@ -269,6 +269,11 @@ export const balancer = declareService({
   describe: ({ farms }) => [...new Set(farms.map(({ address }) => `balancer of ${address}`))],
   inLab: { store: 'node', backends: 'node', 'backends.address': 'node' },
   forwards: true,
+  // Not `broken`: a good upgrade breaks connections too, when it restarts a backend.
+  errorRate: {
+    done: ['connections', 'requests-answered'],
+    failed: ['refused', 'ports-exhausted', 'requests-failed'],
+  },
   underTrust: { protocols: ['http/1.1'] },
   inCluster({ farms, store: given }, cluster) {
     if (given === null) return { farms, store: null }
@@ -287,6 +292,12 @@ export const balancer = declareService({
     const shared =
       given.store && (await store({ store: given.store.addresses, port: given.store.port }, 'farm.no-store'))
     const service = new BalancerService(host, packets, given, find(names)?.running.names ?? null, shared)
-    return { service, close: () => service.close() }
+    return {
+      service,
+      get counters() {
+        return service.counters
+      },
+      close: () => service.close(),
+    }
   },
 })

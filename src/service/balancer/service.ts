@@ -115,11 +115,22 @@ export class BalancerService {
     timers.arm(this.tending, after(clock.now(), milliseconds(TEND_MS)))
   }
 
+  /** The counters of connections that are balanced by packets, and those of requests. */
+  get counters(): Readonly<Record<string, number>> {
+    const sum = (name: 'answered' | 'failed'): number =>
+      this.fronts.reduce((all, { front }) => all + front.places.requests[name], 0)
+    return {
+      ...this.packets.counters,
+      'requests-answered': sum('answered'),
+      'requests-failed': sum('failed'),
+    }
+  }
+
   status(): BalancerStatus {
     return {
       serves: this.turn?.holds ?? true,
       farms: this.farms.map(farm => farm.describe()),
-      counters: { ...this.packets.counters },
+      counters: this.counters,
     }
   }
 

@@ -12,7 +12,11 @@ import { type ByteRange, contentRange, readRangeHeader } from './ranges.ts'
 import { directoryLocation, isHidden, readRequestPath } from './request-path.ts'
 import type { OpenResult, ServedDirectory } from './served-directory.ts'
 
+/** Requests that got their whole answer, and those that got status 500. */
+export type RequestCounters = Record<'files-answered' | 'files-failed', number>
+
 interface FileHandlerOptions {
+  readonly counters: RequestCounters | undefined
   /** Whether to list a directory that has no index page. */
   readonly listings: boolean
   /** Serve and show names that begin with a dot. */
@@ -46,13 +50,16 @@ export class FileHandler {
 
   /** Answers one request; never throws. */
   async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { counters } = this.options
     try {
       await this.route(request, response)
+      if (counters !== undefined) counters['files-answered']++
     } catch {
       // The peer disconnected, or the file could not be read to its end. A response already started cannot be
       // completed.
-      if (response.headersSent) response.destroy()
-      else refuse(request, response, 500)
+      if (response.headersSent) return void response.destroy()
+      if (counters !== undefined) counters['files-failed']++
+      refuse(request, response, 500)
     }
   }
 

@@ -1,7 +1,7 @@
 /** A `node:http` server for the files of a directory. It can listen on any stack. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { admitRequest } from '../admission.ts'
-import { FileHandler } from './file-handler.ts'
+import { FileHandler, type RequestCounters } from './file-handler.ts'
 import { takeTurns } from './request-turns.ts'
 import { ServedDirectory, type SymlinkPolicy } from './served-directory.ts'
 
@@ -46,9 +46,13 @@ const MAPPED = /^::ffff:(?=\d+\.)/
  * Makes a server; it does not listen yet.
  * @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS` for the directory
  */
-export function createFileServer(options: FileServerOptions): Server {
+export function createFileServer(options: FileServerOptions, counters?: RequestCounters): Server {
   const { directory, symlinks = 'inside', listings = true, hidden = false, onRequest } = options
-  const handler = new FileHandler(new ServedDirectory(directory, symlinks, hidden), { listings, hidden })
+  const handler = new FileHandler(new ServedDirectory(directory, symlinks, hidden), {
+    listings,
+    hidden,
+    counters,
+  })
   const server = createServer({
     headersTimeout: HEADERS_TIMEOUT_MS,
     requestTimeout: HEADERS_TIMEOUT_MS,

@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readlinkSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { until } from '../../../test/support/until.ts'
 import { checkNodeConfig } from '../../node/config.ts'
 import { Node } from '../../node/node.ts'
@@ -9,6 +9,7 @@ import { connect, type Socket } from '../../socket/net.ts'
 import { Arena } from '../../streams/mblk/arena.ts'
 import { type FileService, startFileService } from './file-service.ts'
 import { REQUESTS_AHEAD_MAX } from './request-turns.ts'
+import { ServedDirectory } from './served-directory.ts'
 
 const REQUEST = 'GET /file HTTP/1.1\r\nhost: a\r\n\r\n'
 const SIZE = 2_000_000
@@ -101,6 +102,16 @@ describe('service/files/file-service', () => {
     expect(client.text.match(/<none-\d+>/g)).toEqual(names.map(name => `<${name}>`))
   })
 
+  it('counts a request that gets status 500 as failed, and one for a missing file as answered', async () => {
+    const open = vi.spyOn(ServedDirectory.prototype, 'open').mockRejectedValueOnce(new Error('EIO'))
+    const client = ask(REQUEST.replace('file', 'none').repeat(3))
+    client.socket.end()
+    await until(() => client.closed, 'the server ends')
+    open.mockRestore()
+    expect(client.text.match(/(?<=HTTP\/1.1 )\d+/g)).toEqual(['500', '404', '404'])
+    expect(service.counters).toMatchObject({ 'files-answered': 2, 'files-failed': 1 })
+  })
+
   it('what comes beyond the most connections gets 503, is counted, and told once', async () => {
     const [first, second] = [ask(REQUEST), ask(REQUEST)]
     await until(() => first.text !== '' && second.text !== '', 'two are served')
@@ -108,7 +119,7 @@ describe('service/files/file-service', () => {
       await until(() => refused.closed, 'the server ends')
       expect(refused.text).toMatch(/^HTTP\/1\.1 503 Service Unavailable\r\n/)
     }
-    expect(service.counters).toEqual({ 'files-accepted': 2, 'files-refused-full': 2 })
+    expect(service.counters).toMatchObject({ 'files-accepted': 2, 'files-refused-full': 2 })
     expect(told).toEqual([
       'files.full: 2 connections to port 80 are open, which is the most; others are refused',
     ])

@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net'
 import type { ListenOptions, StreamNetwork, StreamSocket } from '../../socket/stream-listener.ts'
 import { type LimitReporter, ServiceLimit } from '../service-limit.ts'
+import type { RequestCounters } from './file-handler.ts'
 import { createFileServer, type FileServerOptions } from './file-server.ts'
 import { endWithStatus } from './request-turns.ts'
 import { realDirectory } from './served-directory.ts'
@@ -16,8 +17,8 @@ export interface FileService {
   readonly port: number
   /** The served directory, with symbolic links resolved. */
   readonly directory: string
-  /** Connections accepted, and connections refused at the limit. */
-  readonly counters: Readonly<Record<'files-accepted' | 'files-refused-full', number>>
+  /** Connections accepted, connections refused at the limit, and requests. */
+  readonly counters: Readonly<Record<'files-accepted' | 'files-refused-full', number> & RequestCounters>
   close(): void
 }
 
@@ -38,7 +39,8 @@ export async function startFileService(
   options: FileServiceOptions,
 ): Promise<FileService> {
   const { port, address, reportLimit, connectionsMax = CONNECTIONS_MAX, ...served } = options
-  const server = createFileServer(served)
+  const requests = { 'files-answered': 0, 'files-failed': 0 }
+  const server = createFileServer(served, requests)
   const place: ListenOptions = { port, service: 'files', ...(address === undefined ? {} : { address }) }
   const listener = await network.listenStreams(place)
   // Emit 'listening' as node:http itself would: this starts its checks for connections that send nothing.
@@ -67,7 +69,7 @@ export async function startFileService(
     port: listener.port,
     directory: realDirectory(options.directory),
     get counters() {
-      return { 'files-accepted': accepted, 'files-refused-full': limit.refused }
+      return { 'files-accepted': accepted, 'files-refused-full': limit.refused, ...requests }
     },
     close: () => {
       listener.close()

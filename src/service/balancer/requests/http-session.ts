@@ -249,7 +249,10 @@ export class HttpSession implements UpstreamUser {
     if (upstream === null) return
     this.upstream = null
     upstream.place.busy--
-    if (hasAnswered) upstream.place.answered++
+    if (hasAnswered) {
+      upstream.place.answered++
+      this.farm.places.requests.answered++
+    }
     if (mayGoOn) this.farm.upstreams.giveBack(upstream)
     else upstream.abort()
   }
@@ -333,6 +336,7 @@ export class HttpSession implements UpstreamUser {
   }
 
   private refuse({ status, why }: HttpRefusal): void {
+    if (/^50[234]/.test(status)) this.farm.places.requests.failed++
     this.leaveUpstream(false, false)
     const isHead = this.request?.method === 'HEAD'
     const fields = [

@@ -27,6 +27,8 @@ export class BackendTargets implements PacketService {
   /** Called for a backend that is dead or suspected to be. */
   onTrouble: (place: BackendTarget) => void = () => {}
   onSilent: (address: string, port: number) => void = () => {}
+  /** Requests whose client got a backend's answer, and those for which no backend had one. */
+  readonly requests = { answered: 0, failed: 0 }
   private all: readonly BackendTarget[] = []
 
   set(members: readonly PacketMember[]): void {

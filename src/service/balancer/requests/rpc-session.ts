@@ -183,7 +183,8 @@ export class RpcFrontSession implements FrontSession {
 
   /** Refuses a call that is not pending at any backend and has not run. */
   private refuse(call: ForwardedCall): void {
-    const { reader } = this.farm
+    const { places, reader } = this.farm
+    places.requests.failed++
     freeRecord(call)
     try {
       this.sendToClient(call.life === null ? reader.noBackendReply(call.xid) : reader.sessionIsGone(call.xid))
@@ -220,6 +221,7 @@ export class RpcFrontSession implements FrontSession {
       else if (this.askAnother(call, place)) return freemsg(mp)
     }
     place.answered++
+    farm.places.requests.answered++
     freeRecord(call)
     this.sendToClient(mp)
   }
@@ -286,6 +288,7 @@ export class RpcFrontSession implements FrontSession {
       return this.send(call, mp)
     }
     if (mp !== null) freemsg(mp)
+    this.farm.places.requests.failed++
     freeRecord(call)
     this.leave()
   }
