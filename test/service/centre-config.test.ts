@@ -106,7 +106,7 @@ describe('precedence', () => {
     await run('local', { target: 'site=berlin', keys: ['limits'] })
     await expect(set('n1', { 'limits.ttl': 0 })).rejects.toThrow('n1: limits.ttl')
     expect((await set('all', { 'limits.ttl': 9 })).effects).toEqual([
-      { nodes: ['n2'], keys: ['limits.ttl'], restart: [] },
+      { nodes: ['n2'], keys: ['limits.ttl'], restart: [], packages: [] },
     ])
     expect(await run('why', { node: 'n1', key: 'limits.ttl' })).toMatchObject({
       keys: [
@@ -118,6 +118,17 @@ describe('precedence', () => {
       ],
     })
   })
+})
+
+it('names the packages for which a node restarts by itself', async () => {
+  addNode('n1')
+  const effectOf = async (values: object) => (await set('n1', values)).effects[0]
+  const byItself = { restart: [], packages: ['greeter'] }
+  expect(await effectOf({ 'services.own.a': 'package:greeter', 'arena.size': '4MiB' })).toMatchObject(
+    byItself,
+  )
+  expect(await effectOf({ 'services.own.b': 'package:greeter' })).toMatchObject({ packages: [] })
+  expect(await effectOf({ 'services.own': null })).toMatchObject(byItself)
 })
 
 describe('bad changes are refused, and leave no trace', () => {

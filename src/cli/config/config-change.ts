@@ -34,7 +34,10 @@ function answerText(answer: ChangeAnswer, isVerbose: boolean): string {
   if (state === 'unchanged') return outcomeText(answer)
   const names = (nodes: readonly string[]): string => namesText(nodes, isVerbose ? Infinity : undefined)
   const reached = effects.reduce((sum, { nodes }) => sum + nodes.length, 0)
-  const details = effects.slice(0, isVerbose ? Infinity : EFFECTS_MAX).map(({ nodes, keys, restart }) => {
+  const details = effects.slice(0, isVerbose ? Infinity : EFFECTS_MAX).map(effect => {
+    const { nodes, keys, restart, packages } = effect
+    if (packages.length > 0)
+      return `  ${names(nodes)}: ${names(keys)} with an immediate restart, for the package ${names(packages)}`
     const live = keys.filter(key => !restart.includes(key))
     const parts = [
       ...(live.length === 0 ? [] : [`${names(live)} at once`]),

@@ -31,6 +31,8 @@ export interface ChangeEffect {
   readonly keys: readonly string[]
   /** The part of `keys` that applies only after a restart. */
   readonly restart: readonly string[]
+  /** The packages that the nodes get or lose. They restart for these by themselves, which applies all keys. */
+  readonly packages: readonly string[]
 }
 
 export const namesText = (names: readonly string[], most = 4): string =>
@@ -176,10 +178,17 @@ export async function reachOf(
       const files = [nodeFileOf(node.own, before), nodeFileOf(node.own, after)] as const
       const paths = fileEdits(...files).map(({ path }) => path)
       if (paths.length === 0) return null
-      const fixed = checks.restartKeysOf(...files).map(parseKey)
+      const [had, has] = [packagesIn(files[0]), packagesIn(files[1])]
+      const packages = [...had, ...has].filter(name => had.includes(name) !== has.includes(name))
+      const fixed = packages.length > 0 ? [] : checks.restartKeysOf(...files).map(parseKey)
       const keys = paths.map(keyText)
       const restart = paths.filter(path => fixed.some(one => startsWith(path, one))).map(keyText)
-      return cached(effects, JSON.stringify([keys, restart]), () => ({ nodes: [], keys, restart }))
+      return cached(effects, JSON.stringify([keys, restart, packages]), () => ({
+        nodes: [],
+        keys,
+        restart,
+        packages,
+      }))
     })
     if (effect === null) continue
     effect.nodes.push(node.name)
