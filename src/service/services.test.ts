@@ -33,6 +33,8 @@ it('the manual has each service and its options (-u writes it anew)', async () =
       ...(rows.length === 0 ? [] : [['| option | |', '| --- | --- |', ...rows].join('\n')]),
     ].join('\n\n')
   })
+  // A description after a `v.transform` is lost.
+  expect(sections.join('\n').match(/^.*\| {2}\|$/gm)).toBeNull()
   const head =
     '# Services\n\nThe keys under `services` of a [node file](node-config.md), in the order in which a node starts them. This page is made from their declarations.'
   await expect(`${[head, ...sections].join('\n\n')}\n`).toMatchFileSnapshot(

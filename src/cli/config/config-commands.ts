@@ -239,7 +239,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
   {
     name: 'config approve',
     summary: "sign another person's proposal, and so make its change",
-    description: 'Without trust, the name is PUTNEXT_USER, or that of your account.',
+    description: 'Without trust, the name is PUTNEXT_USER, or else SUDO_USER or USER.',
     arguments: [ID],
     options: WAIT_OPTIONS,
     examples: [{ command: 'config approve 3f9a01c2 --wait', text: 'after reading it in "config proposals"' }],

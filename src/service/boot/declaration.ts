@@ -29,8 +29,8 @@ const matching = (pattern: RegExp, message: string) => v.pipe(v.string(message),
 const listOf = <Item>(item: v.GenericSchema<Item>, text: string, most = LIST_MAX) =>
   v.pipe(
     v.optional(v.union([item, v.pipe(v.array(item), v.maxLength(most, `at most ${most} entries`))]), []),
-    v.transform(given => [given].flat() as Item[]),
     v.description(text),
+    v.transform(given => [given].flat() as Item[]),
   )
 
 const address = textThat(isIPv4, 'must be an IPv4 address')
@@ -115,10 +115,10 @@ const settings = v.strictObject({
       ),
       'proxy',
     ),
-    v.transform(given => (typeof given === 'object' ? [given].flat() : given)),
     v.description(
       'proxy (default): beside another DHCP server. {subnet, pool, router, dns, domain, lease}, or a list of them: the server. false: no DHCP',
     ),
+    v.transform(given => (typeof given === 'object' ? [given].flat() : given)),
   ),
   machines: v.pipe(
     v.optional(v.record(nodeName, machine, 'must be a map, as {pc1: {mac: "02:00:5e:10:00:01"}}'), {}),
@@ -127,8 +127,8 @@ const settings = v.strictObject({
   ),
   anyone: v.pipe(
     v.optional(v.union([v.boolean(), anyone], 'must be true, false, or {prefix, labels, groups}'), false),
-    v.transform(given => (given === true ? v.parse(anyone, {}) : given)),
     v.description('Every other machine may boot and join, too: true, or {prefix, labels, groups, arguments}'),
+    v.transform(given => (given === true ? v.parse(anyone, {}) : given)),
   ),
   links: listOf(
     v.string(),

@@ -58,8 +58,8 @@ const clientLimits = v.pipe(
       leases: clientLimit(`Leases at the same time (${CLIENT_LIMITS.leases})`),
     }),
   ),
-  v.transform(given => given as Partial<ClientLimits> | undefined),
   v.description('Limits for each client address'),
+  v.transform(given => given as Partial<ClientLimits> | undefined),
 )
 
 /**

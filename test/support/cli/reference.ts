@@ -32,7 +32,7 @@ const cell = (text: string): string => text.replace(/\|/g, '\\|')
 
 function optionTable(options: Readonly<Record<string, OptionSpec>>): string {
   const rows = Object.entries(options).map(
-    ([name, spec]) => `| \`${optionForm(name, spec).trim()}\` | ${cell(optionText(spec))} |`,
+    ([name, spec]) => `| \`${cell(optionForm(name, spec).trim())}\` | ${cell(optionText(spec))} |`,
   )
   return ['| option | |', '| --- | --- |', ...rows].join('\n')
 }
@@ -53,7 +53,7 @@ function section(command: CommandSpec): string {
           [
             '| argument | |',
             '| --- | --- |',
-            ...args.map(arg => `| \`${arg.name}\` | ${cell(arg.summary)} |`),
+            ...args.map(arg => `| \`${cell(arg.name)}\` | ${cell(arg.summary)} |`),
           ].join('\n'),
         ]),
     ...(options === undefined ? [] : [optionTable(options)]),
