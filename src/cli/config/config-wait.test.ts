@@ -13,7 +13,7 @@ function wait(states: Record<string, NodeProgress['state'][]>, absent: string[],
       return { name, state: left.length > 1 ? left.shift() : left[0], reason: null }
     }),
   })
-  const effects = [{ nodes: Object.keys(states), keys: [], restart: [] }]
+  const effects = [{ nodes: Object.keys(states), keys: [], restart: [], packages: [] }]
   return waitForNodes(invocation as unknown as Invocation, call as CentreCall, {
     effects,
     restarted: [],
