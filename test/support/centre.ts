@@ -28,6 +28,8 @@ export interface SiteOptions {
   readonly trust?: boolean
   /** Options of `services.centre`. */
   readonly centre?: object
+  /** Further keys for the files of the centres. */
+  readonly centreFile?: NodeFile
   /** Keys for a node's own file. Those under `centre` are added to the address and the trusted key. */
   readonly own?: (name: string, number: number) => NodeFile
 }
@@ -129,6 +131,7 @@ export class CentreSite {
     if (name === 'store') return { services: { store: { directory: '/store' } } }
     if (this.centres.includes(name))
       return {
+        ...this.options.centreFile,
         cluster: { store: this.addressOf('store') },
         services: { centre: this.options.centre ?? true },
       }

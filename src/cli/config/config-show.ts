@@ -45,13 +45,14 @@ export const configWhy: CommandRun = async invocation => {
   const node = args.required('NODE')
   const answer = await ask(invocation, 'why', { node, key: args.optional('KEY') })
   const { labels, ignoredLabels, groups, keys, pending, refused } = answer
-  const lines = keys.flatMap(({ key, value, sources, localBy }) => [
+  const lines = keys.flatMap(({ key, value, sources, ignored, localBy }) => [
     value === undefined ? `${key} has no value, so its default applies` : `${key} = ${valueText(value)}`,
     ...sources.map(({ source, value: given, change }, at) => {
       const made =
         change === null ? '' : ` (change ${change.number}, ${timeText(change.atMs)}, ${byText(change)})`
       return at === 0 ? `  from ${source}${made}` : `  overrides ${valueText(given)} from ${source}${made}`
     }),
+    ...ignored.map(source => `  ${source} is ignored: with modules.trusted, only the own file sets this key`),
     ...(localBy === null ? [] : [`  ${localBy} allows a local value`]),
   ])
   lines.push(

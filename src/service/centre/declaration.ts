@@ -26,6 +26,12 @@ export const centre = declareService({
         "Public keys that sign packages, or their files; by default the node's centre.trusted or modules.trusted",
       ),
     ),
+    power: v.pipe(
+      v.optional(v.boolean('must be true or false')),
+      v.description(
+        'Run the power commands of its values; on by default, but off on a node with modules.trusted',
+      ),
+    ),
     ...kernelKeys,
   }),
   usesClusterStore: true,

@@ -19,6 +19,24 @@ describe('nodeFileOf', () => {
     })
   })
 
+  it('takes the keys that run unsigned code only from an own file that has modules.trusted', () => {
+    const services = {
+      echo: true,
+      console: { shell: true },
+      nfs: { exports: {} },
+      centre: { power: true, port: 1 },
+    }
+    const values = { services, trust: { allow: { console: ['node:*'], echo: [] } } }
+    const own = { trust: { root: 'r' }, modules: { trusted: ['k'] } }
+    expect(fileOf(own, values)).toEqual({
+      ...own,
+      services: { echo: true, centre: { port: 1 } },
+      trust: { root: 'r', allow: { echo: [] } },
+    })
+    expect(fileOf({ ...own, services: ['console'] }, values)['services']).toHaveProperty('console', true)
+    expect(fileOf({ trust: own.trust }, values)['services']).toEqual(services)
+  })
+
   it('merges the short forms of services', () => {
     const own = { services: { own: { greeter: './greeter.mjs' } } }
     expect(fileOf(own, { services: { own: { greeter: { text: 'hi' } } } })).toEqual({

@@ -9,6 +9,21 @@ export const OWN_KEYS: readonly TreePath[] = [
   ...['trusted', 'allowOlder', 'versions'].map(key => ['modules', key]),
 ]
 
+/** Keys by which a node would run unsigned programs, or let others write its files, which include its own file. */
+const UNSIGNED_CODE_KEYS: readonly TreePath[] = [
+  ...['console', 'nfs'].flatMap(service => [
+    ['services', service],
+    ['trust', 'allow', service],
+  ]),
+  ['services', 'centre', 'power'],
+]
+
+export const runsOnlySigned = (own: NodeFile): boolean => valueAt(own, ['modules', 'trusted']) !== undefined
+
+/** Returns the keys that the centre cannot set for the node with this own file. */
+export const ownKeysOf = (own: NodeFile): readonly TreePath[] =>
+  runsOnlySigned(own) ? [...OWN_KEYS, ...UNSIGNED_CODE_KEYS] : OWN_KEYS
+
 /** Services whose entries name a module. */
 const HOSTING_SERVICES = ['own', 'programs']
 const PACKAGE_PREFIX = 'package:'
@@ -81,7 +96,7 @@ function linkList(links: ValueTree, own: unknown): unknown[] {
 }
 
 /**
- * Returns the file with which a node runs. The centre's values override the node's own, except for {@link OWN_KEYS} and
+ * Returns the file with which a node runs. The centre's values override the node's own, except for {@link ownKeysOf} and
  * for the keys in `local` that the own file has. The result is not validated, and still has its `package:NAME`s.
  */
 export function nodeFileOf(own: NodeFile, { values, local }: Pick<Assignment, 'values' | 'local'>): NodeFile {
@@ -91,7 +106,7 @@ export function nodeFileOf(own: NodeFile, { values, local }: Pick<Assignment, 'v
     const value = valueAt(lower, path)
     if (value !== undefined) file = withValue(file, path, merged(valueAt(file, path), value))
   }
-  for (const path of OWN_KEYS) file = withValue(file, path, valueAt(lower, path))
+  for (const path of ownKeysOf(own)) file = withValue(file, path, valueAt(lower, path))
   const entries = Object.entries((file ?? {}) as ValueTree).flatMap(([key, value]) => {
     if (!Object.hasOwn(upper, key)) return [[key, own[key]]]
     if (key === 'links' && isTree(value)) return [[key, linkList(value, own[key])]]

@@ -16,7 +16,7 @@ import {
 } from './changes.ts'
 import { ALL, type ConfigGroup, selectorOf, targetText } from './document.ts'
 import { edited, type PastChange } from './ledger.ts'
-import { longForm, nodeFileOf } from './node-file.ts'
+import { longForm, nodeFileOf, ownKeysOf } from './node-file.ts'
 import { fileEdits } from './reach.ts'
 import {
   canonicalText,
@@ -95,11 +95,18 @@ function why(view: ConfigView, text: string, key: string | undefined) {
     const localBy = targets.find(target =>
       resolver.layerOf(target).local?.some(one => startsWith(path, parseKey(one))),
     )
+    const isOwnOnly = ownKeysOf(node.own).some(one => startsWith(path, one))
     return {
       key: keyText(path),
       value: valueAt(file, path),
       /** The strongest first. */
-      sources: localBy === undefined ? [...sources, ...ownSource] : [...ownSource, ...sources],
+      sources: isOwnOnly
+        ? ownSource
+        : localBy === undefined
+          ? [...sources, ...ownSource]
+          : [...ownSource, ...sources],
+      /** The sources whose values do not count, since the node runs only signed code. */
+      ignored: isOwnOnly ? sources.map(({ source }) => source) : [],
       localBy: localBy === undefined ? null : targetText(localBy),
     }
   }

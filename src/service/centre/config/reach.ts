@@ -3,7 +3,7 @@ import { StackError } from '../../../base/errors.ts'
 import type { NodeFile } from '../protocol/messages.ts'
 import type { KnownNode } from '../server/parts.ts'
 import { type ConfigTarget, targetText } from './document.ts'
-import { longForm, nodeFileOf, packagesIn } from './node-file.ts'
+import { longForm, nodeFileOf, packagesIn, runsOnlySigned } from './node-file.ts'
 import { type ConfigResolver, cached, type NodeValues } from './resolver.ts'
 import { editsBetween, isTree, keyText, parseKey, startsWith, type ValueTree } from './tree.ts'
 
@@ -173,7 +173,7 @@ export async function reachOf(
       () => valuesChange(before, after),
     )
     if (change.keys.length === 0) continue
-    const ownText = JSON.stringify(change.keys.map(key => node.own[key]))
+    const ownText = JSON.stringify([runsOnlySigned(node.own), change.keys.map(key => node.own[key])])
     const effect = cached(change.effects, ownText, () => {
       const files = [nodeFileOf(node.own, before), nodeFileOf(node.own, after)] as const
       const paths = fileEdits(...files).map(({ path }) => path)

@@ -34,6 +34,7 @@ const CLOSE_MS = 1_000
 export interface CentreOptions extends TermLimits, KernelPlace {
   readonly port: number
   readonly leaseMs: number
+  readonly power?: boolean | undefined
   readonly trusted?: readonly string[] | undefined
 }
 
@@ -60,7 +61,12 @@ export class Centre implements RunningService {
     const keys = (options.trusted ?? context.packageKeys ?? []).map(key =>
       readPublicKey(key, context.path('.')),
     )
-    const centre = new Centre(options, { ...context, keys, ...(await context.loadFileCheck()) }, store)
+    const runsPower = options.power ?? !context.signedCode
+    const centre = new Centre(
+      options,
+      { ...context, keys, runsPower, ...(await context.loadFileCheck()) },
+      store,
+    )
     try {
       if (centre.hasTrust)
         centre.signedAsker = (await import('./signed-askers.ts')).signedAskers(context.host.runtime)

@@ -13,13 +13,15 @@ import type { CentreCommand, CentreContext, ConfigPart, KnownNode } from './part
 const nodeRequest = v.object({ node: v.string() })
 const powerRequest = v.object({ node: v.string(), action: v.picklist(POWER_REQUESTS) })
 
+export type MachinesContext = ServiceContext & { readonly runsPower: boolean }
+
 export class NodeMachines {
-  private readonly context: ServiceContext
+  private readonly context: MachinesContext
   private readonly centre: Pick<CentreContext, 'nodes' | 'signal'>
   private readonly config: () => ConfigPart
 
   constructor(
-    context: ServiceContext,
+    context: MachinesContext,
     centre: Pick<CentreContext, 'nodes' | 'signal'>,
     config: () => ConfigPart,
   ) {
@@ -53,14 +55,20 @@ export class NodeMachines {
 
   private async switch(name: string, action: PowerRequest): Promise<unknown> {
     const node = knownNode(this.centre.nodes, name)
+    const commands = this.commandsOf(node)
     const { switchPower } = await import('../../power/run.ts')
-    return await switchPower(this.commandsOf(node), action, ...this.surroundingsOf(node))
+    return await switchPower(commands, action, ...this.surroundingsOf(node))
   }
 
   /** Uses only the centre's values: a command in a node's own file must never run on this machine. */
   private commandsOf(node: KnownNode): unknown {
+    const commands = this.config().valuesOf(node).values['power']
+    if (commands !== undefined && !this.context.runsPower)
+      throw new StackError('ERR_ACCESS', 'this centre runs no power commands, since they are not signed', {
+        hint: "set services.centre.power: true in the centre's own file",
+      })
     // Programs do not run in virtual time.
-    return this.context.disk instanceof HostDisk ? this.config().valuesOf(node).values['power'] : undefined
+    return this.context.disk instanceof HostDisk ? commands : undefined
   }
 
   private surroundingsOf(node: KnownNode) {

@@ -2,12 +2,11 @@
 import { StackError } from '../../../base/errors.ts'
 import type { RpcContext } from '../../../rpc/stub-types.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
-import type { ServiceContext } from '../../declaration.ts'
 import { CentreOutcome, type CentreReply, type PackageOffset } from '../protocol/centre-types.ts'
 import { doneReply } from '../protocol/replies.ts'
 import { Assignments } from './assignments.ts'
 import { Downloads } from './downloads.ts'
-import { NodeMachines } from './machine-commands.ts'
+import { type MachinesContext, NodeMachines } from './machine-commands.ts'
 import { NodeRecords } from './node-records.ts'
 import { NodeTable, type TableCounters } from './node-table.ts'
 import { type CentreParts, openParts } from './open-parts.ts'
@@ -23,7 +22,7 @@ export interface TermCounters extends TableCounters {
   'package-bytes': number
 }
 
-export type TermContext = ServiceContext & Pick<CentreContext, 'mistakesOf' | 'restartKeysOf' | 'keys'>
+export type TermContext = MachinesContext & Pick<CentreContext, 'mistakesOf' | 'restartKeysOf' | 'keys'>
 
 export class CentreTerm {
   readonly table: NodeTable
