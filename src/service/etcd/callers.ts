@@ -1,11 +1,12 @@
 /** Identifies the caller of an etcd call, by its token or else by its certificate. */
-import { isBarred } from '../../store/people/centre-keys.ts'
+
 import type { People } from '../../store/people/people.ts'
 import { Permit, type StoreCaller } from '../../store/people/permit.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { type AuditAsker, networkAsker } from '../../transport/audit.ts'
 import { trustOf } from '../../transport/trust.ts'
 import type { CallHeaders } from '../grpc/exchange.ts'
+import { isBarred } from '../store/centre-access.ts'
 import { etcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { userOfToken } from './tokens.ts'

@@ -5,12 +5,10 @@ import { Timer } from '../../base/timers.ts'
 import type { Disk } from '../../machine/disk.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
-import { trustOf } from '../../transport/trust.ts'
 import { Coordinator } from '../commit/coordinator.ts'
 import { Participant } from '../commit/participant.ts'
 import { CommitPeers } from '../commit/peers.ts'
 import { StoreSites, type StoreSitesOptions } from '../commit/store-sites.ts'
-import { isBarred } from '../people/centre-keys.ts'
 import { RAFT_RULE, STORE_PORT } from '../protocol/port.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import { type MembersTold, storeV1Service } from '../protocol/store-types.ts'
@@ -47,6 +45,11 @@ export interface StoreServerOptions extends Pick<StoreSitesOptions, 'threePhase'
   readonly limits?: Partial<ClientLimits> | undefined
   /** Set on a node with `trust`: the permissions of users then apply to calls. */
   readonly callerOf?: CallerOf | undefined
+  /** Used with `callerOf`: whether a centre's keys are closed to a caller. */
+  readonly isBarred?: (
+    store: Pick<Store, 'history'> & { readonly isReplicated: boolean },
+    context: RpcContext,
+  ) => boolean
   readonly snapshotBytes?: number | undefined
   readonly segmentBytes?: number | undefined
   /** Set if the store is replicated across several nodes. */
@@ -75,7 +78,16 @@ export class StoreServer {
   private isFull = false
 
   private constructor(host: SocketHost, given: StoreServerOptions) {
-    const { directory, limits, replicated, threePhase, callerOf: _, port = STORE_PORT, ...options } = given
+    const {
+      directory,
+      limits,
+      replicated,
+      threePhase,
+      callerOf: _,
+      isBarred: __,
+      port = STORE_PORT,
+      ...options
+    } = given
     const { clock, timers, identity: random } = host.runtime
     this.host = host
     this.replicaSettings = replicated === undefined ? null : { ...replicated, port }
@@ -143,16 +155,13 @@ export class StoreServer {
           { concurrency: MEMBER_CALLS, concurrencyPerConnection: MEMBER_CALLS },
         )
       const { requests, transactions } = quotas.limits
-      const { callerOf } = options
+      const { callerOf, isBarred } = options
+      const { isReplicated } = server
+      // A store that is being reopened refuses each call anyway.
+      const bars = (context: RpcContext): boolean =>
+        server.store !== null && isBarred?.({ history: server.store.history, isReplicated }, context) === true
       const offered =
-        callerOf === undefined
-          ? service
-          : guarded(
-              service,
-              () => server.current(),
-              callerOf,
-              context => server.bars(context),
-            )
+        callerOf === undefined ? service : guarded(service, () => server.current(), callerOf, bars)
       server.server.add(storeV1Service(offered), {
         concurrency: CALLS_MAX,
         // Set above the client quotas, so that a client hits its quota first and gets a refusal that names it.
@@ -165,15 +174,6 @@ export class StoreServer {
       await server.close()
       throw error
     }
-  }
-
-  /** Whether a centre's keys are closed to a caller. A store that is being reopened refuses each call anyway. */
-  private bars({ principal }: RpcContext): boolean {
-    const { store, isReplicated, host } = this
-    return (
-      store !== null &&
-      isBarred(trustOf(host.runtime), { history: store.history, isReplicated }, principal.identity ?? null)
-    )
   }
 
   /** Accepts calls on one more port. @throws StackError `ERR_ADDR_IN_USE` */
