@@ -79,19 +79,23 @@ export class ConfigResolver {
     return !this.hasTrust || (this.config.ownLabels?.includes(label) ?? false)
   }
 
-  labelsOf({ name, groups, report }: LabelledNode): Labels {
-    return {
-      ...Object.fromEntries(Object.entries(report.labels).filter(([label]) => this.mayClaim(label))),
-      ...entryOf(this.config.nodes, name)?.labels,
-      ...(groups.length === 0 ? {} : { [CERTIFICATE_LABEL]: groups.join(',') }),
-    }
+  private labelOf({ name, groups, report }: LabelledNode, label: string): string | undefined {
+    if (label === CERTIFICATE_LABEL && groups.length > 0) return groups.join(',')
+    const given = entryOf(entryOf(this.config.nodes, name)?.labels, label)
+    return given ?? (this.mayClaim(label) ? entryOf(report.labels, label) : undefined)
+  }
+
+  labelsOf(node: LabelledNode): Labels {
+    const named = { ...node.report.labels, ...entryOf(this.config.nodes, node.name)?.labels }
+    const labels = [...Object.keys(named), CERTIFICATE_LABEL].map(label => [label, this.labelOf(node, label)])
+    return Object.fromEntries(labels.filter(([, value]) => value !== undefined))
   }
 
   /** The weakest first. */
   groupsOf(node: LabelledNode): readonly string[] {
-    const labels = this.labelsOf(node)
-    const key = JSON.stringify(this.usedLabels.map(label => entryOf(labels, label)))
+    const key = JSON.stringify(this.usedLabels.map(label => this.labelOf(node, label)))
     return cached(this.groupsByLabels, key, () => {
+      const labels = this.labelsOf(node)
       const selected = this.selecting.filter(({ select }) => isSelected(select, labels))
       return withIncluded(this.config, [ALL, ...selected.map(({ name }) => name)])
     })

@@ -17,6 +17,8 @@ const UNCHANGED = doneReply(new Uint8Array(0))
 const CLOSE_MS = 1_000
 /** Nodes whose assignments are computed in one turn, so that other calls are served meanwhile. */
 const NODES_PER_TURN = 128
+/** Most turns for which the next nodes wait until the stack has sent the replies before theirs. */
+const WAITED_TURNS_MAX = 64
 /** Time for which a name counts as used twice, in ms. */
 const TWIN_MS = 120_000
 
@@ -49,6 +51,7 @@ export class NodeTable {
   /** Reports that wait until a change has been sent to all nodes. The server bounds its calls, and so this list. */
   private readonly deferred: (() => void)[] = []
   private readonly reassigner = new Timer(() => this.reassignSome())
+  private waitedTurns = 0
   /** Set once the parts are open; no node is served earlier. */
   assignments!: Assignments
 
@@ -181,6 +184,10 @@ export class NodeTable {
   }
 
   private reassignSome(): void {
+    // A turn of the stack sends fewer replies than this makes. They would pile up, and leave late in one burst.
+    if (!this.runtime.scheduler.idle && this.waitedTurns++ < WAITED_TURNS_MAX)
+      return this.runtime.timers.arm(this.reassigner, this.in(0))
+    this.waitedTurns = 0
     let left = NODES_PER_TURN
     for (const name of this.outdated) {
       if (left-- === 0) return this.runtime.timers.arm(this.reassigner, this.in(1))

@@ -1,6 +1,7 @@
 /** The centre's nodes as upgrades see them: which packages they use, and when they last reported. */
 import { delay } from '../../../base/delay.ts'
 import { longForm, nodeFileOf, packagesIn } from '../config/node-file.ts'
+import { cached } from '../config/resolver.ts'
 import { isTree } from '../config/tree.ts'
 import type { NodeFile } from '../protocol/messages.ts'
 import type { CentreContext, ConfigPart, KnownNode } from '../server/parts.ts'
@@ -13,9 +14,6 @@ const ROLL_CALL_MS = 3_000
 const COUNT_EVERY_MS = 50
 
 interface FileFacts {
-  readonly own: NodeFile
-  readonly values: NodeFile
-  readonly local: readonly string[]
   readonly packages: readonly string[]
   readonly services: readonly string[]
 }
@@ -31,16 +29,36 @@ function servicesIn(file: NodeFile): string[] {
   })
 }
 
+/** Returns the part of a node's own file on which its {@link FileFacts} depend, as text. */
+function shapeOf({ modules, autopush, services, links }: NodeFile): string {
+  const linkShape = (link: unknown): unknown =>
+    isTree(link) ? { name: link['name'], driver: link['driver'], modules: link['modules'] } : link
+  return JSON.stringify({
+    modules,
+    autopush,
+    services,
+    links: Array.isArray(links) ? links.map(linkShape) : links,
+  })
+}
+
 export class UpgradeFleet {
   private readonly context: CentreContext
   private readonly config: UpgradeConfig
-  private readonly facts = new Map<string, FileFacts>()
+  /** By the centre's values and the shape of the own file, so that a change does not merge the file of each node. */
+  private readonly facts = new WeakMap<object, Map<string, FileFacts>>()
+  private readonly shapes = new WeakMap<NodeFile, string>()
   private readonly reportedAtMs = new Map<string, number>()
 
   constructor(context: CentreContext, config: UpgradeConfig) {
     this.context = context
     this.config = config
-    context.onNode(({ name, isPresent }) => void (isPresent && this.reportedAtMs.set(name, this.nowMs)))
+    context.onNode(({ name, isPresent }) => {
+      const { reportedAtMs } = this
+      if (isPresent) reportedAtMs.set(name, this.nowMs)
+      // Drop the nodes that the centre has forgotten.
+      if (reportedAtMs.size > 2 * context.nodes.size)
+        for (const known of reportedAtMs.keys()) if (!context.nodes.has(known)) reportedAtMs.delete(known)
+    })
   }
 
   /** Time on the steady clock: a step of the time of day must not end a watch early. */
@@ -88,19 +106,13 @@ export class UpgradeFleet {
   }
 
   private factsOf(node: KnownNode): FileFacts {
-    const { name, own } = node
-    const { values, local } = this.config.valuesOf(node)
-    const last = this.facts.get(name)
-    if (last?.own === own && last.values === values && last.local === local) return last
-    const file = nodeFileOf(own, { values, local })
-    const packages = [...new Set([...packagesIn(file), PUTNEXT])].sort()
-    const facts = { own, values, local, packages, services: servicesIn(file) }
-    this.facts.set(name, facts)
-    // Drop the nodes that the centre has forgotten.
-    if (this.facts.size > 2 * this.context.nodes.size)
-      for (const known of this.facts.keys())
-        if (!this.context.nodes.has(known))
-          for (const map of [this.facts, this.reportedAtMs]) map.delete(known)
-    return facts
+    const { own } = node
+    const values = this.config.valuesOf(node)
+    if (!this.facts.has(values)) this.facts.set(values, new Map())
+    if (!this.shapes.has(own)) this.shapes.set(own, shapeOf(own))
+    return cached(this.facts.get(values)!, this.shapes.get(own)!, () => {
+      const file = nodeFileOf(own, values)
+      return { packages: [...new Set([...packagesIn(file), PUTNEXT])].sort(), services: servicesIn(file) }
+    })
   }
 }
