@@ -1,8 +1,8 @@
 /** Parses a command line against the table: util.parseArgs splits it, and errors are reported in our own words. */
 import { type ParseArgsConfig, parseArgs } from 'node:util'
+import { didYouMean } from '../base/did-you-mean.ts'
 import { parseBytes } from '../base/size.ts'
 import { withPackagePaths } from '../host/package-path.ts'
-import { didYouMean } from '../node/did-you-mean.ts'
 import { Arguments, type OptionValue } from './arguments.ts'
 import { type CommandSpec, GLOBAL_OPTIONS, type GroupSpec, type OptionSpec } from './command.ts'
 import { UsageError } from './exit-codes.ts'

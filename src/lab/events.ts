@@ -1,6 +1,7 @@
 /** A lab's events and their times, as its file gives them: `at 5s: cut n1--n2`. */
+
+import { didYouMean, suggestion } from '../base/did-you-mean.ts'
 import { parseImpairOptions } from '../module/impair/impair-options.ts'
-import { didYouMean, suggestion } from '../node/did-you-mean.ts'
 import { ACTIONS } from './actions.ts'
 import { ATTACKS, type AttackName, FALLACIES, type FallacyName, TIMES_MAX } from './fallacies.ts'
 import { findLink, type LabAction, type LabEvent, nodeOf, type Topology } from './topology.ts'

@@ -1,7 +1,7 @@
 /** Expands the links of a lab file, filling in shorthand and omitted interfaces, subnets and addresses. */
 
+import { didYouMean, suggestion } from '../base/did-you-mean.ts'
 import { MTU_DEFAULT } from '../base/wire.ts'
-import { didYouMean, suggestion } from '../node/did-you-mean.ts'
 import { DEFAULT_POOLS, hostAt, type Pool, type PoolName, readableV6Subnet, subnetAt } from './addressing.ts'
 import { attempt, type Complain, type LabKeyPath } from './complaints.ts'
 import { hostsOfSegment, type Numbers } from './numbers.ts'

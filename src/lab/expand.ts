@@ -1,8 +1,8 @@
 /** Fills in what a lab file omits (addresses, interface names, defaults) and reports inconsistencies. */
 
+import { suggestion } from '../base/did-you-mean.ts'
 import { MTU_DEFAULT } from '../base/wire.ts'
 import { parseImpairOptions } from '../module/impair/impair-options.ts'
-import { suggestion } from '../node/did-you-mean.ts'
 import {
   asHostRoute,
   cidrAddress,

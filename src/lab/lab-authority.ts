@@ -1,9 +1,10 @@
 /** The authority of a lab with `trust`. It certifies each node at each start, with all its names and addresses. */
+
+import { didYouMean } from '../base/did-you-mean.ts'
 import { StackError } from '../base/errors.ts'
 import { HostRandom } from '../base/host-random.ts'
 import { Prng } from '../base/prng.ts'
 import type { TrustConfig } from '../node/config-trust.ts'
-import { didYouMean } from '../node/did-you-mean.ts'
 import { stateDirectory } from '../node/state-dir.ts'
 import {
   hasAuthority,

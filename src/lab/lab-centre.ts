@@ -1,7 +1,7 @@
 /** The key `centre` of lab files, which makes the other stacks managed nodes. */
 import { resolve } from 'node:path'
+import { suggestion } from '../base/did-you-mean.ts'
 import { StackError } from '../base/errors.ts'
-import { suggestion } from '../node/did-you-mean.ts'
 import { CENTRE_KEYS_RULE, RAFT_RULE } from '../store/protocol/port.ts'
 import { publicKeyWord } from '../trust/signatures/minisign.ts'
 import { readPublicKey } from '../trust/signatures/signed-files.ts'

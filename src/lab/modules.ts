@@ -1,9 +1,9 @@
 /** Resolves the user's module files in a lab file once, so that each node finds them whenever it starts. */
 
 import { resolve } from 'node:path'
+import { didYouMean } from '../base/did-you-mean.ts'
 import { StackError } from '../base/errors.ts'
 import { LAZY_MODULES, registerBuiltinModules } from '../node/builtin-modules.ts'
-import { didYouMean } from '../node/did-you-mean.ts'
 import { noModuleFile } from '../node/module-loader.ts'
 import { findModuleFile, isModulePath } from '../node/module-path.ts'
 import { Registry } from '../streams/registry.ts'

@@ -1,8 +1,7 @@
 /** Ranges of nodes in a lab file: `n1..25` stands for n1 to n25. */
+import { NAME_RANGE, spellOutRange } from '../base/name-range.ts'
 import type { Complain, Complaint } from './complaints.ts'
 import { isName, type LabInput, LINKS_MAX, type LinkInput, NODES_MAX } from './schema.ts'
-
-const RANGE = /([a-z0-9-]*[a-z-])(\d{1,9})\.\.(\d{1,9})/
 
 /** A lab file without ranges. */
 export interface SpelledOut {
@@ -11,30 +10,23 @@ export interface SpelledOut {
   asWritten(complaint: Complaint): Complaint
 }
 
-/** Returns the text once for each number of its first range. A leading zero, as in `n01..25`, sets the width. */
 function each(text: string, complain: (message: string) => void): string[] {
-  const [range, stem, from = '', to] = RANGE.exec(text) ?? []
-  if (range === undefined) return [text]
-  const length = Number(to) - Number(from) + 1
-  if (length >= 1 && length <= NODES_MAX)
-    return Array.from({ length }, (_, i) =>
-      text.replace(range, stem + String(Number(from) + i).padStart(from.length, '0')),
-    )
-  complain(`a range counts upwards, and has at most ${NODES_MAX} nodes, as n1..25`)
-  return []
+  const all = spellOutRange(text, NODES_MAX)
+  if (all.length === 0) complain(`a range counts upwards, and has at most ${NODES_MAX} nodes, as n1..25`)
+  return all
 }
 
 function linksOf(link: LinkInput, complain: (message: string) => void): LinkInput[] {
   if (typeof link !== 'string' && 'segment' in link)
     return [{ ...link, members: link.members.flatMap(member => each(member, complain)) }]
   const ends = typeof link === 'string' ? link.split('--') : link.endpoints
-  if (ends.filter(end => RANGE.test(end)).length > 1) {
+  if (ends.filter(end => NAME_RANGE.test(end)).length > 1) {
     complain('only one end of a link may be a range')
     return []
   }
   if (typeof link === 'string')
     // Spaces keep the dashes of "a--n1..5" out of the range's name.
-    return RANGE.test(link) ? each(link.includes(' -- ') ? link : ends.join(' -- '), complain) : [link]
+    return NAME_RANGE.test(link) ? each(link.includes(' -- ') ? link : ends.join(' -- '), complain) : [link]
   const [left, right] = link.endpoints
   return each(left, complain).flatMap(a =>
     each(right, complain).map((b): LinkInput => ({ ...link, endpoints: [a, b] })),

@@ -1,9 +1,10 @@
 /** A lab that is up in namespaces, opened by name. Gives access to its journal, location and state. */
+
+import { didYouMean } from '../base/did-you-mean.ts'
 import { StackError } from '../base/errors.ts'
 import { LinkControl } from '../host/links.ts'
 import { netnsPath } from '../host/namespace.ts'
 import type { Shim } from '../host/shim.ts'
-import { didYouMean } from '../node/did-you-mean.ts'
 import { Journal, type JournalSummary, type ProcessRecord, readJournal, summarize } from './journal.ts'
 import { knownLabs, LabDirectory } from './lab-directory.ts'
 import { isAlive, labMark } from './marks.ts'

@@ -1,8 +1,8 @@
 /** Resolves service options that name nodes, folders or files. Each service declares these options under `inLab`. */
 
 import { resolve } from 'node:path'
+import { suggestion } from '../base/did-you-mean.ts'
 import { DECLARED } from '../node/config-services.ts'
-import { suggestion } from '../node/did-you-mean.ts'
 import type { LabMeaning, ServiceInfo } from '../service/declaration.ts'
 import { cidrAddress } from './addressing.ts'
 import type { Complain, LabKeyPath } from './complaints.ts'

@@ -1,7 +1,7 @@
 /** Resolves a word on a command line: a lab by its name or its file, or a node or a link of a lab. */
 import { existsSync } from 'node:fs'
+import { didYouMean } from '../base/did-you-mean.ts'
 import { StackError } from '../base/errors.ts'
-import { didYouMean } from '../node/did-you-mean.ts'
 import { knownLabs, LabDirectory } from './lab-directory.ts'
 import { readLab } from './lab-file.ts'
 import { findLink, type Topology } from './topology.ts'

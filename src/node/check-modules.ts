@@ -1,9 +1,10 @@
 /** Checks a node's pushed modules in a dry run. Their names are known only after their files are loaded. */
+
+import { didYouMean } from '../base/did-you-mean.ts'
 import { StackError } from '../base/errors.ts'
 import { type PushSpec, Registry } from '../streams/registry.ts'
 import type { SigningConfig } from '../trust/signatures/signed-code.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
-import { didYouMean } from './did-you-mean.ts'
 import { loadModuleFile, trialCode } from './module-loader.ts'
 import { nameModules } from './module-names.ts'
 

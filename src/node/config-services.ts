@@ -1,10 +1,10 @@
 /** The `services` section of a node's configuration, derived from the services' declarations. */
 import * as v from 'valibot'
+import { didYouMean } from '../base/did-you-mean.ts'
 import { NO_CLUSTER } from '../service/cluster-options.ts'
 import type { ClusterConfig, ServiceInfo, ServicePort } from '../service/declaration.ts'
 import { kernelAddressOf } from '../service/kernel-options.ts'
 import { SERVICES } from '../service/services.ts'
-import { didYouMean } from './did-you-mean.ts'
 
 export type ServiceName = keyof typeof SERVICES
 

@@ -6,6 +6,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { GenericSchema } from 'valibot'
+import { didYouMean } from '../base/did-you-mean.ts'
 import { type ErrorCode, StackError } from '../base/errors.ts'
 import { jsonProblem, parseJson } from '../base/json.ts'
 import { listenOnSocket } from '../host/socket-file.ts'
@@ -13,7 +14,6 @@ import { Captures } from './captures.ts'
 import { CONNECTIONS_MAX, ControlConnections, REFUSALS_MAX } from './control-connections.ts'
 import { checkRequest } from './control-requests.ts'
 import { type ControlRoute, ROUTES, UPGRADES } from './control-routes.ts'
-import { didYouMean } from './did-you-mean.ts'
 import type { Node } from './node.ts'
 
 /** Maximum request body in bytes. Fits a 1 MiB store value and its key as base64. */

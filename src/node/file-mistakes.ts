@@ -1,10 +1,11 @@
 /** Checks the file of another node, as far as that is possible without its disk. */
+
+import { didYouMean } from '../base/did-you-mean.ts'
 import { readCommands } from '../inet/filter/rules/read-commands.ts'
 import { checkNodeConfig } from './config.ts'
 import { rulesOf } from './config-filter.ts'
 import { validNodeConfig } from './config-meaning.ts'
 import { nodeSchema } from './config-schema.ts'
-import { didYouMean } from './did-you-mean.ts'
 import { changedKeys } from './managed/live-keys.ts'
 import { knownKeys } from './schema-keys.ts'
 import { ConfigError } from './yaml-reader.ts'

@@ -2,6 +2,8 @@
  * Describes a running node's plumbing as plain values, and changes it by name. Used by the control port and
  * `putnext plumb`.
  */
+
+import { didYouMean, nearest } from '../base/did-you-mean.ts'
 import { StackError } from '../base/errors.ts'
 import { after, milliseconds } from '../base/time.ts'
 import {
@@ -23,7 +25,6 @@ import {
 } from '../streams/index.ts'
 import { noteOptions } from '../streams/instance.ts'
 import { LAZY_MODULES } from './builtin-modules.ts'
-import { didYouMean, nearest } from './did-you-mean.ts'
 
 /** The queue of one direction of an instance. */
 export interface QueueView {

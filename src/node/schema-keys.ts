@@ -2,6 +2,8 @@
 
 type Form = Partial<Record<'wrapped' | 'value' | 'item', unknown>> & {
   readonly type?: string
+  readonly default?: unknown
+  readonly pipe?: readonly { readonly description?: string }[]
   readonly options?: readonly unknown[]
   readonly entries?: Readonly<Record<string, unknown>>
 }
@@ -24,6 +26,22 @@ function formsAt(schema: unknown, path: KeyPath): Form[] {
 /** Returns the keys that the schema defines at a path; empty where any key is allowed. */
 export function knownKeys(schema: unknown, path: KeyPath): string[] {
   return [...new Set(formsAt(schema, path).flatMap(({ entries }) => Object.keys(entries ?? {})))]
+}
+
+/** Returns the default of a key as text: the schema's own, or the figure at the end of its description, as `(64)`. */
+export function defaultAt(schema: unknown, path: KeyPath): string | null {
+  const key = String(path.at(-1))
+  let at = formsAt(schema, path.slice(0, -1)).find(({ entries }) => entries?.[key])?.entries?.[key] as
+    | Form
+    | undefined
+  for (; at !== undefined; at = at.wrapped as Form | undefined) {
+    if (['string', 'number', 'boolean'].includes(typeof at.default)) return String(at.default)
+    const figure = at.pipe
+      ?.map(({ description = '' }) => /\((\d[\w.]*)\)$/.exec(description)?.[1])
+      .findLast(Boolean)
+    if (figure !== undefined) return figure
+  }
+  return null
 }
 
 const takesKey = (schema: unknown, path: KeyPath, key: string): boolean =>

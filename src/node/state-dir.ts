@@ -2,9 +2,9 @@
 import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { didYouMean } from '../base/did-you-mean.ts'
 import { StackError } from '../base/errors.ts'
 import { isListening } from '../host/socket-file.ts'
-import { didYouMean } from './did-you-mean.ts'
 
 const SOCKET_SUFFIX = '.sock'
 /** File suffix of a node's IPC socket, if the configuration enables the port without giving a path. */

@@ -1,7 +1,8 @@
 /** The rules of a node with `trust`: those of its file, and the defaults that its services declare. */
+
+import { didYouMean } from '../base/did-you-mean.ts'
 import { configured, DECLARED, type ServicesConfig } from './config-services.ts'
 import type { TrustConfig } from './config-trust.ts'
-import { didYouMean } from './did-you-mean.ts'
 
 type Rules = TrustConfig['allow']
 

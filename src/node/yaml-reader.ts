@@ -14,8 +14,8 @@ import {
   type Node,
   type Pair,
 } from 'yaml'
+import { didYouMean, suggestion } from '../base/did-you-mean.ts'
 import { StackError } from '../base/errors.ts'
-import { didYouMean, suggestion } from './did-you-mean.ts'
 import { type KeyPath as ConfigPath, findMisplaced, knownKeys } from './schema-keys.ts'
 import { PROBLEMS_MAX, parseYaml, slipIn, type YamlFault } from './yaml-syntax.ts'
 import { readValues } from './yaml-values.ts'

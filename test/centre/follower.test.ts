@@ -301,7 +301,9 @@ describe('a start', () => {
     await site.start('n1')
     await site.world.run(9_000)
     expect(site.status('n1')).toMatchObject({ serving: false })
+    expect(logged(/centre.*waiting/).at(-1)).toContain('the services wait up to 10 s')
     await site.world.run(40_000)
+    expect(logged(/centre.*waiting/).at(-1)).toContain('the centre has not answered')
     expect(site.status('n1')).toMatchObject({
       serving: true,
       unreachable: expect.stringContaining('no centre'),
@@ -309,6 +311,24 @@ describe('a start', () => {
     expect([serviceLog(), logged(/centre.away/).length]).toEqual([['start: a', 'start: a'], 2])
     await site.start('c1')
     await site.until(() => site.isSettled('n1'), 30_000)
+  })
+
+  it('reports its crashes for an hour, apart from its health', async () => {
+    await open()
+    for (let left = 3; left > 0; left--) {
+      await site.world.crash('n1')
+      await site.until(() => site.isSettled('n1'))
+    }
+    const { crashes } = site.status('n1')!
+    expect([crashes?.count, knownNode().report.health.problems]).toEqual([3, []])
+    expect(await site.command('centre.status')).toMatchObject({
+      troubles: [{ trouble: 'crashed', nodes: ['n1'], reason: `3 times, last: ${crashes!.reason}` }],
+    })
+    const { runtime } = node()
+    const laterMs = runtime.wallMs() + 3_600_000
+    Object.assign(runtime, { wallMs: () => laterMs })
+    await site.world.run(25_000)
+    expect(await site.command('centre.status')).toMatchObject({ troubles: [] })
   })
 
   it('does not wait if the centre may depend on the node', async () => {

@@ -1,4 +1,5 @@
 /** The way of every command to the active centre: through a node of this machine, or by address with a ticket. */
+import { userInfo } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../base/errors.ts'
 import { ControlClient } from '../../node/control-client.ts'
@@ -44,10 +45,22 @@ interface Route {
   to(place: CentrePlace): Route | null
 }
 
+/** A container may run under a number that has no account. */
+function accountName(): string {
+  try {
+    return userInfo().username
+  } catch {
+    return `uid-${process.getuid?.()}`
+  }
+}
+
 /** The command must declare `CENTRE_OPTIONS`. @throws UsageError, StackError `ERR_NOT_FOUND` */
 export async function openCentre(invocation: Invocation): Promise<CentreCall> {
   const { signal, host } = invocation
-  const user = (host.env['PUTNEXT_USER'] || host.env['SUDO_USER'] || host.env['USER'] || '').slice(0, 32)
+  const user = (host.env['PUTNEXT_USER'] || host.env['SUDO_USER'] || host.env['USER'] || accountName()).slice(
+    0,
+    32,
+  )
   const given = await findRoutes(invocation)
   const place = placeWithTicket(host.env)
   let last: Route[] = []
@@ -167,12 +180,17 @@ async function byNode(invocation: Invocation, node: string): Promise<Route | nul
 
 async function localCentres(invocation: Invocation): Promise<Route[]> {
   const nodes = knownNodes(invocation.host.env)
-  const routes = await Promise.all(nodes.map(node => byNode(invocation, node).catch(() => null)))
+  const failures = new Map<string, Error>()
+  const routes = await Promise.all(
+    nodes.map(node =>
+      byNode(invocation, node).catch(error => {
+        failures.set(node, error)
+        return null
+      }),
+    ),
+  )
   const names = nodes.filter((_, index) => routes[index] !== null)
-  if (names.length === 0)
-    throw new StackError('ERR_NOT_FOUND', 'no centre runs on this machine', {
-      hint: 'name one with --centre ADDRESS, or in PUTNEXT_CENTRE',
-    })
+  if (names.length === 0) throw (await import('./no-centre.ts')).noCentreError(failures, invocation.host.env)
   // The centres of one lab stand in for each other.
   if (names.length > 1 && !names.every(name => labOf(name) !== '' && labOf(name) === labOf(names[0]!)))
     throw new UsageError(

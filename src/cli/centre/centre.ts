@@ -21,6 +21,7 @@ const TROUBLES: Readonly<Record<NodeTrouble, readonly [title: string, advice: st
   absent: ['absent', 'if gone for good: putnext centre forget NODE'],
   refused: ['refused a change', 'correct it, or: putnext config undo'],
   failing: ['failed checks', 'putnext console NODE'],
+  crashed: ['crashed in the last hour', 'the log of "node run" has keeper.node-failed'],
   starting: ['catching up, not serving yet', ''],
   pending: ['restart needed', 'putnext config restart'],
   behind: ['change not applied yet', ''],

@@ -59,6 +59,7 @@ function answerText(answer: ChangeAnswer, isVerbose: boolean): string {
 /** Prints an answer, and follows its change if asked to. */
 async function conclude(invocation: Invocation, call: CentreCall, answer: ChangeAnswer, waits: boolean) {
   const { out } = invocation
+  for (const warning of answer.warnings) out.warn(printable(warning))
   out.line(answerText(answer, out.verbose))
   if (answer.state !== 'made' || !waits) return { result: answer, exitCode: EXIT_DONE }
   const { nodes, lines, isGood } = await waitForNodes(invocation, call, answer)

@@ -1,8 +1,11 @@
 /** The commands of `putnext config` that only read. */
 import { stringify } from 'yaml'
+import { nodeSchema } from '../../node/config-schema.ts'
+import { defaultAt } from '../../node/schema-keys.ts'
 import { shortId } from '../../service/centre/config/approvals.ts'
 import { valueText } from '../../service/centre/config/changes.ts'
 import type { QUERIES } from '../../service/centre/config/queries.ts'
+import { parseKey } from '../../service/centre/config/tree.ts'
 import { callCentre } from '../centre/call-centre.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
@@ -40,13 +43,18 @@ export const configExport: CommandRun = async invocation => {
   invocation.out.report(document, () => yamlText(document))
 }
 
+function defaultText(key: string): string {
+  const value = defaultAt(nodeSchema, parseKey(key))
+  return `${key} has no value, so its default applies${value === null ? '' : `: ${value}`}`
+}
+
 export const configWhy: CommandRun = async invocation => {
   const { args, out } = invocation
   const node = args.required('NODE')
   const answer = await ask(invocation, 'why', { node, key: args.optional('KEY') })
   const { labels, ignoredLabels, groups, keys, pending, refused } = answer
   const lines = keys.flatMap(({ key, value, sources, ignored, localBy }) => [
-    value === undefined ? `${key} has no value, so its default applies` : `${key} = ${valueText(value)}`,
+    value === undefined ? defaultText(key) : `${key} = ${valueText(value)}`,
     ...sources.map(({ source, value: given, change }, at) => {
       const made =
         change === null ? '' : ` (change ${change.number}, ${timeText(change.atMs)}, ${byText(change)})`

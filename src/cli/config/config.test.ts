@@ -81,6 +81,27 @@ describe('putnext config', { timeout: 120_000 }, () => {
     expect(await output('config get n1')).not.toContain('PRIVATE KEY')
   })
 
+  it.each([
+    ['set role=wbe limits.ttl=3 --dry-run', 0, 'no node has the label role=wbe; did you mean "role=web"?'],
+    ['set n9 limits.ttl=3 --dry-run', 0, 'no node n9 has reported to the centre; did you mean "n1"?'],
+    ['set web limits.ttl=3 --dry-run', 0, 'did you mean "role=web"?'],
+    ['set n1..2 limits.ttl=3 --dry-run', 0, 'reaches 2 of 2 nodes'],
+    ['label n1..3 tier=a --dry-run', 0, 'no node n3 has reported'],
+    ['label n3..1 tier=a', null, 'a range counts upwards'],
+    ['why n1..2', null, 'is a range'],
+    ['restart role=wbe', null, 'did you mean "role=web"?'],
+    ['history n9', null, 'did you mean "n1"?'],
+    ['why n1 limits.tll', null, 'did you mean "ttl"?'],
+    ['local n1 limits.tll', null, 'did you mean "ttl"?'],
+    ['why n2 limits.ttl', 0, 'its default applies: 64\n'],
+    ['why n2 forwarding', 0, 'its default applies: false\n'],
+    ['undo 1', null, 'config undo --change 1'],
+  ])('explains: config %s', async (line, code, text) => {
+    const said = await run(`config ${line}`)
+    expect(said.stdout + said.stderr).toContain(text)
+    expect(said.code === 0).toBe(code === 0)
+  })
+
   it('says where a node must restart, and restarts it', async () => {
     const dry = await output('config set n2 arena.size=4MiB limits.ttl=5 --dry-run')
     expect(dry).toContain('n2: limits.ttl at once; arena.size after a restart\ndry run')

@@ -6,7 +6,7 @@ import { StackError } from '../../base/errors.ts'
 import type { ControlClient } from '../../node/control-client.ts'
 import { knownNodes } from '../../node/state-dir.ts'
 import { placeWithTicket } from '../../node/ticket-place.ts'
-import { CONSOLE_PORT, type ConsolePlace } from '../../service/console/options.ts'
+import { CONSOLE_PORT, type ConsolePlace, shellAdvice } from '../../service/console/options.ts'
 import { kernelAddressOf } from '../../service/kernel-options.ts'
 import type { Invocation } from '../command.ts'
 import { addressFrom, resolveAddress } from '../remote/host-port.ts'
@@ -58,10 +58,10 @@ async function managedRoute(invocation: Invocation, chosen: ControlClient | null
 
 async function localRoute(invocation: Invocation): Promise<ConsoleRoute> {
   const node = nodeClient(invocation)
-  const [{ name, services }, isTrusted] = await Promise.all([node.status(), hasTrust(node)])
+  const [{ name, services, centre }, isTrusted] = await Promise.all([node.status(), hasTrust(node)])
   if (!services.console)
     throw new StackError('ERR_NOT_FOUND', `${name} has no console`, {
-      hint: 'add services: {console: {shell: true}} to its file; see docs/guides/consoles.md',
+      hint: shellAdvice(name, { managed: centre !== undefined, trusted: isTrusted }, '127.0.0.1'),
     })
   const kernel = kernelAddressOf(services.console)
   const address = kernel === null || kernel === '0.0.0.0' || kernel === '::' ? '127.0.0.1' : kernel

@@ -1,10 +1,10 @@
 /** `putnext node power`. */
 import { statSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { didYouMean } from '../../base/did-you-mean.ts'
 import { StackError } from '../../base/errors.ts'
 import { knownLabs, LabDirectory } from '../../lab/lab-directory.ts'
 import { readNodeConfig } from '../../node/config.ts'
-import { didYouMean } from '../../node/did-you-mean.ts'
 import { stateDirectory } from '../../node/state-dir.ts'
 import { POWER_REQUESTS, type PowerRequest } from '../../service/power/options.ts'
 import { type PoweredNode, type PowerResult, switchPower } from '../../service/power/run.ts'

@@ -1,5 +1,6 @@
 /** `lab fault`: applies a fault to a link, to a node, or between groups of nodes. */
 
+import { didYouMean } from '../../base/did-you-mean.ts'
 import { StackError } from '../../base/errors.ts'
 import { loadShim } from '../../host/shim.ts'
 import { knownLabs, LabDirectory } from '../../lab/lab-directory.ts'
@@ -12,7 +13,6 @@ import { RunningLab } from '../../lab/running-lab.ts'
 import { type LabTarget, resolveLabLink, resolveLabNode } from '../../lab/targets.ts'
 import { isInOneProcess } from '../../lab/topology.ts'
 import { reportIfSlow } from '../../lab/waiting.ts'
-import { didYouMean } from '../../node/did-you-mean.ts'
 import type { Arguments } from '../arguments.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'

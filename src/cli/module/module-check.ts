@@ -1,9 +1,9 @@
 /** `putnext module check`: the compliance suite on a module file. */
 
 import { runInNewContext } from 'node:vm'
+import { didYouMean } from '../../base/did-you-mean.ts'
 import { StackError } from '../../base/errors.ts'
 import { jsonProblem, parseJson } from '../../base/json.ts'
-import { didYouMean } from '../../node/did-you-mean.ts'
 import { loadModuleFile, modulesOf } from '../../node/module-loader.ts'
 import { type AnyModule, isDriver } from '../../streams/module.ts'
 import { moduleCompliance } from '../../streams/testing/compliance.ts'

@@ -86,7 +86,7 @@ class ProcessKeeper {
       ? await this.liveInChild(unpacked ?? `${PACKAGE_ROOT}dist/cli/main.js`, control)
       : await runLife(this.plan, {
           signal: control.stop,
-          ...(await lifeOf(this.plan.config, images, control.restart)),
+          ...(await lifeOf(this.plan.config, images, control)),
           onStarted: control.started,
           onReady: node =>
             this.ready(node.ipc?.path ?? null, (socket, port) => forwardConnection(socket, node, port)),
@@ -170,7 +170,11 @@ class ProcessKeeper {
         this.ready(message.ipc, (socket, port) => send({ putnext: 'connection', port }, socket))
       }
     })
-    send({ putnext: 'file', text: `${JSON.stringify(ownFileOf(this.plan.config), null, 2)}\n` })
+    send({
+      putnext: 'file',
+      text: `${JSON.stringify(ownFileOf(this.plan.config), null, 2)}\n`,
+      crashes: control.crashes,
+    })
     control.stop.addEventListener('abort', () => send({ putnext: 'stop' }))
     control.kill.addEventListener('abort', () => kill('the node did not end in time'))
     return new Promise((resolve, reject) => {

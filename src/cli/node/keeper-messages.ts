@@ -2,14 +2,15 @@
  * The messages between a keeper and its child, on Node's IPC channel. The two may be different versions of Putnext, so
  * messages are only ever added, and unknown ones are ignored.
  */
+import type { Crash } from '../../node/managed/image.ts'
 import type { LifeOutcome } from './node-life.ts'
 
 /** Interval between heartbeats, in ms. */
 export const BEAT_MS = 250
 
 export type KeeperMessage =
-  /** The first message: the text of the node's own file, as the keeper read it. */
-  | { readonly putnext: 'file'; readonly text: string }
+  /** The first message: the text of the node's own file, as the keeper read it, and the crashes of earlier lives. */
+  | { readonly putnext: 'file'; readonly text: string; readonly crashes?: readonly Crash[] }
   /** Comes with a socket that a published port has accepted. */
   | { readonly putnext: 'connection'; readonly port: number }
   | { readonly putnext: 'stop' }

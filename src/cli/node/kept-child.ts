@@ -7,6 +7,7 @@ import { resetSocket } from '../../base/reset-socket.ts'
 import { KEEPER_VARIABLE } from '../../host/processes.ts'
 import { tryShim } from '../../host/shim.ts'
 import { HostDisk } from '../../machine/host-disk.ts'
+import type { Crash } from '../../node/managed/image.ts'
 import { lifeOf, openImages, trialOf } from '../../node/managed/keeper.ts'
 import type { Node } from '../../node/node.ts'
 import { forwardConnection, PUBLISHED_CONNECTIONS_MAX } from '../../node/publish.ts'
@@ -23,10 +24,13 @@ class KeptChild {
   private readonly stop = new AbortController()
   private node: Node | null = null
   private connections = 0
+  private crashes: readonly Crash[] | undefined
 
   receive(message: KeeperMessage, socket?: Socket): void {
-    if (message.putnext === 'file') this.text = message.text
-    else if (message.putnext === 'stop') this.stop.abort()
+    if (message.putnext === 'file') {
+      this.text = message.text
+      this.crashes = message.crashes
+    } else if (message.putnext === 'stop') this.stop.abort()
     else if (message.putnext === 'connection' && socket !== undefined) this.forward(socket, message.port)
   }
 
@@ -47,7 +51,7 @@ class KeptChild {
         ...(await lifeOf(
           plan.config,
           images,
-          reason => void send({ putnext: 'restart', reason }),
+          { restart: reason => void send({ putnext: 'restart', reason }), crashes: this.crashes },
           file => void send({ putnext: 'own', file }),
         )),
         onStarted: () => void send({ putnext: 'started' }),

@@ -1,6 +1,8 @@
 /** `putnext node status` and `putnext node stop`. */
+
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
+import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
 import { servicesText } from '../../node/config-services.ts'
 import { ControlClient } from '../../node/control-client.ts'
@@ -47,6 +49,7 @@ function statusLines(status: NodeStatus): string[] {
 
 function centreLines(centre: NonNullable<NodeStatus['centre']>): string[] {
   const { address, unreachable, applied, isOnTrial, packages, pending, refused, serving, problems } = centre
+  const { crashes } = centre
   const image =
     applied === null ? 'only its own file' : `assignment ${applied}${isOnTrial ? ', on trial' : ''}`
   const versions = Object.entries(packages).map(([name, version]) => `${name} ${version}`)
@@ -57,6 +60,11 @@ function centreLines(centre: NonNullable<NodeStatus['centre']>): string[] {
     ...(pending.length === 0 ? [] : [`  after a restart: ${pending.join(', ')}`]),
     ...(refused === null ? [] : [`  refused: ${refused.replaceAll('\n', '; ')}`]),
     ...(serving ? [] : ['  warning: the services have not started']),
+    ...(crashes === undefined
+      ? []
+      : [
+          `  warning: crashed ${counted(crashes.count, 'time')} in the last hour, last: ${crashes.reason.replaceAll('\n', '; ')}`,
+        ]),
     ...problems.map(problem => `  warning: ${problem}`),
   ]
 }

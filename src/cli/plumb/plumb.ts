@@ -1,11 +1,11 @@
 /** `putnext plumb`: shows and changes the modules of a live node. */
 
 import { resolve } from 'node:path'
+import { didYouMean } from '../../base/did-you-mean.ts'
 import { StackError } from '../../base/errors.ts'
 import { JsonTooDeep, jsonProblem, parseJson } from '../../base/json.ts'
 import type { ControlClient, PlumbingView } from '../../node/control-client.ts'
 import type { PlumbingRequest } from '../../node/control-requests.ts'
-import { didYouMean } from '../../node/did-you-mean.ts'
 import { findModuleFile, isModulePath } from '../../node/module-path.ts'
 import type { NodeStatus } from '../../node/node.ts'
 import type { InstanceView, StreamView } from '../../node/plumbing.ts'

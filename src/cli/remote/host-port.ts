@@ -2,10 +2,10 @@
 
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
+import { nearest } from '../../base/did-you-mean.ts'
 import { StackError } from '../../base/errors.ts'
 import { addressesOfHost } from '../../base/hosts.ts'
 import type { ControlClient } from '../../node/control-client.ts'
-import { nearest } from '../../node/did-you-mean.ts'
 import { UsageError } from '../exit-codes.ts'
 
 const PORT_MAX = 65_535

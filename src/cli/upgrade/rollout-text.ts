@@ -28,8 +28,9 @@ export function stageText({ state, stage, reached, expected, reason }: UpgradeSu
 function resultText(upgrade: UpgradeSummary): string {
   const { state, stage, reached, expected, first, lost, reason, waiting } = upgrade
   const missing = lost.length === 0 ? '' : `; not back: ${lost.join(', ')}`
+  const untried = upgrade.hadCalls === false ? '; no node had any call, so no error rate was compared' : ''
   if (state === 'stored') return 'stored; no node uses it yet'
-  if (state === 'done') return `done on ${counted(reached, 'node')}${missing}`
+  if (state === 'done') return `done on ${counted(reached, 'node')}${missing}${untried}`
   if (state !== 'taken-back') return stageText(upgrade) + (waiting === null ? '' : `; ${waiting}`)
   if (reached === 0) return `taken back before any node had it: ${reason}`
   const names = reached <= NAMES_MAX ? ` (${first.join(', ')})` : ''

@@ -60,6 +60,11 @@ it('upgrade start, status, approve, undo, stop and history', { timeout: 240_000 
     until(async () => (await run('centre status --nodes 3 --wait 5s')).code === 0, 'all is well', 60_000)
   await settled()
 
+  await expectLine(
+    'console web1 -- id',
+    1,
+    /config set web1 'services.console={shell: true, from: \[127.0.0.1]}'/,
+  )
   await expectLine('upgrade start @unsigned.tgz', 77, /not signed/)
   await expectLine('upgrade start @1.0.0.tgz', 0, /^shop 1.0.0: stored/)
   await expectLine('config set role=web services.own.shop=package:shop', 0, /./)
@@ -73,8 +78,13 @@ it('upgrade start, status, approve, undo, stop and history', { timeout: 240_000 
 
   const proposed = await expectLine('upgrade start @1.1.0.tgz --all-at-once --watch 1s', 0, /a second person/)
   const [id] = /(?<=approve )\w+/.exec(proposed)!
-  await expectLine(`upgrade approve ${id}`, 77, /cannot approve it/)
-  await expectLine(`upgrade approve ${id}`, 0, /shop 1.0.0 -> 1.1.0: done on 2 nodes/, 'bob')
+  await expectLine(`upgrade approve ${id}`, 77, /cannot approve it\n.*PUTNEXT_USER/)
+  await expectLine(
+    `upgrade approve ${id}`,
+    0,
+    /shop 1.0.0 -> 1.1.0: done on 2 nodes; no node had any call/,
+    'bob',
+  )
 
   await expectLine('upgrade undo --watch 1h --no-wait', 0, /shop 1.1.0 -> 1.0.0: starting/)
   await expectLine('upgrade stop', 0, /taken back .*: stopped by .*alice/)
@@ -86,4 +96,8 @@ it('upgrade start, status, approve, undo, stop and history', { timeout: 240_000 
     0,
     /^ID .*\n1 .*stored.*\n2 .*taken back.*\n3 .*alice.* and .*bob.*done.*\n4 .*stopped/,
   )
+  await expectLine('config label web1 tier=a', 0, /made/, '')
+  await expectLine('config history --limit 1', 0, /UTC {2}person:/)
+  await expectLine('lab fault kill c', 0, /^/)
+  await expectLine('centre status', 1, /the centre up\/c does not answer/)
 })

@@ -19,7 +19,7 @@ import { takeOver } from '../take-over.ts'
 import { applyLive } from './apply-live.ts'
 import { centreSockets } from './centre-sockets.ts'
 import { checkAssignment, hasOtherPackages } from './check-assignment.ts'
-import { healthOf, shortened } from './health.ts'
+import { healthOf, recentCrashes, shortened } from './health.ts'
 import type { Keeping } from './image.ts'
 import { changedKeys, withKeys } from './live-keys.ts'
 import { managedConfig } from './managed-config.ts'
@@ -73,7 +73,14 @@ export class CentreFollower implements NodeFollower {
   private isEnded = false
   /** Ends the current poll, download or pause. */
   private waiting = new AbortController()
-  private readonly catchUp = new Timer(() => void this.serve())
+  private readonly catchUp = new Timer(() => {
+    this.log(
+      'warn',
+      'centre.not-waiting',
+      'the centre has not answered: the services start with the last known values',
+    )
+    void this.serve()
+  })
   private readonly trial = new Timer(() => this.overdue())
 
   private constructor(node: ManagedNode, parts: NodeParts, keeper: Keeping, host: SocketHost) {
@@ -122,6 +129,12 @@ export class CentreFollower implements NodeFollower {
     const { catchUpMs, takeBackMs } = this.settings
     const waitMs = this.phase === 'serving' ? 0 : catchUpMs
     if (this.phase === 'catching-up') this.arm(this.catchUp, waitMs)
+    if (waitMs > 0)
+      this.log(
+        'info',
+        'centre.waiting',
+        `the services wait up to ${waitMs / 1_000} s (centre.catchUpMs) for the centre, which may have newer values`,
+      )
     if (this.keeper.images.isOnTrial) this.arm(this.trial, waitMs + takeBackMs)
     void this.run()
   }
@@ -136,12 +149,12 @@ export class CentreFollower implements NodeFollower {
 
   status(): FollowerStatus {
     const { unreachable, refused, settings, keeper } = this
-    const { applied, pending, serving, health } = this.report()
+    const { applied, pending, serving, health, crashes } = this.report()
     const releases = this.applied.assignment?.packages ?? []
     const packages = Object.fromEntries(releases.map(({ name, version }) => [name, version]))
     return {
       ...{ address: settings.address, unreachable, applied, isOnTrial: keeper.images.isOnTrial },
-      ...{ packages, pending, refused, serving, problems: health.problems },
+      ...{ packages, pending, refused, serving, crashes, problems: health.problems },
     }
   }
 
@@ -175,6 +188,7 @@ export class CentreFollower implements NodeFollower {
       packages: Object.fromEntries((assignment?.packages ?? []).map(({ name, digest }) => [name, digest])),
       serving: this.phase === 'serving',
       health: healthOf(node, parts, problem === null ? [] : [problem]),
+      crashes: recentCrashes(this.keeper.crashes ?? [], node.runtime.wallMs()),
     }
   }
 

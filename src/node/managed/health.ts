@@ -1,8 +1,9 @@
 /** The health that a managed node reports. An upgrade compares it before and after each stage. */
 import { callTallies } from '../../rpc/call-tally.ts'
-import type { Health } from '../../service/centre/protocol/messages.ts'
+import type { Health, RecentCrashes } from '../../service/centre/protocol/messages.ts'
 import { fallenOn } from '../../streams/fallen.ts'
 import { linkState } from '../link-status.ts'
+import type { Crash } from './image.ts'
 import type { ManagedNode, NodeParts } from './node-parts.ts'
 
 const PROBLEMS_MAX = 16
@@ -11,6 +12,14 @@ const SENTENCE_MAX = 1_000
 
 export const shortened = (text: string): string =>
   text.length <= SENTENCE_MAX ? text : `${text.slice(0, SENTENCE_MAX - 1)}…`
+
+/** Time for which a crash is reported, in ms. */
+const CRASH_MS = 3_600_000
+
+export function recentCrashes(crashes: readonly Crash[], wallMs: number): RecentCrashes | undefined {
+  const recent = crashes.filter(({ atMs }) => wallMs - atMs < CRASH_MS)
+  return recent.length === 0 ? undefined : { count: recent.length, reason: shortened(recent.at(-1)!.reason) }
+}
 
 /** @param known - problems that the caller knows of */
 export function healthOf(node: ManagedNode, { services }: NodeParts, known: readonly string[]): Health {

@@ -34,11 +34,20 @@ export interface Images {
   goBack(reason: string): Promise<void>
 }
 
+/** A life that ended by a crash or a hang, or did not start. */
+export interface Crash {
+  /** Time in ms since 1970. */
+  readonly atMs: number
+  readonly reason: string
+}
+
 /** The option `keeper` of `Node.start`. A node whose file has `centre` needs it. */
 export interface Keeping {
   /** The node's own file, as it is written. The node's configuration is `managedConfig` of it and the current image. */
   readonly own: NodeFile
   readonly images: Images
+  /** The last crashes that this keeper has seen, the oldest first. */
+  readonly crashes?: readonly Crash[] | undefined
   /** Replaces the own file for the lives that follow: a lab has changed the node's links. */
   changeOwn?(file: NodeFile): void
   /** Ends the node in order, and starts it again from the current image. */

@@ -12,7 +12,7 @@ import type { NodeConfig } from '../config.ts'
 import { ownFileOf, withOwnFile } from '../config-meaning.ts'
 import type { EventLog } from '../event-log.ts'
 import { DiskImages } from './disk-images.ts'
-import type { Keeping } from './image.ts'
+import type { Crash, Keeping } from './image.ts'
 import { managedConfig } from './managed-config.ts'
 
 /** Pause after a failure, in ms. It doubles with each failure in a row. */
@@ -25,12 +25,16 @@ const STOP_MS = 30_000
 /** Failed starts in a row after which the node starts without its image, so that the centre can repair it. */
 const FAILED_STARTS_MAX = 5
 
+/** Number of crashes that are remembered. At the longest pause, an hour has 120. */
+const CRASHES_MAX = 256
+
 /** The keeper's side of one life. */
 export interface LifeControl {
   /** Asks the life to end in order. */
   readonly stop: AbortSignal
   /** Aborts if that takes too long. */
   readonly kill: AbortSignal
+  readonly crashes: readonly Crash[]
   started(): void
   /** Reports the id of the image on trial, or null. The keeper itself watches the images that it passed to the life. */
   onTrial(id: string | null): void
@@ -69,13 +73,13 @@ export function openImages(config: NodeConfig, directory: string, disk: Disk): P
 export async function lifeOf(
   ownConfig: NodeConfig,
   images: DiskImages,
-  restart: Keeping['restart'],
+  { restart, crashes }: Pick<Keeping, 'restart' | 'crashes'>,
   changeOwn = (file: Keeping['own']): void => void withOwnFile(ownConfig, file),
 ): Promise<{ config: NodeConfig; keeper: Keeping }> {
   const own = ownFileOf(ownConfig)
   return {
     config: await managedConfig(own, images.current, images),
-    keeper: { own, images, restart, changeOwn },
+    keeper: { own, images, restart, crashes, changeOwn },
   }
 }
 
@@ -87,6 +91,7 @@ export class Keeper {
   private hasEverStarted = false
   private failures = 0
   private failedStarts = 0
+  private crashes: readonly Crash[] = []
   /** The failure of the last life, until the images have been changed for it. */
   private failure: Error | null = null
 
@@ -137,6 +142,12 @@ export class Keeper {
     if (failure === null) return false
     if (!this.hasEverStarted && !hadImage) throw failure
     events.add('error', 'keeper.node-failed', failure.message)
+    // An image that does not start on trial, or cuts the node off, is reported as refused.
+    const isCutOff = failure instanceof StackError && failure.code === 'ERR_TIMED_OUT'
+    if (!isCutOff && (hasStarted || !images.isOnTrial)) {
+      const crash = { atMs: machine.wallMs(), reason: failure.message }
+      this.crashes = [...this.crashes, crash].slice(-CRASHES_MAX)
+    }
     this.failure = failure
     return true
   }
@@ -193,7 +204,7 @@ export class Keeper {
       })
     }
     const control: LifeControl = {
-      ...{ stop: stop.signal, kill: kill.signal, onTrial },
+      ...{ stop: stop.signal, kill: kill.signal, crashes: this.crashes, onTrial },
       started: () => {
         end.hasStarted = this.hasEverStarted = true
       },

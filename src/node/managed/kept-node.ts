@@ -46,7 +46,7 @@ export class KeptNode {
   private async live(images: DiskImages, control: LifeControl): Promise<void> {
     const { place } = this
     const begin = async (): Promise<Node> => {
-      const { config, keeper } = await lifeOf(place.config, images, control.restart)
+      const { config, keeper } = await lifeOf(place.config, images, control)
       return place.start(config, { keeper, events: place.events, signal: control.stop })
     }
     const start = place.machine.still?.(begin) ?? begin()

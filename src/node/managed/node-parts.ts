@@ -1,6 +1,6 @@
 /** The insides of a node that its follower may change. */
 import type { Machine } from '../../machine/machine.ts'
-import type { NodeFile } from '../../service/centre/protocol/messages.ts'
+import type { NodeFile, RecentCrashes } from '../../service/centre/protocol/messages.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import type { NodeLink } from '../links.ts'
 import type { OwnModules } from '../own-modules.ts'
@@ -42,6 +42,7 @@ export interface FollowerStatus {
   readonly refused: string | null
   readonly serving: boolean
   readonly problems: readonly string[]
+  readonly crashes?: RecentCrashes | undefined
 }
 
 /** A node's view of its follower. */

@@ -65,6 +65,15 @@ export const consoleOptions = serviceOptions(
 
 export type ConsoleConfig = NonNullable<v.InferOutput<typeof consoleOptions>>
 
+/** Says how a node gets a shell. Without `trust`, a console needs the addresses of its clients. */
+export function shellAdvice(name: string, is: { managed: boolean; trusted: boolean }, from: string): string {
+  const options = `{shell: true${is.trusted ? '' : `, from: [${from}]`}}`
+  const step = is.managed
+    ? `run: putnext config set ${name} 'services.console=${options}'`
+    : `add services: {console: ${options}} to its file`
+  return `${step}; see docs/guides/consoles.md`
+}
+
 /** The answer of a centre that is asked for a node's console. */
 export interface ConsolePlace {
   readonly address: string

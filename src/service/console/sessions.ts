@@ -161,7 +161,7 @@ export class ConsoleSessions {
     const { shell } = this.config
     if (shell !== false) return shell === true ? [process.env['SHELL'] || '/bin/sh'] : shell
     throw new StackError('ERR_ACCESS', `${this.context.name} offers no shell`, {
-      hint: 'set services.console.shell to true in its file; "putnext console NODE list" shows its consoles',
+      hint: 'set services.console.shell to true, in its file or at its centre; "putnext console NODE list" shows its consoles',
     })
   }
 

@@ -110,7 +110,9 @@ export class Approvals {
     this.requirePerson(approver, 'approve')
     if (approver.by === proposal.asker.by)
       throw new StackError('ERR_ACCESS', `${approver.by} made this proposal, and so cannot approve it`, {
-        hint: `ask another person to run "putnext config approve ${shortId(id)}"`,
+        hint: `ask another person to run "putnext config approve ${shortId(id)}"${
+          trustOf(this.context.host.runtime) === null ? '; on a shared account, with PUTNEXT_USER=NAME' : ''
+        }`,
       })
     const make = this.handlers.get(proposal.kind)
     if (make === undefined)

@@ -1,5 +1,6 @@
 /** Turns the requests of `putnext config` into changes. It is pure: `part.ts` checks the changes and stores them. */
 import * as v from 'valibot'
+import { suggestion } from '../../../base/did-you-mean.ts'
 import { StackError } from '../../../base/errors.ts'
 import type { KnownNode } from '../server/parts.ts'
 import {
@@ -14,6 +15,7 @@ import {
   ownLabelsSchema,
   parseTarget,
   targetText,
+  withoutRanges,
 } from './document.ts'
 import { type ConfigChange, type ConfigLedger, edited, type PastChange } from './ledger.ts'
 import { longForm } from './node-file.ts'
@@ -32,6 +34,7 @@ import {
   valueAt,
   withValue,
 } from './tree.ts'
+import { requireMatch } from './unmatched.ts'
 
 /** Largest number of keys in one request. */
 const KEYS_MAX = 256
@@ -102,9 +105,13 @@ export function targetIn({ ledger: { config }, nodes }: ConfigView, text: string
   const [section, name] = target
   const isGroup = entryOf(config.groups, name) !== undefined
   if (section === 'groups' && !isGroup && name !== ALL && !isSelector(name))
-    throw new StackError('ERR_NOT_FOUND', `there is no group ${name}`, {
-      hint: `make it with "putnext config group ${name} --select LABEL=VALUE"`,
-    })
+    throw new StackError(
+      'ERR_NOT_FOUND',
+      `there is no group ${name}${suggestion(name, Object.keys(config.groups ?? {}))}`,
+      {
+        hint: `make it with "putnext config group ${name} --select LABEL=VALUE"`,
+      },
+    )
   if (text === name && section === 'nodes' && isGroup && !nodes.has(name) && !valueAt(config, target))
     throw new StackError('ERR_NOT_FOUND', `no node ${name} has reported to the centre`, {
       hint: `write group:${name} for the group, or node:${name} for a node that will come`,
@@ -125,6 +132,10 @@ function entryEdits(
   const stays = Object.keys(after).length > 0 || (section === 'groups' && name !== ALL && !isSelector(name))
   return editsBetween(before, stays ? after : undefined, target)
 }
+
+/** As {@link entryEdits}, for a target that may be a range of nodes. */
+const targetEdits = (view: ConfigView, text: string, change: (entry: ValueTree) => unknown): TreeEdit[] =>
+  withoutRanges([text]).flatMap(one => entryEdits(view.ledger.config, targetIn(view, one), change))
 
 function withKey(values: unknown, path: TreePath, value: unknown): unknown {
   const list = path.findIndex((_, at) => Array.isArray(valueAt(values, path.slice(0, at))))
@@ -169,7 +180,18 @@ function lastToUndo(view: ConfigView, target?: string, key?: string): PastChange
     ({ number, undoes, edits }) => undoes === undefined && !undone.has(number) && edits.length > 0,
   )
   if (found !== undefined) return found
-  throw new StackError('ERR_NOT_FOUND', 'the history has no such change that could be undone')
+  if (target !== undefined && /^\d+$/.test(target))
+    throw new StackError(
+      'ERR_NOT_FOUND',
+      `${target} is read as a node's name, and no change concerns that node`,
+      {
+        hint: `for the change with this number, run "putnext config undo --change ${target}"`,
+      },
+    )
+  if (target !== undefined) requireMatch(view, parseTarget(target))
+  throw new StackError('ERR_NOT_FOUND', 'the history has no such change that could be undone', {
+    hint: '"putnext config history" lists the changes, and --change N takes one back',
+  })
 }
 
 const texts = v.pipe(v.array(v.string()), v.maxLength(KEYS_MAX))
@@ -184,7 +206,7 @@ export const CHANGES: Readonly<Record<string, (request: unknown, view: ConfigVie
     },
     ({ target, values }, view) => ({
       summary: `set ${target}`,
-      edits: entryEdits(view.ledger.config, targetIn(view, target), entry => ({
+      edits: targetEdits(view, target, entry => ({
         ...entry,
         values: values.reduce((all, [key, value]) => withKey(all, parseKey(key), value), entry['values']),
       })),
@@ -193,7 +215,7 @@ export const CHANGES: Readonly<Record<string, (request: unknown, view: ConfigVie
 
   unset: withRequest({ target: v.string(), keys: texts }, ({ target, keys }, view) => ({
     summary: `unset ${target}`,
-    edits: entryEdits(view.ledger.config, targetIn(view, target), entry => {
+    edits: targetEdits(view, target, entry => {
       const lacking = keys.find(key => valueAt(entry['values'], parseKey(key)) === undefined)
       if (lacking !== undefined)
         throw new StackError('ERR_NOT_FOUND', `the centre has no value of ${lacking} for ${target} itself`, {
@@ -210,7 +232,7 @@ export const CHANGES: Readonly<Record<string, (request: unknown, view: ConfigVie
     { nodes: v.array(v.string()), labels: v.record(v.string(), v.nullable(v.string())) },
     ({ nodes, labels }, view) => ({
       summary: 'label',
-      edits: [...new Set(nodes)].flatMap(name =>
+      edits: withoutRanges(nodes).flatMap(name =>
         entryEdits(view.ledger.config, parseTarget(`node:${name}`), entry =>
           Object.entries(labels).reduce<unknown>(
             (all, [label, value]) => withValue(all, ['labels', label], value ?? undefined),
@@ -242,7 +264,7 @@ export const CHANGES: Readonly<Record<string, (request: unknown, view: ConfigVie
 
   local: withRequest({ target: v.string(), keys: texts }, ({ target, keys }, view) => ({
     summary: `local ${target}`,
-    edits: entryEdits(view.ledger.config, targetIn(view, target), entry => ({ ...entry, local: keys })),
+    edits: targetEdits(view, target, entry => ({ ...entry, local: keys })),
   })),
 
   'own-labels': withRequest({ labels: ownLabelsSchema }, ({ labels }, { ledger }) => ({
@@ -274,13 +296,17 @@ export const CHANGES: Readonly<Record<string, (request: unknown, view: ConfigVie
   restart: withRequest(
     { target: v.string(), only: v.optional(v.array(v.string())) },
     ({ target, only }, view) => {
-      const [wanted, allowed] = [targetIn(view, target), only && new Set(only)]
+      const [wanted, allowed] = [
+        withoutRanges([target]).map(one => targetIn(view, one)),
+        only && new Set(only),
+      ]
+      for (const one of wanted) requireMatch(view, one)
       const nodes = [...view.nodes.values()].filter(
         node =>
           node.isPresent &&
           node.report.pending.length > 0 &&
           (allowed?.has(node.name) ?? true) &&
-          view.resolver.covers(wanted, node),
+          wanted.some(one => view.resolver.covers(one, node)),
       )
       return { summary: `restart ${target}`, edits: [], restart: nodes.map(({ name }) => name).sort() }
     },

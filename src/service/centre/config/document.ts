@@ -1,6 +1,7 @@
 /** The centre's configuration as one document: groups, single nodes, and their values. `config export` prints it. */
 import * as v from 'valibot'
 import { StackError } from '../../../base/errors.ts'
+import { NAME_RANGE, spellOutRange } from '../../../base/name-range.ts'
 import type { Labels, NodeFile } from '../protocol/messages.ts'
 import { longForm, OWN_KEYS } from './node-file.ts'
 import { entryOf, isTree, keyText, parseKey, type ValueTree, valueAt } from './tree.ts'
@@ -53,9 +54,13 @@ const labelValue = v.pipe(
 )
 const listOf = <T extends v.GenericSchema>(item: T) => v.pipe(v.array(item), v.maxLength(LIST_MAX))
 
+/** The limit keeps the search quick. */
+const isRange = (text: string): boolean => text.length <= 64 && NAME_RANGE.test(text)
+
 const nodeName = v.pipe(
   v.string(),
   v.regex(/^[a-z0-9](?:[a-z0-9.-]{0,30}[a-z0-9])?$/, 'is not a name of a node'),
+  v.check(name => !isRange(name), 'is a range: name one node here'),
 )
 const groupName = v.pipe(
   v.string(),
@@ -165,6 +170,22 @@ export function checked<T extends v.GenericSchema>(
 export type ConfigTarget = readonly [section: 'groups' | 'nodes', name: string]
 
 export const isSelector = (name: string): boolean => name.includes('=')
+
+/** Replaces each range of nodes, as `web1..5`, with its names. @throws StackError `ERR_BAD_ARGUMENT` */
+export function withoutRanges(targets: readonly string[]): string[] {
+  let left = NODES_MAX
+  const all = targets.flatMap(text => {
+    if (text.startsWith('group:') || isSelector(text) || !isRange(text)) return text
+    const names = spellOutRange(text, left)
+    left -= names.length
+    if (names.length > 0) return names
+    throw new StackError(
+      'ERR_BAD_ARGUMENT',
+      `${text}: a range counts upwards, and has at most ${NODES_MAX} nodes`,
+    )
+  })
+  return [...new Set(all)]
+}
 
 /** Reads `all`, `group:NAME`, `LABEL=VALUE,…`, `node:NAME` or `NAME`. @throws StackError `ERR_BAD_CONFIG` */
 export function parseTarget(text: string): ConfigTarget {

@@ -18,9 +18,10 @@ import {
   writeChange,
 } from './ledger.ts'
 import { ignoredLabels, QUERIES } from './queries.ts'
-import { type ChangeChecks, type ChangeEffect, checkValues, namesText, reachOf } from './reach.ts'
+import { type ChangeChecks, type ChangeEffect, checkKey, checkValues, namesText, reachOf } from './reach.ts'
 import { ConfigResolver, cached, type NodeValues } from './resolver.ts'
 import { entryOf } from './tree.ts'
+import { unmatchedWarnings } from './unmatched.ts'
 
 /** The kind of this part's proposals. */
 const PROPOSAL_KIND = 'config'
@@ -37,6 +38,8 @@ export interface ChangeAnswer {
   /** The edits, as text. */
   readonly lines: readonly string[]
   readonly effects: readonly ChangeEffect[]
+  /** Sentences about targets that match no node. */
+  readonly warnings: readonly string[]
   /** Names of the nodes that it restarts. */
   readonly restarted: readonly string[]
   /** Names of the nodes that it reaches, but that were absent when it was made. */
@@ -53,6 +56,7 @@ export interface NodeProgress {
 }
 
 const optionsSchema = v.object({ message: v.optional(v.pipe(v.string(), v.maxLength(500))) })
+const keySchema = v.object({ key: v.optional(v.string()) })
 const idSchema = v.object({ id: v.string() })
 const requested = <T extends v.GenericSchema>(schema: T, request: unknown) =>
   checked(schema, request, 'the request')
@@ -90,7 +94,14 @@ class CentreConfiguration implements ConfigPart {
     this.adopt(ledger)
     approvals.handle(PROPOSAL_KIND, approval => this.inTurn(() => this.makeApproved(approval)))
     const add = (name: string, changes: boolean, run: CentreCommand['run']): void => {
-      this.commands[`config.${name}`] = { changes, run }
+      this.commands[`config.${name}`] = {
+        changes,
+        run: (request, asker) => {
+          const { key } = requested(keySchema, request)
+          if (key !== undefined) checkKey(key, this.checks)
+          return run(request, asker)
+        },
+      }
     }
     for (const [name, query] of Object.entries(QUERIES))
       add(name, false, request => query(request, this.view))
@@ -180,6 +191,8 @@ class CentreConfiguration implements ConfigPart {
       if (key === 'values' && (section === 'groups' || section === 'nodes'))
         changed.set(`${section} ${name}`, [section, name])
     await checkValues([...changed.values()], next, this.checks)
+    const local = edits.flatMap(({ path, after }) => (path[2] === 'local' ? ((after ?? []) as string[]) : []))
+    for (const key of new Set(local)) checkKey(key, this.checks)
     const isOfNodes = edits.every(({ path }) => path[0] === 'nodes')
     const names = isOfNodes ? new Set(edits.map(({ path }) => path[1]!)) : nodes.keys()
     const candidates = [...names].sort().flatMap(name => nodes.get(name) ?? [])
@@ -187,6 +200,7 @@ class CentreConfiguration implements ConfigPart {
     const reached = effects.reduce((sum, effect) => sum + effect.nodes.length, restart.length)
     return {
       state: edits.length + restart.length === 0 ? 'unchanged' : 'dry-run',
+      warnings: unmatchedWarnings({ resolver: next, nodes }, edits),
       ...{ number: null, proposal: null, needsApproval: needsApproval(reached, nodes.size) },
       ...{ lines: editLines(edits), effects, restarted: restart, absent: [], known: nodes.size },
     }

@@ -14,7 +14,7 @@ import {
   targetIn,
   withRequest,
 } from './changes.ts'
-import { ALL, type ConfigGroup, selectorOf, targetText } from './document.ts'
+import { ALL, type ConfigGroup, parseTarget, selectorOf, targetText } from './document.ts'
 import { edited, type PastChange } from './ledger.ts'
 import { longForm, nodeFileOf, ownKeysOf } from './node-file.ts'
 import { fileEdits } from './reach.ts'
@@ -28,6 +28,7 @@ import {
   type TreePath,
   valueAt,
 } from './tree.ts'
+import { requireMatch, unknownNodesText } from './unmatched.ts'
 
 /** The name of a node's own file as the source of a value. */
 const OWN_FILE = 'own file'
@@ -47,7 +48,7 @@ function nodeNamed(
   if (node !== undefined) return node
   if (valueAt(view.ledger.config, target) !== undefined)
     return { name, groups: [], own: {}, report: { labels: {}, pending: [], refused: null } }
-  throw new StackError('ERR_NOT_FOUND', `no node ${name} has reported to the centre`, {
+  throw new StackError('ERR_NOT_FOUND', unknownNodesText(view, [name]), {
     hint: '"putnext centre nodes" lists the nodes',
   })
 }
@@ -55,6 +56,7 @@ function nodeNamed(
 /** The whole file of a node, or the values of a group. */
 function fileOf(view: ConfigView, text: string): NodeFile {
   const target = targetIn(view, text)
+  requireMatch(view, target)
   if (target[0] === 'groups') return view.resolver.layerOf(target).values ?? {}
   const node = nodeNamed(view, text)
   return nodeFileOf(node.own, view.resolver.valuesOf(node))
@@ -172,6 +174,13 @@ export const QUERIES = {
     ({ target, key, limit, change }, view) => {
       const found =
         change === undefined ? changesOf(view, target, key) : [changeNumbered(view.ledger, change)]
+      if (found.length === 0 && target !== undefined) {
+        if (/^\d+$/.test(target) && !view.nodes.has(target))
+          throw new StackError('ERR_NOT_FOUND', unknownNodesText(view, [target]), {
+            hint: `for the change with this number, run "putnext config history --change ${target}"`,
+          })
+        requireMatch(view, parseTarget(target))
+      }
       const changes = found.slice(0, limit).map(one => {
         const lines = editLines(one.edits)
         return {

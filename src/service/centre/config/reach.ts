@@ -5,7 +5,7 @@ import type { KnownNode } from '../server/parts.ts'
 import { type ConfigTarget, targetText } from './document.ts'
 import { longForm, nodeFileOf, packagesIn, runsOnlySigned } from './node-file.ts'
 import { type ConfigResolver, cached, type NodeValues } from './resolver.ts'
-import { editsBetween, isTree, keyText, parseKey, startsWith, type ValueTree } from './tree.ts'
+import { editsBetween, isTree, keyText, parseKey, startsWith, type ValueTree, withValue } from './tree.ts'
 
 /** Keys that are checked against each other. No other key is checked against links and routes. */
 const NETWORK_KEYS = ['kind', 'links', 'routes', 'forwarding', 'autopush']
@@ -67,11 +67,10 @@ const driverFor = (link: ValueTree): string =>
         : 'tap'
 
 /**
- * Refuses values that no node could accept, whatever its own file and its other groups add. The sample file has no name,
+ * Finds values that no node could accept, whatever its own file and its other groups add. The sample file has no name,
  * so its check ends before it compares keys with each other; missing keys may still come from elsewhere.
- * @throws StackError `ERR_BAD_CONFIG`
  */
-function checkAlone(target: ConfigTarget, values: NodeFile, checks: ChangeChecks): void {
+function mistakesAlone(values: NodeFile, checks: ChangeChecks): string[] {
   const links = Object.entries(isTree(values['links']) ? values['links'] : {}).flatMap(([name, link]) =>
     isTree(link) ? { name, driver: driverFor(link) } : [],
   )
@@ -85,7 +84,14 @@ function checkAlone(target: ConfigTarget, values: NodeFile, checks: ChangeChecks
   // Rules are read only in a file without other mistakes.
   if (!isComplete && mistakes.length === 0 && typeof file['filter'] === 'string')
     mistakes.push(...checks.mistakesOf({ version: 1, name: 'sample', filter: file['filter'] }))
-  refuse(new Map([...mistakes, ...lackingPackages(file, checks)].map(one => [one, [targetText(target)]])))
+  return [...mistakes, ...lackingPackages(file, checks)]
+}
+
+/** @throws StackError `ERR_BAD_CONFIG` for a key that no node file can have */
+export function checkKey(key: string, checks: ChangeChecks): void {
+  const values = withValue({}, parseKey(key), true) as NodeFile
+  const unknown = mistakesAlone(values, checks).find(mistake => mistake.includes('unknown key'))
+  if (unknown !== undefined) throw new StackError('ERR_BAD_CONFIG', unknown)
 }
 
 /** Checks the values of each target by themselves, equal ones only once. @throws StackError `ERR_BAD_CONFIG` */
@@ -98,7 +104,7 @@ export async function checkValues(
   for (const target of targets) {
     const { values = {} } = resolver.layerOf(target)
     if (done.size === done.add(JSON.stringify(values)).size) continue
-    checkAlone(target, values, checks)
+    refuse(new Map(mistakesAlone(values, checks).map(one => [one, [targetText(target)]])))
     if (done.size % CHECKS_PER_TURN === 0) await checks.pause()
   }
 }

@@ -47,6 +47,13 @@ export interface Health {
   readonly errors: number
 }
 
+/** The crashes of a node in the last hour. They are no part of its health, so that no upgrade waits for them to age. */
+export interface RecentCrashes {
+  readonly count: number
+  /** The reason for the last one. */
+  readonly reason: string
+}
+
 /** The state that a node has. */
 export interface Report {
   readonly name: string
@@ -72,6 +79,7 @@ export interface Report {
   /** False while the node catches up, before its services start. */
   readonly serving: boolean
   readonly health: Health
+  readonly crashes?: RecentCrashes | undefined
   /** Asks for an answer at once: the node waits for it to start its services, or to confirm a change. */
   readonly isUrgent?: boolean | undefined
 }

@@ -3,7 +3,7 @@ import type { Labels } from './messages.ts'
 
 /** The ways in which a node can differ from what it should be, the worst first. */
 export const NODE_TROUBLES = [
-  ...(['twin', 'absent', 'refused', 'failing', 'starting'] as const),
+  ...(['twin', 'absent', 'refused', 'failing', 'crashed', 'starting'] as const),
   ...(['pending', 'behind', 'drift', 'unheard'] as const),
 ]
 export type NodeTrouble = (typeof NODE_TROUBLES)[number]

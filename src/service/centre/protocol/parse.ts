@@ -47,6 +47,7 @@ const report = v.object({
   serving: v.boolean(),
   isUrgent: v.optional(v.boolean()),
   health: v.object({ problems: sentences, calls: count, errors: count }),
+  crashes: v.optional(v.object({ count, reason: sentence })),
 })
 
 const assignment = v.object({

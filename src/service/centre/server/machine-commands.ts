@@ -2,7 +2,7 @@
 import * as v from 'valibot'
 import { StackError } from '../../../base/errors.ts'
 import { HostDisk } from '../../../machine/host-disk.ts'
-import { type ConsolePlace, consoleOptions } from '../../console/options.ts'
+import { type ConsolePlace, consoleOptions, shellAdvice } from '../../console/options.ts'
 import type { ServiceContext } from '../../declaration.ts'
 import { kernelAddressOf } from '../../kernel-options.ts'
 import { POWER_REQUESTS, type PowerAction, type PowerRequest } from '../../power/options.ts'
@@ -85,7 +85,11 @@ export class NodeMachines {
     const parsed = v.safeParse(consoleOptions, given)
     if (!parsed.success || parsed.output === null)
       throw new StackError('ERR_NOT_FOUND', `${name} has no console`, {
-        hint: 'set services.console for it with "putnext config set"; see docs/guides/consoles.md',
+        hint: shellAdvice(
+          name,
+          { managed: true, trusted: node.own['trust'] !== undefined },
+          'ADDRESS_OF_CLIENT',
+        ),
       })
     const kernel = kernelAddressOf(parsed.output)
     const address = kernel === null || kernel === '0.0.0.0' || kernel === '::' ? node.report.address : kernel

@@ -1,4 +1,5 @@
 /** Compares nodes with their assignments, and groups the differences. */
+import { counted } from '../../../base/counted.ts'
 import type { Assignment } from '../protocol/messages.ts'
 import {
   NODE_TROUBLES,
@@ -38,6 +39,8 @@ export function troublesOf(
   const isRefused = report.refused !== null && report.seen === assignment.id
   if (isRefused) add('refused', report.refused!)
   for (const problem of new Set(report.health.problems)) add('failing', problem)
+  const { crashes } = report
+  if (crashes !== undefined) add('crashed', `${counted(crashes.count, 'time')}, last: ${crashes.reason}`)
   if (!report.serving) add('starting')
   if (report.pending.length > 0) add('pending', report.pending.join(', '))
   const missing = assignment.packages.filter(({ name, digest }) => report.packages[name] !== digest)

@@ -28,6 +28,8 @@ export interface UpgradeSummary {
   readonly first: readonly string[]
   /** The first nodes that got it and never reported again. */
   readonly lost: readonly string[]
+  /** False if no node handled a call with the package, so that no error rate was compared. */
+  readonly hadCalls?: boolean | undefined
   /** The current wait, while it runs. */
   readonly waiting: string | null
 }

@@ -33,6 +33,7 @@ export function summaryOf(
     state: state === 'done' && batches.length === 0 ? 'stored' : state,
     ...{ reason, stage: batches.at(-1)?.stage ?? 0, reached: reached.length, expected },
     ...{ first: reached.slice(0, NAMES_MAX), lost: lost.slice(0, NAMES_MAX), waiting },
+    hadCalls: upgrade.hadCalls,
   }
 }
 

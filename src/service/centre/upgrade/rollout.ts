@@ -164,7 +164,10 @@ export class Rollout {
     )
     if (young.length === 0 && judgeRates(samples, true) === 'higher')
       return { next: goBack(upgrade, rateText(samples)) }
-    if (young.length === 0) return { next: { ...upgrade, passed: upgrade.given } }
+    if (young.length === 0) {
+      const { calls } = sumOf(samplesOf(baselinesOf(upgrade.batches, nodes, upgrade), upgrade))
+      return { next: { ...upgrade, passed: upgrade.given, hadCalls: upgrade.hadCalls === true || calls > 0 } }
+    }
     const names = namesText(batch.map(([{ name }]) => name))
     const why = doubt === null ? '' : `, because ${doubt}`
     return this.unlessOverdue(upgrade, `watching ${names} for ${seconds(neededMs)}${why}`, nowMs)

@@ -52,6 +52,8 @@ export interface Upgrade extends UpgradeOptions {
   readonly given: number
   /** Number of batches that have passed their checks. */
   readonly passed: number
+  /** Whether any node has handled a call with the package. Missing until a batch has passed. */
+  readonly hadCalls?: boolean
   /** Nodes whose power is being switched off and on. */
   readonly powering: readonly string[]
   /** Nodes for which that was tried. */
