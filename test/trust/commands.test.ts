@@ -76,7 +76,7 @@ it('group allow and doctor say that permissions are not enforced, and doctor nam
       ? one
       : { ...one, ports: one.ports.flatMap(port => [port, { ...port, service: 'centre' }]) },
   )
-  expect(nodeLines(withCentre, String).join()).toContain("who can change the centre's records")
+  expect(nodeLines(withCentre, String).join()).toContain("can change the centre's records, through a job")
   expect(text).not.toContain("the centre's records")
   expect(text).toContain('each service also admits the node itself')
 })
