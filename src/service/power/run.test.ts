@@ -5,9 +5,8 @@ import { expect, it, onTestFinished } from 'vitest'
 import { until } from '../../../test/support/until.ts'
 import { sendSignal, statFields } from '../../host/processes.ts'
 import { HostDisk } from '../../machine/host-disk.ts'
-import { NodeMachines } from '../centre/server/machine-commands.ts'
+import { type MachinesContext, NodeMachines } from '../centre/server/machine-commands.ts'
 import type { ConfigPart, KnownNode } from '../centre/server/parts.ts'
-import type { ServiceContext } from '../declaration.ts'
 import { runPower } from './run.ts'
 
 const node = { name: 'n1', labels: { rack: 'r7', 'odd-one': '$(echo x); y', flag: '--all' } }
@@ -60,7 +59,8 @@ it("a centre runs the commands of its own values, and never those of a node's fi
   const context = {
     disk: Object.create(HostDisk.prototype),
     path: () => tmpdir(),
-  } as unknown as ServiceContext
+    runsPower: true,
+  } as unknown as MachinesContext
   const machines = new NodeMachines(context, { nodes, signal: new AbortController().signal }, () => config)
   expect([await machines.power('n1', 'on'), await machines.power('n1', 'off')]).toEqual(['r7', null])
 })
