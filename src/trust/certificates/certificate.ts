@@ -58,8 +58,21 @@ const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes)
 const hexOf = (id: { buffer: ArrayBufferLike } | null | undefined): string | null =>
   id ? Buffer.from(id.buffer).toString('hex') : null
 
+/** The certificates read last, by fingerprint. Reading one takes milliseconds, and a node meets the same few again and again. */
+const recent = new Map<string, Certificate>()
+const RECENT_MAX = 256
+
 /** @param source - name of the bytes, for messages @throws StackError `ERR_BAD_ARGUMENT` */
 export function parseCertificate(der: Uint8Array, source = 'the data'): Certificate {
+  const fingerprint = sha256(der)
+  const certificate = recent.get(fingerprint) ?? readCertificate(Buffer.from(der), fingerprint, source)
+  recent.delete(fingerprint)
+  recent.set(fingerprint, certificate)
+  if (recent.size > RECENT_MAX) recent.delete(recent.keys().next().value!)
+  return certificate
+}
+
+function readCertificate(der: Uint8Array, fingerprint: string, source: string): Certificate {
   return decodeWhole(der, source, 'a certificate', CERTIFICATE_BYTES_MAX, () => {
     const whole = decode(der, x509.Certificate)
     const body = whole.tbsCertificate
@@ -69,8 +82,8 @@ export function parseCertificate(der: Uint8Array, source = 'the data'): Certific
     const untilMs = body.validity.notAfter.getTime().getTime()
     if (Number.isNaN(fromMs + untilMs)) throw new Error('it has an invalid date')
     return {
-      der: Buffer.from(der),
-      fingerprint: sha256(der),
+      der,
+      fingerprint,
       serial: serialText(body.serialNumber),
       subject: readName(body.subject),
       issuer: readName(body.issuer),

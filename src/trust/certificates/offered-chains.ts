@@ -11,11 +11,8 @@ import { certificateError } from './faults.ts'
 export const CHAIN_BYTES_MAX = 16 * 1024
 /** Bytes of refused or needless certificates in one second, after which refusals are no longer explained. */
 export const EXPLAINED_BYTES_MAX = 16 * 1024
-/** Number of authorities whose decoded certificates are kept. */
-const AUTHORITIES_MAX = 16
 
 export class OfferedChains {
-  private authorities: readonly Certificate[] = []
   private second = 0
   private refusedBytes = 0
 
@@ -28,11 +25,7 @@ export class OfferedChains {
     const chain = this.refusedBytes > EXPLAINED_BYTES_MAX ? tracedToRoot(offered, roots) : offered
     if (chain === null) throw certificateError('unexplained')
     try {
-      const path = trustedPath(
-        chain.map((der, at) => this.parsed(der, at)),
-        roots,
-      )
-      this.authorities = [...new Set([...path.slice(1), ...this.authorities])].slice(0, AUTHORITIES_MAX)
+      const path = trustedPath(chain.map(parsed), roots)
       // A stranger can copy a trusted chain, such as this node's own, and append anything to it.
       this.refusedBytes += bytesOf(chain.filter(der => path.every(one => Buffer.compare(one.der, der) !== 0)))
       return path
@@ -41,14 +34,13 @@ export class OfferedChains {
       throw error
     }
   }
+}
 
-  private parsed(der: Uint8Array, at: number): Certificate {
-    try {
-      const known = this.authorities.find(one => Buffer.compare(one.der, der) === 0)
-      return known ?? parseCertificate(der, `part ${at + 1} of the peer's chain`)
-    } catch (error) {
-      throw certificateError('malformed', (error as Error).message)
-    }
+function parsed(der: Uint8Array, at: number): Certificate {
+  try {
+    return parseCertificate(der, `part ${at + 1} of the peer's chain`)
+  } catch (error) {
+    throw certificateError('malformed', (error as Error).message)
   }
 }
 
