@@ -36,6 +36,9 @@ const REPEATS = [
   'test/campaigns/replicated.test.ts',
   'test/interop/{cluster-watch,store-in-etcd}.test.ts',
   'test/lab/wordcount.test.ts',
+  // The campus with 100 and 200 nodes; test/centre and src/cli have the same with a few.
+  'test/interop/guide-hundred-nodes.test.ts',
+  'test/lab/campus.test.ts',
   // Upgrades of real processes; test/centre has a keeper with its child, and upgrades in virtual time.
   'test/lab/upgrades.test.ts',
 ]
