@@ -12,7 +12,7 @@ version: 1
 name: campus
 ethernet: true
 trust:
-  allow: { console: [group:root] }
+  allow: { store: [node:hub], console: [group:root] }
 centre: { nodes: hub, trusted: [campus.pub] }
 audit: { directory: campus-data/audit }
 
