@@ -260,6 +260,20 @@ describe('a bad change', () => {
     expect([node().life, node().config, site.isSettled('n1')]).toEqual([life, config, true])
   })
 
+  it.each(['config restart', ...nightly('a power loss')])(
+    'is taken back if it cuts the node off only after %s',
+    async cause => {
+      await open()
+      await site.set('n1', { filter: { rules: DROP_NEW, connections: 64 } })
+      expect(site.status('n1')!.pending).toEqual(['filter'])
+      if (cause === 'config restart') await site.command('config.restart', { target: 'n1' })
+      else await site.world.losePower('n1').then(() => site.start('n1'))
+      await site.until(() => logged(/centre.refused/).length > 0 && site.isSettled('n1'))
+      expect(site.status('n1')!.refused).toContain('did not reach the centre')
+      expect(node().config.filter).toBeUndefined()
+    },
+  )
+
   it('is tried again if it was the centre that was away', async () => {
     await open()
     const stop = node().events.listen(({ name }) => {

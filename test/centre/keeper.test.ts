@@ -92,6 +92,26 @@ describe('the keeper', () => {
     expect(seen.slice(-3)).toEqual(['3.75 a', '3.75 own (a: no start)', '7.75 a'])
   })
 
+  it('reports the newer failure while it has set an image aside, so that it is not sent again', async () => {
+    const seen = await lives(moveTo(image('b')), ...Array<Script>(6).fill(failToStart))
+    expect(seen.at(-1)).toBe('3.75 own (b: no start)')
+  })
+
+  it('does not return into an upgrade if the way out of it fails', async () => {
+    const { release, archive } = await makePackage(
+      { kind: 'service', name: 'web', version: '1', files: { 'a.js': '' } },
+      key,
+    )
+    const upgradeAndBack: Script = async (images, control) => {
+      await images.add(release, archive)
+      await images.begin(image('b', { packages: [release], onTrial: true }))
+      await images.confirm()
+      await images.begin(image('c'))
+      control.restart('asked')
+    }
+    expect((await lives(moveTo(null), upgradeAndBack, failToStart)).at(-1)).toBe('0 a (c: no start)')
+  })
+
   it('fails if the own file has never started', async () => {
     await expect(lives(failToStart)).rejects.toThrow('no start')
   })

@@ -15,7 +15,7 @@ const digestsOf = (assignment: Assignment | null, kind?: string): string =>
     .join()
 
 /** @param kind - compares only packages of this kind */
-export const hasOtherPackages = (one: Assignment | null, other: Assignment, kind?: string): boolean =>
+const hasOtherPackages = (one: Assignment | null, other: Assignment, kind?: string): boolean =>
   digestsOf(one, kind) !== digestsOf(other, kind)
 
 /**

@@ -17,7 +17,7 @@ import { formatImage, IMAGE_BYTES_MAX, parseImage, reasonField } from './image-f
 
 /** The states of an image on trial: not yet started, and after its first, second and third start. */
 const TRIALS = ['trial', 'trial1', 'trial2', 'trial3']
-const IMAGE_NAME = /^(\d{1,15})\.(trial[123]?|good|failed)$/
+const IMAGE_NAME = /^(\d{1,15})\.(trial[123]?|pending|good|failed)$/
 const DIGEST = /^[0-9a-f]{64}$/
 
 interface StoredImage {
@@ -28,7 +28,9 @@ interface StoredImage {
 }
 
 const isTrial = (image: StoredImage | undefined): boolean => TRIALS.includes(image?.state ?? '')
-const packageSet = ({ assignment }: StoredImage): string =>
+/** A `pending` image has passed its trial on the running node, but the node has never started from it. */
+const isConfirmed = ({ state }: StoredImage): boolean => state === 'good' || state === 'pending'
+const packageSet = ({ assignment }: Pick<StoredImage, 'assignment'>): string =>
   String(assignment.packages.map(({ digest }) => digest).sort())
 const keyOf = ({ kind, name, version, digest }: Release): string => `${digest} ${kind} ${name} ${version}`
 
@@ -75,8 +77,9 @@ export class DiskImages implements Images {
       .sort((a, b) => b.number - a.number)
     this.lastNumber = found[0]?.number ?? 0
     for (const { number, state } of found) {
-      // A newer image has replaced any other trial or failure.
-      if (state !== 'good' && number !== this.lastNumber) continue
+      // A newer image has replaced any other trial or failure. A start on trial also tries the pending values.
+      const stays = state === 'pending' && this.active === undefined
+      if (state !== 'good' && number !== this.lastNumber && !stays) continue
       const path = this.pathOf({ number, state })
       try {
         const { assignment, reason } = parseImage((await readWhole(this.disk, path, IMAGE_BYTES_MAX))!)
@@ -87,6 +90,26 @@ export class DiskImages implements Images {
         this.problems.push(`${path} is not used: ${error.message}`)
       }
     }
+    this.dropTakenBack()
+  }
+
+  /** The images of an upgrade that this assignment takes back. */
+  private takenBackBy(assignment: Assignment): StoredImage[] {
+    const usable = this.images.filter(({ state }) => state !== 'failed')
+    const at = usable.findIndex(one => packageSet(one) === packageSet({ assignment }))
+    const newer = usable.slice(0, Math.max(0, at))
+    return newer.every(one => one.assignment.onTrial) ? newer : []
+  }
+
+  takesBack(assignment: Assignment): boolean {
+    return this.takenBackBy(assignment).length > 0
+  }
+
+  /** If the way out of an upgrade has failed, the node goes to the image before that upgrade, and not into it again. */
+  private dropTakenBack(): void {
+    const [newest] = this.images
+    const dropped = newest?.state === 'failed' ? this.takenBackBy(newest.assignment) : []
+    this.images = this.images.filter(one => !dropped.includes(one))
   }
 
   private async load(release: Release): Promise<void> {
@@ -97,7 +120,7 @@ export class DiskImages implements Images {
   }
 
   private get active(): StoredImage | undefined {
-    return isTrial(this.images[0]) ? this.images[0] : this.images.find(({ state }) => state === 'good')
+    return isTrial(this.images[0]) ? this.images[0] : this.images.find(isConfirmed)
   }
 
   get current(): Assignment | null {
@@ -150,20 +173,21 @@ export class DiskImages implements Images {
       for (const release of assignment.packages) this.contentsOf(release)
       const image = { number: ++this.lastNumber, state: TRIALS[0]!, assignment, reason: '' }
       await this.write(this.folder, this.pathOf(image), formatImage(assignment))
-      const replaced = this.images.filter(({ state }) => state !== 'good')
-      this.images = [image, ...this.images.filter(({ state }) => state === 'good')]
+      const replaced = this.images.filter(one => !isConfirmed(one))
+      this.images = [image, ...this.images.filter(isConfirmed)]
       for (const old of replaced) await this.discard(this.pathOf(old))
     })
   }
 
-  confirm(): Promise<void> {
+  confirm(isPending = false): Promise<void> {
     return this.change(async () => {
       const { active } = this
       if (active === undefined || !isTrial(active)) return
-      await this.move(active, 'good')
+      const good = this.images.filter(({ state }) => state === 'good')
+      await this.move(active, isPending ? 'pending' : 'good')
       // Keep the last image with other packages: an upgrade may be taken back after further changes of values.
-      const before = this.images.find(one => one.state === 'good' && packageSet(one) !== packageSet(active))
-      this.images = before === undefined ? [active] : [active, before]
+      const before = good.filter(one => packageSet(one) !== packageSet(active)).slice(0, 1)
+      this.images = [active, ...(isPending ? good : before)]
       await this.sweep().catch(() => {})
     })
   }
@@ -178,6 +202,7 @@ export class DiskImages implements Images {
       active.reason = reason
       this.images.splice(0, this.images.indexOf(active))
       await this.move(active, 'failed', ++this.lastNumber)
+      this.dropTakenBack()
       await this.sweep().catch(() => {})
     })
   }
@@ -189,6 +214,10 @@ export class DiskImages implements Images {
   countStart(): Promise<boolean> {
     return this.change(async () => {
       const { active } = this
+      if (active?.state === 'pending') {
+        await this.move(active, TRIALS[0]!, ++this.lastNumber)
+        this.images.splice(0, this.images.indexOf(active))
+      }
       if (active === undefined || !isTrial(active)) return true
       const next = TRIALS[TRIALS.indexOf(active.state) + 1]
       if (next !== undefined) await this.move(active, next)
@@ -196,10 +225,14 @@ export class DiskImages implements Images {
     })
   }
 
-  /** Lets this life run without an image, and report the current one as failed. The disk keeps the images. */
+  /**
+   * Lets this life run without an image, and report the current one as failed. The disk keeps the images. A newer failure
+   * is reported in its place: otherwise the centre would send that assignment again and again.
+   */
   setAside(reason: string): void {
-    const { active } = this
-    if (active !== undefined) this.images = [{ ...active, number: 0, state: 'failed', reason }]
+    const [newest] = this.images
+    if (newest === undefined) return
+    this.images = [newest.state === 'failed' ? newest : { ...newest, number: 0, state: 'failed', reason }]
   }
 
   /** Waits for the changes in progress, and refuses further ones. */

@@ -18,7 +18,7 @@ import { ownAddress } from '../live-addresses.ts'
 import { takeOver } from '../take-over.ts'
 import { applyLive } from './apply-live.ts'
 import { centreSockets } from './centre-sockets.ts'
-import { checkAssignment, hasOtherPackages } from './check-assignment.ts'
+import { checkAssignment } from './check-assignment.ts'
 import { healthOf, recentCrashes, shortened } from './health.ts'
 import type { Keeping } from './image.ts'
 import { changedKeys, withKeys } from './live-keys.ts'
@@ -33,7 +33,7 @@ const DOWNLOAD_REPORT_MS = 4_000
 /** Longest time that an assignment waits for services that are starting, in ms. Then the node restarts for it. */
 const STARTING_MS = 5_000
 /** Keys that may keep a new connection from the centre while the open one still works. */
-const PATH_KEYS = /^(?:links|routes|filter|autopush|trust)\b/
+const PATH_KEYS = /^(?:kind|links|routes|filter|autopush|trust)\b/
 /** The words by which follower and keeper give the reason for going back from a node that was cut off. */
 const CUT_OFF = 'did not reach the centre'
 
@@ -286,7 +286,9 @@ export class CentreFollower implements NodeFollower {
     try {
       if (!this.isEnded) await act()
     } catch (error) {
-      this.refuse(next.id, reasonOf(error))
+      // A bad value or a full disk must not keep the node in an upgrade that is being taken back.
+      if (this.keeper.images.takesBack(next)) await this.restartBack(reasonOf(error))
+      else this.refuse(next.id, reasonOf(error))
       return false
     }
     return !this.isEnded
@@ -376,20 +378,22 @@ export class CentreFollower implements NodeFollower {
     } finally {
       this.isChanging = false
     }
-    const needsNames = settings.address.some(
-      text => isIP(text) === 0 && !/^(?:[\d.]+|\[.*\])(?::\d+)?$/.test(text),
-    )
-    const concernsPath = (key: string): boolean =>
-      PATH_KEYS.test(key) || (needsNames && /^(?:hosts|dns)$/.test(key))
-    if (this.isEnded || !keys.some(concernsPath)) return
+    if (this.isEnded || !this.mayCutOff(keys)) return
     this.link.close()
     this.link = openCentreLink(this.host, settings.address)
+  }
+
+  private mayCutOff(keys: readonly string[]): boolean {
+    const needsNames = this.settings.address.some(
+      text => isIP(text) === 0 && !/^(?:[\d.]+|\[.*\])(?::\d+)?$/.test(text),
+    )
+    return keys.some(key => PATH_KEYS.test(key) || (needsNames && /^(?:hosts|dns)$/.test(key)))
   }
 
   private async confirm(): Promise<void> {
     this.node.runtime.timers.cancel(this.trial)
     this.undo = null
-    await this.keeper.images.confirm()
+    await this.keeper.images.confirm(this.mayCutOff(this.applied.pending))
   }
 
   private overdue(): void {
@@ -430,14 +434,7 @@ export class CentreFollower implements NodeFollower {
   }
 
   private async restartWith(next: Assignment, cause: string): Promise<void> {
-    const { assignment } = this.applied
-    try {
-      await this.keeper.images.begin(next)
-    } catch (error) {
-      // A full disk must not keep the node in an upgrade that is being taken back.
-      if (assignment?.onTrial !== true || !hasOtherPackages(assignment, next)) throw error
-      return this.restartBack(reasonOf(error))
-    }
+    await this.keeper.images.begin(next)
     this.restart(`the node restarts for ${cause}`)
   }
 

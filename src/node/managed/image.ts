@@ -28,8 +28,13 @@ export interface Images {
   entryOf(release: Release): string
   /** Makes an assignment the current one, on trial. The last confirmed one stays. @throws StackError `ERR_DISK_FULL` */
   begin(assignment: Assignment): Promise<void>
-  /** Ends the trial, and deletes the packages that neither this image nor the one before it uses. */
-  confirm(): Promise<void>
+  /**
+   * Ends the trial, and deletes the packages that neither this image nor the one before it uses.
+   * @param isPending - the image has values that apply only after a restart, so its next start is a trial again
+   */
+  confirm(isPending?: boolean): Promise<void>
+  /** Whether an assignment takes the current image's upgrade back, to the packages of an earlier image. */
+  takesBack(assignment: Assignment): boolean
   /** Makes the last confirmed image the current one again. It succeeds on a full disk too. */
   goBack(reason: string): Promise<void>
 }
