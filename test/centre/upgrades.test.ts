@@ -181,6 +181,62 @@ describe('upgrades', { timeout: 120_000 }, () => {
     await site.end()
   })
 
+  it('takes an upgrade back from a node that refuses one of its values', async () => {
+    const { site, command, send, ended, versions } = await openShops(2)
+    await send(await shop('1.1.0'), { watchMs: 60_000 })
+    await site.until(() => versions()[0] === '1.1.0' && site.isSettled('n1'))
+    await site.set('n1', { 'filter.file': '/no/such.nft' })
+    await command('upgrade.stop')
+    await ended()
+    expect(versions()).toEqual(['1.0.0', '1.0.0'])
+    expect(site.status('n1')!.refused).toContain('such.nft')
+    await site.end()
+  })
+
+  it.each(nightly(2))('replaces a first version that no node could start', async count => {
+    const { site, command, send, ended } = await openShops(count)
+    const till = (version: string, start: string) => {
+      const files = { 'till.mjs': `export default { start() { ${start} } }` }
+      return makePackage({ kind: 'service', name: 'till', version, files }, key)
+    }
+    await send(await till('1.0.0', 'throw new Error("a typo")'))
+    await command('config.set', { target: 'n1', values: [['services.own.till', 'package:till']] })
+    await site.until(() => site.status('n1')?.refused?.includes('a typo') === true && site.isSettled('n1'))
+    await send(await till('1.0.1', ''))
+    expect(await ended()).toMatchObject({ state: 'done', reached: 1 })
+    expect(site.status('n1')).toMatchObject({ refused: null, packages: { till: '1.0.1' } })
+    await site.end()
+  })
+
+  it('rolls out a module on the links of running nodes, and takes back one that cuts its node off', async () => {
+    const { site, world, command, send, ended } = await openShops(2)
+    const hop = (version: string, put: string) => {
+      const source = `import { freemsg, putnext } from 'putnext/streams'
+        const put = (q, mp) => ${put}
+        export default { name: 'hop', hiwat: 65536, lowat: 0, open() {}, close() {}, read: { put }, write: { put } }`
+      return makePackage({ kind: 'module', name: 'hop', version, files: { 'hop.mjs': source } }, key)
+    }
+    const allOn = (version: string) =>
+      site.until(() =>
+        site.names.every(name => site.status(name)?.packages['hop'] === version && site.isSettled(name)),
+      )
+    await send(await hop('1.0.0', 'putnext(q, mp)'))
+    await command('config.set', { target: 'n1', values: [['links.eth0.modules', ['package:hop']]] })
+    await command('config.set', {
+      target: 'n2',
+      values: Object.entries({ modules: ['package:hop'], 'links.eth0.modules': ['hop'] }),
+    })
+    await allOn('1.0.0')
+    await send(await hop('1.1.0', 'putnext(q, mp)'))
+    expect(await ended()).toMatchObject({ state: 'done', reached: 2 })
+    await send(await hop('1.2.0', 'freemsg(mp)'), { timeoutMs: 120_000 })
+    expect(await ended()).toMatchObject({ reached: 1, reason: expect.stringContaining('did not reach') })
+    await allOn('1.1.0')
+    for (const name of site.names)
+      expect(world.node(name).status().links).toMatchObject([{ modules: ['hop'] }])
+    await site.end()
+  })
+
   it('upgrades all at once only after a second person has approved it, also at the next centre', async () => {
     const { site, world, at, command, send, ended, restarts } = await openShops(4, 2)
     const { proposal: id } = (await send(await shop('1.1.0'), { isAllAtOnce: true })) as { proposal: string }
@@ -203,9 +259,10 @@ describe('upgrades', { timeout: 120_000 }, () => {
     // Programs do not run in virtual time, so the test is the power switch.
     const switched: string[] = []
 
-    const spy = vi
-      .spyOn(NodeMachines.prototype, 'power')
-      .mockImplementation(async (name, action) => String(switched.push(`${name} ${action}`)))
+    const spy = vi.spyOn(NodeMachines.prototype, 'power').mockImplementation(async (name, action) => {
+      if (switched.push(`${name} ${action}`) === 2) throw new Error('the controller is busy')
+      return ''
+    })
     onTestFinished(() => spy.mockRestore())
     await send(await shop('1.1.0'), { timeoutMs: 20_000 })
     await site.until(() => versions()[0] === '1.1.0')
@@ -214,10 +271,10 @@ describe('upgrades', { timeout: 120_000 }, () => {
     await world.losePower('n1')
     await world.kill('c1')
     at.centre = 'c2'
-    await site.until(() => switched.length === 2)
+    await site.until(() => switched.length === 3)
     await site.start('n1')
     expect(await ended()).toMatchObject({ state: 'done', reached: 2 })
-    expect(switched).toEqual(['n1 off', 'n1 on'])
+    expect(switched).toEqual(['n1 off', 'n1 on', 'n1 on'])
     await site.end()
   })
 })

@@ -54,7 +54,7 @@ it('kills a command and its children when it is given up, and not the machine th
 it("a centre runs the commands of its own values, and never those of a node's file", async () => {
   const own = { power: { on: ['echo', 'reported'], off: ['echo', 'reported'] } }
   const nodes = new Map([['n1', { name: 'n1', own } as unknown as KnownNode]])
-  const values = { power: { on: ['echo', '{label.rack}'] } }
+  const values: { power: object } = { power: { on: ['echo', '{label.rack}'] } }
   const config = { valuesOf: () => ({ values }), labelsOf: () => node.labels } as unknown as ConfigPart
   const context = {
     disk: Object.create(HostDisk.prototype),
@@ -63,4 +63,10 @@ it("a centre runs the commands of its own values, and never those of a node's fi
   } as unknown as MachinesContext
   const machines = new NodeMachines(context, { nodes, signal: new AbortController().signal }, () => config)
   expect([await machines.power('n1', 'on'), await machines.power('n1', 'off')]).toEqual(['r7', null])
+
+  // An upgrade must not switch off a machine that it cannot switch on.
+  values.power = { off: ['echo', 'cut'] }
+  expect(await machines.power('n1', 'off')).toBeNull()
+  values.power = { off: ['echo', 'cut'], on: ['true'], state: ['echo', 'off'] }
+  expect(await machines.power('n1', 'off')).toBe('cut')
 })

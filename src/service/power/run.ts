@@ -51,6 +51,22 @@ export async function runPower(
   return (await commandOf(power, action, node, options)?.()) ?? null
 }
 
+/**
+ * The first half of a cycle. It leaves a machine alone that it could not switch on again.
+ * @returns as {@link runPower}, once the machine is off
+ */
+export async function powerOffForCycle(
+  power: unknown,
+  node: PoweredNode,
+  options: PowerOptions = {},
+): Promise<string | null> {
+  const [off, on, state] = (['off', 'on', 'state'] as const).map(one => commandOf(power, one, node, options))
+  if (!off || !on) return null
+  const output = await off()
+  await untilOff(state ?? null, node, options.signal)
+  return output
+}
+
 /** Carries out a person's request. @throws StackError as {@link runPower}; `ERR_NOT_FOUND` without such a command */
 export async function switchPower(
   power: unknown,
@@ -68,9 +84,8 @@ export async function switchPower(
   // Find all commands first, so that a cycle cannot leave the machine off for lack of one.
   const last = needed(action === 'cycle' ? 'on' : action)
   if (action === 'cycle') {
-    const state = commandOf(power, 'state', node, options)
-    await needed('off')()
-    await untilOff(state, node, options.signal)
+    needed('off')
+    await powerOffForCycle(power, node, options)
   }
   const output = await last()
   return { name: node.name, action, state: action === 'state' ? powerStateOf(output) : null, output }

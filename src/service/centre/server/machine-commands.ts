@@ -49,7 +49,8 @@ export class NodeMachines {
   async power(name: string, action: PowerAction): Promise<string | null> {
     const node = this.centre.nodes.get(name)
     if (node === undefined || this.commandsOf(node) === undefined) return null
-    const { runPower } = await import('../../power/run.ts')
+    const { powerOffForCycle, runPower } = await import('../../power/run.ts')
+    if (action === 'off') return await powerOffForCycle(this.commandsOf(node), ...this.surroundingsOf(node))
     return await runPower(this.commandsOf(node), action, ...this.surroundingsOf(node))
   }
 

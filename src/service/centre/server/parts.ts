@@ -45,7 +45,10 @@ export interface CentreContext {
   mistakesOf(file: NodeFile): readonly string[]
   /** Returns the differing keys that a running node cannot apply, as `arena.size`; none if a file has mistakes. */
   restartKeysOf(before: NodeFile, after: NodeFile): readonly string[]
-  /** Runs a command of `power` from the centre's values for that node. @returns its output; null if there is none */
+  /**
+   * Runs a command of `power` from the centre's values for that node. `off` needs `on` too, and waits until it is off.
+   * @returns its output; null if there is none
+   */
   power(name: string, action: 'on' | 'off' | 'state'): Promise<string | null>
 }
 

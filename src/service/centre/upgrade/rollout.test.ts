@@ -163,6 +163,15 @@ describe('upgrade: stages', () => {
     expect(namesIn(fleet.upgrade.batches)).toEqual(['n03', 'n04', 'n05', 'n06', 'n07', 'n08', 'n09'])
   })
 
+  it.each<Partial<PackageUser>>([
+    { refused: 'the old version does not start' },
+    { serving: false, health: { ...HEALTHY, problems: ['the services did not start'] } },
+  ])('repairs a fleet that the old version has broken, in stages (%#)', broken => {
+    const fleet = new Fleet(10, () => broken)
+    expect(fleet.run(withNew(() => ({ refused: null, serving: true }))).state).toBe('done')
+    expect(fleet.sizes).toEqual([1, 2, 3])
+  })
+
   it('does not end while most nodes are cut off, since they would get it without stages', () => {
     const upgrade = new Fleet(10).run(
       ({ name }, { upgrade }) => upgrade.given > 0 && name > 'n02' && { isPresent: false },
@@ -186,6 +195,18 @@ describe('upgrade: going back', () => {
     const fleet = new Fleet(10)
     expect(fleet.run(behave)).toMatchObject({ state: 'taken-back', reason: expect.stringContaining(reason) })
     expect(fleet.sizes).toEqual([1])
+  })
+
+  it('does not blame the package for the refusal of an earlier assignment', () => {
+    const fleet = new Fleet(3)
+    fleet.run(undefined, ({ given }) => given === 1)
+    const untilMs = fleet.nowMs + 2_000
+    const upgrade = fleet.run(({ name }) =>
+      name === 'n00' && fleet.nowMs < untilMs
+        ? { digest: 'old', isCurrent: false, refused: 'a value of last week' }
+        : { isCurrent: true, refused: null },
+    )
+    expect(upgrade.state).toBe('done')
   })
 
   it('judges a few calls that all fail when the watch ends', () => {
@@ -252,6 +273,17 @@ describe('upgrade: a centre that was away', () => {
       }))
       expect([upgrade.state, namesIn(upgrade.batches).length]).toEqual(['done', 100])
     }
+  })
+
+  it.each(['done', 'taken-back'])('switches no node off that is still looking for it (%s)', state => {
+    const fleet = new Fleet(10)
+    fleet.hasPower = true
+    fleet.run(undefined, ({ passed }) => passed === 1)
+    fleet.upgrade = { ...fleet.upgrade, timeoutMs: 5_000 }
+    if (state === 'taken-back') fleet.upgrade = goBack(fleet.upgrade, 'stopped')
+    fleet.core = new Rollout(fleet.nowMs)
+    const backMs = fleet.nowMs + 15_000
+    expect([fleet.run(() => ({ isPresent: fleet.nowMs > backMs })).state, fleet.cycled]).toEqual([state, []])
   })
 })
 

@@ -20,7 +20,7 @@ import {
 
 /** Longest wait for a new report from a chosen node, in ms. A node that was switched off may still count as present. */
 const ROLL_CALL_MS = 5_000
-/** Time that nodes get to find a new centre before it ends an upgrade without them, in ms. */
+/** Time that nodes get to find a new centre before it counts them as silent, or ends an upgrade without them, in ms. */
 const RECONNECT_MS = 30_000
 /** Shortest time for which a check may fail while a service warms up, in ms. */
 const WARM_UP_MS = 10_000
@@ -39,6 +39,14 @@ interface Observation {
   readonly sinceMs: number
 }
 
+/** The nodes that were chosen for the next batch, until they have reported. */
+interface RollCall {
+  readonly names: readonly string[]
+  readonly sinceMs: number
+  /** True if most nodes are broken, so that these may be too. */
+  readonly isRepair: boolean
+}
+
 const seconds = (ms: number): string => `${ms / 1_000} s`
 
 export const goBack = (upgrade: Upgrade, reason: string): Upgrade => ({
@@ -53,7 +61,7 @@ export class Rollout {
   private readonly observed = new Map<string, Observation>()
   /** Times at which nodes missed a roll call. They are chosen again after their next report. */
   private readonly missed = new Map<string, number>()
-  private rollCall: { readonly names: readonly string[]; readonly sinceMs: number } | null = null
+  private rollCall: RollCall | null = null
   private phase = ''
   private phaseMs = 0
 
@@ -87,6 +95,10 @@ export class Rollout {
     return { ...upgrade, powering: [], cycled: [...upgrade.cycled, ...upgrade.powering] }
   }
 
+  private isReconnecting(nowMs: number): boolean {
+    return nowMs - this.openedMs < RECONNECT_MS
+  }
+
   /** Bounds the wait for nodes that keep changing between conditions. */
   private unlessOverdue(upgrade: Upgrade, waiting: string, nowMs: number): RolloutStep {
     const limitMs = 2 * upgrade.timeoutMs + RECONNECT_MS + (DOUBT_FACTOR + 1) * upgrade.watchMs
@@ -113,8 +125,9 @@ export class Rollout {
     const silent: PackageUser[] = []
     for (const [node, baseline] of all) {
       const { name, isPresent, refused, health } = node
-      // A node that runs the package has refused something else, such as a value.
-      if (isPresent && refused !== null && !runs(node, to)) return back(`${name} refused it: ${refused}`)
+      // A node that runs the package has refused something else, such as a value. After a start, a node repeats its last refusal.
+      if (isPresent && node.isCurrent && refused !== null && !runs(node, to))
+        return back(`${name} refused it: ${refused}`)
       const isUp = isPresent && node.serving && runs(node, to)
       const isHealthy = health.problems.length <= baseline.problems
       const { condition, sinceMs } = this.observe(
@@ -128,7 +141,7 @@ export class Rollout {
         return back(`${name} fails its checks: ${health.problems.join('; ')}`)
       if (condition === 'unhealthy' || nowMs - sinceMs < timeoutMs) continue
       if (isPresent) return back(`${name} does not serve with it after ${seconds(timeoutMs)}`)
-      silent.push(node)
+      if (!this.isReconnecting(nowMs)) silent.push(node)
     }
     const samples = samplesOf(all, upgrade)
     const worse = samples.find(sample => judgeRates([sample]) === 'higher')
@@ -182,30 +195,37 @@ export class Rollout {
     if (this.rollCall === null) {
       const given = new Set(namesIn(batches))
       const present = [...nodes.values()].filter(({ isPresent }) => isPresent)
-      const waiting = present.filter(node => !given.has(node.name) && this.isReady(node))
+      const left = present.filter(({ name }) => !given.has(name))
+      const isRepair = 2 * left.filter(isBroken).length > Math.min(upgrade.expected, nodes.size)
+      const waiting = left.filter(node => this.isReady(node, isRepair))
       if (waiting.length === 0) return this.finish(upgrade, nodes, nowMs)
       const batch = chooseBatch(stage, waiting, present, isAllAtOnce)
       const partner = absentPartnerOf(batch[0]!, nodes)
       if (partner !== undefined && nowMs - this.phaseMs < upgrade.timeoutMs)
         return { waiting: `waiting for ${partner.name} to be back before ${batch[0]!.name} restarts` }
-      this.rollCall = { names: batch.map(({ name }) => name), sinceMs: nowMs }
+      this.rollCall = { names: batch.map(({ name }) => name), sinceMs: nowMs, isRepair }
     }
-    const { names, sinceMs } = this.rollCall
+    const { names, sinceMs, isRepair } = this.rollCall
     const answered = names.flatMap(name => nodes.get(name) ?? []).filter(node => node.reportedAtMs > sinceMs)
     const waiting = this.unlessOverdue(upgrade, `asking ${namesText(names)} for a report`, nowMs)
     if (answered.length < names.length && nowMs - sinceMs < ROLL_CALL_MS) return waiting
     this.rollCall = null
     for (const name of names) this.missed.set(name, sinceMs)
-    const baselines = answered.filter(node => this.isReady(node)).map(baselineOf)
+    const baselines = answered.filter(node => this.isReady(node, isRepair)).map(baselineOf)
     if (baselines.length === 0) return waiting
     return {
       next: { ...upgrade, batches: [...batches, { stage, nodes: baselines }], given: batches.length + 1 },
     }
   }
 
-  /** A node that refuses its assignment already would refuse the next one too, whatever the package is like. */
-  private isReady({ name, isPresent, serving, refused, reportedAtMs }: PackageUser): boolean {
-    return isPresent && serving && refused === null && reportedAtMs > (this.missed.get(name) ?? -Infinity)
+  /**
+   * A broken node may fail with any package, so it is passed over, unless most nodes are broken: then the old version
+   * is the likely cause.
+   */
+  private isReady(node: PackageUser, isRepair: boolean): boolean {
+    const { name, isPresent, serving, reportedAtMs } = node
+    const isFit = isBroken(node) ? isRepair : serving
+    return isPresent && isFit && reportedAtMs > (this.missed.get(name) ?? -Infinity)
   }
 
   /** The nodes that are left get the package without stages, so they must be the minority. */
@@ -214,7 +234,7 @@ export class Rollout {
     const left = [...nodes.values()].filter(({ name }) => !given.has(name))
     const waiting = `waiting for ${namesText(left.map(({ name }) => name))}`
     const isInTime = nowMs - this.phaseMs < upgrade.timeoutMs
-    const mayReconnect = given.size < upgrade.expected && nowMs - this.openedMs < RECONNECT_MS
+    const mayReconnect = given.size < upgrade.expected && this.isReconnecting(nowMs)
     const isStarting = left.some(
       ({ isPresent, serving, refused }) => isPresent && !serving && refused === null,
     )
@@ -233,12 +253,16 @@ export class Rollout {
     const pending = baselinesOf(batches.slice(given, given + 1), nodes, upgrade)
       .map(([node]) => node)
       .filter(node => !(node.isPresent && node.isCurrent && node.serving && !runs(node, to)))
-    if (pending.length > 0 && nowMs - this.phaseMs < timeoutMs)
-      return { waiting: `waiting for ${namesText(pending.map(({ name }) => name))} to go back` }
     const silent = pending.filter(({ isPresent }) => !isPresent)
+    const isInTime = nowMs - this.phaseMs < timeoutMs || (silent.length > 0 && this.isReconnecting(nowMs))
+    if (pending.length > 0 && isInTime)
+      return { waiting: `waiting for ${namesText(pending.map(({ name }) => name))} to go back` }
     return { next: powerCycle(upgrade, silent) ?? goBack(upgrade, upgrade.reason!) }
   }
 }
+
+const isBroken = ({ refused, serving, health }: PackageUser): boolean =>
+  refused !== null || (!serving && health.problems.length > 0)
 
 const baselineOf = ({ name, life, health: { calls, errors, problems } }: PackageUser): NodeBaseline => ({
   name,

@@ -12,6 +12,8 @@ import { isOver, namesIn, type Upgrade, versionText } from './upgrade.ts'
 const STEP_MS = 250
 /** Time for which a machine stays off, in ms. */
 const OFF_MS = 2_000
+/** Attempts to switch a machine on. A controller may be busy for a moment after it has switched off. */
+const ON_ATTEMPTS = 5
 
 type AssignedPackages = Pick<Assignment, 'packages' | 'onTrial'>
 
@@ -169,13 +171,25 @@ export class UpgradeRunner {
   /** @returns whether the machine was switched on */
   private async cycle(name: string, isOff: boolean): Promise<boolean> {
     const { runtime } = this.context.host
-    const power = (action: 'on' | 'off'): Promise<string | null> =>
-      this.context.power(name, action).catch((error: Error) => {
-        runtime.event('warn', 'upgrade.power-failed', `${name} ${action}: ${error.message}`)
-        return null
-      })
-    if (!isOff && (await power('off')) !== null) await delay(runtime, OFF_MS)
-    const isOn = (await power('on')) !== null
+    const power = (action: 'on' | 'off'): Promise<'done' | 'none' | 'failed'> =>
+      this.context.power(name, action).then(
+        output => (output === null ? 'none' : 'done'),
+        (error: Error) => {
+          runtime.event('warn', 'upgrade.power-failed', `${name} ${action}: ${error.message}`)
+          return 'failed'
+        },
+      )
+    if (!isOff && (await power('off')) !== 'none') await delay(runtime, OFF_MS)
+    let result = await power('on')
+    for (
+      let left = ON_ATTEMPTS - 1;
+      left > 0 && result === 'failed' && !this.context.signal.aborted;
+      left--
+    ) {
+      await delay(runtime, OFF_MS)
+      result = await power('on')
+    }
+    const isOn = result === 'done'
     if (isOn)
       runtime.event('warn', 'upgrade.power-cycled', `${name} did not come back, and was switched off and on`)
     return isOn
