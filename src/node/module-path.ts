@@ -59,7 +59,7 @@ function entryOf(folder: string, part: string): string {
 function manifestOf(folder: string): { exports?: unknown; main?: unknown } {
   const file = join(folder, 'package.json')
   try {
-    return JSON.parse(readFileSync(file, 'utf8')) as { exports?: unknown; main?: unknown }
+    return JSON.parse(new TextDecoder().decode(readFileSync(file))) as { exports?: unknown; main?: unknown }
   } catch (cause) {
     throw new StackError('ERR_BAD_CONFIG', `${file} cannot be read: ${(cause as Error).message}`, { cause })
   }

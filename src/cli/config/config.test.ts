@@ -123,6 +123,13 @@ describe('putnext config', { timeout: 120_000 }, () => {
     expect(await output('config undo')).toContain('made as change')
   })
 
+  it('prints no control code of a value or of a refusal', async () => {
+    await output('config set role=odd power.on=["a\\x9bb"]')
+    expect(await output('config get role=odd power.on')).toBe('- "a\\x9bb"\n')
+    const { code, stderr } = await run('config set n2 modules=["package:\\e[2J"]')
+    expect([code, stderr]).toEqual([78, expect.stringContaining('has no package  [2J')])
+  })
+
   it('applies its own export as no change, and names the line of a mistake', async () => {
     writeFileSync(join(folder, 'all.yaml'), await output('config export'))
     expect(await output('config apply @all.yaml')).toBe('nothing to change\n')

@@ -82,7 +82,7 @@ function releaseOf({ args }: Invocation, path: string): Pick<SignedClaims, 'name
   while (!existsSync(join(folder, 'package.json')) && folder !== dirname(folder)) folder = dirname(folder)
   let manifest: { name?: unknown; version?: unknown } = {}
   try {
-    manifest = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) ?? {}
+    manifest = JSON.parse(new TextDecoder().decode(readFileSync(join(folder, 'package.json')))) ?? {}
   } catch {
     // The file belongs to no package.
   }

@@ -15,7 +15,7 @@ const SHIM = /\.node$/
 export function readManifest(folder: string): PackageManifest {
   const path = join(folder, 'package.json')
   try {
-    return { ...JSON.parse(readFileSync(path, 'utf8')) }
+    return { ...JSON.parse(new TextDecoder().decode(readFileSync(path))) }
   } catch (cause) {
     throw new StackError('ERR_BAD_CONFIG', `cannot read ${path}: ${(cause as Error).message}`, {
       hint: 'name a folder with a package.json, or the file of a service or module',

@@ -40,7 +40,8 @@ async function read(name: string) {
 }
 
 const dependency = (path: string, version: string, dependencies = {}, code = '') => ({
-  [`${path}/package.json`]: { version, dependencies },
+  // npm and Node.js accept a byte order mark.
+  [`${path}/package.json`]: `\uFEFF${JSON.stringify({ version, dependencies })}\r\n`,
   [`${path}/index.js`]: `${code}; exports.version = '${version}'`,
   [`${path}/index.d.ts`]: '',
 })

@@ -19,11 +19,14 @@ export function refusedReply(error: unknown): CentreReply {
   return { outcome: CentreOutcome.REFUSED, refusal: { code, message, hint: hint ?? '' } }
 }
 
+/** A refusal may quote a node's file or a program's output, which must not control a terminal. */
+const printableLines = (text: string): string => text.replace(/[^\P{Cc}\n]|\p{Cf}/gu, ' ')
+
 export const errorOfRefusal = ({ code, message, hint }: CentreRefusal): StackError =>
   new StackError(
     Object.hasOwn(ERROR_CODES, code) ? (code as ErrorCode) : 'ERR_HOST',
-    message,
-    hint === '' ? {} : { hint },
+    printableLines(message),
+    hint === '' ? {} : { hint: printableLines(hint) },
   )
 
 /** @throws StackError: the centre's refusal, or `ERR_PROTOCOL` */
