@@ -114,6 +114,20 @@ describe('a change of values', () => {
     expect([await echoes(), node().life]).toEqual([true, life])
   })
 
+  it('keeps its values if the centre has lost its store', async () => {
+    await open()
+    await site.set('n1', { 'limits.ttl': 9 })
+    for (const name of ['c1', 'store']) await site.world.kill(name)
+    await site.start('store', { services: { store: { directory: '/another' } } })
+    await site.start('c1')
+    await site.until(() => site.status('n1').refused !== null)
+    expect(site.status('n1').refused).toContain('no configuration at all')
+    expect(node().status()).toMatchObject({ network: { hopLimit: 9 } })
+    await site.set('n1', { 'limits.ttl': 8 })
+    await site.until(() => site.status('n1').refused === null)
+    expect(node().status()).toMatchObject({ network: { hopLimit: 8 } })
+  })
+
   it('restarts only the services whose options differ', async () => {
     await open()
     await site.set('n1', { 'services.own': { a: service('a1'), b: service('b1') } })

@@ -113,7 +113,7 @@ export class CentreSite {
   }
 
   /** Starts a node, a centre or the store; also again, after `world.stop`, `kill` or `losePower`. */
-  start(name: string): Promise<Node> {
+  start(name: string, more: NodeFile = {}): Promise<Node> {
     const address = this.addressOf(name)
     const allow = { 'centre-keys': this.centres.map(centre => `node:${centre}`) }
     const base = {
@@ -124,7 +124,7 @@ export class CentreSite {
         trust: { ...this.authority.config(name, { names: [address] }), ...(name === 'store' && { allow }) },
       }),
     }
-    return this.world.start(checkNodeConfig({ ...base, ...this.roleOf(name) }))
+    return this.world.start(checkNodeConfig({ ...base, ...this.roleOf(name), ...more }))
   }
 
   private roleOf(name: string): NodeFile {

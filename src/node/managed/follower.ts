@@ -333,6 +333,11 @@ export class CentreFollower implements NodeFollower {
   private async change(next: Assignment): Promise<void> {
     const { node, parts, keeper, phase } = this
     const { assignment } = this.applied
+    if (next.isBlank === true && Object.keys(assignment?.values ?? {}).length > 0)
+      throw new StackError(
+        'ERR_BAD_CONFIG',
+        'the centre has no configuration at all: restore its store, or run "putnext config apply FILE"',
+      )
     const [running, wanted] = await parts.services.still(
       async () =>
         [

@@ -135,11 +135,16 @@ class CentreConfiguration implements ConfigPart {
     }))
   }
 
-  valuesOf(node: KnownNode): NodeValues & Pick<Assignment, 'restart'> {
+  valuesOf(node: KnownNode): NodeValues & Pick<Assignment, 'restart' | 'isBlank'> {
     const values = this.view.resolver.valuesOf(node)
     const restart = entryOf(this.view.ledger.restarts, node.name) ?? 0
     if (!this.assigned.has(values)) this.assigned.set(values, new Map())
-    return cached(this.assigned.get(values)!, restart, () => ({ ...values, restart }))
+    const isBlank = lastNumber(this.view.ledger) === 0
+    return cached(this.assigned.get(values)!, restart, () => ({
+      ...values,
+      restart,
+      ...(isBlank && { isBlank }),
+    }))
   }
 
   labelsOf(node: KnownNode): Labels {

@@ -36,6 +36,8 @@ export interface Assignment {
   readonly onTrial: boolean
   /** The node restarts once for each new value, and so applies the changes that wait for a restart. */
   readonly restart: number
+  /** True if the centre's configuration has never been changed, as after the loss of its store. No part of `id`. */
+  readonly isBlank?: boolean | undefined
 }
 
 export interface Health {

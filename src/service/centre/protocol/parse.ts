@@ -66,6 +66,7 @@ const assignment = v.object({
   ),
   onTrial: v.boolean(),
   restart: v.number(),
+  isBlank: v.optional(v.boolean()),
 })
 
 /** @throws StackError `ERR_PROTOCOL` */

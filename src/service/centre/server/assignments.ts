@@ -34,10 +34,10 @@ export class Assignments {
     if (withConfig === undefined) this.encoded.set(config, (withConfig = new WeakMap()))
     let found = withConfig.get(upgrade)
     if (found === undefined) {
-      const { values, local, restart } = config
+      const { values, local, restart, isBlank } = config
       const fields = { values, local, restart, packages: upgrade.packages, onTrial: upgrade.onTrial }
       const id = createHash('sha256').update(JSON.stringify(fields, sorted)).digest('hex').slice(0, ID_DIGITS)
-      const assignment = { id, ...fields }
+      const assignment = { id, ...fields, ...(isBlank && { isBlank }) }
       withConfig.set(upgrade, (found = { assignment, reply: jsonReply(assignment) }))
     }
     return found

@@ -70,7 +70,7 @@ export interface CentrePart {
 
 export interface ConfigPart extends CentrePart {
   /** Nodes with the same groups get the same object, so the server can hash and encode it once. */
-  valuesOf(node: KnownNode): Pick<Assignment, 'values' | 'local' | 'restart'>
+  valuesOf(node: KnownNode): Pick<Assignment, 'values' | 'local' | 'restart' | 'isBlank'>
   labelsOf(node: KnownNode): Labels
 }
 
