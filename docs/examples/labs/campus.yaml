@@ -19,7 +19,7 @@ audit: { directory: campus-data/audit }
 nodes:
   hub:
     services: { authority: true, store: { directory: campus-data/store }, centre: true }
-    ports: ['7443:7443'] # for "putnext login localhost"
+    ports: ["7443:7443"] # for "putnext login localhost"
   n1..25: { labels: { site: library }, depends_on: { hub: healthy } }
   n26..50: { labels: { site: physics }, depends_on: { hub: healthy } }
   n51..75: { labels: { site: music }, depends_on: { hub: healthy } }
