@@ -12,7 +12,7 @@ export interface TlsEndOptions {
   /** Options of the process's own stack; absent for Node's TLS on the kernel's sockets. */
   readonly stack?: StackOptions
   readonly engine?: 'node'
-  /** Whether RPC runs without TLS. */
+  /** True if RPC runs without TLS. */
   readonly isPlain?: boolean
   readonly identity: TlsIdentity
   /** The server's address; null for the server itself. */

@@ -36,7 +36,7 @@ interface ServiceUnit {
   readonly hosted: string | null
   readonly info: ServiceInfo
   readonly options: unknown
-  /** Whether the rule of `trust` lets it open ports without TLS; null if it has no such ports. */
+  /** True if the rule of `trust` allows its ports without TLS; null if it has no such ports. */
   readonly isOpen: boolean | null
 }
 

@@ -27,7 +27,7 @@ export interface ProbeTarget {
   readonly serverName?: string | undefined
   /** See `RpcConnectOptions.serverRule`. */
   readonly serverRule?: string | undefined
-  /** Whether the calls are those of a balancer's client, which must not get the rights of this node. */
+  /** True for the calls of a balancer's client, which must not get the rights of this node. */
   readonly isForwarded?: boolean
 }
 

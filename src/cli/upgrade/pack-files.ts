@@ -30,7 +30,7 @@ function installedFolder(name: string, from: string): string | null {
   return folder === undefined ? null : realpathSync(folder)
 }
 
-/** Whether the list `files` of a package.json includes a path. The last matching pattern decides. */
+/** Tests a path against the list `files` of a package.json. The last matching pattern decides. */
 function isListed(patterns: readonly string[], path: string): boolean {
   const matches = (pattern: string): boolean => {
     const source = posix

@@ -101,7 +101,7 @@ export class VerdictCache {
     this.hint(packet)
   }
 
-  /** Whether the packet that was tracked last has a verdict. If so, the packet is counted. */
+  /** Returns true, and counts the packet, if the last tracked packet has a verdict. */
   accepts(packet: FilteredPacket, way: number, state: number): boolean {
     const { entry, direction, flags } = this.tracker
     // Entry 0 never gets a verdict, so a packet without a connection finds none.

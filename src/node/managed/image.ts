@@ -33,7 +33,7 @@ export interface Images {
    * @param isPending - the image has values that apply only after a restart, so its next start is a trial again
    */
   confirm(isPending?: boolean): Promise<void>
-  /** Whether an assignment takes the current image's upgrade back, to the packages of an earlier image. */
+  /** Returns true if an assignment undoes the current upgrade: it has the packages of an earlier image. */
   takesBack(assignment: Assignment): boolean
   /** Makes the last confirmed image the current one again. It succeeds on a full disk too. */
   goBack(reason: string): Promise<void>

@@ -45,7 +45,7 @@ export interface DhcpArrival {
   /** The addresses of the link on which it arrived; at least one. */
   readonly own: readonly WordPrefix[]
   readonly isBroadcast: boolean
-  /** Whether it came to port 4011. */
+  /** True if the message came to port 4011. */
   readonly isForProxy: boolean
   readonly nowMs: number
 }

@@ -71,7 +71,7 @@ export class ServedLinks {
     return this.all.find(link => link.index === index)
   }
 
-  /** Whether a client or a relay with this address may ask. */
+  /** Returns true if the service answers a client or relay at this address. */
   admits(remote: number): boolean {
     return [...this.networks, ...this.all.flatMap(({ own }) => own)].some(one => isIn(one, remote))
   }

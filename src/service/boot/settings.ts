@@ -67,7 +67,7 @@ export function wordPrefixOf(text: string): WordPrefix | null {
 
 export const isIn = ({ address, mask }: WordPrefix, word: number): boolean => ((address ^ word) & mask) === 0
 
-/** Whether a host of the network may have the address. */
+/** Returns true if a host of the network may have the address. */
 export const isHostIn = (prefix: WordPrefix, word: number): boolean =>
   isIn(prefix, word) && (word & ~prefix.mask) !== 0 && (word | prefix.mask) !== -1
 

@@ -20,7 +20,7 @@ export const WINDOW_BYTES_MAX = 65_464
 export interface TftpRead {
   readonly kind: 'read'
   readonly path: string
-  /** Whether the mode is `netascii`. */
+  /** True in the mode `netascii`. */
   readonly isText: boolean
   /** The options that have a number as their value, by their names in lower case. */
   readonly options: ReadonlyMap<string, number>

@@ -40,7 +40,7 @@ export interface Approval {
   readonly key: string
 }
 
-/** Whether a change that reaches so many of the known nodes at once needs a second person. */
+/** Returns true if a change reaches enough of the known nodes to need a second person. */
 export const needsApproval = (reached: number, known: number): boolean =>
   reached > 1 && reached * 100 >= known * WIDE_PERCENT
 

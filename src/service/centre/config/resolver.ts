@@ -119,7 +119,7 @@ export class ConfigResolver {
     )
   }
 
-  /** Whether a target is a node, or has it as a member. Labels select also if no group has them as its name. */
+  /** Returns true if a target names or includes the node. Labels select nodes even without a group of that name. */
   covers([section, name]: ConfigTarget, node: LabelledNode): boolean {
     if (section === 'nodes') return node.name === name
     const select = selectorOf(name, undefined)
