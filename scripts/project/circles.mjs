@@ -29,6 +29,7 @@ export const EXCEPTIONS = [
       'src/streams/registry.ts',
       'src/streams/runtime.ts',
       'src/streams/scheduler.ts',
+      'src/streams/stream-ends.ts',
       'src/streams/stream-head.ts',
       'src/streams/stream.ts',
     ],

@@ -49,7 +49,7 @@ function sealInNode(stream: Stream, options: SealOptions): Seal {
     },
     error => {
       seal.onSealed?.(error)
-      if (!stream.isClosed) (stream.bottom.state as ConnectionEnd).abort()
+      if (!stream.isClosed) (stream.driverState as ConnectionEnd).abort()
     },
   )
   return seal

@@ -103,10 +103,10 @@ function declaredPorts(config: NodeConfig): PortAccess[] {
 
 /** The port of a listener or of a bound UDP endpoint; none for any other stream. */
 function openPorts(stream: Stream, config: NodeConfig): PortAccess[] {
-  const end: unknown = stream.bottom.state
+  const end: unknown = stream.driverState
   const open = { service: 'program', kernel: null, state: 'open', callers: ANYONE } as const
   if (isDatagramEnd(end)) {
-    const isKernels = stream.bottom.info.name === 'kernel-udp'
+    const isKernels = stream.driver.name === 'kernel-udp'
     const { local, remote } = end.names
     return local === null || remote !== null
       ? []

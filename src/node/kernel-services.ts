@@ -74,8 +74,7 @@ export class KernelServices {
       this.lead(service)
       await info.listenAgain(options, find(info)!.running).catch(rethrowKernelError)
     }
-    for (const { bottom } of [...this.sockets.runtime.streams]) {
-      const end: unknown = bottom.state
+    for (const { driverState: end } of [...this.sockets.runtime.streams]) {
       if (!(end instanceof KernelListening)) continue
       while (!end.isOpen && end.error === null) await turnOf(this.machine)
       if (end.error?.code === 'ERR_ADDR_IN_USE') throw hostPortInUse(end.error, 'tcp', end.local.port)

@@ -465,7 +465,7 @@ export class Node {
     this.services.release()
     this.network.close()
     // Otherwise the next turn would give each open socket an error, which ends a program that has no listener for it.
-    for (const stream of [...runtime.streams]) if (stream.bottom.info.name === 'tcp') stream.close()
+    for (const stream of [...runtime.streams]) if (stream.driver.name === 'tcp') stream.close()
     // The resets of open connections still wait in the queues of the devices.
     if (this.loop.shim !== null || this.config.links.some(isWireguard)) this.loop.run()
     const guardGone = this.guard?.close()

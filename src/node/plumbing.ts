@@ -82,7 +82,7 @@ function instanceView(label: string, q: AnyQueue, kind: InstanceView['kind']): I
 function multiplexors(runtime: Runtime): ReadonlyMap<Stream, string> {
   const above = new Map<Stream, string>()
   for (const upper of runtime.streams)
-    for (const lower of upper.linked.values()) above.set(lower, upper.bottom.info.name)
+    for (const lower of upper.linked.values()) above.set(lower, upper.driver.name)
   return above
 }
 
@@ -93,9 +93,9 @@ function viewOf(stream: Stream, above: ReadonlyMap<Stream, string>): StreamView 
     under: above.get(stream) ?? null,
     error: error === null ? null : `${error.code}: ${error.message}`,
     instances: [
-      instanceView(HEAD, stream.top as AnyQueue, 'head'),
+      instanceView(HEAD, stream.topNow as AnyQueue, 'head'),
       ...stream.instances().map(({ label, queue }) => instanceView(label, queue, 'module')),
-      instanceView(stream.bottom.info.name, stream.bottom, 'driver'),
+      instanceView(stream.driver.name, stream.bottomNow, 'driver'),
     ],
   }
 }

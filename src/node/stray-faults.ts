@@ -67,7 +67,7 @@ const isNodes = (frame: string): boolean => /[( ]node:|<anonymous>|at async Prom
 function instancesOf({ runtime, modules }: Loaded): AnyQueue[] {
   const queues = [...runtime.streams].flatMap(stream => [
     ...stream.instances().map(({ queue }) => queue),
-    stream.bottom,
+    ...(modules.includes(stream.driver) ? [stream.bottom] : []),
   ])
   return queues.filter(({ info }) => modules.includes(info as AnyModule))
 }

@@ -186,7 +186,7 @@ export class TcpHandle extends AsyncResource {
     const before = connection.bytesRead
     const filled = owner.take(connection)
     if (filled !== null) {
-      if (connection.bytesRead === before || connection.stream.top.first === null) this.readable = false
+      if (connection.bytesRead === before || connection.stream.topNow.first === null) this.readable = false
       this.reading &&= filled
       return
     }

@@ -112,7 +112,7 @@ export class Outbox {
           return 'done'
         }
         // Check for room before filling a block, or every blocked connection would hold a large one.
-        if (!canputnext(this.connection.stream.top.other)) return 'full'
+        if (!canputnext(this.connection.stream.topNow.other)) return 'full'
         this.block = this.fill()
         if (this.block === null) return 'no-memory'
       }

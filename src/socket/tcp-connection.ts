@@ -85,7 +85,7 @@ export class TcpConnection implements Program {
   private constructor(stream: Stream, admission: Admission | null) {
     this.admission = admission
     this.stream = stream
-    this.connection = stream.bottom.state as ConnectionEnd
+    this.connection = stream.driverState as ConnectionEnd
     stream.program = this
     stream.hold()
   }
@@ -133,7 +133,7 @@ export class TcpConnection implements Program {
   /** Called when data becomes available (edge-triggered), or when this callback is set. Read all of it, or pause. */
   set onReadable(callback: (() => void) | null) {
     this.dataCallback = callback
-    if (callback !== null && this.stream.top.first !== null) qenable(this.stream.top)
+    if (callback !== null && this.stream.topNow.first !== null) qenable(this.stream.topNow)
   }
 
   // ---- reading
@@ -143,7 +143,7 @@ export class TcpConnection implements Program {
    * @returns an owned chain of M_DATA blocks, or null if none waits
    */
   getmsg(): Mblk | null {
-    const { top } = this.stream
+    const top = this.stream.topNow
     if (top.first !== null && top.first.type !== M_DATA) {
       // An event, not data: the run queue delivers it.
       qenable(top)
@@ -175,7 +175,7 @@ export class TcpConnection implements Program {
       else {
         this.bytesRead -= size - part
         adjmsg(mp, part)
-        putbq(this.stream.top, dropEmptyHead(mp))
+        putbq(this.stream.topNow, dropEmptyHead(mp))
       }
     }
     return done
@@ -218,13 +218,13 @@ export class TcpConnection implements Program {
     if (refusal !== null) throw refusal
     const { arena } = stream.runtime
     let done = 0
-    while (done < bytes.length && canputnext(stream.top.other)) {
+    while (done < bytes.length && canputnext(stream.topNow.other)) {
       const part = Math.min(WRITE_BYTES, bytes.length - done, this.connection.messageRoom)
       const mp = arena.spares(part + HEADROOM_BYTES)
         ? messageFrom(arena, bytes, done, done + part, 'edge')
         : null
       if (mp === null) {
-        this.connection.retryLater(stream.top.other)
+        this.connection.retryLater(stream.topNow.other)
         break
       }
       done += part
@@ -246,10 +246,10 @@ export class TcpConnection implements Program {
   sendOwned(bytes: Uint8Array, onReleased: (bytes: Uint8Array) => void): boolean {
     checkOwned(bytes, onReleased)
     const { stream } = this
-    if (this.refusal === null && !canputnext(stream.top.other)) return false
+    if (this.refusal === null && !canputnext(stream.topNow.other)) return false
     const mp = esballoc(stream.runtime.arena, bytes, onReleased)
     if (mp !== null) return this.putmsg(mp)
-    this.connection.retryLater(stream.top.other)
+    this.connection.retryLater(stream.topNow.other)
     return false
   }
 
@@ -265,7 +265,7 @@ export class TcpConnection implements Program {
     if (done === 0) return 0
     const mp = makePrimitive(stream.runtime.arena, URGENT_REQ)
     // Urgency is only a hint: if no block is left for it, the data is sent as ordinary data.
-    if (mp !== null) putnext(stream.top.other, mp)
+    if (mp !== null) putnext(stream.topNow.other, mp)
     return done
   }
 
@@ -288,7 +288,7 @@ export class TcpConnection implements Program {
     if (!connection.shutdownNow()) {
       const mp = makePrimitive(stream.runtime.arena, ORDREL_REQ)
       if (mp === null) throw new StackError('ERR_NO_BUFFERS', 'shutdown: no block left')
-      putnext(stream.top.other, mp)
+      putnext(stream.topNow.other, mp)
     }
     this.shut = true
   }
@@ -338,7 +338,7 @@ export class TcpConnection implements Program {
   /** Hands data to the program, and delivers the events queued between the data. */
   readable(): void {
     const { stream } = this
-    const { top } = stream
+    const top = stream.topNow
     while (top.first !== null && !stream.isClosed) {
       if (top.first.type !== M_DATA) {
         this.reportPrimitive(getq(top)!)

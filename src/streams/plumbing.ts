@@ -10,10 +10,11 @@ import { closeModule, dismiss, noteOptions, openedWith, retire } from './instanc
 import type { AnyDriver, AnyModule, AnyQueue, DriverInfo, LowerInfo } from './module.ts'
 import { isDriver } from './module.ts'
 import { put } from './putnext.ts'
-import { FLUSHALL, flushq, getq, makePair, putq, type Queue, qenable } from './queue.ts'
+import { FLUSHALL, flushq, getq, makePair, putq, qenable } from './queue.ts'
 import type { Runtime } from './runtime.ts'
 import type { Stream } from './stream.ts'
-import { type Head, headInfo } from './stream-head.ts'
+import { StreamEnds } from './stream-ends.ts'
+import { headInfo } from './stream-head.ts'
 
 export { retire } from './instance.ts'
 
@@ -31,30 +32,21 @@ interface Link {
 }
 
 /** Head, modules and driver of one stream. */
-export abstract class Plumbing {
-  readonly runtime: Runtime
+export abstract class Plumbing extends StreamEnds {
   private readonly givenName: string | null
-  /** Read queue of the head (of the multiplexor's lower side, while linked). */
-  readonly top: Queue<Head>
-  /** Read queue of the driver. */
-  readonly bottom: AnyQueue
   /** The multiplexor's lower side that took the head's place, if any. */
   protected lowerInfo: LowerInfo<unknown> | null = null
-  protected readonly head: Head
   /** The streams linked below, by number; null until the first is linked. */
   protected links: Map<number, Link> | null = null
   private nextLink = 1
   protected closed = false
 
   protected constructor(runtime: Runtime, driver: AnyDriver, name: string | null, options: unknown) {
-    this.runtime = runtime
+    super(runtime, driver)
     this.givenName = name
-    this.top = makePair<Head>(this.self, headInfo, headInfo.open(undefined as never))
-    this.head = this.top.state
-    this.bottom = makePair<unknown>(this.self, driver, undefined)
-    this.join(this.bottom, this.top)
+    const bottom = this.bottomNow
     try {
-      setState(this.bottom, driver.open(this.bottom, options))
+      setState(bottom, driver.open(bottom, options))
     } catch (error) {
       this.closed = true
       retire(this.bottom)
@@ -63,17 +55,13 @@ export abstract class Plumbing {
     }
   }
 
-  /** This object as a {@link Stream}, the only subclass. Queues refer to it by that type. */
-  private get self(): Stream {
-    return this as unknown as Stream
-  }
-
   /** The stream's name, for display and for plumbing commands. */
   get name(): string {
     if (this.givenName !== null) return this.givenName
-    const { info, state } = this.bottom
-    const { streamName } = info as AnyDriver
-    return streamName === undefined || state === undefined ? info.name : streamName.call(info, state)
+    const { driver, driverState } = this
+    return driver.streamName === undefined || driverState === undefined
+      ? driver.name
+      : driver.streamName(driverState)
   }
 
   /** Whether the stream was given a name when opened. Links and services are; short-lived connections are not. */
@@ -89,7 +77,8 @@ export abstract class Plumbing {
   /** All instances between head and driver, from the top down, with their read queues. */
   instances(): { readonly label: string; readonly queue: AnyQueue }[] {
     const found: { label: string; queue: AnyQueue }[] = []
-    for (let q = this.top.other.next; q !== null && q !== this.bottom.other; q = q.next) {
+    if (this.isResting) return found
+    for (let q = this.topNow.other.next; q !== null && q !== this.bottomNow.other; q = q.next) {
       const name = q.info.name
       const same = found.filter(({ queue }) => queue.info.name === name).length
       found.push({ label: same === 0 ? name : `${name}${NAME_SEPARATOR}${same + 1}`, queue: q.other })
@@ -253,11 +242,6 @@ export abstract class Plumbing {
     this.shortCuts()
   }
 
-  private shortCuts(): void {
-    shortCutsFrom(this.bottom)
-    shortCutsFrom(this.top.other)
-  }
-
   private plumbingChanged(): void {
     this.lowerInfo?.changed?.(this.top as AnyQueue)
   }
@@ -384,18 +368,4 @@ export abstract class Plumbing {
 function setState(read: AnyQueue, state: unknown): void {
   read.state = state
   read.other.state = state
-}
-
-/** Computes `forward` and `back` for every queue, starting from one end of a stream. */
-function shortCutsFrom(start: AnyQueue): void {
-  let back: AnyQueue | null = null
-  let first = start
-  for (let q: AnyQueue | null = start; q !== null; q = q.next) {
-    q.back = back
-    if (q.service === null && q.next !== null) continue
-    for (let each = first; each !== q; each = each.next!) each.forward = q
-    q.forward = q
-    if (q.next !== null) first = q.next
-    if (q.service !== null) back = q
-  }
 }

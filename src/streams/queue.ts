@@ -30,11 +30,11 @@ export interface Band {
 
 /**
  * One direction of a module instance. The queue itself is the record of band 0, to save memory: every connection is a
- * stream, and every stream has four queues.
+ * stream, and every active stream has four queues.
  * @see queue(9S)
  */
 export class Queue<S = unknown> implements Holder, Band {
-  readonly stream: Stream
+  stream: Stream
   readonly scheduler: Scheduler
   readonly isRead: boolean
   info: AnyModule

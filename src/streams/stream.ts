@@ -65,7 +65,7 @@ export class Stream extends Plumbing {
   /** One object that receives all events of the head, in place of the callbacks below. */
   set program(program: Program) {
     this.head.program = program
-    if (this.top.first !== null) qenable(this.top)
+    if (this.topNow.first !== null) qenable(this.topNow)
   }
 
   private get callbacks(): Callbacks {
@@ -78,7 +78,7 @@ export class Stream extends Plumbing {
 
   set onReadable(callback: (() => void) | null) {
     this.callbacks.onReadable = callback
-    if (callback !== null && this.top.first !== null) qenable(this.top)
+    if (callback !== null && this.topNow.first !== null) qenable(this.topNow)
   }
 
   set onWritable(callback: (() => void) | null) {
@@ -113,16 +113,16 @@ export class Stream extends Plumbing {
    * @see getmsg(2)
    */
   getmsg(): Mblk | null {
-    const mp = getq(this.top)
+    const mp = getq(this.topNow)
     // If the queue is now empty, request a wake-up for the next message: the reader may stop without calling again.
-    if (this.top.first === null) this.top.wantsReader = true
+    if (this.topNow.first === null) this.topNow.wantsReader = true
     if (mp === null && this.head.error !== null) throw this.head.error
     return mp
   }
 
   /** Puts back a message that `getmsg` returned, in front. @param mp - consumed */
   ungetmsg(mp: Mblk): void {
-    putbq(this.top, mp)
+    putbq(this.topNow, mp)
   }
 
   /**
@@ -136,8 +136,8 @@ export class Stream extends Plumbing {
       freemsg(mp)
       throw this.downError()
     }
-    if (!isHighPriority(mp) && !bcanputnext(this.top.other, mp.band)) return false
-    putnext(this.top.other, mp)
+    if (!isHighPriority(mp) && !bcanputnext(this.topNow.other, mp.band)) return false
+    putnext(this.topNow.other, mp)
     return true
   }
 
@@ -148,7 +148,7 @@ export class Stream extends Plumbing {
    * @see write(2) on a stream
    */
   write(bytes: Uint8Array): number {
-    if (!canputnext(this.top.other) && this.head.error === null && !this.closed) return 0
+    if (!canputnext(this.topNow.other) && this.head.error === null && !this.closed) return 0
     const mp = messageFrom(this.runtime.arena, bytes, 0, bytes.length, 'edge')
     if (mp === null) throw new StackError('ERR_NO_BUFFERS', 'write: no block left')
     this.putmsg(mp)
@@ -206,7 +206,7 @@ export class Stream extends Plumbing {
     this.head.nextIoctl = (id + 1) >>> 0
     const mp = makeIoctl(this.runtime.arena, id, command, argument)
     pending.set(id, { command, resolve, reject })
-    putnext(this.top.other, mp)
+    putnext(this.topNow.other, mp)
   }
 
   /** Keeps the program running until {@link release}, or until the stream is closed. */
@@ -226,8 +226,9 @@ export class Stream extends Plumbing {
   /** @see poll(2) on a stream */
   poll(): PollState {
     return {
-      readable: this.top.first !== null,
-      writable: this.head.error === null && !this.head.hangup && !this.closed && canputnext(this.top.other),
+      readable: this.topNow.first !== null,
+      writable:
+        this.head.error === null && !this.head.hangup && !this.closed && canputnext(this.topNow.other),
       error: this.head.error,
       hangup: this.head.hangup,
     }
@@ -241,6 +242,7 @@ export class Stream extends Plumbing {
     if (this.closed) return
     if (this.lowerInfo !== null)
       throw new StackError('ERR_BUSY', `stream ${this.name} is linked below a multiplexor: unlink it first`)
+    this.keepQueues()
     if (this.links !== null) for (const id of [...this.links.keys()]) this.unlink(id)
     if (this.top.other.next !== this.bottom.other)
       for (const { queue } of this.instances()) this.remove(queue)

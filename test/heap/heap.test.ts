@@ -61,12 +61,12 @@ describe('heap', () => {
     })
   })
 
-  it('100,000 idle connections with their streams open: at most 2 KiB for each in all, no block held', () => {
+  it('100,000 idle connections with their streams open: at most 950 bytes for each in all, no block held', () => {
     const output = execFileSync(process.execPath, [join(BUILD, 'streams.js')], { cwd: ROOT })
     const { bytesEach, ...rest } = JSON.parse(output.toString()) as { bytesEach: number }
-    expect(bytesEach).toBeLessThanOrEqual(2_048)
-    // Less would mean that the measure is wrong: four queues and a control block alone are more.
-    expect(bytesEach).toBeGreaterThan(1_400)
+    expect(bytesEach).toBeLessThanOrEqual(950)
+    // Less would mean that the measure is wrong: a stream, its endpoint and a control block alone are more.
+    expect(bytesEach).toBeGreaterThan(600)
     expect(rest).toEqual({ blocksInUse: 0, states: { ESTABLISHED: 104_000 } })
   })
 })

@@ -1,5 +1,5 @@
 // One stack and its loopback: 100,000 connections with their streams open and a program at each end, each with an exchange, then
-// idle. Prints as JSON what an end of one weighs in all: stream, queues, endpoint, control block, tables.
+// idle. Prints as JSON what an end of one weighs in all: stream, endpoint, control block, tables.
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest'
-import { HEAD_BYTES } from '../../src/inet/tcp/stream/connection.ts'
+import { HEAD_BYTES } from '../../src/inet/tcp/stream/transport.ts'
 import type { TcpConnection } from '../../src/socket/tcp-endpoint.ts'
 import { freemsg } from '../../src/streams/mblk/alloc.ts'
 import { putnext } from '../../src/streams/putnext.ts'

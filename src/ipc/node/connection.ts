@@ -101,7 +101,7 @@ export class IpcConnection implements IpcStream {
   private pump(): void {
     const { connection, agent } = this
     while (this.credit > 0 && !this.left && !this.over) {
-      if (connection.stream.top.first === null || agent.isFull(this)) return
+      if (connection.stream.topNow.first === null || agent.isFull(this)) return
       const mp = connection.getmsg()
       if (mp === null) return
       this.sent = (this.sent + messageBytes(mp)) | 0
@@ -169,7 +169,7 @@ export class IpcConnection implements IpcStream {
 
   /** Marks the connection to be reset after its remaining data is sent. */
   private losesData(): void {
-    const end = this.connection.stream.bottom.state as ConnectionEnd
+    const end = this.connection.stream.driverState as ConnectionEnd
     end.losesData = true
   }
 
@@ -219,7 +219,7 @@ export class IpcConnection implements IpcStream {
    * read.
    */
   private sayBroken(): void {
-    const { reason, error } = this.connection.stream.bottom.state as ConnectionEnd
+    const { reason, error } = this.connection.stream.driverState as ConnectionEnd
     if (error === null || this.saidBroken) return
     this.saidBroken = true
     this.say(BROKEN, 0, { reason, error: errorText(error) })
@@ -257,7 +257,7 @@ export class IpcConnection implements IpcStream {
     else {
       const mp = makePrimitive(connection.stream.runtime.arena, URGENT_REQ)
       // Urgency is only a hint. If no block is free, the data is sent as ordinary data.
-      if (mp !== null) putnext(connection.stream.top.other, mp)
+      if (mp !== null) putnext(connection.stream.topNow.other, mp)
     }
   }
 

@@ -30,7 +30,7 @@ export function detectProtocol(tcp: TcpConnection, onDetected: (speech: Speech |
       tcp.close()
     } else {
       tcp.bytesRead -= messageBytes(mp!)
-      putbq(tcp.stream.top, mp!)
+      putbq(tcp.stream.topNow, mp!)
     }
     onDetected(speech)
   }

@@ -170,7 +170,7 @@ export class StreamServices {
       this.held.delete(conn)
     }
     // Unread data stays in the receive window, which stops the peer.
-    const down = conn.stream.top.other
+    const down = conn.stream.topNow.other
     while (canputnext(down)) {
       const mp = conn.getmsg()
       if (mp === null) break

@@ -11,6 +11,7 @@ import { M_DATA, M_PCPROTO } from '../../../streams/mblk/types.ts'
 import type { AnyQueue } from '../../../streams/module.ts'
 import { putnext } from '../../../streams/putnext.ts'
 import { FLUSHALL, flushq, getq, holdq, putq, qenable, releaseq } from '../../../streams/queue.ts'
+import type { Stream } from '../../../streams/stream.ts'
 import { type CloseReason, closeError } from '../../../transport/close-reason.ts'
 import type { ConnectionEnd } from '../../../transport/ends.ts'
 import type { SocketName } from '../../../transport/names.ts'
@@ -46,17 +47,13 @@ import {
 } from '../tcb.ts'
 import type { TcpTransport } from './transport.ts'
 
-/**
- * Limits on bytes and messages passed up before the program reads. The core cannot reclaim them when memory is short.
- */
-export const HEAD_BYTES = 256 * 1024
+/** Most messages passed up before the program reads. The core cannot reclaim them when memory is short. */
 const HEAD_MESSAGES = 32
 /** A send buffer of at least this many bytes accepts its last message whole, whatever its size. */
 const SEND_BUFFER_LARGE = 256 * 1024
 
 export class ConnectionStream implements ConnectionUser, ConnectionEnd {
-  /** Read queue of the driver's end of its stream: `putnext(q, mp)` goes to the program. */
-  readonly q: AnyQueue
+  readonly stream: Stream
   readonly transport: TcpTransport
   /** The control block. Kept after the connection closes, for its addresses and unread data. */
   tcb: Tcb | null = null
@@ -68,9 +65,14 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
   silent = false
 
   constructor(q: AnyQueue, transport: TcpTransport) {
-    this.q = q
+    this.stream = q.stream
     this.transport = transport
-    q.stream.setReadLimits(HEAD_BYTES, HEAD_BYTES)
+    q.stream.shareQueues(transport.queues)
+  }
+
+  /** Read queue of the driver's end of its stream: `putnext(q, mp)` goes to the program. Never store it. */
+  get q(): AnyQueue {
+    return this.stream.bottomNow
   }
 
   /**
@@ -97,6 +99,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
 
   /** Bytes passed up that the program has not read. Also asks for a back-enable when the program reads them. */
   unread(): number {
+    if (this.stream.isResting) return 0
     const above = this.q.next?.forward
     if (above === undefined || above.count === 0) return 0
     above.wantsWriter = true
@@ -111,6 +114,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
 
   /** Memory held by data that was passed up but not yet read. */
   unreadHeld(): number {
+    if (this.stream.isResting) return 0
     const above = this.q.next?.forward
     if (above === undefined || above.count === 0) return 0
     above.wantsWriter = true
@@ -283,7 +287,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
    */
   shutdownNow(): boolean {
     const wq = this.q.other
-    if (wq.first !== null || this.q.stream.top.other.next !== wq) return false
+    if (wq.first !== null || this.stream.topNow.other.next !== wq) return false
     if (!this.maySend) return true
     this.transport.touch()
     shutdown(this.transport.tcp, this.tcb!)

@@ -20,14 +20,14 @@ export function streamName(state: ConnectionStream | Listening): string {
 }
 
 export function describeConnection(c: ConnectionStream): object {
-  const { tcb, transport, q } = c
+  const { tcb, transport, stream } = c
   if (tcb === null) return { state: 'CLOSED' }
   return {
     local: nameText(localName(tcb)),
     remote: nameText(remoteName(tcb)),
     over: c.reason,
-    unreadBytes: q.next?.forward.count ?? 0,
-    waitingToSendBytes: q.other.count,
+    unreadBytes: stream.isResting ? 0 : (c.q.next?.forward.count ?? 0),
+    waitingToSendBytes: stream.isResting ? 0 : c.q.other.count,
     ...(c.isOver ? { state: 'CLOSED' } : tcpInfo(transport.tcp, tcb)),
     settings: tcb.settings,
   }

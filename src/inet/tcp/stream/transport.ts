@@ -11,6 +11,7 @@ import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../../../streams/module.ts'
 import { putnext } from '../../../streams/putnext.ts'
 import { canputnext, qenable } from '../../../streams/queue.ts'
+import { QueuePool } from '../../../streams/queue-pool.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
 import type { CloseReason } from '../../../transport/close-reason.ts'
 import { nameText } from '../../../transport/names.ts'
@@ -27,6 +28,8 @@ import { type ConnectionUser, F_UNACCEPTED, type Tcb } from '../tcb.ts'
 import { SECRET_WORDS, Tcp } from '../tcp.ts'
 import { expire, pollAt } from '../timers.ts'
 
+/** Most bytes passed up before the program reads. The core cannot reclaim them when memory is short. */
+export const HEAD_BYTES = 256 * 1024
 /** How long a stream that found no block for a primitive waits before it tries again. */
 const RETRY = milliseconds(10)
 /**
@@ -67,6 +70,8 @@ function streamOf({ user, flags }: Tcb): ConnectionStream | null {
 export class TcpTransport implements TcpHost {
   readonly runtime: Runtime
   readonly tcp: Tcp
+  /** The queues of the connections' streams. */
+  readonly queues: QueuePool
   /** Write queue of the control stream: its service procedure flushes. Null while there is no control stream. */
   flusher: AnyQueue | null = null
   /** Write queue of the lower side: `putnext(lower, mp)` goes to IP; null while nothing is linked. */
@@ -89,6 +94,7 @@ export class TcpTransport implements TcpHost {
 
   constructor(runtime: Runtime, settings: Partial<TcpSettings>) {
     this.runtime = runtime
+    this.queues = new QueuePool(runtime, HEAD_BYTES)
     const secret = new Int32Array(SECRET_WORDS).map(() => runtime.identity.int32())
     this.tcp = new Tcp(runtime.arena, runtime.identity, this, secret, settings)
   }
@@ -170,6 +176,7 @@ export class TcpTransport implements TcpHost {
   /** Re-enables a queue later, when blocks may be free. */
   retryLater(q: AnyQueue): void {
     if (this.starvedTimer === null) return
+    q.stream.keepQueues()
     this.starved.add(q)
     if (this.starvedTimer.armed) return
     this.runtime.timers.arm(this.starvedTimer, after(this.runtime.clock.now(), RETRY))

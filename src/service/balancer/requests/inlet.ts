@@ -91,7 +91,7 @@ export class Inlet {
 
   /** Requests a check for the end of the connection, which is queued behind the data and not reported otherwise. */
   listen(): void {
-    qenable(this.tcp.stream.top)
+    qenable(this.tcp.stream.topNow)
   }
 
   /** @param mp - consumed; its first `taken` bytes have been processed */
@@ -99,7 +99,7 @@ export class Inlet {
     if (taken === size) return freemsg(mp)
     adjmsg(mp, taken)
     this.tcp.bytesRead -= size - taken
-    putbq(this.tcp.stream.top, dropEmptyHead(mp))
+    putbq(this.tcp.stream.topNow, dropEmptyHead(mp))
   }
 
   /** Discards all received data. */

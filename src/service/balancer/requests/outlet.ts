@@ -20,7 +20,7 @@ export class Outlet {
 
   /** Whether more can be written. If not, check again when the connection is writable. */
   get hasRoom(): boolean {
-    return this.flush() && canputnext(this.tcp.stream.top.other)
+    return this.flush() && canputnext(this.tcp.stream.topNow.other)
   }
 
   /** @param mp - consumed */
