@@ -58,11 +58,24 @@ static napi_value call_packet_bind(napi_env env, napi_callback_info info) {
   return result_int(&a, bind(fd, (struct sockaddr *)&own, sizeof own) < 0 ? -errno : 0);
 }
 
+/* packetFanout(fd, group, mode) -> the group that the socket has joined, or -errno: PACKET_FANOUT */
+static napi_value call_packet_fanout(napi_env env, napi_callback_info info) {
+  struct args a = args_begin(env, info);
+  int32_t fd = arg_int(&a), group = arg_int(&a), mode = arg_int(&a);
+  if (a.failed) return NULL;
+  uint32_t value = (uint32_t)mode << 16 | (uint16_t)group;
+  socklen_t size = sizeof value;
+  if (setsockopt(fd, SHIM_SOL_PACKET, PACKET_FANOUT, &value, size) < 0) return result_int(&a, -errno);
+  if (getsockopt(fd, SHIM_SOL_PACKET, PACKET_FANOUT, &value, &size) < 0) return result_int(&a, -errno);
+  return result_int(&a, (uint16_t)value);
+}
+
 static const struct method methods[] = {
     {"packetOpen", call_packet_open},
     {"packetOption", call_packet_option},
     {"packetJoin", call_packet_join},
     {"packetBind", call_packet_bind},
+    {"packetFanout", call_packet_fanout},
 };
 
 bool define_packet(napi_env env, napi_value exports, struct shim *shim) {

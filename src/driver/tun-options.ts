@@ -28,8 +28,10 @@ export interface TunOpenOptions {
   mtu: number
   /** "ethernet" only: receive frames for this MAC address. Default: all frames. */
   readonly mac?: string
-  /** "tun" and "tap" only, for a node's internal use: an open device handed back by a guard. */
+  /** For a node's internal use: an open device, handed back by a guard or opened by the first processor. */
   readonly descriptor?: number
+  /** "tun" and "tap" only, for a node's internal use: the device has a queue for each processor. */
+  readonly multiQueue?: boolean
 }
 
 const KEYS = ['name', 'namespace', 'offload', 'mtu']
@@ -39,7 +41,7 @@ export function parseTunOptions(options: unknown, kind: DeviceKind = 'tun'): Tun
   const bad = (text: string): StackError => new StackError('ERR_BAD_CONFIG', `${kind} ${text}`)
   if (typeof options !== 'object' || options === null)
     throw bad('needs options: { name, namespace?, offload?, mtu? }')
-  const { descriptor, ...given } = options as Record<string, unknown>
+  const { descriptor, multiQueue, ...given } = options as Record<string, unknown>
   const keys = kind === 'ethernet' ? [...KEYS, 'mac'] : KEYS
   const unknown = Object.keys(given).find(key => !keys.includes(key))
   if (unknown !== undefined) throw bad(`knows no option "${unknown}" (${keys.join(', ')})`)
@@ -51,12 +53,20 @@ export function parseTunOptions(options: unknown, kind: DeviceKind = 'tun'): Tun
     throw bad('"mtu" must be 68 to 65535')
   const place = namespace === undefined ? {} : { namespace }
   const open = typeof descriptor === 'number' ? { descriptor } : {}
-  if (kind !== 'ethernet') return { name, offload, mtu: mtu as number, ...place, ...open }
+  if (kind !== 'ethernet')
+    return {
+      name,
+      offload,
+      mtu: mtu as number,
+      ...place,
+      ...open,
+      ...(multiQueue === true ? { multiQueue } : {}),
+    }
   const { mac } = given
   if (mac === undefined) return { name, offload, mtu: mtu as number, ...place }
   if (typeof mac !== 'string' || parseMac(mac) === null)
     throw bad('"mac" must be a hardware address, as 02:00:5e:10:00:01')
-  return { name, offload, mtu: mtu as number, mac, ...place }
+  return { name, offload, mtu: mtu as number, mac, ...place, ...open }
 }
 
 /** The `LINK_*` bits for the offloads that are on, and for what the device carries. */

@@ -22,6 +22,9 @@ const SOL_PACKET = 263
 const PACKET_AUXDATA = 8
 export const PACKET_VNET_HDR = 15
 export const PACKET_IGNORE_OUTGOING = 23
+const PACKET_FANOUT_HASH = 0
+const PACKET_FANOUT_FLAG_UNIQUEID = 0x2000
+const PACKET_FANOUT_FLAG_IGNORE_OUTGOING = 0x4000
 export const PACKET_MR_PROMISC = 1
 export const PACKET_MR_ALLMULTI = 2
 export const PACKET_MR_UNICAST = 3
@@ -35,6 +38,8 @@ export interface PacketOptions {
   readonly mac?: string
   /** Leave checksums and segmentation to the kernel; default true. */
   readonly offload?: boolean
+  /** Descriptor of a socket that this function has opened before, to take over instead of opening one. */
+  readonly descriptor?: number
 }
 
 export interface PacketDevice extends TunDevice {
@@ -65,7 +70,8 @@ export function openPacketSocket(shim: Shim, options: PacketOptions): PacketDevi
       hint: shimHint(),
     })
   const { index, mtu } = ethernetInterface(shim, namespace, name)
-  const fd = orThrow(shim.packetOpen(namespace), `open a packet socket for ${name}`, ADVICE)
+  const fd =
+    options.descriptor ?? orThrow(shim.packetOpen(namespace), `open a packet socket for ${name}`, ADVICE)
   try {
     // Ignore failure: kernels before 4.20 lack this option, and the module above then drops our own outgoing frames.
     shim.packetOption(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, 1)
@@ -78,12 +84,27 @@ export function openPacketSocket(shim: Shim, options: PacketOptions): PacketDevi
     const whose = options.mac === undefined ? PACKET_MR_PROMISC : PACKET_MR_UNICAST
     orThrow(shim.packetJoin(fd, index, whose, high, low), `receive on ${name}`)
     orThrow(shim.packetJoin(fd, index, PACKET_MR_ALLMULTI, 0, 0), `receive groups on ${name}`)
-    orThrow(shim.packetBind(fd, index), `receive from ${name}`)
+    // The kernel refuses to bind a socket that is in a group.
+    if (options.descriptor === undefined) orThrow(shim.packetBind(fd, index), `receive from ${name}`)
     const offloads = hasHeader && offload ? OFFLOAD_CSUM | OFFLOAD_TSO4 | OFFLOAD_TSO6 : 0
     return { fd, name, vnetHeaderBytes: hasHeader ? VNET_HEADER_SIZE : 0, offloads, mtu }
   } catch (error) {
     shim.fdClose(fd)
     throw error
+  }
+}
+
+/** Makes the kernel divide the frames of an interface among its packet sockets, by flow. @throws StackError */
+export function fanOut(shim: ShimPacket, descriptors: readonly number[], name: string): void {
+  const mode = PACKET_FANOUT_HASH | PACKET_FANOUT_FLAG_IGNORE_OUTGOING
+  let group: number | null = null
+  for (const fd of descriptors) {
+    const joined = shim.packetFanout(
+      fd,
+      group ?? 0,
+      group === null ? mode | PACKET_FANOUT_FLAG_UNIQUEID : mode,
+    )
+    group = orThrow(joined, `divide the frames of ${name} among the processors`)
   }
 }
 

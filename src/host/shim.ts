@@ -121,6 +121,8 @@ export interface ShimPacket {
   packetJoin(fd: number, index: number, type: number, high: number, low: number): number
   /** Binds the socket to an interface, which starts reception. */
   packetBind(fd: number, index: number): number
+  /** Joins a bound socket to a group that shares the frames. @param mode - `PACKET_FANOUT_*` @returns the group */
+  packetFanout(fd: number, group: number, mode: number): number
 }
 
 /** Batches for WireGuard. `src/driver/wireguard/carrier.ts` has the words of jobs and trains. */

@@ -44,10 +44,12 @@ import { HOP_LIMIT_DEFAULT, type Ip, type IpOptions } from './ip/ip.ts'
 import { lowerPathMtu } from './ip/lower-path-mtu.ts'
 import { plumbIp } from './ip/plumb.ts'
 import { holdAddress, releaseAddress } from './ip/virtual-address.ts'
+import type { MailMemory } from './share/mail.ts'
+import type { Share } from './share/share.ts'
 import { unacknowledged, unfinished } from './tcp/close/unfinished.ts'
 import { TcpControl, tcpDriver } from './tcp/stream/module.ts'
 import type { ConnectionMirror } from './tcp/tables/demux.ts'
-import { udpDriver } from './udp/module.ts'
+import { type UdpControl, udpDriver } from './udp/module.ts'
 
 const REGISTERED = ['ip', 'loop', 'ether', 'tcp', 'udp', 'icmp']
 
@@ -93,6 +95,7 @@ export class InetStack {
   private readonly links = new Map<string, number>()
   private balancer: Balancer | null = null
   private packetFilter: RuleFilter | null = null
+  private shared: Share | null = null
   private closed = false
 
   /** @throws StackError `ERR_ADDR_IN_USE` if the runtime has a stack already, `ERR_BAD_CONFIG` for a wrong setting */
@@ -218,6 +221,14 @@ export class InetStack {
     return hooks.filter
   }
 
+  /** Makes this the stack of one of a node's processors. Call it before it has links or sockets. */
+  async share(memory: MailMemory, index: number): Promise<Share> {
+    const { Share } = await import('./share/share.ts')
+    const { tcp } = (this.tcpControl.bottom.state as TcpControl).transport
+    this.shared = new Share(this.ip, tcp, (this.udpControl.bottom.state as UdpControl).udp, memory, index)
+    return this.shared
+  }
+
   /** Sets the default TTL and hop limit, 1 to 255. */
   setHopLimit(hopLimit: number): void {
     setHopLimit(this.ip, hopLimit)
@@ -296,7 +307,7 @@ export class InetStack {
     const { connections } = (this.tcpControl.bottom.state as TcpControl).transport.tcp
     connections.each(tcb => mirror.add(tcb))
     connections.mirror = mirror
-    ip.destinations.onInvalidate = onChange
+    ip.destinations.watchers.push(onChange)
     return () => ({
       addresses: ip.addresses.all.filter(own => !own.interface.loopback),
       routes: ip.routes.all.filter(route => route.interface.up),
@@ -327,6 +338,7 @@ export class InetStack {
       icmp: of(this.icmpControl),
       ...(this.packetFilter === null ? {} : { filter: this.packetFilter.counters }),
       ...(this.balancer === null ? {} : { balancer: this.balancer.counters }),
+      ...(this.shared === null ? {} : { share: this.shared.counters }),
     }
   }
 
@@ -338,6 +350,7 @@ export class InetStack {
     if (this.closed) return
     this.closed = true
     this.balancer?.close()
+    this.shared?.close()
     for (const stream of this.above) stream.close()
     for (const id of [...this.ipControl.linked.keys()]) this.ipControl.unlink(id)
     this.links.clear()

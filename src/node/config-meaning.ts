@@ -3,6 +3,7 @@ import * as v from 'valibot'
 import { StackError } from '../base/errors.ts'
 import type { NodeFile } from '../service/centre/protocol/messages.ts'
 import { type ConfigPath, checkNetwork, hasFrames } from './config-network.ts'
+import { checkProcessors } from './config-processors.ts'
 import { type NodeConfig, nodeSchema } from './config-schema.ts'
 import { configured, type ServiceName, servicePlaces } from './config-services.ts'
 import { ruleNames, tooWideRules, unknownRules } from './trust-rules.ts'
@@ -44,6 +45,7 @@ export function contradictions(config: NodeConfig): Contradiction[] {
   if (config.audit !== undefined && config.trust === undefined)
     say(['audit'], "the log is signed with the node's certificate: add trust: {root, certificate, key}")
   checkNetwork(config, say)
+  checkProcessors(config, say)
   if (config.trust !== undefined)
     for (const [name, message] of [
       ...unknownRules(config.trust.allow, ruleNames(config.services)),

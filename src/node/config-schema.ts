@@ -15,6 +15,7 @@ import { auditSchema } from './config-audit.ts'
 import { centreSchema } from './config-centre.ts'
 import { filterSchema } from './config-filter.ts'
 import { modulesSchema, splitModules } from './config-modules.ts'
+import { processorsSchema } from './config-processors.ts'
 import { inCluster, servicesSchema } from './config-services.ts'
 import { tcpSchema } from './config-tcp.ts'
 import { trustSchema } from './config-trust.ts'
@@ -355,6 +356,7 @@ export const nodeSchema = v.pipe(
       v.optional(integer(0, Number.MAX_SAFE_INTEGER, 'Repeats losses and jitter of the links')),
       described('Repeats losses and jitter of the links; the identity of the node is new at each start'),
     ),
+    processors: processorsSchema,
     arena: v.optional(
       v.strictObject({
         size: v.pipe(

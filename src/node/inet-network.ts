@@ -118,6 +118,8 @@ class InetNetwork implements Network {
     return this.stack.mirrorTo(mirror, onChange)
   }
 
+  readonly share: InetStack['share'] = (memory, index) => this.stack.share(memory, index)
+
   balance(): Promise<PacketBalancer> {
     return this.stack.balance()
   }

@@ -47,7 +47,9 @@ interface LinkSurroundings {
   readonly directory: string
   readonly wires: Wires
   readonly node: Pick<NodeConfig, 'kind' | 'name'>
-  /** The link's TUN or TAP device, if the guard of a dead node has handed it back. The link takes it over. */
+  /** True if the node has several processors, each with a queue of the device. */
+  readonly multiQueue?: boolean
+  /** The link's device, if a dead node's guard or the first processor has handed it over. The link then owns it. */
   readonly descriptor?: number | undefined
 }
 
@@ -60,13 +62,19 @@ export async function loadWireguard(): Promise<void> {
   openWireguard = (await import('./wireguard-link.ts')).openTunnel
 }
 
-/** Puts an open link below the network, with its addresses and routes. Cleans up on failure. */
-export function attachLink(network: Network, { config, stream, imported }: NodeLink): void {
+/** Puts an open link below the network, with its addresses and routes, on all processors. Cleans up on failure. */
+export function attachLink(
+  network: Network,
+  link: NodeLink,
+  others: { addLink(link: NodeLink): void } | null = null,
+): void {
+  const { config, stream, imported } = link
   const { name, silent } = config
   const addresses = [...new Set([...config.addresses, ...(imported?.addresses ?? [])])]
   network.attach(stream, { name, addresses, silent })
   try {
     for (const to of imported?.routes ?? []) unless('ERR_ALREADY', () => network.addRoute({ to, link: name }))
+    others?.addLink(link)
   } catch (error) {
     network.detach(name)
     throw error
@@ -198,14 +206,15 @@ export function claimedNames(config: LinkConfig, node: string): { namespace: str
 }
 
 /** A key that is equal for links with the same device setup. Null for links without their own device. */
-export function deviceSetup(config: LinkConfig): string | null {
+export function deviceSetup(config: LinkConfig, multiQueue: boolean): string | null {
   if (config.driver !== 'tun' && config.driver !== 'tap') return null
-  return JSON.stringify([config.driver, deviceOptions(config).options, config.kernel, config.txqueuelen])
+  const setup = [config.driver, deviceOptions(config).options, config.kernel, config.txqueuelen]
+  return JSON.stringify(multiQueue ? [...setup, 'multi-queue'] : setup)
 }
 
 function openDeviceLink(
   config: DeviceLinkConfig,
-  { loop: { runtime, shim }, node, descriptor }: LinkSurroundings,
+  { loop: { runtime, shim }, node, descriptor, multiQueue }: LinkSurroundings,
 ): NodeLink {
   if (shim === null) throw noShim(`a ${config.driver.toUpperCase()} device`)
   const { device, namespace, options } = deviceOptions(config)
@@ -213,7 +222,7 @@ function openDeviceLink(
   refuseOtherDevice(control, device, config.driver)
   const stream = Stream.open(runtime, config.driver, {
     name: config.name,
-    options: { ...options, descriptor },
+    options: { ...options, descriptor, multiQueue },
   })
   try {
     if (config.driver === 'tap' && node.kind === 'host')
@@ -231,18 +240,19 @@ function openDeviceLink(
 /** Shares an interface with the kernel, which keeps its own addresses there. */
 function openEthernetLink(
   config: EthernetLinkConfig,
-  { loop: { runtime, shim }, node }: LinkSurroundings,
+  { loop: { runtime, shim }, node, descriptor, multiQueue }: LinkSurroundings,
 ): NodeLink {
   if (shim === null) throw noShim('an Ethernet interface')
   const { device, namespace, options } = deviceOptions(config)
   const mac = config.mac ?? stableMac(namespace, device, node.name)
   // A switch sets no MAC address, since it receives the frames for all hosts behind it.
-  const receives = node.kind === 'switch' ? options : { ...options, mac }
+  const receives = node.kind === 'switch' ? options : { ...options, mac, descriptor }
   const stream = Stream.open(runtime, 'ethernet', { name: config.name, options: receives })
   try {
     if (node.kind === 'host') pushEther(stream, config, mac, node.name)
     // Insert "bypass" below all other modules, so that they see whole frames.
-    if (config.memory !== undefined) stream.insert('bypass', config.memory, stream.bottom.next!)
+    if (config.memory !== undefined && multiQueue !== true)
+      stream.insert('bypass', config.memory, stream.bottom.next!)
   } catch (error) {
     stream.close()
     throw error

@@ -107,6 +107,8 @@ export interface Network extends StreamNetwork {
   releaseAddress?(address: string): void
   /** For the node's guard: see `InetStack.mirrorTo`. */
   mirrorTo?: InetStack['mirrorTo']
+  /** For a node with several processors: see `InetStack.share`. */
+  share?: InetStack['share']
   /** See `InetStack.filter`. */
   filter?: InetStack['filter']
   /** Makes this network a load balancer in front of other nodes. Call it only once. */

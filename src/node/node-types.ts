@@ -2,7 +2,7 @@
 import type { Shim } from '../host/shim.ts'
 import type { NameServers } from '../inet/ether/link-configurer.ts'
 import type { Machine } from '../machine/machine.ts'
-import type { Arena } from '../streams/mblk/arena.ts'
+import type { Arena, ArenaState } from '../streams/mblk/arena.ts'
 import type { NodeConfig } from './config.ts'
 import type { EventLog } from './event-log.ts'
 import type { LinkStatus } from './link-status.ts'
@@ -29,6 +29,12 @@ export interface NodeOptions {
   readonly signal?: AbortSignal
   /** The images and the restarts of a node whose file has `centre`. */
   readonly keeper?: Keeping
+}
+
+/** The result of `Node.close`. With several processors, that of the first one whose memory was not all returned. */
+export interface CloseReport {
+  readonly arenaWhole: boolean
+  readonly arena: ArenaState
 }
 
 /** The reason why peers refuse a node's own certificate. */

@@ -8,11 +8,10 @@ import { resolve } from 'node:path'
 import { counted } from '../base/counted.ts'
 import { StackError } from '../base/errors.ts'
 import { Prng } from '../base/prng.ts'
-import { after, type Instant, milliseconds } from '../base/time.ts'
+import type { Instant } from '../base/time.ts'
 import type { Member } from '../cluster/member.ts'
 import { makeSharedMemory, type SharedMemory } from '../host/shared-memory.ts'
 import { loadShim } from '../host/shim.ts'
-import { LeaveDeadline } from '../ipc/leaving.ts'
 import type { IpcPort, IpcPortOptions } from '../ipc/node/port.ts'
 import type { ElectionServer } from '../lecture/election/server.ts'
 import type { Disk } from '../machine/disk.ts'
@@ -25,13 +24,14 @@ import { DnsResolver } from '../service/naming/dns/resolver.ts'
 import type { Names } from '../service/naming/names.ts'
 import { SERVICES } from '../service/services.ts'
 import type { Hosts } from '../socket/host.ts'
-import { deliverBeforeExit } from '../socket/program-hold.ts'
-import { Arena, type ArenaState } from '../streams/mblk/arena.ts'
+import { Arena } from '../streams/mblk/arena.ts'
 import type { Keepalive, Runtime } from '../streams/runtime.ts'
 import type { NodeAudit } from './audit/node-audit.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config.ts'
 import { startFilter } from './config-filter.ts'
+import { processorCount } from './config-processors.ts'
+import { delayExit, pausesWhile } from './delivery.ts'
 import { EventLog } from './event-log.ts'
 import { givenAddresses, waitsForAddresses } from './given-addresses.ts'
 import type { NodeGuard } from './guard/node-guard.ts'
@@ -53,26 +53,27 @@ import type { NodeFollower } from './managed/node-parts.ts'
 import { nameServersOf } from './name-servers.ts'
 import type { Network } from './network.ts'
 import { nodeMetrics, type PartCounters } from './node-metrics.ts'
-import type { CertificateProblem, NodeOptions, NodeStatus } from './node-types.ts'
+import type { CertificateProblem, CloseReport, NodeOptions, NodeStatus } from './node-types.ts'
 import { OwnModules } from './own-modules.ts'
 import { describePlumbing, pushableModules, type StreamView } from './plumbing.ts'
+import type { Processors } from './processors/tasks.ts'
+import type { ProcessorThreads } from './processors/threads.ts'
 import type { Reloaded } from './reload.ts'
 import { RunningServices } from './running-services.ts'
 import { Wires } from './wires.ts'
 
 export type { LinkStatus } from './link-status.ts'
-export type { NodeOptions, NodeStatus }
-
-/** The result of {@link Node.close}: whether every block of memory was returned. */
-export interface CloseReport {
-  readonly arenaWhole: boolean
-  readonly arena: ArenaState
-}
+export type { CloseReport, NodeOptions, NodeStatus }
 
 /** The version of this package. */
 export const VERSION = (
   JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as { version: string }
 ).version
+
+/** For the thread of a further processor: `follows` joins its node to the first. */
+interface FollowerOptions {
+  readonly follows?: (node: Node) => Promise<void>
+}
 
 export class Node {
   /** Current configuration. A lab or the centre may change it. */
@@ -90,6 +91,10 @@ export class Node {
   certificateProblem: () => CertificateProblem | null = () => null
   /** Null unless the node is managed. */
   follower: NodeFollower | null = null
+  /** Null unless the node has several processors. */
+  processors: Processors | null = null
+  /** The other processors; null on those. */
+  private threads: ProcessorThreads | null = null
   private readonly ownArena: boolean
   private readonly wires: Wires
   private readonly directory: string
@@ -109,8 +114,6 @@ export class Node {
   private started = false
   private closing: Promise<CloseReport> | null = null
   private readonly delivered: () => void
-  /** Limits how long an exiting program waits for the peers of its open connections. */
-  private patience: LeaveDeadline | null = null
 
   private constructor(config: NodeConfig, options: NodeOptions) {
     const machine = options.machine ?? new HostMachine(options.shim)
@@ -139,7 +142,7 @@ export class Node {
     this.own = new OwnModules(this.loop.runtime, this.disk)
     this.network = (options.network ?? inetNetwork)(this.loop.runtime, config)
     this.services = new RunningServices(this, machine)
-    this.delivered = machine.keepsProgram ? deliverBeforeExit(() => this.isDelivering()) : () => {}
+    this.delivered = delayExit(this.network, machine)
   }
 
   /**
@@ -147,7 +150,7 @@ export class Node {
    * @param config - validated, for example by `readNodeConfig` or `checkNodeConfig`
    * @throws StackError naming the part that failed to start; nothing stays open then
    */
-  static async start(config: NodeConfig, options: NodeOptions = {}): Promise<Node> {
+  static async start(config: NodeConfig, options: NodeOptions & FollowerOptions = {}): Promise<Node> {
     const node = new Node(config, options)
     try {
       await node.setUp(options)
@@ -158,18 +161,28 @@ export class Node {
     return node
   }
 
-  private async setUp({ directory, signal, keeper }: NodeOptions): Promise<void> {
+  private async setUp({ directory, signal, keeper, follows }: NodeOptions & FollowerOptions): Promise<void> {
     const { config, runtime } = this
     const { shim } = this.loop
-    // Check for `abstractListen`, which an outdated shim binary in build/ lacks.
-    if (shim?.abstractListen !== undefined && this.network.mirrorTo !== undefined)
-      this.guard = new (await import('./guard/node-guard.ts')).NodeGuard(this, shim)
+    if (follows !== undefined) await follows(this)
     if (config.links.some(isWireguard)) await loadWireguard()
     // The rules come before the links, so that no packet passes without them.
     if (config.filter !== undefined) await startFilter(this.network, config.filter, directory)
-    for (const link of await this.own.setUp(config, directory)) this.addLink(link)
+    const links = await this.own.setUp(config, directory)
+    if (follows !== undefined) return
+    const count = processorCount(config, this.machine)
+    if (count > 1) {
+      this.threads = new (await import('./processors/threads.ts')).ProcessorThreads(this, count)
+      this.processors = this.threads.group
+      await this.threads.start(this.directory)
+    }
+    // Check for `abstractListen`, which an outdated shim binary in build/ lacks.
+    if (shim?.abstractListen !== undefined && this.network.mirrorTo !== undefined)
+      this.guard = new (await import('./guard/node-guard.ts')).NodeGuard(this, shim)
+    for (const link of links) this.addLink(link)
     if (waitsForAddresses(config, this.machine)) await givenAddresses(runtime, config.links, this.network)
     for (const route of config.routes) this.addRoute(route)
+    if (this.threads !== null) await this.threads.ready()
     // A router or switch serves other nodes, so keep running even if no local program is waiting.
     if (servesOthers(config)) this.loop.hold()
     if (config.trust !== undefined) {
@@ -310,17 +323,18 @@ export class Node {
     return this.open
   }
 
-  /** Opens one more link. @throws StackError; nothing stays open then */
-  addLink(config: LinkConfig): void {
+  /** Opens one more link. @param queue - only for a further processor @throws StackError; nothing stays open then */
+  addLink(config: LinkConfig, queue?: number): void {
     if (this.open.has(config.name))
       throw new StackError('ERR_ALREADY', `there is a link named ${config.name}`)
     const { loop, wires, directory } = this
     const { name } = config
     let link: NodeLink | null = null
-    const descriptor = this.guard?.claim(config)
+    const descriptor = queue ?? this.guard?.claim(config)
+    const multiQueue = this.processors !== null
     try {
-      link = openLink(config, { loop, wires, directory, node: this.config, descriptor })
-      attachLink(this.network, link)
+      link = openLink(config, { loop, wires, directory, node: this.config, descriptor, multiQueue })
+      attachLink(this.network, link, this.threads)
     } catch (error) {
       this.guard?.release(name)
       link?.close()
@@ -328,6 +342,7 @@ export class Node {
     }
     this.open.set(name, link)
     this.guard?.update()
+    if (this.guard !== null) this.threads?.shareGuard(this.guard)
   }
 
   /** Closes a link; its addresses and routes go with it. @throws StackError `ERR_NOT_FOUND` */
@@ -335,6 +350,7 @@ export class Node {
     const link = this.open.get(name)
     if (link === undefined) throw new StackError('ERR_NOT_FOUND', `there is no link named ${name}`)
     this.open.delete(name)
+    this.threads?.removeLink(name)
     this.guard?.release(name)
     this.network.detach(name)
     link.close()
@@ -422,32 +438,11 @@ export class Node {
     return this.closing
   }
 
-  /**
-   * Whether the process must delay its exit. Closed connections finish by themselves; open ones delay the exit as long
-   * as their peers accept data.
-   */
-  private isDelivering(): boolean {
-    if (this.network.isDelivering?.()) return true
-    const left = this.network.unacknowledged ?? 0
-    if (left === 0) this.patience = null
-    else this.patience ??= this.newPatience()
-    return this.patience?.waits(left) === true
-  }
-
   /** Amount of data on closed connections that is not delivered yet; 0 once all links have hung up. */
   private owes(): number {
     const links = [...this.open.values()]
     if (links.length > 0 && links.every(({ stream }) => stream.poll().hangup)) return 0
     return (this.port?.listenOn() ?? 0) + (this.network.unfinished ?? 0)
-  }
-
-  private newPatience(): LeaveDeadline {
-    return new LeaveDeadline(() => this.machine.clock.now() / 1_000)
-  }
-
-  private pause(): Promise<void> {
-    const { machine } = this
-    return new Promise(resolve => void machine.setAlarm(after(machine.clock.now(), milliseconds(1)), resolve))
   }
 
   /** @param delivers - wait for gracefully closed connections to deliver their data, as long as they make progress */
@@ -460,7 +455,8 @@ export class Node {
     else this.services.abandon()
     if (this.audit !== null) await this.audit.log.close(delivers)
     this.port?.shut()
-    for (const patience = this.newPatience(); delivers && patience.waits(this.owes()); ) await this.pause()
+    const others = this.threads === null ? [] : await this.threads.close(delivers)
+    if (delivers) for (const pause of pausesWhile(() => this.owes(), this.machine)) await pause
     this.port?.close()
     this.services.release()
     this.network.close()
@@ -485,7 +481,7 @@ export class Node {
       this.events.add('error', 'node.leak', `blocks that were not freed: ${JSON.stringify(arena)}`)
     if (guardGone !== undefined) await guardGone
     if (this.started) this.events.add('info', 'node.closed', this.name)
-    return { arenaWhole, arena }
+    return (arenaWhole ? others.find(report => !report.arenaWhole) : undefined) ?? { arenaWhole, arena }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

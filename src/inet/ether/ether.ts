@@ -57,6 +57,8 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   slaac: RouterListener | null = null
   /** The DHCP client. Null unless DHCP is enabled. */
   dhcp: AddressGiver | null = null
+  /** Is told of each answer of a neighbour, and of each new hardware address. */
+  onNeighbour: ((entry: number, isConfirmed: boolean) => void) | null = null
   private closed = false
   private readonly isEager: boolean
   private readonly timer: Timer
@@ -208,6 +210,11 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
 
   answered(entry: number): void {
     this.deadGateways.answered(this.neighbours.address(entry))
+    this.onNeighbour?.(entry, true)
+  }
+
+  moved(entry: number): void {
+    this.onNeighbour?.(entry, false)
   }
 
   noteReachable(address: AddressWords): void {

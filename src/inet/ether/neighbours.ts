@@ -48,6 +48,8 @@ export interface NeighbourHost {
   resolved(entry: number): void
   /** The neighbour has answered, so it is reachable. */
   answered(entry: number): void
+  /** The entry has a new hardware address. */
+  moved?(entry: number): void
   /** A neighbour announced its MAC address unsolicited. */
   noteReachable(address: AddressWords): void
   /** No answer came: packets that wait for the entry cannot be sent. The entry itself is gone. */
@@ -283,6 +285,7 @@ export class Neighbours {
   private setMac(entry: number, high: number, low: number): void {
     this.words[(entry << SHIFT) + MAC_HIGH] = high
     this.words[(entry << SHIFT) + MAC_LOW] = low
+    this.host.moved?.(entry)
   }
 
   private enter(entry: number, state: number, due: number): void {

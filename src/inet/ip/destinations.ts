@@ -80,7 +80,7 @@ export class Destinations {
   /** Lookups that the cache could not answer. */
   misses = 0
   /** Called when addresses, routes or links may have changed. */
-  onInvalidate: (() => void) | null = null
+  readonly watchers: (() => void)[] = []
 
   constructor(tables: RoutingTables) {
     this.tables = tables
@@ -95,7 +95,7 @@ export class Destinations {
   /** Invalidates all entries. */
   invalidate(): void {
     this.generation = (this.generation + 1) | 0 || 1
-    this.onInvalidate?.()
+    for (const watcher of this.watchers) watcher()
   }
 
   /**

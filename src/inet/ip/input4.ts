@@ -151,11 +151,11 @@ function toUs(
   if (whole !== null) local4(ip, from, whole, bytes, size, notUnicast)
 }
 
-const isWhole = (bytes: ReadonlyBytes, at: number): boolean =>
+export const isWhole = (bytes: ReadonlyBytes, at: number): boolean =>
   (ipv4FragmentField(bytes, at) & (IPV4_MF | IPV4_OFFSET_MASK)) === 0
 
 /** Delivers a complete datagram addressed to us. */
-function local4(
+export function local4(
   ip: Ip,
   from: IpInterface,
   mp: Mblk,
@@ -166,6 +166,7 @@ function local4(
   const protocol = ipv4Protocol(mp.bytes, mp.rptr)
   if (mp.offload !== 0 && !offloadFits(mp, 4, protocol, headerBytes, size))
     return drop(ip, mp, 'offload-mismatch')
+  if (ip.sharing?.passesOn(from, mp, protocol, headerBytes, 0, notUnicast)) return
   if (ip.filter !== null && !ip.filter.input(mp, size, from, notUnicast)) return
   if (ip.frontEnd !== null) {
     const ours = ip.frontEnd.take(from, mp, 4, protocol, headerBytes, size)

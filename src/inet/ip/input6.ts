@@ -122,7 +122,7 @@ function kindOf(ip: Ip, w0: number, w1: number, w2: number, w3: number): number 
   return destinations.table[destinations.find(w0, w1, w2, w3, 0) + DEST_KIND]!
 }
 
-function isExtension(next: number): boolean {
+export function isExtension(next: number): boolean {
   return next === NH_HOP_BY_HOP || next === NH_ROUTING || next === NH_DESTINATION || next === NH_FRAGMENT
 }
 
@@ -168,7 +168,7 @@ function toUsExtended(
 }
 
 /** Delivers a complete datagram addressed to us. @param offset - offset of the transport header */
-function local6(
+export function local6(
   ip: Ip,
   from: IpInterface,
   mp: Mblk,
@@ -179,6 +179,7 @@ function local6(
   notUnicast: boolean,
 ): void {
   if (mp.offload !== 0 && !offloadFits(mp, 6, protocol, offset, size)) return drop(ip, mp, 'offload-mismatch')
+  if (ip.sharing?.passesOn(from, mp, protocol, offset, nextHeaderAt, notUnicast)) return
   if (ip.filter !== null && !ip.filter.input(mp, size, from, notUnicast)) return
   if (ip.frontEnd !== null) {
     const ours = ip.frontEnd.take(from, mp, 6, protocol, offset, size)

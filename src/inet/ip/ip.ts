@@ -25,6 +25,7 @@ import { PacketAddresses } from './packet-addresses.ts'
 import { PathMtuCache } from './path-mtu.ts'
 import { Reassembly, type ReassemblyLimits } from './reassembly.ts'
 import { RouteTable } from './routes.ts'
+import type { Sharing } from './sharing.ts'
 
 /** RFC 1700's advice, and the usual value. */
 export const HOP_LIMIT_DEFAULT = 64
@@ -62,6 +63,8 @@ export class Ip implements RoutingTables {
   frontEnd: FrontEnd | null = null
   /** Null unless this node filters packets. */
   filter: FilterHooks | null = null
+  /** Null unless this node has several processors. */
+  sharing: Sharing | null = null
   hopLimit = HOP_LIMIT_DEFAULT
   /** Scratch records of the data path; nothing in them outlives a call. */
   readonly walk = new HeaderWalk()

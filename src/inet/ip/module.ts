@@ -203,6 +203,7 @@ export function packetInput(ip: Ip, from: IpInterface, mp: Mblk): void {
   from.packetsIn++
   const first = mp.rptr < mp.wptr ? mp : dropEmptyHead(mp)
   if (first.rptr === first.wptr) return drop(ip, first, 'empty')
+  if (ip.sharing?.givesToFirst(from, first)) return
   const version = first.bytes[first.rptr]! >> 4
   if (version === 4) input4(ip, from, first)
   else if (version === 6) input6(ip, from, first)

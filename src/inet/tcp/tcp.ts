@@ -4,8 +4,10 @@
  * passing in segments or user calls. Segments and events go out through the {@link TcpHost}, and `timers.ts` reports
  * the next deadline.
  */
+
 import type { Random } from '../../base/prng.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
+import { ALL_PORTS } from '../../transport/port-share.ts'
 import {
   CONNECTION_SETTINGS,
   type ConnectionSettings,
@@ -47,6 +49,7 @@ export class Tcp {
   readonly keys: SequenceKeys
   /** Counters per destination for `ports.ts`, shared where hashes collide. */
   readonly portCounters = new Int32Array(PORT_COUNTERS)
+  portShare = ALL_PORTS
   readonly intakes = new IntakePool()
   /** Connections with windows of zero, by the peer's address: for `zero-window.ts`. */
   readonly zeroWindows = new SourceCounts()

@@ -11,6 +11,7 @@ import {
   UNSPECIFIED_V6,
 } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
+import { isInShare } from '../../transport/port-share.ts'
 import { ENDPOINTS_MAX } from './demux.ts'
 import type { UdpState } from './endpoint.ts'
 import { chooseEphemeral } from './ports.ts'
@@ -51,7 +52,7 @@ export function bind(udp: Udp, e: UdpState, address: IpAddress | null, port: num
     clearLocal(e)
     throw new StackError('ERR_ADDR_IN_USE', `bind: another endpoint has ${formatAddress(local)} port ${port}`)
   }
-  const taken = (tried: number): boolean => udp.demux.conflicts(e, tried)
+  const taken = (tried: number): boolean => !isInShare(udp.portShare, tried) || udp.demux.conflicts(e, tried)
   e.port = port === 0 ? chooseEphemeral(udp.runtime.identity, udp.ports, taken) : port
   if (e.port === 0) {
     clearLocal(e)

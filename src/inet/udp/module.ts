@@ -33,15 +33,17 @@ const SEND_LOWAT = 64 * 1024
 const TURN_MESSAGES = 16
 
 /** State of the control stream. */
-class Control {
+export class UdpControl {
   readonly q: AnyQueue
+  readonly udp: Udp
 
-  constructor(q: AnyQueue) {
+  constructor(q: AnyQueue, udp: Udp) {
     this.q = q
+    this.udp = udp
   }
 }
 
-type UdpStream = UdpState | Control
+type UdpStream = UdpState | UdpControl
 
 /** Options of the link below the control stream. */
 export interface UdpLinkOptions {
@@ -53,7 +55,7 @@ export interface UdpLinkOptions {
 /** The driver "udp" of one stack. */
 export function udpDriver(): DriverInfo<UdpStream> {
   let udp: Udp | null = null
-  let control: Control | null = null
+  let control: UdpControl | null = null
   const stateFor = (runtime: Runtime): Udp => {
     udp ??= new Udp(runtime)
     if (udp.runtime !== runtime) throw new StackError('ERR_PLUMBING', 'this udp belongs to another stack')
@@ -67,7 +69,7 @@ export function udpDriver(): DriverInfo<UdpStream> {
     open(q, options) {
       const state = stateFor(q.stream.runtime)
       if (control !== null) return openEndpoint(state, q, options)
-      control = new Control(q)
+      control = new UdpControl(q, state)
       return control
     },
     close(q) {
@@ -200,7 +202,7 @@ function controlPut(udp: Udp, q: Queue<UdpStream>, mp: Mblk): void {
 // ---- the stream of IP below
 
 function linkIp(udp: Udp, upper: AnyQueue, q: AnyQueue, options: UdpLinkOptions | undefined): void {
-  if (!(upper.state instanceof Control))
+  if (!(upper.state instanceof UdpControl))
     throw new StackError('ERR_PLUMBING', 'udp: link the stream of ip below the control stream')
   if (udp.lower !== null) throw new StackError('ERR_BUSY', 'udp: a stream of ip is linked already')
   udp.lower = WR(q)

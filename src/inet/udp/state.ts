@@ -5,6 +5,7 @@ import type { AnyQueue } from '../../streams/module.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { GroupChoice } from '../../transport/groups.ts'
 import type { LinkAddresses } from '../../transport/link-addresses.ts'
+import { ALL_PORTS } from '../../transport/port-share.ts'
 import { makeUdpCounters, type UdpCounters } from './counters.ts'
 import { Demux } from './demux.ts'
 import type { UdpState } from './endpoint.ts'
@@ -32,6 +33,7 @@ export class Udp {
   /** All endpoints, bound or not. */
   readonly endpoints = new Set<UdpState>()
   ports: PortRange = { first: EPHEMERAL_FIRST, last: EPHEMERAL_LAST }
+  portShare = ALL_PORTS
   /** Write queue of the lower side, `putnext(lower, mp)` goes to IP; null while nothing is linked. */
   lower: AnyQueue | null = null
   sources: SourceChoice | null = null

@@ -4,6 +4,7 @@
  * The devices' descriptors are parked for the guard in a mailbox, a Unix socket pair held by the node. They keep the
  * devices alive if the node dies. A live node can take them back at once, without involving the guard.
  */
+import { openSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { zoneNumber } from '../../base/zone.ts'
 import type { Tun } from '../../driver/tun.ts'
@@ -32,6 +33,7 @@ interface GuardedNode {
   readonly events: EventLog
   readonly network: Pick<Network, 'mirrorTo'>
   readonly links: ReadonlyMap<string, NodeLink>
+  readonly processors?: object | null
 }
 
 /** Resources that a node holds once one of its links is guarded. */
@@ -81,8 +83,10 @@ export class NodeGuard {
   claim(link: LinkConfig): number | undefined {
     const { shim, node, inherited } = this
     const { namespace, names } = claimedNames(link, node.config.name)
+    const multiQueue = Boolean(node.processors)
     const heir = ({ setup }: PlannedLink, fd: number): void => {
-      const isWanted = setup !== null && [link, ...node.config.links].some(one => deviceSetup(one) === setup)
+      const isWanted =
+        setup !== null && [link, ...node.config.links].some(one => deviceSetup(one, multiQueue) === setup)
       if (isWanted && !inherited.has(setup)) inherited.set(setup, fd)
       else shim.fdClose(fd)
     }
@@ -90,7 +94,7 @@ export class NodeGuard {
       link.name,
       names.flatMap(name => claim(shim, namespace, name, heir) ?? []),
     )
-    const setup = deviceSetup(link) ?? ''
+    const setup = deviceSetup(link, multiQueue) ?? ''
     const descriptor = inherited.get(setup)
     inherited.delete(setup)
     return descriptor
@@ -102,6 +106,16 @@ export class NodeGuard {
     this.claims.delete(link)
     this.update()
     for (const each of claims) each.release()
+  }
+
+  /** True once a link is guarded. */
+  get isPosted(): boolean {
+    return this.post !== null
+  }
+
+  /** @returns a new descriptor of the memory with the table of connections, for another processor */
+  openMemory(): number {
+    return openSync(`/proc/self/fd/${this.post!.memory.fd}`, 'r+')
   }
 
   private updateSoon(): void {
@@ -169,7 +183,7 @@ export class NodeGuard {
 
   /** Handles a program that exits without closing the node. The guard resets open connections and then exits. */
   exits(): void {
-    if (this.post?.connections.size === 0) void this.dismiss()
+    if (this.post?.connections.size === 0 && !this.node.processors) void this.dismiss()
     else this.update(0)
   }
 
@@ -208,7 +222,10 @@ function planOf(
     mac: macs.get(link.config.name)?.replaceAll(':', '') ?? null,
     headerBytes: deviceOf(link).device.vnetHeaderBytes,
     isSocket: link.config.driver === 'ethernet',
-    setup: deviceOf(link).device.vnetHeaderBytes === 0 ? null : deviceSetup(link.config),
+    setup:
+      deviceOf(link).device.vnetHeaderBytes === 0
+        ? null
+        : deviceSetup(link.config, deviceOf(link).options.multiQueue === true),
     namespace: absolute(deviceOf(link).options.namespace ?? ''),
     zone: zoneNumber(link.config.name),
   })

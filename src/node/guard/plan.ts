@@ -133,7 +133,7 @@ export function readPlan(memory: Uint8Array): GuardPlan | null {
 export function readConnections(memory: Uint8Array): GuardedConnection[] {
   const words = wordsOf(memory)
   const found: GuardedConnection[] = []
-  for (let slot = 0; slot < words[SLOTS_USED]!; slot++) {
+  for (let slot = 0; slot < Math.min(words[SLOTS_USED]!, CONNECTIONS_MAX); slot++) {
     const at = TABLE_WORD + slot * SLOT_WORDS
     const ports = words[at + SLOT_PORTS]!
     if (ports === 0) continue

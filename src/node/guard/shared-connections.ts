@@ -35,8 +35,13 @@ export class SharedConnections implements ConnectionMirror {
     const { words, buckets } = this
     let at = this.firstFree
     if (at !== 0) this.firstFree = words[at + SLOT_NEXT]!
-    else if (words[SLOTS_USED] === CONNECTIONS_MAX) return
-    else at = TABLE_WORD + SLOT_WORDS * words[SLOTS_USED]!++
+    else {
+      // Each processor of the node has an instance, and keeps the slots that it has taken.
+      if (words[SLOTS_USED]! >= CONNECTIONS_MAX) return
+      const slot = Atomics.add(words, SLOTS_USED, 1)
+      if (slot >= CONNECTIONS_MAX) return
+      at = TABLE_WORD + SLOT_WORDS * slot
+    }
     words[at] = tcb.local0
     words[at + 1] = tcb.local1
     words[at + 2] = tcb.local2

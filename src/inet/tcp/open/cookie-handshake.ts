@@ -56,7 +56,7 @@ export function sendCookie(tcp: Tcp, listener: Listener, seg: Segment): void {
  * @returns false if the caller still has to answer the segment
  */
 export function cookieAckIn(tcp: Tcp, listener: Listener, seg: Segment): boolean {
-  const mss = broughtBack(tcp, seg)
+  const mss = cookieMss(tcp, seg.words, seg.at, seg.ports, seg.seq, seg.ack)
   if (mss < 0) return false
   if (mss > 0) openByCookie(tcp, listener, seg, mss)
   else {
@@ -75,7 +75,7 @@ export function cookieAckIn(tcp: Tcp, listener: Listener, seg: Segment): boolean
  */
 export function cookieInstead(tcp: Tcp, index: number, listener: Listener, seg: Segment): boolean {
   if ((seg.control & (SYN | RST | ACK)) !== ACK) return false
-  const mss = broughtBack(tcp, seg)
+  const mss = cookieMss(tcp, seg.words, seg.at, seg.ports, seg.seq, seg.ack)
   if (mss <= 0) return false
   tcp.halfOpen.remove(index)
   openByCookie(tcp, listener, seg, mss)
@@ -83,15 +83,19 @@ export function cookieInstead(tcp: Tcp, index: number, listener: Listener, seg: 
 }
 
 /** The MSS encoded in an ACK's cookie. 0 if the ACK has no valid cookie, -1 if no cookies are outstanding. */
-function broughtBack(tcp: Tcp, seg: Segment): number {
+export function cookieMss(
+  tcp: Tcp,
+  words: Int32Array,
+  at: number,
+  ports: number,
+  seq: number,
+  ack: number,
+): number {
   if (!tcp.cookiesSent || tcp.settings.synCookies === 0) return -1
   if (((tcp.nowMs - tcp.cookieAt) | 0) > COOKIE_LIFE_MS) {
     tcp.cookiesSent = false
     return -1
   }
-  const { words, at } = seg
-  const irs = (seg.seq - 1) | 0
-  const cookie = (seg.ack - 1) | 0
   return checkCookie(
     tcp.keys,
     tcp.nowMs,
@@ -103,9 +107,9 @@ function broughtBack(tcp: Tcp, seg: Segment): number {
     words[at + LOCAL + 1]!,
     words[at + LOCAL + 2]!,
     words[at + LOCAL + 3]!,
-    seg.ports,
-    irs,
-    cookie,
+    ports,
+    (seq - 1) | 0,
+    (ack - 1) | 0,
   )
 }
 

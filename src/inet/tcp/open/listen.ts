@@ -7,6 +7,7 @@ import {
   LIMITED_BROADCAST,
 } from '../../../base/address.ts'
 import { StackError } from '../../../base/errors.ts'
+import { isInShare } from '../../../transport/port-share.ts'
 import { CLOSED } from '../../../transport/states.ts'
 import { abort, release } from '../close/close.ts'
 import { F_UNACCEPTED, type Tcb } from '../tcb.ts'
@@ -92,7 +93,7 @@ function chooseListenPort(tcp: Tcp, listener: Listener): number {
   const from = tcp.random.below(count)
   for (let i = 0; i < count; i++) {
     listener.port = portFirst + ((from + i) % count)
-    if (!tcp.listeners.conflicts(listener)) return listener.port
+    if (isInShare(tcp.portShare, listener.port) && !tcp.listeners.conflicts(listener)) return listener.port
   }
   return 0
 }

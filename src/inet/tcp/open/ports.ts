@@ -2,6 +2,7 @@
  * Chooses the local port of an active open by the double hash of RFC 6056 §3.3.4. Without the secret keys, the ports
  * used for one destination reveal nothing about those used for another. A port is reused only after a long time.
  */
+import { isInShare } from '../../../transport/port-share.ts'
 import type { Tcp } from '../tcp.ts'
 
 /**
@@ -61,6 +62,7 @@ function isFree(
   port: number,
 ): boolean {
   return (
+    isInShare(tcp.portShare, port) &&
     tcp.connections.findTuple(r0, r1, r2, r3, l0, l1, l2, l3, ports) === null &&
     !tcp.listeners.has(port) &&
     tcp.timeWait.findTuple(r0, r1, r2, r3, l0, l1, l2, l3, ports) < 0 &&

@@ -1,0 +1,30 @@
+/** Lets a node that ends, or whose program ends, deliver what its connections still hold. */
+import { after, milliseconds } from '../base/time.ts'
+import { LeaveDeadline } from '../ipc/leaving.ts'
+import type { Machine } from '../machine/machine.ts'
+import { deliverBeforeExit } from '../socket/program-hold.ts'
+import type { Network } from './network.ts'
+
+const patienceOf = ({ clock }: Machine): LeaveDeadline => new LeaveDeadline(() => clock.now() / 1_000)
+
+/**
+ * Delays the exit of the process. Closed connections finish by themselves; open ones delay the exit as long as their
+ * peers accept data.
+ * @returns a function that ends this
+ */
+export function delayExit(network: Network, machine: Machine): () => void {
+  if (!machine.keepsProgram) return () => {}
+  let patience: LeaveDeadline | null = null
+  return deliverBeforeExit(() => {
+    if (network.isDelivering?.()) return true
+    const left = network.unacknowledged ?? 0
+    patience = left === 0 ? null : (patience ?? patienceOf(machine))
+    return patience?.waits(left) === true
+  })
+}
+
+/** Yields a pause as long as data is owed, and its amount keeps changing. */
+export function* pausesWhile(owes: () => number, machine: Machine): Generator<Promise<void>> {
+  for (const patience = patienceOf(machine); patience.waits(owes()); )
+    yield new Promise(resolve => void machine.setAlarm(after(machine.clock.now(), milliseconds(1)), resolve))
+}

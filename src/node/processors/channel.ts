@@ -1,0 +1,84 @@
+/** Carries tasks and their results between two threads. */
+import type { MessagePort, TransferListItem, Worker } from 'node:worker_threads'
+import { type ErrorCode, StackError } from '../../base/errors.ts'
+
+interface SentError {
+  readonly code: ErrorCode | null
+  readonly message: string
+  readonly hint: string | undefined
+  readonly stack: string
+}
+
+type TaskMessage =
+  | { readonly id: number; readonly task: string; readonly argument: unknown }
+  | { readonly id: number; readonly result: unknown }
+  | { readonly id: number; readonly error: SentError }
+
+export type TaskHandlers = Map<string, (argument: never, from: number) => unknown>
+
+/** Cloning an error would lose its code and its hint. */
+function sendableError(error: unknown): SentError {
+  const { message, stack = message } = error instanceof Error ? error : new Error(String(error))
+  const { code = null, hint } = error instanceof StackError ? error : {}
+  return { code, message, hint, stack }
+}
+
+function receivedError({ code, message, hint, stack }: SentError): Error {
+  const error =
+    code === null ? new Error(message) : new StackError(code, message, hint === undefined ? {} : { hint })
+  return Object.assign(error, { stack })
+}
+
+export class TaskChannel {
+  private readonly port: MessagePort | Worker
+  private readonly peer: number
+  private readonly handlers: TaskHandlers
+  private readonly waiting = new Map<number, { resolve(result: never): void; reject(error: Error): void }>()
+  private nextId = 0
+  private ended: Error | null = null
+
+  /** The port keeps the thread alive only while a call waits. @param peer - the processor at the other end */
+  constructor(port: MessagePort | Worker, peer: number, handlers: TaskHandlers) {
+    this.port = port
+    this.peer = peer
+    this.handlers = handlers
+    port.on('message', (message: TaskMessage) => void this.receive(message))
+    port.unref()
+  }
+
+  call<Result>(task: string, argument: unknown, transfer?: readonly TransferListItem[]): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      if (this.ended !== null) throw this.ended
+      const id = this.nextId++
+      this.port.postMessage({ id, task, argument }, transfer)
+      this.waiting.set(id, { resolve, reject })
+      this.port.ref()
+    })
+  }
+
+  /** Fails the calls that wait, and all later ones. */
+  end(): void {
+    this.ended = new StackError('ERR_STREAM_CLOSED', `processor ${this.peer} has ended`)
+    for (const { reject } of this.waiting.values()) reject(this.ended)
+    this.waiting.clear()
+  }
+
+  private async receive(message: TaskMessage): Promise<void> {
+    const { id } = message
+    if ('task' in message) {
+      try {
+        const handler = this.handlers.get(message.task)
+        if (handler === undefined) throw new StackError('ERR_NOT_FOUND', `there is no task ${message.task}`)
+        this.port.postMessage({ id, result: await handler(message.argument as never, this.peer) })
+      } catch (error) {
+        this.port.postMessage({ id, error: sendableError(error) })
+      }
+      return
+    }
+    const call = this.waiting.get(id)
+    this.waiting.delete(id)
+    if (this.waiting.size === 0) this.port.unref()
+    if ('error' in message) call?.reject(receivedError(message.error))
+    else call?.resolve(message.result as never)
+  }
+}

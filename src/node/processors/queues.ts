@@ -1,0 +1,42 @@
+/** Opens a queue of a link's device for each further processor. Threads share descriptors, so the first does it all. */
+import { StackError } from '../../base/errors.ts'
+import { Tun } from '../../driver/tun.ts'
+import { fanOut, openPacketSocket } from '../../host/packet.ts'
+import type { Shim } from '../../host/shim.ts'
+import { openTun } from '../../host/tun.ts'
+import type { LinkConfig } from '../config.ts'
+import type { NodeLink } from '../links.ts'
+
+/** @returns descriptors, which the caller owns @throws StackError; none stays open then */
+export function openQueues(shim: Shim | null, { config, stream }: NodeLink, count: number): number[] {
+  const tun = stream.bottom.state
+  if (shim === null || !(tun instanceof Tun))
+    throw new StackError('ERR_NOT_SUPPORTED', `the driver ${config.driver} cannot serve several processors`, {
+      hint: 'use tun, tap or ethernet, or a node with "processors: 1"',
+    })
+  const { kind, device } = tun
+  const { descriptor: _, ...options } = { ...tun.options, name: device.name }
+  const descriptors: number[] = []
+  try {
+    while (descriptors.length < count)
+      descriptors.push(
+        (kind === 'ethernet' ? openPacketSocket(shim, options) : openTun(shim, { ...options, kind })).fd,
+      )
+    if (kind === 'ethernet') fanOut(shim, [device.fd, ...descriptors], device.name)
+  } catch (error) {
+    for (const fd of descriptors) shim.fdClose(fd)
+    throw error
+  }
+  return descriptors
+}
+
+/** A link as the other processors open it: without all that the first one owns. */
+export function followersLink({ config }: NodeLink): LinkConfig {
+  return {
+    ...config,
+    addresses: [],
+    silent: [],
+    ...('kernel' in config ? { kernel: { addresses: [], routes: [] } } : {}),
+    ...('dhcp' in config ? { dhcp: false, slaac: false, leaseFile: undefined } : {}),
+  } as LinkConfig
+}

@@ -1,0 +1,44 @@
+/** The tasks by which the first processor starts the others, gives them links and tables, and ends them. */
+import type { MailMemory } from '../../inet/share/mail.ts'
+import type { OwnedTables, StackTables } from '../../inet/share/tables.ts'
+import type { StackEvent } from '../../streams/runtime.ts'
+import type { GroupMember } from '../../transport/groups.ts'
+import type { LinkConfig, NodeConfig } from '../config.ts'
+import type { CloseReport } from '../node-types.ts'
+import { processorTask } from './tasks.ts'
+
+export const START = processorTask<{ config: NodeConfig; directory: string; mail: MailMemory }>('start')
+/** The other processor owns the descriptor from then on. */
+export const ADD_LINK = processorTask<{ link: LinkConfig; descriptor: number }>('add-link')
+export const REMOVE_LINK = processorTask<string>('remove-link')
+export const COPY_TABLES = processorTask<OwnedTables>('copy-tables')
+/** With a descriptor of the memory in which the node's guard finds the connections. The other processor closes it. */
+export const GUARD = processorTask<number>('guard')
+/** With false, as if the machine had died. */
+export const END = processorTask<boolean, CloseReport>('end')
+
+/** To the first processor. */
+export const LOG = processorTask<Omit<StackEvent, 'at'>>('log')
+export const JOIN_GROUPS = processorTask<readonly GroupMember[]>('join-groups')
+
+/** Sends a table after each change. Changes that come together are sent together. @returns sends it now, if changed */
+export function follow<Table>(
+  tables: StackTables,
+  read: () => Table,
+  send: (table: Table) => void,
+): () => void {
+  let sent = ''
+  let isDue = false
+  const update = (): void => {
+    isDue = false
+    const table = read()
+    const text = JSON.stringify(table)
+    if (text !== sent) send(table)
+    sent = text
+  }
+  tables.watch(() => {
+    if (!isDue) queueMicrotask(update)
+    isDue = true
+  })
+  return update
+}

@@ -1,0 +1,71 @@
+/** The entry of the thread of each processor but the first. It runs a `Node` without the parts that must be one. */
+import { parentPort, workerData } from 'node:worker_threads'
+import { mapSharedMemory } from '../../host/shared-memory.ts'
+import { Uncaught } from '../../host/uncaught.ts'
+import type { MailMemory } from '../../inet/share/mail.ts'
+import { EventLog } from '../event-log.ts'
+import { MEMORY_BYTES } from '../guard/plan.ts'
+import { SharedConnections } from '../guard/shared-connections.ts'
+import { Node } from '../node.ts'
+import { blameModules } from '../stray-faults.ts'
+import { ProcessorGroup } from './group.ts'
+import {
+  ADD_LINK,
+  COPY_TABLES,
+  END,
+  follow,
+  GUARD,
+  JOIN_GROUPS,
+  LOG,
+  REMOVE_LINK,
+  START,
+} from './stack-tasks.ts'
+
+/** Events that each processor has, and that the first one's stand for. */
+const LOGGED_ONCE = ['node.started', 'node.closed', 'ip.link', 'tun.gone', 'code.verified']
+/** Most events that wait for the first processor to log them. Further ones are left out. */
+const EVENTS_WAITING_MAX = 512
+
+const { index, count } = workerData as { index: number; count: number }
+const group = new ProcessorGroup(count, index)
+group.connect(0, parentPort!)
+// Until the first processor ends this thread.
+setInterval(() => {}, 2 ** 31 - 1)
+new Uncaught(blameModules)
+
+const events = new EventLog()
+let eventsWaiting = 0
+events.listen(({ level, name, text }) => {
+  if (LOGGED_ONCE.includes(name) || eventsWaiting === EVENTS_WAITING_MAX) return
+  eventsWaiting++
+  void group.call(0, LOG, { level, name, text }).finally(() => eventsWaiting--)
+})
+
+group.handle(START, async ({ config, directory, mail }) => {
+  await Node.start(config, { directory, events, follows: node => follows(node, mail) })
+})
+
+async function follows(node: Node, mail: MailMemory): Promise<void> {
+  const { loop, network } = node
+  node.processors = group
+  const { tables, poll } = await network.share!(mail, index)
+  loop.pollers.add(poll)
+  follow(
+    tables,
+    () => tables.groups(),
+    members => {
+      group
+        .call(0, JOIN_GROUPS, members)
+        .catch((error: Error) => events.add('error', 'processor.failed', error.message))
+    },
+  )
+  group.handle(ADD_LINK, ({ link, descriptor }) => node.addLink(link, descriptor))
+  group.handle(REMOVE_LINK, name => node.removeLink(name))
+  group.handle(COPY_TABLES, owned => tables.copy(owned))
+  group.handle(GUARD, fd => {
+    const memory = mapSharedMemory(loop.shim!, fd, MEMORY_BYTES)
+    loop.shim!.fdClose(fd)
+    network.mirrorTo!(new SharedConnections(memory, node.runtime.identity.int32()), () => {})
+  })
+  group.handle(END, delivers => (delivers ? node.close() : node.kill()))
+}

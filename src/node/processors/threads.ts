@@ -1,0 +1,159 @@
+/** The first processor's side of the others: it starts their threads, keeps their links and tables, and ends them. */
+import { Worker } from 'node:worker_threads'
+import { PACKAGE_ROOT } from '../../host/package-path.ts'
+import { makeMailMemory } from '../../inet/share/mail.ts'
+import type { NodeConfig } from '../config.ts'
+import type { EventLog } from '../event-log.ts'
+import type { NodeGuard } from '../guard/node-guard.ts'
+import type { NodeLink } from '../links.ts'
+import type { NodeLoop } from '../loop.ts'
+import type { Network } from '../network.ts'
+import type { CloseReport } from '../node-types.ts'
+import { ProcessorGroup } from './group.ts'
+import { followersLink, openQueues } from './queues.ts'
+import {
+  ADD_LINK,
+  COPY_TABLES,
+  END,
+  follow,
+  GUARD,
+  JOIN_GROUPS,
+  LOG,
+  REMOVE_LINK,
+  START,
+} from './stack-tasks.ts'
+
+/** Time in ms that a closing node waits for a processor that has stopped answering. */
+const SILENCE_MS = 10_000
+
+interface FirstNode {
+  readonly config: NodeConfig
+  readonly loop: NodeLoop
+  readonly events: EventLog
+  readonly network: Network
+}
+
+export class ProcessorThreads {
+  readonly group: ProcessorGroup
+  private readonly node: FirstNode
+  private readonly workers: Worker[] = []
+  private sendTables: () => void = () => {}
+  /** Settles when the others have done all that they were sent. */
+  private sent: Promise<unknown> = Promise.resolve()
+  private state: 'starting' | 'running' | 'ending' = 'starting'
+  private failure: unknown = null
+  private isGuarded = false
+
+  constructor(node: FirstNode, count: number) {
+    this.node = node
+    this.group = new ProcessorGroup(count, 0)
+  }
+
+  /** Call it before the node has links. @throws StackError as the start of a node does */
+  async start(directory: string): Promise<void> {
+    const { node, group } = this
+    const mail = makeMailMemory(group.count)
+    const { tables, poll } = await node.network.share!(mail, 0)
+    node.loop.pollers.add(poll)
+    this.sendTables = follow(
+      tables,
+      () => tables.owned(),
+      owned => this.send(group.callOthers(COPY_TABLES, owned)),
+    )
+    group.handle(LOG, ({ level, name, text }, from) =>
+      node.events.add(level, name, `processor ${from}: ${text}`),
+    )
+    group.handle(JOIN_GROUPS, (members, from) => tables.joinFor(from, members))
+    for (let index = 1; index < group.count; index++) this.spawn(index)
+    await group.callOthers(START, { config: node.config, directory, mail }).catch(error => {
+      throw this.failure ?? error
+    })
+  }
+
+  private spawn(index: number): void {
+    const workerData = { index, count: this.group.count }
+    const worker = new Worker(`${PACKAGE_ROOT}dist/node/processors/thread.js`, {
+      workerData,
+      name: `processor ${index}`,
+    })
+    const channel = this.group.connect(index, worker)
+    this.workers.push(worker)
+    worker.on('error', error => {
+      this.failure ??= error
+    })
+    worker.on('exit', code => {
+      channel.end()
+      if (this.state !== 'running') return
+      // Its connections are lost, and no thread reads its ring. This ends a node as an uncaught error of the first does.
+      this.node.events.add('error', 'processor.ended', `processor ${index} has ended with code ${code}`)
+      throw (
+        this.failure ??
+        new Error(`processor ${index} of ${this.node.config.name} has ended with code ${code}`)
+      )
+    })
+  }
+
+  /** Waits until the others have the links, addresses and routes. @throws StackError if one could not take them */
+  async ready(): Promise<void> {
+    this.sendTables()
+    await this.sent
+    if (this.failure !== null) throw this.failure
+    this.state = 'running'
+  }
+
+  private send(call: Promise<unknown>): void {
+    const done = call.catch((error: Error) => {
+      if (this.state === 'starting') this.failure ??= error
+      else if (this.state === 'running') this.node.events.add('error', 'processor.failed', error.message)
+    })
+    this.sent = Promise.all([this.sent, done]).then(() => {})
+  }
+
+  /** Gives each processor a queue of a link that the first has opened. @throws StackError */
+  addLink(open: NodeLink): void {
+    const { group } = this
+    const link = followersLink(open)
+    for (const [i, descriptor] of openQueues(this.node.loop.shim, open, group.count - 1).entries())
+      this.send(group.call(i + 1, ADD_LINK, { link, descriptor }))
+  }
+
+  removeLink(name: string): void {
+    this.send(this.group.callOthers(REMOVE_LINK, name))
+  }
+
+  /** Has the others keep their connections in the guard's table, as soon as there is one. */
+  shareGuard(guard: NodeGuard): void {
+    const { group } = this
+    if (this.isGuarded || !guard.isPosted) return
+    this.isGuarded = true
+    for (let index = 1; index < group.count; index++) this.send(group.call(index, GUARD, guard.openMemory()))
+  }
+
+  /** Ends the others. The first must still run: they need it to find neighbours. @returns those that report */
+  async close(delivers: boolean): Promise<CloseReport[]> {
+    this.state = 'ending'
+    const reports = await Promise.all(this.workers.map((worker, i) => this.closeOne(worker, i + 1, delivers)))
+    return reports.filter(report => report !== null)
+  }
+
+  private async closeOne(worker: Worker, index: number, delivers: boolean): Promise<CloseReport | null> {
+    // A thread that still delivers data turns its event loop, and one that hangs in a program does not.
+    let before = -1
+    const watch = setInterval(() => {
+      const { idle } = worker.performance.eventLoopUtilization()
+      if (idle === before) {
+        this.node.events.add(
+          'error',
+          'processor.failed',
+          `processor ${index} does not answer, and is stopped`,
+        )
+        void worker.terminate()
+      }
+      before = idle
+    }, SILENCE_MS / 2)
+    const report = await this.group.call(index, END, delivers).catch(() => null)
+    clearInterval(watch)
+    await worker.terminate()
+    return report
+  }
+}
