@@ -2,7 +2,8 @@
 import { availableParallelism } from 'node:os'
 import * as v from 'valibot'
 import type { Machine } from '../machine/machine.ts'
-import type { ConfigPath } from './config-network.ts'
+
+type KeyPath = (string | number)[]
 
 const PROCESSORS_MAX = 64
 const RULE = `must be a number from 1 to ${PROCESSORS_MAX}, or auto`
@@ -38,10 +39,10 @@ export function processorCount({ processors = 1 }: ProcessorsConfig, machine: Ma
 /** Reports the parts of a node that cannot be divided among processors. */
 export function checkProcessors(
   config: ProcessorsConfig,
-  say: (path: ConfigPath, message: string) => void,
+  say: (path: KeyPath, message: string) => void,
 ): void {
   if ((config.processors ?? 1) === 1) return
-  const refuse = (path: ConfigPath, why: string): void => say(path, `${why}, so it needs "processors: 1"`)
+  const refuse = (path: KeyPath, why: string): void => say(path, `${why}, so it needs "processors: 1"`)
   if (config.kind === 'switch') refuse(['kind'], 'a switch learns all its addresses in one table')
   if (config.services.balancer !== null)
     refuse(['services', 'balancer'], 'a balancer keeps all its flows in one table')
