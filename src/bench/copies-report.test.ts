@@ -41,7 +41,7 @@ const arm = (id: CopiesArmId, figures: readonly Figures[]): BenchFigure[] => [
 
 function resultOf(arms: readonly BenchFigure[][], given: Partial<CopiesMeasured> = {}): CopiesResult {
   return copiesResult({
-    machine: { ...describeMachine(), busy: false },
+    machine: { ...describeMachine(1), busy: false },
     commit: null,
     commands: ['putnext bench copies'],
     mode: 'tun',
@@ -123,7 +123,7 @@ describe('bench/copies-report', () => {
   })
 
   it('without devices, with too few rounds, or on a machine that was busy, it says so', () => {
-    const machine = { ...describeMachine(), busy: true, load: 3 }
+    const machine = { ...describeMachine(1), busy: true, load: 3 }
     const { warnings } = resultOf([arm('g', rounds(9, 1))], { mode: 'wire', rounds: 2, machine })
     expect(warnings.join('\n')).toMatch(
       /was busy.*2 rounds decide nothing.*rounds differ by.*two stacks of one process/s,

@@ -38,7 +38,7 @@ import { rotated } from './statistics.ts'
 export interface CopiesBenchOptions {
   /** Number of rounds. Default: 5. Fewer are inconclusive. */
   readonly rounds?: number
-  /** Finish within 90 seconds: use fewer sizes and shorter loads, and reuse processes between rounds. */
+  /** Finish within 90 seconds: use fewer sizes and shorter loads. */
   readonly quick?: boolean
   /** Use two stacks in one process, even if root and TUN devices are available. */
   readonly inproc?: boolean
@@ -70,8 +70,6 @@ interface CopiesPlan {
   /** Warm-up before each load. `firstWarmupSeconds` applies once, after a process starts. */
   readonly warmupSeconds: number
   readonly firstWarmupSeconds: number
-  /** Whether processes are kept from round to round. */
-  readonly keep: boolean
   /** After this many seconds, a slow or busy machine measures only the figures needed to compare the arms. */
   readonly extrasUntilSeconds: number
 }
@@ -84,17 +82,16 @@ const LATE =
   'this machine is slow or busy: to end in time, round trips and other sizes were left out of the last rounds'
 
 const FULL: CopiesPlan = {
-  sizes: [64, 256, 1_024, 4_096, 16_384, MESSAGE_BYTES, 262_144, 1_048_576],
-  edgeSizes: [64, 256, 1_024, 2_048, 4_096, 8_192, 16_384, MESSAGE_BYTES, 262_144, 1_048_576],
-  mainSeconds: 1,
-  seconds: 0.5,
-  turnSeconds: 0.5,
-  moduleSeconds: 0.2,
+  sizes: [64, 4_096, MESSAGE_BYTES, 1_048_576],
+  edgeSizes: [64, 256, 1_024, 4_096, MESSAGE_BYTES, 1_048_576],
+  mainSeconds: 0.4,
+  seconds: 0.15,
+  turnSeconds: 0.15,
+  moduleSeconds: 0.03,
   heapMessages: 1_000_000,
-  warmupSeconds: 0.12,
+  warmupSeconds: 0.1,
   firstWarmupSeconds: 0.8,
-  keep: false,
-  extrasUntilSeconds: 780,
+  extrasUntilSeconds: 300,
 }
 
 const QUICK: CopiesPlan = {
@@ -107,7 +104,6 @@ const QUICK: CopiesPlan = {
   heapMessages: 100_000,
   warmupSeconds: 0.05,
   firstWarmupSeconds: 0.4,
-  keep: true,
   extrasUntilSeconds: 60,
 }
 
@@ -143,11 +139,10 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
       // Run the user's module first, so that a module that passes no data is reported at once.
       .sort((one, other) => Number(other.name === 'own') - Number(one.name === 'own'))
     const times = { seconds: plan.mainSeconds, warmupSeconds: plan.warmupSeconds, signal, onProgress }
-    const measured = await measure([{ name: 'copies', arms }], {
+    const measured = await measure([{ name: 'copies', arms, keep: true }], {
       ...times,
       rounds,
       stepSeconds: stepSeconds(plan, rounds),
-      keep: plan.keep,
     })
     const modules = await runModules({
       rounds,
@@ -184,13 +179,13 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
 }
 
 /** Estimated seconds for one arm in one round. */
-function stepSeconds({ sizes, keep, ...plan }: CopiesPlan, rounds: number): number {
+function stepSeconds({ sizes, ...plan }: CopiesPlan, rounds: number): number {
   const loads =
     plan.mainSeconds +
     plan.seconds * (sizes.length - 1) +
     plan.turnSeconds +
     plan.warmupSeconds * (sizes.length + 1)
-  return loads + (1 + plan.firstWarmupSeconds) / (keep ? rounds : 1)
+  return loads + (1 + plan.firstWarmupSeconds) / rounds
 }
 
 function openSite(warnings: string[]): BenchSite | null {

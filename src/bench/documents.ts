@@ -1,8 +1,12 @@
-/** Exports for programs that write documents from saved runs, such as scripts/figures. */
-export { figureName } from './figures.ts'
+/** Exports for the scripts that take and compare figures: scripts/figures and scripts/check-speed. */
+export { figureInfo, figureName } from './figures.ts'
+export { describeMachine } from './machine.ts'
 export { digits } from './numbers.ts'
+export { timeText } from './progress.ts'
 export { copiesFigures } from './report/copies-figures.ts'
 export { runOf } from './run.ts'
 export { reportIn } from './saved.ts'
+export { requirePrivileges } from './site.ts'
 export { compareCommon, median } from './statistics.ts'
-export { exact, markdownTable, roundsOf, scenarioTable } from './tables.ts'
+export { exact, markdownTable, roundsOf, scenarioTable, textTable } from './tables.ts'
+export { requireCubic } from './tcp-site.ts'

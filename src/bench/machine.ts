@@ -1,11 +1,13 @@
 /** The machine that a measurement was taken on: figures mean nothing without it. */
 import { readFileSync } from 'node:fs'
-import { cpus, loadavg, release, totalmem } from 'node:os'
+import { cpus, release, totalmem } from 'node:os'
 import { VERSION } from '../node/node.ts'
 import { ROUNDS_MIN, SPREAD_MAX, type Summary } from './statistics.ts'
 
-/** Load average per processor, before the measurement, above which the machine counts as busy. */
-const IDLE_LOAD = 0.5
+/** Share of the processors' time that other processes may take on a machine that counts as quiet. */
+const QUIET_SHARE = 0.15
+/** Time for which the processors are watched before a measurement, in ms. The kernel counts in steps of 10 ms. */
+const WATCHED_MS = 250
 /** Share of the wanted processor time that a hypervisor may withhold before the report warns. */
 const STOLEN_MAX = 0.05
 
@@ -17,17 +19,30 @@ export interface MachineInfo {
   readonly architecture: string
   readonly node: string
   readonly putnext: string
-  /** One-minute load average at the start of the measurement. */
+  /** Number of processors that other processes kept busy just before the measurement. */
   readonly load: number
-  /** Whether the load average shows that other processes were running. */
+  /** True if that load is enough to disturb the figures. */
   readonly busy: boolean
   /** Start time in ISO 8601 format. */
   readonly startedAt: string
 }
 
-export function describeMachine(): MachineInfo {
+/** Processor time that other processes have used so far, in ms, up to a constant. */
+function othersMs(): number {
+  const { user, system } = process.cpuUsage()
+  const all = cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0)
+  return all - (user + system) / 1_000
+}
+
+/**
+ * Blocks while it watches the processors. The load average would not do: it still shows a measurement that ended a
+ * minute ago.
+ */
+export function describeMachine(watchedMs = WATCHED_MS): MachineInfo {
   const all = cpus()
-  const load = loadavg()[0]!
+  const [before, begun] = [othersMs(), performance.now()]
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, watchedMs)
+  const load = Math.max(0, othersMs() - before) / (performance.now() - begun)
   return {
     processor: (all[0]?.model ?? 'unknown').trim(),
     processors: all.length,
@@ -37,7 +52,7 @@ export function describeMachine(): MachineInfo {
     node: process.versions.node,
     putnext: VERSION,
     load,
-    busy: load / Math.max(1, all.length) > IDLE_LOAD,
+    busy: load / Math.max(1, all.length) > QUIET_SHARE,
     startedAt: new Date().toISOString(),
   }
 }
@@ -74,7 +89,7 @@ export function readProcessorTimes(): string {
 }
 
 /**
- * Warns if a hypervisor withheld the processors. The load average does not show that, and a process that sleeps
+ * Warns if a hypervisor withheld the processors. The load does not show that, and a process that sleeps
  * between calls then waits up to milliseconds for each wake-up.
  * @param before - result of {@link readProcessorTimes}, as is `after`
  */

@@ -46,11 +46,11 @@ function armOf(
   return {
     ...{ name, title, parts: [...members, caller] },
     // Always use the same leader: any member could win an election, and traffic through the router depends on which.
-    begin: () => caller.ask({ ask: 'lead', addresses }, READY_MS),
-    run: async times => {
-      await commits(caller, addresses, { ...times, seconds: WARM_SECONDS, warmupSeconds: 0 })
-      return { [LAN_FIGURE]: await commits(caller, addresses, times) }
+    begin: async () => {
+      await caller.ask({ ask: 'lead', addresses }, READY_MS)
+      await commits(caller, addresses, { seconds: WARM_SECONDS, warmupSeconds: 0, signal: undefined })
     },
+    run: async times => ({ [LAN_FIGURE]: await commits(caller, addresses, times) }),
   }
 }
 

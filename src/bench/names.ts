@@ -22,12 +22,14 @@ export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
 const SCENARIOS: readonly BenchScenario[] = [
   {
     name: 'queries',
+    keep: true,
     title: 'DNS over UDP, 100 queries under way, for the addresses of 50 services',
     demands: [{ figure: QUERIES, arm: 'node', against: 'dnsmasq', limit: { atLeast: 1 } }],
     arms: site => [nodeQueriesArm(site), ...(hasDnsmasq() ? [dnsmasqArm(site)] : [])],
   },
   {
     name: 'watchers',
+    keep: true,
     title: 'an entry changes, and 100 clients on another node watch it: until the last one knows',
     demands: [{ figure: REPORTED, arm: 'node', limit: { atMost: REPORTED_MS } }],
     arms: site => [watchersArm(site)],

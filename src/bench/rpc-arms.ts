@@ -34,7 +34,7 @@ export function callsArm(
   name: 'stack' | 'kernel' | Exclude<CallKind, 'rpc'>,
   title: string,
 ): Arm {
-  const { left, right } = pairOf(site, 'rpc')
+  const { left, right } = pairOf(site, `rpc${name}`)
   const isStack = name === 'stack'
   const isOurs = isStack || name === 'kernel'
   const kind = isOurs ? 'rpc' : name
@@ -88,7 +88,8 @@ export const hasLibtirpc = (): boolean => existsSync(peerPath('rpc-load'))
  * @param isTogether - run both on one processor, so that no call waits for a second processor to wake up
  */
 export function libtirpcArm(site: BenchSite, load: RpcLoad, isTogether = false): Arm {
-  const { left, right } = pairOf(site, 'rpc')
+  const name = isTogether ? 'together' : 'libtirpc'
+  const { left, right } = pairOf(site, `rpc${name}`)
   const place = atEnd(right, isTogether ? 'near' : 'far')
   const call = (mode: string, connections: number, times: LoadTimes) =>
     runPeer(left, 'rpc-load', [mode, RIGHT_KERNEL, String(PORT_RPC), `--connections=${connections}`], times)
@@ -102,7 +103,7 @@ export function libtirpcArm(site: BenchSite, load: RpcLoad, isTogether = false):
     return { [ONE]: one, [SEVERAL]: (await call('bulk', BLOBS_IN_FLIGHT, times))['gbitPerSecond']! }
   }
   return {
-    name: isTogether ? 'together' : 'libtirpc',
+    name,
     title: isTogether ? 'libtirpc in C, both ends on one processor' : 'libtirpc in C',
     parts: [new PeerProcess(place, 'rpc-load', ['serve', RIGHT_KERNEL, String(PORT_RPC), HOUR])],
     run,

@@ -59,6 +59,7 @@ function scenarios(hasGrpcPackage: boolean): readonly BenchScenario[] {
   return [
     {
       name: 'turns',
+      keep: true,
       title: 'null calls, one at a time',
       demands: [
         { figure: P50, arm: 'stack', against: 'libtirpc', limit: { atMost: 1.3 } },
@@ -74,6 +75,7 @@ function scenarios(hasGrpcPackage: boolean): readonly BenchScenario[] {
     },
     {
       name: 'flight',
+      keep: true,
       title: '32 null calls in flight on one connection; of libtirpc, one on each of 32',
       demands: [
         { figure: RATE, arm: 'stack', limit: { atLeast: 400_000 } },
@@ -84,6 +86,7 @@ function scenarios(hasGrpcPackage: boolean): readonly BenchScenario[] {
     },
     {
       name: 'blobs',
+      keep: true,
       title: 'replies of 1 MiB; of libtirpc, 4 in flight are on 4 connections',
       demands: [
         { figure: SEVERAL, arm: 'stack', against: 'tcp', limit: { atLeast: 0.7 } },

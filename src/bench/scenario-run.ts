@@ -3,7 +3,7 @@
  */
 import { StackError } from '../base/errors.ts'
 import type { BenchFigure } from './figures.ts'
-import { type Arm, measure } from './harness.ts'
+import { type Arm, measure, type ScenarioTiming } from './harness.ts'
 import {
   describeMachine,
   type MachineInfo,
@@ -26,22 +26,20 @@ export interface Demand {
   readonly limit: Limit
 }
 
-export interface BenchScenario {
+export interface BenchScenario extends ScenarioTiming {
   readonly name: string
   readonly title: string
   /** Run this slow scenario only when it is requested by name. */
   readonly asked?: boolean
   /** Whether the kernel must send with CUBIC, which the system may not permit. */
   readonly needsCubic?: boolean
-  /** Duration of each load, if the scenario sets its own. */
-  readonly seconds?: number
   readonly demands: readonly Demand[]
   /** Builds the arms and creates their namespaces. */
   arms(site: BenchSite): readonly Arm[]
 }
 
 export interface ScenarioOptions {
-  /** Number of rounds, each of which restarts every arm. Default: 5. Fewer are inconclusive. */
+  /** Number of rounds. Default: 5. Fewer are inconclusive. */
   readonly rounds?: number
   /** Duration of each load. */
   readonly seconds?: number

@@ -1,7 +1,7 @@
 /** The arms of the `bench store` scenarios. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Arm, type ArmProcess, type LoadTimes, limitMsOf } from './harness.ts'
+import { type Arm, type ArmProcess, type LoadTimes, limitMsOf, warmed } from './harness.ts'
 import type { FlightResult, TurnsResult } from './loads.ts'
 import { peerPath, runPeer } from './peers.ts'
 import { StoreProcess } from './processes.ts'
@@ -67,7 +67,7 @@ export function sqliteArm(site: BenchSite): Arm {
 
 /** Two nodes with one store each. The program on the left node calls the store on the right. */
 function nodes(site: BenchSite, label: string): { parts: readonly ArmProcess[]; caller: StoreProcess } {
-  const { left, right } = pairOf(site, 'store')
+  const { left, right } = pairOf(site, label)
   const folder = (side: string): string => join(site.directory, `${label}-${side}`)
   const called = new StoreProcess(right, { folder: folder('right'), stack: pairStack(right, 'right') })
   const caller = new StoreProcess(left, { folder: folder('left'), stack: pairStack(left, 'left') })
@@ -91,14 +91,13 @@ export function renewalsArm(site: BenchSite): Arm {
 /** @param name - `floor` skips the protocol and measures only its unavoidable round trips and disk syncs */
 export function togetherArm(site: BenchSite, name: 'store' | 'floor', title: string): Arm {
   const { parts, caller } = nodes(site, name)
-  const run = async (given: LoadTimes): Promise<Figures> => {
-    const times = { ...given, warmupSeconds: TOGETHER_WARMUP_SECONDS }
+  const run = async (times: LoadTimes): Promise<Figures> => {
     const ask = name === 'store' ? 'together' : name
     const question = { ask, address: RIGHT_STACK, own: LEFT_STACK, ...timesOf(times) } as const
     const { p50Us, p99Us } = await caller.ask<TurnsResult>(question, limitMsOf(times))
     return { [P50]: p50Us, [P99]: p99Us }
   }
-  return { name, title, parts, run }
+  return warmed({ name, title, parts, run }, TOGETHER_WARMUP_SECONDS)
 }
 
 export function holdArm(site: BenchSite, leases: number): Arm {

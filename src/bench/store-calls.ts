@@ -1,5 +1,6 @@
 /** The calls that `bench store` makes to another node's store, and the unavoidable waits of a two-store transaction. */
 
+import { randomUUID } from 'node:crypto'
 import { HostMachine } from '../machine/host.ts'
 import type { RpcClient } from '../rpc/client.ts'
 import type { RpcProcedure } from '../rpc/stub-types.ts'
@@ -68,7 +69,7 @@ export async function commitTurn(rpc: RpcClient, here: RpcClient, places: StoreA
 /** The minimum cost of a two-store transaction: two round trips and two synced writes, in sequence. */
 export async function floorTurn(rpc: RpcClient, folder: string): Promise<OneCall> {
   const { disk } = new HostMachine().beginLife()
-  const file = await disk.open(`${folder}/floor-${process.pid}`, 'make')
+  const file = await disk.open(`${folder}/floor-${randomUUID()}`, 'make')
   await file.write(new Uint8Array(FILE_BYTES), 0)
   await file.sync()
   const bytes = new Uint8Array(WRITTEN_BYTES).fill(1)

@@ -91,12 +91,14 @@ const SCENARIOS: readonly BenchScenario[] = [
   },
   {
     name: 'renewals',
+    keep: true,
     title: 'from one node to the store of another, 32 in flight',
     demands: [{ figure: RENEWALS, arm: 'store', limit: { atLeast: 200_000 } }],
     arms: site => [renewalsArm(site), callsArm(site, 'flight', 'stack', 'null calls')],
   },
   {
     name: 'together',
+    keep: true,
     title: 'a transaction over two nodes, from a program on one of them',
     demands: [{ figure: P50, arm: 'store', against: 'floor', limit: { atMost: 1.5 } }],
     arms: site => [
@@ -125,6 +127,7 @@ const SCENARIOS: readonly BenchScenario[] = [
   },
   {
     name: 'lan',
+    keep: true,
     asked: true,
     title: 'three nodes that have one store, on Ethernet links between the stacks and over TUN devices',
     demands: [

@@ -184,10 +184,17 @@ export function kernelArm(site: BenchSite, label: string): Arm {
       service(right, 'source', RIGHT_KERNEL, PORT_CHARGEN),
       service(right, 'echo', RIGHT_KERNEL, PORT_ECHO),
     ],
-    run: async times => {
-      const figures = await bulkLoads(left, RIGHT_KERNEL, times)
-      return { ...figures, 'Gbit/s': figures['receive Gbit/s']! }
-    },
+    run: times => bulkLoads(left, RIGHT_KERNEL, times),
+  }
+}
+
+/** The same with one load only, as {@link pairArm} has it. */
+export function kernelPairArm(site: BenchSite, label: string): Arm {
+  const { left } = pairOf(site, label)
+  const args = ['send', RIGHT_KERNEL, String(PORT_DISCARD)]
+  return {
+    ...kernelArm(site, label),
+    run: async times => ({ 'Gbit/s': (await runPeer(left, 'tcp-load', args, times))['gbitPerSecond']! }),
   }
 }
 

@@ -2,6 +2,8 @@
  * Goodput and fairness over a link with loss, delay and reordering. The link is a Putnext node that routes between two
  * namespaces. The sender is our stack or the kernel; the receiver is always the kernel.
  */
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
 import { setSysctl } from '../host/sysctl.ts'
 import type { Arm, ArmProcess, LoadTimes } from './harness.ts'
 import { runPeer } from './peers.ts'
@@ -51,8 +53,11 @@ function makeLink(site: BenchSite, label: string, impairment: Impairment): Link 
     addresses: [`${net}.2/24`],
     kernel: { addresses: [`${net}.1/24`], routes: [{ to, via: `${net}.2` }] },
   })
+  // Several routers may run at once, each with its control socket.
+  const directory = join(site.directory, label)
+  mkdirSync(directory, { recursive: true })
   const router = new NodeProcess({
-    directory: site.directory,
+    directory,
     config: {
       version: 1,
       name: 'router',

@@ -1,10 +1,20 @@
 /** The scenarios of `bench tcp`, and what each must show. */
 import { findProgram } from '../host/privilege.ts'
+import { warmed } from './harness.ts'
 import type { BenchScenario, Demand } from './scenario-run.ts'
-import { ceilingArm, ceilingPairArm, iperf3Arm, kernelArm, nodeArm, pairArm, stackArm } from './tcp-arms.ts'
+import {
+  ceilingArm,
+  ceilingPairArm,
+  iperf3Arm,
+  kernelArm,
+  kernelPairArm,
+  nodeArm,
+  pairArm,
+  stackArm,
+} from './tcp-arms.ts'
 import { fairnessArm, goodputArm, type Impairment } from './tcp-impaired.ts'
 import { churnArm, floodArm, holdArm } from './tcp-many.ts'
-import { linkArm, routedArm, warmed } from './wire-arms.ts'
+import { linkArm, routedArm } from './wire-arms.ts'
 
 const against = (figure: string, arm: string, other: string, limit: Demand['limit']): Demand => ({
   figure,
@@ -27,6 +37,8 @@ const goodput = (name: string, title: string, impairment: Impairment): BenchScen
   title: `one stream over 20 ms and 500 Mbit/s ${title}, to the kernel`,
   seconds: 8,
   needsCubic: true,
+  // With loss a stream carries a few percent of what the link could.
+  mostlyWaits: 'loss' in impairment,
   demands: [against('Mbit/s', 'stack', 'kernel', { atLeast: 1 })],
   arms: site =>
     (['stack', 'kernel'] as const).map(by => goodputArm(site, name, by, { ...WIDE, ...impairment })),
@@ -69,12 +81,13 @@ export const SCENARIOS: readonly BenchScenario[] = [
       pairArm(site, 'messages', 'Putnext to Putnext, messages', 'messages'),
       pairArm(site, 'duplex', 'Putnext to Putnext, net.Socket', 'sockets'),
       pairArm(site, 'nodenet', 'node:net over veth', 'sockets', true),
-      kernelArm(site, 'kernelpair'),
+      kernelPairArm(site, 'kernelpair'),
       ...(findProgram(['iperf3']) === null ? [] : [iperf3Arm(site)]),
     ],
   },
   {
     name: 'wire',
+    keep: true,
     title: 'one stream between stacks on an Ethernet link, and through a third one that routes',
     demands: [
       against(PAIR, 'link', 'tun', { atLeast: 1 }),
@@ -84,7 +97,7 @@ export const SCENARIOS: readonly BenchScenario[] = [
       warmed(linkArm(site)),
       warmed(routedArm(site)),
       warmed(pairArm(site, 'tun', 'Putnext to Putnext over two TUN devices, the kernel between', 'messages')),
-      kernelArm(site, 'kernelwire'),
+      kernelPairArm(site, 'kernelwire'),
     ],
   },
   {

@@ -57,7 +57,7 @@ function makeIdentities(): Readonly<Record<'left' | 'right', TlsIdentity>> {
 
 function scenarios(identities: ReturnType<typeof makeIdentities>): readonly BenchScenario[] {
   const arm = (site: BenchSite, load: TlsLoad, name: keyof typeof TITLES): Arm => {
-    const pair = pairOf(site, 'rpc')
+    const pair = pairOf(site, `tls${name}`)
     const address = name === 'node' ? RIGHT_KERNEL : RIGHT_STACK
     const end = (side: 'left' | 'right'): TlsProcess =>
       new TlsProcess(pair[side], {
@@ -85,18 +85,21 @@ function scenarios(identities: ReturnType<typeof makeIdentities>): readonly Benc
     },
     {
       name: 'handshakes',
+      keep: true,
       title: `full handshakes with certificates at both ends, ${HANDSHAKES_IN_FLIGHT} at a time`,
       demands: [{ figure: HANDSHAKES, arm: 'stack', against: 'node', limit: { atLeast: 0.9 } }],
       arms: all('handshakes'),
     },
     {
       name: 'turns',
+      keep: true,
       title: 'RPC null calls, one at a time',
       demands: [{ figure: P50, arm: 'stack', against: 'plain', limit: { atMost: 1.5 } }],
       arms: calls('turns'),
     },
     {
       name: 'flight',
+      keep: true,
       title: `${IN_FLIGHT} RPC null calls in flight on one connection`,
       demands: [{ figure: RATE, arm: 'stack', against: 'plain', limit: { atLeast: 0.67 } }],
       arms: calls('flight'),

@@ -54,6 +54,12 @@ const FAR_PREFIXES = [`${FAR}/24`, `${FAR_V6}/64`] as const
 const WARMUP_SECONDS = 0.5
 
 /**
+ * Duration of a load that shows the heap's growth. Compiled code comes and goes, and only a million datagrams make that
+ * small beside them. So short loads are stretched, up to 3 seconds.
+ */
+const steadySeconds = ({ seconds }: UdpPlan): number => Math.max(seconds, Math.min(3, 6 * seconds))
+
+/**
  * Cleans up on failure.
  * @throws StackError `ERR_PERMISSION` without root or TUN, `ERR_NOT_FOUND` if the peers are missing, `ERR_HOST` if a
  * candidate does not answer; or the signal's abort reason
@@ -83,7 +89,8 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
     }
     const figures = await measure([{ name: 'udp', arms }], times)
     const last = lastNode(place, node, plan)
-    await measure([{ name: 'one node', arms: [last.arm] }], { ...times, stepSeconds: seconds, keep: true })
+    const steady = { name: 'one node', arms: [last.arm], keep: true }
+    await measure([steady], { ...times, stepSeconds: steadySeconds(plan) })
     return reportOf(plan, machine, arms, figures, { counted, ...last })
   } finally {
     site.close()
@@ -181,11 +188,12 @@ function echoArm(
 ): Arm {
   const load = loadOf(place, plan)
   const begin = async (): Promise<void> => {
+    if (inside === undefined) return
     // Warm up the node's JIT.
     await load('window', 1.5, 0)
     await load('pingpong', 0.5, 0)
     // The first query allocates on the heap, which must not be charged to the datagrams.
-    await inside?.node.totals()
+    await inside.node.totals()
   }
   const run: Arm['run'] = async ({ seconds, warmupSeconds }) => {
     const under = (mode: Mode) => {
@@ -245,8 +253,8 @@ function lastNode(
       }
       await counting(node, () => load('window', plan.seconds, 0), [])
     },
-    run: async ({ seconds }) => {
-      await counting(node, () => load('window', seconds, 0), steady)
+    run: async () => {
+      await counting(node, () => load('window', steadySeconds(plan), 0), steady)
       return {}
     },
   }

@@ -92,14 +92,3 @@ export function routedArm(site: BenchSite): Arm {
   const receiver = endOf(right, cables[1].near, BEHIND, LEFT, ROUTERS[1])
   return armOf('routed', 'the same through a Putnext node that routes', sender, [router, receiver])
 }
-
-/** Warm-up load. Real nodes run for weeks, and V8 is still compiling in the first seconds. */
-const WARM = { seconds: 0.1, warmupSeconds: 3, signal: undefined }
-
-/** Returns the arm with a warm-up run before it is measured. */
-export const warmed = (arm: Arm): Arm => ({
-  ...arm,
-  begin: async () => {
-    await arm.run(WARM, 0)
-  },
-})
