@@ -63,7 +63,17 @@ export function savedScenarios(bench, folder = SAVED) {
     ),
   )
   const kinds = Object.keys(TITLES)
-  return [...latest.values()].sort((a, b) => kinds.indexOf(a.run.kind) - kinds.indexOf(b.run.kind))
+  // By the plan, so that a run that is taken again keeps its place.
+  const placeOf = (/** @type {Told} */ { file }) => PLAN.findIndex(({ save }) => `${save}.json` === file)
+  return [...latest.values()].sort(
+    (a, b) => kinds.indexOf(a.run.kind) - kinds.indexOf(b.run.kind) || placeOf(a) - placeOf(b),
+  )
+}
+
+/** @param {readonly Told[]} saved @param {string} date in ISO 8601 format @returns {string[]} files of the runs that began earlier */
+export function runsBefore(saved, date) {
+  const old = saved.filter(({ run }) => Date.parse(run.machine.startedAt) < Date.parse(date))
+  return [...new Set(old.map(({ file }) => file))]
 }
 
 /** @param {string} name @returns {string} */
@@ -104,7 +114,10 @@ function blockOf(bench, saved, name) {
   if (name === 'commands')
     return [
       '```sh',
-      ...PLAN.map(({ save, command }) => `putnext bench ${command} --json > ${save}.json`),
+      ...PLAN.map(
+        ({ save, command, long }) =>
+          `putnext bench ${command} --json > ${save}.json${long ? '   # long' : ''}`,
+      ),
       '```',
     ].join('\n')
   const [kind, id] = name.split(' ')

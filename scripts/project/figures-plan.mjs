@@ -1,76 +1,80 @@
-// What scripts/figures runs. The documents show the same commands.
+// What scripts/figures runs, the most important first. The documents show the same commands.
 
 /**
  * @typedef {object} Measurement
  * @property {string} save name of its JSON file
- * @property {string} command of `putnext bench`
- * @property {number} minutes that it takes, about
- * @property {string | null} quick the same in some seconds; null for what has no short form
+ * @property {string} command of `putnext bench`: the benchmark, its scenarios, then options with `--rounds`
+ * @property {number} minutes that it takes on a quiet machine with 2 processors
+ * @property {readonly string[]} [needs] keys of NEEDS in figures-machine.mjs, or names of programs
+ * @property {boolean} [long] it runs only with --long, or when it is named
+ * @property {boolean} [unguarded] scripts/check-speed leaves it out
  */
 
 /** @type {readonly Measurement[]} */
 export const PLAN = [
-  { save: 'udp', command: 'udp --rounds 7', minutes: 6, quick: 'udp --rounds 1 --seconds 0.3 --pings 100' },
+  { save: 'tcp', command: 'tcp bulk plain pair --rounds 5 --seconds 0.8', minutes: 3.5, needs: ['iperf3'] },
+  { save: 'churn-tcp', command: 'tcp churn --rounds 5', minutes: 0.5 },
+  { save: 'udp', command: 'udp --rounds 5 --seconds 0.5', minutes: 1.3, needs: ['ping'] },
+  { save: 'http', command: 'http --rounds 5 --seconds 1', minutes: 4.5, needs: ['wrk', 'grpc'] },
+  { save: 'hold-tcp', command: 'tcp hold --rounds 1', minutes: 1, unguarded: true },
+  { save: 'members-store', command: 'store members --rounds 5', minutes: 3, needs: ['disk', 'etcd'] },
+  { save: 'failover-store', command: 'store failover --rounds 5', minutes: 3, needs: ['disk', 'etcd'] },
+  { save: 'modules', command: 'modules --rounds 7 --seconds 0.1', minutes: 0.3 },
+  { save: 'copies', command: 'copies --rounds 5', minutes: 2.3, needs: ['chromium'], unguarded: true },
   {
-    save: 'tcp',
-    command: 'tcp bulk plain pair churn flood --rounds 5',
-    minutes: 14,
-    quick: 'tcp bulk plain pair churn flood --rounds 1 --seconds 0.3',
+    save: 'rpc',
+    command: 'rpc turns flight blobs --rounds 5 --seconds 0.5',
+    minutes: 2.3,
+    needs: ['libtirpc', 'grpc'],
   },
-  {
-    save: 'wire-tcp',
-    command: 'tcp wire --rounds 5',
-    minutes: 3,
-    quick: 'tcp wire --rounds 1 --seconds 0.3',
-  },
-  {
-    save: 'links-tcp',
-    command: 'tcp lossnone lossrare losssome lossmuch reorder fairness --rounds 5',
-    minutes: 22,
-    quick: null,
-  },
-  { save: 'hold-tcp', command: 'tcp hold --rounds 1', minutes: 2, quick: null },
-  { save: 'http', command: 'http --rounds 5', minutes: 6, quick: 'http --rounds 1 --seconds 0.3' },
-  { save: 'rpc', command: 'rpc --rounds 5', minutes: 8, quick: 'rpc --quick --rounds 1 --seconds 0.3' },
+  { save: 'mapreduce', command: 'mapreduce --rounds 5', minutes: 0.9, needs: ['mawk'] },
   {
     save: 'store',
-    command: 'store --rounds 5',
-    minutes: 8,
-    quick: 'store commits renewals together --rounds 1 --seconds 0.3',
+    command: 'store commits renewals together --rounds 5 --seconds 0.5',
+    minutes: 1.5,
+    needs: ['disk', 'sqlite'],
   },
-  { save: 'hold-store', command: 'store hold --rounds 1', minutes: 4, quick: null },
-  { save: 'members-store', command: 'store members --rounds 5', minutes: 8, quick: null },
-  { save: 'lan-store', command: 'store lan --rounds 5', minutes: 3, quick: null },
-  { save: 'failover-store', command: 'store failover --rounds 5', minutes: 13, quick: null },
-  { save: 'large-store', command: 'store keys return --rounds 3', minutes: 9, quick: null },
-  {
-    save: 'mapreduce',
-    command: 'mapreduce --rounds 5',
-    minutes: 2,
-    quick: 'mapreduce --rounds 1',
-  },
-  { save: 'nfs', command: 'nfs --rounds 5', minutes: 1, quick: 'nfs --rounds 1 --bytes 100000000' },
-  {
-    save: 'farm',
-    command: 'farm --rounds 5',
-    minutes: 1,
-    quick: 'farm packets --rounds 1 --seconds 0.3',
-  },
+  { save: 'tls', command: 'tls bulk handshakes turns flight --rounds 5 --seconds 0.5', minutes: 1.6 },
+  { save: 'wire-tcp', command: 'tcp wire flood --rounds 5 --seconds 0.5', minutes: 0.9 },
+  { save: 'nfs', command: 'nfs --rounds 5', minutes: 0.7, needs: ['nfs-cp', 'ganesha.nfsd'] },
   {
     save: 'names',
-    command: 'names queries --rounds 5 --seconds 1',
-    minutes: 1,
-    quick: 'names queries --rounds 1 --seconds 0.3',
+    command: 'names queries watchers --rounds 5 --seconds 0.5',
+    minutes: 0.4,
+    needs: ['dnsperf', 'dnsmasq'],
   },
-  { save: 'watchers-names', command: 'names watchers --rounds 5 --seconds 1', minutes: 1, quick: null },
-  { save: 'tls', command: 'tls --rounds 5 --seconds 1', minutes: 4, quick: 'tls --rounds 1 --seconds 0.3' },
   {
     save: 'wireguard',
-    command: 'wireguard --rounds 5 --seconds 1',
-    minutes: 1,
-    quick: 'wireguard --rounds 1 --seconds 0.3',
+    command: 'wireguard --rounds 5 --seconds 0.5',
+    minutes: 0.6,
+    needs: ['wireguard-go', 'wg'],
   },
-  { save: 'filter', command: 'filter --rounds 7', minutes: 1, quick: 'filter --rounds 1 --seconds 0.05' },
-  { save: 'modules', command: 'modules --rounds 7', minutes: 1, quick: 'modules --rounds 1 --seconds 0.02' },
-  { save: 'copies', command: 'copies --rounds 5', minutes: 14, quick: 'copies --quick --rounds 1' },
+  { save: 'filter', command: 'filter --rounds 7 --seconds 0.1', minutes: 0.2 },
+  { save: 'farm', command: 'farm packets capacity --rounds 5 --seconds 0.3', minutes: 0.5 },
+  { save: 'lan-store', command: 'store lan --rounds 5 --seconds 1', minutes: 1, needs: ['disk'] },
+  {
+    save: 'loss-tcp',
+    command: 'tcp lossrare losssome lossmuch --rounds 5',
+    minutes: 1.3,
+    needs: ['cubic'],
+    unguarded: true,
+  },
+  ...[
+    { save: 'size-store', command: 'store size --rounds 5 --seconds 0.3', minutes: 2, needs: ['disk'] },
+    { save: 'keys-store', command: 'store keys --rounds 5', minutes: 3.5, needs: ['disk', 'etcd'] },
+    { save: 'return-store', command: 'store return --rounds 5', minutes: 6, needs: ['disk'] },
+    { save: 'hold-store', command: 'store hold --rounds 1', minutes: 2, needs: ['disk'] },
+    { save: 'links-tcp', command: 'tcp lossnone reorder --rounds 5', minutes: 4, needs: ['cubic'] },
+    { save: 'fairness-tcp', command: 'tcp fairness --rounds 5', minutes: 8.5, needs: ['cubic'] },
+  ].map(one => ({ ...one, long: true, unguarded: true })),
 ]
+
+/** @param {string} command @returns {string} the same with one round */
+export const inOneRound = command => command.replace(/--rounds \d+/, '--rounds 1')
+
+/** @param {string} command @returns {string[]} a command for each scenario that it names; itself if it names none */
+export function byScenario(command) {
+  const at = command.indexOf(' --')
+  const [kind, ...scenarios] = command.slice(0, at).split(' ')
+  return scenarios.length === 0 ? [command] : scenarios.map(name => `${kind} ${name}${command.slice(at)}`)
+}

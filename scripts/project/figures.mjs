@@ -1,112 +1,161 @@
 // Takes the figures of putnext bench, saves them, and writes them into the documents. See scripts/figures --help.
 
 import { spawnSync } from 'node:child_process'
-import {
-  closeSync,
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { DOCUMENTS, filled, SAVED, savedScenarios } from './figure-marks.mjs'
-import { PLAN } from './figures-plan.mjs'
+import { DOCUMENTS, filled, runsBefore, SAVED, savedScenarios } from './figure-marks.mjs'
+import { findMissing, interruption, loadBench, runBench, waitForQuiet } from './figures-machine.mjs'
+import { inOneRound, PLAN } from './figures-plan.mjs'
+import { LAST_RELEASE } from './releases.mjs'
 
-const HELP = `usage: scripts/figures [--saved | --quick] [NAME...]
+/** @typedef {import('./figures-plan.mjs').Measurement} Measurement */
 
-Runs every benchmark as docs/benchmarks.md has it (as root, on an idle machine; over an hour), saves each as docs/benchmarks/NAME.json,
-and writes the tables and figures of the documents from all saved runs. A benchmark that fails is told at the end; its old run stays.
+const USUAL = PLAN.filter(({ long }) => !long)
+const LONG = PLAN.filter(({ long }) => long)
+const minutesOf = (/** @type {readonly Measurement[]} */ plan) =>
+  plan.reduce((sum, one) => sum + one.minutes, 0)
+const namesOf = (/** @type {readonly Measurement[]} */ plan) => plan.map(({ save }) => save).join(' ')
 
-  --saved   only writes the documents, from the runs that are there
-  --quick   tries everything in a few minutes; runs and documents go to build/figures
-  NAME      only these: ${PLAN.map(({ save }) => save).join(' ')}
+const HELP = `usage: scripts/figures [--saved | --quick] [--long] [--skip-missing] [NAME...]
+
+Runs the benchmarks of docs/benchmarks.md, as root, in about ${Math.round(minutesOf(USUAL))} minutes. First checks that all they need is installed,
+and waits before each until the machine is quiet. Saves each run as docs/benchmarks/NAME.json when it ends, and then
+writes the documents from all saved runs, also after Ctrl-C. If a benchmark fails, its old run stays and the others go on.
+
+  --saved          only write the documents, from the runs that are there
+  --quick          one round of each, without waiting; runs and documents go to build/figures
+  --long           also these, in ${Math.round(minutesOf(LONG))} minutes more: ${namesOf(LONG)}
+  --skip-missing   leave out the benchmarks for which something is missing, and take the others
+  NAME             only these: ${namesOf(USUAL)}, or a long one
 `
-const MAIN = 'dist/cli/main.js'
 const TRIED = 'build/figures'
 const PICTURE = 'docs/pictures/copies.png'
+/** Longest wait for a quiet machine before one benchmark, and before all together, in ms. */
+const WAIT_MS = 30_000
+const ALL_WAITS_MS = 120_000
 
 const words = process.argv.slice(2)
 const unknown = words.find(
-  word => !/^--(help|saved|quick)$/.test(word) && !PLAN.some(({ save }) => save === word),
+  word => !/^--(help|saved|quick|long|skip-missing)$/.test(word) && !PLAN.some(({ save }) => save === word),
 )
 if (unknown !== undefined || words.includes('--help')) {
   process.stderr.write(unknown === undefined ? HELP : `figures: what is ${unknown}?\n${HELP}`)
   process.exit(unknown === undefined ? 0 : 2)
 }
 const isQuick = words.includes('--quick')
-const folder = isQuick ? join(TRIED, SAVED) : SAVED
-const isSaved = words.includes('--saved')
-const failed = isSaved ? [] : measure()
-await writeDocuments()
-if (failed.length > 0) {
-  console.error(`figures: failed, so that the runs from before stay: ${failed.join(', ')}`)
-  process.exitCode = 1
-}
+const placed = (/** @type {string} */ path) => (isQuick ? join(TRIED, path) : path)
+const folder = placed(SAVED)
+const say = (/** @type {string} */ text) => console.error(`figures: ${text}`)
+/** Faults, which are reported at the end. @type {string[]} */
+const faults = []
+/** Names of the measurements that should be taken again. @type {string[]} */
+const again = []
+
+const bench = await loadBench()
+if (!words.includes('--saved')) await measure(choose())
+writeDocuments()
+faults.forEach(say)
+if (again.length > 0)
+  say(`to take these again: scripts/figures ${isQuick ? '--quick ' : ''}${again.join(' ')}`)
+if (faults.length > 0) process.exitCode = 1
 
 /** @param {string} path of a folder */
 function runsIn(path) {
   return readdirSync(path).filter(name => name.endsWith('.json'))
 }
 
-/** @returns {string[]} names of those that failed */
-function measure() {
+/** Ends the script if something is missing. @returns {readonly Measurement[]} */
+function choose() {
   const named = PLAN.filter(({ save }) => words.includes(save))
-  const chosen = (named.length === 0 ? PLAN : named).filter(({ quick }) => !isQuick || quick !== null)
-  mkdirSync(folder, { recursive: true })
-  // Where a quick run leaves something out, the documents still need the saved one.
-  if (isQuick) for (const name of runsIn(SAVED)) copyFileSync(join(SAVED, name), join(folder, name))
-  const begun = Date.now()
-  let done = 0
-  return chosen.flatMap(({ save, command, quick, minutes }, i) => {
-    const all = chosen.reduce((sum, one) => sum + one.minutes, 0)
-    const pace = done === 0 ? (isQuick ? 0.05 : 1) : (Date.now() - begun) / 60_000 / done
-    const left = Math.ceil((all - done) * pace)
-    const line = (isQuick ? quick : command) ?? command
-    console.error(`[${i + 1}/${chosen.length}] putnext bench ${line} (about ${left} min left in all)`)
-    const path = join(folder, `${save}.json`)
-    const output = openSync(`${path}.new`, 'w')
-    const { status } = spawnSync(process.execPath, [MAIN, 'bench', ...line.split(' '), '--json'], {
-      stdio: ['ignore', output, 'inherit'],
-    })
-    closeSync(output)
-    done += minutes
-    if (status === 0) copyFileSync(`${path}.new`, path)
-    rmSync(`${path}.new`)
-    return status === 0 ? [] : [save]
-  })
+  const chosen = named.length > 0 ? named : words.includes('--long') ? PLAN : USUAL
+  const missing = findMissing(bench, chosen)
+  for (const { text, saves } of missing) say(`${saves.join(', ')}: ${text}`)
+  if (missing.length > 0 && !words.includes('--skip-missing')) {
+    say('nothing was measured; --skip-missing takes the others')
+    process.exit(1)
+  }
+  return chosen.filter(({ save }) => !missing.some(({ saves }) => saves.includes(save)))
 }
 
-async function writeDocuments() {
-  // By a name that the type checker does not follow: it runs before dist/ is there.
-  const bench = await import(new URL('../../dist/bench/documents.js', import.meta.url).href)
+/** @param {readonly Measurement[]} chosen */
+async function measure(chosen) {
+  const signal = interruption()
+  const begun = performance.now()
+  mkdirSync(folder, { recursive: true })
+  // The documents also need the runs that a quick try leaves out.
+  if (isQuick && runsIn(folder).length === 0)
+    for (const name of runsIn(SAVED)) copyFileSync(join(SAVED, name), join(folder, name))
+  let waitedMs = 0
+  for (const [at, one] of chosen.entries()) {
+    const command = isQuick ? inOneRound(one.command) : one.command
+    const left = Math.ceil(minutesOf(chosen.slice(at)) * (isQuick ? 0.4 : 1))
+    say(`[${at + 1}/${chosen.length}] putnext bench ${command} (about ${left} min left in all)`)
+    const before = performance.now()
+    if (!isQuick && !waitForQuiet(bench, Math.min(WAIT_MS, Math.ceil(Math.max(0, ALL_WAITS_MS - waitedMs)))))
+      say('the machine stays busy; measuring anyway')
+    waitedMs += performance.now() - before
+    const fault = await take(one, command, signal)
+    if (fault !== null) {
+      faults.push(`${one.save}: ${fault}`)
+      again.push(one.save)
+    }
+    const since = (/** @type {number} */ start) => bench.timeText(performance.now() - start)
+    say(`${one.save}: ${fault ?? 'saved'}; ${since(before)}, ${since(begun)} in all`)
+    if (signal.aborted) return void again.push(...chosen.slice(at + 1).map(({ save }) => save))
+  }
+  removeUnplanned()
+}
+
+/** @param {Measurement} one @param {string} command @param {AbortSignal} signal @returns {Promise<string | null>} the fault */
+async function take({ save, minutes }, command, signal) {
+  const { json, fault } = await runBench('.', command, { limitMs: (2 * minutes + 1) * 60_000, signal })
+  if (fault !== null) return `failed, ${fault}`
+  try {
+    const { machine } = bench.reportIn(JSON.parse(json), save)
+    writeFileSync(join(folder, `${save}.json`), json)
+    if (save === 'copies') drawPicture()
+    return machine.busy && !isQuick ? 'saved, but the machine was busy when it began' : null
+  } catch (error) {
+    return `failed, ${error}`
+  }
+}
+
+/** Removes the runs that the plan no longer makes, and the long ones that were not taken since the release. */
+function removeUnplanned() {
+  const old = runsBefore(savedScenarios(bench, folder), LAST_RELEASE.date)
+  for (const name of runsIn(folder)) {
+    const planned = PLAN.find(({ save }) => `${save}.json` === name)
+    if (planned !== undefined && !(planned.long && old.includes(name))) continue
+    rmSync(join(folder, name))
+    say(`removed ${join(folder, name)}`)
+  }
+}
+
+function writeDocuments() {
   const saved = savedScenarios(bench, folder)
-  /** Of a busy machine some figures are left out. @param {string} name */
+  /** @param {string} name */
   const lacking = name => {
-    console.error(`figures: no run has ${name}`)
-    process.exitCode = 1
+    faults.push(`no run has ${name}`)
     return '?'
   }
   for (const path of DOCUMENTS) {
-    const to = isQuick ? join(TRIED, path) : path
-    mkdirSync(dirname(to), { recursive: true })
-    writeFileSync(to, filled(bench, saved, readFileSync(path, 'utf8'), lacking))
-    console.error(`figures: wrote ${to}`)
+    mkdirSync(dirname(placed(path)), { recursive: true })
+    writeFileSync(placed(path), filled(bench, saved, readFileSync(path, 'utf8'), lacking))
+    say(`wrote ${placed(path)}`)
   }
-  const used = new Set(saved.map(({ file }) => file))
-  for (const name of runsIn(folder)) if (!used.has(name)) rmSync(join(folder, name))
-  if (!isQuick && !isSaved && existsSync(join(SAVED, 'copies.json'))) drawPicture()
+  const old = runsBefore(saved, LAST_RELEASE.date)
+  if (old.length > 0) say(`older than release ${LAST_RELEASE.version}: ${old.join(' ')}`)
 }
 
-/** That of the README; needs chromium. */
+/** Draws the picture of the run of `bench copies`, with chromium. */
 function drawPicture() {
   const page = 'build/report/copies.html'
-  mkdirSync(dirname(page), { recursive: true })
-  const run = (/** @type {string[]} */ ...args) => spawnSync(process.execPath, args, { stdio: 'inherit' })
-  run(MAIN, 'bench', 'report', join(SAVED, 'copies.json'), '-o', page)
-  if (run('scripts/project/figure-picture.mjs', page, PICTURE).status !== 0)
-    console.error(`figures: ${PICTURE} stays as it was`)
+  for (const path of [page, placed(PICTURE)]) mkdirSync(dirname(path), { recursive: true })
+  const run = (/** @type {string[]} */ ...args) =>
+    spawnSync(process.execPath, args, { stdio: 'inherit', timeout: 60_000 }).status === 0
+  const isDrawn =
+    run('dist/cli/main.js', 'bench', 'report', join(folder, 'copies.json'), '-o', page) &&
+    run('scripts/project/figure-picture.mjs', page, placed(PICTURE))
+  if (isDrawn) say(`wrote ${placed(PICTURE)}`)
+  else faults.push(`${placed(PICTURE)} could not be drawn, and stays as it was`)
 }

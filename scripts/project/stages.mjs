@@ -9,6 +9,7 @@
  * @property {readonly string[]} [after] stages that must have ended, beside setup
  * @property {boolean} [slow] left out by --quick
  * @property {boolean} [nightly] runs only with --nightly, or when it is named
+ * @property {number} [minutes] after which it fails, if it needs longer than other stages may take
  * @property {boolean} [counts] a vitest run, whose tests are counted
  */
 
@@ -29,7 +30,7 @@ const vitest = project =>
   )
 
 /** @type {readonly Stage[]} */
-export const STAGES = [
+const TESTS = [
   { name: 'setup', title: 'dependencies, native shim, TypeScript', command: ['scripts/setup'] },
   {
     name: 'peers',
@@ -133,6 +134,21 @@ export const STAGES = [
     command: vitest('captures'),
     after: ['unit', 'interop', 'labs', 'install', 'fuzz', 'nodes', 'demo', 'shim', 'mistakes', 'repeats'],
     counts: true,
+    slow: true,
+  },
+]
+
+/** @type {readonly Stage[]} */
+export const STAGES = [
+  ...TESTS,
+  {
+    name: 'speed',
+    title:
+      'no figure has fallen by a tenth since the last release, with the machine to itself; with --nightly',
+    command: ['scripts/check-speed'],
+    after: TESTS.map(({ name }) => name),
+    minutes: 300,
+    nightly: true,
     slow: true,
   },
 ]

@@ -41,7 +41,7 @@ Ends with the commands that repeat what failed, what was skipped and why, and a 
     .map(stage => stage.name)
     .join(', ')}
   --nightly      all seeds of the campaigns, not a quarter of them; longer fuzzing, all versions of Node, the planted mistakes,
-                 and WireGuard against Linux in QEMU
+                 WireGuard against Linux in QEMU, and the figures against those of the last release
   --keep-times   write the time of each file to ${TIMES}; later runs name a file whose time has doubled
   --help         this text
 
@@ -72,16 +72,16 @@ for (const signal of ['SIGTERM', 'SIGINT'])
   })
 
 /** @param {Stage} stage @param {string} countsPath @param {number | 'inherit'} output @returns {Promise<string>} what is wrong */
-function run({ command: [program = '', ...args] }, countsPath, output) {
+function run({ command: [program = '', ...args], minutes = STAGE_LIMIT_MINUTES }, countsPath, output) {
   const env = { ...process.env, PUTNEXT_TEST_COUNTS: countsPath }
   return new Promise(settle => {
     const child = spawn(program, args, { stdio: ['ignore', output, output], env, detached: true })
     running.add(child)
     let wrong = ''
     const limit = setTimeout(() => {
-      wrong = `no end within ${STAGE_LIMIT_MINUTES} minutes`
+      wrong = `no end within ${minutes} minutes`
       end(child)
-    }, STAGE_LIMIT_MINUTES * 60_000)
+    }, minutes * 60_000)
     /** @param {string} why */
     const finish = why => {
       running.delete(child)

@@ -1,7 +1,9 @@
 /** The documents have the figures of the saved runs, as scripts/figures writes them. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { DOCUMENTS, filled, savedScenarios } from '../../scripts/project/figure-marks.mjs'
+import { DOCUMENTS, filled, runsBefore, savedScenarios } from '../../scripts/project/figure-marks.mjs'
+import { PLAN } from '../../scripts/project/figures-plan.mjs'
+import { LAST_RELEASE } from '../../scripts/project/releases.mjs'
 import * as bench from '../../src/bench/documents.ts'
 
 const saved = savedScenarios(bench)
@@ -12,6 +14,19 @@ it.each(DOCUMENTS)('%s is what scripts/figures --saved writes', path => {
   expect(text).toContain('<!--= ')
   expect(text).not.toMatch(/^(?:[-*] |\d+\. )?<!--= [^>]+ -->.+$/m)
   expect(fill(text)).toBe(text)
+})
+
+it.skip('the page has only runs of the plan, none older than the last release: "sudo scripts/figures" takes them', () => {
+  expect(runsBefore(saved, LAST_RELEASE.date)).toEqual([])
+  const planned = PLAN.map(({ save }) => `${save}.json`)
+  expect(saved.map(({ file }) => file).filter(file => !planned.includes(file))).toEqual([])
+})
+
+it('names the runs that began before a date', () => {
+  const released = savedScenarios(bench, 'test/released/0.2.0/results')
+  expect(runsBefore(released, '2026-11-20T00:00:00Z')).toEqual([])
+  const old = runsBefore(released, '2026-12-01T00:00:00Z')
+  expect([old.includes('udp.json'), old.includes('nfs.json')]).toEqual([true, false])
 })
 
 describe('figures between marks', () => {

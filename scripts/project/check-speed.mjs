@@ -1,0 +1,138 @@
+// Builds the last release beside the checkout, and measures both in turn. See scripts/check-speed --help.
+
+import { spawnSync } from 'node:child_process'
+import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
+import { findMissing, interruption, loadBench, runBench, waitForQuiet } from './figures-machine.mjs'
+import { byScenario, inOneRound, PLAN } from './figures-plan.mjs'
+import { LAST_RELEASE } from './releases.mjs'
+import { judgeFigures } from './speed-falls.mjs'
+
+const { version, commit, mayFall } = LAST_RELEASE
+const RELEASE = `build/releases/${commit.slice(0, 8)}`
+const GUARDED = PLAN.filter(({ unguarded }) => !unguarded)
+/** Longest time for one round of one scenario, and longest wait for a quiet machine before a scenario, in ms. */
+const ROUND_MS = 600_000
+const WAIT_MS = 30_000
+/** Exit code of a benchmark or scenario that does not exist. */
+const EXIT_USAGE = 2
+
+const HELP = `usage: scripts/check-speed [BENCHMARK [SCENARIO...]]
+
+Fails if a figure has fallen by a tenth since the last release, ${version}. Builds that release from git in ${RELEASE},
+and runs its benchmarks and those of this checkout in turn. Needs root and a quiet machine; all take about an hour and a half.
+
+  BENCHMARK SCENARIO   only these, as in "scripts/check-speed tcp bulk"
+`
+
+const say = (/** @type {string} */ text) => console.error(`check-speed: ${text}`)
+
+/** @param {string} text @param {number} code @returns {never} */
+function stop(text, code = 1) {
+  say(text)
+  process.exit(code)
+}
+
+/** The release lacks a benchmark or scenario. */
+class NewScenario extends Error {}
+
+const words = process.argv.slice(2)
+if (words.includes('--help')) {
+  process.stdout.write(HELP)
+  process.exit(0)
+}
+const [kind, ...scenarios] = words
+const chosen = GUARDED.flatMap(one =>
+  byScenario(inOneRound(one.command)).map(command => ({ ...one, command })),
+).filter(({ command }) => {
+  const [own, scenario = ''] = command.split(' ')
+  return (kind === undefined || kind === own) && (scenarios.length === 0 || scenarios.includes(scenario))
+})
+if (chosen.length < Math.max(1, scenarios.length))
+  stop(
+    `it does not compare "${words.join(' ')}", only:\n${GUARDED.map(({ command }) => `  ${command.split(' --')[0]}`).join('\n')}`,
+    2,
+  )
+
+const bench = await loadBench()
+const missing = findMissing(bench, chosen)
+if (missing.length > 0) stop(missing.map(({ text }) => text).join('\n'))
+buildRelease()
+const signal = interruption()
+/** @type {string[]} */
+const faults = []
+for (const [at, { command }] of chosen.entries()) {
+  if (signal.aborted) stop('interrupted', 130)
+  say(`[${at + 1}/${chosen.length}] putnext bench ${command}`)
+  if (!waitForQuiet(bench, WAIT_MS)) say('the machine stays busy; measuring anyway')
+  try {
+    report(await judgeFigures(bench, count => takePairs(command, count)))
+  } catch (error) {
+    if (error instanceof NewScenario) say(`${version} does not have it`)
+    else faults.push(`${command}: ${/** @type {Error} */ (error).message}`)
+  }
+}
+for (const fault of faults) say(`FAILED: ${fault}`)
+if (faults.length > 0) process.exitCode = 1
+else say(`no figure has fallen by a tenth since ${version}`)
+
+function buildRelease() {
+  const works = (/** @type {string} */ program, /** @type {string[]} */ ...args) =>
+    spawnSync(program, args, { stdio: ['ignore', 2, 2], timeout: ROUND_MS }).status === 0
+  if (!existsSync(RELEASE)) {
+    // A shallow clone lacks the commit.
+    if (!works('git', 'cat-file', '-e', commit) && !works('git', 'fetch', 'origin', commit))
+      stop(`this clone lacks commit ${commit} of ${version}: run "git fetch --unshallow"`)
+    const place = `${RELEASE}.new`
+    rmSync(place, { recursive: true, force: true })
+    mkdirSync(place, { recursive: true })
+    if (!works('bash', '-o', 'pipefail', '-c', 'git archive "$0" | tar -x -C "$1"', commit, place))
+      stop(`${version} cannot be unpacked into ${place}`)
+    renameSync(place, RELEASE)
+  }
+  if (!works(`${RELEASE}/scripts/setup`)) stop(`${version} does not build: remove ${RELEASE} and try again`)
+}
+
+/** @param {string} command @param {number} count @returns {Promise<import('./speed-falls.mjs').RunPair[]>} */
+async function takePairs(command, count) {
+  const run = async (/** @type {string} */ root) => {
+    const { code, json, fault } = await runBench(root, command, { limitMs: ROUND_MS, signal, isSilent: true })
+    if (root === RELEASE && code === EXIT_USAGE) throw new NewScenario()
+    if (fault !== null) throw new Error(`${root === RELEASE ? version : 'the checkout'}: ${fault}`)
+    return bench.runOf(bench.reportIn(JSON.parse(json), command))
+  }
+  const pairs = []
+  while (pairs.length < count) {
+    // Each goes first equally often.
+    if (pairs.length % 2 === 0) pairs.push({ before: await run(RELEASE), now: await run('.') })
+    else pairs.push({ now: await run('.'), before: await run(RELEASE) })
+  }
+  return pairs
+}
+
+/** @param {readonly import('./speed-falls.mjs').FigureVerdict[]} figures */
+function report(figures) {
+  const { digits } = bench
+  const rows = figures.map(({ name, before, now, share, shares, verdict }) => {
+    const reason = mayFall[name]
+    if (verdict === 'fell' && reason === undefined)
+      faults.push(
+        `${name} has ${digits(share)} of its speed in ${version}: ${digits(now)}, was ${digits(before)}`,
+      )
+    const text = {
+      holds: 'holds',
+      unclear: 'cannot tell',
+      fell: reason === undefined ? 'FELL' : `fell: ${reason}`,
+    }
+    const range = `${digits(Math.min(...shares))}–${digits(Math.max(...shares))}`
+    return [
+      name,
+      digits(before),
+      digits(now),
+      `${digits(share)} (${range})`,
+      String(shares.length),
+      text[verdict],
+    ]
+  })
+  if (rows.length === 0) say(`${version} has none of its figures`)
+  else console.log(bench.textTable({ head: ['', version, 'now', 'speed', 'pairs', ''], rows }))
+}

@@ -1,0 +1,22 @@
+// The releases that figures are held against. Their dates stand here because a clone may lack the history.
+
+/**
+ * @typedef {object} Release
+ * @property {string} version
+ * @property {string} commit the last one that the release has
+ * @property {string} date of that commit, in ISO 8601 format and UTC
+ * @property {Readonly<Record<string, string>>} mayFall figures that scripts/check-speed lets fall below those of this
+ *   release, by their names in its table, each with the reason
+ */
+
+/** Oldest first. @type {readonly Release[]} */
+const RELEASES = [
+  {
+    version: '0.2.0',
+    commit: 'b69ddd97fcb27eac4b4531d60b4f65c77eb5719f',
+    date: '2026-12-22T21:05:07Z',
+    mayFall: {},
+  },
+]
+
+export const LAST_RELEASE = /** @type {Release} */ (RELEASES.at(-1))

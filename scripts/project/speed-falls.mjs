@@ -1,0 +1,84 @@
+// Decides from pairs of runs, one of the last release and one of the checkout, if a figure has fallen.
+
+/**
+ * @typedef {import('./figure-marks.mjs').Bench} Bench
+ * @typedef {import('./figure-marks.mjs').Run} Run
+ * @typedef {{ readonly before: Run, readonly now: Run }} RunPair
+ * @typedef {{ name: string, before: number, now: number, share: number, shares: number[] }} FigureChange
+ *   A share is the checkout's speed as a part of the release's: below 1 is worse, for a time as for a rate.
+ * @typedef {FigureChange & { verdict: 'holds' | 'fell' | 'unclear' }} FigureVerdict
+ */
+
+/** A figure has fallen if it keeps this share or less. */
+const SHARE_MAX = 0.9
+/** Pairs for every figure. If its median then comes near a fall, new pairs decide. */
+const FIRST_PAIRS = 5
+const SUSPECT_SHARE = 0.93
+const DECIDING_PAIRS = 10
+/** Deciding pairs that must be worse. Noise alone gives so many in one case of a hundred. */
+const WORSE_PAIRS = 9
+
+/** Our own figures that have a limit, by name. @param {Bench} bench @param {Run} run */
+function guardedFigures(bench, { kind, figures, ratios, requirements }) {
+  const guarded = figures.filter(
+    ({ scenario, arm, figure }) =>
+      ratios.some(one => one.scenario === scenario && one.arm === arm && one.figure === figure) ||
+      requirements.some(({ name }) => name === `${scenario}: ${arm}, ${figure}`) ||
+      arm === 'each module',
+  )
+  return new Map(
+    guarded.map(one => [`${kind} ${one.scenario}: ${one.arm}, ${bench.figureName(one.figure)}`, one]),
+  )
+}
+
+/**
+ * Leaves out figures that a run lacks, and counts that reach 0: their own limits decide.
+ * @param {Bench} bench @param {readonly RunPair[]} pairs @returns {FigureChange[]}
+ */
+function changesOf(bench, pairs) {
+  return [...guardedFigures(bench, /** @type {RunPair} */ (pairs[0]).now)].flatMap(
+    ([name, { scenario, arm, figure }]) => {
+      const valuesOf = (/** @type {keyof RunPair} */ side) =>
+        pairs.map(pair => bench.median(bench.roundsOf(pair[side].figures, scenario, arm, figure) ?? [0]))
+      const [before, now] = [valuesOf('before'), valuesOf('now')]
+      const { better } = bench.figureInfo(figure)
+      const isRate = better === 'more'
+      if (better === null || !before.every(value => value > 0) || !(isRate || now.every(value => value > 0)))
+        return []
+      const { medianOfRatios, samples } = isRate
+        ? bench.compareCommon(now, before)
+        : bench.compareCommon(before, now)
+      return [
+        {
+          name,
+          before: bench.median(before),
+          now: bench.median(now),
+          share: medianOfRatios,
+          shares: [...samples],
+        },
+      ]
+    },
+  )
+}
+
+/**
+ * The deciding pairs are new ones, because the first ones may have been chosen for their bad luck.
+ * @param {Bench} bench
+ * @param {(count: number) => Promise<RunPair[]>} takePairs measures so many pairs
+ * @returns {Promise<FigureVerdict[]>}
+ */
+export async function judgeFigures(bench, takePairs) {
+  const first = changesOf(bench, await takePairs(FIRST_PAIRS))
+  const isSuspect = (/** @type {FigureChange} */ { share }) => share <= SUSPECT_SHARE
+  const deciding = first.some(isSuspect) ? changesOf(bench, await takePairs(DECIDING_PAIRS)) : []
+  return first.map(change => {
+    if (!isSuspect(change)) return { ...change, verdict: 'holds' }
+    const again = deciding.find(({ name }) => name === change.name)
+    if (again === undefined) return { ...change, verdict: 'unclear' }
+    const worse = again.shares.filter(share => share < 1).length
+    return {
+      ...again,
+      verdict: again.share > SHARE_MAX ? 'holds' : worse >= WORSE_PAIRS ? 'fell' : 'unclear',
+    }
+  })
+}

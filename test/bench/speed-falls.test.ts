@@ -1,0 +1,80 @@
+/** The decision of scripts/check-speed, on saved runs whose figures are scaled. */
+import { readFileSync } from 'node:fs'
+import { expect, it } from 'vitest'
+import { byScenario, inOneRound } from '../../scripts/project/figures-plan.mjs'
+import { judgeFigures } from '../../scripts/project/speed-falls.mjs'
+import * as bench from '../../src/bench/documents.ts'
+import type { BenchRun } from '../../src/bench/run.ts'
+
+const SEND = 'tcp bulk: node, send Gbit/s'
+
+const saved = (name: string): BenchRun =>
+  bench.runOf(
+    bench.reportIn(JSON.parse(readFileSync(`test/released/0.2.0/results/${name}.json`, 'utf8')), name),
+  )
+
+/** @param factors - of one figure in each pair; the last one repeats @returns the figures that do not hold, and the pairs taken */
+async function judged(arm: string, figure: string, factors: readonly number[], file = 'tcp-bulk-churn') {
+  const before = saved(file)
+  let pairs = 0
+  const next = () => {
+    const factor = factors[pairs++] ?? factors.at(-1)!
+    const figures = before.figures.map(one =>
+      one.arm === arm && one.figure === figure
+        ? { ...one, rounds: one.rounds.map(value => value * factor) }
+        : one,
+    )
+    return { before, now: { ...before, figures } }
+  }
+  const all = await judgeFigures(bench, async count => Array.from({ length: count }, next))
+  return [
+    ...all.filter(({ verdict }) => verdict !== 'holds').map(({ name, verdict }) => `${name} ${verdict}`),
+    pairs,
+  ]
+}
+
+const send = (...factors: number[]) => judged('node', 'send Gbit/s', factors)
+const five = (factor: number): number[] => Array(5).fill(factor)
+
+it('fails a rate that falls by a tenth, and no smaller fall', async () => {
+  expect(await send(0.89)).toEqual([`${SEND} fell`, 15])
+  expect(await send(0.91)).toEqual([15])
+  expect(await send(1)).toEqual([5])
+  expect(await send(2)).toEqual([5])
+  expect(await send(0)).toEqual([`${SEND} fell`, 15])
+})
+
+it('fails a time that grows, in each kind of report', async () => {
+  expect(await judged('node', 'ping-pong p50 µs', [1.2])).toEqual([
+    'tcp bulk: node, ping-pong p50 µs fell',
+    15,
+  ])
+  expect(await judged('node', 'ping-pong p50 µs', [0.5])).toEqual([5])
+  expect((await judged('node', 'pingpongP50Us', [1.2], 'udp'))[0]).toMatch(/^udp .* fell$/)
+  expect((await judged('each module', 'nanoseconds', [1.2], 'modules'))[0]).toMatch(/^modules .* fell$/)
+})
+
+it('guards figures with a limit of their own, but not those of C', async () => {
+  expect(await judged('node', 'connections/s', [0.8])).toEqual(['tcp churn: node, connections/s fell', 15])
+  expect(await judged('ceiling', 'send Gbit/s', [0.5])).toEqual([5])
+})
+
+it('does not fail for noise', async () => {
+  expect(await send(0.1, 0.1, 1)).toEqual([5])
+  expect(await send(...five(0.5), 1)).toEqual([15])
+  expect(await send(...five(0.5), 1.3, 1.2, 0.7)).toEqual([`${SEND} unclear`, 15])
+  expect(await send(...five(0.5), 1.3, 0.7)).toEqual([`${SEND} fell`, 15])
+})
+
+it('leaves out a figure that the release lacks', async () => {
+  const pair = { before: saved('wire-tcp'), now: saved('tcp-bulk-churn') }
+  expect(await judgeFigures(bench, async count => Array(count).fill(pair))).toEqual([])
+})
+
+it('takes one round of one scenario at a time', () => {
+  expect(byScenario(inOneRound('tcp bulk pair --rounds 5 --seconds 1'))).toEqual([
+    'tcp bulk --rounds 1 --seconds 1',
+    'tcp pair --rounds 1 --seconds 1',
+  ])
+  expect(byScenario('udp --rounds 5')).toEqual(['udp --rounds 5'])
+})
