@@ -87,7 +87,7 @@ const OPEN_ADVICE: Advice = {
   },
   EINVAL: {
     meaning: 'the kernel refuses the name or a flag, or a device of another kind has that name',
-    hint: 'a second queue needs multiQueue on the first as well; "ip link" shows which names are taken',
+    hint: '"ip link" shows which names are taken. A device that exists already must have been made with multi_queue for several processors, and without for one',
   },
 }
 

@@ -114,6 +114,17 @@ describe.skipIf(reason !== '')(titled('the guard of a node', reason), () => {
     await until(() => guards().length === 0, 'the end of guards whose namespace is gone')
   })
 
+  it('the connections of all processors are reset, and a node with another number of them starts', async () => {
+    const many = [...PLACES, ...PLACES, ...PLACES]
+    for (const processors of [3, 2, 1]) {
+      const node = await startNode(LINKS.tun, { processors })
+      const waiting = await idle(many)
+      await end(node, 'SIGKILL')
+      expect(await waiting.result).toBe('ECONNRESET')
+      expect(await knock(many)).toBe('ECONNREFUSED')
+    }
+  })
+
   it.each(['tun', 'tap', 'ethernet'] as const)(
     '%s: idle peers are reset, new ones refused until the node is back, and an end in order leaves nothing',
     async driver => {

@@ -1,4 +1,5 @@
 /** The first processor's side of the others: it starts their threads, keeps their links and tables, and ends them. */
+import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
 import { PACKAGE_ROOT } from '../../host/package-path.ts'
 import { makeMailMemory } from '../../inet/share/mail.ts'
@@ -25,6 +26,9 @@ import {
 
 /** Time in ms that a closing node waits for a processor that has stopped answering. */
 const SILENCE_MS = 10_000
+
+/** Code in place of a path: a thread inherits `--input-type`, with which Node refuses to run a file. */
+const ENTRY = `import(${JSON.stringify(pathToFileURL(`${PACKAGE_ROOT}dist/node/processors/thread.js`))})`
 
 interface FirstNode {
   readonly config: NodeConfig
@@ -72,7 +76,8 @@ export class ProcessorThreads {
 
   private spawn(index: number): void {
     const workerData = { index, count: this.group.count }
-    const worker = new Worker(`${PACKAGE_ROOT}dist/node/processors/thread.js`, {
+    const worker = new Worker(ENTRY, {
+      eval: true,
       workerData,
       name: `processor ${index}`,
     })
