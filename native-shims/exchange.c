@@ -39,7 +39,7 @@ static size_t gather(const struct exchange *x, size_t at, struct iovec *iov, int
 enum { TOGETHER = 16, FRAGMENTS = 4 * FRAGMENT_MAX };
 
 /* Sends packets of a socket, several with a call. Returns how many; fewer than asked when one fails, or `*valid` is 0. */
-static int32_t send_all(struct exchange *x, int32_t tx_count, int64_t *bytes, int32_t *error, int *valid) {
+static int32_t send_all(struct exchange *x, int32_t tx_count, struct written *written, int32_t *error, int *valid) {
   struct mmsghdr messages[TOGETHER];
   struct iovec iov[FRAGMENTS];
   size_t at = (size_t)x->desc[DESC_TX_BASE];
@@ -64,15 +64,25 @@ static int32_t send_all(struct exchange *x, int32_t tx_count, int64_t *bytes, in
         *error = sent < 0 ? errno : EAGAIN;
         return done;
       }
-      for (int i = first; i < first + sent; i++) *bytes += messages[i].msg_len;
+      for (int i = first; i < first + sent; i++) written->bytes += messages[i].msg_len;
+      written->packets += sent;
       done += sent;
     }
   }
   return done;
 }
 
-/* The same for a device, which takes one packet with a call. */
-static int32_t write_each(struct exchange *x, int32_t tx_count, int64_t *bytes, int32_t *error, int *valid) {
+/* Returns 0 or the errno. */
+static int write_whole(int fd, const struct iovec *iov, int count, struct written *written) {
+  ssize_t bytes = count == 1 ? write(fd, iov[0].iov_base, iov[0].iov_len) : writev(fd, iov, count);
+  if (bytes < 0) return errno;
+  written->bytes += bytes;
+  written->packets++;
+  return 0;
+}
+
+/* As send_all, for a device, which takes one packet with a call. */
+static int32_t write_each(struct exchange *x, int32_t tx_count, struct written *written, int32_t *error, int *valid) {
   struct iovec iov[FRAGMENT_MAX];
   size_t at = (size_t)x->desc[DESC_TX_BASE];
   for (int32_t done = 0; done < tx_count; done++) {
@@ -82,26 +92,24 @@ static int32_t write_each(struct exchange *x, int32_t tx_count, int64_t *bytes, 
       *valid = 0;
       return done;
     }
-    ssize_t written = count == 1 ? write(x->fd, iov[0].iov_base, iov[0].iov_len) : writev(x->fd, iov, count);
-    if (written < 0) {
-      *error = errno;
-      return done;
-    }
-    *bytes += written;
+    *error = x->desc[DESC_SPLIT] != 0 && is_super_segment(iov) ? write_split(x->fd, iov, count, written)
+                                                               : write_whole(x->fd, iov, count, written);
+    if (*error != 0) return done;
   }
   return tx_count;
 }
 
 static int32_t write_all(struct exchange *x, int32_t tx_count) {
-  int64_t bytes = 0;
+  struct written written = {0};
   int32_t error = 0;
   int valid = 1;
   if (x->desc[DESC_TX_BASE] < DESC_WORDS) return -EINVAL;
   x->desc[DESC_TX_DONE] = x->desc[DESC_SOCKET] != 0 && tx_count > 1
-                              ? send_all(x, tx_count, &bytes, &error, &valid)
-                              : write_each(x, tx_count, &bytes, &error, &valid);
+                              ? send_all(x, tx_count, &written, &error, &valid)
+                              : write_each(x, tx_count, &written, &error, &valid);
   x->desc[DESC_TX_ERRNO] = error;
-  x->desc[DESC_TX_BYTES] = clamp_bytes(bytes);
+  x->desc[DESC_TX_BYTES] = clamp_bytes(written.bytes);
+  x->desc[DESC_TX_PACKETS] = written.packets;
   return valid ? 0 : -EINVAL;
 }
 
@@ -235,7 +243,7 @@ static int wait_ready(struct exchange *x, int32_t timeout_us) {
 int32_t exchange_run(struct exchange *x, int32_t tx_count, int32_t rx_max, int32_t timeout_us) {
   int32_t *d = x->desc;
   int32_t result = 0;
-  d[DESC_TX_DONE] = d[DESC_TX_ERRNO] = d[DESC_TX_BYTES] = 0;
+  d[DESC_TX_DONE] = d[DESC_TX_ERRNO] = d[DESC_TX_BYTES] = d[DESC_TX_PACKETS] = 0;
   d[DESC_SPILL_USED] = d[DESC_RX_ERRNO] = d[DESC_RX_BYTES] = 0;
   if (tx_count < 0 || tx_count > PACKET_MAX || rx_max < 0 || rx_max > PACKET_MAX) return -EINVAL;
   if (rx_max > 0 && !read_area_valid(x, rx_max)) return -EINVAL;

@@ -7,6 +7,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/uio.h>
 
 enum { REGION_COUNT = 64, FRAGMENT_MAX = 64, PACKET_MAX = 1 << 20, STREAM_FRAGMENT_MAX = 512 };
 
@@ -26,6 +27,8 @@ enum {
   DESC_RX_BYTES = 11,      /* out */
   DESC_SOCKET = 12,        /* in: not 0 for a socket, which moves several packets with one call */
   DESC_TAG_BASE = 13,      /* in: word index where the VLAN tag of each frame comes back; 0: not wanted */
+  DESC_SPLIT = 14,         /* in: not 0 to split the TCP super-segments for a device; each has a virtio header */
+  DESC_TX_PACKETS = 15,    /* out: packets that the device got, which are more than DESC_TX_DONE after splitting */
   DESC_WORDS = 16
 };
 
@@ -50,6 +53,18 @@ double clock_us(void);
 
 /* Returns the number of packets read or -EINVAL for a descriptor that points outside its memory. */
 int32_t exchange_run(struct exchange *x, int32_t tx_count, int32_t rx_max, int32_t timeout_us);
+
+/* The totals that a device has accepted. */
+struct written {
+  int64_t bytes;
+  int32_t packets;
+};
+
+/* True when the virtio header in a packet's first fragment announces a TCP super-segment. */
+int is_super_segment(const struct iovec *iov);
+
+/* Writes such a packet of `count` fragments segment by segment, with checksums. Returns 0 or the errno. */
+int write_split(int fd, const struct iovec *packet, int count, struct written *written);
 
 /* Writes or reads `count` fragments [region, offset, length] at word `at` with one call; bytes moved or -errno. */
 int32_t stream_move(struct exchange *x, int32_t at, int32_t count, int writing);

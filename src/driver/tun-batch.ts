@@ -12,11 +12,13 @@ import {
   DESC_SPILL_CAPACITY,
   DESC_SPILL_COUNT,
   DESC_SPILL_USED,
+  DESC_SPLIT,
   DESC_TAG_BASE,
   DESC_TX_BASE,
   DESC_TX_BYTES,
   DESC_TX_DONE,
   DESC_TX_ERRNO,
+  DESC_TX_PACKETS,
   DESC_WORDS,
   FRAGMENT_MAX,
   REGION_COUNT,
@@ -25,12 +27,12 @@ import {
 } from '../host/shim.ts'
 import { allocb, freemsg } from '../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, HEADROOM_BYTES, SUPER_BLOCK_BYTES } from '../streams/mblk/arena.ts'
-import type { Mblk } from '../streams/mblk/mblk.ts'
-import { blockCount, prepend } from '../streams/mblk/message.ts'
+import { type Mblk, OFFLOAD_GSO_UDP } from '../streams/mblk/mblk.ts'
+import { blockCount, messageBytes, prepend } from '../streams/mblk/message.ts'
 import { pullupmsg } from '../streams/mblk/pullup.ts'
 import { VIRTIO_HEADER_SIZE, writeVirtioHeader } from './virtio.ts'
 
-/** Maximum packets read, and maximum packets written, per exchange. */
+/** Maximum packets read, and maximum packets written, per exchange. A super-segment that is split may exceed it. */
 export const BATCH_PACKETS = 64
 /** Number of large blocks offered for the tails of long packets. Limits the super-segments read per exchange. */
 const SPILL_BLOCKS = 32
@@ -84,6 +86,9 @@ export class TunBatch {
   private port = -1
   private readonly blocks: ReadBlocks
   private readonly sending: (Mblk | null)[] = new Array(BATCH_PACKETS).fill(null)
+  /** Packets that the device will get, once the exchange has split the super-segments. */
+  private txPackets = 0
+  private splitting = false
   private txFirst = 0
   private txWords = 0
   private pins = 0
@@ -120,8 +125,19 @@ export class TunBatch {
 
   // ---- writing
 
+  /** Whether the exchange splits TCP super-segments, and computes the checksums of their segments. */
+  get splits(): boolean {
+    return this.splitting
+  }
+
+  set splits(on: boolean) {
+    this.splitting = on
+    this.desc[DESC_SPLIT] = on ? 1 : 0
+  }
+
   begin(): void {
     this.txCount = 0
+    this.txPackets = 0
     this.txFirst = 0
     this.txWords = TX_BASE
     this.pins = 0
@@ -129,7 +145,7 @@ export class TunBatch {
 
   /** Whether there is room for one more packet: in the batch, in the descriptor array, among the pinned regions. */
   fits(mp: Mblk): boolean {
-    if (this.txCount === BATCH_PACKETS || this.txWords + PACKET_WORDS_MAX > DESC_SIZE) return false
+    if (this.txPackets >= BATCH_PACKETS || this.txWords + PACKET_WORDS_MAX > DESC_SIZE) return false
     if (this.pins === 0) return true
     let foreign = 0
     for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont)
@@ -151,8 +167,13 @@ export class TunBatch {
     }
     if (packet === null) return false
     this.describe(packet)
+    this.txPackets += this.isSplit(packet) ? ((messageBytes(packet) / packet.gsoSize) | 0) + 1 : 1
     this.sending[this.txCount++] = packet
     return true
+  }
+
+  private isSplit({ gsoSize, offload }: Mblk): boolean {
+    return this.splitting && gsoSize !== 0 && (offload & OFFLOAD_GSO_UDP) === 0
   }
 
   private describe(packet: Mblk): void {
@@ -179,6 +200,11 @@ export class TunBatch {
     return this.desc[DESC_TX_DONE]!
   }
 
+  /** Packets that the device got. */
+  get packetsWritten(): number {
+    return this.desc[DESC_TX_PACKETS]!
+  }
+
   get txErrno(): number {
     return this.desc[DESC_TX_ERRNO]!
   }
@@ -193,7 +219,7 @@ export class TunBatch {
     for (let i = 0; i < done; i++) {
       const mp = this.sending[i]!
       this.sending[i] = null
-      if (mp.gsoSize !== 0) supers++
+      if (mp.gsoSize !== 0 && !this.isSplit(mp)) supers++
       freemsg(mp)
     }
     this.txFirst = done

@@ -16,7 +16,8 @@ import {
   Stream,
   Timer,
 } from '../streams/index.ts'
-import { OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP } from '../streams/mblk/mblk.ts'
+import { LINK_SPLITS } from '../streams/link-info.ts'
+import { OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_TCP4, OFFLOAD_GSO_UDP } from '../streams/mblk/mblk.ts'
 import { numberedPacket } from '../streams/testing/packets.ts'
 import { makeTestRuntime, type TestRuntime } from '../streams/testing/runtime.ts'
 import { type Tun, tunDriver } from './tun.ts'
@@ -202,10 +203,23 @@ describe('driver/tun on a device that does what kernels do rarely', () => {
     device.writeErrnos.push(ERRNO.EINVAL)
     sendSuper()
     send(1, 2)
-    expect(told.map(({ capabilities }) => capabilities)).toEqual([0])
+    expect(told.map(({ capabilities }) => capabilities)).toEqual([LINK_SPLITS])
     expect(test.events.filter(({ name }) => name === 'tun.offload-refused')).toHaveLength(1)
     expect(tun.counters).toMatchObject({ 'tx-errors': 2, 'tx-packets': 2 })
     expect(device.written).toHaveLength(2)
+  })
+
+  it('without offload, an exchange takes only as many super-segments as fill a batch with their segments', () => {
+    tun.setCapabilities(0)
+    for (let i = 0; i < 4; i++) {
+      const mp = allocb(test.arena, 40_000, 128)!
+      mp.wptr += 40_000
+      Object.assign(mp, { offload: OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO_TCP4, gsoSize: 1_000, csumStart: 20 })
+      stream.putmsg(mp)
+    }
+    test.settle()
+    expect(device.written).toHaveLength(4)
+    expect(tun.counters).toMatchObject({ exchanges: 2, 'tx-super': 0 })
   })
 
   it('a message without a byte is counted and freed, and the device lives on', () => {

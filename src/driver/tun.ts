@@ -18,7 +18,7 @@ import { openTun, type TunDevice } from '../host/tun.ts'
 import { makeError, makeHangup } from '../streams/condition.ts'
 import { driverFlush } from '../streams/flush.ts'
 import { ackIoctl, nakIoctl, readIoctl } from '../streams/ioctl.ts'
-import { CTL_LINK_QUERY, controlCode, LINK_FRAMES, makeLinkInfo } from '../streams/link-info.ts'
+import { CTL_LINK_QUERY, controlCode, LINK_FRAMES, LINK_SPLITS, makeLinkInfo } from '../streams/link-info.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_VALID } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
@@ -86,7 +86,7 @@ export class Tun {
   readonly port: number
   readonly retry: Timer
   /** Enabled `LINK_*` bits. Some are cleared if the kernel refuses a super-packet. */
-  capabilities: number
+  capabilities = 0
   gone = false
   waitingToWrite = false
   /** Whether an exchange has moved a packet since the loop last began to poll. If so, more may follow soon. */
@@ -107,10 +107,10 @@ export class Tun {
     WR(q).level = q.scheduler.devices
     this.nested = new NestedOffload(mp => passUp(up, mp))
     this.device = this.openDevice()
-    this.capabilities = linkCapabilities(this.device, kind)
     const runtime = q.stream.runtime
     const hasHeader = this.device.vnetHeaderBytes !== 0
     this.batch = new TunBatch(runtime.arena, host.shim, hasHeader, kind === 'ethernet')
+    this.setCapabilities(linkCapabilities(this.device, kind))
     const { desc } = this.batch
     // Every exchange updates the stack's cached time.
     const { recent } = runtime
@@ -128,6 +128,11 @@ export class Tun {
       qenable(WR(q))
     })
     host.shim.pollStart(port, POLL_READABLE)
+  }
+
+  setCapabilities(capabilities: number): void {
+    this.capabilities = capabilities
+    this.batch.splits = capabilities === 0 && this.batch.vnet
   }
 
   private openDevice(): TunDevice {
@@ -242,7 +247,8 @@ function writePut(q: Queue<Tun>, mp: Mblk): void {
 
 function sendLinkInfo(q: Queue<Tun>): void {
   const tun = q.state
-  const info = { mtu: tun.options.mtu, capabilities: tun.capabilities, up: !tun.gone }
+  const capabilities = tun.batch.splits ? LINK_SPLITS : tun.capabilities
+  const info = { mtu: tun.options.mtu, capabilities, up: !tun.gone }
   const mp = makeLinkInfo(q.stream.runtime.arena, info)
   if (mp !== null) qreply(q, mp)
 }
@@ -313,10 +319,10 @@ function settleWrites(q: Queue<Tun>, tun: Tun): number {
   if (batch.txCount === 0) return 0
   const done = batch.written
   const errno = batch.txErrno
-  counters['tx-packets'] += done
+  counters['tx-packets'] += batch.packetsWritten
   counters['tx-bytes'] += batch.txBytes
   q.stream.runtime.arena.copies.kernel.bytes += batch.txBytes
-  q.stream.runtime.arena.copies.kernel.calls += done
+  q.stream.runtime.arena.copies.kernel.calls += batch.packetsWritten
   counters['tx-super'] += batch.release(done)
   if (done === batch.txCount) return done
   if (errno === EAGAIN) {
@@ -340,7 +346,7 @@ function dropRefused(q: Queue<Tun>, tun: Tun, errno: number): void {
   if (errno === ENXIO) tun.fail(q, errno)
   if (errno === EINVAL && mp.gsoSize !== 0 && (tun.capabilities & ~LINK_FRAMES) !== 0) {
     // Kernels from 6.10.3 on refuse some super-packets. Disable offloads and warn once.
-    tun.capabilities &= LINK_FRAMES
+    tun.setCapabilities(tun.capabilities & LINK_FRAMES)
     q.stream.runtime.event(
       'warn',
       'tun.offload-refused',

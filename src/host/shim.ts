@@ -267,7 +267,11 @@ export const DESC_RX_BYTES = 11
 export const DESC_SOCKET = 12
 /** in: word index where a packet socket stores each frame's VLAN tag (type << 16 | TCI, 0 for none); 0 to disable */
 export const DESC_TAG_BASE = 13
-/** Words 14 and 15 are reserved; the areas start at or after this index. */
+/** in: non-zero to write each TCP super-segment as ordinary packets. Only for a TUN device with virtio headers */
+export const DESC_SPLIT = 14
+/** out: packets that the device got; more than {@link DESC_TX_DONE} after splitting */
+export const DESC_TX_PACKETS = 15
+/** The areas start at or after this index. */
 export const DESC_WORDS = 16
 /** Value of {@link DESC_SPILL_USED} when each packet continues in the spill block with the same index. */
 export const SPILL_PAIRED = -1

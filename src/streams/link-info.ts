@@ -25,6 +25,11 @@ export const LINK_USO = 0x08
 export const LINK_TRUSTED = 0x10
 /** The link carries Ethernet frames, not packets. The module "ether" does the framing, and clears this bit. */
 export const LINK_FRAMES = 0x20
+/**
+ * The device has no offload, but its driver splits TCP super-segments faster than IP does. IP relies on this only while
+ * no module is on the link, so modules see the packets that the device gets.
+ */
+export const LINK_SPLITS = 0x40
 
 export interface LinkInfo {
   /** Largest IP packet in bytes; a super-segment is larger. */

@@ -9,7 +9,8 @@ import {
   udpDatagram,
 } from '../../../test/support/inet/packets.ts'
 import { fold, sumBytes } from '../../base/checksum.ts'
-import { LINK_CSUM, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../streams/link-info.ts'
+import { NULL_MODULES } from '../../bench/null-modules.ts'
+import { LINK_CSUM, LINK_SPLITS, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../streams/link-info.ts'
 import { OFFLOAD_GSO_TCP4, OFFLOAD_GSO_TCP6, OFFLOAD_GSO_UDP } from '../../streams/mblk/mblk.ts'
 import type { Stream } from '../../streams/stream.ts'
 import { ERROR_MALFORMED, ERROR_TOO_BIG } from '../../transport/path-errors.ts'
@@ -104,6 +105,22 @@ describe('ip/segmentation', () => {
     fixture.send(udp, datagram(payload), fields)
     expect(fixture.link.take()).toEqual([])
     expect(fixture.receive(udp).map(({ words }) => words[ERROR_CODE])).toEqual([error])
+  })
+
+  it('are left to a driver that splits them only if they are TCP, and no module is on the link', () => {
+    const tcp = fixture.upper(6)
+    const whole = Uint8Array.of(...new Uint8Array(20).fill(0x50, 12, 13), ...pattern(2_500))
+    const fields = { remote: PEER4, protocol: 6, csumOffset: 16, gso: [OFFLOAD_GSO_TCP4, 1_000] as const }
+    const sizes = (): number[] => fixture.link.take().map(({ length }) => length)
+    fixture.link.change({ capabilities: LINK_SPLITS })
+    fixture.send(tcp, whole, fields)
+    expect(sizes()).toEqual([2_540])
+    expect(fixture.ip.counters).toMatchObject({ 'packets-out': 3, 'checksums-in-software': 3 })
+    fixture.send(udp, datagram(data), { remote: PEER4, ...checksum, ...gso })
+    expect(sizes()).toHaveLength(7)
+    fixture.link.stream.push(NULL_MODULES[0]!)
+    fixture.send(tcp, whole, fields)
+    expect(sizes()).toEqual([1_040, 1_040, 540])
   })
 
   it('TCP super-segments are cut with sequence numbers and flags in their places', () => {

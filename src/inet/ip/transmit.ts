@@ -1,7 +1,7 @@
 /** The last step of every packet: checksum, segments, fragments, then down the link. */
 
 import { TCP_CSUM_OFFSET, UDP_CSUM_OFFSET } from '../../base/wire.ts'
-import { LINK_CSUM, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../streams/link-info.ts'
+import { LINK_CSUM, LINK_SPLITS, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import {
   type Mblk,
@@ -135,8 +135,20 @@ function finishFor(ip: Ip, out: IpInterface, mp: Mblk, size: number, always: boo
 
 function transmitSegments(ip: Ip, out: IpInterface, mp: Mblk, family: number, size: number): void {
   ip.counters['segmented-in-software']++
+  const isBare = out.out.next?.next === null
+  if ((out.capabilities & LINK_SPLITS) !== 0 && isBare && (mp.offload & OFFLOAD_GSO_UDP) === 0)
+    return leaveToDriver(ip, out, mp, size)
   ip.pieceOut = out
   if (segment(mp, family, size, ip.emitPiece) === 0) ip.counters['no-buffers']++
+}
+
+/** Sends a TCP super-segment that the driver splits, and counts its segments. */
+function leaveToDriver(ip: Ip, out: IpInterface, mp: Mblk, size: number): void {
+  const segments = Math.ceil((size - mp.csumStart - segmentHeaderBytes(mp, mp.csumStart)) / mp.gsoSize)
+  ip.counters['checksums-in-software'] += segments
+  ip.counters['packets-out'] += segments
+  out.packetsOut += segments
+  putnext(out.out, mp)
 }
 
 /** Sends one piece produced by `fragment` or `segment`. @param mp - consumed; @param size - 0 for a fragment */

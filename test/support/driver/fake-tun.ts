@@ -16,6 +16,7 @@ import {
   DESC_TX_BYTES,
   DESC_TX_DONE,
   DESC_TX_ERRNO,
+  DESC_TX_PACKETS,
   type ReadyCallback,
   type Shim,
 } from '../../../src/host/shim.ts'
@@ -78,7 +79,7 @@ export class FakeTun {
 
   private exchange(txCount: number, rxMax: number): number {
     const { desc } = this
-    desc[DESC_TX_DONE] = desc[DESC_TX_ERRNO] = desc[DESC_TX_BYTES] = 0
+    desc[DESC_TX_DONE] = desc[DESC_TX_ERRNO] = desc[DESC_TX_BYTES] = desc[DESC_TX_PACKETS] = 0
     let at = desc[DESC_TX_BASE]!
     for (let i = 0; i < txCount; i++) {
       const errno = this.writeErrnos.shift() ?? 0
@@ -103,6 +104,7 @@ export class FakeTun {
     }
     this.written.push(Uint8Array.from(bytes))
     desc[DESC_TX_DONE]!++
+    desc[DESC_TX_PACKETS]!++
     desc[DESC_TX_BYTES]! += bytes.length
     return word
   }
