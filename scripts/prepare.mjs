@@ -37,6 +37,7 @@ function compile() {
   if (isCompiled()) return true
   const compiler = `${root}node_modules/typescript/bin/tsc`
   if (!run('compiling TypeScript', process.execPath, [compiler, '-p', 'tsconfig.build.json'])) return false
+  if (!run('folding constants', process.execPath, ['scripts/project/fold-constants.mjs'])) return false
   chmodSync(`${root}dist/cli/main.js`, 0o755)
   return run('bundling', process.execPath, ['scripts/project/bundle.mjs'])
 }
