@@ -4,6 +4,26 @@
  */
 import type { ReadonlyBytes } from './checksum.ts'
 
+const views = new WeakMap<ReadonlyBytes, DataView>()
+let viewed: ReadonlyBytes | null = null
+let lastView: DataView = new DataView(new ArrayBuffer(0))
+
+/**
+ * A view with the same indexes as `bytes`, for whole headers: it moves a word with one instruction, and throws outside
+ * the bytes. It is made once for each array, so an arena's packets allocate nothing.
+ */
+export function viewOf(bytes: ReadonlyBytes): DataView {
+  return bytes === viewed ? lastView : otherView(bytes as Uint8Array)
+}
+
+function otherView(bytes: Uint8Array): DataView {
+  const known = views.get(bytes)
+  lastView = known ?? new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  if (known === undefined) views.set(bytes, lastView)
+  viewed = bytes
+  return lastView
+}
+
 export function u16(bytes: ReadonlyBytes, at: number): number {
   return (bytes[at]! << 8) | bytes[at + 1]!
 }
@@ -26,11 +46,6 @@ export function putI32(bytes: Uint8Array, at: number, value: number): void {
 
 export function i32le(bytes: ReadonlyBytes, at: number): number {
   return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
-}
-
-export function putU16le(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value
-  bytes[at + 1] = value >>> 8
 }
 
 export function putI32le(bytes: Uint8Array, at: number, value: number): void {

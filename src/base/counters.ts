@@ -4,7 +4,10 @@ export type Counters<Name extends string = string> = Record<Name, number>
 /** A fresh set of counters, all zero, in the order of `names`. */
 export function makeCounters<Name extends string>(names: readonly Name[]): Counters<Name> {
   // Build the object at once: past a dozen added properties, V8 makes it a hash table and `++` is ten times slower.
-  return Object.fromEntries(names.map(name => [name, 0])) as Counters<Name>
+  // Counts of bytes begin as fractions. Otherwise V8 throws away all code that uses the object when one passes 2^31.
+  const counters = Object.fromEntries(names.map(name => [name, name.includes('bytes') ? 0.5 : 0]))
+  for (const name of names) counters[name] = 0
+  return counters as Counters<Name>
 }
 
 /** Returns the non-zero counters, for display and tests. */

@@ -2,6 +2,7 @@
  * The two batches of an exchange (one native call that writes and reads): packet fragments to write, and blocks to read
  * into. All arrays are allocated once. See `src/host/shim.ts` for the layout of the descriptor array.
  */
+import { partsOf } from '../base/parts.ts'
 import {
   DESC_HEAD_CAPACITY,
   DESC_RX_BASE,
@@ -167,7 +168,7 @@ export class TunBatch {
     }
     if (packet === null) return false
     this.describe(packet)
-    this.txPackets += this.isSplit(packet) ? ((messageBytes(packet) / packet.gsoSize) | 0) + 1 : 1
+    this.txPackets += this.isSplit(packet) ? partsOf(messageBytes(packet), packet.gsoSize) : 1
     this.sending[this.txCount++] = packet
     return true
   }
@@ -258,6 +259,7 @@ export class TunBatch {
       blocks.spillsUsed = spillsMax
     }
     const { headsUsed, spillsUsed } = blocks
+    if (headsUsed === 0 && spillsUsed === 0) return headsMax
     const heads = refill(
       arena,
       blocks.heads,

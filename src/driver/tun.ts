@@ -261,7 +261,10 @@ function service(q: Queue<Tun>): void {
     return
   }
   const { batch, counters } = tun
-  gather(q, tun)
+  batch.begin()
+  if (q.first !== null) gather(q, tun)
+  // Any output caused by the packets read in this exchange enables this procedure again.
+  q.wantsReader = true
   const room = batch.fill()
   if (room === 0) waitForBuffers(q, tun)
   const readsOne = expectsOne(q, tun)
@@ -269,8 +272,8 @@ function service(q: Queue<Tun>): void {
   const got = tun.host.shim.exchange(tun.port, batch.txCount, rxMax, 0)
   counters.exchanges++
   if (got < 0) return tun.fail(q, -got)
-  const written = settleWrites(q, tun)
-  deliver(q, tun, got)
+  const written = batch.txCount === 0 ? 0 : settleWrites(q, tun)
+  if (got > 0) deliver(q, tun, got)
   tun.sparse = readsOne ? got === 0 : got <= 1
   if (written + got > 0) tun.active = true
   const ended = batch.rxErrno
@@ -293,7 +296,6 @@ function expectsOne(q: Queue<Tun>, { batch, kind, sparse }: Tun): boolean {
 /** Moves queued packets into the batch, each with its virtio header. */
 function gather(q: Queue<Tun>, tun: Tun): void {
   const { batch, counters } = tun
-  batch.begin()
   while (q.first !== null && batch.fits(q.first)) {
     const mp = getq(q)!
     if (mp.rptr === mp.wptr && messageBytes(mp) === 0) {
@@ -307,8 +309,6 @@ function gather(q: Queue<Tun>, tun: Tun): void {
       counters['tx-no-buffers']++
     }
   }
-  // Any output caused by the packets read in this exchange enables this procedure again.
-  q.wantsReader = true
 }
 
 /** Whether a packet can be sent without a virtio header. */
@@ -316,15 +316,15 @@ const plain = (mp: Mblk): boolean => (mp.offload & ~OFFLOAD_CSUM_VALID) === 0
 
 function settleWrites(q: Queue<Tun>, tun: Tun): number {
   const { batch, counters } = tun
-  if (batch.txCount === 0) return 0
-  const done = batch.written
-  const errno = batch.txErrno
-  counters['tx-packets'] += batch.packetsWritten
-  counters['tx-bytes'] += batch.txBytes
-  q.stream.runtime.arena.copies.kernel.bytes += batch.txBytes
-  q.stream.runtime.arena.copies.kernel.calls += batch.packetsWritten
+  const { written: done, packetsWritten, txBytes } = batch
+  const copies = q.stream.runtime.arena.copies.kernel
+  counters['tx-packets'] += packetsWritten
+  counters['tx-bytes'] += txBytes
+  copies.bytes += txBytes
+  copies.calls += packetsWritten
   counters['tx-super'] += batch.release(done)
   if (done === batch.txCount) return done
+  const errno = batch.txErrno
   if (errno === EAGAIN) {
     counters['tx-waits']++
     tun.waitingToWrite = true
@@ -361,9 +361,10 @@ function deliver(q: Queue<Tun>, tun: Tun, got: number): void {
   const { batch, counters } = tun
   counters['rx-packets'] += got
   const copies = q.stream.runtime.arena.copies.kernel
-  copies.bytes += batch.rxBytes
+  const { rxBytes } = batch
+  copies.bytes += rxBytes
   copies.calls += got
-  counters['rx-bytes'] += batch.rxBytes
+  counters['rx-bytes'] += rxBytes
   for (let i = 0; i < got; i++) {
     const size = batch.sizeOf(i)
     const mp = batch.take(i, size)

@@ -4,8 +4,7 @@
  * supports. See linux/virtio_net.h and wireguard-go's checks of the same header.
  */
 
-import { putU16le } from '../base/bytes.ts'
-import type { ReadonlyBytes } from '../base/checksum.ts'
+import { viewOf } from '../base/bytes.ts'
 import {
   IPV4_HEADER_SIZE,
   TCP_CSUM_OFFSET,
@@ -53,8 +52,6 @@ export const VIRTIO_DROPS = [
 ] as const
 export type VirtioDrop = (typeof VIRTIO_DROPS)[number]
 
-const u16le = (b: ReadonlyBytes, i: number): number => b[i]! | (b[i + 1]! << 8)
-
 /**
  * Validates the header at `mp.rptr`, advances `rptr` past it and sets the offload fields.
  * @param mp - a packet as read: its first block holds the headers
@@ -63,17 +60,17 @@ const u16le = (b: ReadonlyBytes, i: number): number => b[i]! | (b[i + 1]! << 8)
  * @returns the drop reason, or null if the header is valid
  */
 export function readVirtioHeader(mp: Mblk, size: number, linkBytes = 0): VirtioDrop | null {
-  const b = mp.bytes
+  const view = viewOf(mp.bytes)
   const at = mp.rptr
   if (size <= VIRTIO_HEADER_SIZE) return 'virtio-short'
-  const flags = b[at + FLAGS]!
-  const gsoType = b[at + GSO_TYPE]! & ~GSO_ECN
+  const flags = view.getUint8(at + FLAGS)
+  const gsoType = view.getUint8(at + GSO_TYPE) & ~GSO_ECN
   mp.rptr += VIRTIO_HEADER_SIZE
   if (flags === 0 && gsoType === GSO_NONE) return null
   const packetBytes = size - VIRTIO_HEADER_SIZE
   if ((flags & F_NEEDS_CSUM) !== 0) {
-    const start = u16le(b, at + CSUM_START)
-    const offset = u16le(b, at + CSUM_OFFSET)
+    const start = view.getUint16(at + CSUM_START, true)
+    const offset = view.getUint16(at + CSUM_OFFSET, true)
     if (start + offset + 2 > packetBytes || start < linkBytes + IPV4_HEADER_SIZE) return 'virtio-csum-range'
     if ((offset & 1) !== 0) return 'virtio-csum-offset'
     mp.offload = OFFLOAD_CSUM_NEEDED
@@ -82,7 +79,7 @@ export function readVirtioHeader(mp: Mblk, size: number, linkBytes = 0): VirtioD
   } else if ((flags & F_DATA_VALID) !== 0) {
     mp.offload = OFFLOAD_CSUM_VALID
   }
-  return gsoType === GSO_NONE ? null : readGso(mp, gsoType, u16le(b, at + GSO_SIZE), packetBytes)
+  return gsoType === GSO_NONE ? null : readGso(mp, gsoType, view.getUint16(at + GSO_SIZE, true), packetBytes)
 }
 
 /** Derives the header length instead of reading hdr_len, which the kernel may set to the whole first packet. */
@@ -123,22 +120,23 @@ function readGso(mp: Mblk, gsoType: number, gsoSize: number, packetBytes: number
  * @param mp - the message; its `rptr` is `at`, so `csumStart` includes this header
  */
 export function writeVirtioHeader(to: Uint8Array, at: number, mp: Mblk): void {
+  const view = viewOf(to)
   const offload = mp.offload
   const needsCsum = (offload & OFFLOAD_CSUM_NEEDED) !== 0
   const csumStart = needsCsum ? mp.csumStart - VIRTIO_HEADER_SIZE : 0
   to[at + FLAGS] = needsCsum ? F_NEEDS_CSUM : 0
-  putU16le(to, at + CSUM_START, csumStart)
-  putU16le(to, at + CSUM_OFFSET, needsCsum ? mp.csumOffset : 0)
+  view.setUint16(at + CSUM_START, csumStart, true)
+  view.setUint16(at + CSUM_OFFSET, needsCsum ? mp.csumOffset : 0, true)
   if ((offload & OFFLOAD_GSO) === 0) {
     to[at + GSO_TYPE] = GSO_NONE
-    putU16le(to, at + HDR_LEN, 0)
-    putU16le(to, at + GSO_SIZE, 0)
+    view.setUint16(at + HDR_LEN, 0, true)
+    view.setUint16(at + GSO_SIZE, 0, true)
     return
   }
   const udp = (offload & OFFLOAD_GSO_UDP) !== 0
   const transport = at + VIRTIO_HEADER_SIZE + csumStart
   const headerBytes = udp ? UDP_HEADER_SIZE : (to[transport + 12]! >> 4) * 4
   to[at + GSO_TYPE] = udp ? GSO_UDP_L4 : (offload & OFFLOAD_GSO_TCP4) !== 0 ? GSO_TCPV4 : GSO_TCPV6
-  putU16le(to, at + HDR_LEN, csumStart + headerBytes)
-  putU16le(to, at + GSO_SIZE, mp.gsoSize)
+  view.setUint16(at + HDR_LEN, csumStart + headerBytes, true)
+  view.setUint16(at + GSO_SIZE, mp.gsoSize, true)
 }

@@ -1,16 +1,16 @@
 import { assert } from '../../src/base/assert.ts'
+import { i32, u16 } from '../../src/base/bytes.ts'
 import type { Random } from '../../src/base/prng.ts'
-import { ACK, SYN, TCP_DATA_OFFSET, TCP_FLAGS, TCP_HEADER_SIZE } from '../../src/base/wire.ts'
+import { ACK, SYN, TCP_DATA_OFFSET, TCP_FLAGS, TCP_HEADER_SIZE, TCP_SEQUENCE } from '../../src/base/wire.ts'
 import { makeTcpCounters } from '../../src/inet/tcp/counters.ts'
 import { OPTIONS_MAX, readOptions, writeOptions, writeSynOptions } from '../../src/inet/tcp/options.ts'
 import { Segment } from '../../src/inet/tcp/segment.ts'
 import {
+  ACKNOWLEDGMENT,
+  DESTINATION_PORT,
   emitTcp,
-  tcpAcknowledgment,
-  tcpDestinationPort,
+  SOURCE_PORT,
   tcpHeaderBytes,
-  tcpSequence,
-  tcpSourcePort,
 } from '../../src/inet/wire/tcp.ts'
 import type { FuzzTarget } from './target.ts'
 
@@ -36,9 +36,9 @@ function readHeader(bytes: Uint8Array, at: number, size: number): Read | string 
   const segment = new Segment()
   for (const name of COUNTED) counters[name] = 0
   segment.control = bytes[at + TCP_FLAGS]!
-  segment.seq = tcpSequence(bytes, at)
-  segment.ack = tcpAcknowledgment(bytes, at)
-  segment.ports = (tcpDestinationPort(bytes, at) << 16) | tcpSourcePort(bytes, at)
+  segment.seq = i32(bytes, at + TCP_SEQUENCE)
+  segment.ack = i32(bytes, at + ACKNOWLEDGMENT)
+  segment.ports = (u16(bytes, at + DESTINATION_PORT) << 16) | u16(bytes, at + SOURCE_PORT)
   readOptions(counters, segment, bytes, at + TCP_HEADER_SIZE, at + headerBytes)
   return { segment, counted: COUNTED.map(name => counters[name]).join(' ') }
 }

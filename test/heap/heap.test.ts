@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { beforeAll, describe, expect, it } from 'vitest'
 import type { Allocation } from './allocation.ts'
+import type { SegmentCalls } from './calls.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 const BUILD = join(ROOT, 'build/heap/test/heap')
@@ -30,6 +31,16 @@ describe('heap', () => {
       expect(kept).toBeLessThan(512 * 1024)
     },
   )
+
+  it('a byte between a device and a socket takes no more function calls than it did', () => {
+    const output = execFileSync(process.execPath, [join(BUILD, 'calls.js')], { cwd: ROOT })
+    const { received, written } = JSON.parse(output.toString()) as SegmentCalls
+    // "node build/heap/test/heap/calls.js list" names the functions. Lower the limits when the counts fall.
+    expect(received).toBeLessThanOrEqual(260)
+    expect(written).toBeLessThanOrEqual(260)
+    // Fewer would mean that the count is wrong.
+    expect(Math.min(received, written)).toBeGreaterThan(100)
+  })
 
   it('10^6 fragments that are put together leave nothing behind', () => {
     const output = execFileSync(process.execPath, [join(BUILD, 'fragments.js'), 'join'], { cwd: ROOT })

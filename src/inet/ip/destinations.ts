@@ -77,6 +77,10 @@ export class Destinations {
   private readonly wanted: [number, number, number, number] = [0, 0, 0, 0]
   /** The next hop that {@link way} found. */
   private hop = 0
+  /** The addresses of {@link noteInput4}, and the generation in which they were looked up. */
+  private inputSource = 0
+  private inputDestination = 0
+  private inputGeneration = 0
   /** Lookups that the cache could not answer. */
   misses = 0
   /** Called when addresses, routes or links may have changed. */
@@ -122,6 +126,22 @@ export class Destinations {
 
   find4(word: number): number {
     return this.find(0, 0, MAPPED_WORD, word, 0)
+  }
+
+  /** Remembers that IPv4 packets with these addresses come from another host, and are for this one. */
+  noteInput4(source: number, destination: number): void {
+    this.inputSource = source
+    this.inputDestination = destination
+    this.inputGeneration = this.generation
+  }
+
+  /** True if these are the addresses of the last {@link noteInput4}, and nothing has changed since. */
+  isLastInput4(source: number, destination: number): boolean {
+    return (
+      source === this.inputSource &&
+      destination === this.inputDestination &&
+      this.generation === this.inputGeneration
+    )
   }
 
   /** Whether a packet was recently sent to an address by normal routing. Reads only the cache. */

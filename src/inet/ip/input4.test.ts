@@ -34,6 +34,7 @@ import {
   UD_NOT_UNICAST,
   UNITDATA_IND,
 } from '../../transport/unitdata.ts'
+import { removeAddress } from './control.ts'
 import type { IpCounter } from './counters.ts'
 
 let fixture: IpFixture
@@ -201,6 +202,14 @@ describe('ip/input4', () => {
   it('what is for somebody else is dropped while forwarding is off', () => {
     dropped(packet({ destination: [10, 0, 0, 3] }), 'not-ours')
     dropped(packet({ destination: [192, 0, 2, 1] }), 'not-ours')
+  })
+
+  it('an address that was removed receives nothing more, even from the last sender', () => {
+    fixture.link.bring(packet())
+    expect(fixture.receive(udp)).toHaveLength(1)
+    removeAddress(fixture.ip, 'tun0', '10.0.0.2/24')
+    fixture.link.bring(packet())
+    expect(fixture.receive(udp)).toEqual([])
   })
 
   it('a TTL of 0 does not matter at the destination', () => {

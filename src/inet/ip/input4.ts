@@ -1,14 +1,19 @@
 /** Processing of an IPv4 packet received from a link: RFC 791, RFC 1122 §3.2.1. */
 
 import { LIMITED_BROADCAST } from '../../base/address.ts'
+import { viewOf } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { DHCP_SERVER_PORT } from '../../base/dhcp.ts'
 import {
   IPPROTO_ICMP,
   IPPROTO_UDP,
+  IPV4_DESTINATION,
+  IPV4_FRAGMENT,
   IPV4_HEADER_SIZE,
   IPV4_MF,
   IPV4_OFFSET_MASK,
+  IPV4_SOURCE,
+  IPV4_TOTAL_LENGTH,
   UDP_HEADER_SIZE,
 } from '../../base/wire.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
@@ -18,12 +23,12 @@ import { icmpInput } from '../icmp/input.ts'
 import { sendIcmpError } from '../icmp/send-error.ts'
 import {
   checkIpv4,
+  IPV4_HEADER_SIZE_MAX,
   ipv4Destination,
   ipv4FragmentField,
   ipv4HeaderBytes,
   ipv4Protocol,
   ipv4Source,
-  ipv4TotalLength,
 } from '../wire/ipv4.ts'
 import { destinationPort } from '../wire/udp.ts'
 import {
@@ -45,37 +50,45 @@ import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
 import { checkOptions4 } from './options.ts'
 
+const FRAGMENT_BITS = IPV4_MF | IPV4_OFFSET_MASK
+
 /** @param mp - consumed: a packet that begins with version 4 */
 export function input4(ip: Ip, from: IpInterface, mp: Mblk): void {
   const size = mp.cont === null ? mp.wptr - mp.rptr : messageBytes(mp)
-  const whole = mp.cont === null ? mp : contiguousHeaders(ip, mp, size)
+  const isInFront = mp.cont === null || mp.wptr - mp.rptr >= IPV4_HEADER_SIZE_MAX + TRANSPORT_BYTES
+  const whole = isInFront ? mp : contiguousHeaders(ip, mp, size)
   if (whole === null) return
   mp = whole
   const { bytes, rptr } = mp
   const fault = checkIpv4(bytes, rptr, mp.wptr - rptr, size)
   if (fault !== null) return drop(ip, mp, fault)
   const headerBytes = ipv4HeaderBytes(bytes, rptr)
-  const total = ipv4TotalLength(bytes, rptr)
+  const view = viewOf(bytes)
+  const total = view.getUint16(rptr + IPV4_TOTAL_LENGTH)
   if (total < size) {
     ip.counters['padding-trimmed']++
     adjmsg(mp, total - size)
   }
-  const { destinations } = ip
-  const source = ipv4Source(bytes, rptr)
-  const destination = ipv4Destination(bytes, rptr)
+  const source = view.getInt32(rptr + IPV4_SOURCE)
+  const destination = view.getInt32(rptr + IPV4_DESTINATION)
   ip.packet.set4(source, destination)
-  if (ip.frontEnd !== null && headerBytes === IPV4_HEADER_SIZE && isWhole(bytes, rptr)) {
-    const protocol = ipv4Protocol(bytes, rptr)
-    if (ip.frontEnd.takeKnown(mp, 4, protocol, headerBytes, total)) return
+  if (headerBytes === IPV4_HEADER_SIZE && (view.getUint16(rptr + IPV4_FRAGMENT) & FRAGMENT_BITS) === 0) {
+    if (ip.frontEnd?.takeKnown(mp, 4, ipv4Protocol(bytes, rptr), headerBytes, total)) return
+    if (ip.destinations.isLastInput4(source, destination))
+      return local4(ip, from, mp, headerBytes, total, false)
   }
+  byAddresses(ip, from, mp, headerBytes, total)
+}
+
+/** Delivers, forwards or drops a packet with a valid header, whose addresses are in `ip.packet`. @param mp - consumed */
+function byAddresses(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, total: number): void {
+  const { destinations } = ip
+  const { bytes, rptr } = mp
+  const { source3: source, destination3: destination } = ip.packet
   const kind = destinations.table[destinations.find4(destination) + DEST_KIND]!
   const sourceKind = destinations.table[destinations.find4(source) + DEST_KIND]!
-  if (
-    sourceKind !== KIND_UNICAST &&
-    sourceKind !== KIND_UNREACHABLE &&
-    !isOwnTraffic(from, sourceKind) &&
-    !asksForAddress(bytes, rptr, total)
-  )
+  const isPeer = sourceKind === KIND_UNICAST || sourceKind === KIND_UNREACHABLE
+  if (!isPeer && !isOwnTraffic(from, sourceKind) && !asksForAddress(bytes, rptr, total))
     return drop(ip, mp, 'martian-source')
   if (headerBytes > IPV4_HEADER_SIZE) {
     const optionFault = checkOptions4(bytes, rptr + IPV4_HEADER_SIZE, rptr + headerBytes)
@@ -83,6 +96,7 @@ export function input4(ip: Ip, from: IpInterface, mp: Mblk): void {
   }
   switch (kind) {
     case KIND_LOCAL:
+      if (isPeer) destinations.noteInput4(source, destination)
       return toUs(ip, from, mp, headerBytes, total, false)
     case KIND_LOOPBACK:
       // RFC 1122 §3.2.1.3 g: such an address never appears outside a host.
@@ -152,7 +166,7 @@ function toUs(
 }
 
 export const isWhole = (bytes: ReadonlyBytes, at: number): boolean =>
-  (ipv4FragmentField(bytes, at) & (IPV4_MF | IPV4_OFFSET_MASK)) === 0
+  (ipv4FragmentField(bytes, at) & FRAGMENT_BITS) === 0
 
 /** Delivers a complete datagram addressed to us. */
 export function local4(

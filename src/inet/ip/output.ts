@@ -3,6 +3,7 @@
 import { isMapped } from '../../base/address.ts'
 import { putU16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
+import { partsOf } from '../../base/parts.ts'
 import {
   IPPROTO_ICMP,
   IPV4_DF,
@@ -181,7 +182,7 @@ function checkSuperPacket(request: OutputRequest, data: Mblk, headerBytes: numbe
   const payload = request.payloadBytes - transport
   if (transport === 0 || payload <= 0 || data.gsoSize <= 0 || (data.offload & OFFLOAD_CSUM_NEEDED) === 0)
     return ERROR_MALFORMED
-  request.segments = Math.ceil(payload / data.gsoSize)
+  request.segments = partsOf(payload, data.gsoSize)
   if ((data.offload & OFFLOAD_GSO_UDP) !== 0 && request.segments > UDP_SEGMENTS_MAX) return ERROR_MALFORMED
   request.largestBytes = headerBytes + transport + Math.min(data.gsoSize, payload)
   return request.largestBytes > mtu ? ERROR_TOO_BIG : 0

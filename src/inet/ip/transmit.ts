@@ -1,5 +1,6 @@
 /** The last step of every packet: checksum, segments, fragments, then down the link. */
 
+import { partsOf } from '../../base/parts.ts'
 import { TCP_CSUM_OFFSET, UDP_CSUM_OFFSET } from '../../base/wire.ts'
 import { LINK_CSUM, LINK_SPLITS, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
@@ -144,7 +145,7 @@ function transmitSegments(ip: Ip, out: IpInterface, mp: Mblk, family: number, si
 
 /** Sends a TCP super-segment that the driver splits, and counts its segments. */
 function leaveToDriver(ip: Ip, out: IpInterface, mp: Mblk, size: number): void {
-  const segments = Math.ceil((size - mp.csumStart - segmentHeaderBytes(mp, mp.csumStart)) / mp.gsoSize)
+  const segments = partsOf(size - mp.csumStart - segmentHeaderBytes(mp, mp.csumStart), mp.gsoSize)
   ip.counters['checksums-in-software'] += segments
   ip.counters['packets-out'] += segments
   out.packetsOut += segments

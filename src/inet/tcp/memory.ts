@@ -18,8 +18,12 @@ export const SHORT = 75
 export const SPENT = 100
 const OVERDRAWN = 112.5
 
-/** Memory use in per cent: of TCP's budget or of the stack's shared blocks, whichever is higher. */
+/**
+ * Memory use in per cent: of TCP's budget or of the stack's shared blocks, whichever is higher. A use below
+ * {@link HALF} has no effect, and may be given as 0.
+ */
 export function memoryInUse({ memoryUsed, settings, arena }: Tcp): number {
+  if (2 * memoryUsed < settings.memoryBytes && arena.isRoomy) return 0
   // Scale by 8/7: the last eighth of the blocks is reserved for devices and protocols; see `Arena.spares`.
   return Math.max((100 * memoryUsed) / settings.memoryBytes, (8 * arena.fullness) / 7) | 0
 }

@@ -3,7 +3,7 @@
  * in which Linux writes them. A peer's options never cause an error: a bad one is skipped and counted.
  */
 
-import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
+import { i32, putI32, putU16, u16, viewOf } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { SYN } from '../../base/wire.ts'
 import type { TcpCounters } from './counters.ts'
@@ -60,8 +60,9 @@ export function readOptions(
   seg.tsEcho = 0
   seg.sackCount = 0
   let at = start
-  if (end - start >= TIMESTAMPS_ALIGNED_BYTES && i32(bytes, start) === TIMESTAMPS_WORD) {
-    readTimestamps(seg, bytes, start + 2)
+  const view = viewOf(bytes)
+  if (end - start >= TIMESTAMPS_ALIGNED_BYTES && view.getInt32(start) === TIMESTAMPS_WORD) {
+    readTimestamps(seg, view, start + 2)
     at += TIMESTAMPS_ALIGNED_BYTES
   }
   if (at < end) readOthers(counters, seg, bytes, at, end)
@@ -126,17 +127,17 @@ function readOption(
       return true
     case TIMESTAMPS:
       if (size !== TIMESTAMPS_BYTES) return false
-      if (!seg.hasTimestamps) readTimestamps(seg, bytes, at)
+      if (!seg.hasTimestamps) readTimestamps(seg, viewOf(bytes), at)
       return true
     default:
       return true
   }
 }
 
-function readTimestamps(seg: Segment, bytes: ReadonlyBytes, at: number): void {
+function readTimestamps(seg: Segment, view: DataView, at: number): void {
   seg.hasTimestamps = true
-  seg.tsValue = i32(bytes, at + 2)
-  seg.tsEcho = i32(bytes, at + 6)
+  seg.tsValue = view.getInt32(at + 2)
+  seg.tsEcho = view.getInt32(at + 6)
 }
 
 function readSack(counters: TcpCounters, seg: Segment, bytes: ReadonlyBytes, at: number, size: number): void {
@@ -215,9 +216,10 @@ export function writeOptions(
 ): number {
   let to = at
   if (timestamps) {
-    putI32(bytes, to, TIMESTAMPS_WORD)
-    putI32(bytes, to + 4, tsValue)
-    putI32(bytes, to + 8, tsEcho)
+    const view = viewOf(bytes)
+    view.setInt32(to, TIMESTAMPS_WORD)
+    view.setInt32(to + 4, tsValue)
+    view.setInt32(to + 8, tsEcho)
     to += TIMESTAMPS_ALIGNED_BYTES
   }
   const count = Math.min(sackCount, timestamps ? SACK_BLOCKS_MAX - 1 : SACK_BLOCKS_MAX)

@@ -113,8 +113,10 @@ export class Tcp {
   /** @param us - microseconds on the driver's monotonic clock */
   setNow(us: number): void {
     this.nowUs = us | 0
-    this.nowMs = (us / 1_000) | 0
-    this.begunMs = us % 1_000 === 0 ? 0 : 1
+    const ms = Math.trunc(us / 1_000)
+    this.nowMs = ms | 0
+    // The remainder of a fraction would be a slow call.
+    this.begunMs = ms * 1_000 === us ? 0 : 1
     this.isnClock = (us / 4) | 0
   }
 

@@ -1,6 +1,6 @@
 /** The IPv4 header: RFC 791 §3.1. `at` is always the index of the header's first byte. */
 
-import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
+import { i32, putI32, putU16, u16, viewOf } from '../../base/bytes.ts'
 import { fold, type ReadonlyBytes, updateChecksum } from '../../base/checksum.ts'
 import {
   IPV4_CHECKSUM,
@@ -42,15 +42,16 @@ export function checkIpv4(
     if ((first & 0x0f) < 5 || (first & 0x0f) << 2 > contiguous) return 'ipv4-header-length'
   }
   const headerSize = (first & 0x0f) << 2
-  const total = u16(bytes, at + IPV4_TOTAL_LENGTH)
+  const view = viewOf(bytes)
+  const total = view.getUint16(at + IPV4_TOTAL_LENGTH)
   if (total < headerSize || total > size) return 'ipv4-total-length'
-  if (fold(headerSum(bytes, at, headerSize)) !== 0xffff) return 'ipv4-checksum'
+  if (fold(headerSum(view, at, headerSize)) !== 0xffff) return 'ipv4-checksum'
   return null
 }
 
-function headerSum(bytes: ReadonlyBytes, at: number, headerSize: number): number {
+function headerSum(view: DataView, at: number, headerSize: number): number {
   let sum = 0
-  for (let i = at; i < at + headerSize; i += 2) sum += u16(bytes, i)
+  for (let i = at; i < at + headerSize; i += 4) sum += view.getUint16(i) + view.getUint16(i + 2)
   return sum
 }
 
@@ -88,14 +89,15 @@ export function emitIpv4(
   const service = 0x4500 | typeOfService
   const life = (timeToLive << 8) | protocol
   const sum = service + total + id + fragment + life + addressSum4(source, destination)
-  putU16(bytes, at, service)
-  putU16(bytes, at + IPV4_TOTAL_LENGTH, total)
-  putU16(bytes, at + IPV4_IDENTIFICATION, id)
-  putU16(bytes, at + IPV4_FRAGMENT, fragment)
-  putU16(bytes, at + TIME_TO_LIVE, life)
-  putU16(bytes, at + IPV4_CHECKSUM, ~fold(sum))
-  putI32(bytes, at + IPV4_SOURCE, source)
-  putI32(bytes, at + IPV4_DESTINATION, destination)
+  const view = viewOf(bytes)
+  view.setUint16(at, service)
+  view.setUint16(at + IPV4_TOTAL_LENGTH, total)
+  view.setUint16(at + IPV4_IDENTIFICATION, id)
+  view.setUint16(at + IPV4_FRAGMENT, fragment)
+  view.setUint16(at + TIME_TO_LIVE, life)
+  view.setUint16(at + IPV4_CHECKSUM, ~fold(sum))
+  view.setInt32(at + IPV4_SOURCE, source)
+  view.setInt32(at + IPV4_DESTINATION, destination)
 }
 
 /** Size in bytes of a header with the Router Alert option. */
@@ -110,7 +112,7 @@ export function emitIpv4RouterAlert(bytes: Uint8Array, at: number): void {
   bytes[at] = 0x46
   putI32(bytes, at + IPV4_HEADER_SIZE, ROUTER_ALERT)
   putU16(bytes, at + IPV4_CHECKSUM, 0)
-  putU16(bytes, at + IPV4_CHECKSUM, ~fold(headerSum(bytes, at, IPV4_ALERT_HEADER_SIZE)))
+  putU16(bytes, at + IPV4_CHECKSUM, ~fold(headerSum(viewOf(bytes), at, IPV4_ALERT_HEADER_SIZE)))
 }
 
 /** The contribution of two addresses to a checksum; below 2^18. */

@@ -16,18 +16,7 @@ import {
   URG,
 } from '../../base/wire.ts'
 import { FAMILY, LOCAL, REMOTE } from '../../transport/unitdata.ts'
-import {
-  emitTcp,
-  TCP_HEADER_MAX,
-  tcpAcknowledgment,
-  tcpDestinationPort,
-  tcpHeaderBytes,
-  tcpPseudoHeaderSum,
-  tcpSequence,
-  tcpSourcePort,
-  URGENT,
-  WINDOW,
-} from './tcp.ts'
+import { emitTcp, TCP_HEADER_MAX, tcpHeaderBytes, tcpPseudoHeaderSum, URGENT, WINDOW } from './tcp.ts'
 
 const u16 = fc.integer({ min: 0, max: 0xffff })
 const byte = fc.integer({ min: 0, max: 0xff })
@@ -48,12 +37,10 @@ describe('inet/wire/tcp', () => {
         (source, destination, seq, ack, size, control, window, at) => {
           const bytes = new Uint8Array(40).fill(0xa5)
           emitTcp(bytes, at, source, destination, seq, ack, 4 * size, control, window)
-          expect(tcpSourcePort(bytes, at)).toBe(source)
-          expect(tcpDestinationPort(bytes, at)).toBe(destination)
-          expect(tcpSequence(bytes, at)).toBe(seq)
-          expect(tcpAcknowledgment(bytes, at)).toBe(ack)
-          expect(bytes[at + TCP_FLAGS]).toBe(control)
           const view = new DataView(bytes.buffer, at)
+          expect([view.getUint16(0), view.getUint16(2)]).toEqual([source, destination])
+          expect([view.getInt32(4), view.getInt32(8)]).toEqual([seq, ack])
+          expect(bytes[at + TCP_FLAGS]).toBe(control)
           expect(view.getUint16(WINDOW)).toBe(window)
           expect([view.getUint16(TCP_CSUM_OFFSET), view.getUint16(URGENT)]).toEqual([0, 0])
           // The four reserved bits are zero.

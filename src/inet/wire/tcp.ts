@@ -1,6 +1,6 @@
 /** Offsets, validation and writing of the TCP header (RFC 9293 §3.1). Options are handled in `tcp/options.ts`. */
 
-import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
+import { viewOf } from '../../base/bytes.ts'
 import { fold, type ReadonlyBytes } from '../../base/checksum.ts'
 import {
   IPPROTO_TCP,
@@ -56,22 +56,17 @@ export function emitTcp(
   control: number,
   window: number,
 ): void {
-  putU16(bytes, at + SOURCE_PORT, sourcePort)
-  putU16(bytes, at + DESTINATION_PORT, destinationPort)
-  putI32(bytes, at + TCP_SEQUENCE, sequence)
-  putI32(bytes, at + ACKNOWLEDGMENT, acknowledgment)
-  bytes[at + TCP_DATA_OFFSET] = (headerBytes >> 2) << 4
-  bytes[at + TCP_FLAGS] = control
-  putU16(bytes, at + WINDOW, window)
-  putU16(bytes, at + TCP_CSUM_OFFSET, 0)
-  putU16(bytes, at + URGENT, 0)
+  const view = viewOf(bytes)
+  view.setUint16(at + SOURCE_PORT, sourcePort)
+  view.setUint16(at + DESTINATION_PORT, destinationPort)
+  view.setInt32(at + TCP_SEQUENCE, sequence)
+  view.setInt32(at + ACKNOWLEDGMENT, acknowledgment)
+  view.setUint8(at + TCP_DATA_OFFSET, (headerBytes >> 2) << 4)
+  view.setUint8(at + TCP_FLAGS, control)
+  view.setUint16(at + WINDOW, window)
+  view.setUint16(at + TCP_CSUM_OFFSET, 0)
+  view.setUint16(at + URGENT, 0)
 }
-
-export const tcpSourcePort = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + SOURCE_PORT)
-export const tcpDestinationPort = (bytes: ReadonlyBytes, at: number): number =>
-  u16(bytes, at + DESTINATION_PORT)
-export const tcpSequence = (bytes: ReadonlyBytes, at: number): number => i32(bytes, at + TCP_SEQUENCE)
-export const tcpAcknowledgment = (bytes: ReadonlyBytes, at: number): number => i32(bytes, at + ACKNOWLEDGMENT)
 
 /**
  * The sum of the pseudo-header (RFC 9293 §3.1) for the addresses in a control block.

@@ -23,12 +23,17 @@ const POISON_WORD = 0xdbdb_dbdb | 0
 /** How the slab is shared out, in sixteenths: headers, frames, super-segments. */
 const SHARE = [2, 5, 9] as const
 
+/** Use of a size, in per cent, below which no part of the stack saves memory. */
+const ROOMY_PERCENT = 40
+
 /** The blocks of one size. */
 export class SizeClass {
   readonly name: string
   readonly blockBytes: number
   readonly base: number
   readonly limit: number
+  /** Number of blocks that are {@link ROOMY_PERCENT} of all. */
+  readonly roomy: number
   /** Number of blocks ever handed out. Blocks below this index are on the free list or in use. */
   fresh = 0
   free: Dblk | null = null
@@ -43,6 +48,7 @@ export class SizeClass {
     this.blockBytes = blockBytes
     this.base = base
     this.limit = limit
+    this.roomy = ((ROOMY_PERCENT * (limit - base)) / (100 * blockBytes)) | 0
   }
 }
 
@@ -169,6 +175,16 @@ export class Arena {
     return most | 0
   }
 
+  /** True while {@link fullness} is below {@link ROOMY_PERCENT}. Cheap enough to ask for each packet. */
+  get isRoomy(): boolean {
+    const { classes } = this
+    return (
+      classes[0]!.inUse < classes[0]!.roomy &&
+      classes[1]!.inUse < classes[1]!.roomy &&
+      classes[2]!.inUse < classes[2]!.roomy
+    )
+  }
+
   /** Whether more than three quarters of the blocks of some size are in use. */
   get isLow(): boolean {
     return this.fullness >= 75
@@ -241,8 +257,8 @@ export class Arena {
   /** Frees an `Mblk`, and its data block too if that was the last reference. Only `freeb` calls this. */
   giveBack(mp: Mblk): void {
     const dblk = mp.dblk
-    assert(mp.live, 'freeb: the block is already free')
-    assert(!mp.queued, 'freeb: the message is still on a queue')
+    if (!mp.live) throw new AssertionError('freeb: the block is already free')
+    if (mp.queued) throw new AssertionError('freeb: the message is still on a queue')
     mp.live = false
     mp.cont = null
     if (mp !== dblk.own) {

@@ -3,6 +3,7 @@
  * verify the "zero copy" claim.
  */
 import { type ReadonlyBytes, sumBytes } from '../../base/checksum.ts'
+import { makeCounters } from '../../base/counters.ts'
 
 /**
  * Where a copy happened: inside the stack, between the stack and the application, or in the kernel during a device
@@ -24,14 +25,8 @@ export interface CopyCount {
 export type CopyCounts = Readonly<Record<CopyPlace | LinkCopyPlace | PortCopyPlace, CopyCount>>
 
 export function makeCopyCounts(): CopyCounts {
-  return {
-    stack: { bytes: 0, calls: 0 },
-    edge: { bytes: 0, calls: 0 },
-    kernel: { bytes: 0, calls: 0 },
-    link: { bytes: 0, calls: 0 },
-    ipc: { bytes: 0, calls: 0 },
-    'ipc-kernel': { bytes: 0, calls: 0 },
-  }
+  const zero = (): CopyCount => makeCounters(['bytes', 'calls'])
+  return { stack: zero(), edge: zero(), kernel: zero(), link: zero(), ipc: zero(), 'ipc-kernel': zero() }
 }
 
 /** Routines that move and checksum bytes. The native shim supplies faster ones for large lengths. */

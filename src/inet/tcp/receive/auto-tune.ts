@@ -17,8 +17,9 @@ const RTT_MIN_US = 10
 export function tuneBuffer(tcp: Tcp, tcb: Tcb): void {
   const { intake } = tcb
   if (intake === null || tcp.settings.autoTuning === 0 || tcb.settings.receiveBytes !== 0) return
-  const taken = (tcb.rcvNxt - unreadBytes(tcp, tcb)) | 0
   const elapsed = (tcp.nowUs - intake.tuneAtUs) | 0
+  if (intake.tuning && elapsed >= 0 && elapsed < INTERVAL_MIN_US) return
+  const taken = (tcb.rcvNxt - unreadBytes(tcp, tcb)) | 0
   if (!intake.tuning || elapsed < 0) {
     intake.tuning = true
     intake.tuneAtUs = tcp.nowUs
@@ -26,7 +27,7 @@ export function tuneBuffer(tcp: Tcp, tcb: Tcb): void {
     return
   }
   const rtt = Math.max(RTT_MIN_US, tcb.minRtt === 0 ? RTT_UNKNOWN_US : tcb.minRtt)
-  if (elapsed < rtt || elapsed < INTERVAL_MIN_US) return
+  if (elapsed < rtt) return
   const bytes = (taken - intake.tuneSeq) | 0
   intake.tuneAtUs = tcp.nowUs
   intake.tuneSeq = taken

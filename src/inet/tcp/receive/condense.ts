@@ -15,8 +15,9 @@ import { heldBytes } from './held-bytes.ts'
 
 /** Whether a message of `size` bytes is to be copied: it fills less than a quarter of its blocks, and half of all memory is in use. */
 export function wastesMemory(tcp: Tcp, mp: Mblk, size: number): boolean {
+  if (memoryInUse(tcp) < HALF) return false
   const held = heldBytes(mp)
-  return 4 * size < held && held > HEADER_BLOCK_BYTES && memoryInUse(tcp) >= HALF
+  return 4 * size < held && held > HEADER_BLOCK_BYTES
 }
 
 /**

@@ -3,8 +3,8 @@
  * TIME-WAIT record or listener, if there is one. Never throws, and always frees or queues the message.
  */
 
-import { u16 } from '../../../base/bytes.ts'
-import { TCP_FLAGS, TCP_HEADER_SIZE } from '../../../base/wire.ts'
+import { viewOf } from '../../../base/bytes.ts'
+import { TCP_FLAGS, TCP_HEADER_SIZE, TCP_SEQUENCE } from '../../../base/wire.ts'
 import { freeb, freemsg } from '../../../streams/mblk/alloc.ts'
 import {
   type Mblk,
@@ -26,13 +26,12 @@ import {
   UD_NOT_UNICAST,
 } from '../../../transport/unitdata.ts'
 import {
+  ACKNOWLEDGMENT,
+  DESTINATION_PORT,
+  SOURCE_PORT,
   TCP_HEADER_MAX,
-  tcpAcknowledgment,
-  tcpDestinationPort,
   tcpHeaderBytes,
   tcpPseudoHeaderSum,
-  tcpSequence,
-  tcpSourcePort,
   URGENT,
   WINDOW,
 } from '../../wire/tcp.ts'
@@ -103,12 +102,13 @@ function readHeader(
   seg.words = words
   seg.at = at
   seg.family = words[at + FAMILY]!
-  seg.ports = (tcpDestinationPort(bytes, rptr) << 16) | tcpSourcePort(bytes, rptr)
-  seg.seq = tcpSequence(bytes, rptr)
-  seg.ack = tcpAcknowledgment(bytes, rptr)
-  seg.control = bytes[rptr + TCP_FLAGS]!
-  seg.window = u16(bytes, rptr + WINDOW)
-  seg.urgent = u16(bytes, rptr + URGENT)
+  const view = viewOf(bytes)
+  seg.ports = (view.getUint16(rptr + DESTINATION_PORT) << 16) | view.getUint16(rptr + SOURCE_PORT)
+  seg.seq = view.getInt32(rptr + TCP_SEQUENCE)
+  seg.ack = view.getInt32(rptr + ACKNOWLEDGMENT)
+  seg.control = view.getUint8(rptr + TCP_FLAGS)
+  seg.window = view.getUint16(rptr + WINDOW)
+  seg.urgent = view.getUint16(rptr + URGENT)
   seg.ecn = words[at + TRAFFIC_CLASS]! & 3
   readOptions(tcp.counters, seg, bytes, rptr + TCP_HEADER_SIZE, rptr + headerBytes, tcp.settings.mssMin)
 }

@@ -45,8 +45,10 @@ export function dropReassembly(tcp: Tcp, intake: Intake): void {
 export function enqueue(tcp: Tcp, intake: Intake, mp: Mblk, length: number): void {
   intake.bytes += length
   const { last } = intake
-  if (last !== null && wastesMemory(tcp, mp, length) && joined(tcp, last, mp, length)) return
-  mp = condensed(tcp, mp, length)
+  if (wastesMemory(tcp, mp, length)) {
+    if (last !== null && joined(tcp, last, mp, length)) return
+    mp = condensed(tcp, mp, length)
+  }
   mp.next = null
   if (last === null) intake.first = mp
   else last.next = mp

@@ -7,7 +7,7 @@ import type { Tcp } from '../tcp.ts'
 import { ackNow } from './ack-policy.ts'
 import { tuneBuffer } from './auto-tune.ts'
 import { dequeue, releaseIntake, settleAbove } from './intake.ts'
-import { receiveWindow } from './receive-window.ts'
+import { receiveWindow, WINDOW_SCALE_MAX } from './receive-window.ts'
 
 /**
  * Takes the next in-order message, which is one segment's or super-segment's payload. The caller owns it. If the result
@@ -27,7 +27,7 @@ export function takeData(tcp: Tcp, tcb: Tcb): Mblk | null {
  */
 export function takeUp(tcp: Tcp, tcb: Tcb): Mblk | null {
   const { intake } = tcb
-  if (intake === null) return null
+  if (intake === null || intake.first === null) return null
   const { memoryUsed } = tcp
   const mp = dequeue(tcp, intake)
   intake.above += memoryUsed - tcp.memoryUsed
@@ -56,6 +56,8 @@ export function windowOpened(tcp: Tcp, tcb: Tcb): void {
   if (tcb.state < ESTABLISHED || (tcb.flags & F_FIN_RECEIVED) !== 0) return
   tuneBuffer(tcp, tcb)
   const announced = (tcb.rcvAdv - tcb.rcvNxt) | 0
+  // The window cannot double while most of the buffer is announced.
+  if (announced > (tcb.rcvBuf >> 1) + (1 << WINDOW_SCALE_MAX)) return
   const window = receiveWindow(tcp, tcb)
   // Every ACK carries the current window, so send a separate update only if the sender may be blocked.
   const least = memoryInUse(tcp) >= SPENT ? tcb.rcvMss : 2 * tcb.rcvMss

@@ -15,7 +15,9 @@ import { sendLimit, sendRoom } from '../send/send.ts'
 import { isWindowTiny, zeroWindowEnded } from '../send/zero-window.ts'
 import { setTimer } from '../tables/deadlines.ts'
 import {
+  F_APP_LIMITED,
   F_ECN,
+  F_FIN_QUEUED,
   F_SACK,
   F_TIMESTAMPS,
   F_URGENT_OUT,
@@ -71,9 +73,16 @@ export function ackIn(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   }
   const inFlight = flight.board.count > 0
   const freed = takeAck(tcp, tcb, flight, seg, Math.max(advanced, 0), opened)
-  if (flight.queue.bytes === 0) zeroWindowEnded(tcp, tcb)
+  const isDrained = flight.queue.bytes === 0
+  if (isDrained) zeroWindowEnded(tcp, tcb)
   if ((tcb.timers & T_PERSIST) !== 0 || flight.probing) afterProbe(tcp, tcb, flight)
-  if (advanced > 0 || inFlight || opened > 0) tcp.schedule(tcb)
+  // A flush would find nothing to send or to note.
+  const isAtRest =
+    isDrained &&
+    (tcb.flags & (F_APP_LIMITED | F_FIN_QUEUED)) === F_APP_LIMITED &&
+    !flight.newDataFirst &&
+    !flight.sendFirst
+  if (!isAtRest && (advanced > 0 || inFlight || opened > 0)) tcp.schedule(tcb)
   if (freed !== null) {
     tcp.memoryUsed -= weightFreed
     // Free last, once the state is consistent, because a free routine may call back.

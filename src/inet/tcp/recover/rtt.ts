@@ -1,4 +1,5 @@
 /** RTT estimation in microseconds, and the retransmission timeout in milliseconds (RFC 6298). */
+import { partsOf } from '../../../base/parts.ts'
 import type { Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 
@@ -48,7 +49,7 @@ export function sampleMinRtt(tcp: Tcp, tcb: Tcb, us: number): void {
 export function timeoutFor(tcp: Tcp, tcb: Tcb): number {
   const { rtoMinMs, rtoMaxMs, rtoInitialMs } = tcp.settings
   if (tcb.srtt === 0) return Math.max(tcb.rtoMs, Math.min(rtoInitialMs, rtoMaxMs))
-  const ms = Math.ceil(tcb.srtt / 1_000) + Math.max(rtoMinMs, Math.ceil(tcb.rttvar / 250))
+  const ms = partsOf(tcb.srtt, 1_000) + Math.max(rtoMinMs, partsOf(tcb.rttvar, 250))
   return Math.min(ms, rtoMaxMs)
 }
 

@@ -7,6 +7,7 @@
  * -11479).
  */
 import { assert } from '../../../base/assert.ts'
+import { partsOf } from '../../../base/parts.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 
 const SEQ = 0
@@ -128,7 +129,7 @@ export class Scoreboard {
     const at = slot * STRIDE
     const { words } = this
     const payload = ((end - seq) | 0) - (fin ? 1 : 0)
-    const segments = payload <= mss ? 1 : Math.ceil(payload / mss)
+    const segments = payload <= mss ? 1 : partsOf(payload, mss)
     words[at + SEQ] = seq
     words[at + END] = end
     words[at + FLAGS] = fin ? HAS_FIN : 0

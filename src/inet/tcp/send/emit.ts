@@ -1,5 +1,6 @@
 /** Builds and sends a connection's segments: control block, header, options and payload (RFC 9293 §3.1, §3.10). */
 
+import { partsOf } from '../../../base/parts.ts'
 import { ACK, CWR, ECE, IPPROTO_TCP, RST, SYN, TCP_CSUM_OFFSET, TCP_HEADER_SIZE } from '../../../base/wire.ts'
 import { allocHeader, freeb, freemsg } from '../../../streams/mblk/alloc.ts'
 import {
@@ -114,7 +115,7 @@ function count(tcp: Tcp, tcb: Tcb, length: number, gsoSize: number, control: num
   tcb.lastOutAt = tcp.nowMs
   counters['bytes-out'] += length
   if (gsoSize > 0) {
-    counters['segments-out'] += Math.ceil(length / gsoSize)
+    counters['segments-out'] += partsOf(length, gsoSize)
     counters['super-segments-out']++
   } else counters['segments-out']++
 }

@@ -200,7 +200,7 @@ function pieceLength(
 ): number {
   const mss = tcb.sndMss
   // RFC 3168 §6.1.2: CWR must be on one segment only, but a device copies the flags to every segment it splits off.
-  const most = (tcb.flags & F_CWR_OUT) !== 0 ? mss : superBytes(tcp, tcb)
+  const most = unsent <= mss || (tcb.flags & F_CWR_OUT) !== 0 ? mss : superBytes(tcp, tcb)
   const idle = flight.board.count === 0
   const congestion = room < mss && idle ? mss : room
   let length = Math.min(unsent, most)

@@ -37,7 +37,7 @@ export function superBytes(tcp: Tcp, tcb: Tcb): number {
     // As in Linux, assume that the window is sent in one round trip, or in half of one during slow start.
     const rate = tcb.cwnd < tcb.ssthresh >> 1 ? 2 : 1.2
     const shift = tcb.minRtt >> SHORT_RTT_SHIFT
-    bytes = Math.floor((tcb.cwnd * rate * BURST_US) / tcb.srtt) + (shift < 16 ? most >> shift : 0)
+    bytes = (Math.min(most, (tcb.cwnd * rate * BURST_US) / tcb.srtt) | 0) + (shift < 16 ? most >> shift : 0)
     if (bytes < 2 * mss) bytes = 2 * mss
     if (bytes > most) bytes = most
   }
