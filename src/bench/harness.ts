@@ -33,18 +33,21 @@ export interface Arm {
   /** The arm's processes. Started in this order, stopped in reverse. */
   readonly parts: readonly ArmProcess[]
   /** Unmeasured setup that runs after the processes have started. */
-  readonly begin?: () => Promise<void>
+  readonly begin?: (times: LoadTimes) => Promise<void>
   /** @returns figures by name */
   run(times: LoadTimes, round: number): Promise<Readonly<Record<string, number>>>
   /** Called if the arm fails; the other arms then continue. If unset, a failure aborts the whole measurement. */
   readonly failed?: (error: StackError) => void
 }
 
+/** Longest load that only tries a benchmark out, in seconds. It gets no long warm-up. */
+const TRIAL_SECONDS = 0.2
+
 /** Returns the arm with a warm-up load after each start. Real nodes run for weeks, and V8 compiles in the first seconds. */
 export const warmed = (arm: Arm, warmupSeconds = 3): Arm => ({
   ...arm,
-  begin: async () => {
-    await arm.run({ seconds: 0.1, warmupSeconds, signal: undefined }, 0)
+  begin: async ({ seconds }) => {
+    if (seconds > TRIAL_SECONDS) await arm.run({ seconds: 0.1, warmupSeconds, signal: undefined }, 0)
   },
 })
 
@@ -119,7 +122,7 @@ export async function measure(scenarios: readonly ArmsOf[], options: MeasureOpti
       await part.start()
       signal?.throwIfAborted()
     }
-    await arm.begin?.()
+    await arm.begin?.(options)
   }
   const load = async ({ scenario, arm, round }: ArmTurn): Promise<void> => {
     const { name, seconds = options.seconds, keep = false } = scenario

@@ -57,7 +57,7 @@ const SECONDS = 0.2
 const MODULE_COUNTS = [0, 1, 2, 4, 8, 16] as const
 const PAYLOAD_BYTES = 64
 const ARENA_BYTES = 8 * 1024 * 1024
-const MODULE_NANOSECONDS_MAX = 10
+const MODULE_NANOSECONDS_MAX = 5
 /** Warm-up in seconds, capped at the measuring time of one point. */
 const WARMUP_SECONDS = 0.15
 const HEAP_MESSAGES = 1_000_000

@@ -47,30 +47,37 @@ const goodput = (name: string, title: string, impairment: Impairment): BenchScen
 export const SCENARIOS: readonly BenchScenario[] = [
   {
     name: 'bulk',
+    keep: true,
     title: 'one stream between the kernel and a stack on a TUN device, offload on, MTU 1500',
     demands: [
-      against(RECEIVE, 'node', 'ceiling', { atLeast: 0.9 }),
-      against(SEND, 'node', 'ceiling', { atLeast: 0.9 }),
-      against(P50, 'node', 'ceiling', { atMost: 1.25 }),
+      against(RECEIVE, 'node', 'ceiling', { atLeast: 1 }),
+      against(SEND, 'node', 'ceiling', { atLeast: 1 }),
+      against(P50, 'node', 'ceiling', { atMost: 1 }),
       against(P99, 'node', 'ceiling', { atMost: 1.5 }),
       { figure: 'copied bytes', arm: 'stack', limit: { atMost: 0 } },
     ],
-    arms: site => [ceilingArm(site, true), nodeArm(site, true), stackArm(site), kernelArm(site, 'bulk')],
+    arms: site => [
+      ceilingArm(site, true),
+      warmed(nodeArm(site, true)),
+      warmed(stackArm(site)),
+      kernelArm(site, 'bulk'),
+    ],
   },
   {
     name: 'plain',
+    keep: true,
     title: 'the same without offload: every packet of 1500 bytes by itself',
     demands: [
-      against(RECEIVE, 'node', 'ceiling', { atLeast: 0.8 }),
-      against(SEND, 'node', 'ceiling', { atLeast: 0.8 }),
+      against(RECEIVE, 'node', 'ceiling', { atLeast: 1.5 }),
+      against(SEND, 'node', 'ceiling', { atLeast: 0.9 }),
     ],
-    arms: site => [ceilingArm(site, false), nodeArm(site, false)],
+    arms: site => [ceilingArm(site, false), warmed(nodeArm(site, false))],
   },
   {
     name: 'pair',
     title: 'one stream from namespace to namespace, over two TUN devices and a veth pair',
     demands: [
-      against(PAIR, 'messages', 'ceiling', { atLeast: 0.8 }),
+      against(PAIR, 'messages', 'ceiling', { atLeast: 0.9 }),
       against(PAIR, 'messages', 'kernel', { atLeast: 1 }),
       against(PAIR, 'messages', 'iperf3', { atLeast: 1 }),
       against(PAIR, 'duplex', 'messages', { atLeast: 0.5 }),
@@ -78,9 +85,9 @@ export const SCENARIOS: readonly BenchScenario[] = [
     ],
     arms: site => [
       ceilingPairArm(site),
-      pairArm(site, 'messages', 'Putnext to Putnext, messages', 'messages'),
-      pairArm(site, 'duplex', 'Putnext to Putnext, net.Socket', 'sockets'),
-      pairArm(site, 'nodenet', 'node:net over veth', 'sockets', true),
+      warmed(pairArm(site, 'messages', 'Putnext to Putnext, messages', 'messages')),
+      warmed(pairArm(site, 'duplex', 'Putnext to Putnext, net.Socket', 'sockets')),
+      warmed(pairArm(site, 'nodenet', 'node:net over veth', 'sockets', true)),
       kernelPairArm(site, 'kernelpair'),
       ...(findProgram(['iperf3']) === null ? [] : [iperf3Arm(site)]),
     ],

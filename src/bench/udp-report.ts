@@ -76,7 +76,7 @@ export interface UdpNamespaceReport {
 }
 
 const WINDOW_RATIO_MIN = 0.6
-const PINGPONG_RATIO_MAX = 1.3
+const PINGPONG_RATIO_MAX = 1
 
 /** Counts that accompany the figures. */
 interface Counted extends Pick<UdpNamespaceReport, 'counted' | 'steady' | 'pings'> {}
