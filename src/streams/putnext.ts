@@ -9,7 +9,8 @@ import type { AnyQueue } from './module.ts'
 /** Maximum nesting of `putnext` calls before the run queue takes over. Enough for two streams of 24 modules each. */
 export const DEPTH_MAX = 96
 
-let depth = 0
+/** Number of put procedures on the call stack. A field is faster than a variable of the module. */
+const nesting = { depth: 0 }
 
 /**
  * Hands a message to the next queue of the stream.
@@ -29,7 +30,7 @@ export function putnext(q: AnyQueue, mp: Mblk): void {
  * @see put(9F)
  */
 export function put(q: AnyQueue, mp: Mblk): void {
-  if (depth >= DEPTH_MAX || q.deferredFirst !== null) {
+  if (nesting.depth >= DEPTH_MAX || q.deferredFirst !== null) {
     mp.at = q
     q.scheduler.defer(q, mp)
     return
@@ -43,14 +44,15 @@ export function put(q: AnyQueue, mp: Mblk): void {
  */
 export function deliver(q: AnyQueue, mp: Mblk): void {
   mp.at = q
-  depth++
+  const { depth } = nesting
+  nesting.depth = depth + 1
   try {
     q.put(q, mp)
   } catch (error) {
+    nesting.depth = depth
     fault(q, mp, error)
-  } finally {
-    depth--
   }
+  nesting.depth = depth
 }
 
 /**

@@ -83,7 +83,7 @@ import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
 import type { OutputRequest } from './output-request.ts'
 import { PATH_MTU_MIN4 } from './path-mtu.ts'
-import { transmit } from './transmit.ts'
+import { transmitWithRoom } from './transmit.ts'
 
 /**
  * Sends a transport's datagram, or reports an error to the transport.
@@ -243,8 +243,10 @@ function send(ip: Ip, q: AnyQueue, mp: Mblk, data: Mblk, out: IpInterface): void
   if (isV4) emitHeader4(ip, packet)
   else emitHeader6(request, packet, out)
   const size = request.payloadBytes + (isV4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE)
-  if ((request.flags & UD_GROUP) === 0) transmit(ip, out, packet, request.family, size, request.mtu)
-  else transmitToGroup(ip, out, packet, size)
+  const { family, mtu } = request
+  if ((request.flags & UD_GROUP) !== 0) transmitToGroup(ip, out, packet, size)
+  else if (ip.filter === null || ip.filter.output(packet, size, out))
+    transmitWithRoom(ip, out, packet, family, size, mtu)
 }
 
 function emitHeader4(ip: Ip, packet: UniqueMblk): void {

@@ -74,8 +74,7 @@ export function transmitUnfiltered(
     freemsg(mp)
     return
   }
-  if (mp.offload === 0 && size <= mtu) sendOut(ip, out, mp)
-  else transmitWithWork(ip, out, mp, family, size, mtu)
+  transmitWithRoom(ip, out, mp, family, size, mtu)
 }
 
 function sendOut(ip: Ip, out: IpInterface, mp: Mblk): void {
@@ -84,7 +83,8 @@ function sendOut(ip: Ip, out: IpInterface, mp: Mblk): void {
   putnext(out.out, mp)
 }
 
-function transmitWithWork(
+/** As {@link transmitUnfiltered}, for a caller that has found room on the link. */
+export function transmitWithRoom(
   ip: Ip,
   out: IpInterface,
   mp: Mblk,
