@@ -4,6 +4,7 @@
 //   tcp-load receive  ADDRESS PORT [options]   reads as fast as it can (far side: chargen)
 //   tcp-load pingpong ADDRESS PORT [options]   one byte at a time; how long each round trip took (far side: echo)
 //   tcp-load churn    ADDRESS PORT [options]   opens and closes connections, several at a time (far side: discard)
+//   tcp-load pipeline ADDRESS PORT [options]   on many connections: writes, and writes again once all has come back (far side: echo)
 //   tcp-load hold     ADDRESS PORT [options]   opens many connections and has each echo one byte per interval (far side: echo)
 //   tcp-load sink|source|echo|digest ADDRESS PORT   the far side on the kernel's sockets, a thread for each connection; "digest" reads
 //                                                   to the end and answers with 16 hexadecimal digits, see digest_one
@@ -36,7 +37,7 @@ struct options {
 };
 
 _Noreturn static void usage(void) {
-  fprintf(stderr, "usage: tcp-load send|receive|pingpong|churn|hold|sink|source|echo|digest ADDRESS PORT [--seconds S] [--warmup S] "
+  fprintf(stderr, "usage: tcp-load send|receive|pingpong|churn|pipeline|hold|sink|source|echo|digest ADDRESS PORT [--seconds S] [--warmup S] "
                   "[--bytes N] [--connections N] [--interval S] [--source ADDRESS]\n");
   exit(2);
 }
@@ -220,6 +221,46 @@ static int churn(const struct options *o) {
   return 0;
 }
 
+static void write_all(int fd, const char *data, size_t bytes) {
+  if (write(fd, data, bytes) != (ssize_t)bytes) fail("write");
+}
+
+// Counts from the first write to the last answer, so that all work of the far side lies within the measured time.
+static double pipeline_for(const struct options *o, int poller, const int *fds, size_t *due, char *data, double seconds) {
+  double begin = now_seconds(), end = begin + seconds;
+  uint64_t bytes = 0;
+  for (unsigned i = 0; i < o->connections; i++) write_all(fds[i], data, due[i] = o->bytes);
+  struct epoll_event events[EVENTS];
+  for (unsigned waiting = o->connections; waiting > 0;) {
+    int ready = epoll_wait(poller, events, EVENTS, 100);
+    if (stopped) fail("waiting for answers");
+    for (int i = 0; i < ready; i++) {
+      uint64_t at = events[i].data.u64;
+      ssize_t got = read(fds[at], data, due[at]);
+      if (got <= 0) fail("read");
+      bytes += (uint64_t)got;
+      if ((due[at] -= (size_t)got) > 0) continue;
+      if (now_seconds() < end) write_all(fds[at], data, due[at] = o->bytes);
+      else waiting--;
+    }
+  }
+  return (double)bytes / (now_seconds() - begin);
+}
+
+static int pipeline(const struct options *o) {
+  struct addrinfo *to = resolve(o->address, o->port);
+  int poller = epoll_create1(EPOLL_CLOEXEC), *fds = calloc(o->connections, sizeof *fds);
+  size_t *due = calloc(o->connections, sizeof *due);
+  if (fds == NULL || due == NULL) fail("memory");
+  char *data = memory_for(o->bytes);
+  allow_descriptors(o->connections + 64);
+  for (unsigned i = 0; i < o->connections; i++) watch(poller, fds[i] = dial(to), EPOLLIN, i, EPOLL_CTL_ADD);
+  if (o->warmup > 0) pipeline_for(o, poller, fds, due, data, o->warmup);
+  double cpu = cpu_seconds(), rate = pipeline_for(o, poller, fds, due, data, o->seconds);
+  printf("{\"mode\":\"pipeline\",\"bytesPerSecond\":%.0f,\"cpu\":%.3f}\n", rate, (cpu_seconds() - cpu) / o->seconds);
+  return 0;
+}
+
 struct held {
   int fd;
   bool open, waiting;
@@ -372,6 +413,7 @@ int main(int argc, char **argv) {
   if (strcmp(o.mode, "send") == 0 || strcmp(o.mode, "receive") == 0) return bulk(&o);
   if (strcmp(o.mode, "pingpong") == 0) return pingpong(&o);
   if (strcmp(o.mode, "churn") == 0) return churn(&o);
+  if (strcmp(o.mode, "pipeline") == 0) return pipeline(&o);
   if (strcmp(o.mode, "hold") == 0) return hold(&o);
   if (strcmp(o.mode, "sink") == 0 || strcmp(o.mode, "source") == 0 || strcmp(o.mode, "echo") == 0 || strcmp(o.mode, "digest") == 0)
     return serve(&o);

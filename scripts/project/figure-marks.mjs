@@ -33,6 +33,7 @@ const TITLES = {
   tcp: 'TCP',
   wireguard: 'WireGuard',
   http: 'HTTP',
+  processors: 'Processors',
   rpc: 'RPC',
   tls: 'TLS',
   store: 'Store',

@@ -49,6 +49,7 @@ const NEEDS = {
   disk: () =>
     statfsSync(tmpdir()).type === TMPFS ? 'TMPDIR is in memory: set it to a folder on a disk' : null,
   chromium: () => unless(findChromium() !== null, 'chromium'),
+  express: () => unless(existsSync('node_modules/express'), 'express', 'run npm ci'),
   grpc: () => unless(existsSync('node_modules/@grpc/grpc-js'), '@grpc/grpc-js', 'run npm ci'),
   libtirpc: () => unless(existsSync('build/peers-bin/rpc-load'), 'libtirpc-dev'),
   sqlite: () => unless(existsSync('build/peers-bin/sqlite-load'), 'libsqlite3-dev'),

@@ -276,13 +276,13 @@ export class PeerProcess extends Process {
   /** @param ready - called once the peer is running and any device it creates exists */
   constructor(
     place: PeerSite | null,
-    name: PeerProgram | 'iperf3',
+    name: PeerProgram | 'iperf3' | 'node',
     args: readonly string[],
     ready = (): void => {},
   ) {
     super()
     this.place = place
-    this.command = name === 'iperf3' ? name : peerPath(name)
+    this.command = name === 'node' ? process.execPath : name === 'iperf3' ? name : peerPath(name)
     this.args = args
     this.ready = ready
   }

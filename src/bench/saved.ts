@@ -85,6 +85,7 @@ const SHAPES = {
   farm: scenarios,
   filter: scenarios,
   http: scenarios,
+  processors: scenarios,
   mapreduce: scenarios,
   modules: v.object({
     ...HEAD,
@@ -118,7 +119,7 @@ export function reportIn(document: unknown, name: string): BenchReport {
   if (!Object.hasOwn(SHAPES, kind) || kind === 'inproc')
     return refuse(
       'is not a report of putnext bench',
-      'it takes what putnext bench copies, farm, filter, http, mapreduce, modules, names, nfs, rpc, store, tcp, tls, udp or wireguard wrote with --json',
+      'it takes what putnext bench copies, farm, filter, http, mapreduce, modules, names, nfs, processors, rpc, store, tcp, tls, udp or wireguard wrote with --json',
     )
   if (kind === 'copies' && report?.version !== COPIES_VERSION)
     refuse(

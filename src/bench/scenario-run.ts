@@ -81,6 +81,7 @@ export interface TcpReport {
     | 'mapreduce'
     | 'names'
     | 'nfs'
+    | 'processors'
     | 'tls'
     | 'wireguard'
   readonly machine: MachineInfo

@@ -1,5 +1,28 @@
 /** Uncaught errors and unhandled promise rejections of this process. */
 
+const listeners = (): [errors: number, rejections: number] => [
+  process.listenerCount('uncaughtException'),
+  process.listenerCount('unhandledRejection'),
+]
+
+/** The listeners that the thread had before it ran a whole program; null if it runs none. */
+let beforeProgram: ReturnType<typeof listeners> | null = null
+
+/** Listeners that are added from now on are a program's, and handle its errors as they do in a process of its own. */
+export function expectProgram(): void {
+  beforeProgram = listeners()
+}
+
+function programHandles(error: unknown, isRejection: boolean): boolean {
+  if (beforeProgram === null) return false
+  const [errors, rejections] = listeners()
+  if (isRejection && rejections > beforeProgram[1]) return true
+  if (errors <= beforeProgram[0]) return false
+  // Node does this only for a rejection that has no listener at all.
+  if (isRejection) (process as NodeJS.EventEmitter).emit('uncaughtException', error, 'unhandledRejection')
+  return true
+}
+
 /** Listens for uncaught errors and rejections in this process, until {@link forget}. */
 export class Uncaught {
   /**
@@ -23,7 +46,7 @@ export class Uncaught {
   }
 
   private onUncaught(error: unknown, isRejection: boolean): void {
-    if (this.isKnown(error, isRejection)) return
+    if (programHandles(error, isRejection) || this.isKnown(error, isRejection)) return
     if (this.others !== null) return this.others(error)
     this.forget()
     setImmediate(() => {

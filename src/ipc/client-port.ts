@@ -51,6 +51,8 @@ export interface Welcome {
   readonly mapped: MappedText | null
   /** Whether the node resolves names. Absent if it does not. */
   readonly findsNames?: boolean
+  /** For a client with a share: the port of another processor, to attach to instead. */
+  readonly movesTo?: string
 }
 
 const RETRY = milliseconds(10)

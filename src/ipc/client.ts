@@ -15,7 +15,7 @@ import { attached, detached, LeaveDeadline, type Leaver } from './leaving.ts'
 import { MappedChannel } from './mapped-channel.ts'
 import { MappedClientSide } from './mapped-client.ts'
 import { datagramDriver, portDriver } from './port-driver.ts'
-import { HELLO, PROTOCOL_VERSION } from './protocol.ts'
+import { HELLO, type Hello, isShareName, PROTOCOL_VERSION, SHARE_NAME_MAX } from './protocol.ts'
 import { RingReader, RingWriter } from './ring.ts'
 import { SocketChannel } from './socket-channel.ts'
 
@@ -143,8 +143,17 @@ function shut(loop: ClientLoop, port: ClientPort, channel: Channel | null): void
  */
 export async function attach(path: string, options: AttachOptions = {}): Promise<IpcClient> {
   assertOptions(path, options)
+  const first = await attachAt(path, options)
+  const client = typeof first === 'string' ? await attachAt(first, options) : first
+  if (typeof client === 'string')
+    throw new StackError('ERR_PROTOCOL', `the port ${first} passes its clients on`)
+  return client
+}
+
+/** @returns the path of another port, if the node has placed the client there */
+async function attachAt(path: string, options: AttachOptions): Promise<IpcClient | string> {
   const shim = options.shim ?? loadShim()
-  const { mapped = false, timeoutMs = TIMEOUT_MS } = options
+  const { mapped = false, timeoutMs = TIMEOUT_MS, share, exclusive = false } = options
   const fd = connect(shim, path)
   const memory = await descriptorOf(shim, fd, timeoutMs)
   if (!mapped && memory >= 0) shim.fdClose(memory)
@@ -162,7 +171,15 @@ export async function attach(path: string, options: AttachOptions = {}): Promise
     )
     port.channel = channel
     seat(stream, served(channel))
-    const welcome = await greet(port, mapped, timeoutMs)
+    const welcome = await greet(
+      port,
+      { mapped, ...(share === undefined ? {} : { share, exclusive }) },
+      timeoutMs,
+    )
+    if (welcome.movesTo !== undefined) {
+      shut(loop, port, channel)
+      return welcome.movesTo
+    }
     if (welcome.mapped !== null && mapped) return mappedClient(shim, loop, port, channel, memory, welcome)
     registerDrivers(loop.runtime, port)
     return new Client(loop, port, channel, false, welcome)
@@ -175,7 +192,9 @@ export async function attach(path: string, options: AttachOptions = {}): Promise
 }
 
 /** Validates the options before anything is opened. @throws StackError `ERR_BAD_ARGUMENT` */
-function assertOptions(path: unknown, { mapped, arenaBytes, timeoutMs }: AttachOptions): void {
+function assertOptions(path: unknown, { mapped, arenaBytes, timeoutMs, share }: AttachOptions): void {
+  if (share !== undefined && !isShareName(share))
+    throw new StackError('ERR_BAD_ARGUMENT', `"share" is a name of 1 to ${SHARE_NAME_MAX} characters`)
   const isIn = (value: unknown, least: number, most: number): boolean =>
     value === undefined || (typeof value === 'number' && value >= least && value <= most)
   const wrong =
@@ -282,7 +301,7 @@ function noAnswer(timeoutMs: number): StackError {
 }
 
 /** Says hello, and waits for the answer. */
-function greet(port: ClientPort, mapped: boolean, timeoutMs: number): Promise<Welcome> {
+function greet(port: ClientPort, hello: Omit<Hello, 'version'>, timeoutMs: number): Promise<Welcome> {
   return new Promise((resolve, reject) => {
     const late = setTimeout(() => reject(noAnswer(timeoutMs)), timeoutMs)
     port.onAnswer = answer => {
@@ -290,6 +309,6 @@ function greet(port: ClientPort, mapped: boolean, timeoutMs: number): Promise<We
       if (answer instanceof StackError) reject(answer)
       else resolve(answer)
     }
-    port.sendText(0, HELLO, 0, { version: PROTOCOL_VERSION, mapped })
+    port.sendText(0, HELLO, 0, { version: PROTOCOL_VERSION, ...hello })
   })
 }

@@ -18,6 +18,13 @@ export interface AttachOptions {
   readonly arenaBytes?: number
   /** How long the node may take to answer, in milliseconds; 5,000 by default. */
   readonly timeoutMs?: number
+  /**
+   * Name of the program, if several processes run it. The node spreads them over its processors, and those that listen
+   * on one port share its connections. Without it, the client is on the first processor and has its ports alone.
+   */
+  readonly share?: string
+  /** With `share`: the client only gets a processor, and keeps its ports to itself. Default: false. */
+  readonly exclusive?: boolean
   /** The native shim. Loaded automatically by default. */
   readonly shim?: Shim
 }

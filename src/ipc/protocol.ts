@@ -112,7 +112,16 @@ export interface PortListenOptions extends TcpListenOptions {
 export interface Hello {
   readonly version: number
   readonly mapped: boolean
+  /** As in `AttachOptions`. */
+  readonly share?: string
+  readonly exclusive?: boolean
 }
+
+/** Longest name of a share, in characters. */
+export const SHARE_NAME_MAX = 200
+
+export const isShareName = (value: unknown): value is string =>
+  typeof value === 'string' && value !== '' && value.length <= SHARE_NAME_MAX
 
 export interface ErrorText {
   readonly code: ErrorCode

@@ -3,9 +3,11 @@
  * without a copy, behind a control block. Requests go to Node at once, and their blocks stay in use until the kernel
  * has accepted them.
  */
+
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { formatAddress, type IpAddress, isUnspecified, parseAddress } from '../base/address.ts'
 import { StackError } from '../base/errors.ts'
+import { onKernel } from '../base/on-kernel.ts'
 import { IPPROTO_UDP } from '../base/wire.ts'
 import { esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
@@ -85,12 +87,14 @@ export class KernelEndpoint implements DatagramEnd {
 
   private makeLine(reuseAddr: boolean, local: IpAddress | null): DatagramLine {
     const { sockets, options } = this
-    const socket = createSocket({
-      type: this.family === 4 ? 'udp4' : 'udp6',
-      reuseAddr,
-      ipv6Only: options.ipv6Only === true,
-      lookup: lookup as never,
-    })
+    const socket = onKernel(() =>
+      createSocket({
+        type: this.family === 4 ? 'udp4' : 'udp6',
+        reuseAddr,
+        ipv6Only: options.ipv6Only === true,
+        lookup: lookup as never,
+      }),
+    )
     const line = new DatagramLine(sockets, socket, local, mp => this.outbox.done(mp))
     this.listen(socket, line)
     sockets.add(socket)

@@ -2,9 +2,11 @@
  * A listener of the kernel's TCP: the state of its queue pair. Node accepts connections at once, and they wait here,
  * unread, until the program accepts them.
  */
+
 import { createServer, type Server, type Socket } from 'node:net'
 import { formatAddress } from '../base/address.ts'
 import type { StackError } from '../base/errors.ts'
+import { onKernel } from '../base/on-kernel.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { Arrivals } from '../transport/arrivals.ts'
 import type { ListeningEnd } from '../transport/ends.ts'
@@ -41,13 +43,15 @@ export class KernelListening implements ListeningEnd {
     this.server.on('error', error => loop.within(() => this.failed(kernelError(error))))
     this.server.on('close', () => sockets.remove(this.server))
     sockets.add(this.server)
-    this.server.listen({
-      host: formatAddress(request.address),
-      port: request.port,
-      backlog: this.backlog,
-      ipv6Only: request.ipv6Only,
-      exclusive: true,
-    })
+    onKernel(() =>
+      this.server.listen({
+        host: formatAddress(request.address),
+        port: request.port,
+        backlog: this.backlog,
+        ipv6Only: request.ipv6Only,
+        exclusive: true,
+      }),
+    )
   }
 
   change(settings: Partial<ConnectionSettings>): void {

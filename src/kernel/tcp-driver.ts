@@ -1,7 +1,9 @@
 /** The driver `tcp` of a kernel host: its streams are connections and listeners of the kernel's TCP, by `node:net`. */
+
 import { connect } from 'node:net'
 import { formatAddress, UNSPECIFIED_V4, UNSPECIFIED_V6 } from '../base/address.ts'
 import { StackError } from '../base/errors.ts'
+import { onKernel } from '../base/on-kernel.ts'
 import { driverFlush } from '../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../streams/ioctl.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
@@ -61,13 +63,15 @@ function openStream(sockets: KernelSockets, q: AnyQueue, options: OpenOptions | 
 
 function begin(sockets: KernelSockets, q: AnyQueue, options: TcpConnectOptions): KernelConnection {
   const { remote, remotePort, local, localPort, settings } = readConnect(options)
-  const socket = connect({
-    host: formatAddress(remote),
-    port: remotePort,
-    allowHalfOpen: true,
-    ...(local === null ? {} : { localAddress: formatAddress(local) }),
-    ...(localPort === 0 ? {} : { localPort }),
-  })
+  const socket = onKernel(() =>
+    connect({
+      host: formatAddress(remote),
+      port: remotePort,
+      allowHalfOpen: true,
+      ...(local === null ? {} : { localAddress: formatAddress(local) }),
+      ...(localPort === 0 ? {} : { localPort }),
+    }),
+  )
   const unbound = remote.family === 4 ? UNSPECIFIED_V4 : UNSPECIFIED_V6
   const given = { local: socketName(local ?? unbound, localPort), remote: socketName(remote, remotePort) }
   const connection = new KernelConnection(q, sockets, socket, given, settings, 'SYN-SENT')

@@ -2,11 +2,13 @@
  * Host ports forwarded into a lab. A socket stays in the namespace where it was opened, so the command opens it and the
  * node's process inherits it. A command inside a lab's user namespace gets the socket from its parent outside.
  */
+
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import { StackError } from '../base/errors.ts'
+import { onKernel } from '../base/on-kernel.ts'
 import type { LabNode, PortOnHost } from './topology.ts'
 
 const RETRY_MS = 50
@@ -55,7 +57,7 @@ async function listen({ address, port }: PortOnHost): Promise<Server> {
   const server = createServer({ allowHalfOpen: true })
   for (let left = TRIES; ; left--)
     try {
-      server.listen({ host: address, port, exclusive: true })
+      onKernel(() => server.listen({ host: address, port, exclusive: true }))
       await once(server, 'listening')
       return server
     } catch (error) {

@@ -2,7 +2,9 @@
  * Probes addresses from inside a network namespace, at an unused UDP port. Any answer will do, including an ICMP "port
  * unreachable": the stack is alive and its addresses work.
  */
+
 import { createSocket, type Socket } from 'node:dgram'
+import { onKernel } from '../base/on-kernel.ts'
 import { insideNamespace } from '../host/namespace.ts'
 import type { Shim } from '../host/shim.ts'
 
@@ -13,10 +15,12 @@ const RETRY_MS = 50
 /** Creates the socket synchronously, without a lookup, so that it belongs to the current namespace. */
 function openProbe(address: string): Socket {
   const family = address.includes(':') ? 6 : 4
-  const socket = createSocket({
-    type: family === 6 ? 'udp6' : 'udp4',
-    lookup: (host, _options, found) => found(null, host, family),
-  })
+  const socket = onKernel(() =>
+    createSocket({
+      type: family === 6 ? 'udp6' : 'udp4',
+      lookup: (host, _options, found) => found(null, host, family),
+    }),
+  )
   socket.bind({ port: 0, exclusive: true })
   // Throws if the socket was not created synchronously.
   socket.address()

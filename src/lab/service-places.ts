@@ -39,7 +39,12 @@ export function replaceOptions({ name, services }: LabNode, meaning: LabMeaning,
   for (const [service, { inLab = {} }] of DECLARED)
     for (const [pattern, declared] of Object.entries(inLab))
       if (declared === meaning && Object.hasOwn(services, service))
-        replaced = replaceAt(replaced, [service, ...pattern.split('.')], ['nodes', name, 'services'], replace)
+        replaced = replaceAt(
+          replaced,
+          [service, ...pattern.split('.').filter(Boolean)],
+          ['nodes', name, 'services'],
+          replace,
+        )
   return replaced as Services
 }
 

@@ -109,10 +109,12 @@ export class ControlClient {
     return (await this.programPort(path)).path
   }
 
-  /** As {@link programs}, and reports whether the node has `trust`. */
-  programPort(
-    path: string,
-  ): Promise<{ readonly path: string; readonly trust?: { readonly plain: string[] } }> {
+  /** As {@link programs}, and reports the node's `trust` and its processors, if it has several. */
+  programPort(path: string): Promise<{
+    readonly path: string
+    readonly processors?: number
+    readonly trust?: { readonly plain: string[] }
+  }> {
     return this.json('POST', '/programs', { path })
   }
 

@@ -219,7 +219,8 @@ export const ROUTES: readonly ControlRoute[] = [
     run: async ({ node, body }) => {
       const { path } = await node.openPrograms((body as ProgramsRequest).path)
       const { trust } = node.config
-      return { path, ...(trust && { trust: { plain: trust.plain ?? [] } }) }
+      const several = node.processors && { processors: node.processors.count }
+      return { path, ...several, ...(trust && { trust: { plain: trust.plain ?? [] } }) }
     },
   },
   {

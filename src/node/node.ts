@@ -104,7 +104,8 @@ export class Node {
   private readonly startedAt: Instant
   /** The shared memory behind the arena, if clients may map it. */
   private readonly memory: SharedMemory | null
-  private readonly services: RunningServices
+  /** Not for programs: the other processors change their services through it. */
+  readonly services: RunningServices
   /** Queries the name servers from the configuration, or those that the links have learned. */
   private readonly resolver = new DnsResolver(this, () => nameServersOf(this.config, this.open.values()))
   private port: IpcPort | null = null
@@ -169,7 +170,8 @@ export class Node {
     // The rules come before the links, so that no packet passes without them.
     if (config.filter !== undefined) await startFilter(this.network, config.filter, directory)
     const links = await this.own.setUp(config, directory)
-    if (follows !== undefined) return
+    if (follows !== undefined)
+      return this.services.start(config.services, this.directory, signal, this.own.signed)
     const count = processorCount(config, this.machine)
     if (count > 1) {
       this.threads = new (await import('./processors/threads.ts')).ProcessorThreads(this, count)
@@ -261,7 +263,7 @@ export class Node {
    * @throws StackError as {@link Node.start}
    */
   async openPrograms(path: string): Promise<IpcPort> {
-    this.port ??= await this.openPort({ path, mapped: false })
+    this.port ??= await this.openPort({ mapped: false, ...this.config.ipc, path })
     return this.port
   }
 

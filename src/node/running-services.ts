@@ -1,8 +1,8 @@
 /** Starts the services in a node's configuration in list order, changes them, and stops them in reverse order. */
+
 import { resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { SharedStore } from '../cluster/late-store.ts'
-import { PACKAGE_ROOT } from '../host/package-path.ts'
 import type { Disk } from '../machine/disk.ts'
 import type { Machine } from '../machine/machine.ts'
 import { NO_CLUSTER } from '../service/cluster-options.ts'
@@ -20,12 +20,14 @@ import { currentAddresses, ownAddress } from './live-addresses.ts'
 import { importFile } from './module-loader.ts'
 import type { Network } from './network.ts'
 import type { PartCounters } from './node-metrics.ts'
+import type { Processors } from './processors/tasks.ts'
 
 interface ServicesHost extends SocketHost, ObservedNode {
   readonly name: string
   readonly config: NodeConfig
   readonly disk: Disk
   readonly network: Network
+  readonly processors?: Processors | null
   openPrograms(path: string): Promise<{ readonly path: string }>
 }
 
@@ -46,10 +48,34 @@ interface Started extends ServiceUnit {
   readonly uses: ReadonlySet<object>
 }
 
+export interface ServicesHealth {
+  readonly problems: string[]
+  readonly calls: number
+  readonly errors: number
+}
+
+/** A service that runs on the first processor. */
+export type SpreadService = Pick<Started, 'info' | 'options' | 'running'> & { readonly key: string }
+
+/** The services of the other processors, as the first sees them. */
+export interface ServiceSpread {
+  readonly health: readonly ServicesHealth[]
+  /** Stops all other services there. */
+  keepOnly(keys: readonly string[]): Promise<void>
+  /** Starts or changes those of these services that run on several processors. */
+  run(running: readonly SpreadService[]): Promise<void>
+}
+
+const keyOf = ({ name, hosted }: ServiceUnit): string => (hosted === null ? name : `${name}.${hosted}`)
+
 const isSame = (one: ServiceUnit, other: ServiceUnit): boolean =>
   one.name === other.name && one.hosted === other.hosted
 
 export class RunningServices {
+  /** Set on the first of several processors. */
+  spread: ServiceSpread | null = null
+  /** Set on the other processors: the services that the first has given this one. */
+  keys: readonly string[] | null = null
   private readonly node: ServicesHost
   private readonly machine: Partial<Machine>
   /** In the order of the declarations. */
@@ -84,6 +110,15 @@ export class RunningServices {
     await this.guard(services)
     await this.node.network.startServices?.(services, directory)
     for (const unit of this.unitsOf(services)) await this.startOne(unit, signal)
+    await this.runOnOthers()
+  }
+
+  private async runOnOthers(): Promise<void> {
+    if (!this.isEnded) await this.spread?.run(this.started.map(each => ({ ...each, key: keyOf(each) })))
+  }
+
+  async keepOnly(keys: readonly string[]): Promise<void> {
+    for (const service of this.lastFirst()) if (!keys.includes(keyOf(service))) await this.stopOne(service)
   }
 
   /** Puts the services, and the node's own calls, behind its `trust`. */
@@ -120,6 +155,8 @@ export class RunningServices {
     }
     for (const old of stale.toReversed())
       if (old.info.change === undefined || !wanted.some(unit => isSame(unit, old))) await this.stopOne(old)
+    // Their ports must be free on all processors before another service takes them.
+    await this.spread?.keepOnly(this.started.map(keyOf))
     await this.guard()
     const place = (unit: ServiceUnit): number => wanted.findIndex(each => isSame(each, unit))
     for (const unit of wanted) {
@@ -131,11 +168,12 @@ export class RunningServices {
       }
       this.started.sort((a, b) => place(a) - place(b))
     }
+    await this.runOnOthers()
   }
 
   private unitsOf(services: ServicesConfig): ServiceUnit[] {
     const { network, runtime } = this.node
-    return configured(services).flatMap(({ name, info, options }): ServiceUnit[] => {
+    const units = configured(services).flatMap(({ name, info, options }): ServiceUnit[] => {
       if (network.startServices !== undefined && info.belongsToNetwork === true) return []
       if (info.split !== undefined)
         return Object.entries(info.split(options)).map(([hosted, own]) => {
@@ -146,6 +184,7 @@ export class RunningServices {
         info.usesUdpToo === true || ports.some(port => port.protocol === 'udp' || port.plain === true)
       return [{ name, hosted: null, info, options, isOpen: mayOpen ? admitsPlainText(runtime, name) : null }]
     })
+    return units.filter(unit => this.keys?.includes(keyOf(unit)) ?? true)
   }
 
   private async startOne(unit: ServiceUnit, signal?: AbortSignal): Promise<void> {
@@ -187,9 +226,11 @@ export class RunningServices {
   private contextOf(service: string, uses: Set<object>, startSignal?: AbortSignal): ServiceContext {
     const directory = this.directory!
     const { node } = this
-    const { name, disk } = node
+    const { name, disk, processors = null } = node
+    const isNamed = this.gate !== null || processors !== null
     return {
-      ...(this.gate === null ? { host: node, network: node.network } : socketsOf(node, service)),
+      ...(isNamed ? socketsOf(node, service) : { host: node, network: node.network }),
+      processor: { index: processors?.index ?? 0, count: processors?.count ?? 1 },
       ...{ name, node, disk, startSignal, store: this.store },
       find: other => {
         uses.add(other)
@@ -208,7 +249,7 @@ export class RunningServices {
       loadFileCheck: () => import('./file-mistakes.ts'),
       packageKeys: node.config.centre?.trusted ?? node.config.signing?.trusted,
       audit: auditOf(node.runtime),
-      programEnvironment: () => programEnvironment(node),
+      programEnvironment: async () => (await import('./program-environment.ts')).programEnvironment(node),
     }
   }
 
@@ -246,7 +287,7 @@ export class RunningServices {
   }
 
   /** The results of the services' health checks, and the calls that they have counted since the node started. */
-  health(): { problems: string[]; calls: number; errors: number } {
+  health(): ServicesHealth {
     const sum = { problems: [] as string[], ...this.stopped }
     for (const service of this.started) {
       const { name, hosted, running } = service
@@ -260,6 +301,11 @@ export class RunningServices {
       if (problem === null) continue
       const text = typeof problem === 'string' ? problem : 'health() must return a sentence or null, at once'
       sum.problems.push(`the service ${hosted ?? name} is unhealthy: ${text}`)
+    }
+    for (const other of this.spread?.health ?? []) {
+      sum.problems.push(...other.problems)
+      sum.calls += other.calls
+      sum.errors += other.errors
     }
     return sum
   }
@@ -308,7 +354,7 @@ function count(sum: { calls: number; errors: number }, { info, running: { counte
   sum.errors += total(['errors', ...failed])
 }
 
-/** Views of a node whose sockets follow the rule of one service. */
+/** Views of a node whose sockets follow the rule of one service, and share its ports with other processors. */
 function socketsOf(node: ServicesHost, service: string): Pick<ServiceContext, 'host' | 'network'> {
   const listenStreams = (options: ListenOptions) => node.network.listenStreams({ service, ...options })
   return { host: viewOf(node, { service }), network: viewOf(node.network, { listenStreams }) }
@@ -322,17 +368,4 @@ function viewOf<T extends object>(target: T, own: object): T {
       return typeof value === 'function' ? value.bind(target) : value
     },
   })
-}
-
-async function programEnvironment(node: ServicesHost): Promise<Record<string, string>> {
-  const { controlSocketPath, defaultPortPath, portPathBeside } = await import('./state-dir.ts')
-  const control = node.config.control ?? controlSocketPath(node.name)
-  const port = control === false ? defaultPortPath(node.name) : portPathBeside(control)
-  const { path } = await node.openPrograms(port)
-  const preload = `${PACKAGE_ROOT}dist/ipc/program/preload.js`.replace(/["\\]/g, '\\$&')
-  return {
-    NODE_OPTIONS: `--require="${preload}"`,
-    PUTNEXT_PORT: path,
-    ...(control === false ? {} : { PUTNEXT_CONTROL: control }),
-  }
 }

@@ -9,7 +9,7 @@ import type { Machine } from '../machine/machine.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { signCalls } from '../trust/audit/call-signer.ts'
 import type { CredentialFiles } from '../trust/certificates/files.ts'
-import type { HeldCredentials } from '../trust/certificates/held-credentials.ts'
+import { type CredentialState, HeldCredentials } from '../trust/certificates/held-credentials.ts'
 import { isPem } from '../trust/certificates/pem.ts'
 import { readOwnCredentials, watchCredentials } from '../trust/certificates/watched-files.ts'
 import { enableTrust } from '../trust/tls/enable.ts'
@@ -52,10 +52,21 @@ export function startTrust(
   // Files change in real time, which a simulation must not depend on.
   if (machine instanceof HostMachine) watchCredentials(credentials, files, runtime)
   logCertificateProblems(runtime, credentials, machine instanceof HostMachine)
+  useCredentials(runtime, credentials, withDefaultRules(services, config.allow))
+  return credentials
+}
+
+/** Starts `trust` on a further processor, with the credentials of the first. Its rules come with its services. */
+export function followTrust(runtime: Runtime, state: CredentialState): void {
+  const credentials = new HeldCredentials({ roots: state.roots, wallMs: runtime.wallMs })
+  credentials.follow(state)
+  useCredentials(runtime, credentials, {})
+}
+
+function useCredentials(runtime: Runtime, credentials: HeldCredentials, allow: TrustConfig['allow']): void {
   enableTrust(runtime, credentials, {
-    allow: withDefaultRules(services, config.allow),
+    allow,
     isSelf: peer => credentials.isSelf(peer),
   })
   signCalls(runtime, credentials, knownCall)
-  return credentials
 }

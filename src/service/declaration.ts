@@ -89,6 +89,8 @@ export interface ServiceContext {
   /** Name of the node. */
   readonly name: string
   readonly node: ObservedNode
+  /** Number of the processor that runs this instance, 0 for the first, and how many processors the node has. */
+  readonly processor: { readonly index: number; readonly count: number }
   readonly disk: Disk
   readonly network: ServiceNetwork
   /** Writes a warning to the node's log. */
@@ -206,7 +208,7 @@ export interface ServiceInfo<
    * `startServices` starts it instead of the node.
    */
   readonly belongsToNetwork?: boolean
-  /** How a lab file interprets options, by option path. In a path, `*` matches any key, and lists are traversed. */
+  /** How a lab file interprets options, by option path. In a path, `*` matches any key, and lists are traversed. The empty path is the service's entry itself. */
   readonly inLab?: Readonly<Record<string, LabMeaning>>
   /** Whether the service uses the cluster's store by default. If so, a lab stops its node before the store's nodes. */
   readonly usesClusterStore?: boolean
@@ -222,6 +224,14 @@ export interface ServiceInfo<
   readonly precedesCentre?: boolean
   /** Services that a managed node cannot start, stop or change while it has this one, which may be among them. */
   readonly fixes?: readonly string[]
+  /**
+   * How many processors run the service, at most. Each has an instance of its own, and they share nothing but their
+   * ports. By default the first processor runs it alone.
+   * @param running - the instance on the first processor
+   */
+  processors?(options: NoInfer<Options>, running: NoInfer<Running>): number | 'all'
+  /** True if the service runs a user's code. */
+  readonly loadsCode?: boolean
   /** Divides the options among users' services, by name. Each is started, and restarted, by itself. */
   split?(options: NoInfer<Options>): Readonly<Record<string, NoInfer<Options>>>
   /** Applies new options, or a change of the services that it found, in place of a restart. @throws StackError */

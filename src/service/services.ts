@@ -1,5 +1,6 @@
 /** All services of a node, by their keys in node files. They start in this order, and end in the reverse. */
 
+import { app } from './app/declaration.ts'
 import { authority } from './authority/declaration.ts'
 import { balancer } from './balancer/declaration.ts'
 import { boot } from './boot/declaration.ts'
@@ -46,4 +47,5 @@ export const SERVICES = {
   console: consoleService,
   boot,
   own,
+  app,
 }

@@ -3,11 +3,13 @@
  * of our stack. Where libuv returns an error number, these methods throw the complete error, with the stack's error as
  * `cause`.
  */
+
 import { type BlockList, isIP } from 'node:net'
 import { StackError } from '../base/errors.ts'
 import { Stream } from '../streams/stream.ts'
 import type { EndpointNames } from '../transport/datagram-end.ts'
 import { checkDatagramPort } from '../transport/gate.ts'
+import { openAs } from '../transport/port-claims.ts'
 import { RECEIVE_BYTES_MAX, RECEIVE_BYTES_MIN } from '../transport/udp-options.ts'
 import { checkGroupInterface, groupRequest } from './dgram-groups.ts'
 import { type DatagramReceiver, DgramReceiver } from './dgram-receiver.ts'
@@ -88,15 +90,17 @@ export class UdpHandle extends ClosedHandle {
     this.keepalive = keepaliveOf(host)
     this.sendBlockList = options.sendBlockList || undefined
     this.receiveBytes = clamp(options.recvBufferSize || BUFFER_BYTES)
-    this.stream = Stream.open(host.runtime, 'udp', {
-      name: 'dgram',
-      options: {
-        family: this.family,
-        reuseAddress: options.reuseAddr === true || options.reusePort === true,
-        ipv6Only: options.ipv6Only === true,
-        receiveBytes: this.receiveBytes,
-      },
-    })
+    this.stream = openAs(host.runtime, host.service, () =>
+      Stream.open(host.runtime, 'udp', {
+        name: 'dgram',
+        options: {
+          family: this.family,
+          reuseAddress: options.reuseAddr === true || options.reusePort === true,
+          ipv6Only: options.ipv6Only === true,
+          receiveBytes: this.receiveBytes,
+        },
+      }),
+    )
     this.sender = new DgramSender(this.stream, this.family)
     this.sender.limitBytes = clamp(options.sendBufferSize || BUFFER_BYTES)
     const blocked = options.receiveBlockList || undefined

@@ -13,6 +13,7 @@ import { Stream } from '../streams/stream.ts'
 import { type DatagramEnd, type EndpointNames, isDatagramEnd } from '../transport/datagram-end.ts'
 import { checkDatagramPort, type GateOptions } from '../transport/gate.ts'
 import { errorMeaning } from '../transport/path-errors.ts'
+import { openAs } from '../transport/port-claims.ts'
 import type { EndpointOptions, EndpointSettings } from '../transport/udp-options.ts'
 import {
   allocUnitdata,
@@ -134,7 +135,9 @@ export class UdpEndpoint {
       family: other.address.includes(':') ? 6 : 4,
       bind: { ...options.bind, address: other.address },
     }
-    const stream = Stream.open(runtime, other?.driver ?? 'udp', { name, options: { ...options, ...there } })
+    const stream = openAs(runtime, service, () =>
+      Stream.open(runtime, other?.driver ?? 'udp', { name, options: { ...options, ...there } }),
+    )
     const end: unknown = stream.bottom.state
     if (isDatagramEnd(end)) return new UdpEndpoint(stream, end)
     stream.close()

@@ -1,4 +1,5 @@
 /** A listener from which a program accepts TCP connections. */
+
 import { StackError } from '../base/errors.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { AnyDriver } from '../streams/module.ts'
@@ -8,6 +9,7 @@ import { type OpenOptions, Stream } from '../streams/stream.ts'
 import type { ListeningEnd } from '../transport/ends.ts'
 import { type GateOptions, gateOf, type SealedBacklog, sealedListeners } from '../transport/gate.ts'
 import type { SocketName } from '../transport/names.ts'
+import { openAs, portClaimsOf } from '../transport/port-claims.ts'
 import { CONN_CON, CONN_IND, DISCON_IND, primitiveOf } from '../transport/primitives.ts'
 import type { ConnectionSettings } from '../transport/settings.ts'
 import type { TcpListenOptions } from '../transport/tcp-options.ts'
@@ -23,6 +25,8 @@ export class TcpListener {
   private readonly acceptOptions: OpenOptions
   /** On a node with `trust`: the connections between TCP's handshake and the end of TLS's. */
   private sealed: SealedBacklog | null = null
+  /** On a node with several processors: frees the port for the others. */
+  private unclaim: (() => void) | null = null
   private waitingCallback: (() => void) | null = null
   /** Called once when an asynchronous listen completes (see {@link isOpen}), with `error` if it failed. */
   onOpen: ((error: StackError | null) => void) | null = null
@@ -44,7 +48,7 @@ export class TcpListener {
    * @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_NETWORK_DOWN` (the stack is closed)
    */
   static open(runtime: Runtime, { service, ...options }: TcpListenOptions & GateOptions): TcpListener {
-    const listener = TcpListener.openPort(runtime, options)
+    const listener = openAs(runtime, service, () => TcpListener.openPort(runtime, options))
     const gate = service === null ? null : gateOf(runtime)
     listener.sealed =
       gate?.backlogFor(service ?? undefined, options.port, {
@@ -57,9 +61,28 @@ export class TcpListener {
 
   private static openPort(runtime: Runtime, options: TcpListenOptions): TcpListener {
     const other = listenDriver(runtime, 'tcp', options)
-    if (other === null) return new TcpListener(openTcp(runtime, { options: { listen: options } }))
+    if (other === null) return TcpListener.openClaimed(runtime, options)
     const listen = { ...options, address: other.address }
     return new TcpListener(Stream.open(runtime, other.driver, { options: { listen } }))
+  }
+
+  private static openClaimed(runtime: Runtime, options: TcpListenOptions): TcpListener {
+    const open = (listen: TcpListenOptions) => new TcpListener(openTcp(runtime, { options: { listen } }))
+    const claims = portClaimsOf(runtime)
+    if (claims === null) return open(options)
+    let listener!: TcpListener
+    const claim = {
+      protocol: 'tcp',
+      address: options.address,
+      port: options.port,
+      owner: claims.opener,
+    } as const
+    const unclaim = claims.take(claim, port => {
+      listener = open({ ...options, port })
+      return listener.local.port
+    })
+    listener.unclaim = unclaim
+    return listener
   }
 
   /**
@@ -146,6 +169,7 @@ export class TcpListener {
   /** Stops listening; connections not yet accepted are reset, accepted ones continue. Calling it twice is harmless. */
   close(): void {
     this.sealed?.close()
+    this.unclaim?.()
     this.stream.close()
   }
 

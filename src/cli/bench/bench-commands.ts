@@ -145,6 +145,18 @@ const benchHttp: CommandSpec = {
   load: async () => (await import('./bench.ts')).benchHttp,
 }
 
+const benchProcessors: CommandSpec = {
+  name: 'bench processors',
+  summary: 'a program on a node with two processors, compared with one and with node:cluster',
+  description:
+    "The same program as services.app of a node, and on the kernel's sockets, in turn each round; the requests come from another namespace over veth. " +
+    'Scenarios: compute (a handler that computes for 50 µs), http (the same in node:http, called by wrk), express (where it is installed). Needs root.',
+  arguments: [SCENARIOS],
+  options: { rounds: ROUNDS, seconds: seconds('1'), check: CHECK },
+  examples: [{ command: 'bench processors', text: 'about a minute, as root' }],
+  load: async () => (await import('./bench.ts')).benchProcessors,
+}
+
 const benchMapreduce: CommandSpec = {
   name: 'bench mapreduce',
   summary: 'words of 64 MiB counted by three nodes, compared with sort and mawk',
@@ -323,6 +335,7 @@ export const BENCH_COMMANDS: readonly CommandSpec[] = [
   benchRpc,
   benchTls,
   benchHttp,
+  benchProcessors,
   benchStore,
   benchNames,
   benchFarm,

@@ -85,6 +85,8 @@ export const benchNfs = bench(() => import('../../bench/nfs.ts'))
 export const benchFarm = bench(() => import('../../bench/farm.ts'))
 export const benchFilter = bench(() => import('../../bench/filter.ts'))
 export const benchMapreduce = bench(() => import('../../bench/mapreduce.ts'))
+export const benchProcessors = bench(() => import('../../bench/processors.ts'))
+
 export const benchHttp = bench(() => import('../../bench/http.ts'))
 export const benchModules = bench(() => import('../../bench/modules.ts'))
 export const benchCopies = bench(async () => {

@@ -2,7 +2,7 @@
 import type { StdioOptions } from 'node:child_process'
 import { basename, dirname } from 'node:path'
 import { loadShim } from '../../host/shim.ts'
-import { dropsPreload, withPreload } from '../../ipc/program/environment.ts'
+import { clusterEnvironment, dropsPreload, withPreload } from '../../ipc/program/environment.ts'
 import { execInNode, kernelAdvice } from '../../lab/exec.ts'
 import { LabDirectory } from '../../lab/lab-directory.ts'
 import { runInLab } from '../../lab/privileges.ts'
@@ -33,10 +33,15 @@ export const run: CommandRun = async invocation => {
   if (!isForNode(program!)) out.warn(runAdvice(program!, node, socketsOf(inside)))
   const advice = dropsPreload(args.rest)
   if (advice !== null) out.warn(advice)
-  const path = await client.programs(portPathBeside(client.path))
+  const { path, processors = 1 } = await client.programPort(portPathBeside(client.path))
   // Child processes inherit the preload too.
   const NODE_OPTIONS = withPreload(host.env['NODE_OPTIONS'])
-  const env = { NODE_OPTIONS, PUTNEXT_PORT: path, PUTNEXT_CONTROL: client.path }
+  const env = {
+    NODE_OPTIONS,
+    PUTNEXT_PORT: path,
+    PUTNEXT_CONTROL: client.path,
+    ...clusterEnvironment(processors),
+  }
   const stdio = out.json ? (['inherit', 2, 2] as const) : 'inherit'
   const exitCode =
     inside === null

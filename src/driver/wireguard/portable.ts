@@ -1,7 +1,9 @@
 /** The slow way, without the shim: a call of `node:crypto` and one of `node:dgram` for each packet. */
+
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { formatAddress, parseAddress } from '../../base/address.ts'
 import { putI32le } from '../../base/bytes.ts'
+import { onKernel } from '../../base/on-kernel.ts'
 import { ERRNO, hostError } from '../../host/host-error.ts'
 import {
   type BatchCipher,
@@ -64,10 +66,12 @@ export const listenError = (port: number, errno: number): Error =>
 
 /** Binds at once, since the lookup answers at once. @returns the socket, or a positive errno */
 function bind(type: 'udp4' | 'udp6', port: number): Socket | number {
-  const socket = createSocket({
-    type,
-    lookup: (address, _, done) => done(null, address, type === 'udp4' ? 4 : 6),
-  })
+  const socket = onKernel(() =>
+    createSocket({
+      type,
+      lookup: (address, _, done) => done(null, address, type === 'udp4' ? 4 : 6),
+    }),
+  )
   let errno = 0
   socket.once('error', (error: NodeJS.ErrnoException) => {
     errno = -(error.errno ?? -ERRNO.EINVAL)

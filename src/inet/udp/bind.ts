@@ -12,6 +12,7 @@ import {
 } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { isInShare } from '../../transport/port-share.ts'
+import { claim } from './claims.ts'
 import { ENDPOINTS_MAX } from './demux.ts'
 import type { UdpState } from './endpoint.ts'
 import { chooseEphemeral } from './ports.ts'
@@ -51,6 +52,12 @@ export function bind(udp: Udp, e: UdpState, address: IpAddress | null, port: num
   if (port !== 0 && udp.demux.conflicts(e, port)) {
     clearLocal(e)
     throw new StackError('ERR_ADDR_IN_USE', `bind: another endpoint has ${formatAddress(local)} port ${port}`)
+  }
+  try {
+    if (port !== 0) claim(udp, e, local, port)
+  } catch (error) {
+    clearLocal(e)
+    throw error
   }
   const taken = (tried: number): boolean => !isInShare(udp.portShare, tried) || udp.demux.conflicts(e, tried)
   e.port = port === 0 ? chooseEphemeral(udp.runtime.identity, udp.ports, taken) : port

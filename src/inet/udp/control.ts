@@ -15,6 +15,7 @@ import {
   SETTINGS,
 } from '../../transport/udp-options.ts'
 import { bind, connect, disconnect } from './bind.ts'
+import { claim } from './claims.ts'
 import type { UdpState } from './endpoint.ts'
 import { join, leave, linkOrNone } from './groups.ts'
 import type { Udp } from './state.ts'
@@ -39,6 +40,7 @@ export function request(udp: Udp, e: UdpState, command: string, argument: unknow
     case 'udp.share':
       // Like SO_REUSEADDR after bind, so that another process that gets this socket can bind to the same port.
       e.reuseAddress = true
+      if (e.port !== 0) claim(udp, e, e.localAddress, e.port)
       return e.names
     case 'udp.links':
       return udp.sources?.links?.() ?? []

@@ -3,6 +3,7 @@
  * 17 is linked. Each later stream is an endpoint. Requests and data go down, and indications and errors come up, all
  * with the control block of `transport/unitdata.ts`.
  */
+
 import { StackError } from '../../base/errors.ts'
 import { makeHangup } from '../../streams/condition.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
@@ -18,6 +19,7 @@ import { fields, integer } from '../../transport/arguments.ts'
 import type { GroupChoice } from '../../transport/groups.ts'
 import { readOpen } from '../../transport/udp-options.ts'
 import { ERROR_IND, isUnitdata, KIND, UNITDATA_IND } from '../../transport/unitdata.ts'
+import { noteOwner, unclaim } from './claims.ts'
 import { applyOptions, request } from './control.ts'
 import type { UdpCounters } from './counters.ts'
 import { type EndpointCounters, UdpState } from './endpoint.ts'
@@ -119,9 +121,11 @@ function describeAll(udp: Udp): object[] {
 function openEndpoint(udp: Udp, q: Queue<UdpStream>, options: unknown): UdpState {
   const given = readOpen(options)
   const e = new UdpState(q, given.family, given.reuseAddress === true, given.ipv6Only === true)
+  noteOwner(udp, e)
   try {
     applyOptions(udp, e, given as never)
   } catch (error) {
+    unclaim(e)
     udp.demux.remove(e)
     throw error
   }
@@ -131,6 +135,7 @@ function openEndpoint(udp: Udp, q: Queue<UdpStream>, options: unknown): UdpState
 
 function closeEndpoint(udp: Udp, e: UdpState): void {
   leaveAll(udp, e)
+  unclaim(e)
   udp.demux.remove(e)
   udp.leaveLine(e)
   udp.endpoints.delete(e)

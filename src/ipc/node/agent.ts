@@ -1,4 +1,5 @@
 /** The node's side of one client. Dispatches frames to streams and enforces the client's limits. */
+import { threadId } from 'node:worker_threads'
 import { StackError } from '../../base/errors.ts'
 import { linkNames } from '../../base/zone.ts'
 import { UdpEndpoint } from '../../socket/endpoint.ts'
@@ -6,6 +7,7 @@ import { TcpConnection, type TcpConnectOptions } from '../../socket/tcp-endpoint
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
+import { openAs, type PortOwner } from '../../transport/port-claims.ts'
 import { CONNECTION_SETTINGS } from '../../transport/settings.ts'
 import type { EndpointOptions } from '../../transport/udp-options.ts'
 import type { Channel, ChannelEnd, ChannelUser } from '../channel.ts'
@@ -20,6 +22,7 @@ import {
   FOUND,
   HELLO,
   type Hello,
+  isShareName,
   LISTEN,
   NAMES,
   OVER,
@@ -32,7 +35,7 @@ import {
 } from '../protocol.ts'
 import { IpcConnection } from './connection.ts'
 import { IpcEndpoint } from './endpoint.ts'
-import { IpcListener } from './listener.ts'
+import { IpcHold, IpcListener } from './listener.ts'
 import type { SharedListeners } from './shared-listener.ts'
 import type { IpcStream, LingerHome, StreamAgent } from './stream.ts'
 
@@ -48,6 +51,8 @@ export interface AgentHome extends LingerHome {
   readonly findName: ((name: string, family: 0 | 4 | 6) => Promise<FoundAddresses>) | undefined
   /** @throws StackError if the client is refused */
   judge(agent: IpcAgent, hello: Hello): void
+  /** Chooses a processor for an instance of a program. @returns the path of its port; null for this one */
+  place?(share: string): string | null
   /** Shares the node's memory with a client. @throws StackError `ERR_NOT_SUPPORTED`, `ERR_NO_BUFFERS` */
   map(agent: IpcAgent): MappedNodeSide
   /** The client has received the memory's layout: the rings are in use from now on. */
@@ -63,12 +68,19 @@ const HELD_MAX = 8 * 1024 * 1024
  */
 const CREDITS_BYTES = 3 * 1024 * 1024
 
+let agents = 0
+
 export class IpcAgent implements ChannelUser, StreamAgent {
   readonly pid: number
   channel: Channel | null = null
   readonly home: AgentHome
   private readonly streams = new Map<number, IpcStream>()
   private readonly waiting = new Set<IpcStream>()
+  /** Name of the program, if the client is one of its instances on this processor. */
+  share: string | null = null
+  private owner: PortOwner = { name: `client ${threadId} ${++agents}`, isAttached: true, isAlone: true }
+  /** Number of times that the client has listened on any port. */
+  private anyPorts = 0
   private greeted = false
   /** Number of the client's name queries in progress. */
   private questions = 0
@@ -218,26 +230,45 @@ export class IpcAgent implements ChannelUser, StreamAgent {
       this.add(id, new IpcConnection(this, id, connection))
     } else if (kind === ENDPOINT) {
       // An attached program is no service of the node, so `trust` does not close its ports.
-      const endpoint = UdpEndpoint.open(
-        runtime,
-        { ...(options as EndpointOptions), service: null },
-        `udp:pid-${this.pid}`,
+      const endpoint = openAs(runtime, this.owner, () =>
+        UdpEndpoint.open(runtime, { ...(options as EndpointOptions), service: null }, `udp:pid-${this.pid}`),
       )
       this.sendText(id, NAMES, 0, { ...endpoint.names, zones: linkNames() })
       this.add(id, new IpcEndpoint(this, id, endpoint))
-    } else {
-      const { joins, onlyHolds, ...listen } = { ...(options as PortListenOptions) }
-      const shared = this.home.listeners.open(runtime, listen, joins === true)
-      const agent = new IpcListener(this, id, shared, onlyHolds !== true)
-      this.sendText(id, NAMES, 0, { local: shared.listener.local })
-      this.add(id, agent)
-      agent.pump()
+    } else this.listen(id, { ...(options as PortListenOptions) })
+  }
+
+  private listen(id: number, { joins, onlyHolds, ...options }: PortListenOptions): void {
+    const { runtime, listeners } = this.home
+    // As in `node:cluster`, the instances' n-th listeners on any port have the same one.
+    const nth = !this.owner.isAlone && options.port === 0 ? ` ${++this.anyPorts}` : ''
+    const owner = { ...this.owner, name: this.owner.name + nth, joins: joins === true }
+    const held = onlyHolds === true ? listeners.hold(runtime, options, owner) : null
+    if (held !== null) {
+      this.sendText(id, NAMES, 0, { local: held.local })
+      return this.add(id, new IpcHold(this, id, held.release))
     }
+    const shared = listeners.open(runtime, options, owner)
+    const agent = new IpcListener(this, id, shared, onlyHolds !== true)
+    this.sendText(id, NAMES, 0, { local: shared.listener.local })
+    this.add(id, agent)
+    agent.pump()
+  }
+
+  /** @returns the path of another processor's port, if the client belongs there */
+  private takeShare({ share, exclusive }: Hello): string | null {
+    if (!isShareName(share)) return null
+    const path = this.home.place?.(share) ?? null
+    if (path !== null) return path
+    this.share = share
+    if (exclusive !== true) this.owner = { name: `share ${JSON.stringify(share)}`, isAttached: true }
+    return null
   }
 
   private greet(hello: Hello): boolean {
     if (this.greeted || typeof hello !== 'object' || hello === null) return false
     let side: MappedNodeSide | null = null
+    let movesTo: string | null
     try {
       if (hello.version !== PROTOCOL_VERSION)
         throw new StackError(
@@ -245,7 +276,8 @@ export class IpcAgent implements ChannelUser, StreamAgent {
           `the node speaks version ${PROTOCOL_VERSION} of the port's protocol`,
         )
       this.home.judge(this, hello)
-      if (hello.mapped === true) side = this.home.map(this)
+      movesTo = this.takeShare(hello)
+      if (hello.mapped === true && movesTo === null) side = this.home.map(this)
     } catch (error) {
       this.sendText(0, REFUSED, 0, errorText(error))
       this.end('closed')
@@ -261,6 +293,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
       settings: CONNECTION_SETTINGS,
       mapped: side?.text ?? null,
       findsNames: this.home.findName !== undefined,
+      ...(movesTo === null ? {} : { movesTo }),
     })
     if (side !== null && this.channel !== null) this.home.upgrade(this, side)
     else side?.close()

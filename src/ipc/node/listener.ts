@@ -94,3 +94,30 @@ export class IpcListener implements IpcStream, ListenerMember {
     this.shared.leave(this)
   }
 }
+
+/** A port that a program keeps for others, without a listener. */
+export class IpcHold implements IpcStream {
+  private readonly agent: StreamAgent
+  private readonly id: number
+  private readonly release: () => void
+
+  constructor(agent: StreamAgent, id: number, release: () => void) {
+    this.agent = agent
+    this.id = id
+    this.release = release
+  }
+
+  frame(kind: number, _detail: number, mp: Mblk | null): boolean {
+    takeText(mp)
+    if (kind !== CLOSE && kind !== ABORT) return kind === SET
+    this.abandon()
+    return true
+  }
+
+  drained(): void {}
+
+  abandon(): void {
+    this.agent.forget(this.id, this)
+    this.release()
+  }
+}

@@ -56,6 +56,14 @@ export interface IpcPortOptions {
   readonly connections?: number
 }
 
+/** Spreads the instances of a program over the processors of a node. */
+export interface SharePlaces {
+  /** @returns the path of another processor's port for a new instance; null for this one */
+  place(share: string): string | null
+  /** An instance on this processor has gone. */
+  ended(share: string): void
+}
+
 /** The part of a node that a port needs. */
 export interface IpcNode {
   readonly name: string
@@ -70,6 +78,8 @@ export interface IpcNode {
   readonly pollers: Set<() => boolean>
   /** Resolves names for programs. Without it they can use only addresses. */
   readonly findName?: AgentHome['findName']
+  /** Only a node with several processors has it. */
+  readonly shares?: SharePlaces | undefined
 }
 
 interface Client {
@@ -202,6 +212,10 @@ export class IpcPort implements AgentHome {
     })
   }
 
+  place(share: string): string | null {
+    return this.node.shares?.place(share) ?? null
+  }
+
   map(): MappedNodeSide {
     if (this.memory === null) {
       this.counters['refused-hello']++
@@ -233,6 +247,7 @@ export class IpcPort implements AgentHome {
     if (client === undefined) return
     this.clients.delete(agent)
     clearTimeout(client.late)
+    if (agent.share !== null) this.node.shares?.ended(agent.share)
     if (client.poll !== null) this.node.pollers.delete(client.poll)
     this.counters[`ended-${why}`]++
     if (why === 'malformed' || why === 'overrun')

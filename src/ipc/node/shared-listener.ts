@@ -1,7 +1,10 @@
 /** The listeners that programs have on a node. Several programs may share one, as processes share a descriptor. */
+
 import { formatAddress, parseAddress } from '../../base/address.ts'
 import { type TcpConnection, TcpListener, type TcpListenOptions } from '../../socket/tcp-endpoint.ts'
 import type { Runtime } from '../../streams/runtime.ts'
+import type { SocketName } from '../../transport/names.ts'
+import { openAs, type PortOwner, portClaimsOf } from '../../transport/port-claims.ts'
 
 /** One program's use of a listener. */
 export interface ListenerMember {
@@ -68,18 +71,58 @@ export class SharedListener {
 export class SharedListeners {
   private readonly byName = new Map<string, SharedListener>()
 
-  /** @param joins - use the listener at this address and port, if there is one @throws StackError as `TcpListener.open` */
-  open(runtime: Runtime, options: TcpListenOptions, joins: boolean): SharedListener {
-    const known = joins ? this.byName.get(keyOf(options)) : undefined
+  /**
+   * Uses the listener at this address and port, if there is one and the owner joins it, or another of its instances has it.
+   * @throws StackError as `TcpListener.open`
+   */
+  open(runtime: Runtime, options: TcpListenOptions, owner: PortOwner): SharedListener {
+    const { byName } = this
+    const ownKey = (port: number): string => `${keyOf({ ...options, port })} ${owner.name}`
+    const known = byName.get(owner.joins ? keyOf(options) : owner.isAlone ? '' : ownKey(options.port))
     if (known !== undefined) return known
-    // An attached program is no service of the node: under `trust` it brings its own TLS.
-    const listener = TcpListener.open(runtime, { ...options, service: null })
-    const key = keyOf({ ...options, port: listener.local.port })
-    const shared = new SharedListener(listener, () => this.byName.delete(key))
-    this.byName.set(key, shared)
+    const listener = listen(runtime, options, owner)
+    const keys = [keyOf({ ...options, port: listener.local.port }), ownKey(options.port)]
+    const shared = new SharedListener(listener, () => {
+      for (const key of keys) if (byName.get(key) === shared) byName.delete(key)
+    })
+    for (const key of keys) byName.set(key, shared)
     return shared
   }
+
+  /**
+   * Keeps a port on a node with several processors. A listener would take its processor's connections away from the
+   * programs that accept on the others.
+   * @returns null if the node has one processor, or the owner joins a listener of this one
+   * @throws StackError as `TcpListener.open`
+   */
+  hold(
+    runtime: Runtime,
+    options: TcpListenOptions,
+    owner: PortOwner,
+  ): { local: SocketName; release(): void } | null {
+    const claims = portClaimsOf(runtime)
+    if (claims === null || (owner.joins && this.byName.has(keyOf(options)))) return null
+    // A listener checks the options, and chooses the port.
+    const listener = listen(runtime, options, owner)
+    try {
+      const { local } = listener
+      const claim = {
+        protocol: 'tcp',
+        address: options.address,
+        port: local.port,
+        owner,
+        onlyHolds: true,
+      } as const
+      return { local, release: claims.take(claim, port => port) }
+    } finally {
+      listener.close()
+    }
+  }
 }
+
+/** An attached program is no service of the node: under `trust` it brings its own TLS. */
+const listen = (runtime: Runtime, options: TcpListenOptions, owner: PortOwner): TcpListener =>
+  openAs(runtime, owner, () => TcpListener.open(runtime, { ...options, service: null }))
 
 function keyOf({ address, port }: TcpListenOptions): string {
   const parsed = typeof address === 'string' ? parseAddress(address) : null

@@ -25,3 +25,11 @@ export function dropsPreload(words: readonly string[]): string | null {
   if (!CLEARS_OPTIONS.test(line) && (!SETS_OPTIONS.test(line) || isKept)) return null
   return 'a command replaces NODE_OPTIONS, so Node programs in it use the kernel\'s sockets, not the node\'s. Write NODE_OPTIONS="$NODE_OPTIONS ..." there'
 }
+
+/**
+ * By default the primary of `node:cluster` accepts all connections, so their data would pass through its processor
+ * alone. With this setting each worker accepts its own.
+ * @param processors - of the node
+ */
+export const clusterEnvironment = (processors: number): Record<string, string> =>
+  processors > 1 ? { NODE_CLUSTER_SCHED_POLICY: 'none' } : {}

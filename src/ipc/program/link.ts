@@ -18,7 +18,7 @@ interface Relay {
 }
 
 export class RelayLink {
-  private readonly settings: Pick<RelayData, 'path' | 'control' | 'lateMs'>
+  private readonly settings: Pick<RelayData, 'path' | 'control' | 'lateMs' | 'share'>
   private readonly listeners: ((news: News) => void)[] = []
   /** Callbacks of {@link askLater}, by the question's number. */
   private readonly waiting = new Map<number, (answer: Answer<never>) => void>()
@@ -30,8 +30,8 @@ export class RelayLink {
   private holds = 0
 
   /** @param lateMs - how long the node may be down before the program gets errors */
-  constructor(path: string, control: string | null, lateMs: number) {
-    this.settings = { path, control, lateMs }
+  constructor(path: string, control: string | null, lateMs: number, share: string | null = null) {
+    this.settings = { path, control, lateMs, share }
   }
 
   private start(): Relay {

@@ -192,6 +192,8 @@ export interface RelayData {
   readonly control: string | null
   /** How long the node may be down before the program gets errors, in ms. */
   readonly lateMs: number
+  /** For a worker of `node:cluster`: the name under which the node spreads it and its siblings over its processors. */
+  readonly share: string | null
   readonly answers: MessagePort
   /** A one-word counter of the messages in `answers`. The program's thread waits on it. */
   readonly answerCount: Int32Array

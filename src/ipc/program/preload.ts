@@ -3,6 +3,7 @@
  * port for programs, and PUTNEXT_CONTROL its control port, which supplies the name lookup settings. PUTNEXT_LATE_MS
  * says how long the node may be down before servers and sockets get an error.
  */
+import { createRequire } from 'node:module'
 import { warnOfAddOns } from './add-ons.ts'
 import { leadChildren } from './children.ts'
 import { passHandles } from './handle-passing.ts'
@@ -17,7 +18,7 @@ const path = process.env['PUTNEXT_PORT']
 
 if (path) {
   const lateMs = Number(process.env['PUTNEXT_LATE_MS'] ?? LATE_MS)
-  const link = new RelayLink(path, process.env['PUTNEXT_CONTROL'] || null, lateMs)
+  const link = new RelayLink(path, process.env['PUTNEXT_CONTROL'] || null, lateMs, clusterName())
   const sockets = { tcp: leadTcp(link), udp: leadUdp(link) }
   leadNames(link)
   leadInterfaces(link)
@@ -25,4 +26,11 @@ if (path) {
   leadChildren(child => passHandles(child, sockets))
   warnOfAddOns()
   process.on('exit', () => link.end())
+}
+
+/** Loads `node:cluster` only in a process that has a parent, since it reads its settings when it loads. */
+function clusterName(): string | null {
+  const isWorker =
+    process.send !== undefined && createRequire(import.meta.url)('node:cluster').isWorker === true
+  return isWorker ? `cluster ${process.ppid}` : null
 }

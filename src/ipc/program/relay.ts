@@ -21,7 +21,9 @@ import { nodeLinks, sortAddresses } from './node-addresses.ts'
 import { askNames, openPort } from './node-control.ts'
 import { say } from './say.ts'
 
-const { path, control, lateMs } = workerData as RelayData
+const { path, control, lateMs, share } = workerData as RelayData
+/** Workers share only the servers that their primary passes to them. */
+const options = share === null ? {} : { share, exclusive: true }
 
 /** Shortest time between two questions about the node's names, in ms. */
 const NAMES_MS = 1_000
@@ -39,7 +41,7 @@ class Relay {
 
   async start(): Promise<void> {
     try {
-      this.use(await attach(path))
+      this.use(await attach(path, options))
     } catch (error) {
       const { message, hint } = error as StackError
       say(`${message}: sockets get the error ENETDOWN${hint === undefined ? '' : `\nhint: ${hint}`}`)
@@ -53,7 +55,7 @@ class Relay {
   }
 
   private async attachAgain(onLate: () => void): Promise<IpcClient> {
-    const attempt = (): Promise<IpcClient> => openPort(control, path).then(() => attach(path))
+    const attempt = (): Promise<IpcClient> => openPort(control, path).then(() => attach(path, options))
     const client = (await insist(attempt, { isWanted: () => true, lateMs, onLate }))!
     this.use(client)
     return client

@@ -1,4 +1,5 @@
 /** The entry of the thread of each processor but the first. It runs a `Node` without the parts that must be one. */
+
 import { parentPort, workerData } from 'node:worker_threads'
 import { mapSharedMemory } from '../../host/shared-memory.ts'
 import { Uncaught } from '../../host/uncaught.ts'
@@ -9,6 +10,7 @@ import { SharedConnections } from '../guard/shared-connections.ts'
 import { Node } from '../node.ts'
 import { blameModules } from '../stray-faults.ts'
 import { ProcessorGroup } from './group.ts'
+import { servePrograms } from './program-tasks.ts'
 import {
   ADD_LINK,
   COPY_TABLES,
@@ -48,6 +50,7 @@ group.handle(START, async ({ config, directory, mail }) => {
 async function follows(node: Node, mail: MailMemory): Promise<void> {
   const { loop, network } = node
   node.processors = group
+  servePrograms(node)
   const { tables, poll } = await network.share!(mail, index)
   loop.pollers.add(poll)
   follow(

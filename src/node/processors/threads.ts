@@ -3,7 +3,6 @@ import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
 import { PACKAGE_ROOT } from '../../host/package-path.ts'
 import { makeMailMemory } from '../../inet/share/mail.ts'
-import type { NodeConfig } from '../config.ts'
 import type { EventLog } from '../event-log.ts'
 import type { NodeGuard } from '../guard/node-guard.ts'
 import type { NodeLink } from '../links.ts'
@@ -11,6 +10,8 @@ import type { NodeLoop } from '../loop.ts'
 import type { Network } from '../network.ts'
 import type { CloseReport } from '../node-types.ts'
 import { ProcessorGroup } from './group.ts'
+import type { ProgramNode } from './program-tasks.ts'
+import { leadPrograms } from './programs.ts'
 import { followersLink, openQueues } from './queues.ts'
 import {
   ADD_LINK,
@@ -30,8 +31,7 @@ const SILENCE_MS = 10_000
 /** Code in place of a path: a thread inherits `--input-type`, with which Node refuses to run a file. */
 const ENTRY = `import(${JSON.stringify(pathToFileURL(`${PACKAGE_ROOT}dist/node/processors/thread.js`))})`
 
-interface FirstNode {
-  readonly config: NodeConfig
+interface FirstNode extends ProgramNode {
   readonly loop: NodeLoop
   readonly events: EventLog
   readonly network: Network
@@ -72,6 +72,7 @@ export class ProcessorThreads {
     await group.callOthers(START, { config: node.config, directory, mail }).catch(error => {
       throw this.failure ?? error
     })
+    await leadPrograms(node)
   }
 
   private spawn(index: number): void {

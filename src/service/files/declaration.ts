@@ -52,6 +52,7 @@ export const files = declareService({
   inLab: { directory: 'path' },
   needsRealTime: true,
   ports: onTcp,
+  processors: () => 'all',
   errorRate: { done: ['files-answered'], failed: ['files-failed', 'files-refused-full'] },
   underTrust: { protocols: ['http/1.1'], checksCalls: true },
   async start(given, { network, path, warn }) {

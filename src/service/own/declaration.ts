@@ -59,5 +59,7 @@ export const own = declareService({
   describe: Object.keys,
   underTrust: { hosted: Object.keys },
   split: all => Object.fromEntries(Object.entries(all).map(([name, given]) => [name, { [name]: given }])),
+  processors: (_options, running) => running.processors,
+  loadsCode: true,
   start: startOwn,
 })

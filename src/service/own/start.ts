@@ -18,10 +18,14 @@ interface Issue {
   readonly path?: readonly (PropertyKey | { readonly key: unknown })[] | undefined
 }
 
+type ProcessorCount = number | 'all'
+
 /** The default export of a user's file. */
 export interface OwnService<Options = Record<string, unknown>> {
   /** Validates the keys other than `module`. Without it, `start` gets them unchecked. */
   readonly options?: OptionsSchema<Options>
+  /** How many processors of the node run the service, each an instance of its own. Default: 1. */
+  readonly processors?: ProcessorCount | ((options: Options) => ProcessorCount)
   start(
     options: Options,
     context: ServiceContext,
@@ -65,9 +69,15 @@ export async function loadOwn(
 }
 
 /** @param one - a single service: the node starts each by itself @throws StackError */
-export async function startOwn(one: OwnServices, context: ServiceContext): Promise<RunningService> {
+export async function startOwn(
+  one: OwnServices,
+  context: ServiceContext,
+): Promise<RunningService & { readonly processors: ProcessorCount }> {
   const [name, given] = Object.entries(one)[0]!
-  const service = await waitFor(() => startOne(name, given, context.forService(name)), context)
+  const { service, processors } = await waitFor(
+    () => startOne(name, given, context.forService(name)),
+    context,
+  )
   const end = (how: 'close' | 'abandon' | 'release') => async (): Promise<void> => {
     try {
       const ending = service[how]?.()
@@ -77,6 +87,7 @@ export async function startOwn(one: OwnServices, context: ServiceContext): Promi
     }
   }
   return {
+    processors,
     get counters() {
       return service.counters ?? {}
     },
@@ -108,7 +119,7 @@ async function startOne(
   name: string,
   given: OwnServices[string],
   context: ServiceContext,
-): Promise<RunningService> {
+): Promise<{ service: RunningService; processors: ProcessorCount }> {
   const { file, service, options, problems } = await loadOwn(given, context.importFile)
   if (problems.length > 0) {
     const lines = problems.map(
@@ -117,9 +128,16 @@ async function startOne(
     throw new StackError('ERR_BAD_CONFIG', lines.join('\n'), { hint: `${file.path} declares the options` })
   }
   try {
-    return (await service.start(options, context)) ?? {}
+    const processors = processorsOf(service, options)
+    return { service: (await service.start(options, context)) ?? {}, processors }
   } catch (cause) {
     const text = `the service ${name} does not start: ${file.whereThrown(cause)}: ${cause instanceof Error ? cause.message : cause}`
     throw new StackError(cause instanceof StackError ? cause.code : 'ERR_BAD_CONFIG', text, { cause })
   }
+}
+
+function processorsOf({ processors = 1 }: OwnService<unknown>, options: unknown): ProcessorCount {
+  const count = typeof processors === 'function' ? processors(options) : processors
+  if (count === 'all' || (Number.isInteger(count) && count >= 1)) return count
+  throw new StackError('ERR_BAD_CONFIG', `"processors" is ${String(count)}: write a number from 1, or 'all'`)
 }

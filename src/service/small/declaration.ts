@@ -53,7 +53,12 @@ const portsOf = (given: ServicePorts) =>
     given[protocol] === null ? [] : [{ protocol, port: given[protocol] }],
   )
 
-const common = { ports: portsOf, belongsToNetwork: true, check: addressNeedsKernel }
+const common = {
+  ports: portsOf,
+  belongsToNetwork: true,
+  check: addressNeedsKernel,
+  processors: () => 'all' as const,
+}
 
 const optionsOnly = (standard: number) =>
   declareService({ options: smallService(standard), ...common, start: () => ({}) })
@@ -81,8 +86,8 @@ export const chargen = declareService({
       const portOf = (name: string, ports: ServicePorts): number | null =>
         protocol === 'tcp' || admitsPlainText(runtime, name) ? ports[protocol] : null
       return {
-        echo: portOf('echo', find(echo)!.options),
-        discard: portOf('discard', find(discard)!.options),
+        echo: portOf('echo', find(echo)?.options ?? NOWHERE),
+        discard: portOf('discard', find(discard)?.options ?? NOWHERE),
         chargen: portOf('chargen', own),
       }
     }

@@ -21,18 +21,26 @@ export interface HeldCredentialsOptions {
   readonly wallMs: () => number
 }
 
+/** All that may change in credentials. It can be sent to another thread. */
+export interface CredentialState {
+  readonly own: CertifiedKey | null
+  readonly roots: string
+  readonly lists: ReadonlyMap<string, RevocationList>
+}
+
 interface VerifiedChain {
   readonly path: CertificatePath
   readonly identity: PeerIdentity
 }
 
 export class HeldCredentials implements Credentials {
-  /** Assign a new object to renew: later handshakes use it. */
-  own: CertifiedKey | null
   roots = ''
   rootCertificates: readonly Certificate[] = []
   /** Called after a revocation list was applied. */
   onRevocations: (() => void) | null = null
+  /** Called after the key, the roots or a revocation list was replaced. */
+  onChange: (() => void) | null = null
+  private ownKey: CertifiedKey | null
   private readonly wallMs: () => number
   private parsedOwn: (VerifiedChain & { readonly own: CertifiedKey }) | null = null
   private readonly offered = new OfferedChains()
@@ -44,9 +52,30 @@ export class HeldCredentials implements Credentials {
   private readonly lists = new Map<string, RevocationList>()
 
   constructor({ roots, own = null, wallMs }: HeldCredentialsOptions) {
-    this.own = own
+    this.ownKey = own
     this.wallMs = wallMs
     this.replaceRoots(typeof roots === 'string' ? parseCertificates(roots, 'the root') : roots)
+  }
+
+  /** Assign a new object to renew: later handshakes use it. */
+  get own(): CertifiedKey | null {
+    return this.ownKey
+  }
+
+  set own(key: CertifiedKey | null) {
+    this.ownKey = key
+    this.onChange?.()
+  }
+
+  get state(): CredentialState {
+    return { own: this.own, roots: this.roots, lists: this.lists }
+  }
+
+  /** Takes over the state of other credentials, which have verified its lists. */
+  follow({ own, roots, lists }: CredentialState): void {
+    if (roots !== this.roots) this.replaceRoots(parseCertificates(roots, 'the root'))
+    if (own?.chain !== this.own?.chain) this.own = own
+    for (const [signer, list] of lists) this.lists.set(signer, list)
   }
 
   /** Peers that were verified under a root that is no longer among these lapse. */
@@ -55,6 +84,7 @@ export class HeldCredentials implements Credentials {
     this.roots = certificatesPem(roots)
     this.verified.clear()
     this.parsedOwn = null
+    this.onChange?.()
   }
 
   /**
@@ -83,6 +113,7 @@ export class HeldCredentials implements Credentials {
       return false
     this.lists.set(signer.keyHash, list)
     this.onRevocations?.()
+    this.onChange?.()
     return true
   }
 

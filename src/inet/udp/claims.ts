@@ -1,0 +1,28 @@
+/** Claims the ports of UDP endpoints, on a node with several processors. */
+import { formatAddress, type IpAddress } from '../../base/address.ts'
+import { type PortOwner, portClaimsOf } from '../../transport/port-claims.ts'
+import type { UdpState } from './endpoint.ts'
+import type { Udp } from './state.ts'
+
+const claimed = new WeakMap<UdpState, { readonly owner: PortOwner; end: (() => void) | null }>()
+
+/** Remembers whose endpoint is being opened, since it may bind later. */
+export function noteOwner(udp: Udp, e: UdpState): void {
+  const claims = portClaimsOf(udp.runtime)
+  if (claims !== null) claimed.set(e, { owner: claims.opener, end: null })
+}
+
+/** Replaces the endpoint's claim. @throws StackError `ERR_ADDR_IN_USE` if a program on another processor has the port */
+export function claim(udp: Udp, e: UdpState, local: IpAddress | null, port: number): void {
+  const known = claimed.get(e)
+  if (known === undefined) return
+  const address = local === null ? undefined : formatAddress(local)
+  const wanted = { protocol: 'udp', address, port, owner: known.owner, reuses: e.reuseAddress } as const
+  const end = portClaimsOf(udp.runtime)!.take(wanted, () => port)
+  known.end?.()
+  known.end = end
+}
+
+export function unclaim(e: UdpState): void {
+  claimed.get(e)?.end?.()
+}

@@ -1,0 +1,146 @@
+/** The ports that the processors of a node have, in memory that all share, so that `listen` gets its answer at once. */
+import { formatAddress, isUnspecified, parseAddress } from '../../base/address.ts'
+import { StackError } from '../../base/errors.ts'
+import type { PortClaim, PortClaims, PortOwner } from '../../transport/port-claims.ts'
+
+/** Most listeners and UDP sockets with a port of their own choice, of all processors together. */
+export const CLAIMS_MAX = 65_536
+/** Longest wait for the lock, in ms. After it, the processor that has the lock must have ended. */
+const LOCK_MS = 2_000
+
+const LOCK = 0
+/** Word with the end of the rows that were ever used. */
+const END = 1
+const FIRST_ROW = 2
+
+/** The words of a row. `PLACE` has protocol and port, and is 0 in a free row. */
+const PLACE = 0
+const ADDRESS = 1
+const OWNER = 2
+const PROCESSOR = 3
+const FLAGS = 4
+/** 1 for the first of an owner's listeners on any port, 2 for the second; 0 for other rows. */
+const ORDINAL = 5
+const ROW_WORDS = 6
+
+const REUSES = 1
+const ONLY_HOLDS = 2
+const UDP = 1 << 16
+const ANY_ADDRESS = 0
+
+export const makePortMemory = (): SharedArrayBuffer =>
+  new SharedArrayBuffer((FIRST_ROW + CLAIMS_MAX * ROW_WORDS) * Int32Array.BYTES_PER_ELEMENT)
+
+/** FNV-1a, made positive. */
+function hashOf(text: string): number {
+  let hash = 0x811c9dc5
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
+  return hash >>> 1 || 1
+}
+
+function addressWord(text: string | undefined): number {
+  const address = typeof text === 'string' ? parseAddress(text) : null
+  return address === null || isUnspecified(address) ? ANY_ADDRESS : hashOf(formatAddress(address))
+}
+
+/** Negative for programs of other processes. */
+const ownerWord = ({ name, isAttached }: PortOwner): number => (isAttached ? -hashOf(name) : hashOf(name))
+
+/** One processor's view of the table. */
+export class PortTable implements PortClaims {
+  opener: PortOwner = { name: '', isAlone: true }
+  private readonly words: Int32Array
+  private readonly processor: number
+
+  constructor(memory: SharedArrayBuffer, processor: number) {
+    this.words = new Int32Array(memory)
+    this.processor = processor
+  }
+
+  take(claim: PortClaim, open: (port: number) => number): () => void {
+    const row = this.locked(() => this.add(claim, open))
+    let isTaken = true
+    return () => {
+      if (isTaken) Atomics.store(this.words, row + PLACE, 0)
+      isTaken = false
+    }
+  }
+
+  private add(claim: PortClaim, open: (port: number) => number): number {
+    const { words } = this
+    const protocol = claim.protocol === 'udp' ? UDP : 0
+    const address = addressWord(claim.address)
+    const flags = (claim.reuses ? REUSES : 0) | (claim.onlyHolds ? ONLY_HOLDS : 0)
+    let owner = ownerWord(claim.owner)
+    const { ordinal, port: wanted } =
+      claim.port === 0 && !claim.owner.isAlone ? this.anyPort(owner) : { ordinal: 0, port: claim.port }
+    const others = wanted === 0 ? [] : this.rowsAt(protocol | wanted, address)
+    if (claim.owner.joins) owner = others.map(row => words[row + OWNER]!).find(each => each < 0) ?? owner
+    const other = others.find(row => this.excludes(row, owner, flags))
+    if (other !== undefined)
+      throw new StackError(
+        'ERR_ADDR_IN_USE',
+        `another program has ${claim.protocol.toUpperCase()} port ${wanted} on processor ${words[other + PROCESSOR]}`,
+        { hint: 'choose another port, or end that program first' },
+      )
+    const row = this.freeRow()
+    words.set([protocol | open(wanted), address, owner, this.processor, flags, ordinal], row)
+    words[END] = Math.max(words[END]!, row + ROW_WORDS)
+    return row
+  }
+
+  /** On its own processor TCP or UDP itself decides, and knows the addresses better. */
+  private excludes(row: number, owner: number, flags: number): boolean {
+    const { words } = this
+    const its = words[row + FLAGS]!
+    if (words[row + OWNER] === owner || (its & flags & REUSES) !== 0) return false
+    return words[row + PROCESSOR] !== this.processor || ((its | flags) & ONLY_HOLDS) !== 0
+  }
+
+  /** As in `node:cluster`, the n-th listener on any port gets the port of the other instances' n-th one. */
+  private anyPort(owner: number): { ordinal: number; port: number } {
+    const { words } = this
+    const rows = this.rows(row => words[row + OWNER] === owner && words[row + ORDINAL] !== 0)
+    const own = rows.filter(row => words[row + PROCESSOR] === this.processor).map(row => words[row + ORDINAL])
+    let ordinal = 1
+    // An attached program has a name of its own for each such listener.
+    while (owner > 0 && own.includes(ordinal)) ordinal++
+    const same = rows.find(row => words[row + ORDINAL] === ordinal)
+    return { ordinal, port: same === undefined ? 0 : words[same + PLACE]! & 0xffff }
+  }
+
+  private rowsAt(place: number, address: number): number[] {
+    const { words } = this
+    const overlaps = (its: number): boolean =>
+      its === address || its === ANY_ADDRESS || address === ANY_ADDRESS
+    return this.rows(row => words[row + PLACE] === place && overlaps(words[row + ADDRESS]!))
+  }
+
+  private rows(matches: (row: number) => boolean): number[] {
+    const { words } = this
+    const found: number[] = []
+    for (let row = FIRST_ROW; row < words[END]!; row += ROW_WORDS)
+      if (words[row + PLACE] !== 0 && matches(row)) found.push(row)
+    return found
+  }
+
+  private freeRow(): number {
+    const { words } = this
+    for (let row = FIRST_ROW; row < words.length; row += ROW_WORDS) if (words[row + PLACE] === 0) return row
+    throw new StackError('ERR_NO_BUFFERS', `the processors of this node have ${CLAIMS_MAX} ports open`, {
+      hint: 'close listeners or UDP sockets that you no longer need',
+    })
+  }
+
+  private locked<T>(work: () => T): T {
+    const { words } = this
+    while (Atomics.exchange(words, LOCK, 1) === 1)
+      if (Atomics.wait(words, LOCK, 1, LOCK_MS) === 'timed-out') break
+    try {
+      return work()
+    } finally {
+      Atomics.store(words, LOCK, 0)
+      Atomics.notify(words, LOCK)
+    }
+  }
+}

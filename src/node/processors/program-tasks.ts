@@ -1,0 +1,99 @@
+/** The tasks with which the first processor has the others run services and programs. */
+import { callTallies } from '../../rpc/call-tally.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import { setPortClaims } from '../../transport/port-claims.ts'
+import { trustOf } from '../../transport/trust.ts'
+import type { CredentialState, HeldCredentials } from '../../trust/certificates/held-credentials.ts'
+import type { TlsTrust } from '../../trust/tls/enable.ts'
+import type { NodeConfig } from '../config.ts'
+import type { RunningServices, ServicesHealth } from '../running-services.ts'
+import { withDefaultRules } from '../trust-rules.ts'
+import { PortTable } from './port-table.ts'
+import { type Processors, processorTask } from './tasks.ts'
+
+/** The parts of a node that run programs. */
+export interface ProgramNode {
+  config: NodeConfig
+  readonly runtime: Runtime
+  readonly processors: Processors | null
+  readonly services: RunningServices
+  openPrograms(path: string): Promise<unknown>
+}
+
+/** Time between two looks at the health of a managed node's services, in ms. */
+const HEALTH_MS = 250
+
+export const SHARE_PORTS = processorTask<SharedArrayBuffer>('programs.ports')
+export const FOLLOW_CREDENTIALS = processorTask<CredentialState>('programs.credentials')
+/** Stops all services but these. */
+export const KEEP_SERVICES = processorTask<readonly string[]>('programs.keep')
+export const RUN_SERVICES = processorTask<
+  { readonly keys: readonly string[] } & Pick<NodeConfig, 'services' | 'trust'>,
+  ServicesHealth
+>('programs.run')
+export const OPEN_PORT = processorTask<string>('programs.open-port')
+
+/** Tasks of the first processor. */
+export const REPORT_HEALTH = processorTask<ServicesHealth>('programs.health')
+export const END_PROCESS = processorTask<number>('programs.exit')
+export const SHARE_ENDED = processorTask<string>('programs.share-ended')
+
+export const credentialsOf = (runtime: Runtime): HeldCredentials | null =>
+  ((trustOf(runtime) as TlsTrust | null)?.credentials as HeldCredentials | undefined) ?? null
+
+export function servePrograms(node: ProgramNode): void {
+  const { runtime, services } = node
+  const processors = node.processors!
+  services.keys = []
+  processors.handle(SHARE_PORTS, memory => setPortClaims(runtime, new PortTable(memory, processors.index)))
+  let credentials: CredentialState | null = null
+  processors.handle(FOLLOW_CREDENTIALS, state => {
+    credentials = state
+    credentialsOf(runtime)?.follow(state)
+  })
+  processors.handle(KEEP_SERVICES, keys => services.keepOnly(keys))
+  processors.handle(RUN_SERVICES, async ({ keys, ...parts }) => {
+    if (parts.trust !== undefined && trustOf(runtime) === null)
+      (await import('../start-trust.ts')).followTrust(runtime, credentials!)
+    node.config = { ...node.config, ...parts }
+    ;(trustOf(runtime) as TlsTrust | null)?.setRules(withDefaultRules(parts.services, parts.trust?.allow))
+    services.keys = keys
+    await services.change()
+    return healthOf(node)
+  })
+  processors.handle(OPEN_PORT, async path => void (await node.openPrograms(path)))
+  if (node.config.centre !== undefined) reportHealth(node, processors)
+  exitAsProcess(processors)
+}
+
+function healthOf({ runtime, services }: ProgramNode): ServicesHealth {
+  const { problems, calls, errors } = services.health()
+  const ofServers = callTallies.get(runtime)?.sum ?? { calls: 0, errors: 0 }
+  const faults = runtime.counters['module-faults']
+  return { problems, calls: calls + ofServers.calls + faults, errors: errors + ofServers.errors + faults }
+}
+
+/** The first processor needs the answer at once when it writes a report, so changes are sent unasked. */
+function reportHealth(node: ProgramNode, processors: Processors): void {
+  let last = ''
+  const timer = setInterval(() => {
+    const health = healthOf(node)
+    if (JSON.stringify(health) !== last) processors.call(0, REPORT_HEALTH, health).catch(() => {})
+    last = JSON.stringify(health)
+  }, HEALTH_MS).unref()
+  node.runtime.ends.add(() => clearInterval(timer))
+}
+
+/** In a thread, Node's `process.exit` would end only that thread, and leave a node without one of its processors. */
+function exitAsProcess(processors: Processors): void {
+  const { exit } = process
+  let isFatal = false
+  // Node itself calls `process.exit` after an uncaught error, which the first processor gets as the thread's error.
+  process.on('uncaughtExceptionMonitor', () => {
+    isFatal = process.listenerCount('uncaughtException') === 0
+  })
+  process.exit = code => {
+    if (!isFatal) processors.call(0, END_PROCESS, Number(code ?? process.exitCode ?? 0)).catch(() => {})
+    return exit(code)
+  }
+}

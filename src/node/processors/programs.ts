@@ -1,0 +1,99 @@
+/** The first processor's part in services that run on several: it decides which run where, and keeps them in step. */
+import { kernelAddressOf } from '../../service/kernel-options.ts'
+import { setPortClaims } from '../../transport/port-claims.ts'
+import { mounted } from '../module-path.ts'
+import type { ServiceSpread, ServicesHealth, SpreadService } from '../running-services.ts'
+import { makePortMemory, PortTable } from './port-table.ts'
+import {
+  credentialsOf,
+  END_PROCESS,
+  FOLLOW_CREDENTIALS,
+  KEEP_SERVICES,
+  type ProgramNode,
+  REPORT_HEALTH,
+  RUN_SERVICES,
+  SHARE_PORTS,
+} from './program-tasks.ts'
+import type { Processors } from './tasks.ts'
+
+/** Call it once the other processors are set up, and before anything listens. */
+export async function leadPrograms(node: ProgramNode): Promise<void> {
+  const processors = node.processors!
+  const memory = makePortMemory()
+  setPortClaims(node.runtime, new PortTable(memory, 0))
+  processors.handle(END_PROCESS, code => process.exit(code))
+  node.services.spread = new OtherServices(node, processors)
+  await processors.callOthers(SHARE_PORTS, memory)
+}
+
+class OtherServices implements ServiceSpread {
+  private readonly node: ProgramNode
+  private readonly processors: Processors
+  /** The latest health of each other processor, by its number. */
+  private readonly reports = new Map<number, ServicesHealth>()
+  private readonly warned = new Set<string>()
+
+  constructor(node: ProgramNode, processors: Processors) {
+    this.node = node
+    this.processors = processors
+    processors.handle(REPORT_HEALTH, (health, from) => void this.reports.set(from, health))
+  }
+
+  get health(): readonly ServicesHealth[] {
+    return [...this.reports].map(([index, health]) => ({
+      ...health,
+      problems: health.problems.map(problem => `on processor ${index}, ${problem}`),
+    }))
+  }
+
+  async keepOnly(keys: readonly string[]): Promise<void> {
+    await this.processors.callOthers(KEEP_SERVICES, keys)
+  }
+
+  async run(running: readonly SpreadService[]): Promise<void> {
+    const { processors } = this
+    const { services, trust } = this.node.config
+    this.shareCredentials()
+    const counts = running.map(service => ({ key: service.key, count: this.countOf(service) }))
+    const others = Array.from({ length: processors.count - 1 }, async (_, i) => {
+      const index = i + 1
+      const keys = counts.filter(({ count }) => count > index).map(({ key }) => key)
+      this.reports.set(
+        index,
+        await processors.call(index, RUN_SERVICES, { keys, services, ...(trust && { trust }) }),
+      )
+    })
+    // No processor may still be starting a service when the caller takes the change back.
+    await Promise.allSettled(others)
+    await Promise.all(others)
+  }
+
+  private countOf({ key, info, options, running }: SpreadService): number {
+    const wanted = info.processors?.(options, running) ?? 1
+    if (wanted === 1 || kernelAddressOf(options) !== null) return 1
+    const reason =
+      this.node.config.audit !== undefined
+        ? 'only that one writes the audit log'
+        : info.loadsCode === true && mounted.size > 0
+          ? "only that one has the centre's packages"
+          : null
+    if (reason === null) return wanted === 'all' ? this.processors.count : wanted
+    if (!this.warned.has(reason))
+      this.node.runtime.event(
+        'warn',
+        'processor.first-only',
+        `services such as ${key} run on the first processor alone: ${reason}`,
+      )
+    this.warned.add(reason)
+    return 1
+  }
+
+  /** Only the first processor renews the certificate and fetches revocations. */
+  private shareCredentials(): void {
+    const credentials = credentialsOf(this.node.runtime)
+    if (credentials === null || credentials.onChange !== null) return
+    credentials.onChange = () =>
+      void this.processors.callOthers(FOLLOW_CREDENTIALS, credentials.state).catch(() => {})
+    credentials.onChange()
+  }
+}

@@ -1,0 +1,58 @@
+/** Gives each processor a port for programs of other processes, and spreads the instances of a program over them. */
+import type { SharePlaces } from '../../ipc/node/port.ts'
+import { OPEN_PORT, SHARE_ENDED } from './program-tasks.ts'
+import type { Processors } from './tasks.ts'
+
+/** Chooses a processor for each instance of a program. */
+export class ShareCounts {
+  /** Instances on each processor, by the name of their program. A program without instances has no entry. */
+  private readonly programs = new Map<string, number[]>()
+  private readonly totals: number[]
+
+  constructor(processors: number) {
+    this.totals = new Array<number>(processors).fill(0)
+  }
+
+  /** @returns the processor with the fewest instances of this program, and among those with the fewest of all */
+  add(name: string): number {
+    const { totals } = this
+    const counts = this.programs.get(name) ?? totals.map(() => 0)
+    this.programs.set(name, counts)
+    const [index] = [...totals.keys()].sort((a, b) => counts[a]! - counts[b]! || totals[a]! - totals[b]!)
+    counts[index!]!++
+    totals[index!]!++
+    return index!
+  }
+
+  remove(name: string, index: number): void {
+    const counts = this.programs.get(name)
+    if (!counts?.[index]) return
+    counts[index]--
+    this.totals[index]!--
+    if (counts.every(count => count === 0)) this.programs.delete(name)
+  }
+}
+
+const pathOf = (first: string, index: number): string => `${first}.${index}`
+
+/** @param path - of this processor's port */
+export function sharePlaces(processors: Processors, path: string): SharePlaces {
+  if (processors.index > 0)
+    return { place: () => null, ended: name => void processors.call(0, SHARE_ENDED, name).catch(() => {}) }
+  const counts = new ShareCounts(processors.count)
+  processors.handle(SHARE_ENDED, (name, from) => counts.remove(name, from))
+  return {
+    place(name) {
+      const index = counts.add(name)
+      return index === 0 ? null : pathOf(path, index)
+    },
+    ended: name => counts.remove(name, 0),
+  }
+}
+
+/** On the first processor: opens the ports of the others, beside its own at `path`. */
+export async function openOtherPorts(processors: Processors, path: string): Promise<void> {
+  if (processors.index > 0) return
+  for (let index = 1; index < processors.count; index++)
+    await processors.call(index, OPEN_PORT, pathOf(path, index))
+}

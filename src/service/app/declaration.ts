@@ -1,0 +1,65 @@
+/** Declares the service `app`: an unchanged program for Node.js that runs inside the node, on its sockets. */
+import * as v from 'valibot'
+import { declareService } from '../declaration.ts'
+
+export interface AppConfig {
+  readonly module: string
+  readonly args: readonly string[]
+  readonly processors: number | 'all'
+}
+
+const module = v.pipe(
+  v.string('must be a file or a package'),
+  v.nonEmpty('must be a file or a package'),
+  v.description('The program: a file, relative to this one, or an installed package'),
+)
+
+const PROCESSORS = 'must be a number of processors, or all'
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.literal(false),
+        module,
+        v.strictObject({
+          module,
+          args: v.pipe(v.optional(v.array(v.string()), []), v.description('Its arguments, in process.argv')),
+          processors: v.pipe(
+            v.optional(
+              v.union(
+                [v.literal('all'), v.pipe(v.number(), v.integer(PROCESSORS), v.minValue(1, PROCESSORS))],
+                PROCESSORS,
+              ),
+              'all',
+            ),
+            v.description("How many of the node's processors run it, at most"),
+          ),
+        }),
+      ],
+      'must be a module, {module: PATH}, or false',
+    ),
+    false,
+  ),
+  v.transform((value): AppConfig | null => {
+    if (value === false) return null
+    return typeof value === 'string' ? { module: value, args: [], processors: 'all' } : value
+  }),
+  v.description(
+    'An unchanged program for Node.js that runs on each processor of the node: MODULE, or {module: MODULE, processors: N}',
+  ),
+)
+
+export const app = declareService({
+  options,
+  required: ['a module', 'module: PATH'],
+  inLab: { '': 'module', module: 'module' },
+  needsRealTime: true,
+  // A program cannot be unloaded.
+  fixes: ['app'],
+  describe: ({ module }) => [`app ${module}`],
+  underTrust: { protocols: ['http/1.1'] },
+  processors: ({ processors }) => processors,
+  loadsCode: true,
+  start: async (given, context) => (await import('./start.ts')).startApp(given, context),
+})

@@ -1,0 +1,209 @@
+/** Services and programs on a node with two processors, on the built package. The loopback is their only link. */
+import { execFile } from 'node:child_process'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, describe, expect, it } from 'vitest'
+import { missing, titled } from '../src/host/testing/requirements.ts'
+import { ROOT } from './project/tree.ts'
+import { TestAuthority } from './support/trust.ts'
+
+const reason = missing('shim')
+mkdirSync(join(ROOT, 'build'), { recursive: true })
+const folder = mkdtempSync(join(ROOT, 'build/processors-'))
+/** The path of a Unix socket must be short. */
+const sockets = mkdtempSync(join(tmpdir(), 'pxp-'))
+afterAll(() => {
+  for (const each of [folder, sockets]) rmSync(each, { recursive: true })
+})
+
+/** @returns its path, as source text */
+function file(name: string, text: string): string {
+  writeFileSync(join(folder, name), text)
+  return JSON.stringify(join(folder, name))
+}
+
+const HEAD = `
+  import { once } from 'node:events'
+  import { text } from 'node:stream/consumers'
+  import { setTimeout as delay } from 'node:timers/promises'
+  import { createSocket } from 'putnext/dgram'
+  import { connect, createServer } from 'putnext/net'
+  import { checkNodeConfig, Node } from 'putnext/node'
+  const configOf = keys => checkNodeConfig({ version: 1, name: 'n1', processors: 2, ...keys })
+  const start = keys => Node.start(configOf(keys))
+  const ask = (host, port) => text(connect(host, port, '127.0.0.1')).catch(error => error.code)
+  const outcome = (socket, event) => once(socket, event).then(() => 'ok', error => error.code).finally(() => socket.close())
+  const listens = (host, port) => outcome(createServer(host).listen(port), 'listening')
+  const binds = (host, port) => outcome(createSocket(host, 'udp4').bind(port), 'listening')
+  const until = async condition => { while (!(await condition())) await delay(5) }
+`
+let programs = 0
+
+/** @returns the lines that it prints, and how it failed */
+async function run(text: string): Promise<string[]> {
+  const path = JSON.parse(file(`main${++programs}.mjs`, HEAD + text))
+  const { stdout, failure } = await promisify(execFile)(process.execPath, [path], { timeout: 120_000 }).then(
+    ({ stdout }) => ({ stdout, failure: '' }),
+    ({ stdout, code, stderr }) => ({ stdout, failure: `exit ${code}: ${stderr}` }),
+  )
+  return [...stdout.split('\n'), failure].filter(Boolean)
+}
+
+/** Each instance has a port of its own, since the loopback prefers the processor that a connection comes from. */
+const SERVICE = file(
+  'service.mjs',
+  `import { createSocket } from 'putnext/dgram'
+  import { createServer } from 'putnext/net'
+  export default {
+    processors: options => options.on ?? 'all',
+    start({ port, udp }, { host, processor: { index, count } }) {
+      const all = [createServer(host, socket => socket.on('error', () => {}).end(index + ' of ' + count)).listen(port + index)]
+      if (udp) all.push(createSocket(host, 'udp4').bind(port + index))
+      return { health: () => (index === 1 && udp ? 'tired' : null), close: () => all.forEach(each => each.close()) }
+    },
+  }`,
+)
+
+describe.skipIf(reason !== '')(titled('programs on several processors', reason), () => {
+  it('a service runs on as many as it says, has its ports on all, and is changed there', async () => {
+    const said = await run(`
+      const own = (more = {}) => ({ a: { module: ${SERVICE}, port: 7000, udp: true }, b: { module: ${SERVICE}, port: 8000, on: 1 }, ...more })
+      const node = await start({ services: { echo: true, own: own() } })
+      console.log(await ask(node, 7000), await ask(node, 7001), await ask(node, 8001))
+      console.log(await listens(node, 7001), await binds(node, 7001), await listens(node, 8001))
+      console.log(node.services.health().problems.join())
+      node.config = configOf({ services: { own: own({ a: { module: ${SERVICE}, port: 7001 } }) } })
+      await node.services.change()
+      console.log(await ask(node, 7001), await ask(node, 7002), await binds(node, 7001), await listens(node, 7))
+      console.log((await node.close()).arenaWhole)`)
+    expect(said).toEqual([
+      '0 of 2 1 of 2 ECONNREFUSED',
+      'EADDRINUSE EADDRINUSE ok',
+      'on processor 1, the service a is unhealthy: tired',
+      '0 of 2 1 of 2 ok ok',
+      'true',
+    ])
+  })
+
+  it("all have the first one's rules, certificate and revocations", async () => {
+    const authority = new TestAuthority()
+    const trust = authority.config('n1', { names: ['127.0.0.1'] })
+    const [alice, bob] = [authority.issue('person:alice'), authority.issue('person:bob')]
+    const renewed = authority.issue('n1', { names: ['127.0.0.1', 'renewed'] })
+    const list = [...authority.revoke(alice)]
+    const said = await run(`
+      import { connectTls } from 'putnext/net'
+      import { parseRevocationList } from '${ROOT}/dist/trust/certificates/revocation-list.js'
+      import { trustOf } from '${ROOT}/dist/transport/trust.js'
+      const { trust, alice, bob, renewed, list } = ${JSON.stringify({ trust, alice, bob, renewed, list })}
+      const node = await start({
+        trust: { ...trust, allow: { a: ['person:alice'] } },
+        services: { own: { a: { module: ${SERVICE}, port: 7000 } } },
+      })
+      let names
+      const call = ({ key, chain }) => {
+        const socket = connectTls(node, { host: '127.0.0.1', port: 7001, ca: trust.root, key, cert: chain })
+        socket.on('secureConnect', () => (names = socket.getPeerCertificate().subjectaltname))
+        return text(socket).then(said => said || 'refused', () => 'refused')
+      }
+      console.log(await call(alice), await call(bob))
+      const { credentials } = trustOf(node.runtime)
+      credentials.own = renewed
+      await until(async () => (await call(alice)) && names.includes('renewed'))
+      credentials.replaceRevocations(parseRevocationList(Uint8Array.from(list)))
+      await until(async () => (await call(alice)) === 'refused')
+      await node.close()`)
+    expect(said).toEqual(['1 of 2 refused'])
+  })
+
+  it('an unchanged program has the sockets of its processor, and one port for listen(0)', async () => {
+    const app = file(
+      'app.cjs',
+      `const http = require('node:http')
+      const net = require('node:net')
+      const index = process.env.PUTNEXT_PROCESSOR
+      const server = http.createServer((_request, response) => response.end(index))
+      process.on('uncaughtException', error => report(error.message))
+      const report = text => new net.Socket().connect(9, '127.0.0.1').end(index + ' ' + text)
+      if (require.main === module)
+        server.listen(0, async () => {
+          const { port } = server.address()
+          const answer = await (await fetch('http://127.0.0.1:' + port)).text()
+          class Own extends net.Socket {}
+          new Own().connect(9, '127.0.0.1').on('error', error => {
+            throw new Error([port, answer, process.argv[2], error.code].join(' '))
+          })
+        })
+      net.createServer(socket => process.exit(7)).listen(100 + Number(index))`,
+    )
+    const said = await run(`
+      const node = await start({ services: { own: { log: ${file(
+        'log.mjs',
+        `import { createServer } from 'putnext/net'
+        globalThis.reports = []
+        export const start = (_, { host }) => void createServer(host, socket => socket.on('data', data => reports.push(String(data)))).listen(9)`,
+      )} }, app: { module: ${app}, args: ['-v'] } } })
+      await until(() => reports.length === 2)
+      const port = reports[0].split(' ')[1]
+      console.log(reports.sort().join('\\n').replaceAll(port, 'PORT'))
+      await ask(node, 101)`)
+    expect(said).toEqual(['0 PORT 0 -v ENOTSUP', '1 PORT 1 -v ENOTSUP', 'exit 7: '])
+  })
+
+  it('an uncaught error of a further processor ends the process', async () => {
+    const app = file(
+      'throws.mjs',
+      `import net from 'node:net'\nnet.createServer(() => { throw new Error('a slip') }).listen(80 + Number(process.env.PUTNEXT_PROCESSOR))`,
+    )
+    const said = await run(`await ask(await start({ services: { app: ${app} } }), 81)`)
+    expect(said).toEqual([expect.stringMatching(/^exit 1: .*a slip/s)])
+  })
+
+  it('attached instances and the workers of node:cluster are spread, and share their ports', async () => {
+    const path = JSON.stringify(join(sockets, 'port'))
+    const workers = file(
+      'workers.cjs',
+      `const cluster = require('node:cluster')
+      if (cluster.isWorker) require('node:net').createServer(socket => socket.end('worker ' + cluster.worker.id)).listen(90)
+      else
+        cluster.fork().on('listening', () => cluster.fork().on('listening', () => {
+          console.log('up')
+          process.stdin.once('data', () => cluster.workers[1].kill()).on('end', () => cluster.disconnect())
+        }))`,
+    )
+    const said = await run(`
+      import { spawn } from 'node:child_process'
+      import { attach } from 'putnext/ipc'
+      import { programEnvironment } from '${ROOT}/dist/node/program-environment.js'
+      const node = await start({ control: false, ipc: { path: ${path} } })
+      const clients = [await attach(${path}, { share: 'web' }), await attach(${path}, { share: 'web' }), await attach(${path})]
+      const servers = clients.slice(0, 2).map((client, i) => createServer(client, socket => socket.end('web ' + i)).listen(0))
+      await Promise.all(servers.map(server => once(server, 'listening')))
+      const { port } = servers[0].address()
+      console.log(await ask(clients[0], port), await ask(clients[1], port), await ask(clients[1], port))
+      servers[0].close()
+      await until(async () => (await ask(node, port)) === 'web 1')
+      console.log(await listens(clients[2], port), await listens(node, port))
+
+      const child = spawn(process.execPath, [${workers}], { env: await programEnvironment(node), stdio: ['pipe', 'pipe', 'inherit'] })
+      await once(child.stdout, 'data')
+      console.log(await ask(clients[0], 90), await ask(clients[1], 90), await listens(node, 90))
+      // The primary keeps the port on the first processor, and must not take connections there.
+      child.stdin.write('end the first')
+      await until(async () => (await ask(node, 90)) === 'worker 2')
+      console.log(await listens(node, 90))
+      child.stdin.end()
+      await once(child, 'exit')
+      await until(async () => (await listens(node, 90)) === 'ok')
+      for (const client of clients) await client.close()
+      await node.close()`)
+    expect(said).toEqual([
+      'web 0 web 1 web 1',
+      'EADDRINUSE EADDRINUSE',
+      'worker 1 worker 2 EADDRINUSE',
+      'EADDRINUSE',
+    ])
+  })
+})
