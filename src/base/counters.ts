@@ -16,3 +16,16 @@ export function nonZero(counters: Readonly<Counters>): Record<string, number> {
   for (const [name, value] of Object.entries(counters)) if (value !== 0) shown[name] = value
   return shown
 }
+
+/** The value of a counter for two processors together. One whose name ends in `-max` or `-peak` is a maximum. */
+export const addCounter = (name: string, one: number, other: number): number =>
+  /-(?:max|peak)$/.test(name) ? Math.max(one, other) : one + other
+
+/** Adds up counters by name, as {@link addCounter} does. */
+export function sumCounters<Name extends string>(all: readonly Readonly<Counters<Name>>[]): Counters<Name> {
+  const sums = new Map<string, number>()
+  for (const counters of all)
+    for (const [name, value] of Object.entries<number>(counters))
+      sums.set(name, sums.has(name) ? addCounter(name, sums.get(name)!, value) : value)
+  return Object.fromEntries(sums) as Counters<Name>
+}

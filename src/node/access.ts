@@ -2,30 +2,15 @@
 
 import type { ServiceInfo } from '../service/declaration.ts'
 import { kernelAddressOf } from '../service/kernel-options.ts'
-import type { Stream } from '../streams/stream.ts'
-import { isDatagramEnd } from '../transport/datagram-end.ts'
-import type { ListeningEnd } from '../transport/ends.ts'
-import { sealedListeners } from '../transport/gate.ts'
 import { trustOf } from '../transport/trust.ts'
 import type { TlsTrust } from '../trust/tls/enable.ts'
 import type { NodeConfig } from './config.ts'
 import { configured, portsOf } from './config-services.ts'
 import type { Node } from './node.ts'
 import type { CertificateProblem } from './node-types.ts'
-import { DEFAULT_CALLERS, withDefaultRules } from './trust-rules.ts'
+import { ANYONE, callersOf, listeningPorts, type PortAccess } from './port-access.ts'
 
-export interface PortAccess {
-  /** Name of the port's rule; `program` for a port that no service declares and that has no TLS. */
-  readonly service: string
-  readonly protocol: 'tcp' | 'udp'
-  readonly port: number
-  /** The kernel's address, for a service with `kernel: true`; otherwise null. */
-  readonly kernel: string | null
-  /** `sealed`: TLS. `open`: plain text. `forwarded`: a balancer passes the packets on, and its backends decide. */
-  readonly state: 'sealed' | 'open' | 'closed' | 'forwarded'
-  /** In the form of `trust.allow`. */
-  readonly callers: readonly string[]
-}
+export type { PortAccess }
 
 export interface CertificateLife {
   readonly role: 'own' | 'authority' | 'root'
@@ -47,26 +32,21 @@ export interface NodeAccess {
 
 /** A certificate is near its end in the last fifth of its life, when a renewal is overdue, but no earlier than this. */
 const WARN_MS_MAX = 30 * 86_400_000
-const ANYONE = ['anyone']
 
 export async function describeAccess(node: Node): Promise<NodeAccess> {
   const { config } = node
   const declared = declaredPorts(config)
-  const others = [...node.runtime.streams]
-    .flatMap(stream => openPorts(stream, config))
-    .filter(one => !declared.some(({ protocol, port }) => protocol === one.protocol && port === one.port))
+  const others = ((await node.whole?.ports()) ?? listeningPorts(node.runtime, config)).filter(
+    one => !declared.some(({ protocol, port }) => protocol === one.protocol && port === one.port),
+  )
   return {
     trust: config.trust !== undefined,
     ports: [...declared, ...others.map(one => named(one, declared, config)), ...forwardedPorts(config)],
     plain: config.trust?.plain ?? [],
     certificates: await certificatesOf(node),
-    certificateProblem: node.status().certificateProblem ?? null,
+    certificateProblem: node.certificateProblem(),
   }
 }
-
-const callersOf = (config: NodeConfig, service: string): readonly string[] =>
-  new Map(Object.entries(withDefaultRules(config.services, config.trust?.allow))).get(service) ??
-  DEFAULT_CALLERS
 
 function placesOf(info: ServiceInfo, options: unknown, hasTrust: boolean) {
   const address = kernelAddressOf(options)
@@ -99,31 +79,6 @@ function declaredPorts(config: NodeConfig): PortAccess[] {
         : [{ service: name, ...place, state: 'closed', callers: [] }]
     }),
   )
-}
-
-/** The port of a listener or of a bound UDP endpoint; none for any other stream. */
-function openPorts(stream: Stream, config: NodeConfig): PortAccess[] {
-  const end: unknown = stream.driverState
-  const open = { service: 'program', kernel: null, state: 'open', callers: ANYONE } as const
-  if (isDatagramEnd(end)) {
-    const isKernels = stream.driver.name === 'kernel-udp'
-    const { local, remote } = end.names
-    return local === null || remote !== null
-      ? []
-      : [{ ...open, protocol: 'udp', port: local.port, kernel: isKernels ? local.address : null }]
-  }
-  if (typeof end !== 'object' || end === null || !('hasNext' in end)) return []
-  const place = { protocol: 'tcp', port: (end as ListeningEnd).local.port } as const
-  const sealed = sealedListeners.get(stream)?.map(
-    (service): PortAccess => ({
-      ...open,
-      ...place,
-      service,
-      state: 'sealed',
-      callers: callersOf(config, service),
-    }),
-  )
-  return sealed ?? [{ ...open, ...place }]
 }
 
 /** Names a port that a service opens without declaring it: the UDP port of an RPC server, or a balancer's. */

@@ -6,7 +6,6 @@ import { putnext } from '../streams/putnext.ts'
 import { TCP_SETTINGS } from '../transport/settings.ts'
 import { checkNodeConfig, parseNodeConfig } from './config.ts'
 import { Node } from './node.ts'
-import { nodeMetrics } from './node-metrics.ts'
 import { configureModule, describePlumbing, findStream, pushModule } from './plumbing.ts'
 
 const HEAD = 'version: 1\nname: n1\n'
@@ -98,13 +97,7 @@ describe('node: tcp of a live node', () => {
       tcp: { states: { ESTABLISHED: 2 }, listeners: [{ local: '[::]:80', waiting: 1 }] },
     })
     // Connections are no labels of metrics: there would be no end of them.
-    const metrics = nodeMetrics({
-      name: 'n1',
-      version: '1',
-      uptimeSeconds: 1,
-      runtime,
-      network: node.counters(),
-    })
+    const metrics = node.metrics()
     expect(metrics).toContain('putnext_network_events_total{part="tcp",counter="active-opens"} 1')
     expect(metrics).not.toContain(name)
     client.close()

@@ -16,7 +16,7 @@ export async function postCapture({ captures, node, body, response, signal }: Co
     node.events.add('warn', 'capture.slow-reader', 'the reader of a capture was too slow: it ended')
     capture.end()
   })
-  const capture = captures.start(body as CaptureRequest, sink)
+  const capture = await captures.start(body as CaptureRequest, sink)
   response.writeHead(200, {
     'content-type': 'application/x-pcapng',
     [CAPTURE_ID_HEADER]: capture.id,
@@ -33,7 +33,6 @@ export async function postCapture({ captures, node, body, response, signal }: Co
 
 /** Writes the bytes of a capture to the client that requested it. */
 class ResponseSink implements CaptureSink {
-  readonly startedAtUs = Date.now() * 1_000
   private readonly response: ServerResponse
   private readonly onSlow: () => void
   /** Chunks written before the response head was sent; null afterwards. */
@@ -43,6 +42,10 @@ class ResponseSink implements CaptureSink {
   constructor(response: ServerResponse, onSlow: () => void) {
     this.response = response
     this.onSlow = onSlow
+  }
+
+  get startedAtUs(): number {
+    return this.wallClockUs()
   }
 
   wallClockUs(): number {
@@ -56,7 +59,7 @@ class ResponseSink implements CaptureSink {
 
   write(bytes: Uint8Array): void {
     // The bytes are the capture's own memory, and valid during this call only.
-    const copy = bytes.slice()
+    const copy = new Uint8Array(bytes)
     if (this.early !== null) this.early.push(copy)
     else if (!this.slow && !this.response.destroyed) this.response.write(copy)
     if (this.slow || this.response.writableLength <= WAITING_BYTES_MAX) return
@@ -65,8 +68,8 @@ class ResponseSink implements CaptureSink {
   }
 }
 
-export function startCapture({ captures, body }: ControlContext): unknown {
-  const { id, at } = captures.start(body as CaptureRequest)
+export async function startCapture({ captures, body }: ControlContext): Promise<unknown> {
+  const { id, at } = await captures.start(body as CaptureRequest)
   return { id, at }
 }
 

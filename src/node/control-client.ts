@@ -133,6 +133,8 @@ export class ControlClient {
   change(change: PlumbingRequest): Promise<{
     stream?: StreamView
     answer?: unknown
+    /** The answer of each processor, on a node with several. */
+    answers?: unknown[]
     loaded?: string[]
     reloaded?: Reloaded[]
   }> {

@@ -3,7 +3,6 @@
 import type { Duplex } from 'node:stream'
 import type { GenericSchema } from 'valibot'
 import { StackError } from '../base/errors.ts'
-import { loadLazyModule } from './builtin-modules.ts'
 import { checkNodeConfig } from './config.ts'
 import {
   codeRequest,
@@ -18,6 +17,7 @@ import { postCapture, startCapture, stopCapture } from './control-capture.ts'
 import type { ControlContext } from './control-context.ts'
 import { balancerOf, changeFarm } from './control-farm.ts'
 import { postPing, postReach } from './control-ping.ts'
+import { changePlumbing, impairLink } from './control-plumbing.ts'
 import {
   type ConfigRequest,
   captureRequest,
@@ -50,17 +50,7 @@ import { isWireguard, loadWireguard } from './links.ts'
 import { METRICS_CONTENT_TYPE } from './metrics.ts'
 import { nameServersOf } from './name-servers.ts'
 import type { Node } from './node.ts'
-import {
-  configureModule,
-  describeStream,
-  findStream,
-  insertModule,
-  popModule,
-  pushModule,
-  removeModule,
-  requestOf,
-} from './plumbing.ts'
-import type { Reloaded } from './reload.ts'
+import type { ReadingTopic } from './processors/readings.ts'
 import { takeOver } from './take-over.ts'
 
 export interface ControlRoute {
@@ -79,7 +69,7 @@ export const ROUTES: readonly ControlRoute[] = [
     method: 'GET',
     path: '/status',
     summary: 'the node, its links and its network',
-    run: ({ node }) => node.status(),
+    run: ({ node }) => readWhole(node, ['status'], () => node.status()),
   },
   {
     method: 'GET',
@@ -107,7 +97,8 @@ export const ROUTES: readonly ControlRoute[] = [
     method: 'GET',
     path: '/plumbing',
     summary: 'every stream with its modules, their counters and settings',
-    run: ({ node }) => ({ streams: node.plumbing(), modules: node.modules() }),
+    run: ({ node }) =>
+      readWhole(node, ['streams'], () => ({ streams: node.plumbing(), modules: node.modules() })),
   },
   {
     method: 'POST',
@@ -121,19 +112,21 @@ export const ROUTES: readonly ControlRoute[] = [
     path: '/inject',
     summary: 'packets for a joint of the plumbing',
     schema: injectRequest,
-    run: ({ node, body }) => injectPackets(node.runtime, body as InjectRequest),
+    run: ({ node, body }) =>
+      node.whole?.inject(body as InjectRequest) ?? injectPackets(node.runtime, body as InjectRequest),
   },
   {
     method: 'GET',
     path: '/counters',
     summary: 'counters of IP, ICMP, UDP and TCP, services and this port, by part',
-    run: ({ node, counters }) => ({ ...node.counters(), control: counters }),
+    run: ({ node, counters }) =>
+      readWhole(node, ['counters'], () => ({ ...node.counters(), control: counters })),
   },
   {
     method: 'GET',
     path: '/copies',
     summary: 'bytes copied, by place, and bytes moved for programs',
-    run: ({ node }) => copyTotals(node),
+    run: ({ node }) => readWhole(node, ['counters', 'copies'], () => copyTotals(node)),
   },
   {
     method: 'GET',
@@ -312,6 +305,7 @@ export const ROUTES: readonly ControlRoute[] = [
       if (checked.links.some(isWireguard)) await loadWireguard()
       if (node.follower === null) takeOver(node, checked, reopen)
       else await node.follower.changeOwn(config as Record<string, unknown>, reopen)
+      await node.whole?.applySettings(node.config, [])
       return { links: [...node.links.keys()] }
     },
   },
@@ -347,9 +341,17 @@ function listRoutes(): { method: string; path: string; summary: string }[] {
   return ROUTES.map(({ method, path, summary }) => ({ method, path, summary }))
 }
 
-function getMetrics({ node, response }: ControlContext): undefined {
+/** Reads a node without making its first processor sleep until the others have reported. */
+const readWhole = <Result>(
+  { whole }: Node,
+  topics: readonly ReadingTopic[],
+  read: () => Result,
+): Result | Promise<Result> => (whole === null ? read() : whole.during(topics, read))
+
+async function getMetrics({ node, response }: ControlContext): Promise<void> {
+  const text = await readWhole(node, ['metrics'], () => node.metrics())
   response.writeHead(200, { 'content-type': METRICS_CONTENT_TYPE })
-  response.end(node.metrics())
+  response.end(text)
 }
 
 /** Returns the retained events. With `follow`, also streams future ones, one JSON line each. */
@@ -366,68 +368,4 @@ async function getEvents({ node, url, response, signal }: ControlContext): Promi
   })
   stop()
   return undefined
-}
-
-async function changePlumbing(node: Node, request: PlumbingRequest): Promise<unknown> {
-  const { runtime } = node
-  if (request.op === 'push' || request.op === 'insert') await loadLazyModule(runtime.registry, request.module)
-  switch (request.op) {
-    case 'load':
-      return { loaded: await node.loadModules(request.file, undefined, request.allowOlder) }
-    case 'reload':
-      return { reloaded: await reload(node, request.file, request.allowOlder) }
-    case 'ioctl': {
-      const { stream, module, command, argument } = request
-      return { answer: (await requestOf(runtime, stream, module ?? null, command, argument)) ?? null }
-    }
-    case 'push':
-      pushModule(runtime, request.stream, request.module, request.options)
-      break
-    case 'insert':
-      insertModule(runtime, request.stream, request.module, request.below, request.options)
-      break
-    case 'remove':
-      removeModule(runtime, request.stream, request.module)
-      break
-    case 'pop':
-      popModule(runtime, request.stream)
-      break
-    case 'configure':
-      configureModule(runtime, request.stream, request.module, request.options)
-      break
-  }
-  const stream = findStream(runtime, request.stream)
-  const what =
-    request.op === 'configure'
-      ? `${request.module} ${JSON.stringify(request.options)}`
-      : stream.modules.join(', ') || 'no module'
-  node.events.add('info', 'plumbing.changed', `${request.op} on ${stream.name}: ${what}`)
-  return { stream: describeStream(stream) }
-}
-
-/** Also logs the result: a module's author may be watching the node's events rather than the command. */
-async function reload(node: Node, file: string, allowsOlder?: boolean): Promise<Reloaded[]> {
-  try {
-    const reloaded = await node.reloadModules(file, undefined, allowsOlder)
-    const text = reloaded.map(({ module, instances }) => `${module} (${instances})`).join(', ')
-    node.events.add('info', 'plumbing.reloaded', `${file}: ${text}`)
-    return reloaded
-  } catch (error) {
-    node.events.add('warn', 'plumbing.reload-refused', (error as Error).message)
-    throw error
-  }
-}
-
-/** Name of the module that impairs links. */
-const IMPAIR = 'impair'
-
-function impairLink(node: Node, { link, impair }: FaultRequest): unknown {
-  const { runtime } = node
-  const stream = findStream(runtime, link)
-  const there = stream.modules.includes(IMPAIR)
-  if (impair === null && there) removeModule(runtime, link, IMPAIR)
-  else if (impair !== null && there) configureModule(runtime, link, IMPAIR, { ...impair, reset: true })
-  else if (impair !== null) pushModule(runtime, link, IMPAIR, impair)
-  node.events.add('info', 'link.impaired', `${link}: ${impair === null ? 'mended' : JSON.stringify(impair)}`)
-  return { stream: describeStream(stream) }
 }

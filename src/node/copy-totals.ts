@@ -21,5 +21,5 @@ export function copyTotals(node: Node): CopyTotals {
     of(tcp, 'retransmitted-bytes') +
     of(udp, 'bytes-in') +
     of(udp, 'bytes-out')
-  return { copies: node.runtime.arena.copies, movedBytes }
+  return { copies: node.whole?.copies() ?? node.runtime.arena.copies, movedBytes }
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { makeTestRuntime } from '../streams/testing/index.ts'
 import { formatMetrics } from './metrics.ts'
-import { nodeMetrics } from './node-metrics.ts'
+import { nodeMetrics, stackFamilies } from './node-metrics.ts'
 
 /** One line of the text format 0.0.4: a comment, or a sample. */
 const LINE =
@@ -40,7 +40,9 @@ describe('node/metrics, text format 0.0.4', () => {
   it('of a node: every line is well-formed, every family comes once, no two samples are alike', () => {
     const { runtime, finish } = makeTestRuntime()
     const network = { ip: { 'packets-in': 7 } }
-    const text = nodeMetrics({ name: 'n"1', version: '0', uptimeSeconds: 1, runtime, network })
+    const text = nodeMetrics({ name: 'n"1', version: '0', uptimeSeconds: 1 }, [
+      stackFamilies(runtime, network),
+    ])
     const lines = text.trimEnd().split('\n')
     for (const line of lines) expect(line).toMatch(LINE)
     const types = lines.filter(line => line.startsWith('# TYPE'))

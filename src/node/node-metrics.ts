@@ -1,4 +1,5 @@
 /** The metrics of one node: what `GET /metrics` answers. */
+import { addCounter } from '../base/counters.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { formatMetrics, type MetricFamily, type Sample } from './metrics.ts'
 import { describePlumbing, type StreamView } from './plumbing.ts'
@@ -10,26 +11,32 @@ interface MetricsSource {
   readonly name: string
   readonly version: string
   readonly uptimeSeconds: number
-  readonly runtime: Runtime
-  readonly network: PartCounters
 }
 
-export function nodeMetrics(source: MetricsSource): string {
+/** @param all - the {@link stackFamilies} of each processor, which are added up */
+export function nodeMetrics(source: MetricsSource, all: readonly MetricFamily[][]): string {
+  const stacks = all[0]!.map((family, at) => ({
+    ...family,
+    samples: unique(all.flatMap(families => families[at]!.samples)),
+  }))
+  return formatMetrics([...processFamilies(source), ...stacks])
+}
+
+/** The metrics that each processor has of its own. */
+export function stackFamilies(runtime: Runtime, network: PartCounters): MetricFamily[] {
   // Leave out connections: they come and go, so their labels would grow without bound.
-  const streams = describePlumbing(source.runtime, 0)
-  const families = [
-    ...processFamilies(source),
-    ...arenaFamilies(source.runtime),
-    ...plumbingFamilies(streams, source.network),
-    networkFamily(source.network),
+  const streams = describePlumbing(runtime, 0)
+  return [
+    ...runtimeFamilies(runtime),
+    ...arenaFamilies(runtime),
+    ...plumbingFamilies(streams, network),
+    networkFamily(network),
   ]
-  return formatMetrics(families)
 }
 
 const one = (value: number): Sample[] => [{ labels: {}, value }]
 
-function processFamilies({ name, version, uptimeSeconds, runtime }: MetricsSource): MetricFamily[] {
-  const memory = process.memoryUsage()
+function processFamilies({ name, version, uptimeSeconds }: MetricsSource): MetricFamily[] {
   return [
     {
       name: 'putnext_node_info',
@@ -47,13 +54,18 @@ function processFamilies({ name, version, uptimeSeconds, runtime }: MetricsSourc
       name: 'putnext_process_resident_bytes',
       help: 'Memory of the process in the machine.',
       type: 'gauge',
-      samples: one(memory.rss),
+      samples: one(process.memoryUsage.rss()),
     },
+  ]
+}
+
+function runtimeFamilies(runtime: Runtime): MetricFamily[] {
+  return [
     {
       name: 'putnext_process_heap_bytes',
       help: 'JavaScript heap in use.',
       type: 'gauge',
-      samples: one(memory.heapUsed),
+      samples: one(process.memoryUsage().heapUsed),
     },
     {
       name: 'putnext_service_runs_total',
@@ -139,24 +151,28 @@ function plumbingFamilies(streams: readonly StreamView[], network: PartCounters)
       name: 'putnext_module_events_total',
       help: 'Counters of the modules and drivers of streams, by name.',
       type: 'counter',
-      samples: unique(counters),
+      samples: counters,
     },
     {
       name: 'putnext_queue_bytes',
       help: 'Bytes that wait on the queues of a module.',
       type: 'gauge',
-      samples: unique(queued),
+      samples: queued,
     },
   ]
 }
 
-/** Sums samples with equal labels. Label sets must be unique, but streams may share a name. */
+/** Sums samples with equal labels. Label sets must be unique, but streams may share a name, and processors do. */
 function unique(samples: readonly Sample[]): Sample[] {
   const found = new Map<string, Sample>()
   for (const sample of samples) {
     const key = JSON.stringify(sample.labels)
     const before = found.get(key)
-    found.set(key, before === undefined ? sample : { ...sample, value: before.value + sample.value })
+    const value =
+      before === undefined
+        ? sample.value
+        : addCounter(sample.labels['counter'] ?? '', before.value, sample.value)
+    found.set(key, { ...sample, value })
   }
   return [...found.values()]
 }

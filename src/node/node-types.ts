@@ -45,6 +45,20 @@ export interface CertificateProblem {
   readonly hint: string
 }
 
+/** The work of one processor since the node started. */
+export interface ProcessorStatus {
+  readonly index: number
+  /** Packets that IP took from its links, and gave to them. */
+  readonly packetsIn: number
+  readonly packetsOut: number
+  /** TCP connections that it has now, without those in TIME-WAIT. */
+  readonly connections: number
+  /** Time in which its thread did not sleep. */
+  readonly busySeconds: number
+  /** False if it did not answer in time. The status then has the last values that it reported. */
+  readonly answers: boolean
+}
+
 export interface NodeStatus {
   readonly name: string
   readonly version: string
@@ -58,6 +72,8 @@ export interface NodeStatus {
   readonly services: NodeConfig['services']
   readonly arena: { readonly bytes: number; readonly blocksInUse: number }
   readonly network: unknown
+  /** Only a node with several processors has it. */
+  readonly processors?: readonly ProcessorStatus[]
   readonly certificateProblem?: CertificateProblem
   /** Only a managed node has it. */
   readonly centre?: FollowerStatus

@@ -37,7 +37,6 @@ import { givenAddresses, waitsForAddresses } from './given-addresses.ts'
 import type { NodeGuard } from './guard/node-guard.ts'
 import { inetNetwork } from './inet-network.ts'
 import type { KernelServices } from './kernel-services.ts'
-import { linkStatus } from './link-status.ts'
 import {
   attachLink,
   isWireguard,
@@ -47,17 +46,19 @@ import {
   servesOthers,
   withContext,
 } from './links.ts'
-import type { InterfacesView } from './live-addresses.ts'
 import { NodeLoop } from './loop.ts'
+import type { ConfiguredParts } from './managed/apply-settings.ts'
 import type { NodeFollower } from './managed/node-parts.ts'
 import { nameServersOf } from './name-servers.ts'
 import type { Network } from './network.ts'
-import { nodeMetrics, type PartCounters } from './node-metrics.ts'
+import { nodeMetrics, type PartCounters, stackFamilies } from './node-metrics.ts'
+import { nodeStatus } from './node-status.ts'
 import type { CertificateProblem, CloseReport, NodeOptions, NodeStatus } from './node-types.ts'
 import { OwnModules } from './own-modules.ts'
 import { describePlumbing, pushableModules, type StreamView } from './plumbing.ts'
 import type { Processors } from './processors/tasks.ts'
 import type { ProcessorThreads } from './processors/threads.ts'
+import type { WholeNode } from './processors/whole-node.ts'
 import type { Reloaded } from './reload.ts'
 import { RunningServices } from './running-services.ts'
 import { Wires } from './wires.ts'
@@ -93,6 +94,8 @@ export class Node {
   follower: NodeFollower | null = null
   /** Null unless the node has several processors. */
   processors: Processors | null = null
+  /** Reads and changes all processors as one node. Null with one processor, and on all but the first. */
+  whole: WholeNode | null = null
   /** The other processors; null on those. */
   private threads: ProcessorThreads | null = null
   private readonly ownArena: boolean
@@ -165,7 +168,7 @@ export class Node {
   private async setUp({ directory, signal, keeper, follows }: NodeOptions & FollowerOptions): Promise<void> {
     const { config, runtime } = this
     const { shim } = this.loop
-    if (follows !== undefined) await follows(this)
+    if (follows !== undefined) await follows(this).then(() => this.joinProcessors())
     if (config.links.some(isWireguard)) await loadWireguard()
     // The rules come before the links, so that no packet passes without them.
     if (config.filter !== undefined) await startFilter(this.network, config.filter, directory)
@@ -176,6 +179,7 @@ export class Node {
     if (count > 1) {
       this.threads = new (await import('./processors/threads.ts')).ProcessorThreads(this, count)
       this.processors = this.threads.group
+      await this.joinProcessors()
       await this.threads.start(this.directory)
     }
     // Check for `abstractListen`, which an outdated shim binary in build/ lacks.
@@ -201,16 +205,7 @@ export class Node {
     const startServices = (): Promise<void> => this.startServices(signal)
     if (config.centre === undefined) await startServices()
     else {
-      const { machine, services, open: links, own: modules } = this
-      const parts = {
-        version: VERSION,
-        machine,
-        directory: this.directory,
-        links,
-        modules,
-        services,
-        startServices,
-      }
+      const parts = { ...this.parts, version: VERSION, machine: this.machine, startServices }
       this.follower = await (await import('./managed/follower.ts')).CentreFollower.open(this, parts, keeper)
     }
     if (config.trust?.authority !== undefined || this.authority !== null) {
@@ -223,6 +218,15 @@ export class Node {
     this.started = true
     this.events.add('info', 'node.started', `${config.name}: ${counted(this.open.size, 'link')}`)
     this.follower?.start()
+  }
+
+  private get parts(): ConfiguredParts {
+    return { directory: this.directory, links: this.open, modules: this.own, services: this.services }
+  }
+
+  private async joinProcessors(): Promise<void> {
+    const { joinProcessors } = await import('./processors/whole-node.ts')
+    this.whole = await joinProcessors({ ...this.parts, node: this, processors: this.processors! })
   }
 
   private async startServices(signal?: AbortSignal): Promise<void> {
@@ -242,7 +246,7 @@ export class Node {
    * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, `ERR_ADDR_IN_USE` if a built-in module has that name
    */
   loadModules(file: string, directory?: string, allowsOlder = false): Promise<string[]> {
-    return this.own.load(file, directory, allowsOlder)
+    return (this.whole ?? this.own).load(file, directory, allowsOlder)
   }
 
   /**
@@ -250,7 +254,7 @@ export class Node {
    * @throws StackError also if a new instance throws on open; nothing is changed then
    */
   reloadModules(file: string, directory?: string, allowsOlder = false): Promise<Reloaded[]> {
-    return this.own.reload(file, directory, allowsOlder)
+    return (this.whole ?? this.own).reload(file, directory, allowsOlder)
   }
 
   private async openPort(options: IpcPortOptions & { readonly mapped: boolean }): Promise<IpcPort> {
@@ -367,23 +371,7 @@ export class Node {
   }
 
   status(): NodeStatus {
-    const { runtime } = this
-    const network = this.network.describe()
-    const certificateProblem = this.certificateProblem()
-    return {
-      name: this.name,
-      version: VERSION,
-      pid: process.pid,
-      uptimeSeconds: this.uptimeSeconds,
-      links: [...this.open.values()].map(link => linkStatus(link, network as InterfacesView)),
-      hosts: this.config.hosts,
-      dns: nameServersOf(this.config, this.open.values()),
-      services: this.config.services,
-      arena: { bytes: runtime.arena.bytes.length, blocksInUse: runtime.arena.state().blocksInUse },
-      network,
-      ...(certificateProblem === null ? {} : { certificateProblem }),
-      ...(this.follower === null ? {} : { centre: this.follower.status() }),
-    }
+    return nodeStatus(this, VERSION)
   }
 
   get uptimeSeconds(): number {
@@ -392,7 +380,7 @@ export class Node {
 
   /** Every stream with its modules, counters and settings. */
   plumbing(): StreamView[] {
-    return describePlumbing(this.runtime)
+    return this.whole?.plumbing() ?? describePlumbing(this.runtime)
   }
 
   /** Names of the modules that can be pushed. */
@@ -402,13 +390,14 @@ export class Node {
 
   /** Counters of IP, ICMP, UDP and services by part; those of modules are in the plumbing. */
   counters(): PartCounters {
-    return { ...this.network.counters(), ...this.services.counters }
+    return this.whole?.counters() ?? { ...this.network.counters(), ...this.services.counters }
   }
 
   /** The text of `GET /metrics`. */
   metrics(): string {
     const { name, runtime, uptimeSeconds } = this
-    return nodeMetrics({ name, version: VERSION, uptimeSeconds, runtime, network: this.counters() })
+    const all = this.whole?.metrics() ?? [stackFamilies(runtime, this.counters())]
+    return nodeMetrics({ name, version: VERSION, uptimeSeconds }, all)
   }
 
   /** The node's election server; null if none is configured. */
@@ -457,6 +446,7 @@ export class Node {
     else this.services.abandon()
     if (this.audit !== null) await this.audit.log.close(delivers)
     this.port?.shut()
+    if (this.whole !== null) await this.whole.close()
     const others = this.threads === null ? [] : await this.threads.close(delivers)
     if (delivers) for (const pause of pausesWhile(() => this.owes(), this.machine)) await pause
     this.port?.close()

@@ -5,14 +5,26 @@ import type { AnyModule } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { type AuditAction, auditOf } from '../transport/audit.ts'
 import type { CodeSource, SignedCode, SigningConfig } from '../trust/signatures/signed-code.ts'
+import type { SignedFiles } from '../trust/signatures/signed-files.ts'
 import type { NodeConfig } from './config.ts'
 import { loadModuleFile } from './module-loader.ts'
 import { nameModules } from './module-names.ts'
-import { type Reloaded, replaceInstances } from './reload.ts'
+import { type Reloaded, replaceInstances, trySuccessors } from './reload.ts'
 import { answersFor } from './stray-faults.ts'
 
 /** Largest number of loads that wait for an audit log. */
 const EARLY_MAX = 1_024
+
+/** The modules of a file that was read. */
+export interface ReadModules {
+  /** The URL of the import. It differs after an edit. */
+  readonly version: string
+  /** @returns the names of the modules */
+  load(): string[]
+  reload(): Reloaded[]
+  /** Throws if {@link reload} would, and replaces nothing. */
+  tryReload(): void
+}
 
 export class OwnModules {
   /** The gate for all code of users; null if the node runs unsigned code. */
@@ -33,7 +45,7 @@ export class OwnModules {
 
   private async requireSignatures(signing: SigningConfig, directory: string): Promise<void> {
     const { SignedCode } = await import('../trust/signatures/signed-code.ts')
-    this.signed = new SignedCode(signing, directory, this.disk, ({ file, keyId, claims, digest }) => {
+    const onLoaded = ({ file, keyId, claims, digest }: SignedFiles): void => {
       this.note({
         action: 'code.verified',
         detail: { file, key: keyId, name: claims.name, version: claims.version, digest },
@@ -44,35 +56,58 @@ export class OwnModules {
         'code.verified',
         `${file}: key ${keyId}, version ${version}, check: ${check}`,
       )
-    })
+    }
+    this.signed = new SignedCode(signing, directory, this.disk, this.keepsRecords ? onLoaded : null)
+  }
+
+  /** Every processor checks signatures, but only the first remembers versions and writes to the audit log. */
+  private get keepsRecords(): boolean {
+    return (this.runtime.siblings?.index ?? 0) === 0
   }
 
   /** @returns the names of the modules */
   async load(file: string, directory?: string, allowsOlder = false): Promise<string[]> {
-    const { modules, names } = await loadModuleFile(file, directory, this.source(allowsOlder))
-    answersFor(this.runtime, names, modules)
-    this.register(modules)
-    this.note({ action: 'code.loaded', detail: { file, modules: modules.map(({ name }) => name) } })
-    return modules.map(({ name }) => name)
+    return (await this.read(file, directory, allowsOlder)).load()
   }
 
   async reload(file: string, directory?: string, allowsOlder = false): Promise<Reloaded[]> {
-    const { registry } = this.runtime
+    return (await this.read(file, directory, allowsOlder)).reload()
+  }
+
+  /** Checks and imports a file. Its modules are not in use yet. */
+  async read(file: string, directory?: string, allowsOlder = false): Promise<ReadModules> {
+    const { runtime } = this
     const { modules, names } = await loadModuleFile(file, directory, this.source(allowsOlder))
-    for (const { name } of modules)
-      if (!this.names.has(name) && registry.has(name))
-        throw new StackError(
-          'ERR_ADDR_IN_USE',
-          `${name} is a module of Putnext's own: give yours another name`,
-        )
-    answersFor(this.runtime, names, modules)
-    const reloaded = replaceInstances(this.runtime, modules)
-    this.register(modules)
-    this.note({
-      action: 'code.replaced',
-      detail: { file, modules: reloaded.map(({ module, instances }) => ({ module, instances })) },
-    })
-    return reloaded
+    const load = (): string[] => {
+      answersFor(runtime, names, modules)
+      this.register(modules)
+      this.note({ action: 'code.loaded', detail: { file, modules: modules.map(({ name }) => name) } })
+      return modules.map(({ name }) => name)
+    }
+    const admit = (): void => {
+      for (const { name } of modules)
+        if (!this.names.has(name) && runtime.registry.has(name))
+          throw new StackError(
+            'ERR_ADDR_IN_USE',
+            `${name} is a module of Putnext's own: give yours another name`,
+          )
+      answersFor(runtime, names, modules)
+    }
+    const reload = (): Reloaded[] => {
+      admit()
+      const reloaded = replaceInstances(runtime, modules)
+      this.register(modules)
+      this.note({
+        action: 'code.replaced',
+        detail: { file, modules: reloaded.map(({ module, instances }) => ({ module, instances })) },
+      })
+      return reloaded
+    }
+    const tryReload = (): void => {
+      admit()
+      trySuccessors(runtime, modules)
+    }
+    return { version: names[0]!, load, reload, tryReload }
   }
 
   /**
@@ -104,6 +139,7 @@ export class OwnModules {
 
   /** Writes to the audit log, which opens only after the first modules were loaded. */
   private note(action: AuditAction): void {
+    if (!this.keepsRecords) return
     const audit = auditOf(this.runtime)
     if (audit !== null) audit.record(action).catch(() => {})
     else if (this.early.length < EARLY_MAX) this.early.push(action)

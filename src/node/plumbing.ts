@@ -44,6 +44,8 @@ export interface InstanceView {
   readonly settings: unknown
   readonly read: QueueView
   readonly write: QueueView
+  /** The processors that have the instance, if others have its stream without it. */
+  readonly onlyOn?: readonly number[]
 }
 
 export interface StreamView {
@@ -54,6 +56,8 @@ export interface StreamView {
   readonly error: string | null
   /** The stream's instances, from top to bottom. */
   readonly instances: readonly InstanceView[]
+  /** The processors that have the stream. Only a node with several reports them. */
+  readonly processors?: readonly number[]
 }
 
 /** Label of the top of every stream, even a linked stream whose top is a multiplexor. */

@@ -23,11 +23,11 @@ interface Change {
   readonly fresh: AnyQueue
 }
 
-/**
- * @param modules - the new versions
- * @throws StackError if an instance's `open` throws; all old instances keep running
- */
-export function replaceInstances(runtime: Runtime, modules: readonly AnyModule[]): Reloaded[] {
+/** Opens a new instance for each one of another version. @returns also the instances that have this version */
+function openSuccessors(
+  runtime: Runtime,
+  modules: readonly AnyModule[],
+): { changes: Change[]; current: AnyQueue[] } {
   const byName = new Map(modules.map(info => [info.name, info]))
   const changes: Change[] = []
   const current: AnyQueue[] = []
@@ -46,6 +46,20 @@ export function replaceInstances(runtime: Runtime, modules: readonly AnyModule[]
     for (const { fresh } of changes) dismiss(fresh)
     throw error
   }
+  return { changes, current }
+}
+
+/** Throws as {@link replaceInstances} would, and replaces nothing. */
+export function trySuccessors(runtime: Runtime, modules: readonly AnyModule[]): void {
+  for (const { fresh } of openSuccessors(runtime, modules).changes) dismiss(fresh)
+}
+
+/**
+ * @param modules - the new versions
+ * @throws StackError if an instance's `open` throws; all old instances keep running
+ */
+export function replaceInstances(runtime: Runtime, modules: readonly AnyModule[]): Reloaded[] {
+  const { changes, current } = openSuccessors(runtime, modules)
   const [fallen, running] = [
     changes.filter(({ old }) => old.removed),
     changes.filter(({ old }) => !old.removed),

@@ -20,6 +20,11 @@ export function noteOptions(read: AnyQueue, options: unknown): void {
   optionsOf.set(read, isRecord(before) && isRecord(options) ? { ...before, ...options } : options)
 }
 
+/** Gives an instance the options that {@link openedWith} returned earlier. */
+export function restoreOptions(read: AnyQueue, options: unknown): void {
+  optionsOf.set(read, options)
+}
+
 /** Closes a module; an exception from its `close` is only logged. */
 export function closeModule(read: AnyQueue): void {
   try {

@@ -266,6 +266,7 @@ export abstract class Plumbing extends StreamEnds {
     if (q.removed || this.closed || read === this.top) return
     const above = read.next!
     if (isTakenOff) {
+      this.runtime.siblings?.onFault(read)
       this.detach(read)
       noteFallen(read)
       this.runtime.reclaimLater(read)

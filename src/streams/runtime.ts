@@ -6,6 +6,7 @@ import { type Counters, makeCounters } from '../base/counters.ts'
 import type { StackError } from '../base/errors.ts'
 import { HostRandom } from '../base/host-random.ts'
 import type { Random } from '../base/prng.ts'
+import type { SharedNumber } from '../base/shared-number.ts'
 import type { Clock, Instant } from '../base/time.ts'
 import { Timer, Timers } from '../base/timers.ts'
 import type { Arena } from './mblk/arena.ts'
@@ -37,6 +38,16 @@ export interface Keepalive {
   ref(): void
   /** Removes a reference. */
   unref(): void
+}
+
+/** The tie between the stacks of a node that has several processors. Each has its own instance of every module. */
+export interface SiblingStacks {
+  /** Number of this stack's processor, from 0. */
+  readonly index: number
+  /** Returns the number that all processors share under a name. It begins at 0. */
+  number(name: string): SharedNumber
+  /** Called before a module that threw is taken off. @param read - its read queue */
+  onFault(read: AnyQueue): void
 }
 
 export interface RuntimeOptions {
@@ -103,6 +114,8 @@ export class Runtime {
   gone: StackError | null = null
   /** Keeps the program running while it has an open stream; null if the stack does not do that, as in simulations. */
   keepalive: Keepalive | null = null
+  /** Null unless the node has several processors. */
+  siblings: SiblingStacks | null = null
   /** Queues whose module failed. The messages they were processing are freed once no procedure is running. */
   private readonly failed: AnyQueue[] = []
   private readonly memory: MemoryWatch

@@ -44,7 +44,14 @@ function statusLines(status: NodeStatus): string[] {
     `  services: ${servicesText(services)}`,
     ...(status.centre === undefined ? [] : centreLines(status.centre)),
     `  arena: ${arena.blocksInUse} blocks in use, ${Math.round(arena.bytes / 1024 / 1024)} MiB`,
+    ...(status.processors ?? []).map(processorLine),
   ]
+}
+
+function processorLine(processor: NonNullable<NodeStatus['processors']>[number]): string {
+  const { index, packetsIn, packetsOut, connections, busySeconds, answers } = processor
+  const work = `${packetsIn} packets in, ${packetsOut} out, ${counted(connections, 'connection')}, busy ${busySeconds.toFixed(1)} s`
+  return `  processor ${index}: ${answers ? work : `does not answer; last seen with ${work}`}`
 }
 
 function centreLines(centre: NonNullable<NodeStatus['centre']>): string[] {

@@ -46,8 +46,8 @@ export const plumb: CommandRun = async invocation => {
   if (action === 'set' && words.length === 1 && words[0] === TCP_STREAM) return showTcpSettings(client, out)
   const request = await requestOf(action, words, args.string('below'), client, olderOf(args))
   if (!args.flag('force')) await refuseToCutOff(request, client)
-  const { stream, answer } = await client.change(request)
-  if (stream === undefined) return out.report({ answer }, JSON.stringify(answer, null, 2))
+  const { stream, answer, answers } = await client.change(request)
+  if (stream === undefined) return out.report({ answer, answers }, JSON.stringify(answers ?? answer, null, 2))
   const changed = driverLine(stream, request)
   out.report({ stream }, changed ?? streamLines(out, stream, null).join('\n'))
 }
@@ -283,7 +283,7 @@ export function streamLines(out: Output, stream: StreamView, about: string | nul
 }
 
 function instanceText(out: Output, instance: InstanceView): string {
-  const { counters, settings, read, write, kind } = instance
+  const { counters, settings, read, write, kind, onlyOn } = instance
   const counted = Object.entries(counters)
     .filter(([, value]) => out.verbose || value !== 0)
     .map(([name, value]) => `${name} ${value}`)
@@ -294,7 +294,8 @@ function instanceText(out: Output, instance: InstanceView): string {
   // Show a driver's settings only with --verbose: they can be long, as TCP's are.
   const isReported = settings !== null && (kind === 'module' || (kind === 'driver' && out.verbose))
   const reported = isReported ? out.style('dim', settingsText(out, settings)) : ''
-  return [counted.join(', '), ...waits, reported].filter(text => text !== '').join('  ')
+  const rare = onlyOn === undefined ? '' : out.style('yellow', `only on processor ${onlyOn.join(', ')}`)
+  return [rare, counted.join(', '), ...waits, reported].filter(text => text !== '').join('  ')
 }
 
 /** Formats settings as JSON, truncated if long. --verbose and --json show them in full. */

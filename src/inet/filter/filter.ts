@@ -3,6 +3,7 @@
  * An accepting verdict is cached in its connection, with the counters that it adds to, unless a statement on its way
  * could decide otherwise for the next packet. So a known connection costs the same with any number of rules.
  */
+import { sumCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, seconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -30,8 +31,9 @@ import { FIRST_FRAGMENT, FilteredPacket, LATER_FRAGMENT, READ_BYTES_MAX, WHOLE }
 import { fieldsText, loadFields } from './packet-fields.ts'
 import { RateLimiter } from './rate-limiter.ts'
 import { ruleSetText, ruleText } from './rules/print.ts'
-import { readCommands } from './rules/read-commands.ts'
+import { type RuleChange, readCommands } from './rules/read-commands.ts'
 import type { RuleSet, RuleStatement } from './rules/rule-set.ts'
+import { type RuleTally, tallyOf } from './rules/tally.ts'
 import { type FilterTraceLine, FilterTraces } from './traces.ts'
 import { Tracker } from './tracker.ts'
 import { VerdictCache } from './verdict-cache.ts'
@@ -80,6 +82,9 @@ export interface FilterListing {
   readonly counters: Readonly<FilterCounters>
 }
 
+/** The part of a listing that packets have changed. */
+export type FilterTally = RuleTally & Pick<FilterListing, 'connections' | 'counters'>
+
 export class RuleFilter {
   readonly counters: FilterCounters = makeFilterCounters()
   /** The packet that was judged last, and the run of the rules over it. */
@@ -123,8 +128,23 @@ export class RuleFilter {
    * @throws StackError `ERR_BAD_CONFIG` with line and column
    */
   change(text: string, source: string, replaces = false): void {
-    const { rules, deferred } = readCommands(text, source, replaces ? new Map() : this.rules)
-    this.program = new FilterProgram(rules)
+    this.prepare(text, source, replaces)()
+  }
+
+  /** Checks commands as {@link change} does. @returns a function that lets them take effect; it must be the next change */
+  prepare(text: string, source: string, replaces: boolean): () => void {
+    const change = readCommands(
+      text,
+      source,
+      replaces ? new Map() : this.rules,
+      this.runtime.siblings !== null,
+    )
+    const program = new FilterProgram(change.rules)
+    return () => this.install(change, program)
+  }
+
+  private install({ rules, deferred }: RuleChange, program: FilterProgram): void {
+    this.program = program
     this.rules = rules
     this.dynamicSets = [...rules.values()].flatMap(({ sets }) =>
       [...sets.values()].flatMap(set => set.dynamic ?? []),
@@ -135,15 +155,24 @@ export class RuleFilter {
     this.tick()
   }
 
-  list(hasHandles = false): FilterListing {
-    const { count: tracked, capacity } = this.tracker.table
-    const rules = ruleSetText(this.rules, this.runtime.clock.now(), hasHandles)
+  /** @param others - the tallies of the same filter on other processors, which are added */
+  list(hasHandles = false, others: readonly FilterTally[] = []): FilterListing {
     return {
-      rules,
+      rules: ruleSetText(this.rules, this.runtime.clock.now(), hasHandles, others),
       chains: this.chains(),
-      connections: { tracked, capacity },
-      counters: { ...this.counters },
+      connections: sumCounters([this.connections, ...others.map(({ connections }) => connections)]),
+      counters: sumCounters([this.counters, ...others.map(({ counters }) => counters)]),
     }
+  }
+
+  tally(): FilterTally {
+    const { connections, counters } = this
+    return { ...tallyOf(this.rules, this.runtime.clock.now()), connections, counters }
+  }
+
+  private get connections(): FilterListing['connections'] {
+    const { count: tracked, capacity } = this.tracker.table
+    return { tracked, capacity }
   }
 
   chains(): FilterListing['chains'] {

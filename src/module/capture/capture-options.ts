@@ -100,6 +100,15 @@ export function parseCaptureOptions(value: unknown): CaptureOptions {
   }
 }
 
+/** A running capture, as a sink that merges it with others sees it. */
+export interface MergedCapture {
+  readonly options: Pick<CaptureOptions, 'packets' | 'bytes' | 'ring'>
+  readonly totals: { readonly seen: number; readonly notRecorded: number }
+  /** Writes the packets that wait, unless the capture is a ring. */
+  flush(): void
+  stop(): unknown
+}
+
 /** Where a capture goes. */
 export interface CaptureSink {
   /** Wall-clock time when the sink was created, in microseconds since 1970-01-01 UTC. Packet times are based on it. */
@@ -109,6 +118,11 @@ export interface CaptureSink {
    * times continue from `startedAtUs`.
    */
   wallClockUs?(): number
+  /**
+   * For a sink that merges several captures; called before the first write. Packets then have the time of the runtime's
+   * clock, which the captures share.
+   */
+  merges?(capture: MergedCapture): void
   /** Writes bytes of a pcapng file, which are valid only during the call. Called outside the data path. */
   write(bytes: Uint8Array): void
   close?(): void

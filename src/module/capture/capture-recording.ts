@@ -80,8 +80,9 @@ export class CaptureRecording {
     this.options = options
     this.sink = sink
     this.timer = timer
-    this.offsetUs = sink.startedAtUs - runtime.clock.now()
+    this.offsetUs = sink.merges === undefined ? sink.startedAtUs - runtime.clock.now() : 0
     this.ring = new CaptureRing(options.bufferBytes, options.ring)
+    sink.merges?.(this)
     this.write(sectionBlock(options.comment))
     const linkType = options.frames ? LINKTYPE_ETHERNET : LINKTYPE_RAW
     this.write(interfaceBlock(name, options.snaplen, 'a joint of the plumbing of putnext', linkType))
@@ -145,6 +146,10 @@ export class CaptureRecording {
   expire(): boolean {
     if (!this.full) this.ring.drain(bytes => this.write(bytes))
     return !this.full
+  }
+
+  flush(): void {
+    if (this.options.ring === 0) this.ring.drain(bytes => this.write(bytes))
   }
 
   /** Writes what is left and the totals, and closes the sink. Stopping twice is harmless. */

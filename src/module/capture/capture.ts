@@ -15,6 +15,7 @@ import {
   type Queue,
   RD,
   readIoctl,
+  type Stream,
 } from '../../streams/index.ts'
 import { type CaptureOptions, type CaptureSink, parseCaptureOptions } from './capture-options.ts'
 import { CaptureRecording, type CaptureTotals } from './capture-recording.ts'
@@ -31,7 +32,7 @@ export interface Capture {
 }
 
 /** Opens a file for a capture. @throws StackError when it cannot be written */
-export type OpenCaptureFile = (path: string) => CaptureSink
+export type OpenCaptureFile = (path: string, stream: Stream) => CaptureSink
 
 /**
  * Creates the module. If its options have neither `file` nor `sink`, it waits for `capture-start`.
@@ -98,7 +99,7 @@ function begin(q: Queue<Capture>, options: CaptureOptions, openFile: OpenCapture
   const { file } = options
   if (file !== null && openFile === null && options.sink === null)
     throw new StackError('ERR_BAD_CONFIG', 'capture: this instance was made without files: give a sink')
-  const sink = options.sink ?? (file === null ? null : openFile!(file))
+  const sink = options.sink ?? (file === null ? null : openFile!(file, q.stream))
   end(capture)
   if (sink === null) return
   const { stream } = q

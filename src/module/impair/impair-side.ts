@@ -4,6 +4,7 @@
  */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { Prng, type Random } from '../../base/prng.ts'
+import { SharedNumber } from '../../base/shared-number.ts'
 import { type Instant, instant } from '../../base/time.ts'
 import {
   type AnyQueue,
@@ -48,14 +49,16 @@ export class ImpairSide {
   private random: Random
   private harmless = true
   private settings: ImpairSettings
-  /** When the rate-limited link will have finished sending its backlog. */
-  private sentAt = 0
+  /** When the rate-limited link will have finished sending its backlog. All processors of a node send over it. */
+  private readonly sentAt: SharedNumber
   private held: Mblk | null = null
   private heldLeft = 0
   private heldUntil = 0 as Instant
 
-  constructor(q: AnyQueue, settings: ImpairSettings, seed: number) {
+  constructor(q: AnyQueue, settings: ImpairSettings, seed: number, sentAt = new SharedNumber()) {
     this.q = q
+    this.sentAt = sentAt
+    this.forgetBacklog(q.stream.runtime.clock.now())
     this.line = new ImpairLine(`${q.holderName} delay line`)
     this.settings = settings
     this.harmless = isHarmless(settings)
@@ -77,7 +80,12 @@ export class ImpairSide {
     this.harmless = isHarmless(settings)
     if (settings.partition) this.counters.partitioned += this.discard()
     else if (settings.delay + settings.jitter + settings.rate === 0) this.expire(now, true)
-    this.sentAt = Math.min(this.sentAt, now)
+    this.forgetBacklog(now)
+  }
+
+  private forgetBacklog(now: Instant): void {
+    const { value } = this.sentAt
+    value[0] = Math.min(value[0]!, now)
   }
 
   /** Applies the impairments to a new packet. @param mp - consumed: M_DATA */
@@ -124,8 +132,11 @@ export class ImpairSide {
     let due = now as number
     if (settings.rate > 0) {
       const credit = (settings.burst * US_BITS) / settings.rate
-      this.sentAt = Math.max(this.sentAt, now - credit) + (size * US_BITS) / settings.rate
-      due = Math.max(now, this.sentAt)
+      const { sentAt } = this
+      sentAt.lock()
+      sentAt.value[0] = Math.max(sentAt.value[0]!, now - credit) + (size * US_BITS) / settings.rate
+      due = Math.max(now, sentAt.value[0])
+      sentAt.unlock()
     }
     due += settings.delay
     if (settings.jitter > 0) due += settings.jitter * (2 * this.random.unit() - 1)

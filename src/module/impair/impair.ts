@@ -6,6 +6,9 @@
  * A super-packet counts as one packet. While a per-packet impairment applies to outgoing packets, the module hides TSO
  * and USO from the link's capabilities, so that IP sends them singly. Incoming super-packets are dropped, duplicated or
  * delayed as a whole. One chosen for corruption is dropped, as its receiver would do.
+ *
+ * On a node with several processors, the instances on one link share its rate. Each has a queue of its own, and draws
+ * other random numbers from the same seed.
  */
 import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
@@ -65,16 +68,27 @@ export class Impair {
   link: LinkInfo | null = null
   readonly runtime: Runtime
   readonly q: Queue<Impair>
+  /** Number that tells this instance from others on its stream. It is the same on each processor. */
+  readonly place: number
   closed = false
 
   constructor(q: Queue<Impair>, options: ImpairOptions) {
     this.q = q
     this.runtime = q.stream.runtime
     this.options = options
-    const seed = options.seed ?? this.runtime.random.int32()
-    this.out = new ImpairSide(q.other, options.out, seed)
-    this.in = new ImpairSide(q, options.in, ~seed)
+    this.place = freePlace(q)
+    const { siblings } = this.runtime
+    const name = `impair ${q.stream.name} ${this.place}`
+    const seed = this.ownSeed(options.seed ?? this.runtime.random.int32())
+    this.out = new ImpairSide(q.other, options.out, seed, siblings?.number(`${name} out`))
+    this.in = new ImpairSide(q, options.in, ~seed, siblings?.number(`${name} in`))
     this.timer = this.runtime.timer(q, now => this.expire(now))
+  }
+
+  /** With equal seeds, all processors would lose their n-th packet. */
+  private ownSeed(seed: number): number {
+    const index = this.runtime.siblings?.index ?? 0
+    return index === 0 ? seed : seed ^ Math.imul(index, 0x9e3779b1)
   }
 
   sideOf(q: Queue<Impair>): ImpairSide {
@@ -101,8 +115,8 @@ export class Impair {
   change(options: ImpairOptions): void {
     const before = this.masked
     if (options.seed !== null && options.seed !== this.options.seed) {
-      this.out.reseed(options.seed)
-      this.in.reseed(~options.seed)
+      this.out.reseed(this.ownSeed(options.seed))
+      this.in.reseed(~this.ownSeed(options.seed))
     }
     this.options = options
     const now = this.runtime.clock.now()
@@ -121,6 +135,13 @@ export class Impair {
     const single = actsPerPacket(out) ? LINK_TSO4 | LINK_TSO6 | LINK_USO : 0
     return out.corrupt + into.corrupt > 0 ? single | LINK_CSUM | LINK_TRUSTED : single
   }
+}
+
+function freePlace({ stream }: Queue<Impair>): number {
+  const taken = stream.instances().map(({ queue: { state } }) => (state instanceof Impair ? state.place : -1))
+  let place = 0
+  while (taken.includes(place)) place++
+  return place
 }
 
 export const impairModule: ModuleInfo<Impair> = {

@@ -168,6 +168,7 @@ export class CentreFollower implements NodeFollower {
       withKeys(node.config, wanted, keys),
       parts.directory,
     )
+    if (node.whole !== null) await node.whole.applySettings(withKeys(node.config, wanted, keys), ['modules'])
     takeOver(node, { ...wanted, links: named }, reopen)
     const { config } = this.applied
     this.applied = { ...this.applied, config: config && withKeys(config, wanted, keys) }

@@ -2,26 +2,24 @@
 import type { Machine } from '../../machine/machine.ts'
 import type { NodeFile, RecentCrashes } from '../../service/centre/protocol/messages.ts'
 import type { SocketHost } from '../../socket/host.ts'
-import type { NodeLink } from '../links.ts'
-import type { OwnModules } from '../own-modules.ts'
-import type { RunningServices } from '../running-services.ts'
+import type { NodeConfig } from '../config.ts'
 import type { ChangingNode } from '../take-over.ts'
+import type { ConfiguredParts } from './apply-settings.ts'
 
 /** The members of `Node` that a follower uses. */
 export interface ManagedNode extends ChangingNode, SocketHost {
   readonly name: string
   readonly life: number
+  /** Null with one processor. */
+  readonly whole: {
+    applySettings(config: NodeConfig, keys: readonly string[]): Promise<void>
+  } | null
   certificateProblem(): { readonly message: string } | null
 }
 
-export interface NodeParts {
+export interface NodeParts extends ConfiguredParts {
   readonly version: string
   readonly machine: Machine
-  /** Base directory for the paths of the node file. */
-  readonly directory: string
-  readonly links: Map<string, NodeLink>
-  readonly modules: OwnModules
-  readonly services: RunningServices
   /** Starts the services of the current configuration. Call it once. */
   startServices(): Promise<void>
 }

@@ -61,8 +61,9 @@ function sideOf(node: Node, { push = [], capture }: SiteOptions): Side {
       return Object.fromEntries(all.filter(([, value]) => value > 0))
     },
     stopCapture: async () => {
-      recording?.end()
-      await recording?.done
+      const running = await recording
+      running?.end()
+      await running?.done
     },
     close: async () => {
       const faults = node.events.since().filter(({ name }) => /fault|leak/.test(name))

@@ -1,12 +1,13 @@
 /** Prints a rule set as text that both nft(8) and this filter read. */
 import { PRIORITIES } from './read-chain.ts'
-import type { FilterChain, FilterRule, FilterTable, NamedSet, RuleCounter, RuleSet } from './rule-set.ts'
+import type { FilterChain, FilterRule, FilterTable, NamedSet, RuleSet } from './rule-set.ts'
+import { type RuleCounts, type RuleTally, type ShownState, shownState } from './tally.ts'
 import { elementText } from './values.ts'
 
 /** Longest list of elements that is printed on one line, in characters. */
 const LINE_CHARACTERS = 80
 
-const countsText = ({ packets, bytes }: RuleCounter): string => `packets ${packets} bytes ${bytes}`
+const countsText = ({ packets, bytes }: RuleCounts): string => `packets ${packets} bytes ${bytes}`
 const commentLines = (comment: string | undefined): string[] =>
   comment === undefined ? [] : [`comment "${comment}"`]
 const block = (head: string, lines: readonly string[]): string[] => [
@@ -15,17 +16,18 @@ const block = (head: string, lines: readonly string[]): string[] => [
   '}',
 ]
 
-export function ruleText({ statements, comment }: FilterRule, hasCounts = false): string {
+/** @param shown - adds the values of counters */
+export function ruleText({ statements, comment }: FilterRule, shown?: ShownState): string {
   const words = statements.map(one =>
-    hasCounts && one.kind === 'counter' && one.name === undefined
-      ? `counter ${countsText(one.counter)}`
+    shown !== undefined && one.kind === 'counter' && one.name === undefined
+      ? `counter ${countsText(shown.counts(one.counter))}`
       : one.text,
   )
   return [...words.filter(text => text !== ''), ...commentLines(comment)].join(' ')
 }
 
-function setLines(set: NamedSet, nowUs: number): string[] {
-  const texts = (set.dynamic?.elements(nowUs) ?? [...set.elements.values()]).map(elementText)
+function setLines(set: NamedSet, shown: ShownState): string[] {
+  const texts = shown.elements(set).map(elementText)
   const line = texts.join(', ')
   const elements =
     line.length <= LINE_CHARACTERS
@@ -40,27 +42,39 @@ function setLines(set: NamedSet, nowUs: number): string[] {
   )
 }
 
-function chainLines({ name, base, policy, comment, rules }: FilterChain, hasHandles: boolean): string[] {
+function chainLines(
+  { name, base, policy, comment, rules }: FilterChain,
+  shown: ShownState,
+  hasHandles: boolean,
+): string[] {
   const priority = base?.priority === PRIORITIES.filter ? 'filter' : base?.priority
   return block(`chain ${name}`, [
     ...commentLines(comment),
     ...(base === null ? [] : [`type ${base.type} hook ${base.hook} priority ${priority}; policy ${policy};`]),
-    ...rules.map(rule => ruleText(rule, true) + (hasHandles ? ` # handle ${rule.handle}` : '')),
+    ...rules.map(rule => ruleText(rule, shown) + (hasHandles ? ` # handle ${rule.handle}` : '')),
   ])
 }
 
-function tableLines(table: FilterTable, nowUs: number, hasHandles: boolean): string[] {
+function tableLines(table: FilterTable, shown: ShownState, hasHandles: boolean): string[] {
   const parts = [
     [...commentLines(table.comment), ...(table.isDormant ? ['flags dormant'] : [])],
-    ...[...table.counters].map(([name, counter]) => block(`counter ${name}`, [countsText(counter)])),
+    ...[...table.counters].map(([name, counter]) =>
+      block(`counter ${name}`, [countsText(shown.counts(counter))]),
+    ),
     ...[...table.limits].map(([name, { text }]) => block(`limit ${name}`, [text])),
-    ...[...table.sets.values()].map(set => (set.isMeter ? [] : setLines(set, nowUs))),
-    ...[...table.chains.values()].map(chain => chainLines(chain, hasHandles)),
+    ...[...table.sets.values()].map(set => (set.isMeter ? [] : setLines(set, shown))),
+    ...[...table.chains.values()].map(chain => chainLines(chain, shown, hasHandles)),
   ]
   const lines = parts.flatMap(part => (part.length === 0 ? [] : ['', ...part]))
   return block(`table ${table.family} ${table.name}`, lines.slice(1))
 }
 
-export function ruleSetText(rules: RuleSet, nowUs: number, hasHandles: boolean): string {
-  return [...rules.values()].map(table => `${tableLines(table, nowUs, hasHandles).join('\n')}\n`).join('')
+export function ruleSetText(
+  rules: RuleSet,
+  nowUs: number,
+  hasHandles: boolean,
+  others: readonly RuleTally[] = [],
+): string {
+  const shown = shownState(rules, nowUs, others)
+  return [...rules.values()].map(table => `${tableLines(table, shown, hasHandles).join('\n')}\n`).join('')
 }

@@ -33,10 +33,8 @@ const keyOf = <Key extends string>(tokens: RuleTokens, table: Readonly<Record<Ke
 
 /** Reads the optional `packets N bytes N`. */
 export function readCounts(tokens: RuleTokens): RuleCounter {
-  const counter = new RuleCounter()
-  if (tokens.take('packets')) counter.packets = tokens.integer(0, Number.MAX_SAFE_INTEGER)
-  if (tokens.take('bytes')) counter.bytes = tokens.integer(0, Number.MAX_SAFE_INTEGER)
-  return counter
+  const read = (word: string): number => (tokens.take(word) ? tokens.integer(0, Number.MAX_SAFE_INTEGER) : 0)
+  return new RuleCounter(read('packets'), read('bytes'))
 }
 
 /** Reads `rate [over] N[ kbytes]/second [burst N packets|kbytes]`. */

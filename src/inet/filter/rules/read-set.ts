@@ -13,6 +13,8 @@ const ELEMENTS_MAX = 2 ** 20
 export interface SetContext extends RuleContext {
   /** Postpones a change of live state until the whole text is known to be right. */
   readonly defer: (change: (nowUs: number) => void) => void
+  /** True if other processors have dynamic sets of their own, which may hold elements that these lack. */
+  readonly hasSiblings: boolean
 }
 
 class SetDraft {
@@ -153,7 +155,8 @@ export function changeElements(context: SetContext, set: NamedSet, isAdded: bool
   const { tokens, defer } = context
   const { token } = tokens
   const { types, dynamic } = set
-  const isThere = (one: SetElement): boolean => dynamic?.hasElement(one) ?? set.elements.has(one.text)
+  const isThere = (one: SetElement): boolean =>
+    dynamic === null ? set.elements.has(one.text) : context.hasSiblings || dynamic.hasElement(one)
   const elements = readElements(tokens, {
     types,
     hasTimeouts: true,

@@ -10,8 +10,16 @@ export type FilterHook = (typeof FILTER_HOOKS)[number]
 export type TableFamily = 'ip' | 'ip6' | 'inet'
 
 export class RuleCounter {
-  packets = 0
-  bytes = 0
+  packets: number
+  bytes: number
+  /** The values that the text of the rules gave it. */
+  readonly given: { readonly packets: number; readonly bytes: number }
+
+  constructor(packets = 0, bytes = 0) {
+    this.packets = packets
+    this.bytes = bytes
+    this.given = { packets, bytes }
+  }
 }
 
 /** A field of the packet, as part of a key. */

@@ -1,0 +1,148 @@
+/** What each processor reports about itself, and how the first collects the reports. */
+import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
+import { stackFamilies } from '../node-metrics.ts'
+import { stackStatus } from '../node-status.ts'
+import { describePlumbing } from '../plumbing.ts'
+import { listeningPorts } from '../port-access.ts'
+import { asJson, countersOf, endsWithin, isCommon, type NodeShare } from './node-share.ts'
+import { processorTask } from './tasks.ts'
+import type { ShownStreams } from './unite.ts'
+
+/** Longest wait for a processor's report, in ms. */
+const REPORT_MS = 1_000
+
+const READERS = {
+  status: ({ node }: NodeShare) => ({
+    ...stackStatus(node),
+    busySeconds: Math.round(performance.eventLoopUtilization().active) / 1_000,
+  }),
+  streams: ({ node: { runtime } }: NodeShare): ShownStreams => ({
+    views: asJson(describePlumbing(runtime)),
+    common: [...runtime.streams].filter(isCommon).map(({ name }) => name),
+  }),
+  counters: countersOf,
+  metrics: (share: NodeShare) => stackFamilies(share.node.runtime, countersOf(share)),
+  copies: ({ node }: NodeShare) => node.runtime.arena.copies,
+  ports: ({ node }: NodeShare) => listeningPorts(node.runtime, node.config),
+}
+
+export type ReadingTopic = keyof typeof READERS
+export type ProcessorReadings = { readonly [Topic in ReadingTopic]: ReturnType<(typeof READERS)[Topic]> }
+
+interface ReadingRequest {
+  readonly topics: readonly ReadingTopic[]
+  /** For a caller that blocks: the report also goes to `port`, and `done[0]` becomes 1. */
+  readonly blocked?: { readonly port: MessagePort; readonly done: Int32Array }
+}
+
+const READ = processorTask<ReadingRequest, Partial<ProcessorReadings>>('view.read')
+
+export const readOwn = <Topic extends ReadingTopic>(
+  share: NodeShare,
+  topic: Topic,
+): ProcessorReadings[Topic] => READERS[topic](share) as ProcessorReadings[Topic]
+
+export function serveReadings(share: NodeShare): void {
+  share.processors.handle(READ, ({ topics, blocked }) => {
+    try {
+      const readings = Object.fromEntries(topics.map(topic => [topic, readOwn(share, topic)]))
+      blocked?.port.postMessage(readings)
+      return readings
+    } finally {
+      if (blocked !== undefined) {
+        Atomics.store(blocked.done, 0, 1)
+        Atomics.notify(blocked.done, 0)
+        blocked.port.close()
+      }
+    }
+  })
+}
+
+/** The first processor's knowledge of another. */
+interface ReadProcessor {
+  readonly index: number
+  readonly last: Partial<ProcessorReadings>
+  /** It has not answered in time, and is not asked again until it has. So a busy one holds up the first only once. */
+  isLate: boolean
+}
+
+export class OtherReadings {
+  readonly others: readonly ReadProcessor[]
+  private readonly share: NodeShare
+  /** The topics that {@link during} has just collected. */
+  private fresh: readonly ReadingTopic[] = []
+  private isClosed = false
+
+  constructor(share: NodeShare) {
+    this.share = share
+    this.others = Array.from({ length: share.processors.count - 1 }, (_, at) => ({
+      index: at + 1,
+      last: {},
+      isLate: false,
+    }))
+  }
+
+  /** Collects reports while this processor goes on working, and runs `read`, in which {@link of} does not block. */
+  async during<Result>(topics: readonly ReadingTopic[], read: () => Result): Promise<Result> {
+    await Promise.all(
+      this.askable.map(async other => {
+        if (!(await endsWithin(REPORT_MS, this.ask(other, { topics })))) other.isLate = true
+      }),
+    )
+    this.fresh = topics
+    try {
+      return read()
+    } finally {
+      this.fresh = []
+    }
+  }
+
+  /** The reports of the other processors. Outside {@link during}, this thread sleeps until they have answered. */
+  of<Topic extends ReadingTopic>(topic: Topic): (ProcessorReadings[Topic] | undefined)[] {
+    if (!this.fresh.includes(topic)) this.block(topic)
+    return this.others.map(({ last }) => last[topic])
+  }
+
+  /** From now on the last reports stand for the other processors. */
+  close(): void {
+    this.isClosed = true
+  }
+
+  private get askable(): ReadProcessor[] {
+    return this.isClosed ? [] : this.others.filter(({ isLate }) => !isLate)
+  }
+
+  private block(topic: ReadingTopic): void {
+    const until = performance.now() + REPORT_MS
+    const asked = this.askable.map(other => {
+      const { port1, port2: port } = new MessageChannel()
+      const done = new Int32Array(new SharedArrayBuffer(4))
+      void this.ask(other, { topics: [topic], blocked: { port, done } })
+      return { other, done, port: port1 }
+    })
+    for (const { other, done, port } of asked) {
+      other.isLate = Atomics.wait(done, 0, 0, Math.max(0, until - performance.now())) === 'timed-out'
+      Object.assign(other.last, receiveMessageOnPort(port)?.message)
+      port.close()
+    }
+  }
+
+  private async ask(other: ReadProcessor, request: ReadingRequest): Promise<void> {
+    const { processors, node } = this.share
+    try {
+      Object.assign(
+        other.last,
+        await processors.call(other.index, READ, request, request.blocked ? [request.blocked.port] : []),
+      )
+      other.isLate = false
+    } catch (error) {
+      other.isLate = (error as { code?: string }).code === 'ERR_STREAM_CLOSED'
+      if (!other.isLate)
+        node.events.add(
+          'error',
+          'processor.no-report',
+          `processor ${other.index}: ${(error as Error).message}`,
+        )
+    }
+  }
+}

@@ -1,0 +1,21 @@
+/** Numbers by name, in memory that all processors of a node share. A name keeps its place as long as the node runs. */
+import { createHash } from 'node:crypto'
+import { SHARED_NUMBER_BYTES, SharedNumber } from '../../base/shared-number.ts'
+
+/** Most names. A further name gets a number of each processor's own. */
+const NAMES_MAX = 4_096
+const KEY_BYTES = 8
+
+export const makeNumberTable = (): SharedArrayBuffer =>
+  new SharedArrayBuffer(NAMES_MAX * (KEY_BYTES + SHARED_NUMBER_BYTES))
+
+export function sharedNumber(table: SharedArrayBuffer, name: string): SharedNumber {
+  const keys = new BigUint64Array(table, 0, NAMES_MAX)
+  const key = createHash('sha256').update(name).digest().readBigUInt64LE() | 1n
+  for (let at = 0; at < NAMES_MAX; at++) {
+    const found = Atomics.compareExchange(keys, at, 0n, key)
+    if (found === 0n || found === key)
+      return new SharedNumber(table, NAMES_MAX * KEY_BYTES + at * SHARED_NUMBER_BYTES)
+  }
+  return new SharedNumber()
+}

@@ -1,0 +1,160 @@
+/** Unites what the processors of a node report into the description of one node. The first of each list has the say on settings. */
+import { type Counters, sumCounters } from '../../base/counters.ts'
+import { type InstanceView, type QueueView, type StreamView, UNNAMED_SHOWN_MAX } from '../plumbing.ts'
+
+/** The streams of one processor. */
+export interface ShownStreams {
+  readonly views: readonly StreamView[]
+  /** Names of those that other processors may have too. */
+  readonly common: readonly string[]
+}
+
+type Described = Readonly<Record<string, unknown>>
+/** Unites the values that the processors have for one key. */
+type UniteRule = (values: never[]) => unknown
+type UniteRules = Readonly<Record<string, UniteRule>>
+
+/** Groups by key, in the order of first appearance. */
+function groups<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): Item[][] {
+  const found = new Map<unknown, Item[]>()
+  for (const item of items) {
+    const key = keyOf(item)
+    if (found.get(key)?.push(item) === undefined) found.set(key, [item])
+  }
+  return [...found.values()]
+}
+
+/** Keys without a rule keep the first value. */
+const record =
+  (rules: UniteRules) =>
+  (all: readonly Described[]): Described =>
+    Object.fromEntries(
+      Object.entries(all[0]!).map(([key, value]) => [
+        key,
+        Object.hasOwn(rules, key)
+          ? rules[key]!(all.map(one => one[key]).filter(one => one !== undefined) as never[])
+          : value,
+      ]),
+    )
+
+const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0)
+const joined = (lists: readonly unknown[][]): unknown[] => lists.flat()
+const listBy =
+  (key: string, rules: UniteRules = {}) =>
+  (lists: readonly Described[][]): Described[] =>
+    groups(lists.flat(), one => one[key]).map(record(rules))
+
+const LISTENER: UniteRules = { waiting: sum, accepted: sum, overflowed: sum }
+const TCP: UniteRules = {
+  ...LISTENER,
+  ...{ memoryUsed: sum, delivering: sum, connectionsNotShown: sum, states: sumCounters },
+  ...{ listeners: listBy('local', LISTENER), connections: joined },
+}
+const UDP: UniteRules = { endpoints: joined }
+const IP: UniteRules = {
+  interfaces: listBy('name', { packetsIn: sum, packetsOut: sum }),
+  pathMtu: listBy('destination', { mtu: (values: number[]) => Math.min(...values) }),
+  reassembly: sumCounters,
+  routeCacheMisses: sum,
+}
+
+/** The state that Putnext's own modules show among their settings, by module. */
+const SETTINGS: ReadonlyMap<string, UniteRules> = new Map([
+  ['ip', IP],
+  ['tcp', TCP],
+  ['udp', UDP],
+  ['impair', { waiting: record({ out: sumCounters, in: sumCounters }) }],
+  ['capture', { seen: sum, recorded: sum, bytes: sum, notRecorded: sum }],
+])
+
+/** @param all - the results of `Network.describe` */
+export const uniteNetworks = (all: readonly unknown[]): unknown =>
+  record({ ...IP, tcp: record(TCP), udp: record(UDP) })(all as Described[])
+
+/** Adds up counters that are grouped by part. */
+export function uniteParts<Parts extends Readonly<Record<keyof Parts, object>>>(
+  all: readonly Parts[],
+): Parts {
+  const parts = groups(
+    all.flatMap(one => Object.entries(one) as [string, Counters][]),
+    ([name]) => name,
+  )
+  return Object.fromEntries(
+    parts.map(same => [same[0]![0], sumCounters(same.map(([, counters]) => counters))]),
+  ) as Parts
+}
+
+/** A stream as one processor has it. */
+export interface HeldStream {
+  readonly index: number
+  readonly view: StreamView
+}
+
+/** @param all - by processor; undefined for one that has never answered */
+export function uniteStreams(all: readonly (ShownStreams | undefined)[]): StreamView[] {
+  const held = all.flatMap((shown, index) => {
+    const common = new Set(shown?.common)
+    const seen = new Map<string, number>()
+    return (shown?.views ?? []).map(view => {
+      const { name } = view
+      seen.set(name, (seen.get(name) ?? 0) + 1)
+      return { index, view, key: common.has(name) ? `${seen.get(name)} ${name}` : null }
+    })
+  })
+  const single = new Set(
+    takeTurns(
+      groups(
+        held.filter(({ key }) => key === null),
+        ({ index }) => index,
+      ),
+    ),
+  )
+  return groups(
+    held.filter(one => one.key !== null || single.has(one)),
+    one => one.key ?? one,
+  ).map(uniteStream)
+}
+
+/** As many connections as one node shows, evenly from all processors. */
+function takeTurns<Item>(lists: readonly Item[][]): Item[] {
+  return Array.from({ length: UNNAMED_SHOWN_MAX }, (_, at) => lists.flatMap(list => list[at] ?? []))
+    .flat()
+    .slice(0, UNNAMED_SHOWN_MAX)
+}
+
+export function uniteStream(held: readonly HeldStream[]): StreamView {
+  const labels: string[] = []
+  for (const { view } of held) {
+    let at = 0
+    for (const { label } of view.instances) {
+      if (!labels.includes(label)) labels.splice(at, 0, label)
+      at = labels.indexOf(label) + 1
+    }
+  }
+  const instances = labels.map(label => {
+    const having = held.flatMap(({ index, view }) =>
+      view.instances.filter(one => one.label === label).map(instance => ({ index, instance })),
+    )
+    const united = uniteInstance(having.map(({ instance }) => instance))
+    return having.length >= held.length ? united : { ...united, onlyOn: having.map(({ index }) => index) }
+  })
+  const error = held.find(({ view }) => view.error !== null)?.view.error ?? null
+  return { ...held[0]!.view, error, instances, processors: held.map(({ index }) => index) }
+}
+
+function uniteInstance(all: readonly InstanceView[]): InstanceView {
+  const first = all[0]!
+  const queue = (side: 'read' | 'write'): QueueView => ({
+    bytes: sum(all.map(one => one[side].bytes)),
+    full: all.some(one => one[side].full),
+  })
+  const rules = SETTINGS.get(first.module)
+  const settings = all.map(one => one.settings as Described | null).filter(one => one !== null)
+  return {
+    ...first,
+    counters: sumCounters(all.map(({ counters }) => counters)),
+    settings: rules === undefined || settings.length === 0 ? first.settings : record(rules)(settings),
+    read: queue('read'),
+    write: queue('write'),
+  }
+}

@@ -1,0 +1,196 @@
+/** What every processor does so that people see one node: it reports about itself, and takes part in each change. */
+import type { FilterTally } from '../../inet/filter/filter.ts'
+import type { FilterTraceLine } from '../../inet/filter/traces.ts'
+import { CallTally, callTallies } from '../../rpc/call-tally.ts'
+import { noteFallen } from '../../streams/fallen.ts'
+import type { AnyQueue, Stream } from '../../streams/index.ts'
+import { captureAt } from '../capture-point.ts'
+import type { NodeConfig } from '../config.ts'
+import type {
+  CaptureRequest,
+  FilterRequest,
+  FilterTraceRequest,
+  InjectRequest,
+  PlumbingRequest,
+} from '../control-requests.ts'
+import { findFilter } from '../find-filter.ts'
+import { type Injected, injectPackets } from '../inject.ts'
+import { applySettings } from '../managed/apply-settings.ts'
+import { requestOf } from '../plumbing.ts'
+import { prepareStreamChange, type StreamChange } from '../stream-change.ts'
+import { NodeChanges } from './changes.ts'
+import { JointCaptures } from './joint-captures.ts'
+import { asJson, isCommon, type NodeShare } from './node-share.ts'
+import { serveReadings } from './readings.ts'
+import { sharedNumber } from './shared-numbers.ts'
+import { processorTask } from './tasks.ts'
+
+interface ModuleFileRequest {
+  readonly file: string
+  readonly directory: string | undefined
+  readonly allowsOlder: boolean
+}
+
+/** An instance that threw. Labels shift when one leaves, so `among` counts the instances of its module on the stream. */
+interface FallenInstance {
+  readonly index: number
+  readonly stream: string
+  readonly module: string
+  readonly label: string
+  readonly among: number
+}
+
+interface ConfigChange {
+  readonly config: NodeConfig
+  readonly keys: readonly string[]
+}
+
+export const NUMBER_TABLE = processorTask<void, SharedArrayBuffer>('view.numbers')
+export const INJECT = processorTask<InjectRequest, Injected | null>('view.inject')
+export const FILTER_TALLY = processorTask<string | undefined, FilterTally>('view.filter-tally')
+export const TRACE_LINE = processorTask<{ id: number; line: FilterTraceLine }>('view.trace-line')
+export const TRACE_STOP = processorTask<number>('view.trace-stop')
+export const SETTINGS = processorTask<ConfigChange>('view.settings')
+const FALLEN = processorTask<FallenInstance>('view.fallen')
+
+export const streamNamed = ({ node }: NodeShare, name: string): Stream | undefined =>
+  [...node.runtime.streams].find(stream => stream.name === name)
+
+const instancesOf = (stream: Stream, module: string): ReturnType<Stream['instances']> =>
+  stream.instances().filter(({ queue }) => queue.info.name === module)
+
+/**
+ * Sets up this processor's part, before it opens a link.
+ * @returns the changes that the first processor can start
+ */
+export function serveView(share: NodeShare, numbers: SharedArrayBuffer) {
+  const { node, processors } = share
+  const { runtime } = node
+  const changes = new NodeChanges(share)
+  const captures = new JointCaptures(share)
+  runtime.siblings = {
+    index: processors.index,
+    number: name => sharedNumber(numbers, name),
+    onFault: followFaults(share, changes),
+  }
+  if (node.config.centre !== undefined) callTallies.set(runtime, new CallTally())
+  serveReadings(share)
+  processors.handle(INJECT, request =>
+    streamNamed(share, request.stream) ? injectPackets(runtime, request) : null,
+  )
+  processors.handle(SETTINGS, async ({ config, keys }) => {
+    try {
+      await applySettings(node, share, config, keys)
+    } finally {
+      node.config = config
+    }
+  })
+  return { changes, captures, ...plumbingChanges(share, changes, captures), ...filterChanges(share, changes) }
+}
+
+function plumbingChanges(share: NodeShare, changes: NodeChanges, captures: JointCaptures) {
+  const { runtime } = share.node
+  const read = ({ file, directory, allowsOlder }: ModuleFileRequest) =>
+    share.modules.read(file, directory, allowsOlder)
+  return {
+    changeStream: changes.define('plumbing', async (change: StreamChange) => {
+      if (streamNamed(share, change.stream) === undefined) return null
+      const prepared = await prepareStreamChange(runtime, change)
+      return { ...prepared, commit: () => asJson(prepared.commit()) }
+    }),
+    ioctl: changes.define(
+      'ioctl',
+      ({ stream, module, command, argument }: Extract<PlumbingRequest, { op: 'ioctl' }>) => {
+        const found = streamNamed(share, stream)
+        if (found === undefined) return null
+        if (module !== undefined) found.find(module)
+        return { commit: () => requestOf(runtime, stream, module ?? null, command, argument) }
+      },
+    ),
+    load: changes.define('load', async (request: ModuleFileRequest) => {
+      const { version, load } = await read(request)
+      return { version, commit: load }
+    }),
+    reload: changes.define('reload', async (request: ModuleFileRequest) => {
+      const { version, reload, tryReload } = await read(request)
+      // Packets pass between the two steps, so only the second can hand over the state of an instance.
+      tryReload()
+      return { version, commit: reload }
+    }),
+    capture: changes.define(
+      'capture',
+      ({ key, request }: { key: string; request: CaptureRequest & { stream: string } }) => {
+        const stream = streamNamed(share, request.stream)
+        if (stream === undefined) return null
+        return { commit: () => {}, undo: captureAt(stream, request, () => captures.source(key)).end }
+      },
+    ),
+  }
+}
+
+function filterChanges({ node, processors }: NodeShare, changes: NodeChanges) {
+  const traces = new Map<number, () => void>()
+  processors.handle(FILTER_TALLY, async link => (await findFilter(node, link)).tally())
+  processors.handle(TRACE_STOP, id => {
+    traces.get(id)?.()
+    traces.delete(id)
+  })
+  return {
+    changeFilter: changes.define('filter', async ({ commands, source, replace, link }: FilterRequest) => ({
+      commit: (await findFilter(node, link)).prepare(commands, source, replace),
+    })),
+    traceOthers: changes.define(
+      'trace',
+      async ({ id, matches, link }: FilterTraceRequest & { id: number }) => {
+        if (processors.index === 0) return null
+        const filter = await findFilter(node, link)
+        const stop = filter.trace(
+          matches,
+          line => void processors.call(0, TRACE_LINE, { id, line }).catch(() => {}),
+        )
+        return { commit: () => void traces.set(id, stop), undo: stop }
+      },
+    ),
+  }
+}
+
+/** A module that throws on one processor is taken off on all, as it would be on a node with one. */
+function followFaults(share: NodeShare, changes: NodeChanges): (read: AnyQueue) => void {
+  const { node, processors } = share
+  const takeOff = changes.define('fault', ({ stream: name, module, label, among }: FallenInstance) => ({
+    commit: (): boolean => {
+      const stream = streamNamed(share, name)
+      const same = stream === undefined ? [] : instancesOf(stream, module)
+      const queue = same.length === among ? same.find(one => one.label === label)?.queue : undefined
+      if (queue === undefined) return false
+      stream!.remove(queue)
+      noteFallen(queue)
+      return true
+    },
+  }))
+  const follow = async (fallen: FallenInstance): Promise<void> => {
+    const { index, label, stream } = fallen
+    if ((await takeOff(fallen)).some(({ result }) => result))
+      node.events.add(
+        'warn',
+        'plumbing.taken-off',
+        `${label} on ${stream} threw on processor ${index}, and was taken off on all`,
+      )
+  }
+  processors.handle(FALLEN, follow)
+  return read => {
+    const { stream, info } = read
+    if (!isCommon(stream)) return
+    const same = instancesOf(stream, info.name)
+    const label = same.find(({ queue }) => queue === read)?.label ?? info.name
+    const fallen = {
+      index: processors.index,
+      stream: stream.name,
+      module: info.name,
+      label,
+      among: same.length,
+    }
+    // It fails only if a processor has ended or hangs, which has its own event.
+    ;(processors.index === 0 ? follow(fallen) : processors.call(0, FALLEN, fallen)).catch(() => {})
+  }
+}

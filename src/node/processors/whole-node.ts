@@ -1,0 +1,231 @@
+/** A node with several processors as one: the first processor reads and changes all of them through this. */
+import { sumCounters } from '../../base/counters.ts'
+import type { FilterTally } from '../../inet/filter/filter.ts'
+import type { FilterTraceLine } from '../../inet/filter/traces.ts'
+import type { CaptureSink } from '../../module/capture/capture-options.ts'
+import type { CopyCounts } from '../../streams/mblk/copy.ts'
+import type { CapturePoint } from '../capture-point.ts'
+import type { NodeConfig } from '../config.ts'
+import type {
+  CaptureRequest,
+  FilterRequest,
+  FilterTraceRequest,
+  InjectRequest,
+  PlumbingRequest,
+} from '../control-requests.ts'
+import { findFilter } from '../find-filter.ts'
+import { type Injected, injectPackets } from '../inject.ts'
+import type { MetricFamily } from '../metrics.ts'
+import type { PartCounters } from '../node-metrics.ts'
+import type { NodeStatus, ProcessorStatus } from '../node-types.ts'
+import { findStream, type StreamView } from '../plumbing.ts'
+import type { PortAccess } from '../port-access.ts'
+import type { Reloaded } from '../reload.ts'
+import type { StreamChange } from '../stream-change.ts'
+import { bounded, type ChangeResults } from './changes.ts'
+import type { NodeShare } from './node-share.ts'
+import { OtherReadings, type ProcessorReadings, type ReadingTopic, readOwn } from './readings.ts'
+import { makeNumberTable } from './shared-numbers.ts'
+import type { ProcessorTask } from './tasks.ts'
+import { uniteNetworks, uniteParts, uniteStream, uniteStreams } from './unite.ts'
+import {
+  FILTER_TALLY,
+  INJECT,
+  NUMBER_TABLE,
+  SETTINGS,
+  serveView,
+  streamNamed,
+  TRACE_LINE,
+  TRACE_STOP,
+} from './view-tasks.ts'
+
+/** Called on each processor before it opens a link. @returns null on all but the first */
+export async function joinProcessors(share: NodeShare): Promise<WholeNode | null> {
+  const { processors } = share
+  if (processors.index === 0) return new WholeNode(share)
+  serveView(share, await processors.call(0, NUMBER_TABLE, undefined))
+  return null
+}
+
+export class WholeNode {
+  private readonly share: NodeShare
+  private readonly readings: OtherReadings
+  private readonly view: ReturnType<typeof serveView>
+  private readonly traces = new Map<number, (line: FilterTraceLine) => void>()
+  private nextId = 1
+
+  constructor(share: NodeShare) {
+    const numbers = makeNumberTable()
+    this.share = share
+    this.readings = new OtherReadings(share)
+    this.view = serveView(share, numbers)
+    share.processors.handle(NUMBER_TABLE, () => numbers)
+    share.processors.handle(TRACE_LINE, ({ id, line }) => this.traces.get(id)?.(line))
+  }
+
+  /** Runs `read` when the others have reported on these topics. Without this, a method that reads blocks for them. */
+  during<Result>(topics: readonly ReadingTopic[], read: () => Result): Promise<Result> {
+    return this.readings.during(topics, read)
+  }
+
+  status(): Pick<NodeStatus, 'arena' | 'network' | 'processors'> {
+    const all = [readOwn(this.share, 'status'), ...this.readings.of('status')]
+    const known = all.filter(one => one !== undefined)
+    return {
+      arena: sumCounters(known.map(({ arena }) => arena)),
+      network: uniteNetworks(known.map(({ network }) => network)),
+      processors: all.map((one, index) => ({
+        index,
+        ...workOf(one),
+        answers: this.readings.others[index - 1]?.isLate !== true,
+      })),
+    }
+  }
+
+  plumbing(): StreamView[] {
+    return uniteStreams([readOwn(this.share, 'streams'), ...this.readings.of('streams')])
+  }
+
+  counters(): PartCounters {
+    return uniteParts(this.ofAll('counters'))
+  }
+
+  copies(): CopyCounts {
+    return uniteParts(this.ofAll('copies'))
+  }
+
+  metrics(): MetricFamily[][] {
+    return this.ofAll('metrics')
+  }
+
+  async ports(): Promise<PortAccess[]> {
+    const ports = await this.during(['ports'], () => this.ofAll('ports').flat())
+    return [...new Map(ports.map(port => [JSON.stringify(port), port])).values()]
+  }
+
+  async changeStream(change: StreamChange): Promise<StreamView> {
+    const results = this.found(change.stream, await this.view.changeStream(change))
+    return uniteStream(results.map(({ index, result }) => ({ index, view: result })))
+  }
+
+  /** @returns the answer of each processor that has the stream */
+  async ioctl(request: Extract<PlumbingRequest, { op: 'ioctl' }>): Promise<unknown[]> {
+    return this.found(request.stream, await this.view.ioctl(request)).map(({ result }) => result ?? null)
+  }
+
+  async load(file: string, directory: string | undefined, allowsOlder: boolean): Promise<string[]> {
+    return (await this.view.load({ file, directory, allowsOlder }))[0]!.result
+  }
+
+  async reload(file: string, directory: string | undefined, allowsOlder: boolean): Promise<Reloaded[]> {
+    const all = (await this.view.reload({ file, directory, allowsOlder })).map(({ result }) => result)
+    return all[0]!.map(({ module }, at) => ({
+      module,
+      ...sumCounters(all.map(list => list[at]!).map(({ module: _, ...counts }) => counts)),
+    }))
+  }
+
+  /** The packets enter once, on the first processor that has the stream. */
+  async inject(request: InjectRequest): Promise<Injected> {
+    const { share } = this
+    if (streamNamed(share, request.stream) === undefined)
+      for (const { index } of this.readings.others) {
+        const injected = await bounded(index, share.processors.call(index, INJECT, request))
+        if (injected !== null) return injected
+      }
+    return injectPackets(share.node.runtime, request)
+  }
+
+  /** @param openSink - called once all processors record */
+  async capture(
+    request: CaptureRequest & { stream: string },
+    openSink: () => CaptureSink,
+  ): Promise<CapturePoint> {
+    const { captures } = this.view
+    const key = `request ${this.nextId++}`
+    const sinceUs = this.share.node.runtime.clock.now()
+    try {
+      this.found(request.stream, await this.view.capture({ key, request }))
+      const capture = captures.collect(key, openSink(), sinceUs)
+      capture.wake()
+      return capture
+    } catch (error) {
+      // Ends the sources that have started.
+      captures.collect(key, { startedAtUs: 0, write: () => {} }).end()
+      throw error
+    }
+  }
+
+  async changeFilter(request: FilterRequest): Promise<void> {
+    await this.view.changeFilter(request)
+  }
+
+  filterTallies(link: string | undefined): Promise<FilterTally[]> {
+    return this.callOthers(FILTER_TALLY, link)
+  }
+
+  /** @returns a function that ends the trace */
+  async trace(request: FilterTraceRequest, report: (line: FilterTraceLine) => void): Promise<() => void> {
+    const { node, processors } = this.share
+    const id = this.nextId++
+    const stopOwn = (await findFilter(node, request.link)).trace(request.matches, report)
+    const stop = (): void => {
+      stopOwn()
+      this.traces.delete(id)
+      processors.callOthers(TRACE_STOP, id).catch(() => {})
+    }
+    this.traces.set(id, report)
+    await this.view.traceOthers({ ...request, id }).catch(error => {
+      stop()
+      throw error
+    })
+    return stop
+  }
+
+  /** Gives the other processors a configuration, and runs `applySettings` on them for these keys. */
+  async applySettings(config: NodeConfig, keys: readonly string[]): Promise<void> {
+    await this.callOthers(SETTINGS, { config, keys })
+  }
+
+  /** Call it while the other processors still run. */
+  async close(): Promise<void> {
+    this.readings.close()
+    await this.view.captures.close()
+  }
+
+  private ofAll<Topic extends ReadingTopic>(topic: Topic): ProcessorReadings[Topic][] {
+    const others = this.readings.of(topic).filter(one => one !== undefined) as ProcessorReadings[Topic][]
+    return [readOwn(this.share, topic), ...others]
+  }
+
+  /** Runs a task on the other processors, between two changes. */
+  private callOthers<Argument, Result>(
+    task: ProcessorTask<Argument, Result>,
+    argument: Argument,
+  ): Promise<Result[]> {
+    const call = ({ index }: { index: number }): Promise<Result> =>
+      bounded(index, this.share.processors.call(index, task, argument))
+    return this.view.changes.inOrder(() => Promise.all(this.readings.others.map(call)))
+  }
+
+  /** @throws StackError `ERR_NOT_FOUND` if no processor had the stream */
+  private found<Result>(stream: string, results: ChangeResults<Result>): ChangeResults<Result> {
+    if (results.length === 0) findStream(this.share.node.runtime, stream)
+    return results
+  }
+}
+
+interface DescribedNetwork {
+  readonly interfaces?: readonly { readonly packetsIn: number; readonly packetsOut: number }[]
+  readonly tcp?: { readonly connections: readonly unknown[]; readonly connectionsNotShown: number }
+}
+
+function workOf(status: ProcessorReadings['status'] | undefined): Omit<ProcessorStatus, 'index' | 'answers'> {
+  const { interfaces = [], tcp } = (status?.network ?? {}) as DescribedNetwork
+  return {
+    packetsIn: interfaces.reduce((sum, link) => sum + link.packetsIn, 0),
+    packetsOut: interfaces.reduce((sum, link) => sum + link.packetsOut, 0),
+    connections: tcp === undefined ? 0 : tcp.connections.length + tcp.connectionsNotShown,
+    busySeconds: status?.busySeconds ?? 0,
+  }
+}
