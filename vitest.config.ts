@@ -39,6 +39,8 @@ const REPEATS = [
   // The campus with 100 and 200 nodes; test/centre and src/cli have the same with a few.
   'test/interop/guide-hundred-nodes.test.ts',
   'test/lab/campus.test.ts',
+  // Labs with several processors in a node; test/interop/one-node.test.ts has such a node alone.
+  'test/lab/processors.test.ts',
   // Upgrades of real processes; test/centre has a keeper with its child, and upgrades in virtual time.
   'test/lab/upgrades.test.ts',
 ]

@@ -83,6 +83,7 @@ export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: Nod
   return {
     ...common,
     ...(node.ipc ? { ipc: sockets.ipc } : {}),
+    ...(node.processors === undefined ? {} : { processors: node.processors }),
     forwarding: node.forward ?? true,
     links: [self, ...links, ...tunnelLinks(node)],
     routes,

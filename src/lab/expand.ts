@@ -157,6 +157,7 @@ function expandNode(
     kernel,
     mtu: node.mtu ?? defaults.mtu ?? MTU_DEFAULT,
     offload: node.offload ?? defaults.offload ?? true,
+    ...((node.processors ?? 1) === 1 ? {} : { processors: node.processors! }),
     services,
     modules: node.modules ?? [],
     ...(node.autopush === undefined ? {} : { autopush: node.autopush }),
@@ -192,6 +193,8 @@ function checkNodes(topology: Topology, complain: Complain): void {
         [...path, 'silent'],
         'silent addresses are for nodes of kind stack, in labs with "ethernet: true"',
       )
+    if (node.processors !== undefined && node.kind !== 'stack')
+      complain([...path, 'processors'], 'processors are for nodes of kind stack')
     if (node.kind === 'switch') {
       if (topology.ethernet !== true)
         complain([...path, 'kind'], 'a switch is for labs with "ethernet: true"')

@@ -39,6 +39,16 @@ describe('lab/inproc-wiring', () => {
 })
 
 describe('lab/inproc-lab: one process', () => {
+  it('runs nodes that ask for several processors with one, and says so once', async () => {
+    const pair = readLab(PAIR, { mode: 'inproc' })
+    const said: string[] = []
+    const nodes = pair.nodes.map(node => ({ ...node, processors: 2 }))
+    const lab = await InprocLab.start({ ...pair, nodes }, { say: text => said.push(text) })
+    expect(lab.node('n1').processors).toBe(null)
+    await lab.close()
+    expect(said.filter(text => text.includes('"processors"'))).toHaveLength(1)
+  })
+
   it('pair.yaml: every node reaches every other, both families, and no memory is lost', async () => {
     const said: string[] = []
     const lab = await InprocLab.start(readLab(PAIR, { mode: 'inproc' }), { say: text => said.push(text) })

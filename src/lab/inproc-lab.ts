@@ -129,6 +129,9 @@ export class InprocLab implements LiveLab {
     const say = options.say ?? (() => {})
     if (topology.nodes.some(({ trust }) => trust !== undefined))
       lab.authority = new (await import('./lab-authority.ts')).LabAuthority(topology, lab.place.virtualMs)
+    const several = topology.nodes.filter(({ processors }) => processors !== undefined).length
+    if (several > 0)
+      say(`${counted(several, 'node')} with "processors": in one process, each node runs with one`)
     try {
       for (const node of startingWaves(topology.nodes).flat()) {
         if (node.kind === 'linux')

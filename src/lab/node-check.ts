@@ -17,6 +17,7 @@ import { type LabNode, linksOf, type Topology } from './topology.ts'
 const HANDED_ON: readonly (readonly [RegExp, string])[] = [
   [/^links\[0\]\.modules(?:\.|\[|$)/, 'modules'],
   [/^links\[0\]\.mtu$/, 'mtu'],
+  [/^links\[\d+\]\.driver$/, 'wireguard'],
   [/^autopush(?:\.|\[|$)/, 'autopush'],
 ]
 

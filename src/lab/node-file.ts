@@ -70,6 +70,7 @@ export function nodeConfigOf(topology: Topology, node: LabNode, sockets: NodeSoc
     seed: nodeSeed(topology, node),
     control: sockets.control,
     ...(node.ipc ? { ipc: sockets.ipc } : {}),
+    ...(node.processors === undefined ? {} : { processors: node.processors }),
     links: [
       {
         name: NODE_LINK,

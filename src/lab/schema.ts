@@ -6,6 +6,7 @@ import { auditSchema } from '../node/config-audit.ts'
 import { centreAddresses, centreList, followerEntries, labelsSchema } from '../node/config-centre.ts'
 import { filterSchema } from '../node/config-filter.ts'
 import { MODULES_FORMS, signedEntries } from '../node/config-modules.ts'
+import { processorsSchema } from '../node/config-processors.ts'
 import { dnsSchema } from '../node/config-schema.ts'
 import { clusterName, STORES_MAX } from '../service/cluster-options.ts'
 import { portNumber } from '../service/options.ts'
@@ -165,6 +166,7 @@ const nodeSchema = v.strictObject({
     v.optional(v.boolean()),
     v.description('Checksums and segmentation are left to the device'),
   ),
+  processors: processorsSchema,
   services: v.optional(services),
   modules: v.pipe(
     v.optional(v.array(moduleSchema)),

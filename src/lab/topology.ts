@@ -39,6 +39,8 @@ export interface LabNode {
   readonly kernel: readonly string[]
   readonly mtu: number
   readonly offload: boolean
+  /** As in a node file; absent for one. Only a node in a namespace has several. */
+  readonly processors?: number | 'auto'
   /** Services, in the format of a node file. */
   readonly services: Readonly<Record<string, boolean | string | Readonly<Record<string, unknown>>>>
   /** Modules in the format of a node file, nearest to IP first. */

@@ -6,6 +6,8 @@ import type { Machine } from '../machine/machine.ts'
 type KeyPath = (string | number)[]
 
 const PROCESSORS_MAX = 64
+/** Start of the name of a wire that leads nowhere. Its link only holds addresses, as in labs. */
+const ADDRESS_WIRE = 'self.'
 const RULE = `must be a number from 1 to ${PROCESSORS_MAX}, or auto`
 
 export const processorsSchema = v.pipe(
@@ -26,7 +28,7 @@ export const processorsSchema = v.pipe(
 interface ProcessorsConfig {
   readonly processors?: number | 'auto' | undefined
   readonly kind: string
-  readonly links: readonly { readonly driver: string }[]
+  readonly links: readonly { readonly driver: string; readonly wire?: string }[]
   readonly services: { readonly balancer: unknown }
 }
 
@@ -46,7 +48,7 @@ export function checkProcessors(
   if (config.kind === 'switch') refuse(['kind'], 'a switch learns all its addresses in one table')
   if (config.services.balancer !== null)
     refuse(['services', 'balancer'], 'a balancer keeps all its flows in one table')
-  for (const [i, { driver }] of config.links.entries())
-    if (driver === 'wire' || driver === 'wireguard')
+  for (const [i, { driver, wire }] of config.links.entries())
+    if (driver === 'wireguard' || (driver === 'wire' && !wire?.startsWith(ADDRESS_WIRE)))
       refuse(['links', i, 'driver'], `a link of the driver ${driver} has one queue`)
 }

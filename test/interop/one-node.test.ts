@@ -205,7 +205,7 @@ describe.skipIf(reason !== '')(titled('two processors are one node', reason), ()
     await lines.return(undefined)
     stop.abort()
     const elements = ({ rules }: FilterListing): string[] =>
-      /elements = {([^}]*)}/.exec(rules)?.[1]!.match(/\d+/g) ?? []
+      /elements = {([^}]*)}/.exec(rules)?.[1]?.match(/\d+/g) ?? []
     const listing = await request<FilterListing>('GET', '/filter')
     expect(listing.rules).toContain(`counter packets ${1_000 + FLOWS} `)
     expect(listing.counters['dropped-by-rule']).toBe(FLOWS)

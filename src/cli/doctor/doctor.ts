@@ -13,7 +13,7 @@ import {
   TUN_NODE,
   type TunNodeState,
 } from '../../host/privilege.ts'
-import { loadShim, shimHint } from '../../host/shim.ts'
+import { loadShim, type Shim, shimHint } from '../../host/shim.ts'
 import { makeStateDirectory } from '../../host/socket-file.ts'
 import {
   OFFLOAD_CSUM,
@@ -44,7 +44,12 @@ const ok = (name: string, detail: string): DoctorCheck => ({ name, state: 'ok', 
 
 /** Result of the probe in a namespace. */
 export type ProbeResult =
-  | { readonly kind: 'opened'; readonly how: 'root' | 'user namespace'; readonly offloads: readonly string[] }
+  | {
+      readonly kind: 'opened'
+      readonly how: 'root' | 'user namespace'
+      readonly offloads: readonly string[]
+      readonly multiQueue: boolean
+    }
   | { readonly kind: 'refused'; readonly reason: string }
 
 const NODE_WANTED = [20, 19] as const
@@ -65,6 +70,7 @@ export const doctor: CommandRun = async ({ host, out }) => {
     userNamespaceCheck(privileges),
     deviceCheck(probe),
     offloadCheck(probe),
+    multiQueueCheck(probe),
     stateCheck(),
     ok('services', Object.keys(SERVICES).join(', ')),
     ...toolChecks(),
@@ -196,6 +202,15 @@ function offloadCheck(probe: ProbeResult): DoctorCheck {
   }
 }
 
+export function multiQueueCheck(probe: ProbeResult): DoctorCheck {
+  const name = 'multi-queue TUN'
+  if (probe.kind === 'refused')
+    return { name, state: 'optional', detail: 'not known without a device', remedy: '' }
+  if (probe.multiQueue) return ok(name, 'a node can have several processors')
+  const remedy = 'Linux has it since 3.8; links of the driver ethernet do not need it'
+  return { name, state: 'optional', detail: 'none: a node on a TUN or TAP device has one processor', remedy }
+}
+
 function stateCheck(): DoctorCheck {
   const directory = stateDirectory()
   try {
@@ -238,7 +253,8 @@ function probeInNamespace(): ProbeResult {
   for (const { how, flags } of attempts) {
     const { stdout, stderr } = runProbe(flags)
     const reported = readProbe(stdout)
-    if (reported?.offloads !== undefined) return { kind: 'opened', how, offloads: reported.offloads }
+    if (reported?.offloads !== undefined)
+      return { kind: 'opened', how, offloads: reported.offloads, multiQueue: reported.multiQueue === true }
     reason = reported?.message ?? stderr.trim().split('\n').at(-1) ?? 'no answer'
   }
   return { kind: 'refused', reason }
@@ -254,7 +270,7 @@ function runProbe(flags: readonly string[]): { readonly stdout: string; readonly
   }
 }
 
-function readProbe(text: string): { offloads?: string[]; message?: string } | null {
+function readProbe(text: string): { offloads?: string[]; multiQueue?: boolean; message?: string } | null {
   try {
     const envelope = JSON.parse(text) as { result?: { offloads: string[] }; error?: { message: string } }
     return { ...envelope.result, ...envelope.error }
@@ -276,5 +292,17 @@ export const doctorProbe: CommandRun = async ({ out }) => {
   const device = openTun(shim, { name: PROBE_DEVICE })
   shim.fdClose(device.fd)
   const offloads = OFFLOAD_NAMES.filter(([bit]) => (device.offloads & bit) !== 0).map(([, name]) => name)
-  out.report({ offloads }, offloads.join(' '))
+  out.report({ offloads, multiQueue: opensTwoQueues(shim) }, offloads.join(' '))
+}
+
+function opensTwoQueues(shim: Shim): boolean {
+  const fds: number[] = []
+  try {
+    while (fds.length < 2) fds.push(openTun(shim, { name: `${PROBE_DEVICE}q`, multiQueue: true }).fd)
+    return true
+  } catch {
+    return false
+  } finally {
+    for (const fd of fds) shim.fdClose(fd)
+  }
 }

@@ -9,7 +9,7 @@ import { processorTask } from './tasks.ts'
 
 export const START = processorTask<{ config: NodeConfig; directory: string; mail: MailMemory }>('start')
 /** The other processor owns the descriptor from then on. */
-export const ADD_LINK = processorTask<{ link: LinkConfig; descriptor: number }>('add-link')
+export const ADD_LINK = processorTask<{ link: LinkConfig; descriptor?: number }>('add-link')
 export const REMOVE_LINK = processorTask<string>('remove-link')
 export const COPY_TABLES = processorTask<OwnedTables>('copy-tables')
 /** With a descriptor of the memory in which the node's guard finds the connections. The other processor closes it. */

@@ -119,6 +119,7 @@ export class ProcessorThreads {
   addLink(open: NodeLink): void {
     const { group } = this
     const link = followersLink(open)
+    if (link.driver === 'wire') return this.send(group.callOthers(ADD_LINK, { link }))
     for (const [i, descriptor] of openQueues(this.node.loop.shim, open, group.count - 1).entries())
       this.send(group.call(i + 1, ADD_LINK, { link, descriptor }))
   }

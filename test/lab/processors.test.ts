@@ -1,0 +1,40 @@
+/** Nodes of labs in namespaces that have several processors. */
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
+import { pingAllPairs } from '../../src/lab/all-pairs.ts'
+import { parseLab } from '../../src/lab/lab-file.ts'
+import { impairLink } from '../../src/lab/live-impairments.ts'
+import { pruneLabs } from '../../src/lab/prune.ts'
+import { RunningLab } from '../../src/lab/running-lab.ts'
+import { bringUp } from '../../src/lab/up.ts'
+import { ControlClient } from '../../src/node/control-client.ts'
+import { NO_STATE, temporaryState } from './host-state.ts'
+
+const reason = missing('shim', 'packet', 'namespaces', 'tun', 'ip')
+
+describe.skipIf(reason !== '')(titled('a lab with several processors in a node', reason), () => {
+  let state = NO_STATE
+  beforeEach(() => {
+    state = temporaryState()
+  })
+  afterEach(async () => {
+    await pruneLabs({ shim: shim!, state: state.path, all: true })
+    state.remove()
+  })
+
+  it.each([false, true])('it is reached, and a fault cuts it off (ethernet: %s)', async ethernet => {
+    const text = `{version: 1, name: pxp, ethernet: ${ethernet}, nodes: {a: {processors: 2}, b: {}}, links: [a -- b]}`
+    await bringUp(parseLab('pxp.yaml', text), { shim: shim!, state: state.path })
+    const lab = new RunningLab('pxp', shim!, state.path)
+    const client = new ControlClient(lab.directory.socket('a'))
+    expect((await client.status()).processors).toHaveLength(2)
+    expect((await pingAllPairs(lab)).filter(({ isReached }) => !isReached)).toEqual([])
+    await impairLink(lab, 'a--b', { loss: '100%' })
+    const instances = (await client.plumbing()).streams.flatMap(stream => stream.instances)
+    expect(instances.filter(({ module }) => module === 'impair').map(({ onlyOn }) => onlyOn)).toEqual([
+      undefined,
+    ])
+    expect((await pingAllPairs(lab)).filter(({ isReached }) => isReached)).toEqual([])
+    expect((await client.events()).filter(({ level }) => level === 'error')).toEqual([])
+  })
+})
