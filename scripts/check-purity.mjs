@@ -134,7 +134,7 @@ export const EXCEPTIONS = [
     reason: 'memory of the process, told to people',
   },
   {
-    path: 'src/node/node.ts',
+    path: 'src/node/node-status.ts',
     name: 'process',
     reason: 'the number of the process, told to people',
   },

@@ -68,7 +68,7 @@ export class Impair {
   link: LinkInfo | null = null
   readonly runtime: Runtime
   readonly q: Queue<Impair>
-  /** Number that tells this instance from others on its stream. It is the same on each processor. */
+  /** Number that distinguishes this instance from others on its stream. It is the same on each processor. */
   readonly place: number
   closed = false
 

@@ -5,7 +5,7 @@ import { PCAPNG_PACKET } from '../../module/capture/pcapng.ts'
 /** Most bytes that wait for the first processor. Further packets count as not recorded. */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024
 
-/** What a source has recorded since it was last asked. */
+/** The blocks that a source has recorded since it was last asked. */
 export interface CapturePiece {
   /** Whole blocks of pcapng, with times of the runtime's clock. */
   readonly chunks: readonly Uint8Array[]

@@ -29,7 +29,7 @@ const PREPARE = processorTask<{ kind: string; argument: unknown }, { version: st
 const COMMIT = processorTask<void, unknown>('view.commit')
 const UNDO = processorTask('view.undo')
 
-export class NodeChanges {
+export class JointChanges {
   private readonly share: NodeShare
   private readonly kinds = new Map<string, ChangePreparer<never, unknown>>()
   private prepared: PreparedShare<unknown> | null = null

@@ -1,4 +1,4 @@
-/** What each processor reports about itself, and how the first collects the reports. */
+/** The reports of each processor about itself, and how the first collects them. */
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { stackFamilies } from '../node-metrics.ts'
 import { stackStatus } from '../node-status.ts'

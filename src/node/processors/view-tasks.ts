@@ -1,4 +1,4 @@
-/** What every processor does so that people see one node: it reports about itself, and takes part in each change. */
+/** Every processor reports about itself and takes part in each change, so that people see one node. */
 import type { FilterTally } from '../../inet/filter/filter.ts'
 import type { FilterTraceLine } from '../../inet/filter/traces.ts'
 import { CallTally, callTallies } from '../../rpc/call-tally.ts'
@@ -18,7 +18,7 @@ import { type Injected, injectPackets } from '../inject.ts'
 import { applySettings } from '../managed/apply-settings.ts'
 import { requestOf } from '../plumbing.ts'
 import { prepareStreamChange, type StreamChange } from '../stream-change.ts'
-import { NodeChanges } from './changes.ts'
+import { JointChanges } from './changes.ts'
 import { JointCaptures } from './joint-captures.ts'
 import { asJson, isCommon, type NodeShare } from './node-share.ts'
 import { serveReadings } from './readings.ts'
@@ -66,7 +66,7 @@ const instancesOf = (stream: Stream, module: string): ReturnType<Stream['instanc
 export function serveView(share: NodeShare, numbers: SharedArrayBuffer) {
   const { node, processors } = share
   const { runtime } = node
-  const changes = new NodeChanges(share)
+  const changes = new JointChanges(share)
   const captures = new JointCaptures(share)
   runtime.siblings = {
     index: processors.index,
@@ -88,7 +88,7 @@ export function serveView(share: NodeShare, numbers: SharedArrayBuffer) {
   return { changes, captures, ...plumbingChanges(share, changes, captures), ...filterChanges(share, changes) }
 }
 
-function plumbingChanges(share: NodeShare, changes: NodeChanges, captures: JointCaptures) {
+function plumbingChanges(share: NodeShare, changes: JointChanges, captures: JointCaptures) {
   const { runtime } = share.node
   const read = ({ file, directory, allowsOlder }: ModuleFileRequest) =>
     share.modules.read(file, directory, allowsOlder)
@@ -128,7 +128,7 @@ function plumbingChanges(share: NodeShare, changes: NodeChanges, captures: Joint
   }
 }
 
-function filterChanges({ node, processors }: NodeShare, changes: NodeChanges) {
+function filterChanges({ node, processors }: NodeShare, changes: JointChanges) {
   const traces = new Map<number, () => void>()
   processors.handle(FILTER_TALLY, async link => (await findFilter(node, link)).tally())
   processors.handle(TRACE_STOP, id => {
@@ -155,7 +155,7 @@ function filterChanges({ node, processors }: NodeShare, changes: NodeChanges) {
 }
 
 /** A module that throws on one processor is taken off on all, as it would be on a node with one. */
-function followFaults(share: NodeShare, changes: NodeChanges): (read: AnyQueue) => void {
+function followFaults(share: NodeShare, changes: JointChanges): (read: AnyQueue) => void {
   const { node, processors } = share
   const takeOff = changes.define('fault', ({ stream: name, module, label, among }: FallenInstance) => ({
     commit: (): boolean => {
