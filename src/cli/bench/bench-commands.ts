@@ -105,7 +105,7 @@ const benchRpc: CommandSpec = {
     check: CHECK,
   },
   examples: [
-    { command: 'bench rpc', text: 'about eight minutes, as root' },
+    { command: 'bench rpc', text: 'about four minutes, as root' },
     { command: 'bench rpc flight --rounds 7', text: 'one scenario' },
   ],
   load: async () => (await import('./bench.ts')).benchRpc,
@@ -120,7 +120,7 @@ const benchTls: CommandSpec = {
   arguments: [SCENARIOS],
   options: { rounds: ROUNDS, seconds: seconds('1.5'), check: CHECK },
   examples: [
-    { command: 'bench tls', text: 'about four minutes, as root' },
+    { command: 'bench tls', text: 'about three minutes, as root' },
     { command: 'bench tls bulk --rounds 7', text: 'one scenario' },
   ],
   load: async () => (await import('./bench.ts')).benchTls,
@@ -305,7 +305,7 @@ const benchCopies: CommandSpec = {
       text: 'what a module of your own costs',
     },
     { command: 'bench copies --quick -o copies.html', text: 'then open it in a browser' },
-    { command: 'bench copies --json > copies.json', text: 'about ten minutes, as root' },
+    { command: 'bench copies --json > copies.json', text: 'about three minutes, as root' },
   ],
   load: async () => (await import('./bench.ts')).benchCopies,
 }
