@@ -19,7 +19,7 @@ const EXIT_USAGE = 2
 const HELP = `usage: scripts/check-speed [BENCHMARK [SCENARIO...]]
 
 Fails if a figure has fallen by a tenth since the last release, ${version}. Builds that release from git in ${RELEASE},
-and runs its benchmarks and those of this checkout in turn. Needs root and a quiet machine; all take about an hour and a half.
+and runs its benchmarks and those of this checkout in turn. Needs root and a quiet machine; all take about two hours.
 
   BENCHMARK SCENARIO   only these, as in "scripts/check-speed tcp bulk"
 `
@@ -60,20 +60,24 @@ buildRelease()
 const signal = interruption()
 /** @type {string[]} */
 const faults = []
+let compared = 0
 for (const [at, { command }] of chosen.entries()) {
   if (signal.aborted) stop('interrupted', 130)
   say(`[${at + 1}/${chosen.length}] putnext bench ${command}`)
   if (!waitForQuiet(bench, WAIT_MS)) say('the machine stays busy; measuring anyway')
   try {
-    report(await judgeFigures(bench, count => takePairs(command, count)))
+    const figures = await judgeFigures(bench, count => takePairs(command, count))
+    compared += figures.length
+    report(figures)
   } catch (error) {
     if (error instanceof NewScenario) say(`${version} does not have it`)
     else faults.push(`${command}: ${/** @type {Error} */ (error).message}`)
   }
 }
+if (compared === 0 && faults.length === 0) faults.push(`no figure could be compared with ${version}`)
 for (const fault of faults) say(`FAILED: ${fault}`)
 if (faults.length > 0) process.exitCode = 1
-else say(`no figure has fallen by a tenth since ${version}`)
+else say(`figures compared with ${version}: ${compared}; none has fallen by a tenth`)
 
 function buildRelease() {
   const works = (/** @type {string} */ program, /** @type {string[]} */ ...args) =>
