@@ -129,6 +129,7 @@ export function xdrOptional<T>(of: XdrCodec<T>): XdrCodec<T | null> {
   return builtIn<T | null>(
     (xdr, name, value) => xdr.putOptional(name, value, of),
     (xdr, name) => xdr.optional(name, of),
+    { form: 'optional', of },
   )
 }
 
@@ -137,6 +138,7 @@ export function xdrArray<T>(of: XdrCodec<T>, max?: number): XdrCodec<readonly T[
   return builtIn(
     (xdr, name, value) => xdr.putArray(name, value, of, max),
     (xdr, name) => xdr.array(name, of, max),
+    { form: 'array', of, max },
   )
 }
 

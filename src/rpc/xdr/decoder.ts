@@ -39,7 +39,8 @@ export interface XdrDecoderOptions {
  * caller keeps ownership of the message.
  */
 export class XdrDecoder extends BlockReader {
-  private readonly path: XdrPath
+  /** The position within the value. For the code of unroll.ts. */
+  readonly path: XdrPath
   private readonly maxElements: number
   private readonly strict: boolean
   private readonly scratch = new DataView(new ArrayBuffer(8))
@@ -129,13 +130,11 @@ export class XdrDecoder extends BlockReader {
   }
 
   hyper(name: string): bigint {
-    this.loadScratch(name, 8)
-    return this.scratch.getBigInt64(0)
+    return this.loadScratch(name, 8) ? this.scratch.getBigInt64(0) : 0n
   }
 
   uhyper(name: string): bigint {
-    this.loadScratch(name, 8)
-    return this.scratch.getBigUint64(0)
+    return this.loadScratch(name, 8) ? this.scratch.getBigUint64(0) : 0n
   }
 
   /** A hyper as a number. @throws XdrError `xdr-unsafe-integer` beyond 2^53-1 in magnitude */
@@ -221,13 +220,12 @@ export class XdrDecoder extends BlockReader {
   }
 
   array<T>(name: string, of: Decodes<T>, max = XDR_MAX): T[] {
-    const count = this.uint(name)
-    if (count > max) this.fail('xdr-length', name, `${count} elements, at most ${max}`)
-    return this.elements(name, of, count)
+    return this.elements(of, this.enterArray(name, max))
   }
 
   arrayFixed<T>(name: string, of: Decodes<T>, size: number): T[] {
-    return this.elements(name, of, size)
+    this.enterElements(name, size)
+    return this.elements(of, size)
   }
 
   /** A linked list as an array. @param of - an entry without its `next` */
@@ -257,12 +255,31 @@ export class XdrDecoder extends BlockReader {
     throw peerError(fault, where, detail)
   }
 
+  // ---- for the code of unroll.ts
+
+  /** Begins a level of nesting, which `path.leave()` ends. */
+  enter(name: string): void {
+    if (this.path.enter(name)) return
+    this.fail('xdr-depth', name, `nested deeper than ${this.path.maxDepth}`)
+  }
+
+  /** Like {@link enter}, for an array. @returns the number of its elements */
+  enterArray(name: string, max = XDR_MAX): number {
+    const count = this.uint(name)
+    if (count > max) this.fail('xdr-length', name, `${count} elements, at most ${max}`)
+    this.enterElements(name, count)
+    return count
+  }
+
   // ---- inside
 
-  private elements<T>(name: string, of: Decodes<T>, count: number): T[] {
+  private enterElements(name: string, count: number): void {
     if (count * LEAST_ELEMENT_BYTES > this.left) this.failBeyond(name, count)
     this.enter(name)
     this.countElements(count)
+  }
+
+  private elements<T>(of: Decodes<T>, count: number): T[] {
     const values: T[] = []
     for (let i = 0; i < count; i++) {
       this.path.element(i)
@@ -277,11 +294,6 @@ export class XdrDecoder extends BlockReader {
     if (this.elementsLeft < 0) {
       this.fail('xdr-elements', '', `more than ${this.maxElements} elements in one message`)
     }
-  }
-
-  private enter(name: string): void {
-    if (this.path.enter(name)) return
-    this.fail('xdr-depth', name, `nested deeper than ${this.path.maxDepth}`)
   }
 
   private length(name: string, max: number): number {
@@ -300,9 +312,13 @@ export class XdrDecoder extends BlockReader {
     return value
   }
 
-  private loadScratch(name: string, size: number): void {
-    this.scratch.setInt32(0, this.int(name))
-    if (size === 8) this.scratch.setInt32(4, this.int(name))
+  /** @returns false if all bytes are zero: that bigint is common, and needs no allocation */
+  private loadScratch(name: string, size: number): boolean {
+    const high = this.int(name)
+    const low = size === 8 ? this.int(name) : 0
+    this.scratch.setInt32(0, high)
+    this.scratch.setInt32(4, low)
+    return (high | low) !== 0
   }
 
   private slowInt(name: string): number {

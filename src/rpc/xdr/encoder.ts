@@ -30,7 +30,8 @@ export interface XdrEncoderOptions {
 
 /** Reusable encoder, one per stack. For each message: call {@link start}, `put…`, then {@link finish}. */
 export class XdrEncoder extends BlockWriter {
-  private readonly path: XdrPath
+  /** The position within the value. For the code of unroll.ts. */
+  readonly path: XdrPath
   private readonly utf8 = new TextEncoder()
 
   constructor(arena: Arena, options: XdrEncoderOptions = {}) {
@@ -195,16 +196,15 @@ export class XdrEncoder extends BlockWriter {
   }
 
   putArray<T>(name: string, values: readonly T[], of: Encodes<T>, max = XDR_MAX): void {
-    if (!Array.isArray(values)) this.refuseValue(name, values, 'an array')
-    if (values.length > max) this.refuseLength(name, values.length, max)
-    this.view.setInt32(this.claim(4), values.length)
-    this.putElements(name, values, of)
+    this.enterArray(name, values, max)
+    this.putElements(values, of)
   }
 
   putArrayFixed<T>(name: string, values: readonly T[], of: Encodes<T>, size: number): void {
     if (!Array.isArray(values)) this.refuseValue(name, values, 'an array')
     if (values.length !== size) this.refuse('xdr-length', name, `${values.length} elements, must be ${size}`)
-    this.putElements(name, values, of)
+    this.enter(name)
+    this.putElements(values, of)
   }
 
   /** A linked list, from an array. @param of - an entry without its `next` */
@@ -226,21 +226,36 @@ export class XdrEncoder extends BlockWriter {
     return this.refuseValue(name, value, 'a discriminant of this union')
   }
 
+  // ---- for the code of unroll.ts
+
+  /** Begins a level of nesting, which `path.leave()` ends. */
+  enter(name: string): void {
+    if (this.path.enter(name)) return
+    this.refuse('xdr-depth', name, `nested deeper than ${this.path.maxDepth}`)
+  }
+
+  /** Like {@link enter}, for an array. Writes the number of its elements. */
+  enterArray(name: string, values: readonly unknown[], max = XDR_MAX): void {
+    if (!Array.isArray(values)) this.refuseValue(name, values, 'an array')
+    if (values.length > max) this.refuseLength(name, values.length, max)
+    this.view.setInt32(this.claim(4), values.length)
+    this.enter(name)
+  }
+
+  putElement<T>(value: T | undefined, of: Encodes<T>): void {
+    if (value === undefined) this.refuseValue('', value, 'a value')
+    if (value === null) this.putNothing(value, of)
+    else of.encode(this, value)
+  }
+
   // ---- inside
 
-  private putElements<T>(name: string, values: readonly T[], of: Encodes<T>): void {
-    this.enter(name)
+  private putElements<T>(values: readonly T[], of: Encodes<T>): void {
     for (let i = 0; i < values.length; i++) {
       this.path.element(i)
       this.putElement(values[i], of)
     }
     this.path.leave()
-  }
-
-  private putElement<T>(value: T | undefined, of: Encodes<T>): void {
-    if (value === undefined) this.refuseValue('', value, 'a value')
-    if (value === null) this.putNothing(value, of)
-    else of.encode(this, value)
   }
 
   /**
@@ -254,11 +269,6 @@ export class XdrEncoder extends BlockWriter {
       if (error instanceof TypeError) this.refuseValue('', value, 'a value')
       throw error
     }
-  }
-
-  private enter(name: string): void {
-    if (this.path.enter(name)) return
-    this.refuse('xdr-depth', name, `nested deeper than ${this.path.maxDepth}`)
   }
 
   private opaqueLength(name: string, value: OpaqueSource): number {

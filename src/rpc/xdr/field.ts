@@ -13,8 +13,16 @@ export interface XdrCodec<T> {
 type PutField<T> = (xdr: XdrEncoder, name: string, value: T) => void
 type GetField<T> = (xdr: XdrDecoder, name: string) => T
 
+/** The values of another codec that a field holds: one, one or none, or an array of at most `max`. */
+export interface XdrInner {
+  readonly form: 'nested' | 'optional' | 'array'
+  readonly of: XdrCodec<unknown>
+  readonly max?: number | undefined
+}
+
 export interface XdrField {
   readonly name: string
+  readonly inner: XdrInner | null
   readonly put: PutField<unknown>
   readonly get: GetField<unknown>
 }
@@ -35,18 +43,20 @@ export interface XdrLayout {
 const BUILT_IN = new WeakMap<object, Omit<XdrField, 'name'>>()
 
 /** The codec of a type that the encoder and the decoder have methods for. */
-export function builtIn<T>(put: PutField<T>, get: GetField<T>): XdrCodec<T> {
+export function builtIn<T>(put: PutField<T>, get: GetField<T>, inner: XdrInner | null = null): XdrCodec<T> {
   const codec: XdrCodec<T> = { encode: (xdr, value) => put(xdr, '', value), decode: xdr => get(xdr, '') }
-  BUILT_IN.set(codec, { put: put as PutField<unknown>, get })
+  BUILT_IN.set(codec, { put: put as PutField<unknown>, get, inner })
   return codec
 }
 
 /** A field of any type that is not built in counts as one level of nesting. */
 export function fieldOf(name: string, codec: XdrCodec<unknown>): XdrField {
   const direct = BUILT_IN.get(codec)
+  if (direct !== undefined) return { name, ...direct }
   return {
     name,
-    put: direct?.put ?? ((xdr, name, value) => xdr.putNested(name, value, codec)),
-    get: direct?.get ?? ((xdr, name) => xdr.nested(name, codec)),
+    put: (xdr, name, value) => xdr.putNested(name, value, codec),
+    get: (xdr, name) => xdr.nested(name, codec),
+    inner: { form: 'nested', of: codec },
   }
 }

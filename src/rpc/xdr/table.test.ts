@@ -56,6 +56,21 @@ describe.each([
     expect(() => encode(link, null)).toThrow('args: null is not a value')
   })
 
+  it('an array keeps its limit, and an error names the element', () => {
+    const item = xdr.struct(() => ({ flag: xdr.bool }))
+    const list = used(
+      xdr.struct(() => ({ items: xdr.array(item, 2), last: xdr.int })),
+      [1, 0, 0],
+    )
+    expectBothWays(list, { items: [{ flag: true }, { flag: false }], last: 9 }, [2, 1, 0, 9])
+    expect(() => decode(list, [3, 0, 0, 0, 9])).toThrow('args.items: 3 elements, at most 2')
+    expect(() => decode(list, [2, 0, 5, 9])).toThrow('args.items[1].flag: 5 is not a boolean')
+    expect(() => encode(list, { items: [{ flag: true }, null] })).toThrow(
+      'args.items[1]: null is not a value',
+    )
+    expect(() => encode(list, { items: [], last: 'x' })).toThrow('args.last: "x" is not an int')
+  })
+
   it('a union takes the arm of its discriminant, or the default', () => {
     const table = () => ({ [-1]: { size: xdr.uint }, 2: {}, default: { flag: xdr.bool } })
     const union = used(xdr.union('kind', xdr.int, table), [2])
