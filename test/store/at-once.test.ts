@@ -91,3 +91,18 @@ it('if the store stops leading before they are decided, each is told that it may
   const lost = { isDone: false, refusal: 'leader-lost' }
   expect(await site.world.until(replies)).toEqual([lost, lost])
 })
+
+it('each has the value that its memory had at the call, whatever its length', async () => {
+  const world = new World()
+  const store = await world.until(openStore('/s', { machine: world.machine('n1') }))
+  const lengths = Array.from({ length: 40 }, (_, i) => 61 * i)
+  const memory = new Uint8Array(lengths.at(-1)!)
+  await world.until(
+    Promise.all(lengths.map((length, i) => store.put(`${100 + i}`, memory.fill(i).subarray(0, length)))),
+  )
+  const { values } = await world.until(store.list('1'))
+  expect(values.map(({ value }) => value.join())).toEqual(
+    lengths.map((length, i) => new Array(length).fill(i).join()),
+  )
+  await world.until(store.close())
+})

@@ -37,6 +37,9 @@ function reasonIn(answer: unknown): string | null {
 
 export const isNotLeading = (answer: unknown): boolean => reasonIn(answer) === NOT_LEADER
 
+/** True for a refusal that is temporary. */
+export const isAwayReply = ({ refusal }: { readonly refusal: string }): boolean => OPENED_ANEW.has(refusal)
+
 /** @throws StoreRefusal if the refusal is temporary, or another member can answer instead */
 export function answered<T>(answer: T): T {
   const reason = reasonIn(answer)

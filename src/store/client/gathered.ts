@@ -12,18 +12,13 @@ interface Waiting {
   readonly reject: (error: unknown) => void
 }
 
-type Replies = readonly (TxnReply | Promise<TxnReply>)[]
+export type Replies = readonly (TxnReply | Promise<TxnReply>)[]
 type Send = (changes: readonly Change[]) => Promise<Replies>
 
 const LOCKED = 'locked' satisfies RefusalReason
 
-/** Retries separately each change that was refused for locked keys, so that the rest of its batch does not wait. */
-const lockedAgain = (
-  changes: readonly Change[],
-  replies: readonly TxnReply[],
-  alone: (change: Change) => Promise<TxnReply>,
-): Replies =>
-  replies.map((reply, i) => (!reply.isDone && reply.refusal === LOCKED ? alone(changes[i]!) : reply))
+/** A change that was refused for locked keys is retried separately, so that the rest of its batch does not wait. */
+export const metLocks = (reply: TxnReply): boolean => !reply.isDone && reply.refusal === LOCKED
 
 class Gathered {
   private readonly send: Send
@@ -55,7 +50,7 @@ class Gathered {
     this.bytes = 0
     this.send(changes).then(
       replies => {
-        for (const [i, { resolve }] of waiting.entries()) resolve(replies[i]!)
+        for (let i = 0; i < waiting.length; i++) waiting[i]!.resolve(replies[i]!)
       },
       error => {
         for (const { reject } of waiting) reject(error)
@@ -72,8 +67,18 @@ export function gathering(
   alone: (change: Change) => Promise<TxnReply>,
   all: (changes: readonly Change[]) => Promise<readonly TxnReply[]>,
 ): (change: Change) => Promise<TxnReply> {
+  return gatheringWith(alone, async changes =>
+    (await all(changes)).map((reply, i) => (metLocks(reply) ? alone(changes[i]!) : reply)),
+  )
+}
+
+/** Like {@link gathering}, but `several` itself retries the changes that meet locked keys. */
+export function gatheringWith(
+  alone: (change: Change) => Promise<TxnReply>,
+  several: Send,
+): (change: Change) => Promise<TxnReply> {
   const gathered = new Gathered(async changes =>
-    changes.length === 1 ? [alone(changes[0]!)] : lockedAgain(changes, await all(changes), alone),
+    changes.length === 1 ? [alone(changes[0]!)] : several(changes),
   )
   return change => {
     const bytes = bytesToGather(change)

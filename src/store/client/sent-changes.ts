@@ -10,9 +10,9 @@ import { StoreRefusal } from '../protocol/refusal.ts'
 import { writeSeveral } from '../protocol/several.ts'
 import type { Change, StoreV1Client, TxnReply } from '../protocol/store-types.ts'
 import { isReadOnly } from '../state/execute.ts'
-import { answered, isAway, isNotLeading, NOT_LEADER } from './away.ts'
+import { answered, isAway, isAwayReply, isNotLeading, NOT_LEADER } from './away.ts'
 import type { StoreClient } from './client.ts'
-import { gathering } from './gathered.ts'
+import { gatheringWith, metLocks, type Replies } from './gathered.ts'
 import type { LeaderLink } from './leader-link.ts'
 import { type AskedFor, inWordsOfStore, withCause } from './unanswered.ts'
 
@@ -28,6 +28,26 @@ const isUnanswered = (error: unknown): boolean =>
 
 export const isTemporary = (error: unknown): boolean => isAway(error) || isUnanswered(error)
 
+/** The changes of one call. They have consecutive numbers. */
+interface Sending {
+  readonly session: bigint
+  readonly first: number
+  readonly end: Instant
+  /** The link's `moves` before the call. */
+  readonly moves: number
+}
+
+const numbered = (
+  { txn, holder }: Change,
+  { session, first }: Sending,
+  at: number,
+  settled: number,
+): Change => ({
+  txn,
+  holder,
+  request: { session, number: first + at, settled },
+})
+
 /** Numbers the changes of a client, and sends them until they are answered. */
 export class SentChanges {
   private readonly host: SocketHost
@@ -37,12 +57,12 @@ export class SentChanges {
   private session: Promise<KeptLease> | null = null
   /** The session's lease, while it lasts. */
   private lease: bigint | null = null
-  private readonly gathered = gathering(
-    change => this.send(change),
-    changes => this.link.call('answer', api => api.changeAll(writeSeveral(changes))),
+  private readonly gathered = gatheringWith(
+    change => this.doAlone(change),
+    changes => this.doSeveral(changes),
   )
   private next = 1
-  /** Numbers of the changes not yet answered, in order. */
+  /** The first number of each batch or single change that is not wholly answered, in order. */
   private readonly open = new Set<number>()
 
   /** @param leases - returns the client that holds the session's lease */
@@ -54,22 +74,57 @@ export class SentChanges {
   }
 
   /** @throws RpcError `unknown`: the change may have been done, and the store could not be asked in time */
-  async do(change: Change): Promise<TxnReply> {
+  do(change: Change): Promise<TxnReply> {
     // A read-only transaction is safe to repeat.
     if (change.holder === null && isReadOnly(change.txn)) return this.reads(() => this.send(change))
-    const session = this.lease ?? (await this.begin()).grant.lease
-    const number = this.next++
-    this.open.add(number)
-    const { end } = this
-    const { moves } = this.link
-    const numbered = (): Change => ({ ...change, request: { session, number, settled: this.oldest } })
+    return this.gathered(change)
+  }
+
+  private async doAlone(change: Change): Promise<TxnReply> {
+    const sending = this.number(this.lease ?? (await this.begin()).grant.lease, 1)
     try {
-      return answered(await this.gathered(numbered()))
-    } catch (error) {
-      return await this.goOn(() => this.send(numbered()), end, isTemporary, error, moves)
+      return await this.untilDone(change, sending, 0, null)
     } finally {
-      this.open.delete(number)
+      this.open.delete(sending.first)
     }
+  }
+
+  private async doSeveral(changes: readonly Change[]): Promise<Replies> {
+    const sending = this.number(this.lease ?? (await this.begin()).grant.lease, changes.length)
+    const retries: Promise<TxnReply>[] = []
+    const retry = (at: number, failure: unknown): Promise<TxnReply> => {
+      retries.push(this.untilDone(changes[at]!, sending, at, failure))
+      return retries.at(-1)!
+    }
+    try {
+      const { oldest } = this
+      const command = writeSeveral(changes.map((change, at) => numbered(change, sending, at, oldest)))
+      const replies = await this.link.call('answer', api => api.changeAll(command))
+      return replies.map((reply, at) => {
+        if (reply.isDone) return reply
+        if (metLocks(reply)) return retry(at, null)
+        return isAwayReply(reply) ? retry(at, new StoreRefusal(reply.refusal)) : reply
+      })
+    } catch (error) {
+      return changes.map((_, at) => retry(at, error))
+    } finally {
+      if (retries.length === 0) this.open.delete(sending.first)
+      else void Promise.allSettled(retries).then(() => this.open.delete(sending.first))
+    }
+  }
+
+  /** Gives `count` changes their numbers. */
+  private number(session: bigint, count: number): Sending {
+    const first = this.next
+    this.next += count
+    this.open.add(first)
+    return { session, first, end: this.end, moves: this.link.moves }
+  }
+
+  /** Sends the change at this place of a call by itself. @param failure - see {@link goOn} */
+  private untilDone(change: Change, sending: Sending, at: number, failure: unknown): Promise<TxnReply> {
+    const send = (): Promise<TxnReply> => this.send(numbered(change, sending, at, this.oldest))
+    return this.goOn(send, sending.end, isTemporary, failure, sending.moves)
   }
 
   private get oldest(): number {

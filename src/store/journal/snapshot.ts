@@ -51,6 +51,8 @@ export async function saveSnapshot(
 class PartWriter {
   private sequence = 0
   private crc = 0
+  /** Memory for one record, reused: V8 answers much new memory with full collections. */
+  private room = new Uint8Array(0)
   private readonly file: DiskFile
   private at: number
   private readonly salt: number
@@ -64,7 +66,9 @@ class PartWriter {
   async write(kind: number, body: Uint8Array): Promise<void> {
     if (body.length > PART_BYTES_MAX)
       throw new StackError('ERR_BAD_ARGUMENT', `a part of a snapshot has ${PART_BYTES_MAX} bytes at most`)
-    const bytes = new Uint8Array(recordBytes(body.length))
+    const size = recordBytes(body.length)
+    if (size > this.room.length) this.room = new Uint8Array(size + (size >> 2))
+    const bytes = this.room.subarray(0, size)
     bytes.set(body, RECORD_HEADER_BYTES)
     this.crc = sealRecord(bytes, 0, body.length, kind, 0, ++this.sequence, this.crc, this.salt)
     await this.file.write(bytes, this.at)

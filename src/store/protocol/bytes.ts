@@ -27,7 +27,29 @@ function bytesOf(given: Bytes, what: string): Uint8Array {
 export function storedValue(value: Bytes): Uint8Array {
   const bytes = bytesOf(value, 'value')
   checkLength('value', bytes.length, VALUE_BYTES)
-  return typeof value === 'string' ? bytes : new Uint8Array(bytes)
+  return typeof value === 'string' ? bytes : copyOf(bytes)
+}
+
+/**
+ * Lengths of the values whose copies share memory, in bytes. Memory of its own costs such a value more than all other
+ * work of a client for it. V8 keeps shorter ones in its heap.
+ */
+const SHARED = { least: 65, most: 2_048 } as const
+const SHARED_BYTES = 16 * 1024
+let shared = new ArrayBuffer(0)
+let used = SHARED_BYTES
+
+function copyOf(bytes: Uint8Array): Uint8Array {
+  const { length } = bytes
+  if (length < SHARED.least || length > SHARED.most) return new Uint8Array(bytes)
+  if (used + length > SHARED_BYTES) {
+    shared = new ArrayBuffer(SHARED_BYTES)
+    used = 0
+  }
+  const copy = new Uint8Array(shared, used, length)
+  used += length
+  copy.set(bytes)
+  return copy
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` if the key is too long */

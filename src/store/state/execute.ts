@@ -90,7 +90,7 @@ function* readPlan(history: History, { succeeded, steps }: Plan, revision: bigin
 
 /** Detects the most common transaction: one unconditional put. */
 function onlyPut({ compares, success }: Txn): Put | null {
-  const [first] = success
+  const first = success[0]
   if (first?.kind !== OperationKind.PUT || success.length > 1 || compares.length > 0) return null
   const { put } = first
   return put.keepValue || put.keepLease || put.previous ? null : put
@@ -137,12 +137,11 @@ export function executePart(history: History, leases: LeaseBook, txn: Txn): TxnR
   return run(history, leases, { succeeded: true, steps: steps.map(operation => ({ operation, plan: null })) })
 }
 
-export const isReadOnly = ({ success, failure }: Txn): boolean =>
-  [...success, ...failure].every(
-    operation =>
-      operation.kind === OperationKind.RANGE ||
-      (operation.kind === OperationKind.TXN && isReadOnly(operation.txn)),
-  )
+export const isReadOnly = ({ success, failure }: Txn): boolean => success.every(reads) && failure.every(reads)
+
+const reads = (operation: Operation): boolean =>
+  operation.kind === OperationKind.RANGE ||
+  (operation.kind === OperationKind.TXN && isReadOnly(operation.txn))
 
 function planOf(history: History, txn: Txn, depth: number): Plan {
   refuseIf(depth === 0, 'too-deep')
