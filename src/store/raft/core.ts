@@ -67,6 +67,11 @@ export class Raft {
     return this.part.leader
   }
 
+  /** True if this member knows no leader, or its leader is silent. */
+  get missesLeader(): boolean {
+    return this.role !== 'leader' && (this.leader === null || this.clock.isProbing)
+  }
+
   /** Entries up to this index never change. Entries that are not commands ({@link isCommand}) are not applied. */
   get commitIndex(): number {
     return this.self.commitIndex
@@ -172,12 +177,12 @@ export class Raft {
   }
 
   private append(from: bigint, term: number, append: Append, now: Instant): void {
-    if (!this.isLedBy(from, term, now)) this.refuse(from)
+    if (!this.isLedBy(from, term, append.round, now)) this.refuse(from)
     else if (this.part.role === 'follower') this.part.accept(append)
   }
 
   /** Follows the sender, unless its term is stale. */
-  private isLedBy(from: bigint, term: number, now: Instant): boolean {
+  private isLedBy(from: bigint, term: number, round: number | null, now: Instant): boolean {
     if (term < this.term) return false
     if (!this.isFromLeader(from, term)) {
       if (term === this.term && this.leader !== null) {
@@ -185,8 +190,9 @@ export class Raft {
         return false
       }
       this.follow(term, from, now)
+      this.clock.newLeader()
     }
-    this.clock.noteLeader(now)
+    this.clock.noteLeader(now, round)
     return true
   }
 
@@ -434,7 +440,7 @@ export class Raft {
    * @returns false if the sender is not the leader, or this member already has those entries
    */
   takesSnapshot(from: bigint, term: number, index: number, now: Instant): boolean {
-    return this.isLedBy(from, term, now) && index > this.commitIndex
+    return this.isLedBy(from, term, null, now) && index > this.commitIndex
   }
 
   /** Reports that a snapshot from the leader is stored. Call it right after any resulting change to the log. */

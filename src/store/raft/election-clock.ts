@@ -4,9 +4,12 @@ import { after, type Duration, type Instant } from '../../base/time.ts'
 import type { RaftSettings } from './core-types.ts'
 
 const NEVER = Number.POSITIVE_INFINITY as Instant
+const NO_ROUND = -1
 /** Silence before a member probes the leader, and the first pause between probes, in heartbeat intervals. */
 const PROBE_WAIT = 1.25
 const PROBE_PAUSE = 0.5
+/** Probes before their pauses grow. A host reports a killed leader only when it has freed the leader's memory. */
+const STEADY_PROBES = 6
 /**
  * Longest random delay, in heartbeat intervals, so that members that lose the same leader do not ask for votes at the
  * same time.
@@ -29,6 +32,8 @@ export class ElectionClock {
   private hasWaited = false
   /** Probes sent since the leader was last heard from. */
   private probes = 0
+  /** The latest round of the leader, or {@link NO_ROUND}. */
+  private round = NO_ROUND
 
   constructor(settings: RaftSettings, random: Random, now: Instant) {
     this.settings = settings
@@ -39,17 +44,32 @@ export class ElectionClock {
     this.rest(now)
   }
 
-  noteLeader(now: Instant): void {
-    this.loyalUntil = after(now, this.loyalty)
+  /**
+   * @param round - of the leader's message. The leader counts its lease from the start of a round, so only the first
+   * message of a round prolongs loyalty. Null prolongs it in any case
+   */
+  noteLeader(now: Instant, round: number | null): void {
+    if (round === null || round > this.round) this.loyalUntil = after(now, this.loyalty)
+    this.round = Math.max(this.round, round ?? 0)
     this.hasWaited = false
     this.rest(now)
     this.probes = 0
     this.probeIn(PROBE_WAIT, now)
   }
 
+  /** Forgets the rounds of the former leader, which have the times of another clock. */
+  newLeader(): void {
+    this.round = NO_ROUND
+  }
+
+  /** True from the first probe until the next message of a leader. */
+  get isProbing(): boolean {
+    return this.probes > 0
+  }
+
   /** Schedules the next probe. The intervals grow, so that probes do not pile up at a leader that is only stalled. */
   probed(now: Instant): void {
-    this.probeIn(PROBE_PAUSE * 2 ** this.probes++, now)
+    this.probeIn(PROBE_PAUSE * 2 ** Math.max(0, ++this.probes - STEADY_PROBES), now)
   }
 
   private probeIn(signs: number, now: Instant): void {

@@ -300,7 +300,8 @@ export class Leader {
   }
 
   /**
-   * A member that answered a round votes for no other leader for `loyalty`, unless this leader has started a transfer.
+   * A member votes for no other leader for `loyalty` after it first saw a round, unless this leader has started a
+   * transfer.
    */
   get mayServeUntil(): Instant {
     if (this.self.commitIndex < this.firstIndex || this.hasTransferred) return 0 as Instant

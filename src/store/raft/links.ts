@@ -247,9 +247,24 @@ export class Links implements Others {
     }
   }
 
+  /** Opens the connection to a member if there is none, so that a request for its vote need not wait for that. */
+  private async open(member: Member): Promise<void> {
+    const link = this.linkTo(member)
+    if (link.client !== null) return
+    let client: RpcClient | null = null
+    try {
+      client = await this.connect(link, member)
+      await client.ready()
+    } catch {
+      if (link.client === client) this.drop(link)
+    }
+  }
+
+  /** Also connects to the other members, since an election may follow. */
   async isGone(id: bigint, { all }: Members): Promise<boolean> {
     const member = all.find(one => one.id === id)
     if (member === undefined) return false
+    for (const other of all) if (other !== member && other.id !== this.options.self.id) void this.open(other)
     try {
       const client = await this.clientOf(member, SILENCE_MS)
       await client.ready().finally(() => client.close())

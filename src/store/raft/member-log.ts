@@ -11,7 +11,8 @@
  *   2. Flush the journal: entries, term and vote. The turn does not wait for that.
  *   3. After the flush, send the messages that promise something: votes, acknowledgements, questions to the quorum
  *      device. A member that sent them earlier could break its word by crashing. The flush is then an event, too.
- *   4. Apply committed entries, in portions, so that a member that catches up still answers its leader.
+ *   4. Apply committed entries, in portions, so that a member that catches up still answers its leader. A follower
+ *      that has something to write leaves this to the next turn.
  *   5. When all are applied, answer the callers that wait for a commit or for a confirmed read.
  *
  * The core calls itself leader from its election on. `leads` follows later, when an entry of its own term is applied:
@@ -135,6 +136,7 @@ export class MemberLog implements CommandLog {
   private readonly startedAt: Instant
   /** Whether some committed entries are not applied yet. */
   private hasMore = false
+  private applied = 0
   private leads = false
   /** The term in which this member leads. */
   private leadTerm = 0
@@ -320,12 +322,15 @@ export class MemberLog implements CommandLog {
     const { core, options } = this
     const { messages, messagesAfterFlush, toLoad, toSnapshot, toProbe, toDevice } = core.take()
     if (messages.length > 0) options.others.send(messages, core.members)
-    if (this.log.isDirty || messagesAfterFlush.length + toDevice.length > 0)
+    const isWriting = this.log.isDirty
+    if (isWriting || messagesAfterFlush.length + toDevice.length > 0)
       void this.makeDurable(messagesAfterFlush, toDevice, messages.length > 0)
     for (const { member, first } of toLoad) void this.load(member, first)
     for (const member of toSnapshot) void this.sendSnapshot(member)
     for (const member of toProbe) void this.probe(member)
-    this.hasMore = !this.settle()
+    // The leader waits for a follower's write, so that starts first. The next turn applies in any case.
+    const appliesLater = isWriting && !this.hasMore && !this.leads && this.applied < core.commitIndex
+    this.hasMore = appliesLater || !this.settle()
     // Always pause: a past deadline that changes nothing would otherwise cause a busy loop.
     const pause = this.isWary ? WARY_PAUSE : this.wasLate ? READ_PAUSE : SOON
     const at = Math.max(this.hasMore ? 0 : core.pollAt, after(this.now, pause)) as Instant
@@ -368,6 +373,7 @@ export class MemberLog implements CommandLog {
     assert(commitIndex <= log.lastIndex, 'the log has each committed entry')
     if (this.leads && (!isLeader || term !== this.leadTerm)) this.stopLeading()
     const applied = options.onCommitted()
+    this.applied = applied
     log.trim(applied)
     if (applied < commitIndex) return false
     while (this.commits.length > 0 && this.commits[0]!.for <= commitIndex) this.commits.shift()!.resolve()

@@ -23,6 +23,8 @@ const ASK_MS = 3_000
 export interface MembershipService {
   leader(): LeaderTold
   members(): MembersTold
+  /** See `Replica.untilElected`. */
+  untilElected(): Promise<void> | null
   /** @throws StoreRefusal */
   found(): Promise<void>
   change(request: MemberRequest): Promise<void>
@@ -49,6 +51,7 @@ export function aloneWith(describe: () => Pick<MembersTold, 'cluster' | 'name'>)
   return {
     leader: () => NOWHERE,
     members: () => ({ ...describe(), ...none }),
+    untilElected: () => null,
     found: async () => refuse('one-node'),
     change: async () => refuse('one-node'),
   }
@@ -84,6 +87,10 @@ export class ReplicaMembership implements MembershipService {
 
   members(): MembersTold {
     return this.replica().describeMembers()
+  }
+
+  untilElected(): Promise<void> | null {
+    return this.replica().untilElected()
   }
 
   async found(): Promise<void> {

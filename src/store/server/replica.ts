@@ -22,6 +22,7 @@ import {
 } from '../raft/raft-types.ts'
 import { SnapshotIntake } from '../raft/snapshot-transfer.ts'
 import { beginAgain, idOf } from './begin-again.ts'
+import { NextLeader } from './next-leader.ts'
 import { clusterIn, type Restored, restore } from './restored.ts'
 import { Store, type StoreOptions } from './store.ts'
 import { SNAPSHOT_BYTES } from './upkeep.ts'
@@ -65,6 +66,7 @@ export class Replica implements RaftV1Service {
   private readonly ownLevel: number
   private readonly links: Links
   private readonly events: ReplicaEvents
+  private readonly nextLeader: NextLeader
   private intake: SnapshotIntake | null = null
   private saved: Promise<void> = Promise.resolve()
   private savedAnew: Promise<void> | null = null
@@ -77,7 +79,9 @@ export class Replica implements RaftV1Service {
     links: Links,
     events: ReplicaEvents,
     ownLevel: number,
+    nextLeader: NextLeader,
   ) {
+    this.nextLeader = nextLeader
     this.ownLevel = ownLevel
     this.store = store
     this.log = log
@@ -159,7 +163,8 @@ export class Replica implements RaftV1Service {
     })
     const { level = LEVEL } = settings
     if (log.core.members.level > level) throw tooOld(level, log.core.members.level)
-    replica = new Replica(Store.join(options, log, restored), log, self, links, events, level)
+    const store = Store.join(options, log, restored)
+    replica = new Replica(store, log, self, links, events, level, new NextLeader(host.runtime))
     log.begin()
     return replica
   }
@@ -174,6 +179,14 @@ export class Replica implements RaftV1Service {
     if (leads) this.store.lead().catch(() => {})
     else this.store.follow()
     this.events.onLeads(leads)
+    this.nextLeader.release()
+  }
+
+  /** During an election, waits briefly for this member to win it. @returns null if there is no election */
+  untilElected(): Promise<void> | null {
+    const { core } = this.log
+    const isOpen = core.role === 'leader' ? !this.store.isLeading : core.missesLeader
+    return isOpen && !this.isClosed && core.members.voters.includes(this.id) ? this.nextLeader.wait() : null
   }
 
   /** Saves the state again after the disk lost data that another member needs. */
@@ -308,6 +321,7 @@ export class Replica implements RaftV1Service {
     this.isClosed = true
     this.intake?.giveUp()
     this.links.close()
+    this.nextLeader.release()
   }
 }
 

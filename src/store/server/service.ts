@@ -2,7 +2,7 @@
 import { StackError } from '../../base/errors.ts'
 import type { Clock } from '../../base/time.ts'
 import type { Timers } from '../../base/timers.ts'
-import type { RpcContext } from '../../rpc/stub-types.ts'
+import type { Awaitable, RpcContext } from '../../rpc/stub-types.ts'
 import type { Coordinator } from '../commit/coordinator.ts'
 import { openTxns } from '../commit/open-txns.ts'
 import type { Participant } from '../commit/participant.ts'
@@ -224,8 +224,9 @@ export class StoreService implements StoreV1Service {
     return this.membership.leader()
   }
 
-  members(): MembersTold {
-    return this.membership.members()
+  members(): Awaitable<MembersTold> {
+    const { membership } = this
+    return membership.untilElected()?.then(() => membership.members()) ?? membership.members()
   }
 
   async found(): Promise<string> {

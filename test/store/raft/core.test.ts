@@ -176,19 +176,41 @@ describe('raft', () => {
     raft.receive(says(2n, 1, { kind: RaftKind.RAFT_APPEND, append }), at(40))
     raft.take()
     expect(raft.pollAt).toBe(at(40 + 1.25 * heartbeat))
-    // It looks again, ever more rarely.
-    for (const next of [1.75, 2.75, 4.75]) {
+    // It looks again, after a while ever more rarely.
+    for (const next of [1.75, 2.25, 2.75, 3.25, 3.75, 4.25, 5.25, 7.25]) {
       raft.tick(raft.pollAt)
       expect(raft.take().toProbe).toEqual([2n])
       expect(raft.pollAt).toBe(at(40 + next * heartbeat))
     }
     raft.gone(3n, at(51))
-    expect(raft.pollAt).toBe(at(40 + 4.75 * heartbeat))
+    expect(raft.pollAt).toBe(at(40 + 7.25 * heartbeat))
     raft.gone(2n, at(51))
     expect(raft.pollAt).toBeGreaterThanOrEqual(at(40 + loyalty))
     expect(raft.pollAt).toBeLessThan(at(40 + loyalty + heartbeat))
     raft.tick(raft.pollAt)
     expect(kindsOf(raft.take().messages)).toEqual([RaftKind.RAFT_PRE_VOTE, RaftKind.RAFT_PRE_VOTE])
+  })
+
+  it('loyalty lasts from the first message of a round, as the lease of the leader does', () => {
+    const { raft } = member([], 0, { loyalty: milliseconds(12) })
+    const hears = (from: bigint, term: number, round: number, ms: number): void => {
+      const append = { previousIndex: 0, previousTerm: 0, commit: 0, round, entries: [] }
+      raft.receive(says(from, term, { kind: RaftKind.RAFT_APPEND, append }), at(ms))
+      raft.take()
+    }
+    const isLoyalAt = (ms: number): boolean => {
+      const preVote = { lastIndex: 0, lastTerm: 0, isTransfer: false }
+      raft.receive(says(3n, 9, { kind: RaftKind.RAFT_PRE_VOTE, preVote }), at(ms))
+      return raft.take().messages.some(({ body }) => body.kind === RaftKind.RAFT_PRE_VOTED && !body.preVoted)
+    }
+    hears(2n, 1, 500, 40)
+    hears(2n, 1, 500, 48)
+    expect([51, 52].map(isLoyalAt)).toEqual([true, false])
+    hears(2n, 1, 501, 60)
+    expect([71, 72].map(isLoyalAt)).toEqual([true, false])
+    // The clock of the next leader may be behind.
+    hears(2n, 2, 7, 80)
+    expect([91, 92].map(isLoyalAt)).toEqual([true, false])
   })
 
   it('all proposals of a turn leave in one message, which others share', () => {

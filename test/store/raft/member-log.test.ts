@@ -86,12 +86,16 @@ it('a member stands for no election while it still applies what it knows to be c
   const log = await member(
     world,
     { send: messages => sent.push(...messages.map(({ body }) => body.kind)) },
-    { members: { index: LAST, members: { ...members, voters: [LEADER, LATE] } }, onCommitted: () => applied },
+    {
+      members: { index: LAST, members: { ...members, voters: [LEADER, LATE] } },
+      onCommitted: () => applied,
+      // Short, since a member that has more to apply takes a turn in each microsecond.
+      settings: { electionTimeout: milliseconds(10), heartbeat: milliseconds(1) },
+    },
   )
-  await world.run(5_000)
   expect(sent).toEqual([])
   applied = LAST
-  await world.run(1_000)
+  await world.run(20)
   expect(sent).toContain(RaftKind.RAFT_PRE_VOTE)
   await world.until(log.close())
   await world.end()
