@@ -13,22 +13,21 @@ import { type PeerSite, spawnIn } from './peers.ts'
 import { endChild, StoreProcess } from './processes.ts'
 import type { BenchSite } from './site.ts'
 import type { StackOptions } from './stack.ts'
-import type { MembersPlace, StoreEndOptions } from './store-end.ts'
+import type { MembersPlace, StoreEndOptions, StoreQuestion } from './store-end.ts'
+import { type SuspendedProcess, takingTurns } from './taking-turns.ts'
 
 const MEMBERS = 3
 const CLIENTS = [1, 256, 1_000] as const
 export const ETCD_PORT = 23_790
 const ETCD_PEER_PORT = 23_800
-/** Trials per round. In each, the clients run for `TRIAL_SECONDS`, and the leader is stopped after `BEFORE_MS`. */
-const TRIALS = 10
-/** Failover trials per round, so that five rounds give 200. */
-const QUICK_TRIALS = 40
+/** Trials per round. In each, a client commits, and the leader is stopped after `BEFORE_MS`. */
+const TRIALS = 3
+const QUICK_TRIALS = 10
 const BEFORE_MS = 200
-const TRIAL_SECONDS = 1.5
 export const MEAN = 'ms until the first success, mean'
 export const WORST = 'ms until the first success, worst'
-/** Seconds of warm-up under load before measuring. */
-const START_SECONDS = 6
+/** Seconds of warm-up before the first round: with the most clients, and with one, whose commits take other code. */
+const START_SECONDS = { many: 5, one: 1 }
 /** Timeout in ms for the three members to elect a leader. */
 const READY_MS = 20_000
 
@@ -50,29 +49,37 @@ export function memberSite(site: BenchSite, label: string): PeerSite {
   return place
 }
 
-type Question =
-  | { readonly ask: 'members' | 'grpc'; readonly addresses: readonly string[] }
-  | { readonly ask: 'etcd'; readonly ports: readonly number[] }
-
-async function measured(
-  caller: StoreProcess,
-  kind: Question,
-  { seconds, warmupSeconds }: LoadTimes,
-): Promise<Readonly<Record<string, number>>> {
-  const perSecond = async (clients: number, times: Omit<LoadTimes, 'signal'>): Promise<number> => {
-    const patience = limitMsOf(times) + READY_MS
-    return (await caller.ask<FlightResult>({ ...kind, clients, ...times }, patience)).perSecond
+/** @param counts - numbers of clients, each of which gives a figure */
+function commitsArm(
+  { members, caller, place }: Members,
+  { name, title }: Pick<Arm, 'name' | 'title'>,
+  ask: 'members' | 'grpc' | 'etcd',
+  counts: readonly number[] = CLIENTS,
+): Arm {
+  const perSecond = async (clients: number, seconds: number, warmupSeconds = 0): Promise<number> => {
+    const question = { ask, ...place, clients, seconds, warmupSeconds } as StoreQuestion
+    return (await caller.ask<FlightResult>(question, limitMsOf({ seconds, warmupSeconds }) + READY_MS))
+      .perSecond
   }
-  // Warm up: real members run for weeks, and V8 is still compiling in the first seconds.
-  await perSecond(CLIENTS.at(-1)!, { seconds: START_SECONDS, warmupSeconds: 0 })
-  const figures: Record<string, number> = {}
-  for (const clients of CLIENTS)
-    figures[commitsBy(clients)] = await perSecond(clients, { seconds, warmupSeconds })
-  return figures
+  const run = async (
+    { seconds, warmupSeconds }: LoadTimes,
+    round: number,
+  ): Promise<Record<string, number>> => {
+    if (round === 0) {
+      // Real members run for weeks, and V8 is still compiling in the first seconds.
+      await perSecond(counts.at(-1)!, START_SECONDS.many)
+      await perSecond(counts[0]!, START_SECONDS.one)
+    }
+    const figures: Record<string, number> = {}
+    for (const clients of counts)
+      figures[commitsBy(clients)] = await perSecond(clients, seconds, warmupSeconds)
+    return figures
+  }
+  return takingTurns([...members, caller], { name, title, run })
 }
 
 export interface Members {
-  readonly members: readonly ArmProcess[]
+  readonly members: readonly SuspendedProcess[]
   readonly caller: StoreProcess
   readonly place: MembersPlace
 }
@@ -90,27 +97,25 @@ export function storesOf(site: BenchSite, label: string, more: Partial<StoreEndO
   return { members, caller, place: { addresses: numbers.map(number => `10.78.${number}.2`) } }
 }
 
-export const membersArm = (site: BenchSite): Arm => storesArm(site, 'store', 'Putnext stores', 'members')
+export const membersArm = (site: BenchSite): Arm =>
+  commitsArm(storesOf(site, 'ofstore'), { name: 'store', title: 'Putnext stores' }, 'members')
 
 const SLOW_SYNC_MS = 2
 export const slowMembersArm = (site: BenchSite): Arm =>
-  storesArm(site, 'slow', `with ${SLOW_SYNC_MS} ms more for each sync`, 'members', { syncMs: SLOW_SYNC_MS })
+  commitsArm(
+    storesOf(site, 'ofslow', { syncMs: SLOW_SYNC_MS }),
+    { name: 'slow', title: `with ${SLOW_SYNC_MS} ms more for each sync` },
+    'members',
+    CLIENTS.slice(-1),
+  )
 
 /** The arm that uses our members through etcd's gRPC API. */
 export const grpcArm = (site: BenchSite): Arm =>
-  storesArm(site, 'grpc', 'Putnext stores, by the interface of etcd', 'grpc')
-
-function storesArm(
-  site: BenchSite,
-  name: string,
-  title: string,
-  ask: 'members' | 'grpc',
-  more: Partial<StoreEndOptions> = {},
-): Arm {
-  const { members, caller, place } = storesOf(site, `of${name}`, more)
-  const run = (times: LoadTimes) => measured(caller, { ask, ...place } as Question, times)
-  return { name, title, parts: [...members, caller], run }
-}
+  commitsArm(
+    storesOf(site, 'ofgrpc'),
+    { name: 'grpc', title: 'Putnext stores, by the interface of etcd' },
+    'grpc',
+  )
 
 /** The arm that repeatedly stops the leader. */
 export const failoverArm = (site: BenchSite, name: string, title: string): Arm =>
@@ -135,7 +140,7 @@ function endingLeaders(
       // A restarted member must first read and apply its log.
       await caller.ask({ ask: 'settled', ...place }, READY_MS)
       const leader = await caller.ask<number>({ ask: 'leader', ...place }, READY_MS)
-      const pause = caller.ask<number>({ ask: 'pause', seconds: TRIAL_SECONDS, ...place }, READY_MS)
+      const pause = caller.ask<number>({ ask: 'pause', pid: members[leader]!.pid, ...place }, READY_MS)
       await delay(BEFORE_MS)
       await members[leader]!.stop()
       pauses.push(await pause)
@@ -202,8 +207,5 @@ function etcdsOf(site: BenchSite, label: string): Members {
   return { members, caller, place: { ports: numbers.map(number => ETCD_PORT + number) } }
 }
 
-export function etcdArm(site: BenchSite): Arm {
-  const { members, caller, place } = etcdsOf(site, 'etcd')
-  const run = (times: LoadTimes) => measured(caller, { ask: 'etcd', ...place } as Question, times)
-  return { name: 'etcd', title: 'etcd', parts: [...members, caller], run }
-}
+export const etcdArm = (site: BenchSite): Arm =>
+  commitsArm(etcdsOf(site, 'etcd'), { name: 'etcd', title: 'etcd' }, 'etcd')

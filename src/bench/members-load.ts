@@ -1,5 +1,6 @@
 /** Clients of a three-member store. Each puts keys one at a time. */
 
+import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { kernelHost } from '../kernel/index.ts'
 import { maintenanceMethods } from '../service/etcd/messages/cluster.ts'
@@ -94,15 +95,22 @@ export async function foundMembers(host: SocketHost, addresses: readonly string[
 export const localPlaces = (ports: readonly number[]): MemberAddress[] =>
   ports.map(port => ({ address: '127.0.0.1', port }))
 
-/** Longest time between two answers, in milliseconds, for a client that makes one call at a time. */
-export async function longestPause(call: OneCall, seconds: number): Promise<number> {
-  const end = performance.now() + seconds * 1_000
+/** Time for which calls go on after the first one that the next leader has answered, in ms. */
+const AFTER_MS = 100
+
+/**
+ * Longest time between two answers, in milliseconds, for a client that makes one call at a time.
+ * @param pid - of the leader, which is about to be killed
+ */
+export async function longestPause(call: OneCall, pid: number): Promise<number> {
+  let end = Number.POSITIVE_INFINITY
   let longest = 0
   for (let before = performance.now(); before < end; ) {
     await call()
     const now = performance.now()
     longest = Math.max(longest, now - before)
     before = now
+    if (end === Number.POSITIVE_INFINITY && !existsSync(`/proc/${pid}`)) end = now + AFTER_MS
   }
   return longest
 }

@@ -6,6 +6,7 @@
 import { basename } from 'node:path'
 import { kernelHost } from '../kernel/index.ts'
 import { HostMachine } from '../machine/host.ts'
+import { compileSooner } from '../node/compile-sooner.ts'
 import { RpcClient } from '../rpc/client.ts'
 import { ETCD_DEFAULTS } from '../service/etcd/declaration.ts'
 import { ETCD_PORT } from '../service/etcd/settings.ts'
@@ -76,10 +77,10 @@ export type StoreQuestion =
   | { readonly ask: 'lead'; readonly addresses: readonly string[] }
   /**
    * `settled` waits until all members are in sync, `leader` finds the leader, `pause` measures the longest time without
-   * a reply.
+   * a reply, until shortly after the process `pid` has ended.
    */
   | ({ readonly ask: 'settled' | 'leader' } & MembersPlace)
-  | ({ readonly ask: 'pause'; readonly seconds: number } & MembersPlace)
+  | ({ readonly ask: 'pause'; readonly pid: number } & MembersPlace)
   /** Runs client commits through our members' etcd API. */
   | ({
       readonly ask: 'grpc'
@@ -114,6 +115,8 @@ let puts: OneCall | null = null
 async function serve(on: StackOptions): Promise<SocketHost> {
   const { runtime } = await openStack(on)
   if (hasNoStore === true) return { runtime }
+  // As every node does that serves a store.
+  compileSooner()
   const { disk: fast } = new HostMachine().beginLife()
   const disk = syncMs === undefined ? fast : slowDisk(fast, syncMs)
   const replicated = isMember === true ? { address: on.address!, electionMs } : undefined
@@ -200,7 +203,7 @@ async function answer(question: StoreQuestion): Promise<unknown> {
     case 'pause':
       if ('addresses' in question) puts ??= await memberPuts(host!, question.addresses)
       else puts ??= etcdPutsAnywhere(question.ports)
-      return longestPause(puts, question.seconds)
+      return longestPause(puts, question.pid)
     case 'etcd':
       return flight(
         await grpcPuts(kernelHost(), localPlaces(question.ports), question.clients),

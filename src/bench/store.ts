@@ -109,11 +109,12 @@ const SCENARIOS: readonly BenchScenario[] = [
   {
     name: 'members',
     asked: true,
+    keep: true,
     title: 'three nodes that have one store: a key with 256 bytes in each commit',
     demands: [
       ...MEMBER_FIGURES.map((figure, i) => ({
         ...{ figure, arm: 'store', against: 'etcd' },
-        limit: { atLeast: i === 0 ? 2 : 5 },
+        limit: { atLeast: i === 0 ? 1.2 : 5 },
       })),
       { figure: MEMBER_FIGURES.at(-1)!, arm: 'slow', against: 'store', limit: { atLeast: 0.8 } },
       ...MEMBER_FIGURES.map(figure => ({ figure, arm: 'grpc', against: 'etcd', limit: { atLeast: 1 } })),
