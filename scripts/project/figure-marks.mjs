@@ -116,8 +116,8 @@ function blockOf(bench, saved, name) {
     return [
       '```sh',
       ...PLAN.map(
-        ({ save, command, long }) =>
-          `putnext bench ${command} --json > ${save}.json${long ? '   # long' : ''}`,
+        ({ save, command, extra }) =>
+          `putnext bench ${command} --json > ${save}.json${extra ? '   # extra' : ''}`,
       ),
       '```',
     ].join('\n')

@@ -6,37 +6,37 @@
  * @property {string} command of `putnext bench`: the benchmark, its scenarios, then options with `--rounds`
  * @property {number} minutes that it takes on a quiet machine with 2 processors
  * @property {readonly string[]} [needs] keys of NEEDS in figures-machine.mjs, or names of programs
- * @property {boolean} [long] it runs only with --long, or when it is named
+ * @property {boolean} [extra] it runs only with --all, or when it is named
  * @property {boolean} [unguarded] scripts/check-speed leaves it out
  */
 
 /** @type {readonly Measurement[]} */
 export const PLAN = [
-  { save: 'tcp', command: 'tcp bulk plain pair --rounds 5 --seconds 0.8', minutes: 3.5, needs: ['iperf3'] },
+  { save: 'tcp', command: 'tcp bulk plain pair --rounds 5 --seconds 0.8', minutes: 3.6, needs: ['iperf3'] },
   { save: 'churn-tcp', command: 'tcp churn --rounds 5', minutes: 0.5 },
   { save: 'udp', command: 'udp --rounds 5 --seconds 0.5', minutes: 1.3, needs: ['ping'] },
-  { save: 'http', command: 'http --rounds 5 --seconds 1', minutes: 4.5, needs: ['wrk', 'grpc'] },
+  { save: 'http', command: 'http --rounds 5 --seconds 1', minutes: 4.7, needs: ['wrk', 'grpc'] },
   { save: 'processors', command: 'processors --rounds 5', minutes: 1.3, needs: ['wrk', 'express'] },
   { save: 'hold-tcp', command: 'tcp hold --rounds 1', minutes: 1, unguarded: true },
   { save: 'members-store', command: 'store members --rounds 5', minutes: 3, needs: ['disk', 'etcd'] },
   { save: 'failover-store', command: 'store failover --rounds 5', minutes: 3, needs: ['disk', 'etcd'] },
   { save: 'modules', command: 'modules --rounds 7 --seconds 0.1', minutes: 0.3 },
-  { save: 'copies', command: 'copies --rounds 5', minutes: 2.3, needs: ['chromium'], unguarded: true },
+  { save: 'copies', command: 'copies --rounds 5', minutes: 2.7, needs: ['chromium'], unguarded: true },
   {
     save: 'rpc',
     command: 'rpc turns flight blobs --rounds 5 --seconds 0.5',
-    minutes: 2.3,
+    minutes: 2.9,
     needs: ['libtirpc', 'grpc'],
   },
-  { save: 'mapreduce', command: 'mapreduce --rounds 5', minutes: 0.9, needs: ['mawk'] },
+  { save: 'mapreduce', command: 'mapreduce --rounds 5', minutes: 1.2, needs: ['mawk'] },
   {
     save: 'store',
     command: 'store commits renewals together --rounds 5 --seconds 0.5',
-    minutes: 1.5,
+    minutes: 1.6,
     needs: ['disk', 'sqlite'],
   },
-  { save: 'tls', command: 'tls bulk handshakes turns flight --rounds 5 --seconds 0.5', minutes: 1.6 },
-  { save: 'wire-tcp', command: 'tcp wire flood --rounds 5 --seconds 0.5', minutes: 0.9 },
+  { save: 'tls', command: 'tls bulk handshakes turns flight --rounds 5 --seconds 0.5', minutes: 1.9 },
+  { save: 'wire-tcp', command: 'tcp wire flood --rounds 5 --seconds 0.5', minutes: 1 },
   { save: 'nfs', command: 'nfs --rounds 5', minutes: 0.7, needs: ['nfs-cp', 'ganesha.nfsd'] },
   {
     save: 'names',
@@ -51,23 +51,23 @@ export const PLAN = [
     needs: ['wireguard-go', 'wg'],
   },
   { save: 'filter', command: 'filter --rounds 7 --seconds 0.1', minutes: 0.2 },
-  { save: 'farm', command: 'farm packets capacity --rounds 5 --seconds 0.3', minutes: 0.5 },
-  { save: 'lan-store', command: 'store lan --rounds 5 --seconds 1', minutes: 1, needs: ['disk'] },
-  {
-    save: 'loss-tcp',
-    command: 'tcp lossrare losssome lossmuch --rounds 5',
-    minutes: 1.3,
-    needs: ['cubic'],
-    unguarded: true,
-  },
+  { save: 'farm', command: 'farm packets --rounds 5 --seconds 0.3', minutes: 0.2 },
+  { save: 'capacity-farm', command: 'farm capacity --rounds 5', minutes: 0.6, unguarded: true },
   ...[
+    { save: 'lan-store', command: 'store lan --rounds 5 --seconds 1', minutes: 1.2, needs: ['disk'] },
+    {
+      save: 'loss-tcp',
+      command: 'tcp lossrare losssome lossmuch --rounds 5',
+      minutes: 1.6,
+      needs: ['cubic'],
+    },
     { save: 'size-store', command: 'store size --rounds 5 --seconds 0.3', minutes: 2, needs: ['disk'] },
     { save: 'keys-store', command: 'store keys --rounds 5', minutes: 3.5, needs: ['disk', 'etcd'] },
     { save: 'return-store', command: 'store return --rounds 5', minutes: 6, needs: ['disk'] },
     { save: 'hold-store', command: 'store hold --rounds 1', minutes: 2, needs: ['disk'] },
     { save: 'links-tcp', command: 'tcp lossnone reorder --rounds 5', minutes: 4, needs: ['cubic'] },
     { save: 'fairness-tcp', command: 'tcp fairness --rounds 5', minutes: 8.5, needs: ['cubic'] },
-  ].map(one => ({ ...one, long: true, unguarded: true })),
+  ].map(one => ({ ...one, extra: true, unguarded: true })),
 ]
 
 /** @param {string} command @returns {string} the same with one round */

@@ -10,13 +10,13 @@ import { LAST_RELEASE } from './releases.mjs'
 
 /** @typedef {import('./figures-plan.mjs').Measurement} Measurement */
 
-const USUAL = PLAN.filter(({ long }) => !long)
-const LONG = PLAN.filter(({ long }) => long)
+const USUAL = PLAN.filter(({ extra }) => !extra)
+const EXTRA = PLAN.filter(({ extra }) => extra)
 const minutesOf = (/** @type {readonly Measurement[]} */ plan) =>
   plan.reduce((sum, one) => sum + one.minutes, 0)
 const namesOf = (/** @type {readonly Measurement[]} */ plan) => plan.map(({ save }) => save).join(' ')
 
-const HELP = `usage: scripts/figures [--saved | --quick] [--long] [--skip-missing] [NAME...]
+const HELP = `usage: scripts/figures [--saved | --quick] [--all] [--skip-missing] [NAME...]
 
 Runs the benchmarks of docs/benchmarks.md, as root, in about ${Math.round(minutesOf(USUAL))} minutes. First checks that all they need is installed,
 and waits before each until the machine is quiet. Saves each run as docs/benchmarks/NAME.json when it ends, and then
@@ -24,9 +24,9 @@ writes the documents from all saved runs, also after Ctrl-C. If a benchmark fail
 
   --saved          only write the documents, from the runs that are there
   --quick          one round of each, without waiting; runs and documents go to build/figures
-  --long           also these, in ${Math.round(minutesOf(LONG))} minutes more: ${namesOf(LONG)}
+  --all            also these, in ${Math.round(minutesOf(EXTRA))} minutes more: ${namesOf(EXTRA)}
   --skip-missing   leave out the benchmarks for which something is missing, and take the others
-  NAME             only these: ${namesOf(USUAL)}, or a long one
+  NAME             only these: ${namesOf(USUAL)}, or an extra one
 `
 const TRIED = 'build/figures'
 const PICTURE = 'docs/pictures/copies.png'
@@ -36,7 +36,7 @@ const ALL_WAITS_MS = 120_000
 
 const words = process.argv.slice(2)
 const unknown = words.find(
-  word => !/^--(help|saved|quick|long|skip-missing)$/.test(word) && !PLAN.some(({ save }) => save === word),
+  word => !/^--(help|saved|quick|all|skip-missing)$/.test(word) && !PLAN.some(({ save }) => save === word),
 )
 if (unknown !== undefined || words.includes('--help')) {
   process.stderr.write(unknown === undefined ? HELP : `figures: what is ${unknown}?\n${HELP}`)
@@ -67,7 +67,7 @@ function runsIn(path) {
 /** Ends the script if something is missing. @returns {readonly Measurement[]} */
 function choose() {
   const named = PLAN.filter(({ save }) => words.includes(save))
-  const chosen = named.length > 0 ? named : words.includes('--long') ? PLAN : USUAL
+  const chosen = named.length > 0 ? named : words.includes('--all') ? PLAN : USUAL
   const missing = findMissing(bench, chosen)
   for (const { text, saves } of missing) say(`${saves.join(', ')}: ${text}`)
   if (missing.length > 0 && !words.includes('--skip-missing')) {
@@ -120,12 +120,12 @@ async function take({ save, minutes }, command, signal) {
   }
 }
 
-/** Removes the runs that the plan no longer makes, and the long ones that were not taken since the release. */
+/** Removes the runs that the plan no longer makes, and the extra ones that were not taken since the release. */
 function removeUnplanned() {
   const old = runsBefore(savedScenarios(bench, folder), LAST_RELEASE.date)
   for (const name of runsIn(folder)) {
     const planned = PLAN.find(({ save }) => `${save}.json` === name)
-    if (planned !== undefined && !(planned.long && old.includes(name))) continue
+    if (planned !== undefined && !(planned.extra && old.includes(name))) continue
     rmSync(join(folder, name))
     say(`removed ${join(folder, name)}`)
   }
