@@ -5,12 +5,12 @@
 //   tcp-load pingpong ADDRESS PORT [options]   one byte at a time; how long each round trip took (far side: echo)
 //   tcp-load churn    ADDRESS PORT [options]   opens and closes connections, several at a time (far side: discard)
 //   tcp-load pipeline ADDRESS PORT [options]   on many connections: writes, and writes again once all has come back (far side: echo)
-//   tcp-load hold     ADDRESS PORT [options]   opens many connections and has each echo one byte per interval (far side: echo)
+//   tcp-load hold     ADDRESS PORT [options]   opens many connections and has each echo one byte at SIGUSR1 (far side: echo)
 //   tcp-load sink|source|echo|digest ADDRESS PORT   the far side on the kernel's sockets, a thread for each connection; "digest" reads
 //                                                   to the end and answers with 16 hexadecimal digits, see digest_one
 //
-// --bytes of each write, --connections at a time, --interval between two echoes of a connection of "hold", --source the first of the
-// addresses to come from, one for each 25,000 connections.
+// --bytes of each write, --connections at a time, --source the first of the addresses to come from, one for each
+// 25,000 connections.
 #include "peer.h"
 
 #include <arpa/inet.h>
@@ -27,18 +27,20 @@
 #define SAMPLES_MAX (4u << 20)
 #define PER_SOURCE 25000
 #define EVENTS 256
-#define OPENING_MAX 512
+// Fewer than fit in the queue of a device (500 packets) and in the backlog of a listener (511).
+#define UNDER_WAY_MAX 128
+#define PATIENCE_MS 10000
 
 struct options {
   const char *mode, *address, *port, *source;
-  double seconds, warmup, interval;
+  double seconds, warmup;
   size_t bytes;
   unsigned connections;
 };
 
 _Noreturn static void usage(void) {
   fprintf(stderr, "usage: tcp-load send|receive|pingpong|churn|pipeline|hold|sink|source|echo|digest ADDRESS PORT [--seconds S] [--warmup S] "
-                  "[--bytes N] [--connections N] [--interval S] [--source ADDRESS]\n");
+                  "[--bytes N] [--connections N] [--source ADDRESS]\n");
   exit(2);
 }
 
@@ -263,77 +265,91 @@ static int pipeline(const struct options *o) {
 
 struct held {
   int fd;
-  bool open, waiting;
   double asked_at;
 };
 
 struct hold {
   const struct options *options;
+  struct addrinfo *to;
   struct held *held;
   int poller;
-  uint64_t open, lost, echoes, late;
+  unsigned open, echoes;
   double worst;
 };
 
-static void take_events(struct hold *h, int timeout_ms) {
+static void lose(struct held *each) {
+  close(each->fd);
+  each->fd = -1;
+}
+
+static bool begin_open(struct hold *h, unsigned i) {
+  h->held[i].fd = begin_dial(h->options, h->to, i);
+  if (h->held[i].fd < 0) fail("connect");
+  watch(h->poller, h->held[i].fd, EPOLLOUT | EPOLLONESHOT, i, EPOLL_CTL_ADD);
+  return true;
+}
+
+static void end_open(struct hold *h, struct held *each, uint32_t events) {
+  if (events & (EPOLLERR | EPOLLHUP)) lose(each);
+  else h->open++;
+}
+
+static bool begin_echo(struct hold *h, unsigned i) {
+  struct held *each = &h->held[i];
+  if (each->fd < 0) return false;
+  watch(h->poller, each->fd, EPOLLIN | EPOLLONESHOT, i, EPOLL_CTL_MOD);
+  each->asked_at = now_seconds();
+  // A connection that has failed is readable at once.
+  send(each->fd, "x", 1, MSG_NOSIGNAL);
+  return true;
+}
+
+static void end_echo(struct hold *h, struct held *each, uint32_t events) {
+  (void)events;
+  char byte;
+  if (read(each->fd, &byte, 1) != 1 || byte != 'x') {
+    h->open--;
+    lose(each);
+    return;
+  }
+  h->echoes++;
+  double took = now_seconds() - each->asked_at;
+  if (took > h->worst) h->worst = took;
+}
+
+// Takes each connection through one step, UNDER_WAY_MAX at a time. Gives up after PATIENCE_MS without an event.
+static void for_each_held(struct hold *h, bool (*begin)(struct hold *, unsigned), void (*end)(struct hold *, struct held *, uint32_t)) {
   struct epoll_event events[EVENTS];
-  int ready = epoll_wait(h->poller, events, EVENTS, timeout_ms);
-  double t = now_seconds();
-  for (int i = 0; i < ready; i++) {
-    struct held *each = &h->held[events[i].data.u64];
-    char byte;
-    if (!each->open && (events[i].events & (EPOLLERR | EPOLLHUP)) == 0) {
-      each->open = true;
-      h->open++;
-      watch(h->poller, each->fd, EPOLLIN, events[i].data.u64, EPOLL_CTL_MOD);
-    } else if (each->open && read(each->fd, &byte, 1) == 1) {
-      h->echoes++;
-      if (each->waiting && t - each->asked_at > h->worst) h->worst = t - each->asked_at;
-      each->waiting = false;
-    } else {
-      h->lost++;
-      h->open -= each->open;
-      each->open = false;
-      close(each->fd);
-      each->fd = -1;
-    }
+  for (unsigned next = 0, under_way = 0; !stopped;) {
+    while (next < h->options->connections && under_way < UNDER_WAY_MAX) under_way += begin(h, next++);
+    int ready = under_way == 0 ? 0 : epoll_wait(h->poller, events, EVENTS, PATIENCE_MS);
+    if (ready == 0) return;
+    for (int i = 0; i < ready; i++, under_way--) end(h, &h->held[events[i].data.u64], events[i].events);
   }
 }
 
-// Says {"held":N} when all are open, and reports at the end.
+// Says {"ready":true} when all are open. At each SIGUSR1 it has every one echo a byte, and reports. Resets them at its end.
 static int hold(const struct options *o) {
-  struct addrinfo *to = resolve(o->address, o->port);
-  struct hold h = {.options = o, .held = calloc(o->connections, sizeof *h.held), .poller = epoll_create1(EPOLL_CLOEXEC)};
+  struct hold h = {.options = o, .to = resolve(o->address, o->port), .held = calloc(o->connections, sizeof *h.held), .poller = epoll_create1(EPOLL_CLOEXEC)};
   if (h.held == NULL) fail("memory");
+  for (unsigned i = 0; i < o->connections; i++) h.held[i].fd = -1;
   allow_descriptors(o->connections + 64);
-  for (unsigned i = 0; i < o->connections && !stopped;) {
-    if (i - h.open - h.lost < OPENING_MAX && (h.held[i].fd = begin_dial(o, to, i)) >= 0) {
-      watch(h.poller, h.held[i].fd, EPOLLOUT, i, EPOLL_CTL_ADD);
-      i++;
-    } else {
-      take_events(&h, 10);
-    }
-  }
-  for (double end = now_seconds() + 10; h.open + h.lost < o->connections && now_seconds() < end && !stopped;) take_events(&h, 10);
-  printf("{\"held\":%llu}\n", (unsigned long long)h.open);
+  sigset_t asked;
+  sigemptyset(&asked);
+  sigaddset(&asked, SIGUSR1);
+  sigprocmask(SIG_BLOCK, &asked, NULL);
+  for_each_held(&h, begin_open, end_open);
+  printf("{\"ready\":true}\n");
   fflush(stdout);
-  double start = now_seconds(), end = start + o->seconds, step = o->interval / o->connections;
-  uint64_t asked = 0;
-  for (double t = start; t < end && !stopped; t = now_seconds()) {
-    for (; start + (double)asked * step <= t; asked++) {
-      struct held *each = &h.held[asked % o->connections];
-      if (!each->open) continue;
-      h.late += each->waiting;
-      each->waiting = write(each->fd, "x", 1) == 1;
-      each->asked_at = t;
-    }
-    take_events(&h, 1);
+  for (struct timespec second = {1, 0}; !stopped;) {
+    if (sigtimedwait(&asked, NULL, &second) != SIGUSR1) continue;
+    h.echoes = 0;
+    for_each_held(&h, begin_echo, end_echo);
+    printf("{\"mode\":\"hold\",\"open\":%u,\"echoes\":%u,\"worstMs\":%.2f}\n", h.open, h.echoes, h.worst * 1e3);
+    fflush(stdout);
   }
-  for (double limit = now_seconds() + 2; now_seconds() < limit && !stopped;) take_events(&h, 10);
-  uint64_t unanswered = h.late;
-  for (unsigned i = 0; i < o->connections; i++) unanswered += h.held[i].waiting;
-  printf("{\"mode\":\"hold\",\"open\":%llu,\"lost\":%llu,\"asked\":%llu,\"echoes\":%llu,\"unanswered\":%llu,\"worstMs\":%.2f}\n", (unsigned long long)h.open,
-         (unsigned long long)h.lost, (unsigned long long)asked, (unsigned long long)h.echoes, (unsigned long long)unanswered, h.worst * 1e3);
+  for (unsigned i = 0; i < o->connections; i++)
+    if (h.held[i].fd >= 0) hard_close(h.held[i].fd);
   return 0;
 }
 
@@ -392,15 +408,14 @@ static int serve(const struct options *o) {
 
 int main(int argc, char **argv) {
   static const struct option names[] = {{"seconds", 1, NULL, 's'},     {"warmup", 1, NULL, 'w'},   {"bytes", 1, NULL, 'b'},
-                                        {"connections", 1, NULL, 'c'}, {"interval", 1, NULL, 'i'}, {"source", 1, NULL, 'a'},
+                                        {"connections", 1, NULL, 'c'}, {"source", 1, NULL, 'a'},
                                         {NULL, 0, NULL, 0}};
-  struct options o = {.seconds = 3, .warmup = 0.5, .interval = 60, .bytes = WRITE_BYTES, .connections = 64};
+  struct options o = {.seconds = 3, .warmup = 0.5, .bytes = WRITE_BYTES, .connections = 64};
   for (int name; (name = getopt_long(argc, argv, "", names, NULL)) != -1;) {
     if (name == 's') o.seconds = number_argument("--seconds", optarg, 0.01, 86400);
     else if (name == 'w') o.warmup = number_argument("--warmup", optarg, 0, 3600);
     else if (name == 'b') o.bytes = (size_t)number_argument("--bytes", optarg, 1, 64 << 20);
     else if (name == 'c') o.connections = (unsigned)number_argument("--connections", optarg, 1, 1e6);
-    else if (name == 'i') o.interval = number_argument("--interval", optarg, 0.001, 86400);
     else if (name == 'a') o.source = optarg;
     else usage();
   }
@@ -408,7 +423,7 @@ int main(int argc, char **argv) {
   o.mode = argv[optind];
   o.address = argv[optind + 1];
   o.port = argv[optind + 2];
-  bound_life(o.seconds + o.warmup + (strcmp(o.mode, "hold") == 0 ? 120 : 0));
+  bound_life(o.seconds + o.warmup);
   signal(SIGPIPE, SIG_IGN);
   if (strcmp(o.mode, "send") == 0 || strcmp(o.mode, "receive") == 0) return bulk(&o);
   if (strcmp(o.mode, "pingpong") == 0) return pingpong(&o);

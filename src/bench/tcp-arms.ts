@@ -1,5 +1,6 @@
 /** The arms of the `bench tcp` scenarios. Each arm makes its own namespaces once. */
 import { setTimeout as delay } from 'node:timers/promises'
+import type { TcpSettings } from '../transport/settings.ts'
 import type { EndCopies, EndUsed } from './end.ts'
 import { type Arm, type LoadTimes, limitMsOf } from './harness.ts'
 import { atEnd, FAR, LINGER_US, NEAR, outputIn, type PeerSite, runPeer, TUN } from './peers.ts'
@@ -70,6 +71,7 @@ export function makeNode(
   site: BenchSite,
   label: string,
   offload = true,
+  tcp: Partial<TcpSettings> = {},
 ): { place: PeerSite; node: NodeProcess } {
   const place = devicePlace(site, label)
   const link = {
@@ -85,7 +87,7 @@ export function makeNode(
     discard: { port: PORT_DISCARD },
     chargen: { port: PORT_CHARGEN },
   }
-  const config = { version: 1 as const, name: label, links: [link], services }
+  const config = { version: 1 as const, name: label, links: [link], services, tcp }
   return { place, node: new NodeProcess({ directory: site.directory, config, end: 'far' }) }
 }
 

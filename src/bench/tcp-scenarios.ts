@@ -13,7 +13,8 @@ import {
   stackArm,
 } from './tcp-arms.ts'
 import { fairnessArm, goodputArm, type Impairment } from './tcp-impaired.ts'
-import { churnArm, floodArm, holdArm } from './tcp-many.ts'
+import { HELD, holdArm } from './tcp-hold.ts'
+import { churnArm, floodArm } from './tcp-many.ts'
 import { linkArm, routedArm } from './wire-arms.ts'
 
 const against = (figure: string, arm: string, other: string, limit: Demand['limit']): Demand => ({
@@ -110,7 +111,7 @@ export const SCENARIOS: readonly BenchScenario[] = [
   {
     name: 'churn',
     title: 'connections opened and closed, one after the other on each of 64',
-    demands: [{ figure: 'connections/s', arm: 'node', limit: { atLeast: 50_000 } }],
+    demands: [{ figure: 'connections/s', arm: 'node', limit: { atLeast: 60_000 } }],
     arms: site => [churnArm(site, 'node'), churnArm(site, 'kernel')],
   },
   {
@@ -147,11 +148,11 @@ export const SCENARIOS: readonly BenchScenario[] = [
   },
   {
     name: 'hold',
-    title: '100,000 connections that each echo one byte a minute',
+    title: '1,000,000 connections at once, each of which then echoes one byte',
     asked: true,
-    seconds: 60,
     demands: [
-      { figure: 'bytes a connection', arm: 'node', limit: { atMost: 2_048 } },
+      { figure: 'held', arm: 'node', limit: { atLeast: HELD } },
+      { figure: 'bytes a connection', arm: 'node', limit: { atMost: 1_000 } },
       { figure: 'unanswered', arm: 'node', limit: { atMost: 0 } },
     ],
     arms: site => [holdArm(site)],

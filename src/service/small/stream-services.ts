@@ -19,7 +19,7 @@ import type { SmallServicePorts } from './small-services.ts'
 /** Block size: a whole number of pattern periods, so that consecutive blocks continue the pattern. */
 const CHARGEN_BLOCK_BYTES = Math.floor(PREPARED_BYTES_MAX / PATTERN_BYTES) * PATTERN_BYTES
 /** Default maximum connections per service. The stack also has an overall limit. */
-const CONNECTIONS_MAX = 262_144
+const CONNECTIONS_MAX = 1_048_576
 
 const COUNTERS = [
   'tcp-echo-accepted',
