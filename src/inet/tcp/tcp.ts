@@ -68,6 +68,8 @@ export class Tcp {
   /** Pool of flight records. */
   freeFlight: Flight | null = null
   freeFlights = 0
+  /** Number of flight records that connections hold. */
+  flights = 0
   /** Connections whose output waits for the link, linked by `dirtyNext`. */
   blockedFirst: Tcb | null = null
   blockedLast: Tcb | null = null

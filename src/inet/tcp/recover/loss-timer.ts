@@ -1,6 +1,7 @@
 /** Chooses which timer uses `retransmitAt`: retransmission, tail loss probe, or RACK's reordering timer. */
 
 import { CA_CWR, CA_OPEN, type Flight } from '../send/flight.ts'
+import { isFlightSpare } from '../send/flight-pool.ts'
 import { setTimer } from '../tables/deadlines.ts'
 import { F_SACK, T_IDLE, T_LOSS, T_PERSIST, T_RETRANSMIT, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
@@ -93,5 +94,5 @@ function timerAtRest(tcp: Tcp, tcb: Tcb, flight: Flight): void {
     return
   }
   tcb.timers &= ~T_PERSIST
-  setTimer(tcp, tcb, T_IDLE, (tcp.nowMs + IDLE_MS) | 0)
+  setTimer(tcp, tcb, T_IDLE, (tcp.nowMs + (isFlightSpare(tcp, flight) ? 0 : IDLE_MS)) | 0)
 }

@@ -2,10 +2,19 @@
 
 import { T_CORK, T_IDLE, T_LOSS, T_PACE, T_PERSIST, T_RETRANSMIT, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
-import { Flight } from './flight.ts'
+import { CA_OPEN, Flight } from './flight.ts'
 
 /** Maximum pooled records. Extra ones are left to the garbage collector. */
 const POOL_MAX = 1_024
+
+/**
+ * True if an idle connection should return its record at once. That is so while many are in use, for a connection that
+ * has neither filled its congestion window nor lost anything: its record knows nothing about the path.
+ */
+export function isFlightSpare(tcp: Tcp, flight: Flight): boolean {
+  if (tcp.flights <= POOL_MAX) return false
+  return flight.caState === CA_OPEN && !flight.cwndLimited && !flight.inEpoch && flight.retransmits === 0 && flight.mtuCeiling === 0
+}
 
 /** The connection's flight record, taken from the pool if it has none. */
 export function takeFlight(tcp: Tcp, tcb: Tcb): Flight {
@@ -23,6 +32,7 @@ export function takeFlight(tcp: Tcp, tcb: Tcb): Flight {
   flight.minRttAtMs = tcp.nowMs
   flight.mtuProbeAtMs = tcp.nowMs
   tcb.flight = flight
+  tcp.flights++
   return flight
 }
 
@@ -35,6 +45,7 @@ export function releaseFlight(tcp: Tcp, tcb: Tcb): void {
   const flight = tcb.flight
   if (flight === null) return
   tcb.flight = null
+  tcp.flights--
   flight.board.clear()
   tcp.memoryUsed -= flight.queue.weight
   flight.queue.clear()

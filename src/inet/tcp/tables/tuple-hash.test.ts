@@ -23,7 +23,7 @@ function meetings(a: Tuple, b: Tuple, keys: number): number {
 }
 
 describe('tcp/tuple-hash', () => {
-  it('is the same for the same tuple and key, and has 17 bits', () => {
+  it('is the same for the same tuple and key, and has 22 bits', () => {
     fc.assert(
       fc.property(fc.oneof(v4, v6), word, (tuple, seed) => {
         const value = new TupleHash(seed).of(...tuple)

@@ -1,15 +1,21 @@
 /**
  * Hashes a connection's addresses and ports for lookup tables: multilinear over 16-bit halves, with secret random
- * factors. The upper 17 bits are strongly universal, so any two tuples that a peer chooses collide with probability
- * 2^-17. Not for values that a peer can see; use `isn.ts` for those.
+ * factors. The upper 17 bits are strongly universal, so any two tuples that a peer chooses collide with a probability
+ * of at most 2^-17. Not for values that a peer can see; use `isn.ts` for those.
  */
 
 import { MAPPED_WORD } from '../../../base/address.ts'
 import { Prng } from '../../../base/prng.ts'
 
 /** Number of usable bits in the result of {@link TupleHash.of}. */
-export const TUPLE_HASH_BITS = 17
+export const TUPLE_HASH_BITS = 22
 const FACTORS = 18
+
+/**
+ * Moves the 17 universal bits of a sum to the bottom, where every table takes them. The next 5 bits go above them, and
+ * only split the buckets of very large tables.
+ */
+const bitsOf = (sum: number): number => (sum >>> 15) | ((sum & 0x7c00) << 7)
 
 export class TupleHash {
   private readonly random: Prng
@@ -28,7 +34,7 @@ export class TupleHash {
 
   /**
    * Hashes the remote words, the local words and `localPort << 16 | remotePort`.
-   * @returns 0 to 2^17 - 1
+   * @returns 0 to 2^22 - 1
    */
   of(
     r0: number,
@@ -50,8 +56,8 @@ export class TupleHash {
       Math.imul(k[4]!, l3 >>> 16) +
       Math.imul(k[5]!, l3 & 0xffff)
     // The words that all IPv4 addresses have in common are left out.
-    if (r2 === MAPPED_WORD && (r0 | r1) === 0) return (sum | 0) >>> (32 - TUPLE_HASH_BITS)
-    return ((sum | 0) + this.others(r0, r1, r2, l0, l1, l2)) >>> (32 - TUPLE_HASH_BITS)
+    if (r2 === MAPPED_WORD && (r0 | r1) === 0) return bitsOf(sum | 0)
+    return bitsOf((sum + this.others(r0, r1, r2, l0, l1, l2)) | 0)
   }
 
   private others(r0: number, r1: number, r2: number, l0: number, l1: number, l2: number): number {
