@@ -12,8 +12,8 @@ import {
   pairArm,
   stackArm,
 } from './tcp-arms.ts'
-import { fairnessArm, goodputArm, type Impairment } from './tcp-impaired.ts'
 import { HELD, holdArm } from './tcp-hold.ts'
+import { fairnessArm, goodputArm, type Impairment } from './tcp-impaired.ts'
 import { churnArm, floodArm } from './tcp-many.ts'
 import { linkArm, routedArm } from './wire-arms.ts'
 

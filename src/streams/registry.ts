@@ -14,6 +14,8 @@ export interface PushSpec {
   readonly options?: unknown
 }
 
+const NO_PUSHES: readonly PushSpec[] = []
+
 export class Registry {
   private readonly modules = new Map<string, AnyModule>()
   private readonly autopushes = new Map<string, readonly PushSpec[]>()
@@ -66,6 +68,6 @@ export class Registry {
   }
 
   autopush(driver: string): readonly PushSpec[] {
-    return this.autopushes.get(driver) ?? []
+    return this.autopushes.get(driver) ?? NO_PUSHES
   }
 }

@@ -9,6 +9,7 @@ import type { Random } from '../base/prng.ts'
 import type { SharedNumber } from '../base/shared-number.ts'
 import type { Clock, Instant } from '../base/time.ts'
 import { Timer, Timers } from '../base/timers.ts'
+import { LinkedSet } from './linked-set.ts'
 import type { Arena } from './mblk/arena.ts'
 import { MemoryWatch } from './memory-watch.ts'
 import type { AnyQueue } from './module.ts'
@@ -102,7 +103,7 @@ export class Runtime {
   readonly recent = new Float64Array(1)
   readonly registry = new Registry()
   /** Open streams, in the order of opening. */
-  readonly streams = new Set<Stream>()
+  readonly streams = new LinkedSet<Stream>()
   readonly counters: Counters<'module-faults' | 'messages-flushed-by-pop' | 'messages-reclaimed'> =
     makeCounters(['module-faults', 'messages-flushed-by-pop', 'messages-reclaimed'])
   /**

@@ -40,6 +40,9 @@ export interface IoctlAnswer {
 }
 
 export class Stream extends Plumbing {
+  /** The neighbours in `runtime.streams`, which manages them. */
+  older: Stream | null = null
+  newer: Stream | null = null
   private holdsProgram = false
 
   /**
@@ -63,6 +66,10 @@ export class Stream extends Plumbing {
   }
 
   /** One object that receives all events of the head, in place of the callbacks below. */
+  get program(): Program {
+    return this.head.program
+  }
+
   set program(program: Program) {
     this.head.program = program
     if (this.topNow.first !== null) qenable(this.topNow)

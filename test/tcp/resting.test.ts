@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import type { ConnectionStream } from '../../src/inet/tcp/stream/connection.ts'
 import { describePlumbing } from '../../src/node/plumbing.ts'
 import type { TcpConnection } from '../../src/socket/tcp-endpoint.ts'
 import type { ModuleInfo } from '../../src/streams/module.ts'
@@ -54,6 +55,16 @@ describe('streams of idle connections', () => {
     for (const [client] of pairs) client.shutdown()
     t.pass(1_000)
     expect(answers).toEqual(pairs.map(() => 'done'))
+  })
+
+  it('return their flight records at once while many hold one', () => {
+    const all = crowd().flat()
+    const { tcp } = (all[0]!.stream.driverState as ConnectionStream).transport
+    for (const c of all) say(c, 'x')
+    t.pass(10)
+    expect(tcp.flights).toBeLessThan(all.length)
+    t.pass(1_000)
+    expect(tcp.flights).toBe(0)
   })
 
   it('keep unread data', () => {

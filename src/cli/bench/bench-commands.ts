@@ -66,7 +66,7 @@ const benchTcp: CommandSpec = {
   summary: 'TCP, compared with a minimal C program and the kernel',
   description:
     'TCP through a TUN device and between two, against a C program on the same devices, the kernel and node:net, candidates in turn each round. ' +
-    'Scenarios: bulk, plain (without offload), pair (namespace to namespace), churn, lossnone, lossrare, losssome, lossmuch, reorder, fairness, flood (of SYNs); hold (1,000,000 connections, 6 GB of memory) when it is named. Needs root.',
+    'Scenarios: bulk, plain (without offload), pair (namespace to namespace), churn, lossnone, lossrare, losssome, lossmuch, reorder, fairness, flood (of SYNs); hold (1,000,000 connections, 5 GB of memory) when it is named. Needs root.',
   arguments: [SCENARIOS],
   options: {
     rounds: ROUNDS,

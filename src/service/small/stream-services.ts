@@ -6,7 +6,7 @@
  * costs only its callbacks, and no buffer.
  */
 import { type Counters, makeCounters } from '../../base/counters.ts'
-import { type TcpConnection, TcpListener } from '../../socket/tcp-endpoint.ts'
+import { TcpConnection, TcpListener } from '../../socket/tcp-endpoint.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { canputnext } from '../../streams/queue.ts'
@@ -38,6 +38,12 @@ interface StreamServiceOptions {
 
 type ServiceName = 'echo' | 'discard' | 'chargen'
 
+const ACCEPTED = {
+  echo: 'tcp-echo-accepted',
+  discard: 'tcp-discard-accepted',
+  chargen: 'tcp-chargen-accepted',
+} as const
+
 /**
  * A connection's callbacks, with the connection as `this`. All connections of a service share one set: four closures
  * per connection would cost as much as TCP's own record of an idle connection.
@@ -56,13 +62,10 @@ export class StreamServices {
   private readonly limit: ServiceLimit
   private readonly listeners = new Map<
     ServiceName,
-    { readonly port: number; readonly listener: TcpListener }
+    { readonly port: number; readonly listener: TcpListener; readonly callbacks: Callbacks }
   >()
-  private readonly connections: Record<ServiceName, Set<TcpConnection>> = {
-    echo: new Set(),
-    discard: new Set(),
-    chargen: new Set(),
-  }
+  /** Number of connections by service. The runtime lists their streams, so no second list takes memory here. */
+  private readonly counts: Record<ServiceName, number> = { echo: 0, discard: 0, chargen: 0 }
   /** Data that echo has read and could not send at once; rare, since it checks for room first. */
   private readonly held = new Map<TcpConnection, Mblk>()
   /** The shared pattern block. Created for the first chargen connection, and freed after the last. */
@@ -91,14 +94,14 @@ export class StreamServices {
 
   /** A service whose port stays keeps its connections. @throws StackError `ERR_ADDR_IN_USE` */
   moveTo(ports: SmallServicePorts): void {
-    for (const [name, { port, listener }] of this.listeners) {
+    for (const [name, { port, listener, callbacks }] of this.listeners) {
       if (port === ports[name]) continue
       listener.close()
       this.listeners.delete(name)
-      for (const conn of [...this.connections[name]]) {
-        conn.abort()
-        this.forget(name, conn)
-      }
+      for (const { program } of this.runtime.streams)
+        if (program instanceof TcpConnection && program.onClosed === callbacks.closed) program.abort()
+      this.counts[name] = 0
+      this.freeBlocks(name)
     }
     this.listen('echo', ports.echo, this.echo())
     this.listen('discard', ports.discard, this.discard())
@@ -108,7 +111,7 @@ export class StreamServices {
   private listen(name: ServiceName, port: number | null, callbacks: Callbacks): void {
     if (port === null || this.listeners.has(name)) return
     const listener = TcpListener.open(this.runtime, { port })
-    this.listeners.set(name, { port, listener })
+    this.listeners.set(name, { port, listener, callbacks })
     listener.onConnection = () => {
       for (let conn = listener.accept(); conn !== null; conn = listener.accept())
         this.accept(name, conn, callbacks)
@@ -116,14 +119,13 @@ export class StreamServices {
   }
 
   private accept(name: ServiceName, conn: TcpConnection, callbacks: Callbacks): void {
-    const connections = this.connections[name]
-    if (connections.size >= this.connectionsMax) {
+    if (this.counts[name] >= this.connectionsMax) {
       this.counters['tcp-refused-full']++
       this.limit.refuse()
       return conn.abort()
     }
-    this.counters[`tcp-${name}-accepted`]++
-    connections.add(conn)
+    this.counters[ACCEPTED[name]]++
+    this.counts[name]++
     conn.onReadable = callbacks.readable
     conn.onWritable = callbacks.writable
     conn.onEnd = callbacks.end
@@ -133,13 +135,21 @@ export class StreamServices {
 
   private forget(name: ServiceName, conn: TcpConnection): void {
     conn.close()
-    if (!this.connections[name].delete(conn)) return
     const held = this.held.get(conn)
     if (held !== undefined) freemsg(held)
     this.held.delete(conn)
-    if (name !== 'chargen' || this.connections.chargen.size > 0) return
-    this.characters?.free()
-    this.characters = null
+    if (--this.counts[name] === 0) this.freeBlocks(name)
+  }
+
+  /** Frees what a service holds for its connections, once it has none. */
+  private freeBlocks(name: ServiceName): void {
+    if (name === 'chargen') {
+      this.characters?.free()
+      this.characters = null
+    } else if (name === 'echo' && this.held.size > 0) {
+      for (const mp of this.held.values()) freemsg(mp)
+      this.held.clear()
+    }
   }
 
   /** RFC 862: sends all data back, until the peer has closed and received all of it. */

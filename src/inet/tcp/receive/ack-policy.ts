@@ -38,6 +38,11 @@ export function dataReceived(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment, l
     return ackNow(tcp, tcb)
   }
   if (((tcb.rcvNxt - tcb.lastAckSent) | 0) >= 2 * tcb.rcvMss) return ackNow(tcp, tcb)
+  ackLater(tcp, tcb)
+}
+
+/** Lets the ACK wait for the program's reply, for up to `delayedAckMs`. */
+export function ackLater(tcp: Tcp, tcb: Tcb): void {
   if ((tcb.flags & (F_ACK_DELAYED | F_ACK_NOW)) !== 0) return
   const { delayedAckMs } = tcp.settings
   if (delayedAckMs <= 0) return ackNow(tcp, tcb)

@@ -8,7 +8,7 @@ import { lastBlocks, memoryInUse, SPENT, segmentBytes } from '../memory.ts'
 import type { Segment } from '../segment.ts'
 import { F_FIN_RECEIVED, F_ORPHAN, F_SACK, F_UNACCEPTED, type Intake, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
-import { ackNow, dataReceived } from './ack-policy.ts'
+import { ackLater, ackNow, dataReceived } from './ack-policy.ts'
 import { condensed, inBlocksOf } from './condense.ts'
 import { clearForInOrder, drainReassembly, dropReassembly, enqueue, noteDuplicate } from './intake.ts'
 import { takeIntake } from './intake-turns.ts'
@@ -152,7 +152,9 @@ function outOfOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): void {
 function finIn(tcp: Tcp, tcb: Tcb): void {
   tcb.rcvNxt = (tcb.rcvNxt + 1) | 0
   tcb.flags |= F_FIN_RECEIVED
-  ackNow(tcp, tcb)
+  // The program cannot answer before it has accepted the connection. As in Linux, the ACK waits for its answer or FIN.
+  if ((tcb.flags & F_UNACCEPTED) !== 0 && !tcb.settings.quickAck) ackLater(tcp, tcb)
+  else ackNow(tcp, tcb)
   if (tcb.intake !== null) dropReassembly(tcp, tcb.intake)
   if (tcb.state === ESTABLISHED) tcb.state = CLOSE_WAIT
   else if (tcb.state === FIN_WAIT_1) tcb.state = CLOSING

@@ -13,7 +13,13 @@ const POOL_MAX = 1_024
  */
 export function isFlightSpare(tcp: Tcp, flight: Flight): boolean {
   if (tcp.flights <= POOL_MAX) return false
-  return flight.caState === CA_OPEN && !flight.cwndLimited && !flight.inEpoch && flight.retransmits === 0 && flight.mtuCeiling === 0
+  return (
+    flight.caState === CA_OPEN &&
+    !flight.cwndLimited &&
+    !flight.inEpoch &&
+    flight.retransmits === 0 &&
+    flight.mtuCeiling === 0
+  )
 }
 
 /** The connection's flight record, taken from the pool if it has none. */

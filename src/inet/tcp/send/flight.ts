@@ -157,7 +157,8 @@ export class Flight {
     this.probing = false
     this.sendFirst = false
     this.inEpoch = false
-    this.cc.fill(0)
+    // A loop, since `fill` is a call into V8's runtime.
+    for (let i = 0; i < CC_WORDS; i++) this.cc[i] = 0
     this.roundEnd = seq
     this.roundMinUs = 0
     this.lastRoundMinUs = 0
