@@ -130,16 +130,17 @@ describe.skipIf(reason !== '')(titled('programs on several processors', reason),
       if (require.main === module)
         server.listen(0, async () => {
           const { port } = server.address()
-          const answer = await (await fetch('http://127.0.0.1:' + port)).text()
+          const answer = await (await fetch('http://web:' + port)).text()
           class Own extends net.Socket {}
           new Own().connect(9, '127.0.0.1').on('error', error => {
             throw new Error([port, answer, process.argv[2], error.code].join(' '))
           })
         })
-      net.createServer(socket => process.exit(7)).listen(100 + Number(index))`,
+      process.on('exit', code => index === '1' && console.log('ends with', code))
+      net.createServer(() => (console.log('bye'), process.exit(7))).listen(100 + Number(index))`,
     )
     const said = await run(`
-      const node = await start({ services: { own: { log: ${file(
+      const node = await start({ hosts: { web: '127.0.0.1' }, services: { own: { log: ${file(
         'log.mjs',
         `import { createServer } from 'putnext/net'
         globalThis.reports = []
@@ -149,7 +150,7 @@ describe.skipIf(reason !== '')(titled('programs on several processors', reason),
       const port = reports[0].split(' ')[1]
       console.log(reports.sort().join('\\n').replaceAll(port, 'PORT'))
       await ask(node, 101)`)
-    expect(said).toEqual(['0 PORT 0 -v ENOTSUP', '1 PORT 1 -v ENOTSUP', 'exit 7: '])
+    expect(said).toEqual(['0 PORT 0 -v ENOTSUP', '1 PORT 1 -v ENOTSUP', 'bye', 'ends with 7', 'exit 7: '])
   })
 
   it('an uncaught error of a further processor ends the process', async () => {

@@ -29,28 +29,31 @@ describe('the guide to several processors', () => {
       expect(read('docs/guides/processors.md')).toContain(read(`${EXAMPLE}/${name}`).replace(/^.*\n/, ''))
   })
 
-  it.skipIf(reason !== '')(titled('Express answers from both processors, over one address', reason), async () => {
-    const netns = `pxg-${process.pid}`
-    const state = mkdtempSync(join(tmpdir(), 'pxg-'))
-    createNamespace(shim!, netns)
-    const env = { ...process.env, PUTNEXT_STATE_DIR: state }
-    const start = (...args: string[]) =>
-      insideNamespace(shim!, `/run/netns/${netns}`, () =>
-        spawn(process.execPath, args, { cwd: ROOT, env, stdio: ['ignore', 'pipe', 'inherit', 'pipe'] }),
-      )
-    const node = start('dist/cli/main.js', 'node', 'run', `${EXAMPLE}/web.yaml`, '--quiet', '--ready-fd=3')
-    const ended = once(node, 'exit')
-    onTestFinished(async () => {
+  it.skipIf(reason !== '')(
+    titled('Express answers from both processors, over one address', reason),
+    async () => {
+      const netns = `pxg-${process.pid}`
+      const state = mkdtempSync(join(tmpdir(), 'pxg-'))
+      createNamespace(shim!, netns)
+      const env = { ...process.env, PUTNEXT_STATE_DIR: state }
+      const start = (...args: string[]) =>
+        insideNamespace(shim!, `/run/netns/${netns}`, () =>
+          spawn(process.execPath, args, { cwd: ROOT, env, stdio: ['ignore', 'pipe', 'inherit', 'pipe'] }),
+        )
+      const node = start('dist/cli/main.js', 'node', 'run', `${EXAMPLE}/web.yaml`, '--quiet', '--ready-fd=3')
+      const ended = once(node, 'exit')
+      onTestFinished(async () => {
+        node.kill()
+        await ended
+        deleteNamespace(shim!, netns)
+        rmSync(state, { recursive: true })
+      })
+      await Promise.race([once(node.stdio[3]!, 'data'), ended])
+      const imports = "import events from 'node:events'; import http from 'node:http'"
+      const client = start('--input-type=module', '-e', imports + CLIENT)
+      expect(await text(client.stdout!)).toBe('{"processor":"0"},{"processor":"1"}\n')
       node.kill()
-      await ended
-      deleteNamespace(shim!, netns)
-      rmSync(state, { recursive: true })
-    })
-    await Promise.race([once(node.stdio[3]!, 'data'), ended])
-    const imports = "import events from 'node:events'; import http from 'node:http'"
-    const client = start('--input-type=module', '-e', imports + CLIENT)
-    expect(await text(client.stdout!)).toBe('{"processor":"0"},{"processor":"1"}\n')
-    node.kill()
-    expect(await ended).toEqual([0, null])
-  })
+      expect(await ended).toEqual([0, null])
+    },
+  )
 })

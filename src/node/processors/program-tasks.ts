@@ -1,4 +1,5 @@
 /** The tasks with which the first processor has the others run services and programs. */
+
 import { callTallies } from '../../rpc/call-tally.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { setPortClaims } from '../../transport/port-claims.ts'
@@ -8,6 +9,7 @@ import type { TlsTrust } from '../../trust/tls/enable.ts'
 import type { NodeConfig } from '../config.ts'
 import type { RunningServices, ServicesHealth } from '../running-services.ts'
 import { withDefaultRules } from '../trust-rules.ts'
+import { exitAsProcess, writeAsProcess } from './as-process.ts'
 import { PortTable } from './port-table.ts'
 import { type Processors, processorTask } from './tasks.ts'
 
@@ -18,6 +20,7 @@ export interface ProgramNode {
   readonly processors: Processors | null
   readonly services: RunningServices
   openPrograms(path: string): Promise<unknown>
+  findName(name: string, family?: 0 | 4 | 6): Promise<readonly string[] | null>
 }
 
 /** Time between two looks at the health of a managed node's services, in ms. */
@@ -36,6 +39,9 @@ export const OPEN_PORT = processorTask<string>('programs.open-port')
 /** Tasks of the first processor. */
 export const REPORT_HEALTH = processorTask<ServicesHealth>('programs.health')
 export const END_PROCESS = processorTask<number>('programs.exit')
+export const FIND_NAME = processorTask<[name: string, family: 0 | 4 | 6], readonly string[] | null>(
+  'programs.find-name',
+)
 export const SHARE_ENDED = processorTask<string>('programs.share-ended')
 
 export const credentialsOf = (runtime: Runtime): HeldCredentials | null =>
@@ -63,7 +69,10 @@ export function servePrograms(node: ProgramNode): void {
   })
   processors.handle(OPEN_PORT, async path => void (await node.openPrograms(path)))
   if (node.config.centre !== undefined) reportHealth(node, processors)
-  exitAsProcess(processors)
+  // Only the first processor knows the name servers that DHCP and routers have given.
+  node.findName = (name, family = 0) => processors.call(0, FIND_NAME, [name, family]).catch(() => null)
+  writeAsProcess()
+  exitAsProcess(code => void processors.call(0, END_PROCESS, code).catch(() => {}))
 }
 
 function healthOf({ runtime, services }: ProgramNode): ServicesHealth {
@@ -82,18 +91,4 @@ function reportHealth(node: ProgramNode, processors: Processors): void {
     last = JSON.stringify(health)
   }, HEALTH_MS).unref()
   node.runtime.ends.add(() => clearInterval(timer))
-}
-
-/** In a thread, Node's `process.exit` would end only that thread, and leave a node without one of its processors. */
-function exitAsProcess(processors: Processors): void {
-  const { exit } = process
-  let isFatal = false
-  // Node itself calls `process.exit` after an uncaught error, which the first processor gets as the thread's error.
-  process.on('uncaughtExceptionMonitor', () => {
-    isFatal = process.listenerCount('uncaughtException') === 0
-  })
-  process.exit = code => {
-    if (!isFatal) processors.call(0, END_PROCESS, Number(code ?? process.exitCode ?? 0)).catch(() => {})
-    return exit(code)
-  }
 }

@@ -7,6 +7,7 @@ import { makePortMemory, PortTable } from './port-table.ts'
 import {
   credentialsOf,
   END_PROCESS,
+  FIND_NAME,
   FOLLOW_CREDENTIALS,
   KEEP_SERVICES,
   type ProgramNode,
@@ -22,6 +23,7 @@ export async function leadPrograms(node: ProgramNode): Promise<void> {
   const memory = makePortMemory()
   setPortClaims(node.runtime, new PortTable(memory, 0))
   processors.handle(END_PROCESS, code => process.exit(code))
+  processors.handle(FIND_NAME, ([name, family]) => node.findName(name, family))
   node.services.spread = new OtherServices(node, processors)
   await processors.callOthers(SHARE_PORTS, memory)
 }
