@@ -140,7 +140,7 @@ describe.skipIf(reason !== '')(titled('programs on several processors', reason),
       net.createServer(() => (console.log('bye'), process.exit(7))).listen(100 + Number(index))`,
     )
     const said = await run(`
-      const node = await start({ hosts: { web: '127.0.0.1' }, services: { own: { log: ${file(
+      const node = await start({ hosts: { web: ['127.0.0.1'] }, services: { own: { log: ${file(
         'log.mjs',
         `import { createServer } from 'putnext/net'
         globalThis.reports = []

@@ -5,6 +5,12 @@ import { nodeFileOf, packagesIn, withPackages } from './node-file.ts'
 const fileOf = (own: NodeFile, values: NodeFile, local: string[] = []) => nodeFileOf(own, { values, local })
 
 describe('nodeFileOf', () => {
+  it("adds options to a node's program, which may be a package", () => {
+    const file = fileOf({ services: { app: 'package:web' } }, { services: { app: { processors: 1 } } })
+    expect(file).toEqual({ services: { app: { module: 'package:web', processors: 1 } } })
+    expect(packagesIn(file)).toEqual(['web'])
+  })
+
   it('merges maps, replaces lists, and leaves other keys as they are written', () => {
     const own = {
       name: 'n1',

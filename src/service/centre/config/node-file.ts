@@ -55,11 +55,10 @@ export function longForm(file: NodeFile): NodeFile {
       ? Object.fromEntries(services.map(name => [name, true]))
       : services,
   )
+  const longEntry = (module: unknown): unknown => (typeof module === 'string' ? { module } : module)
   for (const service of HOSTING_SERVICES)
-    long = changedAt(long, ['services', service], entries =>
-      mapValues(entries, module => (typeof module === 'string' ? { module } : module)),
-    )
-  return long
+    long = changedAt(long, ['services', service], entries => mapValues(entries, longEntry))
+  return changedAt(long, ['services', 'app'], longEntry)
 }
 
 /** Maps are merged key by key; any other value replaces the lower one. */
@@ -138,7 +137,7 @@ export function withPackages(file: NodeFile, fileOf: (name: string) => string): 
   result = changedAt(result, ['autopush'], drivers => mapValues(drivers, pushes))
   for (const service of HOSTING_SERVICES)
     result = changedAt(result, ['services', service], entries => mapValues(entries, inEntry))
-  return result
+  return changedAt(result, ['services', 'app'], inEntry)
 }
 
 /** Lists the names of the packages that a node file, or a part of one, names. They are sorted, each once. */
