@@ -15,6 +15,8 @@ struct port {
   struct arena *arena;
   napi_ref desc, clock, callback;
   uv_poll_t *poll;
+  uv_idle_t *idle; /* NULL until the first stayAwake */
+  double awake_until;
   napi_async_cleanup_hook_handle hook;
   int32_t id;
 };
@@ -40,11 +42,15 @@ static void poll_closed(uv_handle_t *handle) {
   free(handle);
 }
 
+static void idle_closed(uv_handle_t *handle) { free(handle); }
+
 static void close_port(struct port *port) {
   table_remove(&port->shim->ports, port->id);
   port->arena->ports--;
   (void)uv_poll_stop(port->poll);
   uv_close((uv_handle_t *)port->poll, poll_closed);
+  /* libuv finishes the handle that was closed last first, so this one is gone before the hook lets Node go on. */
+  if (port->idle != NULL) uv_close((uv_handle_t *)port->idle, idle_closed);
   /* uv_close has taken the descriptor out of the loop's epoll set, so the device is gone when detach returns. */
   close(port->x.fd);
 }
@@ -194,6 +200,29 @@ static napi_value call_port_ref(napi_env env, napi_callback_info info) {
   return result_int(&a, 0);
 }
 
+static void idle_pass(uv_idle_t *handle) {
+  const struct port *port = uv_handle_get_data((uv_handle_t *)handle);
+  if (clock_us() >= port->awake_until) (void)uv_idle_stop(handle);
+}
+
+/* stayAwake(port, us) -> 0 or -errno; for that long the event loop looks at its descriptors without sleeping */
+static napi_value call_stay_awake(napi_env env, napi_callback_info info) {
+  struct args a = args_begin(env, info);
+  struct port *port = arg_port(&a);
+  int32_t us = arg_int(&a);
+  if (a.failed) return NULL;
+  if (port == NULL) return result_int(&a, -EBADF);
+  if (port->idle == NULL) {
+    port->idle = calloc(1, uv_handle_size(UV_IDLE_TYPE));
+    if (port->idle == NULL) return result_int(&a, -ENOMEM);
+    (void)uv_idle_init(uv_handle_get_loop((uv_handle_t *)port->poll), port->idle);
+    uv_handle_set_data((uv_handle_t *)port->idle, port);
+    uv_unref((uv_handle_t *)port->idle);
+  }
+  port->awake_until = clock_us() + us;
+  return result_int(&a, uv_idle_start(port->idle, idle_pass));
+}
+
 /* pin(port, slot, bytes) -> 0 or -errno; valid for the next exchange only, the caller keeps `bytes` until then */
 static napi_value call_pin(napi_env env, napi_callback_info info) {
   struct args a = args_begin(env, info);
@@ -255,7 +284,7 @@ static const struct method methods[] = {
     {"attach", call_attach},      {"detach", call_detach},  {"pollStart", call_poll_start},
     {"pollStop", call_poll_stop}, {"portRef", call_port_ref}, {"pin", call_pin},
     {"exchange", call_exchange},  {"fdClose", call_fd_close},
-    {"streamWrite", call_stream_write}, {"streamRead", call_stream_read},
+    {"streamWrite", call_stream_write}, {"streamRead", call_stream_read}, {"stayAwake", call_stay_awake},
 };
 
 bool define_port(napi_env env, napi_value exports, struct shim *shim) {

@@ -1,6 +1,7 @@
 /** Servers and clients for each kind of call or request that the benchmarks compare. */
 import http from 'node:http'
 import http2 from 'node:http2'
+import { createRequire } from 'node:module'
 import type { Server as NetServer } from 'node:net'
 import { kernelHost } from '../kernel/host.ts'
 import { RpcClient } from '../rpc/client.ts'
@@ -13,11 +14,16 @@ import { callGrpc, makeGrpcServer, serveGrpc } from './rpc-grpc.ts'
 import { BLOB_BYTES, BLOB_CALL, benchService, NULL_CALL, PORT_RPC } from './rpc-program.ts'
 
 /** `frames` is an echo over node:net; `local` is an in-process function call. */
-export type CallKind = 'rpc' | 'grpc' | 'frames' | 'local' | 'http1' | 'http2'
+export type CallKind = 'rpc' | 'grpc' | 'frames' | 'local' | 'http1' | 'http2' | 'express'
 
 export interface Calls {
   readonly call: OneCall
   end(): void
+}
+
+/** The part of an Express application that the benchmark uses. The package is installed only in a git clone. */
+interface ExpressApp extends http.RequestListener {
+  get(path: string, handler: (request: unknown, response: { send(body: string): void }) => void): void
 }
 
 /** Port of all servers except those of ONC RPC. */
@@ -49,15 +55,20 @@ export async function serveCalls(kind: CallKind, host: SocketHost | null, addres
       return
     }
     default: {
-      const server: NetServer =
-        kind === 'http1'
-          ? http.createServer((_request, response) => response.end(BODY))
-          : http2.createServer((_request, response) => response.end(BODY))
+      const server = await makeHttpServer(kind)
       if (host !== null) serve(server, createServer(host))
       const at = host === null ? address : undefined
       await new Promise<void>(resolve => server.listen(PORT_CALLS, at, resolve))
     }
   }
+}
+
+async function makeHttpServer(kind: 'http1' | 'http2' | 'express'): Promise<NetServer> {
+  if (kind === 'http2') return http2.createServer((_request, response) => response.end(BODY))
+  if (kind === 'http1') return http.createServer((_request, response) => response.end(BODY))
+  const app = (createRequire(import.meta.url)('express') as () => ExpressApp)()
+  app.get('/', (_request, response) => response.send(BODY))
+  return http.createServer(app)
 }
 
 /** @param isBlob - make calls with 1 MiB results instead of null calls @throws if no server is listening */

@@ -2,12 +2,12 @@
  * `putnext bench http`: sends HTTP/1.1, HTTP/2 and gRPC requests to the same server on a node's stack and on kernel
  * sockets. The client uses kernel sockets. Needs root and a TUN device.
  */
+import { createRequire } from 'node:module'
 import { type CallKind, PORT_CALLS } from './calls.ts'
 import { type Arm, type LoadTimes, limitMsOf } from './harness.ts'
 import type { FlightResult } from './loads.ts'
 import { atEnd } from './peers.ts'
 import { EndProcess } from './processes.ts'
-import { hasGrpc } from './rpc-grpc.ts'
 import {
   type BenchScenario,
   chooseScenarios,
@@ -24,6 +24,21 @@ const MANY = 50
 const ONE_RATE = 'calls/s, one at a time'
 const MANY_RATE = `calls/s, ${MANY} in flight`
 
+/** Packages that scenarios need. They are installed only in a git clone of Putnext. */
+const PACKAGES: Readonly<Record<string, string>> = { express: 'express', grpc: '@grpc/grpc-js' }
+
+function canRun({ name }: BenchScenario): boolean {
+  const needed = PACKAGES[name]
+  try {
+    if (needed !== undefined) createRequire(import.meta.url).resolve(needed)
+    return true
+  } catch {
+    return false
+  }
+}
+
+const usesWrk = (kind: string): boolean => kind === 'http1' || kind === 'express'
+
 function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind: CallKind): Arm {
   const { left, right } = pairOf(site, 'http')
   const isStack = name === 'stack'
@@ -34,7 +49,7 @@ function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind:
   })
   const client = new EndProcess(left, { calls: { kind, address: null } })
   const load = async (inFlight: number, times: LoadTimes): Promise<number> => {
-    if (kind === 'http1')
+    if (usesWrk(kind))
       return runWrk(atEnd(left, 'near'), `http://${address}:${PORT_CALLS}/`, inFlight, times)
     const { seconds, warmupSeconds } = times
     const question = { ask: 'flight', address, inFlight, seconds, warmupSeconds } as const
@@ -44,7 +59,7 @@ function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind:
   return {
     name,
     title,
-    parts: kind === 'http1' ? [server] : [server, client],
+    parts: usesWrk(kind) ? [server] : [server, client],
     run: async times => {
       // Run the concurrent load first: V8 needs some ten thousand gRPC calls to warm up, too many to make one at a
       // time.
@@ -54,14 +69,14 @@ function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind:
   }
 }
 
-const scenario = (name: CallKind, title: string, server: string, atLeast: number): BenchScenario => ({
+const scenario = (name: CallKind, title: string, server: string, manyAtLeast = 1): BenchScenario => ({
   name,
   title,
   demands: [ONE_RATE, MANY_RATE].map(figure => ({
     figure,
     arm: 'stack',
     against: 'kernel',
-    limit: { atLeast },
+    limit: { atLeast: figure === MANY_RATE ? manyAtLeast : 1 },
   })),
   arms: site => [
     httpArm(site, 'stack', `${server} on a node's stack`, name),
@@ -70,9 +85,10 @@ const scenario = (name: CallKind, title: string, server: string, atLeast: number
 })
 
 const SCENARIOS: readonly BenchScenario[] = [
-  scenario('http1', `requests of HTTP/1.1 from wrk, on 1 connection and on ${MANY}`, 'node:http', 1),
-  scenario('http2', 'requests of HTTP/2 from node:http2, on one connection', 'node:http2', 0.9),
-  scenario('grpc', 'null calls of gRPC from @grpc/grpc-js, on one connection', '@grpc/grpc-js', 0.9),
+  scenario('http1', `requests of HTTP/1.1 from wrk, on 1 connection and on ${MANY}`, 'node:http', 1.2),
+  scenario('express', 'the same requests to a route of an Express application', 'Express'),
+  scenario('http2', 'requests of HTTP/2 from node:http2, on one connection', 'node:http2'),
+  scenario('grpc', 'null calls of gRPC from @grpc/grpc-js, on one connection', '@grpc/grpc-js'),
 ]
 
 /**
@@ -80,9 +96,7 @@ const SCENARIOS: readonly BenchScenario[] = [
  * {@link runScenarios}
  */
 export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
-  const isThere = await hasGrpc()
-  const all = SCENARIOS.filter(({ name }) => isThere || name !== 'grpc')
-  const chosen = chooseScenarios('http', all, options.only)
-  if (chosen.some(({ name }) => name === 'http1')) requireWrk()
+  const chosen = chooseScenarios('http', SCENARIOS.filter(canRun), options.only)
+  if (chosen.some(({ name }) => usesWrk(name))) requireWrk()
   return runScenarios('http', chosen, 2, { rounds: 5, seconds: 2, warmupSeconds: 2, ...options })
 }

@@ -81,7 +81,7 @@ export const SCENARIOS: readonly BenchScenario[] = [
       against(PAIR, 'messages', 'ceiling', { atLeast: 0.9 }),
       against(PAIR, 'messages', 'kernel', { atLeast: 1 }),
       against(PAIR, 'messages', 'iperf3', { atLeast: 1 }),
-      against(PAIR, 'duplex', 'messages', { atLeast: 0.5 }),
+      against(PAIR, 'duplex', 'messages', { atLeast: 0.8 }),
       against(PAIR, 'duplex', 'nodenet', { atLeast: 1 }),
     ],
     arms: site => [

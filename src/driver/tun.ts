@@ -43,8 +43,8 @@ export interface TunHost {
   readonly shim: Shim
   /** The shim's number for the runtime's arena. */
   readonly arenaId: number
-  /** Called whenever the device is ready, after the queue was enabled. Must run the stack until it is idle. */
-  readonly onReady: () => void
+  /** Called whenever the device is ready, with its write queue. Must enable that and run the stack. */
+  readonly onReady: (q: Queue<Tun>) => void
 }
 
 export const TUN_COUNTERS = [
@@ -152,8 +152,7 @@ export class Tun {
       this.waitingToWrite = false
       this.host.shim.pollStart(this.port, POLL_READABLE)
     }
-    qenable(WR(q))
-    this.host.onReady()
+    this.host.onReady(WR(q))
   }
 
   /** Stops polling and retries after a delay. */

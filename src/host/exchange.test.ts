@@ -290,6 +290,7 @@ describe.skipIf(reason !== '')(titled('host/shim exchange over two TUNs of one n
       shim.pollStart(b.port, POLL_READABLE),
       shim.pollStop(b.port),
       shim.portRef(b.port, 1),
+      shim.stayAwake(b.port, 1),
       shim.pin(b.port, 1, b.memory),
     ]
     expect(calls).toEqual(calls.map(() => -EBADF))

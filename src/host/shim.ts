@@ -36,6 +36,8 @@ export interface ShimPorts {
   pollStart(port: PortId, events: number): number
   pollStop(port: PortId): number
   portRef(port: PortId, on: 0 | 1): number
+  /** For `us` µs from now, the event loop looks at its descriptors without sleeping. This does not keep it alive. */
+  stayAwake(port: PortId, us: number): number
   /**
    * Maps `bytes` as region `slot` (1 to {@link REGION_COUNT} - 1), for the next exchange only. The caller must keep
    * `bytes` alive until then.

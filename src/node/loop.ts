@@ -9,13 +9,14 @@
  *   3. Flush: TCP sends what is due. An answer from step 2 carries the acknowledgment.
  *   4. Give packets to the devices. The same native call reads again, and is step 1 of the next round.
  *   5. Deliver events to the programs that use Node's sockets or promises. Their output takes steps 3 and 4 at once.
- *   6. Poll for the next packet for a moment, then sleep until a device is readable or a deadline is due.
+ *   6. Poll for the next packet for a moment, then sleep until a device is readable or a deadline is due. Programs on
+ *      Node's sockets go on in ticks and immediates, so for them the event loop does the polling.
  *
  * The levels of the run queue keep steps 2 to 4 in order, so no module needs to know what else is waiting. Step 5 is
  * outside the run queue, because programs expect their ticks and promises to run between two events. So a turn ends
  * when an event is pending, and a program's write starts the next one from a tick. Two rules keep Node's promises:
  *
- *   - An answer never overtakes a `setImmediate` that the program called when it wrote. So each write schedules an
+ *   - An answer never overtakes a `setImmediate` that the program called when it wrote. So a write schedules an
  *     immediate of ours, and until that has run, events queue up behind it.
  *   - Timers and other sockets never starve: after HOLD_US, work continues only from the event loop.
  */
@@ -32,6 +33,7 @@ import { HostMachine } from '../machine/host.ts'
 import type { Life, Machine } from '../machine/machine.ts'
 import { ProgramHold } from '../socket/program-hold.ts'
 import { Arena } from '../streams/mblk/arena.ts'
+import type { AnyQueue } from '../streams/module.ts'
 import { qenable, WR } from '../streams/queue.ts'
 import { Runtime, type StackEvent } from '../streams/runtime.ts'
 import { BusyPoll } from './busy-poll.ts'
@@ -62,6 +64,8 @@ export interface NodeLoopOptions {
 export const SPIN_US = 100
 /** Time after which the event loop gets its turn in any case, in µs. */
 const HOLD_US = 2_000
+/** Time for which Node's sockets count as in use after an event or a write, in µs. */
+const SOCKETS_US = 100_000
 /**
  * Procedures run between two checks of the time. One device procedure moves 64 packets, which can take milliseconds on
  * a busy machine, so running the whole queue could block the event loop for seconds.
@@ -84,14 +88,18 @@ export class NodeLoop {
   private readonly deadline: Deadline
   private readonly busyPoll: BusyPoll
   private held = 0
-  /** `due`: a tick will start a turn. */
+  /** `due`: a turn is about to start, usually from a tick. */
   private state: 'asleep' | 'due' | 'running' | 'closed' = 'asleep'
   /**
    * An immediate is pending that will start a turn. Until it runs, the programs' own immediates may also be pending.
    */
   private scheduled = false
+  /** Another immediate must follow the pending one, which may run a whole pass before those of a later write. */
+  private scheduledAgain = false
   /** Time until which a tick may start a turn, in µs. */
   private tickUntil = 0
+  /** Time until which Node's sockets count as in use, in µs. Polling must then leave the event loop running. */
+  private socketsUntil = 0
 
   constructor(options: NodeLoopOptions = {}) {
     const arena = options.arena ?? new Arena()
@@ -130,7 +138,7 @@ export class NodeLoop {
 
   /** The driver for a kind of device, wrapped to notify this loop when a device opens or closes. */
   private tunDriver(shim: Shim, kind: DeviceKind): ReturnType<typeof tunDriver> {
-    const info = tunDriver({ shim, arenaId: this.arenaId, onReady: () => this.runAndDeliver() }, kind)
+    const info = tunDriver({ shim, arenaId: this.arenaId, onReady: q => this.deviceReady(q) }, kind)
     const { devices } = this.busyPoll
     return {
       ...info,
@@ -147,15 +155,14 @@ export class NodeLoop {
     }
   }
 
-  /**
-   * One turn.
-   * @param polls - false to leave polling to {@link settled}, after the work that programs have deferred
-   */
-  private turn(polls: boolean): void {
+  private turn(): void {
     if (this.state === 'running' || this.state === 'closed') return
     const { runtime, busyPoll } = this
     const { scheduler, recent } = runtime
     const end = recent[0]! + HOLD_US
+    if (scheduler.socketsUsed) this.socketsUntil = recent[0]! + SOCKETS_US
+    scheduler.socketsUsed = false
+    const servesSockets = recent[0]! < this.socketsUntil
     this.state = 'running'
     try {
       let more: boolean
@@ -168,35 +175,40 @@ export class NodeLoop {
         // Step 5: a pending event matters more than the next packet.
         if (scheduler.programEvents > 0) break
         // Step 6: poll...
-        more ||= polls && busyPoll.poll()
+        more ||= !servesSockets && busyPoll.poll()
       } while (more && recent[0]! < end)
     } finally {
       if (this.state === 'running') this.state = 'asleep'
     }
     // ...and sleep. Remaining work resumes after the pending events, so that their replies are sent together with it.
-    if (!scheduler.idle) this.tickUntil = 0
-    if (!scheduler.idle || (!polls && busyPoll.isWanted)) this.schedule()
+    if (!scheduler.idle) {
+      this.tickUntil = 0
+      this.schedule()
+    } else if (servesSockets && scheduler.programEvents === 0) busyPoll.watch()
     this.deadline.set()
   }
 
-  /** Runs a turn now. For callbacks of the event loop. */
-  run(polls = true): void {
+  /** Runs a turn now. For callbacks of the event loop. @param hasInput - a device is ready */
+  run(hasInput = false): void {
+    const { recent } = this.runtime
     this.runtime.refresh()
-    this.tickUntil = this.runtime.recent[0]! + HOLD_US
-    this.turn(polls)
+    if (hasInput) this.busyPoll.endWatch(recent[0]!)
+    this.tickUntil = recent[0]! + HOLD_US
+    this.turn()
   }
 
   /**
    * Runs a turn and delivers its first event directly instead of through an immediate. Must be the last action of an
    * event loop callback.
-   * @returns whether an event was delivered
    */
-  private runAndDeliver(): boolean {
+  private deviceReady(q: AnyQueue): void {
     const { scheduler } = this.runtime
+    // The turn begins here. An immediate for it would be wasted, and would rule out direct delivery.
+    if (this.state === 'asleep') this.state = 'due'
+    qenable(q)
     scheduler.takesEvent = !this.scheduled
     try {
-      this.run()
-      return scheduler.event !== null
+      this.run(true)
     } finally {
       scheduler.deliverEvent()
     }
@@ -213,18 +225,19 @@ export class NodeLoop {
     }
     if (recent[0]! >= this.tickUntil) return this.schedule()
     this.state = 'due'
-    if (scheduler.event !== null) return this.machine.soon(answerOf, this)
-    this.schedule()
+    // After a directly delivered event, the event loop runs all immediates before it looks at the devices again.
+    if (scheduler.event === null) this.schedule()
     this.machine.soon(tickOf, this)
   }
 
   /** Runs a turn after the pending microtasks. For the event loop only. */
-  tick(polls = true): void {
+  tick(): void {
     this.runtime.refresh()
-    this.turn(polls)
+    this.turn()
   }
 
   private schedule(): void {
+    this.scheduledAgain = this.scheduled
     if (this.scheduled) return
     this.scheduled = true
     this.machine.nextTurn(turnCameOf, this)
@@ -233,19 +246,8 @@ export class NodeLoop {
   /** Called by the immediate that {@link schedule} sets. For the event loop only. */
   turnCame(): void {
     this.scheduled = false
-    const { scheduler } = this.runtime
-    if (!scheduler.idle || !this.busyPoll.isWanted || scheduler.programEvents > 0) this.run()
-    // Programs' immediates may be queued behind this one, so poll only after they have run.
-    else this.machine.nextTurn(settledOf, this)
-  }
-
-  /** Polls for the next packet, now that the immediates of programs have run. For the event loop only. */
-  settled(): void {
-    // A program has written again meanwhile.
-    if (this.scheduled) this.run(false)
-    // After delivering an event, schedule an immediate: otherwise device events could overtake the immediates that its
-    // handler scheduled.
-    else if (this.runAndDeliver()) this.schedule()
+    if (this.scheduledAgain) this.schedule()
+    this.run()
   }
 
   /** Keeps the program running even with no socket open; `release` undoes one `hold`. */
@@ -273,10 +275,4 @@ export class NodeLoop {
 }
 
 const tickOf = (loop: NodeLoop): void => loop.tick()
-/**
- * The turn that follows a directly delivered event. It does not poll, which would delay the ticks that Node queued
- * after the program's write.
- */
-const answerOf = (loop: NodeLoop): void => loop.tick(false)
 const turnCameOf = (loop: NodeLoop): void => loop.turnCame()
-const settledOf = (loop: NodeLoop): void => loop.settled()

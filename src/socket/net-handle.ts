@@ -268,6 +268,7 @@ export class TcpHandle extends AsyncResource {
   }
 
   private sendFirst(done: WriteDone): string | null {
+    this.runtime.scheduler.socketsUsed = true
     const state = this.send()
     if (state === 'done') return null
     if (state === 'failed') return this.errorCode()

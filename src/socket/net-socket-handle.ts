@@ -62,6 +62,8 @@ function readUnconsumed(this: NetSocketHandle, data: ArrayBuffer | undefined): u
   return this.onread(data)
 }
 
+const finishWrite = (handle: NetSocketHandle, request: object): void => handle.finishWrite(request, 0)
+
 export class NetSocketHandle extends JsStream implements HandleOwner {
   readonly #host: SocketHost
   socket!: HandleSocket
@@ -263,7 +265,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     this.socket.emit('drain')
   }
 
-  // ---- called by Node's C++ side, which expects the end of a write or shutdown in a later turn
+  // ---- called by Node's C++ side, which expects the end of a write or shutdown after the call has returned
 
   isClosing(): boolean {
     return false
@@ -287,7 +289,8 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     for (const chunk of chunks) bytes += chunk.length
     socket._unrefTimer()
     const answer = tcp.write(chunks, bytes, code => this.#written(request, code))
-    if (answer === null) this.#later(() => this.finishWrite(request, 0))
+    // HTTP/2 neither reads nor writes until this write has ended.
+    if (answer === null) process.nextTick(finishWrite, this, request)
     else if (answer !== LATER) return statusOf(answer)
     else {
       this.#isWriting = true

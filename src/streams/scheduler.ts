@@ -87,6 +87,9 @@ export class Scheduler {
   /** The event that the loop is about to deliver directly, or is delivering. */
   event: ProgramEvent | null = null
 
+  /** One of Node's sockets has had an event or a write since the loop last cleared this. */
+  socketsUsed = false
+
   private reporting = false
   /** Number of events delivered since replies were last sent. */
   private reported = 0
@@ -110,6 +113,7 @@ export class Scheduler {
   beginEvent(): void {
     this.programEvents--
     this.reporting = true
+    this.socketsUsed = true
   }
 
   endEvent(): void {

@@ -43,6 +43,7 @@ describe.skipIf(reason !== '')(titled('bench http in namespaces', reason), () =>
     ])
     expect(figures).toEqual([
       ['http1', arms],
+      ['express', arms],
       ['http2', arms],
       ['grpc', arms],
     ])
@@ -55,14 +56,14 @@ describe.skipIf(reason !== '')(titled('bench http in namespaces', reason), () =>
     }
     // One round decides nothing.
     expect(report.requirements.map(({ limit, verdict }) => [limit, verdict])).toEqual(
-      [1, 1, 0.9, 0.9, 0.9, 0.9].map(atLeast => [{ atLeast }, 'unclear']),
+      [1, 1.2, 1, 1, 1, 1, 1, 1].map(atLeast => [{ atLeast }, 'unclear']),
     )
   })
 
   it('refuses a scenario that is not there', async () => {
     await expect(run({ only: ['nothing'] })).rejects.toMatchObject({
       code: 'ERR_BAD_ARGUMENT',
-      hint: 'scenarios: http1, http2, grpc',
+      hint: 'scenarios: http1, express, http2, grpc',
     })
   })
 })

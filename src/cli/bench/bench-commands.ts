@@ -131,7 +131,7 @@ const benchHttp: CommandSpec = {
   summary: "Node's HTTP servers on a node, compared with the kernel's sockets",
   description:
     "The same server on a node's stack and on the kernel's sockets, in turn each round; the requests come from another namespace over veth. " +
-    'Scenarios: http1 (node:http, called by wrk), http2 (node:http2), grpc (@grpc/grpc-js, where it is installed). Needs root.',
+    'Scenarios: http1 (node:http) and express, both called by wrk, http2 (node:http2), grpc (@grpc/grpc-js). Those of express and grpc run where the package is installed. Needs root.',
   arguments: [SCENARIOS],
   options: {
     rounds: ROUNDS,

@@ -21,6 +21,7 @@ import {
   type Shim,
 } from '../../../src/host/shim.ts'
 import type { Arena } from '../../../src/streams/mblk/arena.ts'
+import { qenable } from '../../../src/streams/queue.ts'
 
 const PORT = 1
 const FD = 100
@@ -57,7 +58,7 @@ export class FakeTun {
       pin: () => 0,
       exchange: (_port, txCount, rxMax) => this.exchange(txCount, rxMax),
     }
-    this.host = { shim: calls as Shim, arenaId: 0, onReady: () => {} }
+    this.host = { shim: calls as Shim, arenaId: 0, onReady: qenable }
   }
 
   private attach(desc: Int32Array, ready: ReadyCallback): number {

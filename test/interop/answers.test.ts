@@ -1,0 +1,42 @@
+import { existsSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import { afterEach, describe, expect, it } from 'vitest'
+import { serveCalls } from '../../src/bench/calls.ts'
+import { FAR, outputIn } from '../../src/bench/peers.ts'
+import { BenchSite } from '../../src/bench/site.ts'
+import { type BenchStack, openStack } from '../../src/bench/stack.ts'
+import { missing, titled } from '../../src/host/testing/requirements.ts'
+
+const CLIENT = fileURLToPath(new URL('answers-client.mjs', import.meta.url))
+const isCompiled = existsSync(new URL('../../dist/bench/calls.js', import.meta.url))
+const reason = missing('shim', 'namespaces', 'tun') || (isCompiled ? '' : 'not compiled (scripts/setup)')
+const CALLS = 200
+/** Allowance for opening and closing, and for acknowledgments whose delay runs out on a busy machine. */
+const SPARE = 50
+
+let site: BenchSite | null = null
+let stack: BenchStack | null = null
+afterEach(() => {
+  stack?.close()
+  site?.close()
+})
+
+describe.skipIf(reason !== '')(titled("the answers of Node's servers over a device", reason), () => {
+  // The HTTP/2 servers write twice on any socket: the body, and the trailers after an immediate.
+  it.each([
+    ['http1', 1],
+    ['http2', 2],
+    ['grpc', 2],
+  ] as const)('%s: acknowledgments travel with the %i writes of an answer', async (kind, writes) => {
+    site = new BenchSite()
+    const place = site.namespace('answers')
+    stack = await openStack({ namespace: place.namespace })
+    await serveCalls(kind, stack, FAR)
+    await outputIn(place, process.execPath, [CLIENT, kind, FAR, String(CALLS)], 60_000, undefined)
+    const { counters } = stack.tun!
+    expect(counters['tx-packets']).toBeGreaterThanOrEqual(CALLS)
+    expect(counters['tx-packets']).toBeLessThan(writes * CALLS + SPARE)
+    // No exchange is in vain: the node never polls the device while the server has work left.
+    expect(counters.exchanges).toBeLessThan(counters['rx-packets'] + counters['tx-packets'] + SPARE)
+  })
+})
