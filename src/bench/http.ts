@@ -49,8 +49,7 @@ function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind:
   })
   const client = new EndProcess(left, { calls: { kind, address: null } })
   const load = async (inFlight: number, times: LoadTimes): Promise<number> => {
-    if (usesWrk(kind))
-      return runWrk(atEnd(left, 'near'), `http://${address}:${PORT_CALLS}/`, inFlight, times)
+    if (usesWrk(kind)) return runWrk(atEnd(left, 'near'), `http://${address}:${PORT_CALLS}/`, inFlight, times)
     const { seconds, warmupSeconds } = times
     const question = { ask: 'flight', address, inFlight, seconds, warmupSeconds } as const
     const limitMs = limitMsOf({ seconds, warmupSeconds })
@@ -98,5 +97,6 @@ const SCENARIOS: readonly BenchScenario[] = [
 export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
   const chosen = chooseScenarios('http', SCENARIOS.filter(canRun), options.only)
   if (chosen.some(({ name }) => usesWrk(name))) requireWrk()
-  return runScenarios('http', chosen, 2, { rounds: 5, seconds: 2, warmupSeconds: 2, ...options })
+  // V8 compiles on the server's processor, and after 15,000 calls of HTTP/2 it still takes a tenth of it.
+  return runScenarios('http', chosen, 2, { rounds: 5, seconds: 2, warmupSeconds: 4, ...options })
 }

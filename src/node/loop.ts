@@ -64,6 +64,8 @@ export interface NodeLoopOptions {
 export const SPIN_US = 100
 /** Time after which the event loop gets its turn in any case, in µs. */
 const HOLD_US = 2_000
+/** Passes of the event loop from the body of an HTTP/2 answer to its trailers, both included. */
+const LINGER_PASSES = 3
 /** Time for which Node's sockets count as in use after an event or a write, in µs. */
 const SOCKETS_US = 100_000
 /**
@@ -96,6 +98,8 @@ export class NodeLoop {
   private scheduled = false
   /** Another immediate must follow the pending one, which may run a whole pass before those of a later write. */
   private scheduledAgain = false
+  /** Passes of the event loop that output still waits for the rest of its answer. */
+  private lingers = 0
   /** Time until which a tick may start a turn, in µs. */
   private tickUntil = 0
   /** Time until which Node's sockets count as in use, in µs. Polling must then leave the event loop running. */
@@ -163,6 +167,7 @@ export class NodeLoop {
     if (scheduler.socketsUsed) this.socketsUntil = recent[0]! + SOCKETS_US
     scheduler.socketsUsed = false
     const servesSockets = recent[0]! < this.socketsUntil
+    this.lingers = 0
     this.state = 'running'
     try {
       let more: boolean
@@ -223,7 +228,8 @@ export class NodeLoop {
       if (scheduler.idle) this.deadline.set()
       return
     }
-    if (recent[0]! >= this.tickUntil) return this.schedule()
+    if (scheduler.expectsMore) this.lingers ||= LINGER_PASSES
+    if (scheduler.expectsMore || recent[0]! >= this.tickUntil) return this.schedule()
     this.state = 'due'
     // After a directly delivered event, the event loop runs all immediates before it looks at the devices again.
     if (scheduler.event === null) this.schedule()
@@ -246,6 +252,7 @@ export class NodeLoop {
   /** Called by the immediate that {@link schedule} sets. For the event loop only. */
   turnCame(): void {
     this.scheduled = false
+    if (this.lingers > 0 && --this.lingers > 0) return this.schedule()
     if (this.scheduledAgain) this.schedule()
     this.run()
   }

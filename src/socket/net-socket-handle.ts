@@ -12,7 +12,7 @@ import { errnoNameOf, systemError } from './errors.ts'
 import type { SocketHost } from './host.ts'
 import { blockedError } from './net-errors.ts'
 import { type HandleOwner, LATER, TcpHandle } from './net-handle.ts'
-import { extendJsStream, JsStream } from './net-stream-base.ts'
+import { extendJsStream, hasHttp2Session, JsStream } from './net-stream-base.ts'
 import { infoOf, nextBuffer, type OnRead } from './net-types.ts'
 import { TcpConnection } from './tcp-endpoint.ts'
 import { connectTrusted } from './trusted.ts'
@@ -20,6 +20,8 @@ import { connectTrusted } from './trusted.ts'
 /** Target chunk size for a flowing stream, in bytes. Other streams get `PIECE_BYTES`, no more than from node:net. */
 const FLOWING_BYTES = 256 * 1024
 const PIECE_BYTES = 64 * 1024
+/** Longest write of HTTP/2 that waits to share its segment with the trailers, in bytes. */
+const PART_BYTES = 1_024
 /**
  * Buffer for passing data to a C++ consumer. All handles share it, since it is free again when `readBuffer` returns.
  */
@@ -93,6 +95,8 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   #wantsRef = true
   /** A write of the C++ side is pending. */
   #isWriting = false
+  /** The C++ side is HTTP/2, without TLS below it; null until its first write. */
+  #isHttp2: boolean | null = null
   /** Callback of a shutdown that waits for the C++ side's pending write. */
   #shutdownDone: (() => void) | null = null
 
@@ -288,9 +292,14 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     let bytes = 0
     for (const chunk of chunks) bytes += chunk.length
     socket._unrefTimer()
+    const { scheduler } = this.#host.runtime
+    this.#isHttp2 ??= hasHttp2Session(socket)
+    scheduler.expectsMore = this.#isHttp2 && bytes <= PART_BYTES
     const answer = tcp.write(chunks, bytes, code => this.#written(request, code))
-    // HTTP/2 neither reads nor writes until this write has ended.
-    if (answer === null) process.nextTick(finishWrite, this, request)
+    scheduler.expectsMore = false
+    // As on the kernel's sockets, HTTP/2 goes on at once, and TLS after an immediate.
+    if (answer === null && this.#isHttp2) process.nextTick(finishWrite, this, request)
+    else if (answer === null) this.#later(() => this.finishWrite(request, 0))
     else if (answer !== LATER) return statusOf(answer)
     else {
       this.#isWriting = true

@@ -38,3 +38,11 @@ export function extendJsStream(Class: { readonly prototype: JsStream }): void {
   Object.setPrototypeOf(Class, found)
   Object.setPrototypeOf(Class.prototype, found.prototype)
 }
+
+/** @returns whether a session of node:http2 is bound to the socket. Node keeps it under a private symbol */
+export function hasHttp2Session(socket: object): boolean {
+  const fields = socket as Record<symbol, { constructor?: { name: string } } | null | undefined>
+  return Object.getOwnPropertySymbols(socket).some(key =>
+    fields[key]?.constructor?.name.endsWith('Http2Session'),
+  )
+}

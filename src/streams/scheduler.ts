@@ -89,6 +89,8 @@ export class Scheduler {
 
   /** One of Node's sockets has had an event or a write since the loop last cleared this. */
   socketsUsed = false
+  /** The write in progress is probably followed by another from an immediate, and may wait for it. */
+  expectsMore = false
 
   private reporting = false
   /** Number of events delivered since replies were last sent. */

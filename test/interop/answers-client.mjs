@@ -6,8 +6,11 @@ const [kind, host, count] = process.argv.slice(2)
 const agent = new http.Agent({ keepAlive: true })
 const get = () =>
   new Promise((resolve, reject) => {
-    http.get({ host, port: PORT_CALLS, agent }, answer => answer.on('end', resolve).resume()).on('error', reject)
+    http
+      .get({ host, port: PORT_CALLS, agent }, answer => answer.on('end', resolve).resume())
+      .on('error', reject)
   })
-const calls = kind === 'http1' ? { call: get, end: () => agent.destroy() } : await openCalls(kind, null, host, false)
+const calls =
+  kind === 'http1' ? { call: get, end: () => agent.destroy() } : await openCalls(kind, null, host, false)
 for (let i = 0; i < Number(count); i++) await calls.call()
 calls.end()

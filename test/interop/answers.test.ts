@@ -12,7 +12,7 @@ const isCompiled = existsSync(new URL('../../dist/bench/calls.js', import.meta.u
 const reason = missing('shim', 'namespaces', 'tun') || (isCompiled ? '' : 'not compiled (scripts/setup)')
 const CALLS = 200
 /** Allowance for opening and closing, and for acknowledgments whose delay runs out on a busy machine. */
-const SPARE = 50
+const SPARE = 150
 
 let site: BenchSite | null = null
 let stack: BenchStack | null = null
@@ -22,12 +22,7 @@ afterEach(() => {
 })
 
 describe.skipIf(reason !== '')(titled("the answers of Node's servers over a device", reason), () => {
-  // The HTTP/2 servers write twice on any socket: the body, and the trailers after an immediate.
-  it.each([
-    ['http1', 1],
-    ['http2', 2],
-    ['grpc', 2],
-  ] as const)('%s: acknowledgments travel with the %i writes of an answer', async (kind, writes) => {
+  it.each(['http1', 'http2', 'grpc'] as const)('%s: one segment acknowledges and answers', async kind => {
     site = new BenchSite()
     const place = site.namespace('answers')
     stack = await openStack({ namespace: place.namespace })
@@ -35,7 +30,7 @@ describe.skipIf(reason !== '')(titled("the answers of Node's servers over a devi
     await outputIn(place, process.execPath, [CLIENT, kind, FAR, String(CALLS)], 60_000, undefined)
     const { counters } = stack.tun!
     expect(counters['tx-packets']).toBeGreaterThanOrEqual(CALLS)
-    expect(counters['tx-packets']).toBeLessThan(writes * CALLS + SPARE)
+    expect(counters['tx-packets']).toBeLessThan(CALLS + SPARE)
     // No exchange is in vain: the node never polls the device while the server has work left.
     expect(counters.exchanges).toBeLessThan(counters['rx-packets'] + counters['tx-packets'] + SPARE)
   })

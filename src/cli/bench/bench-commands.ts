@@ -139,7 +139,7 @@ const benchHttp: CommandSpec = {
     check: CHECK,
   },
   examples: [
-    { command: 'bench http', text: 'about five minutes, as root' },
+    { command: 'bench http', text: 'about ten minutes, as root' },
     { command: 'bench http http1 --rounds 7', text: 'one scenario' },
   ],
   load: async () => (await import('./bench.ts')).benchHttp,
