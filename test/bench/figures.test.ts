@@ -13,13 +13,15 @@ it.each(DOCUMENTS)('%s is what scripts/figures --saved writes', path => {
   const text = readFileSync(path, 'utf8')
   expect(text).toContain('<!--= ')
   expect(text).not.toMatch(/^(?:[-*] |\d+\. )?<!--= [^>]+ -->.+$/m)
-  expect(fill(text)).toBe(text)
+  // A new benchmark has a question mark until the figures are taken.
+  expect(filled(bench, saved, text, () => '?')).toBe(text)
 })
 
 it.skip('the page has only runs of the plan, none older than the last release: "sudo scripts/figures" takes them', () => {
   expect(runsBefore(saved, LAST_RELEASE.date)).toEqual([])
   const planned = PLAN.map(({ save }) => `${save}.json`)
   expect(saved.map(({ file }) => file).filter(file => !planned.includes(file))).toEqual([])
+  for (const path of DOCUMENTS) expect(() => fill(readFileSync(path, 'utf8'))).not.toThrow()
 })
 
 it('names the runs that began before a date', () => {
