@@ -1,19 +1,19 @@
-/** A number that several threads change. */
+/** A number, or a pair of numbers, that several threads change. */
 
-/** Size of one number with its lock, in bytes. */
-export const SHARED_NUMBER_BYTES = 16
+/** Size of the numbers with their lock, in bytes. */
+export const SHARED_NUMBER_BYTES = 24
 /** Attempts to get the lock. If its holder is not running, going on without it loses at most that thread's change. */
 const ATTEMPTS = 1_000
 
 export class SharedNumber {
-  /** `value[0]` is the number. Change it between {@link lock} and {@link unlock}. */
+  /** Two numbers. Change them between {@link lock} and {@link unlock}. */
   readonly value: Float64Array
   private readonly locked: Int32Array
 
   /** @param memory - without it, the number belongs to one thread */
   constructor(memory: ArrayBufferLike = new ArrayBuffer(SHARED_NUMBER_BYTES), at = 0) {
-    this.value = new Float64Array(memory, at, 1)
-    this.locked = new Int32Array(memory, at + 8, 1)
+    this.value = new Float64Array(memory, at, 2)
+    this.locked = new Int32Array(memory, at + 16, 1)
   }
 
   lock(): void {

@@ -306,6 +306,7 @@ export const ROUTES: readonly ControlRoute[] = [
       if (node.follower === null) takeOver(node, checked, reopen)
       else await node.follower.changeOwn(config as Record<string, unknown>, reopen)
       await node.whole?.applySettings(node.config, [])
+      await node.whole?.confirmLinks()
       return { links: [...node.links.keys()] }
     },
   },

@@ -217,6 +217,39 @@ describe.skipIf(reason !== '')(titled('two processors are one node', reason), ()
     await request('POST', '/filter', { commands: 'flush ruleset' })
   })
 
+  it('a limit of the filter is one for all processors', async () => {
+    const rule = 'udp dport 97 limit rate over 1/day burst 4 packets counter drop; udp dport 97 counter;'
+    await request('POST', '/filter', {
+      commands: `table ip t { chain in { type filter hook input priority 0; ${rule} }; }`,
+    })
+    const counts = async (): Promise<number[]> =>
+      (await request<FilterListing>('GET', '/filter')).rules.match(/(?<=packets )\d+/g)!.map(Number)
+    await site.send(97)
+    await until(async () => (await counts()).reduce((sum, count) => sum + count) === FLOWS)
+    // Two packets of the same moment may pay one token.
+    expect([4, 5, 6]).toContain((await counts())[1])
+    await request('POST', '/filter', { commands: 'flush ruleset' })
+  })
+
+  it('POST /config opens a link on all processors, or on none', async () => {
+    const { client, file } = site
+    const withLink = (options: object) => ({
+      ...file,
+      links: [
+        ...file.links!,
+        { ...file.links![0]!, name: 'tun1', addresses: [], kernel: {}, modules: [{ probe: options }] },
+      ],
+    })
+    await client.change({ op: 'load', file: probeFile(1) })
+    await expect(client.configure(withLink({ fails: 'open' }), [])).rejects.toThrow(
+      'link tun1: not all processors',
+    )
+    expect(await site.stream('tun1')).toBeUndefined()
+    await client.configure(withLink({}), [])
+    expect((await site.stream('tun1')).processors).toEqual([0, 1])
+    await client.configure(file, [])
+  })
+
   withTshark('a capture has the packets of both in the order of time, as tshark reads it', async () => {
     const { client, folder } = site
     const [whole, ring] = [join(folder, 'whole.pcapng'), join(folder, 'ring.pcapng')]

@@ -34,6 +34,7 @@ import { ruleSetText, ruleText } from './rules/print.ts'
 import { type RuleChange, readCommands } from './rules/read-commands.ts'
 import type { RuleSet, RuleStatement } from './rules/rule-set.ts'
 import { type RuleTally, tallyOf } from './rules/tally.ts'
+import { shareLimits } from './shared-limits.ts'
 import { type FilterTraceLine, FilterTraces } from './traces.ts'
 import { Tracker } from './tracker.ts'
 import { VerdictCache } from './verdict-cache.ts'
@@ -94,6 +95,7 @@ export class RuleFilter {
   isOwnError = false
   private readonly traces = new FilterTraces()
   private readonly runtime: Runtime
+  private readonly name: string
   private readonly tracker: Tracker
   /** With `declare`, as in `verdict-cache.ts`. */
   declare private readonly verdicts: VerdictCache
@@ -106,14 +108,19 @@ export class RuleFilter {
   private program = new FilterProgram(this.rules)
   private dynamicSets: readonly DynamicSet[] = []
 
-  /** @param connections - capacity of the connection table @throws StackError `ERR_BAD_CONFIG` */
-  constructor(runtime: Runtime, connections: number = CONNECTIONS_DEFAULT) {
+  /**
+   * @param connections - capacity of the connection table
+   * @param name - the filters of this name on the node's other processors share their limits with it
+   * @throws StackError `ERR_BAD_CONFIG`
+   */
+  constructor(runtime: Runtime, connections: number = CONNECTIONS_DEFAULT, name = '') {
     if (!Number.isInteger(connections) || connections < CONNECTIONS_MIN || connections > CONNECTIONS_MAX)
       throw new StackError(
         'ERR_BAD_CONFIG',
         `filter: connections must be ${CONNECTIONS_MIN} to ${CONNECTIONS_MAX}`,
       )
     this.runtime = runtime
+    this.name = name
     this.packet = new FilteredPacket(runtime.arena.bytes)
     this.tracker = new Tracker(new TrackingTable(connections, runtime.identity, this.counters))
     this.verdicts = new VerdictCache(this.tracker, runtime.arena.bytes, this.counters)
@@ -146,6 +153,7 @@ export class RuleFilter {
   private install({ rules, deferred }: RuleChange, program: FilterProgram): void {
     this.program = program
     this.rules = rules
+    if (this.runtime.siblings !== null) shareLimits(rules, this.runtime.siblings, this.name)
     this.dynamicSets = [...rules.values()].flatMap(({ sets }) =>
       [...sets.values()].flatMap(set => set.dynamic ?? []),
     )

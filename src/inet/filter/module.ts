@@ -64,9 +64,11 @@ export const filterModule: ModuleInfo<LinkFilter> = {
   lowat: 16_384,
   open: (q, options) => {
     const { rules = '', connections } = readOptions(options, ['rules', 'connections'])
-    const filter = new RuleFilter(q.stream.runtime, connections)
+    const { stream } = q
+    const before = stream.instances().filter(({ queue }) => queue.info === q.info).length
+    const filter = new RuleFilter(stream.runtime, connections, `${stream.name} ${before}`)
     filter.change(rules, 'rules')
-    return new LinkFilter(filter, q.stream.name)
+    return new LinkFilter(filter, stream.name)
   },
   close: q => q.state.filter.close(),
   read: { put: readPut },

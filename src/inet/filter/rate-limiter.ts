@@ -20,7 +20,7 @@ export class RateLimiter {
   /** Time in which one packet or byte is earned, in µs. */
   private readonly costUs: number
   private readonly burst: number
-  private readonly own = Float64Array.of(Number.NEGATIVE_INFINITY, 0)
+  private own: Float64Array = Float64Array.of(Number.NEGATIVE_INFINITY, 0)
 
   constructor({ rate, seconds, burst, isOver = false, isBytes = false, text = '' }: RateLimiterOptions) {
     this.text = text
@@ -28,6 +28,19 @@ export class RateLimiter {
     this.isBytes = isBytes
     this.costUs = (seconds * 1_000_000) / rate
     this.burst = burst
+  }
+
+  get isShared(): boolean {
+    return this.own.buffer instanceof SharedArrayBuffer
+  }
+
+  /**
+   * Takes its tokens from a bucket that other threads use too. There is no lock, so two packets of the same moment may
+   * pay only one token.
+   */
+  share(bucket: Float64Array): void {
+    bucket.set(this.own)
+    this.own = bucket
   }
 
   /**

@@ -33,6 +33,7 @@ export async function applyLive(
         { ...config, links },
         differing.map(({ name }) => name),
       )
+    if (whole !== null) await whole.confirmLinks()
   } finally {
     // Also after a failure: the way back must know the routes that may have been added.
     node.config = config

@@ -13,6 +13,7 @@ export interface ManagedNode extends ChangingNode, SocketHost {
   /** Null with one processor. */
   readonly whole: {
     applySettings(config: NodeConfig, keys: readonly string[]): Promise<void>
+    confirmLinks(): Promise<void>
   } | null
   certificateProblem(): { readonly message: string } | null
 }

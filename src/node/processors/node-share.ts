@@ -6,7 +6,7 @@ import type { PartCounters } from '../node-metrics.ts'
 import type { Processors } from './tasks.ts'
 
 export interface NodeShare extends ConfiguredParts {
-  readonly node: ConfiguredNode & { readonly events: EventLog }
+  readonly node: ConfiguredNode & { readonly events: EventLog; removeLink(name: string): void }
   readonly processors: Processors
 }
 

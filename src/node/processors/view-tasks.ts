@@ -51,6 +51,7 @@ export const FILTER_TALLY = processorTask<string | undefined, FilterTally>('view
 export const TRACE_LINE = processorTask<{ id: number; line: FilterTraceLine }>('view.trace-line')
 export const TRACE_STOP = processorTask<number>('view.trace-stop')
 export const SETTINGS = processorTask<ConfigChange>('view.settings')
+export const LINK_NAMES = processorTask<void, string[]>('view.link-names')
 const FALLEN = processorTask<FallenInstance>('view.fallen')
 
 export const streamNamed = ({ node }: NodeShare, name: string): Stream | undefined =>
@@ -78,6 +79,7 @@ export function serveView(share: NodeShare, numbers: SharedArrayBuffer) {
   processors.handle(INJECT, request =>
     streamNamed(share, request.stream) ? injectPackets(runtime, request) : null,
   )
+  processors.handle(LINK_NAMES, () => [...share.links.keys()])
   processors.handle(SETTINGS, async ({ config, keys }) => {
     try {
       await applySettings(node, share, config, keys)

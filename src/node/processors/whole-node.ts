@@ -1,5 +1,6 @@
 /** A node with several processors as one: the first processor reads and changes all of them through this. */
 import { sumCounters } from '../../base/counters.ts'
+import { StackError } from '../../base/errors.ts'
 import type { FilterTally } from '../../inet/filter/filter.ts'
 import type { FilterTraceLine } from '../../inet/filter/traces.ts'
 import type { CaptureSink } from '../../module/capture/capture-options.ts'
@@ -31,6 +32,7 @@ import { uniteNetworks, uniteParts, uniteStream, uniteStreams } from './unite.ts
 import {
   FILTER_TALLY,
   INJECT,
+  LINK_NAMES,
   NUMBER_TABLE,
   SETTINGS,
   serveView,
@@ -185,6 +187,19 @@ export class WholeNode {
   /** Gives the other processors a configuration, and runs `applySettings` on them for these keys. */
   async applySettings(config: NodeConfig, keys: readonly string[]): Promise<void> {
     await this.callOthers(SETTINGS, { config, keys })
+  }
+
+  /** Waits until the others have opened the new links. @throws StackError if one could not; that link is closed on all */
+  async confirmLinks(): Promise<void> {
+    const { node, links } = this.share
+    const names = [...links.keys()]
+    const others = await this.callOthers(LINK_NAMES, undefined)
+    const failed = names.filter(name => links.has(name) && others.some(open => !open.includes(name)))
+    for (const name of failed) node.removeLink(name)
+    if (failed.length > 0)
+      throw new StackError('ERR_PLUMBING', `link ${failed.join(', ')}: not all processors could open it`, {
+        hint: '"putnext node status NODE --events" says why',
+      })
   }
 
   /** Call it while the other processors still run. */
