@@ -25,6 +25,23 @@ export function restoreOptions(read: AnyQueue, options: unknown): void {
   optionsOf.set(read, options)
 }
 
+const places = new WeakMap<AnyQueue, number>()
+
+/**
+ * Names an instance by its module, its stream, and the lowest number that no other one there has. Unlike a label, the
+ * name stays while others come and go, and the instances of all processors get the same one.
+ */
+export function instanceName(read: AnyQueue): string {
+  const { stream, info } = read
+  const taken = stream
+    .instances()
+    .map(({ queue }) => (queue.info === info && queue !== read ? places.get(queue) : -1))
+  let place = places.get(read) ?? 0
+  while (taken.includes(place)) place++
+  places.set(read, place)
+  return `${info.name} ${stream.name} ${place}`
+}
+
 /** Closes a module; an exception from its `close` is only logged. */
 export function closeModule(read: AnyQueue): void {
   try {

@@ -13,6 +13,7 @@ import {
   IPV6_HEADER_SIZE,
   IPV6_PAYLOAD_LENGTH,
 } from '../../base/wire.ts'
+import { instanceName } from '../../streams/instance.ts'
 import { CTL_LINK_INFO, controlCode, LINK_FRAMES, readLinkInfo } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { byteAt } from '../../streams/mblk/byte-at.ts'
@@ -64,11 +65,9 @@ export const filterModule: ModuleInfo<LinkFilter> = {
   lowat: 16_384,
   open: (q, options) => {
     const { rules = '', connections } = readOptions(options, ['rules', 'connections'])
-    const { stream } = q
-    const before = stream.instances().filter(({ queue }) => queue.info === q.info).length
-    const filter = new RuleFilter(stream.runtime, connections, `${stream.name} ${before}`)
+    const filter = new RuleFilter(q.stream.runtime, connections, instanceName(q))
     filter.change(rules, 'rules')
-    return new LinkFilter(filter, stream.name)
+    return new LinkFilter(filter, q.stream.name)
   },
   close: q => q.state.filter.close(),
   read: { put: readPut },

@@ -47,6 +47,7 @@ import {
   type Timer,
   unshare,
 } from '../../streams/index.ts'
+import { instanceName } from '../../streams/instance.ts'
 import { isFrom, remoteMatches } from '../impair-packet.ts'
 import {
   actsPerPacket,
@@ -68,17 +69,14 @@ export class Impair {
   link: LinkInfo | null = null
   readonly runtime: Runtime
   readonly q: Queue<Impair>
-  /** Number that distinguishes this instance from others on its stream. It is the same on each processor. */
-  readonly place: number
   closed = false
 
   constructor(q: Queue<Impair>, options: ImpairOptions) {
     this.q = q
     this.runtime = q.stream.runtime
     this.options = options
-    this.place = freePlace(q)
     const { siblings } = this.runtime
-    const name = `impair ${q.stream.name} ${this.place}`
+    const name = instanceName(q)
     const seed = this.ownSeed(options.seed ?? this.runtime.random.int32())
     this.out = new ImpairSide(q.other, options.out, seed, siblings?.number(`${name} out`))
     this.in = new ImpairSide(q, options.in, ~seed, siblings?.number(`${name} in`))
@@ -135,13 +133,6 @@ export class Impair {
     const single = actsPerPacket(out) ? LINK_TSO4 | LINK_TSO6 | LINK_USO : 0
     return out.corrupt + into.corrupt > 0 ? single | LINK_CSUM | LINK_TRUSTED : single
   }
-}
-
-function freePlace({ stream }: Queue<Impair>): number {
-  const taken = stream.instances().map(({ queue: { state } }) => (state instanceof Impair ? state.place : -1))
-  let place = 0
-  while (taken.includes(place)) place++
-  return place
 }
 
 export const impairModule: ModuleInfo<Impair> = {
