@@ -9,9 +9,9 @@ import {
   udpDatagram,
 } from '../../../test/support/inet/packets.ts'
 import { fold, sumBytes } from '../../base/checksum.ts'
-import { NULL_MODULES } from '../../bench/null-modules.ts'
 import { LINK_CSUM, LINK_SPLITS, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../streams/link-info.ts'
 import { OFFLOAD_GSO_TCP4, OFFLOAD_GSO_TCP6, OFFLOAD_GSO_UDP } from '../../streams/mblk/mblk.ts'
+import { putnext } from '../../streams/putnext.ts'
 import type { Stream } from '../../streams/stream.ts'
 import { ERROR_MALFORMED, ERROR_TOO_BIG } from '../../transport/path-errors.ts'
 import { ERROR_CODE } from '../../transport/unitdata.ts'
@@ -118,7 +118,9 @@ describe('ip/segmentation', () => {
     expect(fixture.ip.counters).toMatchObject({ 'packets-out': 3, 'checksums-in-software': 3 })
     fixture.send(udp, datagram(data), { remote: PEER4, ...checksum, ...gso })
     expect(sizes()).toHaveLength(7)
-    fixture.link.stream.push(NULL_MODULES[0]!)
+    const side = { put: putnext }
+    const life = { open: () => null, close: () => {} }
+    fixture.link.stream.push({ name: 'pass', hiwat: 65_536, lowat: 1, ...life, read: side, write: side })
     fixture.send(tcp, whole, fields)
     expect(sizes()).toEqual([1_040, 1_040, 540])
   })
