@@ -72,10 +72,10 @@ describe('heap', () => {
     })
   })
 
-  it('100,000 idle connections with their streams open: at most 950 bytes for each in all, no block held', () => {
+  it('100,000 idle connections with their streams open: at most 920 bytes for each in all, no block held', () => {
     const output = execFileSync(process.execPath, [join(BUILD, 'streams.js')], { cwd: ROOT })
     const { bytesEach, ...rest } = JSON.parse(output.toString()) as { bytesEach: number }
-    expect(bytesEach).toBeLessThanOrEqual(950)
+    expect(bytesEach).toBeLessThanOrEqual(920)
     // Less would mean that the measure is wrong: a stream, its endpoint and a control block alone are more.
     expect(bytesEach).toBeGreaterThan(600)
     expect(rest).toEqual({ blocksInUse: 0, states: { ESTABLISHED: 104_000 } })
