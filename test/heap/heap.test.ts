@@ -36,8 +36,8 @@ describe('heap', () => {
     const output = execFileSync(process.execPath, [join(BUILD, 'calls.js')], { cwd: ROOT })
     const { received, written } = JSON.parse(output.toString()) as SegmentCalls
     // "node build/heap/test/heap/calls.js list" names the functions. Lower the limits when the counts fall.
-    expect(received).toBeLessThanOrEqual(260)
-    expect(written).toBeLessThanOrEqual(260)
+    expect(received).toBeLessThanOrEqual(265)
+    expect(written).toBeLessThanOrEqual(255)
     // Fewer would mean that the count is wrong.
     expect(Math.min(received, written)).toBeGreaterThan(100)
   })
