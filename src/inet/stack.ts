@@ -45,7 +45,7 @@ import { lowerPathMtu } from './ip/lower-path-mtu.ts'
 import { plumbIp } from './ip/plumb.ts'
 import { holdAddress, releaseAddress } from './ip/virtual-address.ts'
 import type { MailMemory } from './share/mail.ts'
-import type { Share } from './share/share.ts'
+import type { StackShare } from './share/share.ts'
 import { unacknowledged, unfinished } from './tcp/close/unfinished.ts'
 import { TcpControl, tcpDriver } from './tcp/stream/module.ts'
 import type { ConnectionMirror } from './tcp/tables/demux.ts'
@@ -95,7 +95,7 @@ export class InetStack {
   private readonly links = new Map<string, number>()
   private balancer: Balancer | null = null
   private packetFilter: RuleFilter | null = null
-  private shared: Share | null = null
+  private shared: StackShare | null = null
   private closed = false
 
   /** @throws StackError `ERR_ADDR_IN_USE` if the runtime has a stack already, `ERR_BAD_CONFIG` for a wrong setting */
@@ -222,10 +222,16 @@ export class InetStack {
   }
 
   /** Makes this the stack of one of a node's processors. Call it before it has links or sockets. */
-  async share(memory: MailMemory, index: number): Promise<Share> {
-    const { Share } = await import('./share/share.ts')
+  async share(memory: MailMemory, index: number): Promise<StackShare> {
+    const { StackShare } = await import('./share/share.ts')
     const { tcp } = (this.tcpControl.bottom.state as TcpControl).transport
-    this.shared = new Share(this.ip, tcp, (this.udpControl.bottom.state as UdpControl).udp, memory, index)
+    this.shared = new StackShare(
+      this.ip,
+      tcp,
+      (this.udpControl.bottom.state as UdpControl).udp,
+      memory,
+      index,
+    )
     return this.shared
   }
 

@@ -57,7 +57,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   slaac: RouterListener | null = null
   /** The DHCP client. Null unless DHCP is enabled. */
   dhcp: AddressGiver | null = null
-  /** Is told of each answer of a neighbour, and of each new hardware address. */
+  /** Called for each answer of a neighbour, and for each new hardware address. */
   onNeighbour: ((entry: number, isConfirmed: boolean) => void) | null = null
   private closed = false
   private readonly isEager: boolean

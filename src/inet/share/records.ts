@@ -1,4 +1,4 @@
-/** What the processors of a node write into their rings. */
+/** The records that the processors of a node write into their rings. */
 import type { AddressWords } from '../../base/address.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'

@@ -43,7 +43,7 @@ import { Wanted } from './wanted.ts'
 /** Records that one run takes from one ring, as many as a device reads at once. */
 const BURST_RECORDS = 64
 
-export class Share implements Sharing {
+export class StackShare implements Sharing {
   /** The addresses, routes and groups that the processors have in common. */
   readonly tables: StackTables
   private readonly ip: Ip

@@ -30,7 +30,7 @@ interface RouteRow {
 export interface OwnedTables {
   readonly addresses: readonly AddressRow[]
   readonly routes: readonly RouteRow[]
-  /** What links have learned from routers and DHCP servers. */
+  /** Settings that links have learned from routers and DHCP servers. */
   readonly links: readonly {
     readonly name: string
     readonly mtu: number

@@ -1,7 +1,7 @@
 /** The stacks of a node's processors in one thread, and a peer. The test decides at which one each packet arrives. */
 import { milliseconds } from '../../../src/base/time.ts'
 import { makeMailMemory } from '../../../src/inet/share/mail.ts'
-import type { Share } from '../../../src/inet/share/share.ts'
+import type { StackShare } from '../../../src/inet/share/share.ts'
 import { InetStack } from '../../../src/inet/stack.ts'
 import { LINK_FRAMES } from '../../../src/streams/link-info.ts'
 import { Lockstep } from '../../../src/streams/lockstep.ts'
@@ -20,7 +20,7 @@ export interface LinkedStack {
 }
 
 export class SharedStacks {
-  readonly processors: (LinkedStack & { readonly share: Share })[] = []
+  readonly processors: (LinkedStack & { readonly share: StackShare })[] = []
   /** What the processors have sent, and which. */
   readonly sent: { readonly by: number; readonly bytes: Uint8Array }[] = []
   peer!: LinkedStack
