@@ -18,6 +18,8 @@ const SMALL_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
 /** Maximum UTF-8 bytes per string character. */
 const UTF8_BYTES_MAX = 3
 
+const NO_CHUNKS: readonly Uint8Array[] = []
+
 /** One chunk as a Node Writable hands it over. */
 export interface WriteChunk {
   readonly chunk: Uint8Array | string
@@ -44,7 +46,7 @@ export type SendState = 'done' | 'full' | 'no-memory'
 export class Outbox {
   private readonly connection: TcpConnection
   private readonly arena: Arena
-  private chunks: readonly Uint8Array[] = []
+  private chunks: readonly Uint8Array[] = NO_CHUNKS
   private index = 0
   private offset = 0
   /** Bytes of `chunks` not yet copied into a block. */
@@ -108,7 +110,7 @@ export class Outbox {
     for (;;) {
       if (this.block === null) {
         if (this.left === 0) {
-          this.chunks = []
+          this.chunks = NO_CHUNKS
           return 'done'
         }
         // Check for room before filling a block, or every blocked connection would hold a large one.
@@ -158,7 +160,7 @@ export class Outbox {
   clear(): void {
     if (this.block !== null) freemsg(this.block)
     this.block = null
-    this.chunks = []
+    this.chunks = NO_CHUNKS
     this.left = 0
     this.blockBytes = 0
   }

@@ -11,6 +11,8 @@ const get = () =>
       .on('error', reject)
   })
 const calls =
-  kind === 'http1' ? { call: get, end: () => agent.destroy() } : await openCalls(kind, null, host, false)
+  kind === 'http1'
+    ? { call: get, end: () => agent.destroy() }
+    : await openCalls(kind === 'grpc' ? kind : 'http2', null, host, false)
 for (let i = 0; i < Number(count); i++) await calls.call()
 calls.end()
