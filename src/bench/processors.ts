@@ -30,8 +30,8 @@ const CONNECTIONS = 50
 /** Requests that the generator in C writes at once, so that it needs little of the processors that it shares. */
 const PIPELINED = 32
 const RATE = 'requests/s'
-/** Load before a server's first round, in seconds. Express needs that long until V8 has compiled it. */
-const WARM_SECONDS = { net: 0.5, http: 2, express: 4 }
+/** Load before a server's first round, in seconds. V8 needs that long, and would take a processor for it meanwhile. */
+const WARM_SECONDS = { net: 2, http: 2, express: 4 }
 const APP = 'bench/processors-app.js'
 
 interface Server {
@@ -75,10 +75,10 @@ function armOf(site: BenchSite, server: Server, steps: number): Arm {
   ]
   const address = on === 'node' ? RIGHT_STACK : RIGHT_KERNEL
   const args = [kind, String(PORT), String(steps)]
-  const load = async (times: LoadTimes): Promise<number> => {
+  const load = async (times: LoadTimes, pipelined = PIPELINED): Promise<number> => {
     if (kind !== 'net')
       return runWrk(left, `http://${address}:${PORT}/`, CONNECTIONS, { ...times, warmupSeconds: 0 })
-    const options = [`--connections=${CONNECTIONS}`, `--bytes=${REQUEST_BYTES * PIPELINED}`]
+    const options = [`--connections=${CONNECTIONS}`, `--bytes=${REQUEST_BYTES * pipelined}`]
     const result = await runPeer(left, 'tcp-load', ['pipeline', address, String(PORT), ...options], times)
     return result['bytesPerSecond']! / REQUEST_BYTES
   }
@@ -93,8 +93,9 @@ function armOf(site: BenchSite, server: Server, steps: number): Arm {
         ? nodeOf(site, right, label, count, args)
         : new PeerProcess(right, 'node', [compiledFile(APP), ...args, String(count)]),
     ],
+    // With single requests, since pipelined ones call the code of the sockets too seldom for V8 to compile it soon.
     begin: async () =>
-      void (await load({ seconds: WARM_SECONDS[kind], warmupSeconds: 0, signal: undefined })),
+      void (await load({ seconds: WARM_SECONDS[kind], warmupSeconds: 0, signal: undefined }, 1)),
     run: async times => ({ [RATE]: await load(times) }),
   }
 }
