@@ -39,10 +39,9 @@ export function extendJsStream(Class: { readonly prototype: JsStream }): void {
   Object.setPrototypeOf(Class.prototype, found.prototype)
 }
 
-/** @returns whether a session of node:http2 is bound to the socket. Node keeps it under a private symbol */
-export function hasHttp2Session(socket: object): boolean {
-  const fields = socket as Record<symbol, { constructor?: { name: string } } | null | undefined>
-  return Object.getOwnPropertySymbols(socket).some(key =>
-    fields[key]?.constructor?.name.endsWith('Http2Session'),
-  )
-}
+/**
+ * @returns whether a session of node:http2 is bound to the socket. Node keeps the session under a private symbol, so
+ * only its listener shows it. A wrong false costs only time
+ */
+export const hasHttp2Session = (socket: Duplex): boolean =>
+  socket.listeners('close').some(listener => listener.name === 'socketOnClose')
