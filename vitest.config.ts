@@ -30,6 +30,8 @@ const REPEATS = [
   'test/interop/report.test.ts',
   // src/cli/console runs the same commands in its own process.
   'test/interop/guide-consoles.test.ts',
+  // Express on two processors and a device; test/processors-programs.test.ts runs programs over the loopback.
+  'test/interop/guide-processors.test.ts',
   // Jobs on real processes; guide-jobs.test.ts runs some.
   'test/interop/jobs.test.ts',
   // More faults and loads of stores and MapReduce, which other files test on every run.
