@@ -72,7 +72,7 @@ export function routedTunMembersArm(site: BenchSite): Arm {
     tunTo(behind, 'behind', '10.78.9', '10.78.0.0/16'),
   ]
   const router = new NodeProcess({
-    directory: site.directory,
+    directory: site.directoryOf('tunrouter'),
     config: {
       ...{ version: 1, name: 'router', forwarding: true, links },
       routes: [
@@ -163,7 +163,7 @@ export function lanMembersArm(site: BenchSite): Arm {
     { ...common, name: 'behind', memory: far, addresses: [`${FAR_ROUTER}/24`] },
   ]
   const routing = new NodeProcess({
-    directory: site.directory,
+    directory: site.directoryOf('lanrouter'),
     config: { version: 1, name: 'router', forwarding: true, links },
   })
   const stacks = [

@@ -4,7 +4,7 @@
  */
 
 import type { ChildProcess } from 'node:child_process'
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../base/errors.ts'
@@ -56,8 +56,7 @@ const addressAt = (site: BenchSite, { namespace }: PeerSite, address: string): v
   site.control(namespace, control => control.addAddress(DEVICE, `${address}/24`))
 
 function nodeOf(site: BenchSite, { namespace }: PeerSite, label: string): NodeProcess {
-  const directory = join(site.directory, label)
-  mkdirSync(directory)
+  const directory = site.directoryOf(label)
   const links = [{ name: DEVICE, driver: 'ethernet' as const, netns: namespace, addresses: [`${SERVER}/24`] }]
   const announce = Object.fromEntries(services.map(name => [name, 80]))
   return new NodeProcess({

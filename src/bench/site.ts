@@ -2,7 +2,7 @@
  * Creates a measurement's namespaces and links, and removes them when it ends or fails.
  * The next measurement removes any leftovers.
  */
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { StackError } from '../base/errors.ts'
@@ -78,6 +78,13 @@ export class BenchSite {
     this.names.push(name)
     this.control(namespace, control => control.setUp('lo'))
     return { shim: this.shim, namespace }
+  }
+
+  /** Makes a directory for one of several nodes that run at once, since each has a control socket. */
+  directoryOf(label: string): string {
+    const directory = join(this.directory, label)
+    mkdirSync(directory, { recursive: true })
+    return directory
   }
 
   /** Changes links, addresses and routes of a namespace. */

@@ -2,8 +2,6 @@
  * Goodput and fairness over a link with loss, delay and reordering. The link is a Putnext node that routes between two
  * namespaces. The sender is our stack or the kernel; the receiver is always the kernel.
  */
-import { mkdirSync } from 'node:fs'
-import { join } from 'node:path'
 import { setSysctl } from '../host/sysctl.ts'
 import type { Arm, ArmProcess, LoadTimes } from './harness.ts'
 import { runPeer } from './peers.ts'
@@ -53,11 +51,8 @@ function makeLink(site: BenchSite, label: string, impairment: Impairment): Link 
     addresses: [`${net}.2/24`],
     kernel: { addresses: [`${net}.1/24`], routes: [{ to, via: `${net}.2` }] },
   })
-  // Several routers may run at once, each with its control socket.
-  const directory = join(site.directory, label)
-  mkdirSync(directory, { recursive: true })
   const router = new NodeProcess({
-    directory,
+    directory: site.directoryOf(label),
     config: {
       version: 1,
       name: 'router',
@@ -89,8 +84,11 @@ function makeLink(site: BenchSite, label: string, impairment: Impairment): Link 
     },
     fromKernel: (times, connections) => {
       const args = ['send', FAR_KERNEL, String(PORT_DISCARD)]
-      const one = async (): Promise<number> =>
-        (await runPeer(near, 'tcp-load', args, warm(times)))['gbitPerSecond']!
+      const one = async (): Promise<number> => {
+        // The peer rounds its rate to 1 Mbit/s, which is too coarse with loss.
+        const { bytes, seconds } = await runPeer(near, 'tcp-load', args, warm(times))
+        return gbitOf(bytes!, seconds!)
+      }
       return Promise.all(Array.from({ length: connections }, one))
     },
   }
