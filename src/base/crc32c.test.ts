@@ -14,3 +14,12 @@ it.each([
   for (let cut = 0; cut <= bytes.length; cut++)
     expect(crc32c(bytes, cut, bytes.length, crc32c(bytes, 0, cut)) >>> 0).toBe(sum)
 })
+
+it('of many bytes is the same as byte by byte, at any offset and length', () => {
+  const bytes = Uint8Array.from({ length: 500 }, (_, i) => (i * i) >> 3).subarray(3)
+  let sum = 0
+  for (let to = 2; to <= bytes.length; to++) {
+    sum = crc32c(bytes, to - 1, to, sum)
+    expect(crc32c(bytes, 1, to)).toBe(sum)
+  }
+})

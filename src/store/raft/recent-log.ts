@@ -22,6 +22,9 @@ export class RecentLog implements RaftLog {
   /** Index of the first entry in `recent`. */
   private first: number
   private bytes = 0
+  /** Number and bytes of the first entries, which are no longer needed and wait to be dropped together. */
+  private spareCount = 0
+  private spareBytes = 0
   private readonly keptBytes: number
 
   private constructor(journal: Journal, keptBytes: number, found: readonly Entry[]) {
@@ -123,13 +126,13 @@ export class RecentLog implements RaftLog {
   /** @param applied - entries up to this one are no longer needed locally */
   trim(applied: number): void {
     const { keptBytes } = this
-    if (this.bytes <= keptBytes) return
-    let count = 0
-    for (let left = this.bytes; left > keptBytes && this.first + count <= applied; count++)
-      left -= this.recent[count]!.data.length
-    if (count < PIECE && this.bytes < 2 * keptBytes) return
-    for (const { data } of this.recent.splice(0, count)) this.bytes -= data.length
-    this.first += count
+    while (this.bytes - this.spareBytes > keptBytes && this.first + this.spareCount <= applied)
+      this.spareBytes += this.recent[this.spareCount++]!.data.length
+    if (this.spareCount < PIECE && this.bytes < 2 * keptBytes) return
+    this.recent.splice(0, this.spareCount)
+    this.first += this.spareCount
+    this.bytes -= this.spareBytes
+    this.spareCount = this.spareBytes = 0
   }
 
   /** Like {@link entries}, but reads from disk. */
