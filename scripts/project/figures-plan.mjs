@@ -15,7 +15,7 @@ export const PLAN = [
   { save: 'tcp', command: 'tcp bulk plain pair --rounds 5 --seconds 0.8', minutes: 3.6, needs: ['iperf3'] },
   { save: 'churn-tcp', command: 'tcp churn --rounds 5', minutes: 0.5 },
   { save: 'udp', command: 'udp --rounds 5 --seconds 0.5', minutes: 1.3, needs: ['ping'] },
-  { save: 'http', command: 'http --rounds 5 --seconds 1', minutes: 4.7, needs: ['wrk', 'grpc'] },
+  { save: 'http', command: 'http --rounds 5 --seconds 1', minutes: 7.7, needs: ['express', 'wrk', 'grpc'] },
   { save: 'processors', command: 'processors --rounds 5', minutes: 1.3, needs: ['wrk', 'express'] },
   { save: 'hold-tcp', command: 'tcp hold --rounds 1', minutes: 1, unguarded: true },
   { save: 'members-store', command: 'store members --rounds 5', minutes: 3, needs: ['disk', 'etcd'] },

@@ -2,7 +2,7 @@
 import http from 'node:http'
 import { openCalls, PORT_CALLS } from '../../dist/bench/calls.js'
 
-const [kind, host, count] = process.argv.slice(2)
+const [kind, host = '', count] = process.argv.slice(2)
 const agent = new http.Agent({ keepAlive: true })
 const get = () =>
   new Promise((resolve, reject) => {
