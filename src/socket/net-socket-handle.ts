@@ -97,6 +97,8 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   #isWriting = false
   /** The C++ side is HTTP/2, without TLS below it; null until its first write. */
   #isHttp2: boolean | null = null
+  /** The C++ side has read since it last wrote. */
+  #owesAnswer = false
   /** Callback of a shutdown that waits for the C++ side's pending write. */
   #shutdownDone: (() => void) | null = null
 
@@ -245,6 +247,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     if (size === 0) return true
     socket._unrefTimer()
     if (isConsumed) {
+      this.#owesAnswer = true
       this.readBuffer(startOfPiece(size))
       return true
     }
@@ -294,7 +297,8 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     socket._unrefTimer()
     const { scheduler } = this.#host.runtime
     this.#isHttp2 ??= hasHttp2Session(socket)
-    scheduler.expectsMore = this.#isHttp2 && bytes <= PART_BYTES
+    scheduler.expectsMore = this.#isHttp2 && this.#owesAnswer && bytes <= PART_BYTES
+    this.#owesAnswer = false
     const answer = tcp.write(chunks, bytes, code => this.#written(request, code))
     scheduler.expectsMore = false
     // As on the kernel's sockets, HTTP/2 goes on at once, and TLS after an immediate.
