@@ -12,10 +12,15 @@
 
 /** @type {readonly Measurement[]} */
 export const PLAN = [
-  { save: 'tcp', command: 'tcp bulk plain pair --rounds 5 --seconds 0.8', minutes: 3.6, needs: ['iperf3'] },
+  { save: 'tcp', command: 'tcp bulk plain pair --rounds 5 --seconds 0.8', minutes: 3.3, needs: ['iperf3'] },
   { save: 'churn-tcp', command: 'tcp churn --rounds 5', minutes: 0.5 },
   { save: 'udp', command: 'udp --rounds 5 --seconds 0.5', minutes: 1.3, needs: ['ping'] },
-  { save: 'http', command: 'http --rounds 5 --seconds 1', minutes: 7.7, needs: ['express', 'wrk', 'grpc'] },
+  {
+    save: 'http',
+    command: 'http http1 express http2 grpc --rounds 5 --seconds 1',
+    minutes: 3.3,
+    needs: ['express', 'wrk', 'grpc'],
+  },
   { save: 'processors', command: 'processors --rounds 5', minutes: 1.3, needs: ['wrk', 'express'] },
   { save: 'hold-tcp', command: 'tcp hold --rounds 1', minutes: 1, unguarded: true },
   { save: 'members-store', command: 'store members --rounds 5', minutes: 3, needs: ['disk', 'etcd'] },
@@ -32,16 +37,16 @@ export const PLAN = [
   {
     save: 'store',
     command: 'store commits renewals together --rounds 5 --seconds 0.5',
-    minutes: 1.6,
+    minutes: 1.7,
     needs: ['disk', 'sqlite'],
   },
   { save: 'tls', command: 'tls bulk handshakes turns flight --rounds 5 --seconds 0.5', minutes: 1.9 },
   { save: 'wire-tcp', command: 'tcp wire flood --rounds 5 --seconds 0.5', minutes: 1 },
-  { save: 'nfs', command: 'nfs --rounds 5', minutes: 0.7, needs: ['nfs-cp', 'ganesha.nfsd'] },
+  { save: 'nfs', command: 'nfs --rounds 5', minutes: 1.5, needs: ['nfs-cp', 'ganesha.nfsd'] },
   {
     save: 'names',
     command: 'names queries watchers --rounds 5 --seconds 0.5',
-    minutes: 0.4,
+    minutes: 0.5,
     needs: ['dnsperf', 'dnsmasq'],
   },
   {

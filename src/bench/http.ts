@@ -71,6 +71,7 @@ function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind:
 const scenario = (name: CallKind, title: string, server: string, manyAtLeast = 1): BenchScenario => ({
   name,
   title,
+  keep: true,
   demands: [ONE_RATE, MANY_RATE].map(figure => ({
     figure,
     arm: 'stack',

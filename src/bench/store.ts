@@ -5,6 +5,7 @@
 import { statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { StackError } from '../base/errors.ts'
+import { warmed } from './harness.ts'
 import { AGAIN, etcdKeysArm, RESIDENT, storeKeysArm } from './keys-arms.ts'
 import {
   etcdArm,
@@ -94,7 +95,7 @@ const SCENARIOS: readonly BenchScenario[] = [
     keep: true,
     title: 'from one node to the store of another, 32 in flight',
     demands: [{ figure: RENEWALS, arm: 'store', limit: { atLeast: 200_000 } }],
-    arms: site => [renewalsArm(site), callsArm(site, 'flight', 'stack', 'null calls')],
+    arms: site => [warmed(renewalsArm(site)), warmed(callsArm(site, 'flight', 'stack', 'null calls'))],
   },
   {
     name: 'together',

@@ -163,10 +163,13 @@ export function ceilingPairArm(site: BenchSite): Arm {
     name: 'ceiling',
     title: 'C to C over two TUN devices (ceiling)',
     parts: [far, near],
-    // The peer's rate covers its whole lifetime, including startup, which lowers the rate only slightly.
-    run: async ({ seconds, warmupSeconds }) => {
+    // The peer reports its rate since it connected, and only when it ends. So each round starts the two again.
+    run: async ({ seconds, warmupSeconds }, round) => {
+      if (round > 0) for (const peer of [far, near]) await peer.start()
       await delay((seconds + warmupSeconds) * 1_000)
-      return { 'Gbit/s': Number((await near.stop())?.['gbitPerSecond']) }
+      const reported = await near.stop()
+      await far.stop()
+      return { 'Gbit/s': Number(reported?.['gbitPerSecond']) }
     },
   }
 }

@@ -76,6 +76,7 @@ export const SCENARIOS: readonly BenchScenario[] = [
   },
   {
     name: 'pair',
+    keep: true,
     title: 'one stream from namespace to namespace, over two TUN devices and a veth pair',
     demands: [
       against(PAIR, 'messages', 'ceiling', { atLeast: 0.9 }),
