@@ -162,6 +162,110 @@ describe.skipIf(reason !== '')(titled('programs on several processors', reason),
     expect(said).toEqual([expect.stringMatching(/^exit 1: .*a slip/s)])
   })
 
+  it('a process that handles the error of a further processor keeps that processor', async () => {
+    const service = file(
+      'slips.mjs',
+      `import { createServer } from 'putnext/net'
+      export const processors = 'all'
+      export const start = (_, { host, processor }) => void createServer(host, socket => {
+        socket.end('here')
+        setImmediate(() => { throw new Error('thrown') })
+        Promise.reject(new Error('rejected'))
+      }).listen(80 + processor.index)`,
+    )
+    const said = await run(`
+      const errors = []
+      for (const event of ['uncaughtException', 'unhandledRejection'])
+        process.on(event, error => errors.push(event + ' ' + error.message))
+      const node = await start({ services: { own: { a: { module: ${service} } } } })
+      await ask(node, 81)
+      await until(() => errors.length === 2)
+      console.log(errors.sort().join(), await ask(node, 81))
+      await node.close()`)
+    expect(said).toEqual(['uncaughtException thrown,unhandledRejection rejected here'])
+  })
+
+  it('the process lives as long as an instance on any processor has work, and its data is delivered', async () => {
+    const app = file(
+      'outlives.mjs',
+      `import dgram from 'node:dgram'
+      import net from 'node:net'
+      import { text } from 'node:stream/consumers'
+      if (process.env.PUTNEXT_PROCESSOR === '1') {
+        const udp = new dgram.Socket('udp4').on('message', () => {
+          udp.close()
+          net.connect(80, '127.0.0.1').unref().end(Buffer.alloc(1e6))
+        })
+        udp.bind(53, () => setTimeout(() => dgram.createSocket('udp4').unref().send('x', 53, '127.0.0.1'), 100))
+      } else net.createServer(async socket => console.log((await text(socket)).length)).listen(80).unref()`,
+    )
+    expect(await run(`await start({ services: { app: ${app} } })`)).toEqual(['1000000'])
+  })
+
+  it("a close keeps the first one's services for the others', and all processors for the data of one", async () => {
+    const service = file(
+      'farewell.mjs',
+      `import { text } from 'node:stream/consumers'
+      import { connect, createServer } from 'putnext/net'
+      export const processors = 'all'
+      export function start(_, { host, processor: { index } }) {
+        if (index === 0) {
+          const server = createServer(host, socket => socket.end('still here')).listen(80)
+          return { close: () => server.close() }
+        }
+        if (index === 2)
+          return { async close() {
+            console.log(await text(connect(host, 80, '127.0.0.1')).catch(error => error.code))
+            await new Promise(written => connect(host, 81, '127.0.0.1').on('error', () => {}).end(Buffer.alloc(3e6), written))
+          } }
+      }`,
+    )
+    const said = await run(`
+      const node = await start({ processors: 3, services: { own: { a: { module: ${service} } } } })
+      let bytes = 0
+      createServer(node, socket => socket.on('error', () => {}).on('data', data => (bytes += data.length))).listen(81)
+      await node.close()
+      console.log(bytes)`)
+    expect(said).toEqual(['still here', '3000000'])
+  })
+
+  it('a start is given up while a service of a further processor waits', async () => {
+    const service = file(
+      'waits.mjs',
+      `import { BroadcastChannel } from 'node:worker_threads'
+      export const processors = 'all'
+      export const start = (_, { processor }) => processor.index === 0 ? {} : new Promise(() => new BroadcastChannel('waits').postMessage(0))`,
+    )
+    const said = await run(`
+      const stop = new AbortController()
+      const channel = new BroadcastChannel('waits')
+      channel.onmessage = () => (channel.close(), stop.abort('given up'))
+      await Node.start(configOf({ services: { own: { a: { module: ${service} } } } }), { signal: stop.signal }).catch(console.log)`)
+    expect(said).toEqual(['given up'])
+  })
+
+  it('an ephemeral port and one that is asked for by its number exclude each other', async () => {
+    const service = file(
+      'ephemeral.mjs',
+      `import { once } from 'node:events'
+      import { createSocket } from 'putnext/dgram'
+      import { createServer } from 'putnext/net'
+      export const processors = 'all'
+      export async function start(_, { host, processor }) {
+        if (processor.index === 0) return void createServer(host).listen(50001).unref()
+        const sockets = [createSocket(host, 'udp4').bind(0), createServer(host).listen(0)]
+        await Promise.all(sockets.map(each => once(each, 'listening')))
+        createServer(host, socket => socket.end(sockets.map(each => each.address().port).join())).listen(80)
+      }`,
+    )
+    const said = await run(`
+      const node = await start({ tcp: { portFirst: 50001, portLast: 50003 }, services: { own: { a: { module: ${service} } } } })
+      const [udp, tcp] = (await ask(node, 80)).split(',')
+      console.log(await binds(node, Number(udp)), tcp)
+      await node.close()`)
+    expect(said).toEqual(['EADDRINUSE 50003'])
+  })
+
   it('attached instances and the workers of node:cluster are spread, and share their ports', async () => {
     const path = JSON.stringify(join(sockets, 'port'))
     const workers = file(

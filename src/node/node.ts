@@ -116,6 +116,7 @@ export class Node {
   private guard: NodeGuard | null = null
   private kernel: KernelServices | null = null
   private started = false
+  private hasDelivered = false
   private closing: Promise<CloseReport> | null = null
   private readonly delivered: () => void
 
@@ -436,19 +437,29 @@ export class Node {
     return (this.port?.listenOn() ?? 0) + (this.network.unfinished ?? 0)
   }
 
+  /** Not for programs: the step of a close in which closed connections deliver their data. It happens once. */
+  *deliver(): Generator<Promise<void>> {
+    if (this.hasDelivered) return
+    this.hasDelivered = true
+    const others = this.threads?.deliver()
+    yield* pausesWhile(() => this.owes(), this.machine)
+    if (others !== undefined) yield others
+  }
+
   /** @param delivers - wait for gracefully closed connections to deliver their data, as long as they make progress */
   private async end(delivers = true): Promise<CloseReport> {
-    const { runtime } = this
+    const { runtime, threads } = this
     this.follower?.stop()
     this.delivered()
     this.loop.hold()
+    if (delivers && threads !== null) await threads.closeServices()
     if (delivers) await this.services.close()
     else this.services.abandon()
     if (this.audit !== null) await this.audit.log.close(delivers)
     this.port?.shut()
     if (this.whole !== null) await this.whole.close()
-    const others = this.threads === null ? [] : await this.threads.close(delivers)
-    if (delivers) for (const pause of pausesWhile(() => this.owes(), this.machine)) await pause
+    if (delivers) for (const pause of this.deliver()) await pause
+    const others = threads === null ? [] : await threads.close(delivers)
     this.port?.close()
     this.services.release()
     this.network.close()

@@ -62,8 +62,8 @@ export interface ServiceSpread {
   readonly health: readonly ServicesHealth[]
   /** Stops all other services there. */
   keepOnly(keys: readonly string[]): Promise<void>
-  /** Starts or changes those of these services that run on several processors. */
-  run(running: readonly SpreadService[]): Promise<void>
+  /** Starts or changes those of these services that run on several processors. @param signal - ends the wait */
+  run(running: readonly SpreadService[], signal?: AbortSignal): Promise<void>
 }
 
 const keyOf = ({ name, hosted }: ServiceUnit): string => (hosted === null ? name : `${name}.${hosted}`)
@@ -110,11 +110,12 @@ export class RunningServices {
     await this.guard(services)
     await this.node.network.startServices?.(services, directory)
     for (const unit of this.unitsOf(services)) await this.startOne(unit, signal)
-    await this.runOnOthers()
+    await this.runOnOthers(signal)
   }
 
-  private async runOnOthers(): Promise<void> {
-    if (!this.isEnded) await this.spread?.run(this.started.map(each => ({ ...each, key: keyOf(each) })))
+  private async runOnOthers(signal?: AbortSignal): Promise<void> {
+    const running = this.started.map(each => ({ ...each, key: keyOf(each) }))
+    if (!this.isEnded) await this.spread?.run(running, signal)
   }
 
   async keepOnly(keys: readonly string[]): Promise<void> {
@@ -312,6 +313,7 @@ export class RunningServices {
 
   /** Closes all services, even if one fails to close, as a store on a broken disk does. */
   async close(): Promise<void> {
+    if (this.isEnded) return
     this.isEnded = true
     for (const { name, running } of this.lastFirst())
       try {

@@ -9,7 +9,7 @@ import net from 'node:net'
 import tls from 'node:tls'
 import { StackError } from '../base/errors.ts'
 import { isOnKernel } from '../base/on-kernel.ts'
-import { createSocket } from './dgram.ts'
+import { createSocket, dgramOn } from './dgram.ts'
 import { coded } from './errors.ts'
 import type { SocketHost } from './host.ts'
 import { connect, connectTls, Server, Socket, serve } from './net.ts'
@@ -73,6 +73,7 @@ export function putBehindNode(host: SocketHost, onServer: (server: Server) => vo
   replace(dgram, 'createSocket', args =>
     isOnKernel() ? undefined : createSocket(host, ...(args as [never])),
   )
+  set(dgram, 'Socket', dgramOn(host).Socket)
   set(net, 'Socket', socketClass(host))
   replace(NodeSocket.prototype, 'connect', refuseKernel)
   syncBuiltinESMExports()

@@ -38,6 +38,13 @@ export interface PortClaims {
    * @throws StackError `ERR_ADDR_IN_USE`, `ERR_NO_BUFFERS`, and the errors of `open`
    */
   take(claim: PortClaim, open: (port: number) => number): () => void
+  /** True if any processor has a claim to this port, on any address. */
+  has(protocol: PortClaim['protocol'], port: number): boolean
+  /**
+   * Keeps an ephemeral UDP port of this processor's share from the others. It does not count as a claim.
+   * @returns a function that gives it up; null if the port is claimed
+   */
+  takeEphemeral(port: number): (() => void) | null
 }
 
 const all = sharedTable<Runtime, PortClaims>('portClaims')

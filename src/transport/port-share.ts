@@ -2,6 +2,8 @@
 export interface PortShare {
   readonly index: number
   readonly count: number
+  /** True for a port on which another processor may listen, since a program has asked for it by its number. */
+  isClaimed?(port: number): boolean
 }
 
 export const ALL_PORTS: PortShare = { index: 0, count: 1 }

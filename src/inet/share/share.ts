@@ -19,6 +19,7 @@ import type { AnyQueue, DriverInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { qenable, WR } from '../../streams/queue.ts'
 import { Stream } from '../../streams/stream.ts'
+import { portClaimsOf } from '../../transport/port-claims.ts'
 import { Ether } from '../ether/ether.ts'
 import { frameInput } from '../ether/input.ts'
 import { errorOfIcmp4, errorOfIcmp6 } from '../icmp/errors.ts'
@@ -62,7 +63,11 @@ export class StackShare implements Sharing {
     this.outbox = new ShareOutbox(this.mail)
     this.wanted = new Wanted(tcp, udp)
     this.tables = new StackTables(ip)
-    tcp.portShare = udp.portShare = { index, count: this.mail.count }
+    udp.portShare = { index, count: this.mail.count }
+    tcp.portShare = {
+      ...udp.portShare,
+      isClaimed: port => portClaimsOf(ip.runtime)?.has('tcp', port) === true,
+    }
     ip.sharing = this
     if (index > 0) {
       ip.runtime.registry.unregister('ether')

@@ -12,7 +12,7 @@ import {
 } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { isInShare } from '../../transport/port-share.ts'
-import { claim } from './claims.ts'
+import { claim, claimEphemeral } from './claims.ts'
 import { ENDPOINTS_MAX } from './demux.ts'
 import type { UdpState } from './endpoint.ts'
 import { chooseEphemeral } from './ports.ts'
@@ -59,7 +59,8 @@ export function bind(udp: Udp, e: UdpState, address: IpAddress | null, port: num
     clearLocal(e)
     throw error
   }
-  const taken = (tried: number): boolean => !isInShare(udp.portShare, tried) || udp.demux.conflicts(e, tried)
+  const taken = (tried: number): boolean =>
+    !isInShare(udp.portShare, tried) || udp.demux.conflicts(e, tried) || !claimEphemeral(udp, e, tried)
   e.port = port === 0 ? chooseEphemeral(udp.runtime.identity, udp.ports, taken) : port
   if (e.port === 0) {
     clearLocal(e)

@@ -23,6 +23,17 @@ export function claim(udp: Udp, e: UdpState, local: IpAddress | null, port: numb
   known.end = end
 }
 
+/** @returns false if a program has asked for this port by its number; otherwise the endpoint now has it */
+export function claimEphemeral(udp: Udp, e: UdpState, port: number): boolean {
+  const known = claimed.get(e)
+  if (known === undefined) return true
+  const end = portClaimsOf(udp.runtime)!.takeEphemeral(port)
+  if (end === null) return false
+  known.end?.()
+  known.end = end
+  return true
+}
+
 export function unclaim(e: UdpState): void {
   claimed.get(e)?.end?.()
 }

@@ -2,7 +2,7 @@
 import type { MessagePort, TransferListItem, Worker } from 'node:worker_threads'
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 
-interface SentError {
+export interface SentError {
   readonly code: ErrorCode | null
   readonly message: string
   readonly hint: string | undefined
@@ -17,13 +17,13 @@ type TaskMessage =
 export type TaskHandlers = Map<string, (argument: never, from: number) => unknown>
 
 /** Cloning an error would lose its code and its hint. */
-function sendableError(error: unknown): SentError {
+export function sendableError(error: unknown): SentError {
   const { message, stack = message } = error instanceof Error ? error : new Error(String(error))
   const { code = null, hint } = error instanceof StackError ? error : {}
   return { code, message, hint, stack }
 }
 
-function receivedError({ code, message, hint, stack }: SentError): Error {
+export function receivedError({ code, message, hint, stack }: SentError): Error {
   const error =
     code === null ? new Error(message) : new StackError(code, message, hint === undefined ? {} : { hint })
   return Object.assign(error, { stack })

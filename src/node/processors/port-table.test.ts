@@ -23,6 +23,21 @@ function twoProcessors() {
 }
 
 describe('the ports of several processors', () => {
+  it('an ephemeral UDP port and a claim exclude each other until they end', () => {
+    const memory = makePortMemory()
+    const [first, second] = [new PortTable(memory, 0), new PortTable(memory, 1)]
+    const claim = { protocol: 'udp', address: undefined, port: 50_001, owner: WEB } as const
+    const endClaim = first.take(claim, port => port)
+    expect(second.takeEphemeral(50_001)).toBeNull()
+    endClaim()
+    const end = second.takeEphemeral(50_001)!
+    expect(() => first.take(claim, port => port)).toThrow('UDP port 50001 on processor 1')
+    end()
+    end()
+    first.take(claim, port => port)
+    expect([second.has('udp', 50_001), second.has('tcp', 50_001)]).toEqual([true, false])
+  })
+
   const attached = (name: string, joins = false) => ({ name, isAttached: true, joins })
   it.each<[string, Claim, number, Claim, boolean]>([
     ['another instance', {}, 1, {}, true],

@@ -11,7 +11,12 @@ const LOCK_MS = 2_000
 const LOCK = 0
 /** Word with the end of the rows that were ever used. */
 const END = 1
-const FIRST_ROW = 2
+/** A word for each `PLACE`, with the number of its rows. */
+const ROWS_AT = 2
+/** A word for each UDP port: the number of sockets that have it as an ephemeral one, and in the low byte their processor. */
+const EPHEMERAL = ROWS_AT + 2 * 65_536
+const ONE_SOCKET = 1 << 8
+const FIRST_ROW = EPHEMERAL + 65_536
 
 /** The words of a row. `PLACE` has protocol and port, and is 0 in a free row. */
 const PLACE = 0
@@ -46,6 +51,21 @@ function addressWord(text: string | undefined): number {
 /** Negative for programs of other processes. */
 const ownerWord = ({ name, isAttached }: PortOwner): number => (isAttached ? -hashOf(name) : hashOf(name))
 
+const inUse = ({ protocol }: PortClaim, port: number, processor: number): StackError =>
+  new StackError(
+    'ERR_ADDR_IN_USE',
+    `another program has ${protocol.toUpperCase()} port ${port} on processor ${processor}`,
+    { hint: 'choose another port, or end that program first' },
+  )
+
+function once(work: () => void): () => void {
+  let isDone = false
+  return () => {
+    if (!isDone) work()
+    isDone = true
+  }
+}
+
 /** One processor's view of the table. */
 export class PortTable implements PortClaims {
   opener: PortOwner = { name: '', isAlone: true }
@@ -59,11 +79,21 @@ export class PortTable implements PortClaims {
 
   take(claim: PortClaim, open: (port: number) => number): () => void {
     const row = this.locked(() => this.add(claim, open))
-    let isTaken = true
-    return () => {
-      if (isTaken) Atomics.store(this.words, row + PLACE, 0)
-      isTaken = false
-    }
+    return once(() => Atomics.sub(this.words, ROWS_AT + Atomics.exchange(this.words, row + PLACE, 0), 1))
+  }
+
+  has(protocol: PortClaim['protocol'], port: number): boolean {
+    return Atomics.load(this.words, ROWS_AT + ((protocol === 'udp' ? UDP : 0) | port)) > 0
+  }
+
+  takeEphemeral(port: number): (() => void) | null {
+    const { words } = this
+    return this.locked(() => {
+      if (this.has('udp', port)) return null
+      // Only the processor that has the port in its share writes this word.
+      words[EPHEMERAL + port] = (words[EPHEMERAL + port]! | this.processor) + ONE_SOCKET
+      return once(() => Atomics.sub(words, EPHEMERAL + port, ONE_SOCKET))
+    })
   }
 
   private add(claim: PortClaim, open: (port: number) => number): number {
@@ -77,14 +107,14 @@ export class PortTable implements PortClaims {
     const others = wanted === 0 ? [] : this.rowsAt(protocol | wanted, address)
     if (claim.owner.joins) owner = others.map(row => words[row + OWNER]!).find(each => each < 0) ?? owner
     const other = others.find(row => this.excludes(row, owner, flags))
-    if (other !== undefined)
-      throw new StackError(
-        'ERR_ADDR_IN_USE',
-        `another program has ${claim.protocol.toUpperCase()} port ${wanted} on processor ${words[other + PROCESSOR]}`,
-        { hint: 'choose another port, or end that program first' },
-      )
+    if (other !== undefined) throw inUse(claim, wanted, words[other + PROCESSOR]!)
+    const ephemeral = protocol === UDP ? words[EPHEMERAL + wanted]! : 0
+    if (ephemeral >= ONE_SOCKET && ephemeral % ONE_SOCKET !== this.processor)
+      throw inUse(claim, wanted, ephemeral % ONE_SOCKET)
     const row = this.freeRow()
-    words.set([protocol | open(wanted), address, owner, this.processor, flags, ordinal], row)
+    const place = protocol | open(wanted)
+    words.set([place, address, owner, this.processor, flags, ordinal], row)
+    Atomics.add(words, ROWS_AT + place, 1)
     words[END] = Math.max(words[END]!, row + ROW_WORDS)
     return row
   }

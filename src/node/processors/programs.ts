@@ -28,6 +28,16 @@ export async function leadPrograms(node: ProgramNode): Promise<void> {
   await processors.callOthers(SHARE_PORTS, memory)
 }
 
+/** @throws the reason of the signal */
+async function unlessAborted(work: Promise<unknown>, signal: AbortSignal | undefined): Promise<void> {
+  let giveUp = (): void => {}
+  await new Promise((resolve, reject) => {
+    giveUp = () => reject(signal?.reason)
+    signal?.addEventListener('abort', giveUp)
+    work.then(resolve, reject)
+  }).finally(() => signal?.removeEventListener('abort', giveUp))
+}
+
 class OtherServices implements ServiceSpread {
   private readonly node: ProgramNode
   private readonly processors: Processors
@@ -52,7 +62,8 @@ class OtherServices implements ServiceSpread {
     await this.processors.callOthers(KEEP_SERVICES, keys)
   }
 
-  async run(running: readonly SpreadService[]): Promise<void> {
+  async run(running: readonly SpreadService[], signal?: AbortSignal): Promise<void> {
+    signal?.throwIfAborted()
     const { processors } = this
     const { services, trust } = this.node.config
     this.shareCredentials()
@@ -66,7 +77,7 @@ class OtherServices implements ServiceSpread {
       )
     })
     // No processor may still be starting a service when the caller takes the change back.
-    await Promise.allSettled(others)
+    await unlessAborted(Promise.allSettled(others), signal)
     await Promise.all(others)
   }
 

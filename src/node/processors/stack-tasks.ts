@@ -5,6 +5,7 @@ import type { StackEvent } from '../../streams/runtime.ts'
 import type { GroupMember } from '../../transport/groups.ts'
 import type { LinkConfig, NodeConfig } from '../config.ts'
 import type { CloseReport } from '../node-types.ts'
+import type { SentError } from './channel.ts'
 import { processorTask } from './tasks.ts'
 
 export const START = processorTask<{ config: NodeConfig; directory: string; mail: MailMemory }>('start')
@@ -14,11 +15,17 @@ export const REMOVE_LINK = processorTask<string>('remove-link')
 export const COPY_TABLES = processorTask<OwnedTables>('copy-tables')
 /** With a descriptor of the memory in which the node's guard finds the connections. The other processor closes it. */
 export const GUARD = processorTask<number>('guard')
+/** Ends when that thread has nothing more to do, as a process would. */
+export const RUN_OUT = processorTask('run-out')
+/** The steps of a close before {@link END}. All processors end one before any begins the next. */
+export const CLOSE_SERVICES = processorTask('close-services')
+export const DELIVER = processorTask('deliver')
 /** With false, as if the machine had died. */
 export const END = processorTask<boolean, CloseReport>('end')
 
 /** To the first processor. */
 export const LOG = processorTask<Omit<StackEvent, 'at'>>('log')
+export const THROW = processorTask<{ error: SentError; isRejection: boolean }>('throw')
 export const JOIN_GROUPS = processorTask<readonly GroupMember[]>('join-groups')
 
 /** Sends a table after each change. Changes that come together are sent together. @returns sends it now, if changed */

@@ -4,41 +4,55 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { mapSharedMemory } from '../../host/shared-memory.ts'
 import { Uncaught } from '../../host/uncaught.ts'
 import type { MailMemory } from '../../inet/share/mail.ts'
+import { deliverBeforeExit } from '../../socket/program-hold.ts'
 import { EventLog } from '../event-log.ts'
 import { MEMORY_BYTES } from '../guard/plan.ts'
 import { SharedConnections } from '../guard/shared-connections.ts'
 import { Node } from '../node.ts'
 import { blameModules } from '../stray-faults.ts'
+import { sendableError } from './channel.ts'
 import { ProcessorGroup } from './group.ts'
 import { servePrograms } from './program-tasks.ts'
 import {
   ADD_LINK,
+  CLOSE_SERVICES,
   COPY_TABLES,
+  DELIVER,
   END,
   follow,
   GUARD,
   JOIN_GROUPS,
   LOG,
   REMOVE_LINK,
+  RUN_OUT,
   START,
+  THROW,
 } from './stack-tasks.ts'
 
 /** Events that each processor has, and that the first one's stand for. */
 const LOGGED_ONCE = ['node.started', 'node.closed', 'ip.link', 'tun.gone', 'code.verified']
-/** Most events that wait for the first processor to log them. Further ones are left out. */
-const EVENTS_WAITING_MAX = 512
+/** Most events, and most uncaught errors, that wait for the first processor. Further ones are left out. */
+const WAITING_MAX = 512
 
 const { index, count } = workerData as { index: number; count: number }
 const group = new ProcessorGroup(count, index)
 group.connect(0, parentPort!)
 // Until the first processor ends this thread.
-setInterval(() => {}, 2 ** 31 - 1)
-new Uncaught(blameModules)
+const alive = setInterval(() => {}, 2 ** 31 - 1)
+
+let errorsWaiting = 0
+new Uncaught((error, isRejection) => {
+  if (blameModules(error, isRejection) || errorsWaiting === WAITING_MAX) return true
+  // The process decides, as with one processor. If it goes on or closes the node, it needs this thread.
+  errorsWaiting++
+  void group.call(0, THROW, { error: sendableError(error), isRejection }).finally(() => errorsWaiting--)
+  return true
+})
 
 const events = new EventLog()
 let eventsWaiting = 0
 events.listen(({ level, name, text }) => {
-  if (LOGGED_ONCE.includes(name) || eventsWaiting === EVENTS_WAITING_MAX) return
+  if (LOGGED_ONCE.includes(name) || eventsWaiting === WAITING_MAX) return
   eventsWaiting++
   void group.call(0, LOG, { level, name, text }).finally(() => eventsWaiting--)
 })
@@ -70,5 +84,24 @@ async function follows(node: Node, mail: MailMemory): Promise<void> {
     loop.shim!.fdClose(fd)
     network.mirrorTo!(new SharedConnections(memory, node.runtime.identity.int32()), () => {})
   })
+  group.handle(RUN_OUT, runOut)
+  group.handle(CLOSE_SERVICES, () => node.services.close())
+  group.handle(DELIVER, async () => {
+    node.ipc?.shut()
+    for (const pause of node.deliver()) await pause
+  })
   group.handle(END, delivers => (delivers ? node.close() : node.kill()))
+}
+
+/** The node's own check comes before this one, so its connections have delivered their data by then. */
+function runOut(): Promise<void> {
+  alive.unref()
+  return new Promise(resolve => {
+    const forget = deliverBeforeExit(() => {
+      forget()
+      alive.ref()
+      resolve()
+      return false
+    })
+  })
 }

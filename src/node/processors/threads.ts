@@ -3,27 +3,34 @@ import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
 import { PACKAGE_ROOT } from '../../host/package-path.ts'
 import { makeMailMemory } from '../../inet/share/mail.ts'
+import { deliverBeforeExit } from '../../socket/program-hold.ts'
 import type { EventLog } from '../event-log.ts'
 import type { NodeGuard } from '../guard/node-guard.ts'
 import type { NodeLink } from '../links.ts'
 import type { NodeLoop } from '../loop.ts'
 import type { Network } from '../network.ts'
 import type { CloseReport } from '../node-types.ts'
+import { receivedError } from './channel.ts'
 import { ProcessorGroup } from './group.ts'
 import type { ProgramNode } from './program-tasks.ts'
 import { leadPrograms } from './programs.ts'
 import { followersLink, openQueues } from './queues.ts'
 import {
   ADD_LINK,
+  CLOSE_SERVICES,
   COPY_TABLES,
+  DELIVER,
   END,
   follow,
   GUARD,
   JOIN_GROUPS,
   LOG,
   REMOVE_LINK,
+  RUN_OUT,
   START,
+  THROW,
 } from './stack-tasks.ts'
+import type { ProcessorTask } from './tasks.ts'
 
 /** Time in ms that a closing node waits for a processor that has stopped answering. */
 const SILENCE_MS = 10_000
@@ -35,6 +42,7 @@ interface FirstNode extends ProgramNode {
   readonly loop: NodeLoop
   readonly events: EventLog
   readonly network: Network
+  close(): Promise<CloseReport>
 }
 
 export class ProcessorThreads {
@@ -47,6 +55,7 @@ export class ProcessorThreads {
   private state: 'starting' | 'running' | 'ending' = 'starting'
   private failure: unknown = null
   private isGuarded = false
+  private allowExit: () => void = () => {}
 
   constructor(node: FirstNode, count: number) {
     this.node = node
@@ -67,6 +76,13 @@ export class ProcessorThreads {
     group.handle(LOG, ({ level, name, text }, from) =>
       node.events.add(level, name, `processor ${from}: ${text}`),
     )
+    group.handle(THROW, ({ error, isRejection }) => {
+      if (isRejection) void Promise.reject(receivedError(error))
+      else
+        setImmediate(() => {
+          throw receivedError(error)
+        })
+    })
     group.handle(JOIN_GROUPS, (members, from) => tables.joinFor(from, members))
     for (let index = 1; index < group.count; index++) this.spawn(index)
     await group.callOthers(START, { config: node.config, directory, mail }).catch(error => {
@@ -90,12 +106,11 @@ export class ProcessorThreads {
     worker.on('exit', code => {
       channel.end()
       if (this.state !== 'running') return
-      // Its connections are lost, and no thread reads its ring. This ends a node as an uncaught error of the first does.
-      this.node.events.add('error', 'processor.ended', `processor ${index} has ended with code ${code}`)
-      throw (
-        this.failure ??
-        new Error(`processor ${index} of ${this.node.config.name} has ended with code ${code}`)
-      )
+      const why = this.failure === null ? `code ${code}` : String(this.failure)
+      this.node.events.add('error', 'processor.ended', `processor ${index} has ended with ${why}`)
+      // No thread reads its ring, so the node cannot go on, even if the process does.
+      void this.node.close()
+      throw this.failure ?? new Error(`processor ${index} of ${this.node.config.name} has ended with ${why}`)
     })
   }
 
@@ -105,6 +120,7 @@ export class ProcessorThreads {
     await this.sent
     if (this.failure !== null) throw this.failure
     this.state = 'running'
+    this.allowExit = this.delayExit()
   }
 
   private send(call: Promise<unknown>): void {
@@ -136,31 +152,66 @@ export class ProcessorThreads {
     for (let index = 1; index < group.count; index++) this.send(group.call(index, GUARD, guard.openMemory()))
   }
 
+  /** Keeps the process alive while a program or a connection of another processor would, if it were on the first. */
+  private delayExit(): () => void {
+    let haveRunOut = false
+    return deliverBeforeExit(() => {
+      const waits = !haveRunOut
+      haveRunOut = false
+      if (waits)
+        void this.group
+          .callOthers(RUN_OUT, undefined)
+          .catch(() => {})
+          .then(() => (haveRunOut = true))
+      return waits
+    })
+  }
+
+  /** Call it before the first closes its services: the others' have started last, and may need them. */
+  async closeServices(): Promise<void> {
+    await this.endingStep(CLOSE_SERVICES, undefined)
+  }
+
+  /** Waits for the data of the others' closed connections. None may end before: each passes packets to the next. */
+  async deliver(): Promise<void> {
+    await this.endingStep(DELIVER, undefined)
+  }
+
   /** Ends the others. The first must still run: they need it to find neighbours. @returns those that report */
   async close(delivers: boolean): Promise<CloseReport[]> {
-    this.state = 'ending'
-    const reports = await Promise.all(this.workers.map((worker, i) => this.closeOne(worker, i + 1, delivers)))
+    const reports = await this.endingStep(END, delivers)
+    await Promise.all(this.workers.map(worker => worker.terminate()))
     return reports.filter(report => report !== null)
   }
 
-  private async closeOne(worker: Worker, index: number, delivers: boolean): Promise<CloseReport | null> {
-    // A thread that still delivers data turns its event loop, and one that hangs in a program does not.
+  /** @returns null for a processor that has ended, or was stopped */
+  private endingStep<Argument, Result>(
+    task: ProcessorTask<Argument, Result>,
+    argument: Argument,
+  ): Promise<(Result | null)[]> {
+    this.state = 'ending'
+    this.allowExit()
+    return Promise.all(
+      this.workers.map(async (worker, i) => {
+        const watch = this.stopWhenSilent(worker, i + 1)
+        const result = await this.group.call(i + 1, task, argument).catch(() => null)
+        clearInterval(watch)
+        return result
+      }),
+    )
+  }
+
+  /** A thread that still delivers data turns its event loop, and one that hangs in a program does not. */
+  private stopWhenSilent(worker: Worker, index: number): NodeJS.Timeout {
+    const { events } = this.node
     let before = -1
-    const watch = setInterval(() => {
+    return setInterval(() => {
       const { idle } = worker.performance.eventLoopUtilization()
       if (idle === before) {
-        this.node.events.add(
-          'error',
-          'processor.failed',
-          `processor ${index} does not answer, and is stopped`,
-        )
+        events.add('error', 'processor.failed', `processor ${index} does not answer, and is stopped`)
         void worker.terminate()
       }
       before = idle
     }, SILENCE_MS / 2)
-    const report = await this.group.call(index, END, delivers).catch(() => null)
-    clearInterval(watch)
-    await worker.terminate()
-    return report
   }
 }

@@ -93,7 +93,8 @@ function chooseListenPort(tcp: Tcp, listener: Listener): number {
   const from = tcp.random.below(count)
   for (let i = 0; i < count; i++) {
     listener.port = portFirst + ((from + i) % count)
-    if (isInShare(tcp.portShare, listener.port) && !tcp.listeners.conflicts(listener)) return listener.port
+    if (!isInShare(tcp.portShare, listener.port) || tcp.portShare.isClaimed?.(listener.port)) continue
+    if (!tcp.listeners.conflicts(listener)) return listener.port
   }
   return 0
 }
