@@ -30,8 +30,9 @@ const CONNECTIONS = 50
 /** Requests that the generator in C writes at once, so that it needs little of the processors that it shares. */
 const PIPELINED = 32
 const RATE = 'requests/s'
-/** Load before a server's first round, in seconds. V8 needs that long, and would take a processor for it meanwhile. */
-const WARM_SECONDS = { net: 2, http: 2, express: 4 }
+/** Loads of a second before a server's first round. V8 compiles that long, and takes processor time from the server. */
+const WARM_LOADS = { net: 5, http: 2, express: 6 }
+const ONE_SECOND = { seconds: 1, warmupSeconds: 0, signal: undefined }
 const APP = 'bench/processors-app.js'
 
 interface Server {
@@ -93,9 +94,10 @@ function armOf(site: BenchSite, server: Server, steps: number): Arm {
         ? nodeOf(site, right, label, count, args)
         : new PeerProcess(right, 'node', [compiledFile(APP), ...args, String(count)]),
     ],
-    // With single requests, since pipelined ones call the code of the sockets too seldom for V8 to compile it soon.
-    begin: async () =>
-      void (await load({ seconds: WARM_SECONDS[kind], warmupSeconds: 0, signal: undefined }, 1)),
+    begin: async () => {
+      // Single requests come first: pipelined ones call the code of the sockets too seldom for V8 to compile it soon.
+      for (let i = 0; i < WARM_LOADS[kind]; i++) await load(ONE_SECOND, i === 0 ? 1 : PIPELINED)
+    },
     run: async times => ({ [RATE]: await load(times) }),
   }
 }
@@ -160,7 +162,7 @@ export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
   try {
     await buildPeers(options.onProgress)
     const measured = chosen.map(scenario => ({ ...scenario, keep: true, arms: scenario.arms(site) }))
-    const times = { rounds: 5, seconds: 1, warmupSeconds: 0.2, ...options }
+    const times = { rounds: 5, seconds: 1, warmupSeconds: 0.05, ...options }
     return await reportScenarios(
       'processors',
       measured,

@@ -153,7 +153,7 @@ const benchProcessors: CommandSpec = {
     'Scenarios: compute (a handler that computes for 50 µs), http (the same in node:http, called by wrk), express (where it is installed). Needs root.',
   arguments: [SCENARIOS],
   options: { rounds: ROUNDS, seconds: seconds('1'), check: CHECK },
-  examples: [{ command: 'bench processors', text: 'about a minute, as root' }],
+  examples: [{ command: 'bench processors', text: 'about 90 seconds, as root' }],
   load: async () => (await import('./bench.ts')).benchProcessors,
 }
 
