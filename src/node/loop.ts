@@ -257,6 +257,11 @@ export class NodeLoop {
     this.run()
   }
 
+  /** @deprecated The same as {@link run}. */
+  settled(): void {
+    this.run()
+  }
+
   /** Keeps the program running even with no socket open; `release` undoes one `hold`. */
   hold(): void {
     this.held++
