@@ -282,7 +282,8 @@ describe.skipIf(reason !== '')(titled('programs on several processors', reason),
       import { spawn } from 'node:child_process'
       import { attach } from 'putnext/ipc'
       import { programEnvironment } from '${ROOT}/dist/node/program-environment.js'
-      const node = await start({ control: false, ipc: { path: ${path} } })
+      const node = await start({ control: false })
+      await Promise.all([node.openPrograms(${path}), node.openPrograms(${path})])
       const clients = [await attach(${path}, { share: 'web' }), await attach(${path}, { share: 'web' }), await attach(${path})]
       const servers = clients.slice(0, 2).map((client, i) => createServer(client, socket => socket.end('web ' + i)).listen(0))
       await Promise.all(servers.map(server => once(server, 'listening')))

@@ -49,6 +49,7 @@ const IFLA_IFALIAS = 20
 const IFLA_NET_NS_FD = 28
 const IFLA_INFO_KIND = 1
 const IFLA_INFO_DATA = 2
+const IFLA_TUN_NUM_QUEUES = 8
 const VETH_INFO_PEER = 1
 
 const IFA_ADDRESS = 1
@@ -173,6 +174,8 @@ export interface KernelLink {
   readonly master: number
   /** Index of a veth's other end, in whatever namespace that is; 0 for none. */
   readonly peer: number
+  /** Only for a TUN or TAP device with `multi_queue`: the queues that are open. */
+  readonly queues?: number
 }
 
 /** @returns `null` if the message does not describe a link */
@@ -183,6 +186,10 @@ export function parseLink(message: NetlinkMessage): KernelLink | null {
   const info = attributes.get(IFLA_LINKINFO)
   const flags = body.getUint32(8, LITTLE_ENDIAN)
   const mac = attributes.get(IFLA_ADDRESS)
+  const details = info === undefined ? undefined : parseAttributes(info, 0)
+  const kind = stringOf(details?.get(IFLA_INFO_KIND))
+  const tun = kind === 'tun' ? details?.get(IFLA_INFO_DATA) : undefined
+  const queues = tun && parseAttributes(tun, 0).get(IFLA_TUN_NUM_QUEUES)
   return {
     index: body.getInt32(4, LITTLE_ENDIAN),
     name: stringOf(attributes.get(IFLA_IFNAME)),
@@ -193,9 +200,10 @@ export function parseLink(message: NetlinkMessage): KernelLink | null {
     transmitQueueLength: u32Of(attributes.get(IFLA_TXQLEN), 0),
     alias: stringOf(attributes.get(IFLA_IFALIAS)),
     hardwareAddress: Uint8Array.from({ length: mac?.byteLength ?? 0 }, (_, i) => mac!.getUint8(i)),
-    kind: info === undefined ? '' : stringOf(parseAttributes(info, 0).get(IFLA_INFO_KIND)),
+    kind,
     master: u32Of(attributes.get(IFLA_MASTER), 0),
     peer: u32Of(attributes.get(IFLA_LINK), 0),
+    ...(queues && { queues: u32Of(queues, 0) }),
   }
 }
 

@@ -28,6 +28,17 @@ export function refuseOtherDevice(
   )
 }
 
+/**
+ * The kernel lets anybody add a queue to a device that has several, and would divide the packets between two nodes.
+ * @throws StackError `ERR_BUSY` if the queue that was just opened is not the only one
+ */
+export function refuseSharedDevice(control: LinkControl, device: string): void {
+  if ((control.find(device)?.queues ?? 1) > 1)
+    throw new StackError('ERR_BUSY', `the device ${device} is in use`, {
+      hint: 'choose another name, or end the process that holds the device',
+    })
+}
+
 /** @param again - the device was configured this way before, so its addresses and routes may already exist */
 export function setUpKernelSide(
   control: LinkControl,

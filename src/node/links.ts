@@ -17,7 +17,7 @@ import type {
   WireLinkConfig,
 } from './config.ts'
 import type { WireguardLinkConfig } from './config-schema.ts'
-import { refuseOtherDevice, setUpKernelSide, takenAddresses } from './kernel-side.ts'
+import { refuseOtherDevice, refuseSharedDevice, setUpKernelSide, takenAddresses } from './kernel-side.ts'
 import { keepLease } from './lease-file.ts'
 import type { NodeLoop } from './loop.ts'
 import type { Network } from './network.ts'
@@ -225,6 +225,7 @@ function openDeviceLink(
     options: { ...options, descriptor, multiQueue },
   })
   try {
+    if (multiQueue === true && descriptor === undefined) refuseSharedDevice(control, device)
     if (config.driver === 'tap' && node.kind === 'host')
       pushEther(stream, config, config.mac ?? stableMac(namespace, device, node.name), node.name)
     setUpKernelSide(control, device, config, descriptor !== undefined)

@@ -112,6 +112,7 @@ export class Node {
   /** Queries the name servers from the configuration, or those that the links have learned. */
   private readonly resolver = new DnsResolver(this, () => nameServersOf(this.config, this.open.values()))
   private port: IpcPort | null = null
+  private opening: Promise<IpcPort> | null = null
   /** The guard process, which resets connections if the node dies. Null if the node cannot have devices. */
   private guard: NodeGuard | null = null
   private kernel: KernelServices | null = null
@@ -129,7 +130,8 @@ export class Node {
     this.disk = life.disk
     this.startedAt = machine.clock.now()
     this.ownArena = options.arena === undefined
-    this.memory = config.ipc?.mapped === true && this.ownArena ? shareableMemory(config, machine) : null
+    const isMapped = config.ipc?.mapped === true && this.ownArena
+    this.memory = isMapped ? makeSharedMemory(machine.shim ?? loadShim(), config.arena.size & ~63) : null
     this.directory = resolve(options.directory ?? '.')
     this.wires = options.wires ?? new Wires()
     this.events = options.events ?? new EventLog(() => machine.wallMs())
@@ -268,7 +270,9 @@ export class Node {
    * @throws StackError as {@link Node.start}
    */
   async openPrograms(path: string): Promise<IpcPort> {
-    this.port ??= await this.openPort({ mapped: false, ...this.config.ipc, path })
+    const options = { mapped: false, ...this.config.ipc, path }
+    if (this.port === null) this.opening ??= this.openPort(options).finally(() => (this.opening = null))
+    this.port ??= await this.opening!
     return this.port
   }
 
@@ -490,9 +494,4 @@ export class Node {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close()
   }
-}
-
-/** @throws StackError `ERR_SHIM_MISSING` */
-function shareableMemory(config: NodeConfig, machine: Machine): SharedMemory {
-  return makeSharedMemory(machine.shim ?? loadShim(), config.arena.size & ~63)
 }

@@ -144,6 +144,17 @@ for _ in range(24): c, _ = s.accept(); c.send(b'x'); c.close()`
     expect(forwardedByFirst).toBeLessThan(sentToFar + cameFromFar)
   })
 
+  it('a link that is opened again at once works on all, and no other node can join its device', async () => {
+    const node = await start({ links: [LINKS.tun], services: ['echo'] })
+    node.removeLink('l0')
+    node.addLink(node.config.links[0]!)
+    await node.whole!.confirmLinks()
+    await expect(
+      start({ name: 'n2', processors: 2, links: [{ name: 'l0', driver: 'tun', netns: NETNS }] }),
+    ).rejects.toMatchObject({ code: 'ERR_BUSY' })
+    expect(await echoes(7)).toBe('ok')
+  })
+
   it('a start that fails leaves no thread and no device', async () => {
     await shell('ip tuntap add name l1 mode tun')
     const threads = (): number => readdirSync('/proc/self/task').length

@@ -11,7 +11,8 @@ import { processorTask } from './tasks.ts'
 export const START = processorTask<{ config: NodeConfig; directory: string; mail: MailMemory }>('start')
 /** The other processor owns the descriptor from then on. */
 export const ADD_LINK = processorTask<{ link: LinkConfig; descriptor?: number }>('add-link')
-export const REMOVE_LINK = processorTask<string>('remove-link')
+/** The other processor sets `closed` to 1 once its queue is closed. */
+export const REMOVE_LINK = processorTask<{ name: string; closed: Int32Array }>('remove-link')
 export const COPY_TABLES = processorTask<OwnedTables>('copy-tables')
 /** With a descriptor of the memory in which the node's guard finds the connections. The other processor closes it. */
 export const GUARD = processorTask<number>('guard')
@@ -28,12 +29,19 @@ export const LOG = processorTask<Omit<StackEvent, 'at'>>('log')
 export const THROW = processorTask<{ error: SentError; isRejection: boolean }>('throw')
 export const JOIN_GROUPS = processorTask<readonly GroupMember[]>('join-groups')
 
-/** Sends a table after each change. Changes that come together are sent together. @returns sends it now, if changed */
+export interface FollowedTable {
+  /** Sends the table now, if it has changed. */
+  update(): void
+  /** Sends it with the next update even if it is the same, since the receiver has lost parts of it. */
+  forget(): void
+}
+
+/** Sends a table after each change. Changes that come together are sent together. */
 export function follow<Table>(
   tables: StackTables,
   read: () => Table,
   send: (table: Table) => void,
-): () => void {
+): FollowedTable {
   let sent = ''
   let isDue = false
   const update = (): void => {
@@ -47,5 +55,5 @@ export function follow<Table>(
     if (!isDue) queueMicrotask(update)
     isDue = true
   })
-  return update
+  return { update, forget: () => (sent = '') }
 }

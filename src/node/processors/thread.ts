@@ -77,7 +77,14 @@ async function follows(node: Node, mail: MailMemory): Promise<void> {
     },
   )
   group.handle(ADD_LINK, ({ link, descriptor }) => node.addLink(link, descriptor))
-  group.handle(REMOVE_LINK, name => node.removeLink(name))
+  group.handle(REMOVE_LINK, ({ name, closed }) => {
+    try {
+      node.removeLink(name)
+    } finally {
+      Atomics.store(closed, 0, 1)
+      Atomics.notify(closed, 0)
+    }
+  })
   group.handle(COPY_TABLES, owned => tables.copy(owned))
   group.handle(GUARD, fd => {
     const memory = mapSharedMemory(loop.shim!, fd, MEMORY_BYTES)

@@ -21,6 +21,7 @@ import {
   COPY_TABLES,
   DELIVER,
   END,
+  type FollowedTable,
   follow,
   GUARD,
   JOIN_GROUPS,
@@ -34,6 +35,9 @@ import type { ProcessorTask } from './tasks.ts'
 
 /** Time in ms that a closing node waits for a processor that has stopped answering. */
 const SILENCE_MS = 10_000
+
+/** Longest wait for the others to close their queues of a device, in ms. */
+const REMOVAL_MS = 1_000
 
 /** Code in place of a path: a thread inherits `--input-type`, with which Node refuses to run a file. */
 const ENTRY = `import(${JSON.stringify(pathToFileURL(`${PACKAGE_ROOT}dist/node/processors/thread.js`))})`
@@ -49,7 +53,7 @@ export class ProcessorThreads {
   readonly group: ProcessorGroup
   private readonly node: FirstNode
   private readonly workers: Worker[] = []
-  private sendTables: () => void = () => {}
+  private tables: FollowedTable | null = null
   /** Settles when the others have done all that they were sent. */
   private sent: Promise<unknown> = Promise.resolve()
   private state: 'starting' | 'running' | 'ending' = 'starting'
@@ -68,7 +72,7 @@ export class ProcessorThreads {
     const mail = makeMailMemory(group.count)
     const { tables, poll } = await node.network.share!(mail, 0)
     node.loop.pollers.add(poll)
-    this.sendTables = follow(
+    this.tables = follow(
       tables,
       () => tables.owned(),
       owned => this.send(group.callOthers(COPY_TABLES, owned)),
@@ -116,7 +120,7 @@ export class ProcessorThreads {
 
   /** Waits until the others have the links, addresses and routes. @throws StackError if one could not take them */
   async ready(): Promise<void> {
-    this.sendTables()
+    this.tables?.update()
     await this.sent
     if (this.failure !== null) throw this.failure
     this.state = 'running'
@@ -140,8 +144,17 @@ export class ProcessorThreads {
       this.send(group.call(i + 1, ADD_LINK, { link, descriptor }))
   }
 
+  /** Blocks until the others have closed their queues, so that the caller can make the device again. */
   removeLink(name: string): void {
-    this.send(this.group.callOthers(REMOVE_LINK, name))
+    // Their copies of its addresses and routes go with it, and the same ones may be back before the next update.
+    this.tables?.forget()
+    const until = performance.now() + REMOVAL_MS
+    const all = this.workers.map((_, i) => {
+      const closed = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
+      this.send(this.group.call(i + 1, REMOVE_LINK, { name, closed }))
+      return closed
+    })
+    for (const closed of all) Atomics.wait(closed, 0, 0, Math.max(0, until - performance.now()))
   }
 
   /** Has the others keep their connections in the guard's table, as soon as there is one. */
