@@ -29,7 +29,7 @@ export function refuseOtherDevice(
 }
 
 /**
- * The kernel lets anybody add a queue to a device that has several, and would divide the packets between two nodes.
+ * The kernel lets any process add a queue to a device that has several, and would divide the packets between two nodes.
  * @throws StackError `ERR_BUSY` if the queue that was just opened is not the only one
  */
 export function refuseSharedDevice(control: LinkControl, device: string): void {
