@@ -87,8 +87,9 @@ export async function endChild(child: ChildProcess, signal: NodeJS.Signals = 'SI
 abstract class AskedProcess<Question extends object | string> extends Process {
   /** @throws StackError `ERR_HOST` with the process's output */
   async ask<T>(question: Question, timeoutMs = START_TIMEOUT_MS): Promise<T> {
+    if (this.child === null) throw new StackError('ERR_HOST', 'a process of the measurement was stopped')
     const reported = this.answer(timeoutMs)
-    this.child!.send(question)
+    this.child.send(question)
     return (await reported) as T
   }
 

@@ -110,6 +110,9 @@ export function reportOf(
     pingpongP50: compare(of('node', 'pingpongP50Us'), of(name, 'pingpongP50Us')),
   })
   const ratios = against('ceiling')
+  const lingeringRatios = against('lingering')
+  // C that blocks would lose every round trip to a node that polls, however slow the node's own work is.
+  const limited = { window: ratios.window, pingpongP50: lingeringRatios.pingpongP50 }
   const spreads = candidates.flatMap(
     one =>
       [
@@ -128,11 +131,11 @@ export function reportOf(
     family,
     candidates,
     ratios,
-    lingeringRatios: against('lingering'),
+    lingeringRatios,
     counted,
     steady,
     pings,
-    requirements: requirementsOf(ratios, [...counted.window, ...counted.pingpong, ...steady], steady, pings),
+    requirements: requirementsOf(limited, [...counted.window, ...counted.pingpong, ...steady], steady, pings),
     warnings: [
       ...warningsOf(machine, rounds, spreads),
       ...candidates
@@ -161,7 +164,7 @@ function requirementsOf(
       window.medianOfRatios,
     ),
     overRounds(
-      'UDP ping-pong p50, against the ceiling',
+      'UDP ping-pong p50, against C that lingers',
       { atMost: PINGPONG_RATIO_MAX },
       'times its time',
       pingpongP50.samples,

@@ -27,7 +27,7 @@ import { type NodeCount, reportOf, type UdpNamespaceReport, type UdpPlan } from 
 export type UdpReport = UdpNamespaceReport | UdpInprocReport
 
 export interface UdpBenchOptions {
-  /** Number of rounds, each of which restarts every candidate. Default: 5. Fewer are inconclusive. */
+  /** Number of rounds. Default: 5. Fewer are inconclusive. */
   readonly rounds?: number
   /** Duration of each load; 3 by default. */
   readonly seconds?: number
@@ -53,11 +53,14 @@ const NEAR_PREFIXES = [`${NEAR}/24`, 'fd77:1::1/64'] as const
 const FAR_PREFIXES = [`${FAR}/24`, `${FAR_V6}/64`] as const
 const WARMUP_SECONDS = 0.5
 
+/** Duration of each of the node's two loads before its first round. V8 compiles in the first seconds. */
+const startSeconds = ({ seconds }: UdpPlan): number => Math.min(3, 6 * seconds)
+
 /**
  * Duration of a load that shows the heap's growth. Compiled code comes and goes, and only a million datagrams make that
  * small beside them. So short loads are stretched, up to 3 seconds.
  */
-const steadySeconds = ({ seconds }: UdpPlan): number => Math.max(seconds, Math.min(3, 6 * seconds))
+const steadySeconds = (plan: UdpPlan): number => Math.max(plan.seconds, startSeconds(plan))
 
 /**
  * Cleans up on failure.
@@ -87,7 +90,7 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
       signal,
       onProgress,
     }
-    const figures = await measure([{ name: 'udp', arms }], times)
+    const figures = await measure([{ name: 'udp', arms, keep: true }], times)
     const last = lastNode(place, node, plan)
     const steady = { name: 'one node', arms: [last.arm], keep: true }
     await measure([steady], { ...times, stepSeconds: steadySeconds(plan) })
@@ -189,9 +192,8 @@ function echoArm(
   const load = loadOf(place, plan)
   const begin = async (): Promise<void> => {
     if (inside === undefined) return
-    // Warm up the node's JIT.
-    await load('window', 1.5, 0)
-    await load('pingpong', 0.5, 0)
+    await load('window', startSeconds(plan), 0)
+    await load('pingpong', startSeconds(plan), 0)
     // The first query allocates on the heap, which must not be charged to the datagrams.
     await inside.node.totals()
   }

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, describe, expect, it } from 'vitest'
+import { runOf } from '../../src/bench/run.ts'
 import { pruneSites } from '../../src/bench/site.ts'
 import { run } from '../../src/bench/udp.ts'
 import { createNamespace, listNamespaces } from '../../src/host/namespace.ts'
@@ -57,6 +58,10 @@ describe.skipIf(reason !== '')(titled('bench udp in namespaces', reason), () => 
       expect(heap.packets).toBe(copies.datagrams)
     }
     expect(report.ratios.window.samples).toHaveLength(1)
+    // The round trip's limit is against the C program that polls too, and the documents' table finds it by name.
+    const { name, measured, limit } = report.requirements[1]!
+    expect([measured, limit]).toEqual([report.lingeringRatios.pingpongP50.medianOfRatios, { atMost: 1 }])
+    expect(runOf(report).ratios.find(one => one.name === name)?.against).toBe('lingering')
     expect(report.steady).toHaveLength(1)
     const pings = report.pings.map(({ address, lost }) => ({ address, lost }))
     if (findProgram(['ping']) !== null)
