@@ -244,6 +244,21 @@ describe.skipIf(reason !== '')(titled('programs on several processors', reason),
     expect(said).toEqual(['given up'])
   })
 
+  it('a start is given up while the program loads, and says what is wrong with node:cluster or plain keys', async () => {
+    const waits = file('loads.mjs', `stop.abort('given up')\nawait new Promise(() => {})`)
+    const forks = file('forks.mjs', `import { fork } from 'node:cluster'\nfork()`)
+    const said = await run(`
+      globalThis.stop = new AbortController()
+      await Node.start({ version: 1, name: 'n1' }).catch(error => console.log(error.hint))
+      await start({ processors: 1, services: { app: ${forks} } }).catch(error => console.log(error.message))
+      await Node.start(configOf({ processors: 1, services: { app: ${waits} } }), { signal: stop.signal }).catch(console.log)`)
+    expect(said).toEqual([
+      expect.stringContaining('checkNodeConfig'),
+      expect.stringContaining('putnext run NODE'),
+      'given up',
+    ])
+  })
+
   it('an ephemeral port and one that is asked for by its number exclude each other', async () => {
     const service = file(
       'ephemeral.mjs',

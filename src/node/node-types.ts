@@ -25,7 +25,7 @@ export interface NodeOptions {
   /** Log that receives all events, including those of startup. */
   readonly events?: EventLog
   readonly network?: NetworkFactory
-  /** Stops waiting for a service of `services.own` to start: `start` then throws the signal's reason. */
+  /** Stops waiting for `services.app` or a service of `services.own` to start: `start` then throws the signal's reason. */
   readonly signal?: AbortSignal
   /** The images and the restarts of a node whose file has `centre`. */
   readonly keeper?: Keeping

@@ -29,6 +29,7 @@ import type { Keepalive, Runtime } from '../streams/runtime.ts'
 import type { NodeAudit } from './audit/node-audit.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config.ts'
+import { checkedConfig } from './config-checked.ts'
 import { startFilter } from './config-filter.ts'
 import { processorCount } from './config-processors.ts'
 import { delayExit, pausesWhile } from './delivery.ts'
@@ -158,7 +159,7 @@ export class Node {
    * @throws StackError naming the part that failed to start; nothing stays open then
    */
   static async start(config: NodeConfig, options: NodeOptions & FollowerOptions = {}): Promise<Node> {
-    const node = new Node(config, options)
+    const node = new Node(checkedConfig(config), options)
     try {
       await node.setUp(options)
     } catch (error) {

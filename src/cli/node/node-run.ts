@@ -187,6 +187,6 @@ function report(out: Output, { leak, ...outcome }: LifeOutcome): number {
   const { name, arenaWhole, fault } = outcome
   out.report(outcome)
   out.note(`${name} ended: ${arenaWhole ? 'the arena is whole' : leak}`)
-  if (fault !== null) out.warn(fault)
+  if (fault !== null) out.error({ code: 'ERR_FAILED', message: `an uncaught error ended the node: ${fault}` })
   return arenaWhole && fault === null ? EXIT_DONE : EXIT_FAILED
 }

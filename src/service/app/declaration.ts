@@ -24,7 +24,10 @@ const options = v.pipe(
         module,
         v.strictObject({
           module,
-          args: v.pipe(v.optional(v.array(v.string()), []), v.description('Its arguments, in process.argv')),
+          args: v.pipe(
+            v.optional(v.array(v.string('must be text in quotes')), []),
+            v.description('Its arguments, in process.argv'),
+          ),
           processors: v.pipe(
             v.optional(
               v.union(

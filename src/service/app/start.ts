@@ -1,15 +1,31 @@
 /** Runs a program on this thread as `node FILE` would, with the node's sockets behind Node's modules. */
 
+import cluster from 'node:cluster'
+import { syncBuiltinESMExports } from 'node:module'
 import { loadAsMain } from '../../host/main-module.ts'
 import { expectProgram } from '../../host/uncaught.ts'
 import { putBehindNode } from '../../socket/behind-node.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import type { Server } from '../../socket/net.ts'
 import type { RunningService, ServiceContext } from '../declaration.ts'
+import { waitForStart } from '../wait-for-start.ts'
 
 interface Program {
   readonly module: string
   readonly args: readonly string[]
+}
+
+/** The workers would be processes on the machine's network. @returns a function that allows them again */
+function refuseWorkers(): () => void {
+  const { fork } = cluster
+  const use = (next: typeof fork): void => {
+    cluster.fork = next
+    syncBuiltinESMExports()
+  }
+  use(() => {
+    throw new Error('services.app cannot run node:cluster; use "putnext run NODE -- node FILE" instead')
+  })
+  return () => use(fork)
 }
 
 /** @throws StackError if the program cannot be loaded, or throws while it loads */
@@ -25,16 +41,27 @@ export async function startApp({ module, args }: Program, context: ServiceContex
   }
   const servers = new Set<Server>()
   const counters = { connections: 0 }
-  const giveBack = putBehindNode(host, server => {
+  const giveSocketsBack = putBehindNode(host, server => {
     server.on('listening', () => servers.add(server)).on('close', () => servers.delete(server))
     server.on('connection', () => counters.connections++)
   })
+  const allowWorkers = refuseWorkers()
+  const giveBack = (): void => {
+    allowWorkers()
+    giveSocketsBack()
+  }
   process.env['PUTNEXT_PROCESSOR'] = String(processor.index)
   expectProgram()
+  let loading = Promise.resolve()
+  const load = (): Promise<void> => {
+    loading = loadAsMain(context.path(module), args, () => context.importFile(module))
+    return loading
+  }
   try {
-    await loadAsMain(context.path(module), args, () => context.importFile(module))
+    await waitForStart(load, context)
   } catch (error) {
-    giveBack()
+    // If the start was given up, the program goes on loading, and must not listen on the machine's network.
+    void loading.then(giveBack, giveBack)
     throw error
   }
   return {

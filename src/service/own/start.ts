@@ -1,6 +1,8 @@
 /** Loads the declarations of a user's services, checks their options, and starts them. */
+
 import { StackError } from '../../base/errors.ts'
 import type { ImportedFile, RunningService, ServiceContext } from '../declaration.ts'
+import { waitForStart } from '../wait-for-start.ts'
 
 export type OwnServices = Readonly<Record<string, { readonly module: string }>>
 
@@ -74,7 +76,7 @@ export async function startOwn(
   context: ServiceContext,
 ): Promise<RunningService & { readonly processors: ProcessorCount }> {
   const [name, given] = Object.entries(one)[0]!
-  const { service, processors } = await waitFor(
+  const { service, processors } = await waitForStart(
     () => startOne(name, given, context.forService(name)),
     context,
   )
@@ -95,23 +97,6 @@ export async function startOwn(
     close: end('close'),
     abandon: end('abandon'),
     release: end('release'),
-  }
-}
-
-/** Keeps the process alive during a start, which may wait for a store, until the node's start is given up. */
-async function waitFor<T>(start: () => Promise<T>, { host, startSignal }: ServiceContext): Promise<T> {
-  startSignal?.throwIfAborted()
-  let giveUp = (): void => {}
-  host.keepalive?.ref()
-  try {
-    return await new Promise((resolve, reject) => {
-      giveUp = () => reject(startSignal?.reason)
-      startSignal?.addEventListener('abort', giveUp)
-      start().then(resolve, reject)
-    })
-  } finally {
-    startSignal?.removeEventListener('abort', giveUp)
-    host.keepalive?.unref()
   }
 }
 
