@@ -1,6 +1,7 @@
 /** Makes a file believe that it was started by `node FILE`. */
+import cluster from 'node:cluster'
 import { realpathSync } from 'node:fs'
-import Module from 'node:module'
+import Module, { syncBuiltinESMExports } from 'node:module'
 
 function realPathOf(path: string): string {
   try {
@@ -34,4 +35,17 @@ export async function loadAsMain(
   } finally {
     if (modules._compile === compile) modules._compile = _compile
   }
+}
+
+/** Workers of `node:cluster` would be processes on the machine's network. @returns a function that allows them again */
+export function refuseWorkers(): () => void {
+  const { fork } = cluster
+  const use = (next: typeof fork): void => {
+    cluster.fork = next
+    syncBuiltinESMExports()
+  }
+  use(() => {
+    throw new Error('services.app cannot run node:cluster; use "putnext run NODE -- node FILE" instead')
+  })
+  return () => use(fork)
 }

@@ -1,8 +1,6 @@
 /** Runs a program on this thread as `node FILE` would, with the node's sockets behind Node's modules. */
 
-import cluster from 'node:cluster'
-import { syncBuiltinESMExports } from 'node:module'
-import { loadAsMain } from '../../host/main-module.ts'
+import { loadAsMain, refuseWorkers } from '../../host/main-module.ts'
 import { expectProgram } from '../../host/uncaught.ts'
 import { putBehindNode } from '../../socket/behind-node.ts'
 import type { SocketHost } from '../../socket/host.ts'
@@ -13,19 +11,6 @@ import { waitForStart } from '../wait-for-start.ts'
 interface Program {
   readonly module: string
   readonly args: readonly string[]
-}
-
-/** The workers would be processes on the machine's network. @returns a function that allows them again */
-function refuseWorkers(): () => void {
-  const { fork } = cluster
-  const use = (next: typeof fork): void => {
-    cluster.fork = next
-    syncBuiltinESMExports()
-  }
-  use(() => {
-    throw new Error('services.app cannot run node:cluster; use "putnext run NODE -- node FILE" instead')
-  })
-  return () => use(fork)
 }
 
 /** @throws StackError if the program cannot be loaded, or throws while it loads */
