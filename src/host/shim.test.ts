@@ -84,7 +84,7 @@ describe('host/shim loader', () => {
     )
     const theirs = [...header.matchAll(/\b(DESC_\w+|SPILL_PAIRED|REGION_COUNT|FRAGMENT_MAX) = (-?\d+)/g)]
     const ours = new Map(Object.entries(shimFile))
-    expect(theirs.length).toBe(18)
+    expect(theirs.length).toBe(20)
     for (const [, name, value] of theirs) expect([name, ours.get(name!)]).toEqual([name, Number(value)])
   })
 })

@@ -82,7 +82,7 @@ describe('host/tun', () => {
     ['EACCES', 'ERR_ACCESS', /root/],
     ['EPERM', 'ERR_PERMISSION', /unshare -Urn/],
     ['EBUSY', 'ERR_BUSY', /name/],
-    ['EINVAL', 'ERR_BAD_ARGUMENT', /multiQueue/],
+    ['EINVAL', 'ERR_BAD_ARGUMENT', /multi_queue/],
     ['ENODEV', 'ERR_NOT_FOUND', /modprobe tun/],
   ] as const)('%s becomes %s with a hint', (name, code, hint) => {
     const calls = fake({ tunOpen: () => -constants.errno[name] })
