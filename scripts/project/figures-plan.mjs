@@ -22,7 +22,7 @@ export const PLAN = [
     needs: ['express', 'wrk', 'grpc'],
   },
   { save: 'processors', command: 'processors --rounds 5', minutes: 1.3, needs: ['wrk', 'express'] },
-  { save: 'hold-tcp', command: 'tcp hold --rounds 5', minutes: 4.5, unguarded: true },
+  { save: 'hold-tcp', command: 'tcp hold --rounds 1', minutes: 2, unguarded: true },
   { save: 'members-store', command: 'store members --rounds 5', minutes: 3, needs: ['disk', 'etcd'] },
   { save: 'failover-store', command: 'store failover --rounds 5', minutes: 3, needs: ['disk', 'etcd'] },
   { save: 'modules', command: 'modules --rounds 7 --seconds 0.1', minutes: 0.3 },
