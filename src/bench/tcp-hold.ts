@@ -79,7 +79,10 @@ export function holdArm(site: BenchSite): Arm {
     parts: [node],
     run: async (times, round) => {
       site.control(place.namespace, control => {
-        for (const source of SOURCES) control.addAddress(TUN, `${source}/24`)
+        // If the node of the last round had to be killed, its guard has kept the device.
+        const kept = control.addresses(TUN)
+        for (const prefix of SOURCES.map(source => `${source}/24`))
+          if (!kept.includes(prefix)) control.addAddress(TUN, prefix)
       })
       try {
         return await measure(times, round)
