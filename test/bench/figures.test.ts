@@ -17,7 +17,7 @@ it.each(DOCUMENTS)('%s is what scripts/figures --saved writes', path => {
   expect(filled(bench, saved, text, () => '?')).toBe(text)
 })
 
-it.skip('the page has only runs of the plan, none older than the last release: "sudo scripts/figures" takes them', () => {
+it('the page has only runs of the plan, none older than the last release: "sudo scripts/figures" takes them', () => {
   expect(runsBefore(saved, LAST_RELEASE.date)).toEqual([])
   const planned = PLAN.map(({ save }) => `${save}.json`)
   expect(saved.map(({ file }) => file).filter(file => !planned.includes(file))).toEqual([])
