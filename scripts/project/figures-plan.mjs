@@ -41,7 +41,7 @@ export const PLAN = [
     needs: ['disk', 'sqlite'],
   },
   { save: 'tls', command: 'tls bulk handshakes turns flight --rounds 5 --seconds 0.5', minutes: 1.9 },
-  { save: 'wire-tcp', command: 'tcp wire flood --rounds 5 --seconds 0.5', minutes: 1 },
+  { save: 'wire-tcp', command: 'tcp wire flood --rounds 5 --seconds 1.5', minutes: 1.4 },
   { save: 'nfs', command: 'nfs --rounds 5', minutes: 1.5, needs: ['nfs-cp', 'ganesha.nfsd'] },
   {
     save: 'names',

@@ -20,6 +20,9 @@ import { type End, moveTo } from './placement.ts'
 import type { StoreEndOptions, StoreQuestion } from './store-end.ts'
 import type { TlsEndOptions, TlsQuestion } from './tls-end.ts'
 
+/** V8 shrinks a process that has been idle for some seconds, as an arm is while the others have their turn. */
+const STAYS_WARM = '--no-memory-reducer'
+
 const START_TIMEOUT_MS = 15_000
 /** Start timeout of a store, in ms. It loads all its data first, possibly gigabytes on a busy machine. */
 const STORE_START_TIMEOUT_MS = 300_000
@@ -122,6 +125,7 @@ class MeasuringProcess<Question extends object> extends AskedProcess<Question> {
     const { place, program, options } = this
     const begin = (): ChildProcess =>
       fork(compiledFile(program), [JSON.stringify(options)], {
+        execArgv: [...process.execArgv, STAYS_WARM],
         stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       })
     const child = this.begun(place === null ? begin() : insideNamespace(place.shim, place.namespace, begin))
@@ -239,7 +243,7 @@ export class NodeProcess extends AskedProcess<'now' | 'collected'> {
     const probe = pathToFileURL(compiledFile('bench/node-probe.js')).href
     const args = ['--import', probe, program, 'node', 'run', file, '--quiet', `--ready-fd=${READY_FD}`]
     const stdio = ['ignore', 'ignore', 'pipe', 'ipc', 'pipe'] as const
-    const begin = (): ChildProcess => spawn(process.execPath, args, { stdio: [...stdio] })
+    const begin = (): ChildProcess => spawn(process.execPath, [STAYS_WARM, ...args], { stdio: [...stdio] })
     const child = this.begun(
       place === undefined ? begin() : insideNamespace(place.shim, place.namespace, begin),
     )
