@@ -14,9 +14,15 @@ export class LinkedSet<T extends SetMember<T>> {
   size = 0
   private oldest: T | null = null
   private newest: T | null = null
+  private readonly isOwn: (member: T) => boolean
+
+  /** @param isOwn - false for those that may be in another set, which their links alone do not show */
+  constructor(isOwn: (member: T) => boolean = () => true) {
+    this.isOwn = isOwn
+  }
 
   has(member: T): boolean {
-    return member.older !== null || member === this.oldest
+    return (member.older !== null || member === this.oldest) && this.isOwn(member)
   }
 
   /** @param member - must not be in a set */
@@ -45,5 +51,23 @@ export class LinkedSet<T extends SetMember<T>> {
     const members: T[] = []
     for (let member = this.oldest; member !== null; member = member.newer) members.push(member)
     for (const member of members) if (this.has(member)) yield member
+  }
+
+  // Released programs read `runtime.streams` as a `Set`.
+
+  values(): IterableIterator<T> {
+    return this[Symbol.iterator]()
+  }
+
+  keys(): IterableIterator<T> {
+    return this.values()
+  }
+
+  *entries(): IterableIterator<[T, T]> {
+    for (const member of this) yield [member, member]
+  }
+
+  forEach(callback: (member: T, same: T, set: this) => void, thisArgument?: unknown): void {
+    for (const member of this) callback.call(thisArgument, member, member, this)
   }
 }

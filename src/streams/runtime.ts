@@ -103,7 +103,7 @@ export class Runtime {
   readonly recent = new Float64Array(1)
   readonly registry = new Registry()
   /** Open streams, in the order of opening. */
-  readonly streams = new LinkedSet<Stream>()
+  readonly streams: LinkedSet<Stream> = new LinkedSet(stream => stream.runtime.streams === this.streams)
   readonly counters: Counters<'module-faults' | 'messages-flushed-by-pop' | 'messages-reclaimed'> =
     makeCounters(['module-faults', 'messages-flushed-by-pop', 'messages-reclaimed'])
   /**
