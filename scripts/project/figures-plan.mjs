@@ -1,4 +1,4 @@
-// What scripts/figures runs, the most important first. The documents show the same commands.
+// The commands of scripts/figures, the most important first. The documents show the same commands.
 
 /**
  * @typedef {object} Measurement

@@ -126,7 +126,7 @@ export class TunBatch {
 
   // ---- writing
 
-  /** Whether the exchange splits TCP super-segments, and computes the checksums of their segments. */
+  /** True if the exchange splits TCP super-segments, and computes the checksums of their segments. */
   get splits(): boolean {
     return this.splitting
   }

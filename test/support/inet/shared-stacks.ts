@@ -21,7 +21,7 @@ export interface LinkedStack {
 
 export class SharedStacks {
   readonly processors: (LinkedStack & { readonly share: StackShare })[] = []
-  /** What the processors have sent, and which. */
+  /** Packets that the processors have sent, each with its sender. */
   readonly sent: { readonly by: number; readonly bytes: Uint8Array }[] = []
   peer!: LinkedStack
   /** The processor at which the next packet arrives. */
