@@ -74,7 +74,7 @@ static int32_t send_all(struct exchange *x, int32_t tx_count, struct written *wr
 
 /* Returns 0 or the errno. */
 static int write_whole(int fd, const struct iovec *iov, int count, struct written *written) {
-  ssize_t bytes = count == 1 ? write(fd, iov[0].iov_base, iov[0].iov_len) : writev(fd, iov, count);
+  ssize_t bytes = write_packet(fd, iov, count);
   if (bytes < 0) return errno;
   written->bytes += bytes;
   written->packets++;
@@ -85,6 +85,7 @@ static int write_whole(int fd, const struct iovec *iov, int count, struct writte
 static int32_t write_each(struct exchange *x, int32_t tx_count, struct written *written, int32_t *error, int *valid) {
   struct iovec iov[FRAGMENT_MAX];
   size_t at = (size_t)x->desc[DESC_TX_BASE];
+  const int32_t split = x->desc[DESC_SPLIT];
   for (int32_t done = 0; done < tx_count; done++) {
     int count = 0;
     at = gather(x, at, iov, &count);
@@ -92,8 +93,8 @@ static int32_t write_each(struct exchange *x, int32_t tx_count, struct written *
       *valid = 0;
       return done;
     }
-    *error = x->desc[DESC_SPLIT] != 0 && is_super_segment(iov) ? write_split(x->fd, iov, count, written)
-                                                               : write_whole(x->fd, iov, count, written);
+    *error = split != SPLIT_NONE && is_super_segment(iov) ? write_split(x->fd, iov, count, split == SPLIT_IN_PLACE, written)
+                                                          : write_whole(x->fd, iov, count, written);
     if (*error != 0) return done;
   }
   return tx_count;
@@ -215,7 +216,7 @@ static int32_t read_all(struct exchange *x, int32_t rx_max) {
       valid = 0;
       break;
     }
-    ssize_t got = blocks == 1 ? read(x->fd, iov[0].iov_base, iov[0].iov_len) : readv(x->fd, iov, 2);
+    ssize_t got = read_packet(x->fd, iov, blocks);
     if (got < 0) {
       error = errno;
       break;

@@ -7,7 +7,9 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 enum { REGION_COUNT = 64, FRAGMENT_MAX = 64, PACKET_MAX = 1 << 20, STREAM_FRAGMENT_MAX = 512 };
 
@@ -27,10 +29,12 @@ enum {
   DESC_RX_BYTES = 11,      /* out */
   DESC_SOCKET = 12,        /* in: not 0 for a socket, which moves several packets with one call */
   DESC_TAG_BASE = 13,      /* in: word index where the VLAN tag of each frame comes back; 0: not wanted */
-  DESC_SPLIT = 14,         /* in: not 0 to split the TCP super-segments for a device; each has a virtio header */
+  DESC_SPLIT = 14,         /* in: a SPLIT_ value, for the TCP super-segments to a device; each has a virtio header */
   DESC_TX_PACKETS = 15,    /* out: packets that the device got, which are more than DESC_TX_DONE after splitting */
   DESC_WORDS = 16
 };
+
+enum { SPLIT_NONE, SPLIT_READ_ONLY, SPLIT_IN_PLACE };
 
 /* Each packet has the spill block of its own number. */
 enum { SPILL_PAIRED = -1 };
@@ -63,14 +67,29 @@ struct written {
 /* True when the virtio header in a packet's first fragment announces a TCP super-segment. */
 int is_super_segment(const struct iovec *iov);
 
-/* Writes such a packet of `count` fragments segment by segment, with checksums. Returns 0 or the errno. */
-int write_split(int fd, const struct iovec *packet, int count, struct written *written);
+/*
+ * Writes such a packet of `count` fragments segment by segment, with checksums. Returns 0 or the errno.
+ * With `in_place`, bytes of the fragments may change during the call, so no other thread may read them.
+ */
+int write_split(int fd, const struct iovec *packet, int count, int in_place, struct written *written);
 
 /* Writes or reads `count` fragments [region, offset, length] at word `at` with one call; bytes moved or -errno. */
 int32_t stream_move(struct exchange *x, int32_t at, int32_t count, int writing);
 
 /* Ones-complement sum of bytes taken as big-endian 16-bit words, folded to 16 bits; an odd end is padded with 0. */
 uint16_t checksum_sum(const uint8_t *bytes, size_t length, uint32_t initial);
+
+/*
+ * One packet to or from a device. The C library's own calls are cancellation points, which costs two atomic operations
+ * in a process with threads. A single piece spares the kernel the import of a vector.
+ */
+static inline ssize_t write_packet(int fd, const struct iovec *iov, int count) {
+  return count == 1 ? syscall(SYS_write, fd, iov->iov_base, iov->iov_len) : syscall(SYS_writev, fd, iov, (long)count);
+}
+
+static inline ssize_t read_packet(int fd, const struct iovec *iov, int count) {
+  return count == 1 ? syscall(SYS_read, fd, iov->iov_base, iov->iov_len) : syscall(SYS_readv, fd, iov, (long)count);
+}
 
 /* True when [offset, offset + length) lies inside `limit` bytes; negative values never do. */
 static inline int in_bounds(int64_t offset, int64_t length, size_t limit) {

@@ -10,7 +10,7 @@
 
 /* The virtio header (linux/virtio_net.h), whose numbers are little-endian. */
 enum { VIRTIO_BYTES = 10, GSO_TYPE = 1, GSO_SIZE = 4, CSUM_START = 6, GSO_TCPV4 = 1, GSO_TCPV6 = 4 };
-enum { IPV4_BYTES = 20, IPV6_BYTES = 40, TCP_BYTES = 20, HEADER_MAX = 60 };
+enum { IPV4_BYTES = 20, IPV6_BYTES = 40, TCP_BYTES = 20, HEADER_MAX = 60, HEADERS_MAX = VIRTIO_BYTES + 2 * HEADER_MAX };
 enum { FIN = 0x01, PSH = 0x08, CWR = 0x80 };
 
 /* The part of a packet that was not taken yet. */
@@ -67,14 +67,28 @@ static int take_payload(struct cursor *c, size_t length, struct iovec *iov, uint
   return count;
 }
 
+/*
+ * Writes a header and its payload as one piece, which the kernel takes faster than two. For the time of the call, the
+ * header takes the place of the bytes in front of the payload.
+ */
+static ssize_t write_joined(int fd, const struct iovec *header, const struct iovec *payload) {
+  uint8_t saved[HEADERS_MAX];
+  const struct iovec whole = {(uint8_t *)payload->iov_base - header->iov_len, header->iov_len + payload->iov_len};
+  memcpy(saved, whole.iov_base, header->iov_len);
+  memcpy(whole.iov_base, header->iov_base, header->iov_len);
+  const ssize_t bytes = write_packet(fd, &whole, 1);
+  memcpy(whole.iov_base, saved, header->iov_len);
+  return bytes;
+}
+
 int is_super_segment(const struct iovec *iov) {
   if (iov->iov_len < VIRTIO_BYTES) return 0;
   uint8_t type = ((const uint8_t *)iov->iov_base)[GSO_TYPE];
   return type == GSO_TCPV4 || type == GSO_TCPV6;
 }
 
-int write_split(int fd, const struct iovec *packet, int count, struct written *written) {
-  uint8_t header[VIRTIO_BYTES + 2 * HEADER_MAX], *const ip = header + VIRTIO_BYTES;
+int write_split(int fd, const struct iovec *packet, int count, int in_place, struct written *written) {
+  uint8_t header[HEADERS_MAX], *const ip = header + VIRTIO_BYTES;
   struct iovec iov[1 + FRAGMENT_MAX];
   struct cursor c = {.iov = packet};
   for (int i = 0; i < count; i++) c.left += packet[i].iov_len;
@@ -102,7 +116,8 @@ int write_split(int fd, const struct iovec *packet, int count, struct written *w
       put16(ip + 2, total);
       put_checksum(ip + 10, ip, ip_bytes, 0);
     } else put16(ip + 4, total - IPV6_BYTES);
-    const ssize_t bytes = writev(fd, iov, 1 + pieces);
+    const int joins = in_place && c.offset >= iov[0].iov_len + length;
+    const ssize_t bytes = joins ? write_joined(fd, iov, iov + 1) : write_packet(fd, iov, 1 + pieces);
     /* A packet that was begun cannot be tried again, or its first segments would be repeated. */
     if (bytes < 0) return !is_first && (errno == EAGAIN || errno == EINTR) ? ENOBUFS : errno;
     written->bytes += bytes;

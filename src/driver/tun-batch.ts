@@ -25,11 +25,14 @@ import {
   REGION_COUNT,
   type Shim,
   SPILL_PAIRED,
+  SPLIT_IN_PLACE,
+  SPLIT_READ_ONLY,
 } from '../host/shim.ts'
 import { allocb, freemsg } from '../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, HEADROOM_BYTES, SUPER_BLOCK_BYTES } from '../streams/mblk/arena.ts'
 import { type Mblk, OFFLOAD_GSO_UDP } from '../streams/mblk/mblk.ts'
 import { blockCount, messageBytes, prepend } from '../streams/mblk/message.ts'
+import { hasOtherReaders } from '../streams/mblk/only-sent.ts'
 import { pullupmsg } from '../streams/mblk/pullup.ts'
 import { VIRTIO_HEADER_SIZE, writeVirtioHeader } from './virtio.ts'
 
@@ -97,7 +100,7 @@ export class TunBatch {
   /** Whether packets carry a virtio header. */
   readonly vnet: boolean
   private readonly headsMax: number
-  private readonly spillsMax: number
+  private spillsMax: number
 
   /** @param isSocket - the device is a socket, which transfers several packets per call */
   constructor(arena: Arena, shim: Shim, vnet: boolean, isSocket = false) {
@@ -133,7 +136,6 @@ export class TunBatch {
 
   set splits(on: boolean) {
     this.splitting = on
-    this.desc[DESC_SPLIT] = on ? 1 : 0
   }
 
   begin(): void {
@@ -142,6 +144,7 @@ export class TunBatch {
     this.txFirst = 0
     this.txWords = TX_BASE
     this.pins = 0
+    this.desc[DESC_SPLIT] = this.splitting ? SPLIT_IN_PLACE : 0
   }
 
   /** Whether there is room for one more packet: in the batch, in the descriptor array, among the pinned regions. */
@@ -168,7 +171,10 @@ export class TunBatch {
     }
     if (packet === null) return false
     this.describe(packet)
-    this.txPackets += this.isSplit(packet) ? partsOf(messageBytes(packet), packet.gsoSize) : 1
+    if (this.isSplit(packet)) {
+      this.txPackets += partsOf(messageBytes(packet), packet.gsoSize)
+      if (hasOtherReaders(packet)) this.desc[DESC_SPLIT] = SPLIT_READ_ONLY
+    } else this.txPackets++
     this.sending[this.txCount++] = packet
     return true
   }
@@ -249,6 +255,22 @@ export class TunBatch {
 
   // ---- reading
 
+  /**
+   * Offers no large blocks if packets of this size need none: the kernel reads into one block faster than into two.
+   * @param bytes - the longest packet that the device is expected to give
+   */
+  expectAtMost(bytes: number): void {
+    if (VIRTIO_HEADER_SIZE + bytes < HEAD_CAPACITY) this.spillsMax = 0
+  }
+
+  /** True if a packet of this size may have lost its tail. Later exchanges then offer large blocks. */
+  noteIfCut(size: number): boolean {
+    if (size < HEAD_CAPACITY || this.desc[DESC_SPILL_COUNT] !== 0) return false
+    this.spillsMax = SPILL_BLOCKS
+    this.blocks.reader = null
+    return true
+  }
+
   /** Replaces the blocks that the last exchange consumed. @returns the number of packets that can be read */
   fill(): number {
     const { arena, blocks, desc } = this
@@ -276,7 +298,7 @@ export class TunBatch {
     desc[DESC_SPILL_COUNT] = spills
     this.spillNext = 0
     // Without a spill block a long packet would be truncated, so read nothing.
-    return spills === 0 ? 0 : heads
+    return spills === 0 && spillsMax > 0 ? 0 : heads
   }
 
   get rxErrno(): number {

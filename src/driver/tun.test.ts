@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FakeTun } from '../../test/support/driver/fake-tun.ts'
 import { milliseconds } from '../base/time.ts'
 import { ERRNO } from '../host/host-error.ts'
-import { POLL_READABLE, POLL_WRITABLE } from '../host/shim.ts'
+import { DESC_SPLIT, POLL_READABLE, POLL_WRITABLE, SPLIT_IN_PLACE, SPLIT_READ_ONLY } from '../host/shim.ts'
 import {
   allocb,
   CTL_LINK_INFO,
@@ -17,7 +17,9 @@ import {
   Timer,
 } from '../streams/index.ts'
 import { LINK_SPLITS } from '../streams/link-info.ts'
+import { dupb, esballoc } from '../streams/mblk/alloc.ts'
 import { OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_TCP4, OFFLOAD_GSO_UDP } from '../streams/mblk/mblk.ts'
+import { dupToSend, keepToSend, turnUp } from '../streams/mblk/only-sent.ts'
 import { numberedPacket } from '../streams/testing/packets.ts'
 import { makeTestRuntime, type TestRuntime } from '../streams/testing/runtime.ts'
 import { type Tun, tunDriver } from './tun.ts'
@@ -220,6 +222,39 @@ describe('driver/tun on a device that does what kernels do rarely', () => {
     test.settle()
     expect(device.written).toHaveLength(4)
     expect(tun.counters).toMatchObject({ exchanges: 2, 'tx-super': 0 })
+  })
+
+  it('without offload, headers go in front of their payload only in blocks that no program reads', () => {
+    tun.setCapabilities(0)
+    const splitOf = (payload: Mblk): number => {
+      const mp = allocb(test.arena, 40, 128)!
+      mp.wptr += 40
+      mp.cont = payload
+      Object.assign(mp, { offload: OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO_TCP4, gsoSize: 1_000, csumStart: 20 })
+      stream.putmsg(mp)
+      test.settle()
+      return tun.batch.desc[DESC_SPLIT]!
+    }
+    expect(splitOf(esballoc(test.arena, new Uint8Array(4_000), () => {})!)).toBe(SPLIT_READ_ONLY)
+    const block = allocb(test.arena, 4_000)!
+    block.wptr += 4_000
+    keepToSend(block)
+    expect(splitOf(dupToSend(block)!)).toBe(SPLIT_IN_PLACE)
+    expect(splitOf(dupb(block)!)).toBe(SPLIT_READ_ONLY)
+    keepToSend(block)
+    turnUp(block)
+    expect(splitOf(dupToSend(block)!)).toBe(SPLIT_READ_ONLY)
+    expect(splitOf(block)).toBe(SPLIT_IN_PLACE)
+  })
+
+  it('without offload, the first packet far beyond the MTU is counted as cut, and the next arrives whole', () => {
+    stream.close()
+    test.settle()
+    stream = Stream.open(test.runtime, tunDriver(device.host), { options: { name: 'tun0', offload: false } })
+    arrive(packet(1_500), packet(9_000), packet(100))
+    arrive(packet(9_000))
+    expect(received()).toEqual([1_500, 100, 9_000])
+    expect((stream.bottom.state as Tun).counters['rx-cut']).toBe(1)
   })
 
   it('a message without a byte is counted and freed, and the device lives on', () => {

@@ -58,6 +58,7 @@ export const TUN_COUNTERS = [
   'rx-finished-here',
   'rx-super-unknown',
   'rx-empty',
+  'rx-cut',
   'rx-full',
   'rx-no-buffers',
   'rx-errors',
@@ -111,6 +112,8 @@ export class Tun {
     const hasHeader = this.device.vnetHeaderBytes !== 0
     this.batch = new TunBatch(runtime.arena, host.shim, hasHeader, kind === 'ethernet')
     this.setCapabilities(linkCapabilities(this.device, kind))
+    if (kind !== 'ethernet' && this.device.offloads === 0)
+      this.batch.expectAtMost(this.linkBytes + options.mtu)
     const { desc } = this.batch
     // Every exchange updates the stack's cached time.
     const { recent } = runtime
@@ -368,13 +371,19 @@ function deliver(q: Queue<Tun>, tun: Tun, got: number): void {
     const size = batch.sizeOf(i)
     const mp = batch.take(i, size)
     if (mp.cont !== null) counters['rx-super']++
-    const drop = batch.vnet ? readVirtioHeader(mp, size, tun.linkBytes) : size === 0 ? 'rx-empty' : null
+    const drop = faultOf(tun, mp, size)
     if (drop === null) receive(q.other, tun, mp, batch.tagOf(i))
     else {
       counters[drop]++
       freemsg(mp)
     }
   }
+}
+
+/** Takes off the virtio header. @returns the reason to drop the packet, if there is one */
+function faultOf({ batch, linkBytes }: Tun, mp: Mblk, size: number): keyof TunCounters | null {
+  if (batch.noteIfCut(size)) return 'rx-cut'
+  return batch.vnet ? readVirtioHeader(mp, size, linkBytes) : size === 0 ? 'rx-empty' : null
 }
 
 /** @param mp - consumed; @param tag - the VLAN tag that the kernel took off, 0 for none */

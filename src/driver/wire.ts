@@ -3,6 +3,7 @@
  * on the other end's read queue until that end's run queue serves it, so one stack never calls into the other. Flow
  * control spans the wire: a full far end stops the writer, and enables the writer again after draining.
  */
+
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { tagBytes } from '../base/vlan.ts'
@@ -41,6 +42,7 @@ import {
   type Queue,
   qenable,
 } from '../streams/index.ts'
+import { turnUp } from '../streams/mblk/only-sent.ts'
 import { driverControl } from './driver-control.ts'
 
 export const WIRE_MTU_DEFAULT = 1_500
@@ -221,7 +223,7 @@ function send(end: WireEnd, far: Queue<WireEnd>, mp: Mblk): void {
     if (copy === null) return drop(end, mp, 'dropped-no-buffers')
     freemsg(mp)
     mp = copy
-  }
+  } else turnUp(mp)
   end.counters['messages-out']++
   putq(far, mp)
 }

@@ -269,8 +269,11 @@ export const DESC_RX_BYTES = 11
 export const DESC_SOCKET = 12
 /** in: word index where a packet socket stores each frame's VLAN tag (type << 16 | TCI, 0 for none); 0 to disable */
 export const DESC_TAG_BASE = 13
-/** in: non-zero to write each TCP super-segment as ordinary packets. Only for a TUN device with virtio headers */
+/** in: a `SPLIT_` value, or 0, to write each TCP super-segment as ordinary packets. Only for a TUN with virtio headers */
 export const DESC_SPLIT = 14
+export const SPLIT_READ_ONLY = 1
+/** Each header stands in front of its payload while it is written, so no other thread may read the packets' bytes. */
+export const SPLIT_IN_PLACE = 2
 /** out: packets that the device got; more than {@link DESC_TX_DONE} after splitting */
 export const DESC_TX_PACKETS = 15
 /** The areas start at or after this index. */

@@ -3,9 +3,10 @@
  * nor copies data.
  */
 import { assert } from '../base/assert.ts'
-import { allocb, dupb, freemsg } from '../streams/mblk/alloc.ts'
+import { allocb, freemsg } from '../streams/mblk/alloc.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
+import { dupToSend, keepToSend } from '../streams/mblk/only-sent.ts'
 
 /** Most bytes in one block: the arena's largest, with no room for headers. */
 export const PREPARED_BYTES_MAX = 65_536
@@ -35,6 +36,7 @@ export class PreparedBlock {
     if (block === null) return null
     write(block.dblk.bytes, block.rptr, size)
     block.wptr += size
+    keepToSend(block)
     return new PreparedBlock(block)
   }
 
@@ -43,7 +45,7 @@ export class PreparedBlock {
    * @returns owned; null when too many views exist
    */
   share(size = this.bytes): Mblk | null {
-    const mp = dupb(this.block!)
+    const mp = dupToSend(this.block!)
     if (mp !== null && size < this.bytes) mp.wptr = mp.rptr + size
     return mp
   }

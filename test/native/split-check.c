@@ -28,11 +28,15 @@ static size_t make(size_t ip_bytes) {
   return VIRTIO + ip_bytes + TCP + PAYLOAD;
 }
 
-/* Writes the packet in three fragments of random sizes, which may be empty. */
+/* Writes the packet in three fragments of random sizes, which may be empty, and in place or not. */
 static int write_in_pieces(size_t size, struct written *written) {
   size_t a = next_random(&state) % (size < 200 ? size + 1 : 200), b = a + next_random(&state) % (size - a + 1);
   struct iovec iov[] = {{packet, a}, {packet + a, b - a}, {packet + b, size - b}};
-  return write_split(pair[0], iov, 3, written);
+  uint8_t before[PACKET_BYTES];
+  memcpy(before, packet, sizeof packet);
+  int error = write_split(pair[0], iov, 3, (int)(next_random(&state) % 2), written);
+  CHECK("the packet is as it was", memcmp(before, packet, sizeof packet) == 0);
+  return error;
 }
 
 static void check_segment(size_t ip_bytes, uint32_t n) {
@@ -88,7 +92,7 @@ void check_split(void) {
   int room = 65536;
   if (socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) != 0) abort();
   (void)setsockopt(pair[0], SOL_SOCKET, SO_SNDBUF, &room, sizeof room);
-  for (size_t i = 0; i < 60; i++) splits((size_t[]){20, 24, 40}[i % 3]);
+  for (size_t i = 0; i < 120; i++) splits((size_t[]){20, 24, 40}[i % 3]);
   refuses_what_is_malformed();
   gives_up_a_packet_that_was_begun();
   close(pair[0]);

@@ -18,6 +18,7 @@ import {
 } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { turnUp } from '../../streams/mblk/only-sent.ts'
 import { M_CTL, M_DATA, M_FLUSH, M_IOCTL } from '../../streams/mblk/types.ts'
 import type { DriverInfo } from '../../streams/module.ts'
 import { putnext, qreply } from '../../streams/putnext.ts'
@@ -58,6 +59,7 @@ function writeService(q: Queue<null>): void {
     if (!canputnext(q.other)) return
     const mp = getq(q)
     if (mp === null) return
+    turnUp(mp)
     qreply(q, mp)
   }
   const mp = getq(q)

@@ -50,6 +50,7 @@ export function dupb(mp: BorrowedMblk): Mblk | null {
   const copy = dblk.arena.takeView(dblk)
   if (copy === null) return null
   dblk.ref++
+  dblk.onlySent = false
   copy.rptr = mp.rptr
   copy.wptr = mp.wptr
   copyHead(copy, mp)

@@ -351,6 +351,7 @@ export class Arena {
     if (this.poison && dblk.sizeClass !== null) this.checkPoison(dblk)
     dblk.link = null
     dblk.ref = 1
+    dblk.onlySent = false
     const mp = dblk.own
     mp.rptr = dblk.base
     mp.wptr = dblk.base

@@ -98,6 +98,8 @@ export class Dblk {
   base: number
   lim: number
   ref = 0
+  /** True while no program can read the block, however many views it has. See `only-sent.ts`. */
+  onlySent = false
   freeRoutine: FreeRoutine | null = null
   /** A number for use by the provider of the memory. */
   cookie = 0

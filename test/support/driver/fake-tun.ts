@@ -11,6 +11,7 @@ import {
   DESC_RX_BYTES,
   DESC_RX_ERRNO,
   DESC_SPILL_BASE,
+  DESC_SPILL_COUNT,
   DESC_SPILL_USED,
   DESC_TX_BASE,
   DESC_TX_BYTES,
@@ -116,7 +117,7 @@ export class FakeTun {
     desc[DESC_RX_BYTES] = desc[DESC_SPILL_USED] = desc[DESC_RX_ERRNO] = 0
     let count = 0
     for (; count < rxMax && this.toRead.length > 0; count++) {
-      const packet = this.toRead.shift()!
+      const packet = this.toRead.shift()!.subarray(0, desc[DESC_SPILL_COUNT] === 0 ? head : undefined)
       const place = desc[DESC_RX_BASE]! + count
       this.arena.bytes.set(packet.subarray(0, head), desc[place]!)
       if (packet.length > head) {

@@ -20,6 +20,18 @@ const pattern = (from: number, length: number): Uint8Array =>
   Uint8Array.from({ length }, (_, i) => ((from + i) * 151) >> 3)
 
 describe('tcp/send-queue', () => {
+  it.each([false, true])('marks a block as only sent, unless the program keeps a view: %s', keeps => {
+    const queue = new SendQueue()
+    const block = allocb(arena, 4_000)!
+    block.wptr += 4_000
+    const kept = keeps ? dupb(block) : null
+    queue.append(arena, block)
+    freemsg(queue.views(queue.cursor, queue.cursorOffset, 4_000)!)
+    expect(block.dblk.onlySent).toBe(!keeps)
+    queue.clear()
+    if (kept !== null) freemsg(kept)
+  })
+
   it.each([...Array(30).keys()])('property: gives back what was put in, from any place, seed %i', seed => {
     const random = new Prng(seed)
     const queue = new SendQueue()

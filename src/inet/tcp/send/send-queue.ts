@@ -3,10 +3,11 @@
  * retransmissions use views of these blocks, without copying. Only bursts of small writes are copied into our own
  * blocks, to keep memory proportional to the data (counted as `stack`).
  */
-import { allocb, dupb, freemsg } from '../../../streams/mblk/alloc.ts'
+import { allocb, freemsg } from '../../../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES } from '../../../streams/mblk/arena.ts'
 import { copyBytes } from '../../../streams/mblk/copy.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
+import { dupToSend, keepToSend } from '../../../streams/mblk/only-sent.ts'
 import { M_DATA } from '../../../streams/mblk/types.ts'
 
 /** Maximum payload blocks per segment. A device accepts this many pieces besides the headers. */
@@ -95,6 +96,7 @@ export class SendQueue {
   }
 
   private link(bp: Mblk, length: number): void {
+    keepToSend(bp)
     bp.at = null
     bp.next = null
     if (this.tail === null) this.head = bp
@@ -160,7 +162,7 @@ export class SendQueue {
     while (length > 0) {
       const have = bp!.wptr - offset
       if (have > 0) {
-        const view = dupb(bp!)
+        const view = dupToSend(bp!)
         if (view === null) {
           if (first !== null) freemsg(first)
           return null
