@@ -11,6 +11,7 @@ import {
   LINK_CSUM,
   LINK_TSO4,
   type LinkInfo,
+  type Mblk,
   messageBytes,
   readLinkInfo,
   Stream,
