@@ -39,7 +39,8 @@ function compile() {
   if (!run('compiling TypeScript', process.execPath, [compiler, '-p', 'tsconfig.build.json'])) return false
   if (!run('folding constants', process.execPath, ['scripts/project/fold-constants.mjs'])) return false
   chmodSync(`${root}dist/cli/main.js`, 0o755)
-  return run('bundling', process.execPath, ['scripts/project/bundle.mjs'])
+  if (!run('bundling', process.execPath, ['scripts/project/bundle.mjs'])) return false
+  return run('binding names', process.execPath, ['scripts/project/bind-names.mjs'])
 }
 
 const chooseTypes = () =>
