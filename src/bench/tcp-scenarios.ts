@@ -111,9 +111,10 @@ export const SCENARIOS: readonly BenchScenario[] = [
   },
   {
     name: 'churn',
+    keep: true,
     title: 'connections opened and closed, one after the other on each of 64',
     demands: [{ figure: 'connections/s', arm: 'node', limit: { atLeast: 60_000 } }],
-    arms: site => [churnArm(site, 'node'), churnArm(site, 'kernel')],
+    arms: site => [warmed(churnArm(site, 'node')), churnArm(site, 'kernel')],
   },
   {
     name: 'flood',
