@@ -2,13 +2,14 @@
  * Tunes a process's memory for many chunks. A program may keep a chunk, so each is new memory from the C library, and
  * soon garbage. This has two costs, each several times that of the copy. By default glibc returns freed pages to the
  * kernel, which clears them for the next chunk (250 page faults a megabyte). And V8 counts 30 MB of chunks against a
- * heap of 8 MB, so it marks the whole heap again and again. A process that moves much data is therefore tuned, once.
+ * heap of 8 MB, so it marks the whole heap again and again. A process that moves much data is therefore tuned.
  * The alternatives fail. Chunks cut from slabs would cause as many collections, and a program could not transfer
  * `data.buffer`. A `FinalizationRegistry` learns of garbage only when V8 marks the whole heap, and would reuse memory
  * of which the program still holds a `subarray`.
  */
+import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
-/** Total chunk bytes after which tuning pays off. */
+/** Chunk bytes after which tuning pays off. */
 const MUCH_BYTES = 64 * 1024 * 1024
 /**
  * Just below glibc's DEFAULT_MMAP_THRESHOLD_MAX. Freeing a block of this size raises glibc's mmap threshold to this
@@ -16,25 +17,46 @@ const MUCH_BYTES = 64 * 1024 * 1024
  * threshold"). The block's pages are never touched.
  */
 const UNMAPPED_BYTES = 32 * 1024 * 1024 - 64 * 1024
-/** Heap size at which V8 collects young garbage in time, without marking the whole heap. */
-const HEAP_BYTES = 16 * 1024 * 1024
+/**
+ * How far the heap may grow before V8 marks it again: the most that V8 chooses by itself. For a program that makes
+ * little other garbage it would choose a tenth.
+ */
+const GROWTH_PERCENT = 300
+/** Bytes added to the heap, so that this growth has room for all chunks between two collections of young garbage. */
+const WEIGHT_BYTES = 12 * 1024 * 1024
 const BYTES_EACH = 8
+/** Larger heaps are left to V8: such growth would cost them too much memory. */
+const SMALL_HEAP_BYTES = 64 * 1024 * 1024
+/** Time after which V8 chooses the growth again, in ms. */
+const GROWTH_MS = 1_000
 
 let seen = 0
+let keepsPages = false
+let isGrowthSet = false
 let weight: readonly number[] | null = null
 
 /** Counts the bytes of a chunk that is made for a program. */
 export function countChunk(bytes: number): void {
-  if (seen > MUCH_BYTES) return
   seen += bytes
-  if (seen > MUCH_BYTES) prepare()
+  if (seen <= MUCH_BYTES) return
+  seen = 0
+  if (!keepsPages) Buffer.allocUnsafeSlow(UNMAPPED_BYTES)
+  keepsPages = true
+  if (!isGrowthSet && getHeapStatistics().used_heap_size < SMALL_HEAP_BYTES) makeRoom()
 }
 
-function prepare(): void {
-  Buffer.allocUnsafeSlow(UNMAPPED_BYTES)
-  const missing = HEAP_BYTES - process.memoryUsage().heapUsed
+function makeRoom(): void {
   // An array of non-integers is one block of doubles, which the collector need not scan.
-  if (missing > 0) weight = new Array<number>(Math.ceil(missing / BYTES_EACH)).fill(0.5)
+  weight ??= new Array<number>(WEIGHT_BYTES / BYTES_EACH).fill(0.5)
+  if (process.execArgv.some(option => /^--heap.growing.percent/.test(option))) return
+  setGrowth(GROWTH_PERCENT)
+  setTimeout(setGrowth, GROWTH_MS, 0).unref()
+}
+
+/** @param percent - 0 lets V8 choose */
+function setGrowth(percent: number): void {
+  isGrowthSet = percent !== 0
+  setFlagsFromString(`--heap-growing-percent=${percent}`)
 }
 
 /** Bytes that {@link countChunk} added to the heap of the process. */
