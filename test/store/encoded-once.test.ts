@@ -13,7 +13,8 @@ afterEach(() => void vi.restoreAllMocks())
 it.each([
   // The leader has a single change from the call's arguments.
   { changes: 1, decodings: 2 },
-  { changes: 50, decodings: 3 },
+  // Followers read a batch of puts where it lies.
+  { changes: 50, decodings: 1 },
 ])(
   '$changes changes are encoded once, and journal and links get those bytes',
   async ({ changes, decodings }) => {

@@ -6,10 +6,11 @@ import { Timer, type Timers } from '../../base/timers.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { type CommandLog, LeaderLost } from '../journal/command-log.ts'
 import { isKnownAt, SEVERAL_LEVEL } from '../protocol/levels.ts'
+import { arePlainPuts, PlainPuts } from '../protocol/plain-puts.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import { type Change, type Command, CommandKind, commandXdr, type TxnReply } from '../protocol/store-types.ts'
 import { doneOf, refusalReply, replyOf } from '../state/replies.ts'
-import type { Applied, StoreState } from '../state/state.ts'
+import type { Applied, OneCommand, StoreState } from '../state/state.ts'
 
 type Answer<T> = (applied: Applied) => T
 
@@ -31,7 +32,7 @@ export interface CommandsOptions {
   /** Index of the last applied entry. */
   readonly applied: number
   readonly time: { readonly clock: Clock; readonly timers: Timers }
-  /** Called for each command that was not refused. */
+  /** Called for each command that was not refused. It must not keep a change, whose object may be reused. */
   readonly onApplied: (command: Command, applied: Applied) => void
   /** @returns a result that replaces the refusal of an `isPatient` command; null to keep the refusal */
   readonly onRefused: (command: Command, refusal: unknown) => Promise<unknown> | null
@@ -194,7 +195,7 @@ export class Commands {
     const data = log.commandAt(index)
     if (data === null) return
     this.bytes += data.length
-    applyOrRefuse(state, this.xdr.decode(commandXdr, data), onApplied)
+    applyEntry(state, this.xdr, data, onApplied)
   }
 
   /** Rejects the pending commands, whose outcome will not be known here: they may still take effect. */
@@ -209,9 +210,18 @@ export class Commands {
 
 type OnApplied = CommandsOptions['onApplied']
 
-/** Applies a command from the log. @param onApplied - called unless the command is refused */
-export function applyOrRefuse(state: StoreState, command: Command, onApplied: OnApplied): void {
-  if (command.kind === CommandKind.SEVERAL) return void changeEach(state, command.several, onApplied)
+/** Applies an entry for which no caller waits here. @param onApplied - called for each command that is not refused */
+export function applyEntry(state: StoreState, xdr: XdrBytes, entry: Uint8Array, onApplied: OnApplied): void {
+  if (arePlainPuts(entry)) {
+    for (const puts = new PlainPuts(entry); puts.next(); ) applyOrRefuse(state, puts.command, onApplied)
+    return
+  }
+  const command = xdr.decode(commandXdr, entry)
+  if (command.kind !== CommandKind.SEVERAL) return applyOrRefuse(state, command, onApplied)
+  for (const change of command.several) applyOrRefuse(state, { kind: CommandKind.CHANGE, change }, onApplied)
+}
+
+function applyOrRefuse(state: StoreState, command: OneCommand, onApplied: OnApplied): void {
   try {
     onApplied(command, state.apply(command))
   } catch (refusal) {

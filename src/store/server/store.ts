@@ -40,7 +40,6 @@ import {
   COOKIE_BYTES,
   type Command,
   CommandKind,
-  commandXdr,
   type Grant,
   type GrantRequest,
   type Holder,
@@ -49,7 +48,6 @@ import {
   type LeaseTold,
   type PeopleCommand,
   type Request,
-  savedPartXdr,
   type Txn,
   type TxnDone,
   type TxnReply,
@@ -59,7 +57,7 @@ import { isReadOnly } from '../state/execute.ts'
 import type { History } from '../state/history.ts'
 import { doneOf, refusalReply, replyOf } from '../state/replies.ts'
 import type { Applied, StoreState } from '../state/state.ts'
-import { applyOrRefuse, Commands } from './commands.ts'
+import { applyEntry, Commands } from './commands.ts'
 import { JointTxns } from './joint-txns.ts'
 import { LeaseClock } from './lease-clock.ts'
 import { LeasesById } from './leases-by-id.ts'
@@ -112,7 +110,6 @@ export class Store {
   private readonly options: StoreOptions
   private readonly log: CommandLog
   private readonly state: StoreState
-  private readonly xdr = new XdrBytes()
   private readonly commands: Commands
   private readonly watches: Watches
   private readonly clock: LeaseClock
@@ -152,7 +149,6 @@ export class Store {
         ...{ log, state },
         applied: () => ({ index: this.commands.applied, term: journal.termAt(this.commands.applied)! }),
         leads: () => this.leads,
-        encode: part => this.xdr.encode(savedPartXdr, part),
         compact: compacted => this.commands.propose({ kind: CommandKind.COMPACT, compacted }),
         touch: () => this.commands.propose({ kind: CommandKind.FOUND, cluster: this.cluster }),
       },
@@ -176,7 +172,7 @@ export class Store {
       const xdr = new XdrBytes()
       for await (const { data } of journal.read(restored.applied + 1)) {
         if (!isCommand(data)) throw ofSeveral(options.folder)
-        applyOrRefuse(restored.state, xdr.decode(commandXdr, data), () => {})
+        applyEntry(restored.state, xdr, data, () => {})
       }
       const applied = journal.durableIndex
       const log = new OwnLog(journal, {

@@ -1,6 +1,5 @@
 /** Discards a store's old revisions and old log entries. */
 import type { CommandLog } from '../journal/command-log.ts'
-import type { SavedPart } from '../protocol/store-types.ts'
 import { savedParts } from '../state/saved.ts'
 import type { StoreState } from '../state/state.ts'
 import { damageOf, type Pause } from './scrubber.ts'
@@ -28,7 +27,6 @@ interface Kept {
   leads(): boolean
   /** Returns the last applied entry. */
   applied(): { readonly index: number; readonly term: number }
-  encode(part: SavedPart): Uint8Array
   /** Discards the history before a revision. */
   compact(revision: bigint): Promise<unknown>
   /** Adds an entry that changes nothing. */
@@ -111,7 +109,7 @@ export class Upkeep {
       this.loggedBytes = this.savedBytes = 0
       const release = state.history.hold()
       try {
-        await log.journal.saveSnapshot(info, this.encoded(parts))
+        await log.journal.saveSnapshot(info, this.counted(parts))
       } finally {
         release()
       }
@@ -129,9 +127,8 @@ export class Upkeep {
     await this.save()
   }
 
-  private *encoded(parts: Iterable<SavedPart>): Generator<Uint8Array> {
-    for (const part of parts) {
-      const bytes = this.kept.encode(part)
+  private *counted(parts: Iterable<Uint8Array>): Generator<Uint8Array> {
+    for (const bytes of parts) {
       this.savedBytes += bytes.length
       yield bytes
     }

@@ -23,7 +23,7 @@ interface Key extends Keyed {
 }
 
 const NOTHING = new Uint8Array(0)
-/** Number of versions read per batch when iterating over all values. */
+/** Number of keys read per batch when iterating over all values. */
 const PORTION = 1_000
 
 /** Interprets the `end` of a range: see store.x. */
@@ -40,8 +40,8 @@ export const owned = (value: KeyValue): KeyValue => ({ ...value, value: value.va
 export class History {
   /** Revision of the last change. An empty store is at 1, as in etcd. */
   revision = 1n
-  /** `revision` as a number, for internal use. */
-  private last = 1
+  /** `revision` as a number. */
+  last = 1
   /** The compaction revision. Values at earlier revisions are gone; the changes of this revision are kept. */
   compacted = 0n
   /** Number of existing keys. */
@@ -52,7 +52,8 @@ export class History {
   /** Keys by their numbers. */
   private readonly numbered: Key[] = []
   private readonly freeNumbers: number[] = []
-  private readonly versions = new Versions()
+  /** Others only read them. */
+  readonly versions = new Versions()
   private readonly log = new RevisionLog()
   /** For each reader that defers compaction with {@link hold}, the value of `compacted` when it began. Oldest first. */
   private readonly holds = new Set<{ readonly compacted: bigint }>()
@@ -62,6 +63,8 @@ export class History {
    */
   private forgotten = 0n
   private isForgetting = false
+  /** Number of versions that compactions have moved. */
+  private moves = 0
   /** Runs the work of a compaction. Its progress is invisible to readers, so a store spreads it over turns. */
   run: (steps: Steps<void>) => unknown = atOnce
   /** The last key loaded, cached because a key's values are loaded consecutively. */
@@ -327,6 +330,7 @@ export class History {
     if (!isOlder || versions.changes(place) > 0) return
     const key = this.numbered[versions.owner(place)]!
     if (key.latest === place) {
+      key.latest = NOWHERE
       this.keys.delete(key.key)
       this.freeNumbers.push(key.number)
     }
@@ -336,28 +340,35 @@ export class History {
   private moved(from: VersionPosition, to: VersionPosition): void {
     const { versions } = this
     const key = this.numbered[versions.owner(to)]!
+    this.moves++
     if (key.latest === from) key.latest = to
     this.log.move(versions.modified(to), from, to)
   }
 
   /**
-   * Yields all uncompacted values by key, oldest first. The history may grow during the iteration, but must be held
-   * with {@link hold}.
+   * Yields all uncompacted versions by key, oldest first. Each must be read at once, since a compaction that is under
+   * way may move it. The history may grow during the iteration, but must be held with {@link hold}.
    */
-  *values(revision = this.revision, compacted = this.compacted): Generator<KeyValue> {
+  *places(revision: bigint, compacted: bigint): Generator<VersionPosition> {
+    const [last, first] = [Number(revision), Number(compacted)]
     for (let start: string | null = ''; start !== null; ) {
-      const portion: KeyValue[] = []
-      const from: string = start
-      start = null
-      this.keys.visit(from, null, key => {
-        if (portion.length >= PORTION) start = key.key
-        else
-          for (const place of this.placesOf(key, Number(revision), Number(compacted)))
-            portion.push(this.valueOf(place))
-        return start === null
-      })
-      yield* portion
+      const keys: Key[] = []
+      this.keys.visit(start, null, key => keys.push(key) <= PORTION)
+      start = keys.length > PORTION ? keys.pop()!.key : null
+      for (const key of keys) {
+        let places = this.placesOf(key, last, first)
+        for (let i = 0; i < places.length; i++) {
+          const { moves } = this
+          yield places[i]!
+          if (moves !== this.moves) places = this.placesOf(key, last, first)
+        }
+      }
     }
+  }
+
+  /** The values of {@link places}. */
+  *values(revision = this.revision, compacted = this.compacted): Generator<KeyValue> {
+    for (const place of this.places(revision, compacted)) yield this.valueOf(place)
   }
 
   /**
@@ -379,12 +390,13 @@ export class History {
    * {@link values}.
    */
   *orders(last = this.revision, compacted = this.compacted): Generator<SavedOrder> {
-    for (let revision = firstKept(compacted); revision <= last; revision++) {
-      const keys = this.placesAt(revision).map(place => this.keyOf(place))
+    for (let revision = Number(firstKept(compacted)), end = Number(last); revision <= end; revision++) {
+      if (!this.log.hasSeveral(revision)) continue
+      const keys = this.log.at(revision).map(place => this.keyOf(place))
       if (keys.every((key, i) => i === 0 || keys[i - 1]! < key)) continue
       const places = Array.from(keys, (_, i) => i)
       places.sort((a, b) => (keys[a]! < keys[b]! ? -1 : 1))
-      yield { revision, places }
+      yield { revision: BigInt(revision), places }
     }
   }
 

@@ -12,7 +12,9 @@ import type {
   SavedLease,
   SavedSettled,
   TxnDone,
+  TxnResult,
 } from '../protocol/store-types.ts'
+import { SessionReplies } from './answers.ts'
 import type { LeaseBook } from './execute.ts'
 import { type KeyRevision, owned } from './history.ts'
 
@@ -32,8 +34,7 @@ interface Lease {
 interface Session {
   /** The client has finished with all change numbers below this, so their replies are dropped. */
   settled: number
-  /** Cached replies, by change number. */
-  readonly answers: Map<number, TxnDone>
+  readonly answers: SessionReplies
 }
 
 const NONE: readonly never[] = []
@@ -170,7 +171,7 @@ export class LeaseTable implements LeaseBook {
     const { settled, answers } = found!.session
     // Refuse a long-delayed duplicate: applying it again would undo later changes.
     refuseIf(number < settled, 'settled')
-    const answer = answers.get(number) ?? null
+    const answer = answers.get(number)
     refuseIf(answer === null && answers.size >= ANSWERS_MAX, 'session-full')
     return answer
   }
@@ -182,16 +183,12 @@ export class LeaseTable implements LeaseBook {
     const known = sessionOf(lease)
     if (settled <= known.settled) return
     known.settled = settled
-    // Stop at the first reply that is still needed, since the replies are almost in numeric order.
-    for (const old of known.answers.keys()) {
-      if (old >= known.settled) break
-      known.answers.delete(old)
-    }
+    known.answers.dropBelow(settled)
   }
 
-  remember({ session, number }: Request, done: TxnDone): void {
+  remember({ session, number }: Request, revision: number, result: TxnResult): void {
     const lease = this.ofSession(session)
-    if (lease !== undefined) sessionOf(lease).answers.set(number, done)
+    if (lease !== undefined) sessionOf(lease).answers.add(number, revision, result)
   }
 
   get grants(): Iterable<Grant> {
@@ -208,7 +205,7 @@ export class LeaseTable implements LeaseBook {
   save(): SavedLease[] {
     return Array.from(this.leases.values(), ({ grant, undo, session }) => ({
       grant,
-      answers: session === null ? NONE : Array.from(session.answers, ([number, done]) => ({ number, done })),
+      answers: session === null ? NONE : [...session.answers.all()],
       undo: undo === null ? NONE : Array.from(undo, ([key, before]) => ({ key, before })),
     }))
   }
@@ -225,14 +222,15 @@ export class LeaseTable implements LeaseBook {
   restore({ grant, undo, answers }: SavedLease): void {
     if (!this.leases.has(grant.lease)) this.grant(grant)
     const lease = this.leases.get(grant.lease)!
-    for (const { number, done } of answers) sessionOf(lease).answers.set(number, done)
+    for (const { number, done } of answers)
+      sessionOf(lease).answers.add(number, Number(done.revision), done.result)
     if (undo.length > 0) lease.undo ??= new Map()
     for (const { key, before } of undo) this.claim(grant.lease, lease.undo!, key, before)
   }
 }
 
 function sessionOf(lease: Lease): Session {
-  lease.session ??= { settled: 0, answers: new Map() }
+  lease.session ??= { settled: 0, answers: new SessionReplies() }
   return lease.session
 }
 

@@ -44,6 +44,11 @@ export class RevisionLog {
     return typeof places === 'number' ? [places] : places
   }
 
+  hasSeveral(revision: number): boolean {
+    const { first, revisions } = this.runOf(revision)
+    return typeof revisions[revision - first] === 'object'
+  }
+
   /** Does nothing for a revision that is not known. */
   set(revision: number, places: VersionPositions): void {
     const { first, revisions } = this.runOf(revision)

@@ -1,9 +1,9 @@
 /** The components of a store's state, and the parts in which a snapshot stores it. */
+import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import {
   type Answer,
   type Commit,
   type Decided,
-  type KeyValue,
   PartKind,
   type Prepare,
   type SavedHead,
@@ -13,18 +13,17 @@ import {
   type SavedPeople,
   type SavedSettled,
   type SiteState,
+  savedPartXdr,
   type Undo,
 } from '../protocol/store-types.ts'
 import { RECORD_BYTES, weightOf, weightOfResult } from '../protocol/weight.ts'
-
-/** Approximate size of a snapshot part, which has at least one item. Encoding a part blocks the program. */
-const PART_BYTES = 256 * 1024
+import { PART_BYTES } from './saved-values.ts'
 
 export interface SavedState extends SavedHead {
   readonly leases: Iterable<SavedLease>
   readonly settled: Iterable<SavedSettled>
-  /** All values, by key and oldest first. */
-  readonly values: Iterable<KeyValue>
+  /** Encoded parts with all values, by key and oldest first. */
+  readonly values: Iterable<Uint8Array>
   readonly orders: Iterable<SavedOrder>
   readonly prepared: readonly Prepare[]
   readonly committed: readonly Commit[]
@@ -33,8 +32,18 @@ export interface SavedState extends SavedHead {
   readonly people: SavedPeople
 }
 
-/** @param members - the members of the log; null if the log is not replicated */
-export function* savedParts(saved: SavedState, members: Uint8Array | null): Generator<SavedPart> {
+/**
+ * Yields the encoded parts of a snapshot. The next part may overwrite the one before.
+ * @param members - the members of the log; null if the log is not replicated
+ */
+export function* savedParts(saved: SavedState, members: Uint8Array | null): Generator<Uint8Array> {
+  const xdr = new XdrBytes()
+  for (const part of beforeValues(saved, members)) yield xdr.encode(savedPartXdr, part)
+  yield* saved.values
+  for (const part of afterValues(saved)) yield xdr.encode(savedPartXdr, part)
+}
+
+function* beforeValues(saved: SavedState, members: Uint8Array | null): Generator<SavedPart> {
   const { cluster, revision, compacted } = saved
   yield { kind: PartKind.HEAD, head: { cluster, revision, compacted } }
   if (members !== null) yield { kind: PartKind.MEMBERS, members }
@@ -43,8 +52,9 @@ export function* savedParts(saved: SavedState, members: Uint8Array | null): Gene
   for (const leases of portions(piecesOf(saved.leases), weightOfLease))
     yield { kind: PartKind.LEASES, leases }
   for (const settled of portions(saved.settled, () => RECORD_BYTES)) yield { kind: PartKind.SETTLED, settled }
-  for (const values of portions(saved.values, value => weightOf(value)))
-    yield { kind: PartKind.VALUES, values }
+}
+
+function* afterValues(saved: SavedState): Generator<SavedPart> {
   for (const orders of portions(saved.orders, ({ places }) => RECORD_BYTES + 4 * places.length))
     yield { kind: PartKind.ORDERS, orders }
   for (const prepared of saved.prepared) yield { kind: PartKind.SAVED_PREPARED, prepared: [prepared] }

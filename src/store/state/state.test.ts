@@ -10,11 +10,13 @@ import {
   type KeyValue,
   type Operation,
   OperationKind,
+  PartKind,
   type Range,
+  type SavedPart,
   SortTarget,
   savedPartXdr,
 } from '../protocol/store-types.ts'
-import { savedParts } from './saved.ts'
+import { type SavedState, savedParts } from './saved.ts'
 import { type OneCommand, StoreState } from './state.ts'
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
@@ -64,9 +66,13 @@ const under = (lease: bigint, success: Operation[]): OneCommand => ({
   change: { txn: { compares: [], success, failure: [] }, holder: { lease, cookie: COOKIE }, request: null },
 })
 
+function* partsOf(saved: SavedState): Generator<SavedPart> {
+  for (const part of savedParts(saved, null)) yield new XdrBytes().decode(savedPartXdr, part.slice())
+}
+
 /** All that it holds. */
 const textOf = (state: StoreState): string =>
-  JSON.stringify([...savedParts(state.save(), null)], (_, value) =>
+  JSON.stringify([...partsOf(state.save())], (_, value) =>
     value instanceof Uint8Array
       ? Buffer.from(value).toString('latin1')
       : typeof value === 'bigint'
@@ -76,7 +82,7 @@ const textOf = (state: StoreState): string =>
 
 function restoredFrom(state: StoreState): StoreState {
   const restored = new StoreState()
-  for (const part of savedParts(state.save(), null)) restored.load(part)
+  for (const part of partsOf(state.save())) restored.load(part)
   return restored
 }
 
@@ -92,7 +98,7 @@ it('a snapshot has what was there when it was begun, whatever changes while it i
   state.apply(grant(1n))
   for (let i = 0; i < 3_000; i++) state.apply(change([put(`k${i % 2_500}`, `${i}`)]))
   const before = textOf(state)
-  const parts = savedParts(state.save(), null)
+  const parts = partsOf(state.save())
   const taken = [parts.next().value!, parts.next().value!]
   state.apply({ kind: CommandKind.REVOKE, revoked: 1n })
   for (let i = 0; i < 3_000; i += 7) state.apply(change([put(`k${i}`, 'later'), remove(`k${i + 1}`)]))
@@ -110,7 +116,7 @@ it('a compaction while a snapshot is written takes nothing from it, and answers 
   both(change([put('k1', 'last')]))
   const before = textOf(held)
   const release = held.history.hold()
-  const parts = savedParts(held.save(), null)
+  const parts = partsOf(held.save())
   const taken = [parts.next().value!]
   both({ kind: CommandKind.COMPACT, compacted: held.history.revision })
   for (const end of ['', 'k8'])
@@ -122,6 +128,31 @@ it('a compaction while a snapshot is written takes nothing from it, and answers 
   expect(textOf(held)).toBe(textOf(other))
 })
 
+it('a snapshot has each value, while an earlier compaction still moves and drops versions', () => {
+  const state = new StoreState()
+  const { history } = state
+  state.apply(change([put('z')]))
+  state.apply(change([remove('z')]))
+  const filler = (i: number): Operation => put('filler', `${i}`.padEnd(3_000))
+  for (let i = 0; i < 300; i++) state.apply(change([filler(i), put(`k${i}`, 'x'.repeat(i))]))
+  for (let i = 0; i < 300; i++) state.apply(change([put('k0', `${i}`.padEnd(2_001))]))
+  let compaction: Iterable<unknown> = []
+  history.run = steps => (compaction = steps)
+  state.apply({ kind: CommandKind.COMPACT, compacted: history.revision - 300n })
+  const wanted = [...history.values()]
+  history.hold()
+  const values: KeyValue[] = []
+  for (const part of partsOf(state.save())) {
+    if (part.kind !== PartKind.VALUES) continue
+    values.push(...part.values)
+    Array.from(compaction)
+  }
+  expect(history.isCompacting).toBe(false)
+  const textsOf = (all: KeyValue[]): string[] =>
+    all.map(({ value, ...rest }) => `${Object.values(rest)} ${Buffer.from(value)}`)
+  expect(textsOf(values)).toEqual(textsOf(wanted))
+})
+
 it('a snapshot has the order of changes within a revision, and what a large lease changed in parts of moderate size', () => {
   const state = new StoreState()
   state.apply(savepoint(1n))
@@ -129,7 +160,7 @@ it('a snapshot has the order of changes within a revision, and what a large leas
   for (let i = 0; i < 60; i++) state.apply(change([put(`k${i}`, value)]))
   for (let i = 0; i < 60; i++) state.apply(under(1n, [put(`k${i}`, 'new')]))
   state.apply(change([put('c'), put('a'), put('b')]))
-  const parts = [...savedParts(state.save(), null)]
+  const parts = [...partsOf(state.save())]
   const xdr = new XdrBytes()
   expect(Math.max(...parts.map(part => xdr.encode(savedPartXdr, part).length))).toBeLessThan(500_000)
   const restored = restoredFrom(state)

@@ -25,6 +25,7 @@ import { History } from './history.ts'
 import { LeaseTable } from './leases.ts'
 import { accessOf, Locks } from './locks.ts'
 import type { SavedState } from './saved.ts'
+import { valueParts } from './saved-values.ts'
 
 /** Any command except a batch. */
 export type OneCommand = Exclude<Command, { readonly kind: typeof CommandKind.SEVERAL }>
@@ -113,7 +114,7 @@ export class StoreState {
     refuseIf(this.locks.meets(txn), 'locked')
     const applied = this.applied(execute(this.history, this.leases, txn, holder?.lease))
     if (holder !== null) this.note(holder.lease, applied)
-    if (request !== null) this.leases.remember(request, { revision: applied.revision, result: applied.txn! })
+    if (request !== null) this.leases.remember(request, this.history.last, applied.txn!)
     return applied
   }
 
@@ -282,7 +283,7 @@ export class StoreState {
       compacted,
       leases: this.leases.save(),
       settled: this.leases.settled(),
-      values: this.history.values(),
+      values: valueParts(this.history, revision, compacted),
       orders: this.history.orders(),
       prepared: [...this.prepared.values()],
       committed: [...this.committed.values()],
