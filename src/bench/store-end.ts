@@ -6,6 +6,7 @@
 import { basename } from 'node:path'
 import { kernelHost } from '../kernel/index.ts'
 import { HostMachine } from '../machine/host.ts'
+import { collectLessOften } from '../node/collect-less.ts'
 import { compileSooner } from '../node/compile-sooner.ts'
 import { RpcClient } from '../rpc/client.ts'
 import { ETCD_DEFAULTS } from '../service/etcd/declaration.ts'
@@ -117,6 +118,7 @@ async function serve(on: StackOptions): Promise<SocketHost> {
   if (hasNoStore === true) return { runtime }
   // As every node does that serves a store.
   compileSooner()
+  collectLessOften()
   const { disk: fast } = new HostMachine().beginLife()
   const disk = syncMs === undefined ? fast : slowDisk(fast, syncMs)
   const replicated = isMember === true ? { address: on.address!, electionMs } : undefined

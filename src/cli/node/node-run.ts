@@ -10,6 +10,7 @@ import { KEEPER_VARIABLE } from '../../host/processes.ts'
 import { assertFree } from '../../host/socket-file.ts'
 import { readTextFile } from '../../host/text-file.ts'
 import { checkOwnServices } from '../../node/check-own-services.ts'
+import { collectLessOften } from '../../node/collect-less.ts'
 import { compileSooner } from '../../node/compile-sooner.ts'
 import type { NodeConfig } from '../../node/config.ts'
 import { ownFileOf, validNodeConfig, withOwnFile } from '../../node/config-meaning.ts'
@@ -49,6 +50,7 @@ export const nodeRun: CommandRun = async invocation => {
   }
   // Compile early, except on MapReduce workers: V8 optimizes their long loops better after more profiling.
   if (config.services.mapreduce === null) compileSooner()
+  if (config.services.store !== null) collectLessOften()
   const events = new EventLog()
   events.listen(event => printEvent(invocation, event))
   const control = controlPath(config, args.string('control'), host.env)
