@@ -135,10 +135,13 @@ it('a snapshot has each value, while an earlier compaction still moves and drops
   state.apply(change([remove('z')]))
   const filler = (i: number): Operation => put('filler', `${i}`.padEnd(3_000))
   for (let i = 0; i < 300; i++) state.apply(change([filler(i), put(`k${i}`, 'x'.repeat(i))]))
-  for (let i = 0; i < 300; i++) state.apply(change([put('k0', `${i}`.padEnd(2_001))]))
+  const compacted = history.revision
+  // These share a page with what is dropped, and the first part ends among them.
+  for (let i = 0; i < 20; i++) state.apply(change([put('b', `${i}`.padEnd(2_001))]))
+  state.apply(change([put('a', 'x'.repeat(250_000)), put('y', 'x'.repeat(120_000))]))
   let compaction: Iterable<unknown> = []
   history.run = steps => (compaction = steps)
-  state.apply({ kind: CommandKind.COMPACT, compacted: history.revision - 300n })
+  state.apply({ kind: CommandKind.COMPACT, compacted })
   const wanted = [...history.values()]
   history.hold()
   const values: KeyValue[] = []
