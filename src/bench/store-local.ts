@@ -43,9 +43,12 @@ export function putUnder(keys: readonly { readonly key: string; readonly lease: 
 /** The key with this number in a filled store. */
 const keyOf = (number: number): string => `key/${String(number).padStart(9, '0')}`
 
-/** Returns a generator of keys scattered across the store, each far from the previous one. */
-function spread(keys: number): () => string {
-  const step = Math.max(1, Math.floor(keys * 0.618))
+const commonDivisor = (a: number, b: number): number => (b === 0 ? a : commonDivisor(b, a % b))
+
+/** Returns a generator that visits all keys of the store, each far from the previous one. */
+export function spread(keys: number): () => string {
+  let step = Math.max(1, Math.floor(keys * 0.618))
+  while (commonDivisor(keys, step) > 1) step++
   let at = 0
   return () => {
     at = (at + step) % keys
