@@ -86,7 +86,7 @@ export default defineConfig({
         test: {
           name: 'unit',
           include: ['src/**/*.test.ts', 'test/**/*.test.ts'],
-          exclude: [...CAMPAIGNS, ...MISTAKES, ...REPEATS, 'test/interop/**', 'test/lab/**'],
+          exclude: [...CAMPAIGNS, ...MISTAKES, ...REPEATS, 'test/{interop,lab,page}/**'],
           pool: youngWorkers,
           isolate: false,
           ...LIMITS,
@@ -104,7 +104,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'interop',
-          include: ['test/interop/**/*.test.ts'],
+          include: ['test/{interop,page}/**/*.test.ts'],
           exclude: [...LABS, ...CAPTURES, ...INSTALL, ...REPEATS],
           ...APART,
         },

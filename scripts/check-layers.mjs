@@ -23,6 +23,7 @@ const FLOORS = /** @type {const} */ ([
   'cluster',
   'trust',
   'lecture',
+  'timeline',
   'service',
 ])
 
@@ -48,6 +49,8 @@ export const ALLOWED = {
   cluster: ['base', 'rpc', 'store'],
   trust: ['base', 'streams', 'host', 'machine', 'transport', 'socket', 'rpc', 'store'],
   lecture: ['base', 'streams', 'machine', 'transport', 'socket', 'rpc', 'store', 'trust'],
+  timeline: ['base'],
+  page: ['base', 'timeline'],
   service: [
     'base',
     'host',
@@ -60,12 +63,15 @@ export const ALLOWED = {
     'cluster',
     'trust',
     'lecture',
+    'timeline',
   ],
   node: FLOORS,
   lab: [...FLOORS, 'node'],
   sim: [...FLOORS, 'node', 'lab'],
-  bench: [...FLOORS, 'node', 'lab', 'sim'],
-  cli: [...FLOORS, 'node', 'lab', 'sim', 'bench'],
+  view: [...FLOORS, 'node', 'lab', 'sim'],
+  course: [...FLOORS, 'node', 'lab', 'sim'],
+  bench: [...FLOORS, 'node', 'lab', 'sim', 'view'],
+  cli: [...FLOORS, 'node', 'lab', 'sim', 'view', 'course', 'bench'],
 }
 
 /**
@@ -101,6 +107,8 @@ const BUILTINS = {
     /^node:(buffer|child_process|crypto|events|fs|http|net|os|path|stream|url|worker_threads|zlib)(\/|$)/,
   node: ANY_BUILTIN,
   lab: ANY_BUILTIN,
+  view: ANY_BUILTIN,
+  course: ANY_BUILTIN,
   bench: ANY_BUILTIN,
   cli: ANY_BUILTIN,
 }
@@ -112,6 +120,8 @@ const BUILTINS = {
 const PACKAGES = {
   trust: ['@peculiar/asn1-csr', '@peculiar/asn1-schema', '@peculiar/asn1-x509'],
   service: ['modern-tar', 'valibot'],
+  // The build puts these into the page's one script.
+  page: ['preact', '@preact/signals'],
   node: ['yaml', 'valibot'],
   lab: ['yaml', 'valibot'],
   // gRPC is compared with where it is installed.

@@ -39,7 +39,7 @@ const TESTS = [
     slow: true,
   },
   { name: 'lint', title: 'format and lint', command: npx('biome', 'check', '--error-on-warnings', '.') },
-  { name: 'types', title: 'type check', command: npx('tsc', '-p', 'tsconfig.json', '--noEmit') },
+  { name: 'types', title: 'type check', command: ['npm', 'run', '--silent', 'check'] },
   {
     name: 'layers',
     title: 'folders import what their floor allows, files never in a circle',

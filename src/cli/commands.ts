@@ -40,6 +40,7 @@ import { TRAFFIC_COMMANDS } from './traffic/traffic-commands.ts'
 import { TXN_COMMANDS } from './txn/txn-commands.ts'
 import { UPGRADE_PACK } from './upgrade/pack-command.ts'
 import { ROLLOUT_COMMANDS } from './upgrade/rollout-commands.ts'
+import { VIEW_COMMANDS } from './view/view-commands.ts'
 import { WG_COMMANDS } from './wg/wg-commands.ts'
 
 const completion: CommandSpec = {
@@ -73,6 +74,7 @@ const names: CommandSpec = {
 
 export const COMMANDS: readonly CommandSpec[] = [
   ...LAB_COMMANDS,
+  ...VIEW_COMMANDS,
   ...NODE_COMMANDS,
   ...BOOT_COMMANDS,
   ...CONSOLE_COMMANDS,

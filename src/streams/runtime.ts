@@ -5,12 +5,14 @@
 import { type Counters, makeCounters } from '../base/counters.ts'
 import type { StackError } from '../base/errors.ts'
 import { HostRandom } from '../base/host-random.ts'
+import type { Mark } from '../base/mark.ts'
 import type { Random } from '../base/prng.ts'
 import type { SharedNumber } from '../base/shared-number.ts'
 import type { Clock, Instant } from '../base/time.ts'
 import { Timer, Timers } from '../base/timers.ts'
 import { LinkedSet } from './linked-set.ts'
 import type { Arena } from './mblk/arena.ts'
+import type { Mblk } from './mblk/mblk.ts'
 import { MemoryWatch } from './memory-watch.ts'
 import type { AnyQueue } from './module.ts'
 import { fault } from './putnext.ts'
@@ -49,6 +51,13 @@ export interface SiblingStacks {
   number(name: string): SharedNumber
   /** Called before a module that threw is taken off. @param read - its read queue */
   onFault(read: AnyQueue): void
+}
+
+/** Sees the packets and marks of a stack, for the timeline of `putnext view`. */
+export interface StackWatcher {
+  /** @param mp - borrowed: a packet that IP takes from the link, or gives to it */
+  packet(link: string, mp: Mblk, isSent: boolean): void
+  mark(mark: Mark): void
 }
 
 export interface RuntimeOptions {
@@ -117,6 +126,10 @@ export class Runtime {
   keepalive: Keepalive | null = null
   /** Null unless the node has several processors. */
   siblings: SiblingStacks | null = null
+  /** Null unless the stack is watched. `watcher?.mark({ … })` costs nothing then. */
+  watcher: StackWatcher | null = null
+  /** The mark that gave the node its present role, by part. A watcher begins with these. */
+  readonly roles = new Map<string, Mark>()
   /** Queues whose module failed. The messages they were processing are freed once no procedure is running. */
   private readonly failed: AnyQueue[] = []
   private readonly memory: MemoryWatch
@@ -194,6 +207,14 @@ export class Runtime {
   private reclaim(): void {
     for (const q of this.failed) this.counters['messages-reclaimed'] += this.arena.reclaim(q)
     this.failed.length = 0
+  }
+
+  /** Reports a mark that changes the node's role, and keeps it for a later watcher. */
+  markRole(mark: Mark & Required<Pick<Mark, 'role'>>): void {
+    const [part, role] = mark.role
+    if (role === null) this.roles.delete(part)
+    else this.roles.set(part, mark)
+    this.watcher?.mark(mark)
   }
 
   /** Reports an event to the listener. Not for the data path. */

@@ -80,6 +80,7 @@ export function transmitUnfiltered(
 function sendOut(ip: Ip, out: IpInterface, mp: Mblk): void {
   ip.counters['packets-out']++
   out.packetsOut++
+  ip.runtime.watcher?.packet(out.name, mp, true)
   putnext(out.out, mp)
 }
 

@@ -1,0 +1,35 @@
+/** A mark: a step of a protocol, such as a vote, that a node reports for the timeline of `putnext view`. */
+
+export const MARK_KINDS = [
+  'election',
+  'vote',
+  'entry',
+  'lease',
+  'transaction',
+  'job',
+  'call',
+  'trust',
+  'service',
+  'log',
+] as const
+
+export type MarkKind = (typeof MARK_KINDS)[number]
+
+export interface Mark {
+  readonly kind: MarkKind
+  /** The step, without the node as its subject: "votes for 10.0.0.2 in term 3". The timeline shows addresses as names. */
+  readonly text: string
+  /** The key, lease, transaction or job that the step concerns. */
+  readonly key?: string
+  /** A name by which later marks, on any node, refer to this one. */
+  readonly name?: string
+  /**
+   * Names of the marks that caused this one. Each means the latest mark of that name. At most one is of another node,
+   * and only if a message brought its news.
+   */
+  readonly because?: readonly string[]
+  /** Address of the peer whose silence caused this step. */
+  readonly misses?: string
+  /** The node's role from now on, as the map shows it: `['store', 'leader']`. Null ends the role. */
+  readonly role?: readonly [part: string, role: string | null]
+}

@@ -1,0 +1,38 @@
+/** The interface between the page's server and the lab, recording or node that it shows. */
+import type { Abilities, Lesson, Opening } from '../../timeline/answers.ts'
+import type { Timeline } from '../../timeline/timeline.ts'
+
+/** A joint of the plumbing: right below the instance `module` of a stream. */
+export interface Joint {
+  readonly node: string
+  readonly stream: string
+  readonly module: string
+}
+
+/** A change of a stream. The page cannot load files. */
+export type PlumbingChange =
+  | { readonly op: 'insert'; readonly at: Joint; readonly module: string; readonly options?: unknown }
+  | { readonly op: 'remove'; readonly at: Joint }
+
+/** Acts on a lab that runs. Each method throws a StackError if it cannot be done. */
+export interface LabControls {
+  abilities(): Abilities
+  /** @param what - an event in the words of a lab file: `cut n1--n2` */
+  happen(what: string): Promise<void>
+  /** @param secondsPerSecond - 0 stops virtual time */
+  setPace(secondsPerSecond: number): void
+  /** Adds the node's plumbing to the timeline, now or soon. */
+  lookAtPlumbing(node: string): void
+  plumb(change: PlumbingChange): Promise<void>
+  /** Yields a pcapng file of the packets that pass a joint, until the signal aborts. */
+  capture(at: Joint, signal: AbortSignal): AsyncIterable<Uint8Array>
+}
+
+export interface Shown {
+  readonly timeline: Timeline
+  /** Null for a recording, and once a lab has ended. */
+  readonly controls: LabControls | null
+  readonly origin: string
+  readonly opening?: Opening
+  readonly lesson?: Lesson
+}

@@ -1,0 +1,13 @@
+/** A feed gives the entries of a lab to a timeline or to a recording. */
+import type { LabControls } from '../service/view/shown.ts'
+import type { EntrySink, Outline } from '../timeline/entries.ts'
+
+export interface Feed {
+  readonly outline: Outline
+  /** Origin of the entries, for people. */
+  readonly origin: string
+  /** Null unless a lab runs. */
+  readonly controls: LabControls | null
+  /** Feeds the sink, in an order that no message contradicts, until the entries end or the signal aborts. */
+  run(sink: EntrySink, signal: AbortSignal): Promise<void>
+}

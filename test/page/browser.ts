@@ -1,0 +1,81 @@
+/** Opens the page in a real browser, and compares pictures of it. The page has to be built. */
+import { execFileSync } from 'node:child_process'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import pixelmatch from 'pixelmatch'
+import { PNG } from 'pngjs'
+import { type Browser, launch, type Page } from 'puppeteer-core'
+import { expect, onTestFinished } from 'vitest'
+import type { Shown } from '../../src/service/view/shown.ts'
+import { openPage } from '../../src/view/page-node.ts'
+
+const PICTURES = 'test/page/pictures'
+const DIFFERENCES = 'build/page'
+/** Share of the pixels that may differ, as they do between two versions of Chromium. */
+const DIFFERING_MAX = 0.002
+
+const PROGRAMS = { chrome: 'chromium', firefox: 'firefox-esr' } as const
+export type BrowserName = keyof typeof PROGRAMS
+
+/** @returns null if the browser is not installed */
+export const findBrowser = (name: BrowserName): string | null =>
+  execFileSync('sh', ['-c', `command -v ${PROGRAMS[name]} || true`], { encoding: 'utf8' }).trim() || null
+
+export function startBrowser(browser: BrowserName = 'chrome'): Promise<Browser> {
+  const args = browser === 'chrome' ? ['--no-sandbox', '--font-render-hinting=none', '--disable-gpu'] : []
+  return launch({ browser, executablePath: findBrowser(browser)!, args, timeout: 120_000 })
+}
+
+export interface Visit {
+  readonly width?: number
+  readonly height?: number
+  readonly isDark?: boolean
+}
+
+/**
+ * Opens a tab that ends with the test. The test fails if the page throws.
+ * @param target - a URL, or something for which a server is started
+ */
+export async function visit(browser: Browser, target: string | Shown, how: Visit = {}): Promise<Page> {
+  const { width = 1_280, height = 800, isDark = false } = how
+  const served = typeof target === 'string' ? { url: target, close: () => {} } : await openPage(target)
+  const page = await browser.newPage()
+  const errors: unknown[] = []
+  page.on('pageerror', error => errors.push(error))
+  onTestFinished(async () => {
+    await page.close()
+    await served.close()
+    expect(errors).toEqual([])
+  })
+  page.setDefaultTimeout(120_000)
+  await page.setViewport({ width, height })
+  if (!(await browser.version()).startsWith('firefox'))
+    await page.emulateMediaFeatures([
+      { name: 'prefers-color-scheme', value: isDark ? 'dark' : 'light' },
+      { name: 'prefers-reduced-motion', value: 'reduce' },
+    ])
+  await page.goto(served.url)
+  await page.waitForSelector('main')
+  return page
+}
+
+/**
+ * Compares the page, or one element, with a stored picture. `PUTNEXT_PICTURES=keep` stores the picture instead.
+ * After a failure, build/page has the new picture and the difference.
+ */
+export async function expectPicture(page: Page, name: string, selector = 'body'): Promise<void> {
+  const path = `${PICTURES}/${name}.png`
+  const bytes = Buffer.from(await (await page.waitForSelector(selector))!.screenshot())
+  if (process.env['PUTNEXT_PICTURES'] === 'keep') return writeFileSync(path, bytes)
+  expect(existsSync(path), `${path} is missing: run the test with PUTNEXT_PICTURES=keep`).toBe(true)
+  mkdirSync(DIFFERENCES, { recursive: true })
+  writeFileSync(`${DIFFERENCES}/${name}.png`, bytes)
+  const [stored, taken] = [PNG.sync.read(readFileSync(path)), PNG.sync.read(bytes)]
+  const { width, height } = stored
+  expect([taken.width, taken.height]).toEqual([width, height])
+  const difference = new PNG({ width, height })
+  const differing = pixelmatch(stored.data, taken.data, difference.data, width, height)
+  writeFileSync(`${DIFFERENCES}/${name}.difference.png`, PNG.sync.write(difference))
+  expect(differing / (width * height), `see ${DIFFERENCES}/${name}.difference.png`).toBeLessThan(
+    DIFFERING_MAX,
+  )
+}
