@@ -213,7 +213,7 @@ function onlyReExports(source) {
  * @returns {{ files: number, problems: string[] }}
  */
 export function checkLayers(root) {
-  const files = filesUnder(root, 'src', /\.[cm]?ts$/).map(path => {
+  const files = filesUnder(root, 'src', /\.[cm]?tsx?$/).map(path => {
     const source = readSource(root, path)
     return { path, source, imports: importsOf(source) }
   })

@@ -11,7 +11,7 @@ export const FAIL_LINES = 500
  * @returns {{ files: number, warnings: string[], problems: string[] }}
  */
 export function checkSize(root) {
-  const files = [...filesUnder(root, 'src', /\.ts$/), ...filesUnder(root, 'native-shims', /\.[ch]$/)]
+  const files = [...filesUnder(root, 'src', /\.tsx?$/), ...filesUnder(root, 'native-shims', /\.[ch]$/)]
   const long = files
     .map(path => ({ path, text: readSource(root, path) }))
     // What a program wrote from a file that is short itself.

@@ -77,7 +77,7 @@ export function findBadWords(root) {
 
   /** @type {Map<string, number>} */
   const typeCounts = new Map()
-  for (const path of filesUnder(root, 'src', /(?<!\.test)\.ts$/)) {
+  for (const path of filesUnder(root, 'src', /(?<!\.test)\.tsx?$/)) {
     const source = readSource(root, path)
     if (source.startsWith('// Made from ')) continue
     const inComment = within(source, COMMENT)

@@ -1,4 +1,5 @@
 // Makes dist/page from src/page: one script with its libraries and their licences, one style sheet, and the document.
+// The script ends in .mjs, so that the steps that rewrite the compiled .js files leave it alone.
 
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
@@ -15,11 +16,11 @@ mkdirSync(folder, { recursive: true })
 await build({
   input: `${source}/main.tsx`,
   tsconfig: `${source}/tsconfig.json`,
-  output: { file: `${folder}/page.js`, postBanner: LIBRARIES.map(licenceOf).join('') },
+  output: { file: `${folder}/page.mjs`, postBanner: LIBRARIES.map(licenceOf).join('') },
 })
 // The sheets of the parts come after those of the whole page.
 const sheets = readdirSync(source, { recursive: true, encoding: 'utf8' })
   .filter(name => name.endsWith('.css'))
   .sort((a, b) => Number(a.includes('/')) - Number(b.includes('/')) || (a < b ? -1 : 1))
 writeFileSync(`${folder}/page.css`, sheets.map(name => readFileSync(`${source}/${name}`, 'utf8')).join('\n'))
-copyFileSync(`${source}/index.html`, `${folder}/index.html`)
+for (const name of ['index.html', 'icon.svg']) copyFileSync(`${source}/${name}`, `${folder}/${name}`)

@@ -1,12 +1,13 @@
 // Makes dist/bundle: the commands in a few files instead of a thousand. A node starts in half of the processor time from there, and a
 // lab starts hundreds. src/lab/node-program.ts uses it as long as nothing in dist/ is newer. The same commands are in dist/bundle/commands,
-// with what V8 has compiled of them: src/cli/bundled.ts starts short commands from there.
+// with what V8 has compiled of them: src/cli/bundled.ts starts short commands from there. The page is bundled first.
 
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { rolldown } from 'rolldown'
+import './build-page.mjs'
 
 const root = fileURLToPath(new URL('../../', import.meta.url))
 const folder = `${root}dist/bundle`

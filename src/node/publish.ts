@@ -1,8 +1,7 @@
 /** Forwards ports of the host to servers on a node. */
 import { createServer, type Server, type Socket } from 'node:net'
-import { pipeline } from 'node:stream/promises'
 import { resetSocket } from '../base/reset-socket.ts'
-import { connect } from '../socket/net.ts'
+import { forwardSocket } from '../socket/forward.ts'
 import { ownAddress } from './live-addresses.ts'
 import type { Node } from './node.ts'
 
@@ -28,9 +27,7 @@ export function forwardConnections(server: Server, target: () => Node | null, po
 
 export function forwardConnection(socket: Socket, node: Node | null, port: number): void {
   if (node === null) return resetSocket(socket)
-  const there = connect(node, { host: publishedHost(node, port), port, allowHalfOpen: true })
-  there.on('error', () => resetSocket(socket))
-  void Promise.allSettled([pipeline(socket, there), pipeline(there, socket)])
+  forwardSocket(socket, node, publishedHost(node, port), port)
 }
 
 /**

@@ -1,29 +1,21 @@
 /** The page of `putnext view`. */
+import { effect } from '@preact/signals'
 import { render, type VNode } from 'preact'
-import { secondsText } from './format.ts'
+import { Header, Notices } from './header.tsx'
+import { LessonPanel, turnLesson } from './lesson.tsx'
 import { LabMap } from './map/map.tsx'
 import { Plumbing } from './plumbing/plumbing.tsx'
-import { problem } from './server.ts'
-import { lab, now, plumbed } from './state.ts'
+import { isPresenting, lab, plumbed } from './state.ts'
 import { TimelinePanel } from './timeline/panel.tsx'
 import { WhyPanel } from './timeline/why.tsx'
-
-function Header(): VNode {
-  return (
-    <header>
-      <h1>{lab.outline.name}</h1>
-      <span>{lab.origin}</span>
-      <span>{secondsText(now.value?.moment.seconds ?? 0)}</span>
-      <span role="alert">{problem}</span>
-    </header>
-  )
-}
 
 function Page(): VNode {
   return (
     <>
       <Header />
+      <Notices />
       <main>
+        {lab.lesson !== null && <LessonPanel lesson={lab.lesson} />}
         <div class="stage">{plumbed.value === null ? <LabMap /> : <Plumbing node={plumbed.value} />}</div>
         <TimelinePanel />
         <WhyPanel />
@@ -32,4 +24,12 @@ function Page(): VNode {
   )
 }
 
+document.title = `${lab.outline.name} · Putnext`
+effect(() => void document.documentElement.classList.toggle('presents', isPresenting.value))
+addEventListener('keydown', event => {
+  const by = { PageDown: 1, PageUp: -1 }[event.key]
+  if (by === undefined || event.defaultPrevented || !isPresenting.value || lab.lesson === null) return
+  event.preventDefault()
+  turnLesson(by)
+})
 render(<Page />, document.body)

@@ -10,6 +10,8 @@ export const selected = signal<number | null>(lab.opening.selected ?? null)
 export const filter = signal<EventFilter>(lab.opening.filter ?? {})
 /** The node whose plumbing is shown in place of the map; null for the map. */
 export const plumbed = signal<string | null>(lab.opening.plumbing ?? null)
+/** True for large type, as on a wall. */
+export const isPresenting = signal(lab.opening.presents ?? false)
 
 /** The lab at the selected event. */
 export const now = answerTo<NowAnswer>(

@@ -22,6 +22,8 @@ export interface ShownEvent {
   readonly from?: { readonly id: number; readonly lane: string }
   /** True for a sent packet that no node was seen to receive. */
   readonly isLost?: boolean
+  /** True for a finding that says that something is wrong. */
+  readonly isProblem?: boolean
 }
 
 /** An event matches if it matches every part that is given. Faults and gaps match any connection and key. */
@@ -129,7 +131,7 @@ export interface Lesson {
   readonly title: string
   readonly steps: readonly {
     readonly heading: string
-    /** Paragraphs of plain text. */
+    /** Paragraphs of plain text, with code between backticks. */
     readonly text: readonly string[]
     /** A question's answer, shown on request. */
     readonly answer?: readonly string[]

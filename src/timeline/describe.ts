@@ -56,6 +56,7 @@ export class Describer {
       ...(subject !== '' && (isPacket ? { connection: subject } : { key: subject })),
       ...(sender >= 0 && { from: { id: table.first + sender, lane: table.laneOf(sender) } }),
       ...(isLost && { isLost }),
+      ...(entry.type === 'finding' && { isProblem: entry.isProblem }),
     }
   }
 

@@ -1,49 +1,105 @@
-/** The HTTP server of the page, on a node's own stack. */
-import { readFileSync } from 'node:fs'
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import type { Socket } from 'node:net'
+/** The HTTP server of the page. */
+import { readFile } from 'node:fs/promises'
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
+import { pipeline } from 'node:stream/promises'
+import { StackError } from '../../base/errors.ts'
+import { parseJson } from '../../base/json.ts'
 import { PACKAGE_ROOT } from '../../host/package-path.ts'
-import type { StreamNetwork } from '../../socket/stream-listener.ts'
-import { ROUTES } from './questions.ts'
+import { admit, cookieOf, isTicket, type PageAccess } from './access.ts'
+import { captureOf, ROUTES } from './questions.ts'
 import type { Shown } from './shown.ts'
 
-const FILES: Readonly<Record<string, readonly [name: string, type: string]>> = {
-  '/': ['index.html', 'text/html'],
-  '/page.js': ['page.js', 'text/javascript'],
-  '/page.css': ['page.css', 'text/css'],
+const BODY_BYTES_MAX = 16_384
+
+const FILES = new Map<string, readonly [name: string, type: string]>([
+  ['/', ['index.html', 'text/html']],
+  ['/page.mjs', ['page.mjs', 'text/javascript']],
+  ['/page.css', ['page.css', 'text/css']],
+  ['/icon.svg', ['icon.svg', 'image/svg+xml']],
+])
+
+const HEADERS = new Map([
+  ['content-security-policy', "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"],
+  ['x-content-type-options', 'nosniff'],
+  ['referrer-policy', 'same-origin'],
+  ['cache-control', 'no-store'],
+])
+
+const STATUS: Readonly<Record<string, number>> = { ERR_ACCESS: 403, ERR_NOT_FOUND: 404, ERR_NOT_SUPPORTED: 501 }
+
+function send(response: ServerResponse, status: number, type: string, body: string | Buffer): void {
+  const length = Buffer.byteLength(body)
+  response.writeHead(status, { 'content-type': `${type}; charset=utf-8`, 'content-length': length }).end(body)
 }
 
-async function answer(shown: Shown, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  const { pathname, searchParams } = new URL(request.url!, 'http://page')
-  const send = (status: number, type: string, body: string | Buffer): void =>
-    void response.writeHead(status, { 'content-type': `${type}; charset=utf-8` }).end(body)
-  const file = FILES[pathname]
-  if (file !== undefined) return send(200, file[1], readFileSync(join(PACKAGE_ROOT, 'dist/page', file[0])))
-  const route = ROUTES[`${request.method} ${pathname}`]
-  if (route === undefined) return send(404, 'text/plain', 'not found')
+function sendError(response: ServerResponse, error: unknown, isForPeople: boolean): void {
+  if (response.headersSent) return void response.destroy()
+  const { code, message, hint } =
+    error instanceof StackError
+      ? error
+      : {
+          code: error instanceof RangeError || error instanceof SyntaxError ? 'ERR_BAD_ARGUMENT' : 'ERR_INTERNAL',
+          message: String((error as Error | null)?.message),
+          hint: undefined,
+        }
+  const status = code === 'ERR_INTERNAL' ? 500 : (STATUS[code] ?? 400)
+  if (isForPeople) send(response, status, 'text/plain', `${message}\n${hint ?? ''}\n`)
+  else send(response, status, 'application/json', JSON.stringify({ error: { code, message, hint } }))
+}
+
+async function bodyOf(request: IncomingMessage): Promise<string> {
+  if (!(Number(request.headers['content-length']) <= BODY_BYTES_MAX))
+    throw new StackError('ERR_BAD_ARGUMENT', `a request needs a content-length of at most ${BODY_BYTES_MAX}`)
+  return Buffer.concat(await request.toArray()).toString()
+}
+
+function pageFile(name: string): Promise<Buffer> {
+  return readFile(join(PACKAGE_ROOT, 'dist/page', name)).catch(cause => {
+    throw new StackError('ERR_NOT_FOUND', 'the page is not built', { cause, hint: 'run scripts/setup' })
+  })
+}
+
+/** Sends a capture until the client goes. */
+async function sendCapture(shown: Shown, question: unknown, response: ServerResponse): Promise<void> {
+  const gone = new AbortController()
+  response.once('close', () => gone.abort())
+  const chunks = captureOf(shown, question, gone.signal)[Symbol.asyncIterator]()
+  // The first chunk shows that the joint exists, while an error can still be sent.
+  const first = await chunks.next()
+  response.writeHead(200, { 'content-type': 'application/x-pcapng' }).write(first.value ?? '')
+  await pipeline({ [Symbol.asyncIterator]: () => chunks }, response)
+}
+
+async function answer(
+  shown: () => Shown,
+  access: PageAccess,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const [path = '', query] = request.url!.split(/\?(.*)/)
+  const parameters = new URLSearchParams(query)
+  const file = request.method === 'GET' ? FILES.get(path) : undefined
+  response.setHeaders(HEADERS)
   try {
-    const question = JSON.parse(
-      request.method === 'GET' ? (searchParams.get('q') ?? '{}') : await text(request),
-    )
-    send(200, 'application/json', JSON.stringify((await route(shown, question)) ?? null))
+    // The ticket moves into a cookie, so that it does not stand in the address bar of a presentation.
+    if (path === '/' && typeof access === 'object' && isTicket(parameters.get('ticket') ?? '', access.ticket))
+      return void response.writeHead(303, { 'set-cookie': cookieOf(access.ticket), location: './' }).end()
+    admit(access, request.headers, file !== undefined)
+    if (file !== undefined) return send(response, 200, file[1], await pageFile(file[0]))
+    const name = `${request.method} ${path}`
+    const question = async (): Promise<unknown> =>
+      parseJson(request.method === 'GET' ? (parameters.get('q') ?? '{}') : await bodyOf(request))
+    if (name === 'GET /api/capture') return await sendCapture(shown(), await question(), response)
+    const route = ROUTES[name]
+    if (route === undefined) throw new StackError('ERR_NOT_FOUND', `the page has no ${name.slice(0, 80)}`)
+    send(response, 200, 'application/json', JSON.stringify((await route(shown(), await question())) ?? null))
   } catch (error) {
-    const { message, hint } = error as Error & { hint?: string }
-    send(400, 'application/json', JSON.stringify({ error: { message, hint } }))
+    sendError(response, error, !path.startsWith('/api/'))
   }
 }
 
-export async function servePage(
-  network: StreamNetwork,
-  shown: Shown,
-  port: number,
-): Promise<{ close(): void }> {
-  const server = createServer((request, response) => void answer(shown, request, response))
-  const listener = await network.listenStreams({ port })
-  listener.onConnection = socket => {
-    socket.setNoDelay(true)
-    server.emit('connection', socket as unknown as Socket)
-  }
-  return { close: () => listener.close() }
+/** @param shown - called for each question that is admitted */
+export function createPageServer(shown: () => Shown, access: PageAccess): Server {
+  return createServer((request, response) => void answer(shown, access, request, response))
 }
