@@ -32,7 +32,11 @@ function Pace({ pace }: { readonly pace: number }): VNode {
       <button type="button" id="run" onClick={() => act('pace', { pace: pace > 0 ? 0 : chosenPace.value })}>
         {pace > 0 ? 'Stop time' : 'Run'}
       </button>
-      <select aria-label="Pace" value={chosenPace.value} onChange={event => choose(+event.currentTarget.value)}>
+      <select
+        aria-label="Pace"
+        value={chosenPace.value}
+        onChange={event => choose(+event.currentTarget.value)}
+      >
         {[...new Set([...PACES, chosenPace.value])]
           .sort((a, b) => a - b)
           .map(one => (
@@ -65,10 +69,19 @@ export function Header(): VNode {
       </span>
       {pace !== null && <Pace pace={pace} />}
       <span class="group last">
-        <button type="button" id="present" aria-pressed={isPresenting} onClick={() => (isPresenting.value = !isPresenting.value)}>
+        <button
+          type="button"
+          id="present"
+          aria-pressed={isPresenting}
+          onClick={() => (isPresenting.value = !isPresenting.value)}
+        >
           Present
         </button>
-        <select aria-label="Colours" value={theme.value} onChange={event => (theme.value = event.currentTarget.value)}>
+        <select
+          aria-label="Colours"
+          value={theme.value}
+          onChange={event => (theme.value = event.currentTarget.value)}
+        >
           <option value="light dark">System colours</option>
           <option value="light">Light</option>
           <option value="dark">Dark</option>

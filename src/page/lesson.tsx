@@ -14,7 +14,9 @@ export function turnLesson(by: number): void {
 /** Text between backticks is code. */
 const paragraphs = (texts: readonly string[]): VNode[] =>
   texts.map(text => (
-    <p key={text}>{text.split('`').map((piece, at) => (at % 2 === 0 ? piece : <code key={piece}>{piece}</code>))}</p>
+    <p key={text}>
+      {text.split('`').map((piece, at) => (at % 2 === 0 ? piece : <code key={piece}>{piece}</code>))}
+    </p>
   ))
 
 export function LessonPanel({ lesson: { title, steps } }: { readonly lesson: Lesson }): VNode {

@@ -62,7 +62,9 @@ describe('the server of the page', () => {
     const { status, headers } = await ask(`/${search}`)
     expect([status, headers['location']]).toEqual([303, './'])
     const cookie = String(headers['set-cookie']).split(';')[0]!
-    expect((await ask('/api/lab', { cookie: `other=1; ${cookie}`, host: 'teacher.example' })).status).toBe(200)
+    expect((await ask('/api/lab', { cookie: `other=1; ${cookie}`, host: 'teacher.example' })).status).toBe(
+      200,
+    )
     expect((await ask('/api/lab', { cookie: `${cookie}x` })).status).toBe(403)
   })
 
@@ -86,7 +88,8 @@ describe('the server of the page', () => {
         },
       },
     )
-    const at = (stream: string): string => `/api/capture?q=${JSON.stringify({ node: 'n1', stream, module: 'head' })}`
+    const at = (stream: string): string =>
+      `/api/capture?q=${JSON.stringify({ node: 'n1', stream, module: 'head' })}`
     expect((await ask(at('eth0'))).text).toBe('head, packet')
     expect((await ask(at('eth9'))).status).toBe(404)
   })

@@ -40,7 +40,12 @@ export async function openPage(shown: Shown, place: PagePlace = {}): Promise<Ope
   const node = await Node.start(checkNodeConfig({ version: 1, name: 'view', arena: { size: '16MiB' } }), {
     shim: null,
   })
-  const inner = await listenOnNode(node.network, { port: PAGE_PORT }, () => shown, ticket ? { ticket } : 'local')
+  const inner = await listenOnNode(
+    node.network,
+    { port: PAGE_PORT },
+    () => shown,
+    ticket ? { ticket } : 'local',
+  )
   const closeNode = async (): Promise<void> => {
     inner.close()
     await node.kill()

@@ -10,7 +10,8 @@ const LOCAL_HOST = /^(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])(?::\d+)?$/i
 
 const digest = (text: string): Buffer => createHash('sha256').update(text).digest()
 
-export const isTicket = (given: string, ticket: string): boolean => timingSafeEqual(digest(given), digest(ticket))
+export const isTicket = (given: string, ticket: string): boolean =>
+  timingSafeEqual(digest(given), digest(ticket))
 
 /** Browsers share cookies between the ports of a host, so each ticket has a name of its own. */
 const cookieName = (ticket: string): string => `putnext-${digest(`name ${ticket}`).toString('hex', 0, 4)}`

@@ -52,7 +52,12 @@ export async function listenOnNode(
  * @param port - 0 for a free one
  * @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_ACCESS`
  */
-export async function listenOnHost(node: SocketHost, address: string, port: number, to: number): Promise<PagePort> {
+export async function listenOnHost(
+  node: SocketHost,
+  address: string,
+  port: number,
+  to: number,
+): Promise<PagePort> {
   const open = new Set<Socket>()
   const server = createServer({ allowHalfOpen: true, noDelay: true }, socket => {
     open.add(socket.once('close', () => open.delete(socket)))

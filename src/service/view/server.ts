@@ -20,13 +20,20 @@ const FILES = new Map<string, readonly [name: string, type: string]>([
 ])
 
 const HEADERS = new Map([
-  ['content-security-policy', "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"],
+  [
+    'content-security-policy',
+    "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  ],
   ['x-content-type-options', 'nosniff'],
   ['referrer-policy', 'same-origin'],
   ['cache-control', 'no-store'],
 ])
 
-const STATUS: Readonly<Record<string, number>> = { ERR_ACCESS: 403, ERR_NOT_FOUND: 404, ERR_NOT_SUPPORTED: 501 }
+const STATUS: Readonly<Record<string, number>> = {
+  ERR_ACCESS: 403,
+  ERR_NOT_FOUND: 404,
+  ERR_NOT_SUPPORTED: 501,
+}
 
 function send(response: ServerResponse, status: number, type: string, body: string | Buffer): void {
   const length = Buffer.byteLength(body)
@@ -39,7 +46,8 @@ function sendError(response: ServerResponse, error: unknown, isForPeople: boolea
     error instanceof StackError
       ? error
       : {
-          code: error instanceof RangeError || error instanceof SyntaxError ? 'ERR_BAD_ARGUMENT' : 'ERR_INTERNAL',
+          code:
+            error instanceof RangeError || error instanceof SyntaxError ? 'ERR_BAD_ARGUMENT' : 'ERR_INTERNAL',
           message: String((error as Error | null)?.message),
           hint: undefined,
         }
