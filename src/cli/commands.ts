@@ -14,6 +14,7 @@ import type { CommandSpec, GroupSpec } from './command.ts'
 import { SHELLS, type Shell } from './completion.ts'
 import { CONFIG_COMMANDS } from './config/config-commands.ts'
 import { CONSOLE_COMMANDS } from './console/console-commands.ts'
+import { COURSE_COMMANDS } from './course/course-commands.ts'
 import { DOCTOR_COMMANDS, DOCTOR_PROBE } from './doctor/doctor-commands.ts'
 import { ELECTION_COMMANDS } from './election/election-commands.ts'
 import { UsageError } from './exit-codes.ts'
@@ -75,6 +76,7 @@ const names: CommandSpec = {
 export const COMMANDS: readonly CommandSpec[] = [
   ...LAB_COMMANDS,
   ...VIEW_COMMANDS,
+  ...COURSE_COMMANDS,
   ...NODE_COMMANDS,
   ...BOOT_COMMANDS,
   ...CONSOLE_COMMANDS,

@@ -1,0 +1,41 @@
+/** `putnext course start`. */
+import { chooseLab, labsOf, loadMaterial, readLesson } from '../../course/material.ts'
+import { findPart, type PartName } from '../../course/parts.ts'
+import { packagePath } from '../../host/package-path.ts'
+import { readLab } from '../../lab/lab-file.ts'
+import { simFeed } from '../../view/sim-feed.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+import { showFeed } from '../view/show-feed.ts'
+import { courseLine, folderOf } from './course-folder.ts'
+
+export const courseStart: CommandRun = async invocation => {
+  const { args, out } = invocation
+  const presents = args.flag('present')
+  if (presents && args.flag('no-view'))
+    throw new UsageError('--present shows the page, and --no-view does not', 'leave out one of them')
+  const part = findPart(args.required('PART'))
+  const lesson = readLesson(part)
+  const material = await loadMaterial(part)
+  const labs = labsOf(part, material)
+  const lab = chooseLab(labs, args.string('lab'))
+  out.line(out.style('bold', lesson.title))
+  if (!presents) handOut(invocation, part)
+  if (labs.size > 1) out.line(`  labs:   ${[...labs.keys()].join(', ')}; choose one with --lab`)
+  if (args.flag('no-view')) return undefined
+  const opening = { ...material.opening, presents }
+  return showFeed(invocation, simFeed(readLab(lab, { mode: 'sim' })), { opening, lesson })
+}
+
+function handOut({ args, out }: Invocation, part: PartName): void {
+  const folder = folderOf(args)
+  const isNew = folder.begin(part)
+  const exercise = folder.exercisePath(part)
+  const readme = packagePath(`docs/course/${part}/README.md`)
+  const lines = [
+    `  read:   ${readme}`,
+    `  edit:   ${exercise} (${isNew ? 'fill its hole' : 'your work is kept; remove the file to begin anew'})`,
+    `  check:  ${courseLine(args, `check ${part}`)}`,
+  ]
+  out.record({ part, readme, exercise, isNew }, lines.join('\n'))
+}

@@ -1,0 +1,82 @@
+/** A student's folder: one file for each exercise that was begun, and `progress.json`. */
+import { createHash } from 'node:crypto'
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import * as v from 'valibot'
+import { StackError } from '../base/errors.ts'
+import { readTextFile } from '../host/text-file.ts'
+import { writeError } from '../host/write-error.ts'
+import { type PartName, partFile } from './parts.ts'
+
+export type PartState = 'not begun' | 'begun' | 'passed' | 'changed since'
+
+const VERSION = 1
+/** `passed` has, by part, the fingerprint of the file that passed. */
+const PROGRESS = v.object({ version: v.literal(VERSION), passed: v.record(v.string(), v.string()) })
+
+export class StudentFolder {
+  readonly path: string
+  private readonly progressPath: string
+
+  constructor(path: string) {
+    this.path = path
+    this.progressPath = join(path, 'progress.json')
+  }
+
+  exercisePath(part: PartName): string {
+    return join(this.path, `${part}.mjs`)
+  }
+
+  /** Copies the exercise into the folder. @returns false if the student has it already; it stays as it is then */
+  begin(part: PartName): boolean {
+    const path = this.exercisePath(part)
+    if (existsSync(path)) return false
+    // Not `copyFile`: an installed package may be read-only, and the copy would be too.
+    const text = readFileSync(partFile(part, 'exercise.mjs'))
+    try {
+      mkdirSync(this.path, { recursive: true })
+      writeFileSync(path, text, { flag: 'wx' })
+    } catch (error) {
+      throw writeError(path, error)
+    }
+    return true
+  }
+
+  stateOf(part: PartName): PartState {
+    if (!existsSync(this.exercisePath(part))) return 'not begun'
+    const passed = this.readPassed()[part]
+    if (passed === undefined) return 'begun'
+    return passed === this.fingerprint(part) ? 'passed' : 'changed since'
+  }
+
+  /** A hash of the student's text, which does not depend on its encoding or its line ends. */
+  fingerprint(part: PartName): string {
+    const text = readTextFile(this.exercisePath(part)).replaceAll('\r\n', '\n')
+    return createHash('sha256').update(text).digest('hex')
+  }
+
+  /** @param fingerprint - taken before the checks ran, since the student may save the file meanwhile */
+  recordPass(part: PartName, fingerprint: string): void {
+    const progress = { version: VERSION, passed: { ...this.readPassed(), [part]: fingerprint } }
+    const draft = `${this.progressPath}.${process.pid}`
+    try {
+      writeFileSync(draft, `${JSON.stringify(progress, null, 2)}\n`)
+      renameSync(draft, this.progressPath)
+    } catch (error) {
+      throw writeError(this.progressPath, error)
+    }
+  }
+
+  private readPassed(): Readonly<Record<string, string>> {
+    if (!existsSync(this.progressPath)) return {}
+    const text = readTextFile(this.progressPath)
+    try {
+      return v.parse(PROGRESS, JSON.parse(text)).passed
+    } catch (cause) {
+      throw new StackError('ERR_BAD_CONFIG', `${this.progressPath} is damaged, or from a later Putnext`, {
+        cause,
+        hint: 'remove it, and run "putnext course check": your exercises are in the other files',
+      })
+    }
+  }
+}
