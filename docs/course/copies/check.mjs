@@ -35,7 +35,10 @@ export const checks = {
     forEachPacket(exercise, ({ packet, offset, length, call }) => {
       const got = Buffer.from(flat(packet))
       ok(got.length === 4 + length, `${call} has ${got.length} bytes, and should have 4 + ${length}`)
-      ok(got.readUInt32BE(0) === offset, `the header of ${call} says ${got.readUInt32BE(0)}: call writeHeader`)
+      ok(
+        got.readUInt32BE(0) === offset,
+        `the header of ${call} says ${got.readUInt32BE(0)}: call writeHeader`,
+      )
       const isRight = got.subarray(4).equals(BYTES.subarray(offset, offset + length))
       ok(isRight, `${call} has other bytes than those from ${offset} on: check both cuts`)
     }),

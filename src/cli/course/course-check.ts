@@ -39,7 +39,11 @@ export const courseCheck: CommandRun = async invocation => {
   return EXIT_DONE
 }
 
-async function checkPart(invocation: Invocation, folder: StudentFolder, name: PartName): Promise<CheckedPart> {
+async function checkPart(
+  invocation: Invocation,
+  folder: StudentFolder,
+  name: PartName,
+): Promise<CheckedPart> {
   const { args, out, signal, host } = invocation
   const file = folder.exercisePath(name)
   const fingerprint = folder.fingerprint(name)

@@ -28,7 +28,12 @@ const start: CommandSpec = {
   arguments: [PART],
   options: {
     folder: FOLDER,
-    lab: { type: 'string', value: 'NAME', summary: 'the lab, if the part has several', fallback: 'its first' },
+    lab: {
+      type: 'string',
+      value: 'NAME',
+      summary: 'the lab, if the part has several',
+      fallback: 'its first',
+    },
     'no-view': { type: 'flag', summary: 'only copy the exercise' },
     present: { type: 'flag', summary: 'for the wall: large type, and no exercise is copied' },
     ...VIEW_COMMANDS[0]!.options,
@@ -44,7 +49,8 @@ const start: CommandSpec = {
 const check: CommandSpec = {
   name: 'course check',
   summary: 'check your solution of an exercise',
-  description: 'Runs your file in a process of its own, with your rights. Exit code 3 if a check does not hold.',
+  description:
+    'Runs your file in a process of its own, with your rights. Exit code 3 if a check does not hold.',
   arguments: [{ ...PART, summary: `${PART.summary}; all that you have begun by default`, optional: true }],
   options: {
     folder: FOLDER,
