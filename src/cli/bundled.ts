@@ -12,7 +12,7 @@ const PLACE = new URL('../bundle/commands/', import.meta.url)
 const SETTINGS = new URL('../../tsconfig.json', import.meta.url)
 const FIRST = './run-process.cjs'
 /** Commands that run unbundled, because they load user modules that must share this package's code. */
-const SHARING = new Set(['bench', 'module', 'run', 'sim', 'lab up', 'node boot', 'node run'])
+const SHARING = new Set(['bench', 'module', 'run', 'sim', 'course start', 'lab up', 'node boot', 'node run'])
 
 interface Part {
   readonly exports: Record<string, unknown>
