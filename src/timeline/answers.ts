@@ -24,6 +24,8 @@ export interface ShownEvent {
   readonly isLost?: boolean
   /** True for a finding that says that something is wrong. */
   readonly isProblem?: boolean
+  /** The role that the node takes with this event: "leader". */
+  readonly role?: string
 }
 
 /** An event matches if it matches every part that is given. Faults and gaps match any connection and key. */
@@ -38,7 +40,7 @@ export interface EventFilter {
 export interface RowsQuestion extends EventFilter {
   /** The event around which the rows lie; without it, the newest rows. */
   readonly around?: number
-  /** The event to which each other one is related. */
+  /** The event to which each other one is related. Among the rows around it, it is shown whatever the filter says. */
   readonly selected?: number
 }
 
@@ -115,6 +117,8 @@ export interface Extent {
   readonly seconds: number
   /** Events that nodes left out. */
   readonly leftOut: number
+  /** The kinds of which there have been events. */
+  readonly kinds?: readonly EventKind[]
 }
 
 /** The actions that the page may offer. */

@@ -55,6 +55,7 @@ export class Describer {
       text: this.textOf(entry),
       ...(subject !== '' && (isPacket ? { connection: subject } : { key: subject })),
       ...(sender >= 0 && { from: { id: table.first + sender, lane: table.laneOf(sender) } }),
+      ...(entry.type === 'mark' && entry.role?.[1] != null && { role: entry.role[1] }),
       ...(isLost && { isLost }),
       ...(entry.type === 'finding' && { isProblem: entry.isProblem }),
     }

@@ -29,6 +29,7 @@ export class TextNumbers {
 export class EventTable {
   first = 0
   readonly entries: EventEntry[] = []
+  readonly kinds = new Set<EventKind>()
   readonly lanes = new TextNumbers()
   /** Connections of packets, and keys of other events. */
   readonly subjects = new TextNumbers()
@@ -60,6 +61,7 @@ export class EventTable {
     const place = this.entries.push(entry) - 1
     const id = this.first + place
     this.lane[place] = this.lanes.numberOf(lane)
+    this.kinds.add(kind)
     this.kind[place] = EVENT_KINDS.indexOf(kind)
     this.subject[place] = this.subjects.numberOf(subject)
     this.from[place] = from < this.first ? 0 : id - from

@@ -86,7 +86,8 @@ export class Timeline {
   get extent(): Extent {
     const { table, describer, leftOut } = this
     const seconds = describer.secondsOf(describer.endUs)
-    return { first: table.first, last: table.first + table.length - 1, seconds, leftOut }
+    const kinds = [...table.kinds]
+    return { first: table.first, last: table.first + table.length - 1, seconds, leftOut, kinds }
   }
 
   latestFindings(): ShownEvent[] {
@@ -98,13 +99,14 @@ export class Timeline {
 
   rows({ around, selected, ...filter }: RowsQuestion): RowsAnswer {
     const { table } = this
-    const matches = matcherOf(table, filter)
+    const chosen = this.placeOf(selected)
+    const passes = matcherOf(table, filter)
+    const matches = (place: number): boolean => place === chosen || passes(place)
     const middle = this.placeOf(around) ?? table.length - 1
     const earlier = collect(table, matches, middle, -1, SHOWN_AROUND + 1)
     const later = collect(table, matches, middle + 1, 1, SHOWN_AROUND + 1)
     const shown = [...earlier.slice(0, SHOWN_AROUND).reverse(), ...later.slice(0, SHOWN_AROUND)]
     const rows = rowsOf(table, shown)
-    const chosen = this.placeOf(selected)
     const relations = chosen === null ? null : relationsOf(table, shown, chosen)
     return {
       events: shown.map((place, at) => ({
