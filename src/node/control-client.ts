@@ -7,6 +7,7 @@ import { isListening } from '../host/socket-file.ts'
 import type { CaptureTotals } from '../module/capture/capture-recording.ts'
 import type { BalancerStatus } from '../service/balancer/service.ts'
 import type { IperfLine } from '../service/iperf/lines.ts'
+import type { TimelineEntry } from '../timeline/entries.ts'
 import { BridgedStream, STREAM_PROTOCOL } from './bridged-stream.ts'
 import type { NodeConfigInput } from './config.ts'
 import type {
@@ -58,6 +59,14 @@ export interface PlumbingView {
 export interface PeerName {
   readonly address: string
   readonly port: number
+}
+
+/** A watch of a node over its control port. */
+export interface RemoteWatch {
+  /** `us` is on the clock of `hostNowUs`. @throws StackError `ERR_HANGUP` if the node dies */
+  readonly entries: AsyncGenerator<TimelineEntry>
+  /** Has one plumbing entry added to {@link entries}. */
+  askPlumbing(): Promise<void>
 }
 
 export class ControlClient {
@@ -182,6 +191,14 @@ export class ControlClient {
 
   followEvents(after = 0, signal?: AbortSignal): AsyncGenerator<NodeEvent> {
     return this.follow('GET', `/events?follow=1&after=${after}`, undefined, signal)
+  }
+
+  /** Watches the node until `signal` is aborted. Resolves once the watch has begun. */
+  async watch(signal?: AbortSignal): Promise<RemoteWatch> {
+    await this.checkAnswers()
+    const response = await this.send('GET', '/watch', undefined, signal)
+    const path = `/watch/plumbing?id=${response.headers['putnext-watch']}`
+    return { entries: lines(this.path, response, signal), askPlumbing: () => this.json('GET', path) }
   }
 
   /** Starts a live capture. The response stream is a pcapng file. */

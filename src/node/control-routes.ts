@@ -142,6 +142,18 @@ export const ROUTES: readonly ControlRoute[] = [
   { method: 'GET', path: '/metrics', summary: 'everything counted, as Prometheus text', run: getMetrics },
   { method: 'GET', path: '/events', summary: 'what happened; ?after=N, ?follow=1', run: getEvents },
   {
+    method: 'GET',
+    path: '/watch',
+    summary: 'packets, steps of protocols and counts of links for "putnext view", as lines of JSON',
+    run: async context => (await import('./control-watch.ts')).getWatch(context),
+  },
+  {
+    method: 'GET',
+    path: '/watch/plumbing',
+    summary: 'adds the plumbing, with its messages and copies, to the watch ?id=ID',
+    run: async context => (await import('./control-watch.ts')).getWatchPlumbing(context),
+  },
+  {
     method: 'POST',
     path: '/ping',
     summary: "echo requests through the node's stack; answers as lines of JSON",

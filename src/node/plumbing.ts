@@ -83,9 +83,9 @@ function instanceView(label: string, q: AnyQueue, kind: InstanceView['kind']): I
 }
 
 /** The name of the multiplexor above each stream that is linked. */
-function multiplexors(runtime: Runtime): ReadonlyMap<Stream, string> {
+function multiplexors(streams: Iterable<Stream>): ReadonlyMap<Stream, string> {
   const above = new Map<Stream, string>()
-  for (const upper of runtime.streams)
+  for (const upper of streams)
     for (const lower of upper.linked.values()) above.set(lower, upper.driver.name)
   return above
 }
@@ -106,7 +106,13 @@ function viewOf(stream: Stream, above: ReadonlyMap<Stream, string>): StreamView 
 
 /** One stream, from its head to its driver. */
 export function describeStream(stream: Stream): StreamView {
-  return viewOf(stream, multiplexors(stream.runtime))
+  return viewOf(stream, multiplexors(stream.runtime.streams))
+}
+
+/** Some streams, which include those that have linked them. */
+export function describeStreams(streams: readonly Stream[]): StreamView[] {
+  const above = multiplexors(streams)
+  return streams.map(stream => viewOf(stream, above))
 }
 
 /** Maximum number of unnamed streams shown. These are connections, and there may be very many. */
@@ -124,7 +130,7 @@ export function hasFramesBelow({ under, instances }: StreamView, label: string):
  * @param unnamed - maximum number of unnamed streams to include
  */
 export function describePlumbing(runtime: Runtime, unnamed = UNNAMED_SHOWN_MAX): StreamView[] {
-  const above = multiplexors(runtime)
+  const above = multiplexors(runtime.streams)
   const views: StreamView[] = []
   let left = unnamed
   for (const stream of runtime.streams) if (stream.isNamed || left-- > 0) views.push(viewOf(stream, above))
@@ -204,7 +210,7 @@ function mustHaveStayed(target: Stream, module: string, before: number): void {
  * @throws StackError `ERR_NOT_FOUND`; `ERR_PLUMBING` for the driver
  */
 export function instanceBelow(stream: Stream, label: string): AnyQueue {
-  const found = stream.find(label === multiplexors(stream.runtime).get(stream) ? HEAD : label)
+  const found = stream.find(label === multiplexors(stream.runtime.streams).get(stream) ? HEAD : label)
   if (found !== stream.bottom) return found
   throw new StackError('ERR_PLUMBING', `nothing goes below ${label}: it is the end of the stream`)
 }

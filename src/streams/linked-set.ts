@@ -53,6 +53,17 @@ export class LinkedSet<T extends SetMember<T>> {
     for (const member of members) if (this.has(member)) yield member
   }
 
+  /** Returns the `count` oldest and the `count` newest members, oldest first and each once. */
+  ends(count: number): T[] {
+    const older: T[] = []
+    const newer: T[] = []
+    for (let member = this.oldest; member !== null && older.length < count; member = member.newer)
+      older.push(member)
+    const rest = Math.min(count, this.size - older.length)
+    for (let member = this.newest!; newer.length < rest; member = member.older!) newer.push(member)
+    return [...older, ...newer.reverse()]
+  }
+
   // Released programs read `runtime.streams` as a `Set`.
 
   values(): IterableIterator<T> {

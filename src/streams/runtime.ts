@@ -57,6 +57,10 @@ export interface SiblingStacks {
 export interface StackWatcher {
   /** @param mp - borrowed: a packet that IP takes from the link, or gives to it */
   packet(link: string, mp: Mblk, isSent: boolean): void
+  /** @param mp - borrowed: a frame that a switch gives to the link */
+  frame(link: string, mp: Mblk): void
+  /** A packet or frame was dropped, because the link was full. */
+  refused(link: string): void
   mark(mark: Mark): void
 }
 

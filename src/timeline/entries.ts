@@ -89,6 +89,8 @@ export interface PlumbingStream {
   readonly name: string
   /** The multiplexor that the stream is linked under; null if none. */
   readonly under: string | null
+  /** The multiplexor that is the stream's driver; null if the driver is none. */
+  readonly over?: string | null
   readonly error: string | null
   /** From the head down to the driver. */
   readonly instances: readonly PlumbingInstance[]

@@ -71,6 +71,7 @@ export function transmitUnfiltered(
 ): void {
   if (!canputnext(out.out)) {
     ip.counters['link-full']++
+    ip.runtime.watcher?.refused(out.name)
     freemsg(mp)
     return
   }

@@ -14,6 +14,7 @@ import { messageBytes, prepend } from '../../streams/mblk/message.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { canputnext } from '../../streams/queue.ts'
+import type { Runtime } from '../../streams/runtime.ts'
 import { finishChecksum } from '../ip/checksum-offload.ts'
 import { segment } from '../ip/segmentation.ts'
 import {
@@ -30,6 +31,7 @@ export class Port {
   /** Port number, starting at 1. */
   readonly number: number
   readonly out: AnyQueue
+  readonly runtime: Runtime
   up = false
   /** Bytes of the largest packet in a frame. */
   mtu = 1_500
@@ -42,6 +44,7 @@ export class Port {
     this.name = name
     this.number = number
     this.out = out
+    this.runtime = out.stream.runtime
   }
 }
 
@@ -62,6 +65,7 @@ function needed({ offload }: Mblk): number {
  */
 export function sendFrame(port: Port, mp: Mblk): PortDrop | null {
   if (!canputnext(port.out)) {
+    port.runtime.watcher?.refused(port.name)
     freemsg(mp)
     return 'port-full'
   }
@@ -73,6 +77,7 @@ export function sendFrame(port: Port, mp: Mblk): PortDrop | null {
     return 'port-mtu'
   }
   port.framesOut++
+  port.runtime.watcher?.frame(port.name, mp)
   if ((needed(mp) & ~port.capabilities) === 0) {
     putnext(port.out, mp)
     return null

@@ -1,11 +1,20 @@
 /** Watches one node for the timeline: its packets, marks, log, counts and plumbing. */
-import type { Mark } from '../../base/mark.ts'
-import { type Mblk, messageBytes, readMessage } from '../../streams/index.ts'
-import type { StackWatcher } from '../../streams/runtime.ts'
-import type { EntrySink, PlumbingEntry, TimelineEntry } from '../../timeline/entries.ts'
-import type { Node } from '../node.ts'
+import type { CountsEntry, EntrySink, TimelineEntry } from '../../timeline/entries.ts'
+import { pushableModules } from '../plumbing.ts'
+import type { EventTap, TapOptions } from './event-tap.ts'
+import type { LinkCounts } from './link-meter.ts'
+import type { PlumbingLook } from './plumbing-look.ts'
+import { type ProbedStack, type ProbeReading, StackProbe } from './stack-probe.ts'
 
-const HEAD_BYTES = 160
+/** Log events for which the protocol has a mark of its own. */
+const MARKED_EVENTS: ReadonlySet<string> = new Set(['store.leads', 'store.follows'])
+const LOG_CHARACTERS_MAX = 300
+
+export interface WatchedNode extends ProbedStack {
+  readonly name: string
+  readonly events: { listen(listener: (event: { name: string; text: string }) => void): () => void }
+  readonly processors?: { readonly count: number } | null
+}
 
 export interface WatchOptions {
   /** Reads the clock that all watched nodes share. */
@@ -13,76 +22,71 @@ export interface WatchOptions {
   readonly sink: EntrySink
   /** True if the sink gets each packet and mark at once. Nodes of one process then need no merging. */
   readonly isPrompt?: boolean
+  /** The node's TCP port that serves the page. Its packets are left out. */
+  readonly hiddenPort?: number | undefined
 }
 
 /** A watch has no timer, so that a simulation runs the same with it: its owner calls {@link report}. */
-export class NodeWatch implements StackWatcher {
-  private readonly node: Node
+export class NodeWatch {
+  private readonly node: WatchedNode
   private readonly options: WatchOptions
-  private readonly sent = new Map<string, { packets: number; bytes: number }>()
+  private readonly probe: StackProbe
+  private readonly tap: EventTap
   private readonly stopListening: () => void
+  private reported: ReadonlyMap<string, LinkCounts> = new Map()
+  private isClosed = false
 
-  constructor(node: Node, options: WatchOptions) {
+  /** @throws StackError `ERR_BUSY` if the node has too many watches */
+  constructor(node: WatchedNode, options: WatchOptions) {
+    const { nowUs, sink, isPrompt = false, hiddenPort = -1 } = options
+    const processors = node.processors?.count ?? 1
+    const promptSink = isPrompt && processors === 1 ? sink : null
+    const tapOptions: TapOptions = { node: node.name, nowUs, hiddenPort, processors, promptSink }
     this.node = node
     this.options = options
-    node.runtime.watcher = this
-    for (const mark of node.runtime.roles.values()) this.mark(mark)
-    this.stopListening = node.events.listen(({ name, text }) =>
-      this.mark({ kind: 'log', text: `${name}: ${text}` }),
-    )
-  }
-
-  private get stamp(): { node: string; us: number } {
-    return { node: this.node.name, us: this.options.nowUs() }
-  }
-
-  packet(link: string, mp: Mblk, isSent: boolean): void {
-    const bytes = messageBytes(mp)
-    const head = Buffer.alloc(Math.min(bytes, HEAD_BYTES))
-    readMessage(mp, 0, head, 0, head.length, 'stack')
-    this.options.sink([{ type: 'packet', ...this.stamp, link, isSent, bytes, head: head.toString('base64') }])
-    if (!isSent) return
-    const sum = this.sent.get(link) ?? { packets: 0, bytes: 0 }
-    this.sent.set(link, { packets: sum.packets + 1, bytes: sum.bytes + bytes })
-  }
-
-  mark(mark: Mark): void {
-    this.options.sink([{ type: 'mark', ...this.stamp, ...mark }])
+    this.probe = StackProbe.of(node)
+    this.tap = this.probe.open(tapOptions)
+    this.stopListening = node.events.listen(({ name, text }) => {
+      if (MARKED_EVENTS.has(name)) return
+      this.tap.mark({ kind: 'log', text: `${name}: ${text.split('\n', 1)[0]}`.slice(0, LOG_CHARACTERS_MAX) })
+    })
   }
 
   /** Gives the sink all that waits, and the counts that have changed. */
   report(): void {
-    const { stamp } = this
-    this.options.sink(
-      [...this.sent].map(
-        ([link, sum]): TimelineEntry => ({ type: 'counts', ...stamp, link, ...sum, lost: 0, queued: 0 }),
-      ),
-    )
+    if (!this.isClosed) this.pass(this.probe.read(this.tap))
   }
 
-  /** Gives the sink the plumbing. Its messages and copies are counted from now on, until nothing has asked for a while. */
+  /** Gives the sink the plumbing. Its messages and copies are counted from now on, until no call has come for 5 s. */
   reportPlumbing(): void {
-    const { node } = this
-    const streams = node.plumbing().map(stream => ({
-      ...stream,
-      instances: stream.instances.map(one => ({
-        ...one,
-        ...{ read: { ...one.read, messages: 0 }, write: { ...one.write, messages: 0 }, copied: {} },
-      })),
-    }))
-    const entry: PlumbingEntry = {
-      type: 'plumbing',
-      ...this.stamp,
-      streams,
-      more: 0,
-      copied: {},
-      modules: node.modules(),
-    }
-    this.options.sink([entry])
+    if (this.isClosed) return
+    this.report()
+    this.passPlumbing(this.probe.look())
   }
 
+  /** Entries that wait are dropped: call {@link report} first. */
   close(): void {
+    this.isClosed = true
     this.stopListening()
-    this.node.runtime.watcher = null
+    this.probe.close(this.tap)
+  }
+
+  private pass({ events, counts }: ProbeReading): void {
+    const stamp = { node: this.node.name, us: this.options.nowUs() }
+    const changed = [...counts]
+      .filter(([link, now]) => !isSame(now, this.reported.get(link)))
+      .map(([link, now]): CountsEntry => ({ type: 'counts', ...stamp, link, ...now }))
+    this.reported = counts
+    const entries: TimelineEntry[] = [...events, ...changed]
+    if (entries.length > 0) this.options.sink(entries)
+  }
+
+  private passPlumbing(look: PlumbingLook): void {
+    const { name, runtime } = this.node
+    const us = this.options.nowUs()
+    this.options.sink([{ type: 'plumbing', node: name, us, ...look, modules: pushableModules(runtime) }])
   }
 }
+
+const isSame = (one: LinkCounts, other: LinkCounts | undefined): boolean =>
+  one.packets === other?.packets && one.lost === other.lost && one.queued === other.queued

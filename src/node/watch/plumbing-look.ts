@@ -1,0 +1,49 @@
+/** Describes the streams of one stack for the page, in a time that does not depend on their number. */
+import type { AnyQueue, DriverInfo, Runtime, Stream } from '../../streams/index.ts'
+import type { PlumbingEntry, PlumbingStream } from '../../timeline/entries.ts'
+import { describeStreams } from '../plumbing.ts'
+import type { QueueMeter } from './queue-meter.ts'
+
+/** Number of the oldest streams, and of the newest, that are searched for those to show. */
+const SEARCHED_STREAMS = 512
+/** Most connections and listeners that are shown: the oldest half, and the newest. */
+export const UNNAMED_MAX = 32
+
+export type PlumbingLook = Pick<PlumbingEntry, 'streams' | 'more' | 'copied'>
+
+const readQueues = (stream: Stream): AnyQueue[] => [
+  stream.topNow,
+  ...stream.instances().map(({ queue }) => queue),
+  stream.bottomNow,
+]
+
+function shownStreams(runtime: Runtime, links: readonly Stream[]): Stream[] {
+  // A resting stream is idle, and describing it would wake it.
+  const found = [...new Set([...runtime.streams.ends(SEARCHED_STREAMS), ...links])].filter(
+    stream => !stream.isResting && !stream.isClosed,
+  )
+  const hidden = new Set(found.filter(({ isNamed }) => !isNamed).slice(UNNAMED_MAX / 2, -UNNAMED_MAX / 2))
+  return found.filter(stream => !hidden.has(stream))
+}
+
+/** Also has the meter count for the streams that are shown. */
+export function lookAtPlumbing(runtime: Runtime, links: readonly Stream[], meter: QueueMeter): PlumbingLook {
+  const shown = shownStreams(runtime, links)
+  const queues = shown.map(readQueues)
+  meter.cover(queues.flat().flatMap(read => [read, read.other]))
+  const streams = describeStreams(shown).map((view, index): PlumbingStream => {
+    const driver: DriverInfo = shown[index]!.driver
+    const instances = view.instances.map((instance, at) => {
+      const read = queues[index]![at]!
+      return {
+        ...instance,
+        read: { ...instance.read, messages: meter.messagesOf(read) },
+        write: { ...instance.write, messages: meter.messagesOf(read.other) },
+        copied: meter.copiedBy(read),
+      }
+    })
+    return { ...view, over: driver.lower === undefined ? null : driver.name, instances }
+  })
+  const copied = Object.entries(runtime.arena.copies).map(([place, { bytes }]) => [place, bytes] as const)
+  return { streams, more: runtime.streams.size - shown.length, copied: Object.fromEntries(copied) }
+}

@@ -1,0 +1,122 @@
+/**
+ * Counts the messages of queues and the copies of their instances. It wraps their procedures meanwhile, so the data
+ * path of a stack that is not looked at has no test for it.
+ */
+import { nonZero } from '../../base/counters.ts'
+import type { CopyCounts } from '../../streams/mblk/copy.ts'
+import type { AnyQueue } from '../../streams/module.ts'
+import type { Stream } from '../../streams/stream.ts'
+
+type Procedures = Pick<AnyQueue, 'put' | 'service'>
+
+class MeteredQueue {
+  messages = 0
+  /** Bytes by place, in the order of `CopyCounts`. */
+  readonly copied: Float64Array
+  readonly stream: Stream
+  readonly own: Procedures
+  wrapped: Procedures
+
+  constructor({ stream, put, service }: AnyQueue, places: number) {
+    this.copied = new Float64Array(places)
+    this.stream = stream
+    this.own = this.wrapped = { put, service }
+  }
+}
+
+export class QueueMeter {
+  private readonly copies: CopyCounts
+  private readonly places: CopyCounts[keyof CopyCounts][]
+  private queues = new Map<AnyQueue, MeteredQueue>()
+  /** Bytes by place that have been charged, then their sum. */
+  private readonly charged: Float64Array
+  /** The queue whose procedure runs; null outside of all. */
+  private running: MeteredQueue | null = null
+
+  constructor(copies: CopyCounts) {
+    this.copies = copies
+    this.places = Object.values(copies)
+    this.charged = new Float64Array(this.places.length + 1)
+  }
+
+  /** Counts for these queues from now on, and for no others. */
+  cover(queues: readonly AnyQueue[]): void {
+    const before = this.queues
+    this.queues = new Map()
+    for (const q of queues) {
+      const known = before.get(q)
+      // A queue gets other procedures when its stream is linked, and another stream after it has rested.
+      if (known?.stream !== q.stream || known.wrapped.put !== q.put) continue
+      this.queues.set(q, known)
+      before.delete(q)
+    }
+    for (const [q, { own, wrapped }] of before) if (q.put === wrapped.put) Object.assign(q, own)
+    for (const q of queues) if (!this.queues.has(q)) this.queues.set(q, this.wrap(q))
+  }
+
+  messagesOf(q: AnyQueue): number {
+    return this.queues.get(q)?.messages ?? 0
+  }
+
+  /** Bytes that the procedures of an instance have copied, by place. */
+  copiedBy(read: AnyQueue): Record<string, number> {
+    const of = (q: AnyQueue, place: number): number => this.queues.get(q)?.copied[place] ?? 0
+    const names = Object.keys(this.copies)
+    return nonZero(Object.fromEntries(names.map((name, at) => [name, of(read, at) + of(read.other, at)])))
+  }
+
+  private wrap(q: AnyQueue): MeteredQueue {
+    const metered = new MeteredQueue(q, this.places.length)
+    const { put, service } = metered.own
+    metered.wrapped = {
+      put: (q, mp) => {
+        metered.messages++
+        const outer = this.switchTo(metered)
+        try {
+          put(q, mp)
+        } finally {
+          this.switchTo(outer)
+        }
+      },
+      service:
+        service &&
+        (q => {
+          const outer = this.switchTo(metered)
+          try {
+            service(q)
+          } finally {
+            this.switchTo(outer)
+          }
+        }),
+    }
+    Object.assign(q, metered.wrapped)
+    return metered
+  }
+
+  /** Charges the latest copies to the queue that ran until now. @returns that queue */
+  private switchTo(next: MeteredQueue | null): MeteredQueue | null {
+    const { running, copies, charged } = this
+    const sum =
+      copies.stack.bytes +
+      copies.edge.bytes +
+      copies.kernel.bytes +
+      copies.link.bytes +
+      copies.ipc.bytes +
+      copies['ipc-kernel'].bytes
+    if (sum !== charged[charged.length - 1]) {
+      charged[charged.length - 1] = sum
+      this.charge(running)
+    }
+    this.running = next
+    return running
+  }
+
+  private charge(metered: MeteredQueue | null): void {
+    const { places, charged } = this
+    for (let at = 0; at < places.length; at++) {
+      const { bytes } = places[at]!
+      if (metered !== null) metered.copied[at]! += bytes - charged[at]!
+      charged[at] = bytes
+    }
+  }
+}

@@ -1,0 +1,116 @@
+/** The hooks of one stack, which all its watches share. A node has one stack for each processor. */
+import { StackError } from '../../base/errors.ts'
+import type { Mark } from '../../base/mark.ts'
+import { type Mblk, messageBytes, type Runtime, type StackWatcher, type Stream } from '../../streams/index.ts'
+import type { EventEntry } from '../../timeline/entries.ts'
+import { EventTap, type TapOptions } from './event-tap.ts'
+import { type LinkCounts, LinkMeter } from './link-meter.ts'
+import { lookAtPlumbing, type PlumbingLook } from './plumbing-look.ts'
+import { QueueMeter } from './queue-meter.ts'
+
+export const WATCHES_MAX = 8
+/** Time for which messages and copies are counted after a look at the plumbing, in µs. */
+export const PLUMBING_US = 5_000_000
+
+export interface ProbedStack {
+  readonly runtime: Runtime
+  readonly links: ReadonlyMap<string, { readonly stream: Stream }>
+}
+
+/** The news of one stack for one watch. */
+export interface ProbeReading {
+  readonly events: readonly EventEntry[]
+  readonly counts: ReadonlyMap<string, LinkCounts>
+}
+
+export class StackProbe implements StackWatcher {
+  private readonly stack: ProbedStack
+  private taps: readonly EventTap[] = []
+  private readonly meters = new Map<string, LinkMeter>()
+  /** The link of the last packet, which saves looking up its meter. */
+  private lastLink = ''
+  private lastMeter = new LinkMeter()
+  private readonly queueMeter: QueueMeter
+  private lookedUs = 0
+
+  private constructor(stack: ProbedStack) {
+    this.stack = stack
+    this.queueMeter = new QueueMeter(stack.runtime.arena.copies)
+    for (const [name, { stream }] of stack.links) this.meters.set(name, new LinkMeter(stream))
+  }
+
+  static of(stack: ProbedStack): StackProbe {
+    const { watcher } = stack.runtime
+    return watcher instanceof StackProbe ? watcher : new StackProbe(stack)
+  }
+
+  /** Begins a watch, with the marks of the present roles. @throws StackError `ERR_BUSY` */
+  open(options: TapOptions): EventTap {
+    const { runtime } = this.stack
+    if (this.taps.length >= WATCHES_MAX)
+      throw new StackError('ERR_BUSY', `${options.node} has ${WATCHES_MAX} watches, which is the most`, {
+        hint: 'end a "putnext view" or a recording of it',
+      })
+    const tap = new EventTap(runtime, options)
+    this.taps = [...this.taps, tap]
+    runtime.watcher = this
+    // Their causes are not on the timeline, and a later mark of the same name is none.
+    for (const { because: _, misses: __, ...mark } of runtime.roles.values())
+      tap.mark({ ...mark, text: `before the watch began: ${mark.text}` })
+    return tap
+  }
+
+  close(tap: EventTap): void {
+    if (!this.taps.includes(tap)) return
+    this.taps = this.taps.filter(one => one !== tap)
+    if (this.taps.length > 0) return
+    this.stack.runtime.watcher = null
+    this.queueMeter.cover([])
+  }
+
+  read(tap: EventTap): ProbeReading {
+    const { runtime, links } = this.stack
+    if (runtime.clock.now() - this.lookedUs > PLUMBING_US) this.queueMeter.cover([])
+    for (const name of this.meters.keys()) if (!links.has(name)) this.meters.delete(name)
+    this.lastLink = ''
+    const counts = new Map([...links].map(([name, { stream }]) => [name, this.meterOf(name).read(stream)]))
+    return { events: tap.take(), counts }
+  }
+
+  look(): PlumbingLook {
+    const { runtime, links } = this.stack
+    this.lookedUs = runtime.clock.now()
+    const streams = [...links.values()].map(({ stream }) => stream)
+    return lookAtPlumbing(runtime, streams, this.queueMeter)
+  }
+
+  packet(link: string, mp: Mblk, isSent: boolean): void {
+    // Loopback packets prove no order between nodes.
+    if (link === 'lo') return
+    if (isSent) this.frame(link, mp)
+    const { taps } = this
+    for (let i = 0; i < taps.length; i++) taps[i]!.packet(link, mp, isSent)
+  }
+
+  frame(link: string, mp: Mblk): void {
+    const meter = this.meterOf(link)
+    meter.packets++
+    meter.bytes += messageBytes(mp)
+  }
+
+  refused(link: string): void {
+    this.meterOf(link).lost++
+  }
+
+  mark(mark: Mark): void {
+    for (const tap of this.taps) tap.mark(mark)
+  }
+
+  private meterOf(link: string): LinkMeter {
+    if (link === this.lastLink) return this.lastMeter
+    if (!this.meters.has(link)) this.meters.set(link, new LinkMeter())
+    this.lastLink = link
+    this.lastMeter = this.meters.get(link)!
+    return this.lastMeter
+  }
+}
