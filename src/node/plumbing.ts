@@ -85,8 +85,7 @@ function instanceView(label: string, q: AnyQueue, kind: InstanceView['kind']): I
 /** The name of the multiplexor above each stream that is linked. */
 function multiplexors(streams: Iterable<Stream>): ReadonlyMap<Stream, string> {
   const above = new Map<Stream, string>()
-  for (const upper of streams)
-    for (const lower of upper.linked.values()) above.set(lower, upper.driver.name)
+  for (const upper of streams) for (const lower of upper.linked.values()) above.set(lower, upper.driver.name)
   return above
 }
 
