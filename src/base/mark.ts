@@ -33,3 +33,11 @@ export interface Mark {
   /** The node's role from now on, as the map shows it: `['store', 'leader']`. Null ends the role. */
   readonly role?: readonly [part: string, role: string | null]
 }
+
+/** The part of a node's `runtime` that takes marks. */
+export interface MarkTarget {
+  /** Null unless the node is watched. `watcher?.mark({ … })` costs nothing then. */
+  readonly watcher: { mark(mark: Mark): void } | null
+  /** Reports a mark that changes the node's role, and keeps it for a later watcher. */
+  markRole(mark: Mark & Required<Pick<Mark, 'role'>>): void
+}

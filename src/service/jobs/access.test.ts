@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { isOwnHost, mayRun, peerAddress } from './access.ts'
+import { peerAddress } from '../../rpc/peer-address.ts'
+import { isOwnHost, mayRun } from './access.ts'
 
 describe('service/jobs/access', () => {
   it('those of the cluster may, and who is named by address or prefix', () => {

@@ -10,12 +10,6 @@ export function mayRun(submitters: readonly string[], submitter: string): boolea
   return submitter === '' || isListed(submitters, submitter)
 }
 
-/** @param peer - address and port, as `10.0.0.1:700` or `[::1]:700` @returns the address */
-export function peerAddress(peer: string): string {
-  const host = peer.slice(0, peer.lastIndexOf(':')).replace(/^\[|\]$/g, '')
-  return host.replace(/^::ffff:(?=\d+\.)/, '')
-}
-
 export const isOwnHost = (address: string): boolean => {
   const parsed = parseAddress(address)
   return parsed !== null && isLoopback(parsed)

@@ -3,7 +3,9 @@ import { StackError } from '../../base/errors.ts'
 import type { Random } from '../../base/prng.ts'
 import type { Disk } from '../../machine/disk.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
+import { peerAddress } from '../../rpc/peer-address.ts'
 import { DeviceFolder } from './folder.ts'
+import { deviceMark } from './marks.ts'
 import { WITNESS_PORT } from './port.ts'
 import { type Answer, type Ask, QuestionKind, Verdict, witnessV1Service } from './witness-types.ts'
 
@@ -82,7 +84,16 @@ export class WitnessServer {
     const onError = (error: unknown): void =>
       runtime.event('error', 'witness.failed', (error as Error).message)
     const server = new RpcServer(host, { onError })
-    server.add(witnessV1Service(witness))
+    server.add(
+      witnessV1Service({
+        async ask(ask, { peer }) {
+          const answer = await witness.ask(ask)
+          if (ask.question.kind !== QuestionKind.LOOK)
+            runtime.watcher?.mark(deviceMark(ask.question, answer, peerAddress(peer)))
+          return answer
+        },
+      }),
+    )
     try {
       await server.listen({ port })
     } catch (error) {

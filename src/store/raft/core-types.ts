@@ -1,7 +1,7 @@
 /** Inputs and outputs of the Raft core. It has no clock, no disk and no network: `member-log.ts` has them. */
 import type { Random } from '../../base/prng.ts'
 import type { Duration, Instant } from '../../base/time.ts'
-import type { Question } from '../device/witness-types.ts'
+import type { Answer, Question } from '../device/witness-types.ts'
 import type { Vote } from '../journal/header.ts'
 import type { LogEnd } from '../journal/log-index.ts'
 import type { Entry, Member, Members, RaftMessage } from './raft-types.ts'
@@ -86,6 +86,25 @@ export interface RaftOptions {
 }
 
 export type Role = 'follower' | 'candidate' | 'leader'
+
+/** A voter's answer, or the reason of its refusal. `taken`: it has voted, or stands itself. */
+export type Ballot = 'yes' | 'has-leader' | 'old-term' | 'old-log' | 'taken'
+
+/** Gets the steps of a member's elections, to show them. It must not call the core, except to read. */
+export interface ElectionObserver {
+  /** @param isGone - a probe found nothing at the leader's address */
+  missesLeader(leader: bigint, silence: Duration, isGone: boolean): void
+  missesMajority(silence: Duration, isSilent: (member: bigint) => boolean): void
+  /** @param isReal - false for a pre-vote */
+  stands(isReal: boolean, isTransfer: boolean): void
+  answers(candidate: bigint, term: number, isReal: boolean, ballot: Ballot): void
+  counts(voter: bigint, term: number, isReal: boolean, isYes: boolean): void
+  deviceSaid(question: Question, answer: Answer | null): void
+  leads(): void
+  /** Called before the role and the term change. @param sender - the member whose message caused this */
+  follows(term: number, leader: bigint | null, sender: bigint | null): void
+  handsOver(to: bigint): void
+}
 
 /**
  * The work that results from events. The caller must do it in this order: send `messages`, flush, send

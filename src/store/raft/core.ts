@@ -3,10 +3,19 @@
  * durable, and outputs the messages to send. After any calls, {@link Raft.take} returns the work to do.
  */
 import { assert, unreachable } from '../../base/assert.ts'
-import type { Instant } from '../../base/time.ts'
+import { between, type Instant } from '../../base/time.ts'
 import { type Answer, type Question, Verdict } from '../device/witness-types.ts'
 import { Candidate } from './candidate.ts'
-import type { MembersAt, MembersChange, RaftOptions, RaftOutput, ReadPoint, Role } from './core-types.ts'
+import type {
+  Ballot,
+  ElectionObserver,
+  MembersAt,
+  MembersChange,
+  RaftOptions,
+  RaftOutput,
+  ReadPoint,
+  Role,
+} from './core-types.ts'
 import { ElectionClock } from './election-clock.ts'
 import { Follower } from './follower.ts'
 import { Leader } from './leader.ts'
@@ -48,6 +57,10 @@ export class Raft {
     this.clock = new ElectionClock(settings, random, now)
     this.part = new Follower(this.self, null)
     if (membership.isAlone(id)) this.ask(now)
+  }
+
+  observe(observer: ElectionObserver): void {
+    this.self.observer = observer
   }
 
   get id(): bigint {
@@ -139,7 +152,7 @@ export class Raft {
       case RaftKind.RAFT_APPEND:
         return this.append(from, term, body.append, now)
       case RaftKind.RAFT_APPENDED:
-        if (term > this.term) this.follow(term, null, now)
+        if (term > this.term) this.follow(term, null, now, from)
         else if (term === this.term && this.part.role === 'leader')
           this.part.onAppended(from, body.appended, now)
         return this.endLeadership(now)
@@ -196,7 +209,8 @@ export class Raft {
     return true
   }
 
-  private follow(term: number, leader: bigint | null, now: Instant): void {
+  private follow(term: number, leader: bigint | null, now: Instant, sender = leader): void {
+    this.self.observer?.follows(term, leader, sender)
     if (this.part.role === 'leader') this.clock.rest(now)
     if (term > this.term) this.self.enter(term)
     this.part = new Follower(this.self, leader)
@@ -212,12 +226,20 @@ export class Raft {
     if (this.isAsMissing(term - 1, ask)) return
     const isYes =
       term > this.term && !this.isLoyal(now) && this.self.isUpToDate(ask) && !this.isAhead(from, ask)
+    this.self.observer?.answers(from, term, false, isYes ? 'yes' : this.whyNot(term - 1, ask, now))
     // A pre-vote promises nothing, so nothing has to be durable.
     const body = { kind: RaftKind.RAFT_PRE_VOTED, preVoted: isYes }
     this.self.outbox.send({ from: this.id, to: from, term: isYes ? term : this.term, body })
     if (!isYes || this.role !== 'candidate') return
-    this.follow(this.term, null, now)
+    this.follow(this.term, null, now, from)
     this.clock.lost(now)
+  }
+
+  /** @param term - the candidate's term */
+  private whyNot(term: number, ask: AskVote, now: Instant): Ballot {
+    if (term < this.term) return 'old-term'
+    if (!ask.isTransfer && this.isLoyal(now)) return 'has-leader'
+    return this.self.isUpToDate(ask) ? 'taken' : 'old-log'
   }
 
   /**
@@ -245,11 +267,12 @@ export class Raft {
 
   private vote(from: bigint, term: number, ask: AskVote, now: Instant): void {
     const isFree = ask.isTransfer || !this.isLoyal(now)
-    if (isFree && term > this.term) this.follow(term, null, now)
+    if (isFree && term > this.term) this.follow(term, null, now, from)
     if (this.isAsMissing(term, ask)) return
     const { candidate } = this.self.log.vote
     const isYes =
       isFree && term === this.term && (candidate === 0n || candidate === from) && this.self.isUpToDate(ask)
+    this.self.observer?.answers(from, term, true, isYes ? 'yes' : this.whyNot(term, ask, now))
     const body = { kind: RaftKind.RAFT_VOTED, voted: isYes }
     if (!isYes) return this.self.outbox.send({ from: this.id, to: from, term: this.term, body })
     if (candidate === 0n) this.self.enter(term, from)
@@ -260,10 +283,11 @@ export class Raft {
 
   /** @param term - the requested term if the answer is yes; otherwise the sender's term */
   private count(from: bigint, isYes: boolean, term: number, isReal: boolean, now: Instant): void {
-    if (!isYes && term > this.term) this.follow(term, null, now)
+    if (!isYes && term > this.term) this.follow(term, null, now, from)
     const { part } = this
     if (part.role !== 'candidate' || part.isReal !== isReal) return
     if (isYes && term !== (isReal ? this.term : this.term + 1)) return
+    this.self.observer?.counts(from, term, isReal, isYes)
     part.count(from, isYes)
     if (part.hasLost) this.clock.lost(now)
     else this.endCampaign(part, now)
@@ -281,6 +305,7 @@ export class Raft {
    */
   deviceSaid(question: Question, answer: Answer | null, now: Instant): void {
     const { part } = this
+    this.self.observer?.deviceSaid(question, answer)
     if (answer?.verdict === Verdict.OLD_TERM && answer.term > this.term)
       return this.follow(answer.term, null, now)
     if (part.role === 'leader') part.deviceSaid(question, answer, now)
@@ -300,6 +325,8 @@ export class Raft {
 
   /** Starts a pre-vote: asks the others whether they would elect this member. */
   private ask(now: Instant): void {
+    const { leader, clock } = this
+    if (leader !== null) this.self.observer?.missesLeader(leader, between(clock.heardAt, now), clock.isGone)
     this.clock.asked(now)
     if (!this.mayLead) return this.missLeader(now)
     // If the last attempt was not rejected but got too few votes, members may be down: allow asking the quorum device.
@@ -323,6 +350,7 @@ export class Raft {
 
   private begin(candidate: Candidate, isTransfer: boolean, now: Instant): void {
     this.part = candidate
+    this.self.observer?.stands(candidate.isReal, isTransfer)
     candidate.ask(isTransfer)
     candidate.askDevice()
     this.endCampaign(candidate, now)
@@ -333,6 +361,7 @@ export class Raft {
     // An elected member has all committed entries.
     this.self.log.healed?.()
     this.part = new Leader(this.self, now, candidate.there)
+    this.self.observer?.leads()
   }
 
   private endLeadership(now: Instant): void {

@@ -26,6 +26,10 @@ export class ElectionClock {
   private loyalUntil: Instant
   /** When to probe whether a silent leader is still there. Never, unless the `loyalty` setting is given. */
   probeAt: Instant = NEVER
+  /** When the leader's last message arrived. */
+  heardAt: Instant
+  /** True if a probe has found the leader gone since then. */
+  isGone = false
   private readonly settings: RaftSettings
   private readonly loyalty: Duration
   private readonly random: Random
@@ -41,6 +45,7 @@ export class ElectionClock {
     this.loyalty = settings.loyalty ?? settings.electionTimeout
     this.loyalUntil = after(now, this.loyalty)
     this.electionAt = this.loyalUntil
+    this.heardAt = now
     this.rest(now)
   }
 
@@ -51,7 +56,8 @@ export class ElectionClock {
   noteLeader(now: Instant, round: number | null): void {
     if (round === null || round > this.round) this.loyalUntil = after(now, this.loyalty)
     this.round = Math.max(this.round, round ?? 0)
-    this.hasWaited = false
+    this.heardAt = now
+    this.hasWaited = this.isGone = false
     this.rest(now)
     this.probes = 0
     this.probeIn(PROBE_WAIT, now)
@@ -82,7 +88,7 @@ export class ElectionClock {
    */
   gone(now: Instant): void {
     const soon = Math.ceil(this.random.unit() * this.settings.heartbeat * GONE_WAIT)
-    this.hasWaited = true
+    this.hasWaited = this.isGone = true
     this.electionAt = Math.min(this.electionAt, Math.max(now, this.loyalUntil) + soon) as Instant
   }
 

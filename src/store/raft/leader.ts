@@ -94,7 +94,7 @@ export class Leader {
     // This member was stalled, so replies may be waiting unread: restart the timeout. Only once, since its timer may be
     // late every time.
     if (now > this.signOfLifeAt + heartbeat && this.awakeSince < this.rounds.confirmed) this.awakeSince = now
-    if (now >= this.quietUntil) this.isOver = true
+    if (now >= this.quietUntil) this.giveUp(now)
     if (this.transfer !== null && now >= this.transfer.until) this.transfer = null
     if (this.commitNewsAt !== null && now >= this.commitNewsAt) this.isCommitNewsDue = true
     if (now < this.signOfLifeAt) return
@@ -104,6 +104,12 @@ export class Leader {
     const there = this.witness.review(now, this.awakeSince)
     if (there !== null) this.goOnWith(there)
     this.witness.ask(now)
+  }
+
+  private giveUp(now: Instant): void {
+    this.isOver = true
+    const silence = (now - Math.max(this.rounds.confirmed, this.leadsSince)) as Duration
+    this.self.observer?.missesMajority(silence, member => this.isSilent(member, now))
   }
 
   /**
@@ -222,7 +228,7 @@ export class Leader {
     this.isCommitNewsDue = true
     this.act()
     const successor = this.replication.successor
-    if (successor !== undefined) this.self.send(successor.id, { kind: RaftKind.RAFT_TIMEOUT_NOW })
+    if (successor !== undefined) this.askToTakeOver(successor.id)
     this.isOver = true
   }
 
@@ -284,7 +290,12 @@ export class Leader {
     if (transfer === null || transfer.isAsked) return
     if (this.replication.peer(transfer.to)?.match !== this.self.log.lastIndex) return
     transfer.isAsked = true
-    this.self.send(transfer.to, { kind: RaftKind.RAFT_TIMEOUT_NOW })
+    this.askToTakeOver(transfer.to)
+  }
+
+  private askToTakeOver(member: bigint): void {
+    this.self.observer?.handsOver(member)
+    this.self.send(member, { kind: RaftKind.RAFT_TIMEOUT_NOW })
   }
 
   confirm(now: Instant): ReadPoint {

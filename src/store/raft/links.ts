@@ -21,7 +21,7 @@ import {
   RaftV1Client,
   type Said,
 } from './raft-types.ts'
-import { sendSnapshot } from './snapshot-transfer.ts'
+import { sendSnapshot, snapshotName } from './snapshot-transfer.ts'
 
 /**
  * Time without a reply after which a connection is reopened, in ms. TCP's own retransmissions would keep backing off.
@@ -121,6 +121,10 @@ export class Links implements Others {
       if (this.held.answer(id, list) || member === undefined) continue
       for (const call of callsOf(list)) void this.say(member, call)
     }
+  }
+
+  addressOf(id: bigint, { all }: Members): string | null {
+    return (all.find(one => one.id === id) ?? this.heard.get(id))?.address ?? null
   }
 
   /** Sends the others an empty call to announce this member's start, so that they reconnect immediately. */
@@ -233,6 +237,11 @@ export class Links implements Others {
     try {
       // Use a separate connection, so that heartbeats do not wait behind the snapshot.
       client = await this.clientOf(member, PIECE_TIMEOUT_MS)
+      this.host.runtime.watcher?.mark({
+        kind: 'entry',
+        text: `sends ${member.address} its snapshot: the log no longer has the entries that it lacks`,
+        name: snapshotName(to, term),
+      })
       return await sendSnapshot(new RaftV1Client(client), journal, {
         cluster: cluster(),
         from: self.id,

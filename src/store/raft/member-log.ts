@@ -35,6 +35,8 @@ import type { Journal } from '../journal/journal.ts'
 import { isDamage } from '../journal/recover.ts'
 import { Raft } from './core.ts'
 import type { MembersAt, MembersChange, RaftSettings, ReadPoint } from './core-types.ts'
+import { ElectionMarks } from './election-marks.ts'
+import { EntryMarks, type EntryMarksOptions } from './entry-marks.ts'
 import { isCommand, writeMembers } from './members.ts'
 import { type Entry, type Members, RaftKind, type RaftMessage } from './raft-types.ts'
 import { RecentLog } from './recent-log.ts'
@@ -64,6 +66,8 @@ export interface MemberLogOptions {
   readonly clock: Clock
   readonly timers: Timers
   readonly others: Others
+  /** Without it, the member reports no marks. */
+  readonly marks?: EntryMarksOptions
   /**
    * Makes the state machine apply the committed entries, or a part if there are many.
    * @returns the last applied index
@@ -122,6 +126,8 @@ export class MemberLog implements CommandLog {
   readonly core: Raft
   private readonly log: RecentLog
   private readonly options: MemberLogOptions
+  private readonly electionMarks: ElectionMarks | undefined
+  private readonly entryMarks: EntryMarks | undefined
   private readonly timer = new Timer(() => this.event(now => this.tick(now)))
   /** Waiters for the commit of an entry, in order. All callers of one turn share a waiter. */
   private readonly commits: Waiter<number>[] = []
@@ -143,12 +149,14 @@ export class MemberLog implements CommandLog {
   private isClosed = false
 
   private constructor(options: MemberLogOptions, log: RecentLog) {
-    const { id, members, settings, random, clock } = options
+    const { id, members, settings, random, clock, marks } = options
     this.options = options
     this.startedAt = this.now
     this.journal = options.journal
     this.log = log
     this.core = new Raft({ id, log, members, changes: log.changes, settings, random, now: clock.now() })
+    this.electionMarks = marks && new ElectionMarks(this.core, marks)
+    this.entryMarks = marks && new EntryMarks(this.core, log, marks)
   }
 
   /** Opens the log, which stays inactive until {@link begin}. */
@@ -321,6 +329,7 @@ export class MemberLog implements CommandLog {
   private turn(): void {
     const { core, options } = this
     const { messages, messagesAfterFlush, toLoad, toSnapshot, toProbe, toDevice } = core.take()
+    this.entryMarks?.turn()
     if (messages.length > 0) options.others.send(messages, core.members)
     const isWriting = this.log.isDirty
     if (isWriting || messagesAfterFlush.length + toDevice.length > 0)
@@ -451,6 +460,7 @@ export class MemberLog implements CommandLog {
 
   async close(): Promise<void> {
     this.pause()
+    this.electionMarks?.closes()
     await this.journal.close()
   }
 

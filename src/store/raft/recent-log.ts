@@ -24,6 +24,7 @@ export class RecentLog implements RaftLog {
   private bytes = 0
   /** Number and bytes of the first entries, which are no longer needed and wait to be dropped together. */
   private spareCount = 0
+  private truncatedTo = Number.POSITIVE_INFINITY
   private spareBytes = 0
   private readonly keptBytes: number
 
@@ -91,7 +92,15 @@ export class RecentLog implements RaftLog {
     this.bytes += entry.data.length
   }
 
+  /** Returns the lowest last index that a truncation has left since the last call; infinite without one. */
+  takeTruncated(): number {
+    const { truncatedTo } = this
+    this.truncatedTo = Number.POSITIVE_INFINITY
+    return truncatedTo
+  }
+
   truncate(index: number): void {
+    this.truncatedTo = Math.min(this.truncatedTo, index - 1)
     this.isDirty = true
     this.journal.truncate(index)
     for (const { data } of this.recent.splice(Math.max(0, index - this.first))) this.bytes -= data.length

@@ -6,6 +6,9 @@ import { Heard, type Piece, type RaftV1Client } from './raft-types.ts'
 const PIECE_BYTES = 512 * 1024
 const NOTHING = new Uint8Array(0)
 
+/** Name of the mark with which a leader begins a transfer. */
+export const snapshotName = (to: bigint, term: number): string => `snapshot for ${to} ${term}`
+
 /** @returns the snapshot's last index, which the other member now has; null if that member rejects it */
 export async function sendSnapshot(
   to: Pick<RaftV1Client, 'piece'>,

@@ -1,6 +1,6 @@
 /** The state of a member that is independent of its role. */
 import { assert } from '../../base/assert.ts'
-import type { RaftLog, RaftSettings } from './core-types.ts'
+import type { ElectionObserver, RaftLog, RaftSettings } from './core-types.ts'
 import type { MemberHistory } from './members.ts'
 import { RaftOutbox } from './outbox.ts'
 import type { AskVote, RaftBody } from './raft-types.ts'
@@ -26,6 +26,7 @@ export class Standing {
   readonly outbox = new RaftOutbox()
   /** Changed only by {@link commitUpTo}. */
   commitIndex: number
+  observer: ElectionObserver | null = null
 
   constructor(known: Pick<Standing, 'id' | 'log' | 'settings' | 'membership' | 'life' | 'commitIndex'>) {
     this.id = known.id

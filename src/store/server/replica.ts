@@ -1,5 +1,6 @@
 /** One node's replica of a replicated store. */
 import { StackError } from '../../base/errors.ts'
+import type { MarkTarget } from '../../base/mark.ts'
 import { milliseconds } from '../../base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import type { DeviceTrouble } from '../device/trouble.ts'
@@ -20,8 +21,9 @@ import {
   type Said,
   type Say,
 } from '../raft/raft-types.ts'
-import { SnapshotIntake } from '../raft/snapshot-transfer.ts'
+import { SnapshotIntake, snapshotName } from '../raft/snapshot-transfer.ts'
 import { beginAgain, idOf } from './begin-again.ts'
+import { describeCommand } from './marks.ts'
 import { NextLeader } from './next-leader.ts'
 import { clusterIn, type Restored, restore } from './restored.ts'
 import { Store, type StoreOptions } from './store.ts'
@@ -67,6 +69,7 @@ export class Replica implements RaftV1Service {
   private readonly links: Links
   private readonly events: ReplicaEvents
   private readonly nextLeader: NextLeader
+  private readonly marks: MarkTarget
   private intake: SnapshotIntake | null = null
   private saved: Promise<void> = Promise.resolve()
   private savedAnew: Promise<void> | null = null
@@ -79,9 +82,10 @@ export class Replica implements RaftV1Service {
     links: Links,
     events: ReplicaEvents,
     ownLevel: number,
-    nextLeader: NextLeader,
+    runtime: SocketHost['runtime'],
   ) {
-    this.nextLeader = nextLeader
+    this.nextLeader = new NextLeader(runtime)
+    this.marks = runtime
     this.ownLevel = ownLevel
     this.store = store
     this.log = log
@@ -149,6 +153,11 @@ export class Replica implements RaftV1Service {
         index: restored.applied,
         members: (restored.members === null ? null : readMembers(restored.members)) ?? NO_MEMBERS,
       },
+      marks: {
+        target: host.runtime,
+        addressOf: member => links.addressOf(member, replica.log.core.members),
+        describe: describeCommand,
+      },
       keptBytes: (options.snapshotBytes ?? SNAPSHOT_BYTES) / 2,
       settings: {
         electionTimeout: milliseconds(electionMs),
@@ -164,7 +173,7 @@ export class Replica implements RaftV1Service {
     const { level = LEVEL } = settings
     if (log.core.members.level > level) throw tooOld(level, log.core.members.level)
     const store = Store.join(options, log, restored)
-    replica = new Replica(store, log, self, links, events, level, new NextLeader(host.runtime))
+    replica = new Replica(store, log, self, links, events, level, host.runtime)
     log.begin()
     return replica
   }
@@ -287,7 +296,13 @@ export class Replica implements RaftV1Service {
     if (number === 0) this.take(piece)
     const { intake } = this
     if (intake === null || !intake.isOf(piece) || !(await intake.add(piece))) return Heard.OUT_OF_ORDER
-    if (piece.isLast) await this.saved
+    if (!piece.isLast) return Heard.HEARD
+    this.marks.watcher?.mark({
+      kind: 'entry',
+      text: `replaces its log with a snapshot that ends with entry ${index}`,
+      because: [snapshotName(to, term)],
+    })
+    await this.saved
     return Heard.HEARD
   }
 

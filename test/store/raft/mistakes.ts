@@ -194,7 +194,7 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a leader that nobody answers goes on',
     file: 'leader.ts',
-    right: 'if (now >= this.quietUntil) this.isOver = true',
+    right: 'if (now >= this.quietUntil) this.giveUp(now)',
     wrong: '',
   },
   {
