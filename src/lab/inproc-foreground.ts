@@ -11,6 +11,7 @@ import { InprocLab, type InprocOptions } from './inproc-lab.ts'
 import { Journal, readJournal, summarize } from './journal.ts'
 import { LabDirectory } from './lab-directory.ts'
 import { type LiveLab, openLabPort, WHOLE_LAB } from './lab-port.ts'
+import type { LabWatch } from './lab-watch.ts'
 import { isAlive, recordOf } from './marks.ts'
 import { isInOneProcess, type LabNode, type Topology } from './topology.ts'
 
@@ -19,6 +20,10 @@ export interface ForegroundOptions {
   /** Aborted to stop the lab. */
   readonly signal: AbortSignal
   readonly state?: string
+  /** A watch that is followed from the lab's start. */
+  readonly watch?: LabWatch
+  /** Called when the lab is up. */
+  readonly onUp?: (lab: InprocLab) => void
 }
 
 /** Where a lab in one process can be found. */
@@ -34,13 +39,14 @@ export interface LabSite {
  * @throws StackError `ERR_ALREADY` if a lab of that name is up
  */
 export function runInForeground(topology: Topology, options: ForegroundOptions): Promise<boolean> {
-  const { say, signal } = options
+  const { say, signal, watch } = options
   return withSite(topology, options, async site => {
-    const lab = await InprocLab.start(topology, { say, sockets: site.sockets })
+    const lab = await InprocLab.start(topology, { say, watch, sockets: site.sockets })
     const opened: HostPorts[] = []
     try {
       for (const node of topology.nodes) opened.push(await forwardPorts(lab, node))
       await site.up(lab)
+      options.onUp?.(lab)
       await untilAborted(signal)
     } catch (error) {
       await lab.close()
@@ -91,7 +97,7 @@ export async function withSite<T>(
     return await run({ sockets: node => directory.sockets(node), up })
   } finally {
     faults.forget()
-    for (const port of ports) port.close()
+    for (const port of ports) port.close().closeAllConnections()
     journal.close()
     directory.remove()
   }

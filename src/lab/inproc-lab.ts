@@ -21,6 +21,7 @@ import { inprocConfigOf, type PlannedWire, wiresOf } from './inproc-wiring.ts'
 import type { LabAuthority } from './lab-authority.ts'
 import type { LiveLab } from './lab-port.ts'
 import { joinedTrust, withLabAuthority } from './lab-renewal.ts'
+import { LabWatch } from './lab-watch.ts'
 import type { Partition } from './partition.ts'
 import type { ImpairInput } from './schema.ts'
 import { type LabEvent, type LabNode, nodeOf, type Topology } from './topology.ts'
@@ -45,6 +46,8 @@ export interface InprocOptions {
   readonly sockets?: (node: string) => { readonly control: string; readonly ipc: string }
   /** Where the nodes run. Default: this process, in real time. */
   readonly place?: NodePlace
+  /** A watch that is followed from the lab's start. */
+  readonly watch?: LabWatch | undefined
 }
 
 /** Runs nodes in this process in real time, joined by wires whose ends can attach and detach. */
@@ -99,6 +102,7 @@ export class InprocLab implements LiveLab {
   readonly topology: Topology
   /** Null for a lab without `trust`. */
   authority: LabAuthority | null = null
+  readonly watch: LabWatch
   private temporary: string | null = null
   private readonly wires: readonly PlannedWire[]
   private readonly thisProcess = new ThisProcess()
@@ -114,6 +118,7 @@ export class InprocLab implements LiveLab {
   private constructor(topology: Topology, options: InprocOptions) {
     this.topology = topology
     this.options = options
+    this.watch = options.watch ?? new LabWatch(topology)
     this.place = options.place ?? this.thisProcess
     this.wires = wiresOf(topology)
     this.hosts = hostsOf(topology)
@@ -168,6 +173,7 @@ export class InprocLab implements LiveLab {
     const added = { ...(trust && { trust }), ...(node.audit && { audit: node.audit }), hosts: this.hosts }
     const attach = async (started: Node): Promise<ControlPort | null> => {
       this.running.set(node.name, { node: started, port: null })
+      this.watch.started(started)
       if (sockets === null) return null
       const { ControlPort } = await import('../node/control.ts')
       return ControlPort.open(started, { path: sockets.control })
@@ -234,7 +240,8 @@ export class InprocLab implements LiveLab {
   }
 
   happen(what: string): Promise<void> {
-    return this.play(readEvent('at 0s', what, this.topology))
+    const event = readEvent('at 0s', what, this.topology)
+    return this.watch.during(event, () => this.play(event))
   }
 
   /** Executes an event now, ignoring its scheduled time. @throws StackError if it cannot be executed */
@@ -279,7 +286,7 @@ export class InprocLab implements LiveLab {
 
   /** Stops one node gracefully. The other ends of its wires stay attached. */
   stopNode(name: string): Promise<void> {
-    return this.endNode(name, () => this.place.stop(name))
+    return this.endNode(name, true)
   }
 
   /**
@@ -287,19 +294,23 @@ export class InprocLab implements LiveLab {
    * notified.
    */
   killNode(name: string): Promise<void> {
-    return this.endNode(name, () => this.place.kill(name))
+    return this.endNode(name, false)
   }
 
-  private async endNode(name: string, how: () => Promise<unknown>): Promise<void> {
+  private async endNode(name: string, isOrderly: boolean): Promise<void> {
     this.node(name)
     const { port } = this.running.get(name)!
     this.running.delete(name)
+    // A node that stops in order still sends; a killed one does nothing more.
+    if (!isOrderly) this.watch.ended(name)
     await port?.close()
-    await how()
+    await (isOrderly ? this.place.stop(name) : this.place.kill(name))
+    this.watch.ended(name)
   }
 
   /** @returns whether all memory was freed */
   async close(): Promise<boolean> {
+    this.watch.close()
     const turnOf = (name: string): number => endingTurn(nodeOf(this.topology, name))
     for (const name of [...this.names].reverse().sort((a, b) => turnOf(a) - turnOf(b)))
       await this.stopNode(name)

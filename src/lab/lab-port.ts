@@ -1,12 +1,14 @@
 /** The control port of a single-process lab. Other commands use it to query the links and trigger events. */
 
-import { createServer, type Server } from 'node:http'
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { StackError } from '../base/errors.ts'
 import { parseJson } from '../base/json.ts'
 import { listenOnSocket } from '../host/socket-file.ts'
 import { errorAnswer, readText, sendJson } from '../node/control.ts'
 import { ControlClient } from '../node/control-client.ts'
+import type { TimelineEntry } from '../timeline/entries.ts'
 import type { LabDirectory } from './lab-directory.ts'
+import type { LabWatch } from './lab-watch.ts'
 import type { Topology } from './topology.ts'
 import type { WireStatus } from './wire-faults.ts'
 
@@ -15,6 +17,9 @@ export interface LiveLab {
   readonly topology: Topology
   /** The authority of a lab with `trust`. */
   readonly authority?: { save(directory: LabDirectory): void } | null
+  readonly watch: LabWatch
+  /** Virtual seconds per real second, which may be changed. Absent or null in real time. */
+  pace?: number | null
   /** The current impairments, cuts and partition of the lab's wires. */
   linkStatus(): WireStatus
   /**
@@ -30,12 +35,55 @@ export const WHOLE_LAB = '(lab)'
 /** Timeout in ms. Long, because a node that stops gracefully waits for its peers. */
 const ANSWER_MS = 60_000
 
+/** Interval between two reports of a lab that is watched, in ms of real time. */
+export const REPORT_MS = 50
+/** Most bytes that wait for a reader of `GET /watch`. A slower reader is disconnected. */
+const WAITING_BYTES_MAX = 64 * 1024 * 1024
+
+/** One line of `GET /watch`. */
+export interface LabNews {
+  readonly entries: readonly TimelineEntry[]
+  readonly pace: number | null
+}
+
+/** Sends the lab's entries until the reader goes. */
+function sendNews(lab: LiveLab, response: ServerResponse): void {
+  let pace: number | null | undefined
+  const send = (entries: LabNews['entries']): void => {
+    pace = lab.pace ?? null
+    if (response.writableLength > WAITING_BYTES_MAX) response.destroy()
+    else response.write(`${JSON.stringify({ entries, pace } satisfies LabNews)}\n`)
+  }
+  response.writeHead(200, { 'content-type': 'application/x-ndjson' })
+  const stop = lab.watch.follow(send)
+  const reports = setInterval(() => {
+    lab.watch.report()
+    if (pace !== (lab.pace ?? null)) send([])
+  }, REPORT_MS)
+  response.once('close', () => {
+    clearInterval(reports)
+    stop()
+  })
+}
+
+/** Does what a request asks for. */
+async function obey(lab: LiveLab, request: IncomingMessage): Promise<void> {
+  const text = await readText(request)
+  if (text === '') return
+  const value = parseJson(text)
+  if (request.url === '/look') return lab.watch.lookAtPlumbing(String(value))
+  if (request.url !== '/pace') return lab.happen(value as string)
+  if (typeof lab.pace !== 'number') throw new RangeError('this lab runs in real time')
+  if (typeof value !== 'number' || !(value >= 0)) throw new RangeError('a pace is a number from 0 on')
+  lab.pace = value
+}
+
 /** @throws StackError as {@link listenOnSocket} */
 export async function openLabPort(lab: LiveLab, directory: LabDirectory): Promise<Server> {
   const server = createServer(async (request, response) => {
     try {
-      const what = await readText(request)
-      if (what !== '') await lab.happen(parseJson(what) as Parameters<LiveLab['happen']>[0])
+      if (request.url === '/watch') return sendNews(lab, response)
+      await obey(lab, request)
       sendJson(response, 200, lab.linkStatus())
     } catch (error) {
       const isBad = error instanceof RangeError || error instanceof SyntaxError
@@ -54,5 +102,9 @@ export async function openLabPort(lab: LiveLab, directory: LabDirectory): Promis
  * @throws StackError from the lab
  */
 export function askLab(directory: LabDirectory, what?: string): Promise<WireStatus> {
-  return new ControlClient(directory.socket(WHOLE_LAB), ANSWER_MS).json('POST', '/', what)
+  return labClient(directory).json('POST', '/', what)
 }
+
+/** The port also has `GET /watch`, `POST /pace` with a number, and `POST /look` with a node whose plumbing is wanted. */
+export const labClient = (directory: LabDirectory): ControlClient =>
+  new ControlClient(directory.socket(WHOLE_LAB), ANSWER_MS)

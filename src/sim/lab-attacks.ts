@@ -28,7 +28,7 @@ export class LabAttacks {
   private readonly say: (text: string) => void
   /** Runs the attacks one at a time, since they share the attacker's node. */
   private last: Promise<unknown> = Promise.resolve()
-  private readonly reported: AttackReport[] = []
+  readonly reported: AttackReport[] = []
 
   constructor(world: World, lab: InprocLab, say: (text: string) => void) {
     this.world = world

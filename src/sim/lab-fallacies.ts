@@ -30,7 +30,7 @@ export class LabFallacies {
   private readonly say: (text: string) => void
   /** Runs the stories one at a time, so that they do not interfere. */
   private last: Promise<unknown> = Promise.resolve()
-  private readonly reported: BeliefReport[] = []
+  readonly reported: BeliefReport[] = []
   /** Whether a program that timed out is still running and holding its port. */
   private isStuck = false
 

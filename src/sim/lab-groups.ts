@@ -97,7 +97,8 @@ export class LabGroups {
     return [...new Set(this.begun.map(keyOf))].map(key => {
       const those = this.begun.filter(one => keyOf(one) === key)
       const numbers = those.flatMap(({ counter }) => counter.numbers)
-      const twice = new Set(numbers.filter((number, at) => numbers.indexOf(number) !== at))
+      const seen = new Set<number>()
+      const twice = new Set(numbers.filter(number => seen.size === seen.add(number).size))
       return {
         by: those.map(({ from }) => from),
         stores: key.split(' '),

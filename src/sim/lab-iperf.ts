@@ -37,6 +37,8 @@ export class LabIperf {
   private readonly lab: InprocLab
   private readonly say: (text: string) => void
   private readonly runs: Promise<IperfReport>[] = []
+  /** Reports of the tests that have ended. */
+  readonly reported: IperfReport[] = []
   private readonly over = new AbortController()
 
   constructor(lab: InprocLab, say: (text: string) => void) {
@@ -55,8 +57,9 @@ export class LabIperf {
       (error: Error) => ({ from, to, ...NOTHING, failed: error.message }),
     )
     this.runs.push(run)
-    void run.then(({ failed }) => {
-      if (failed !== null) this.say(`iperf ${from} ${to}: ${failed}`)
+    void run.then(report => {
+      this.reported.push(report)
+      if (report.failed !== null) this.say(`iperf ${from} ${to}: ${report.failed}`)
     })
   }
 

@@ -5,25 +5,26 @@
 
 import { StackError } from '../base/errors.ts'
 import { Prng, type Random } from '../base/prng.ts'
-import { after, milliseconds } from '../base/time.ts'
 import { ACTIONS, type LabAction } from '../lab/actions.ts'
 import { COMMIT_PROTOCOLS, readEvent, readTimeMs } from '../lab/events.ts'
 import type { AttackName } from '../lab/fallacies.ts'
 import type { LabSite } from '../lab/inproc-foreground.ts'
 import { InprocLab, type NodePlace } from '../lab/inproc-lab.ts'
 import type { LiveLab } from '../lab/lab-port.ts'
+import { LabWatch } from '../lab/lab-watch.ts'
 import type { LabEvent, LabNode, Topology } from '../lab/topology.ts'
 import type { WireStatus } from '../lab/wire-faults.ts'
-import { HostMachine } from '../machine/host.ts'
 import { DECLARED } from '../node/config-services.ts'
 import type { Node } from '../node/node.ts'
 import { type AttackReport, LabAttacks, loadAttacks } from './lab-attacks.ts'
 import { type CommitProtocol, type CommitReport, LabCommits } from './lab-commits.ts'
 import { type ElectionStep, LabElections } from './lab-elections.ts'
 import { type BeliefReport, LabFallacies } from './lab-fallacies.ts'
+import { LabFindings } from './lab-findings.ts'
 import { type CountReport, LabGroups, loggingWorld } from './lab-groups.ts'
 import { IPERF_MS, type IperfReport, LabIperf } from './lab-iperf.ts'
 import { LabMembers, WORK_PIECES } from './lab-members.ts'
+import { keepPace } from './lab-pace.ts'
 import { LabTraffic, type TrafficReport } from './lab-traffic.ts'
 import { START_WALL_MS, type VirtualMachine } from './machine.ts'
 import { faultEnd, skewClock, spoilDisk } from './machine-faults.ts'
@@ -73,11 +74,8 @@ export interface SimulationReport {
   readonly commands: readonly string[]
 }
 
-const AFTER_LAST_MS = 5_000
-/** Interval between checks of the real clock, in ms. */
-const LOOK_MS = 5
-/** Maximum real time to catch up in one step, in ms. On a machine that is too slow, the virtual clock falls behind. */
-const CATCH_UP_MS = 50
+/** Time that a run goes on after its last event, in ms. */
+export const AFTER_LAST_MS = 5_000
 /**
  * Services left out of simulations. They need the host's files and Node's streams, whose ordering differs between
  * versions.
@@ -132,6 +130,8 @@ export interface SimulationPlace {
   readonly mayPlay?: (event: LabEvent) => boolean
   /** If true, nodes send each other no pings or calls unless the file says so. */
   readonly isSilent?: boolean
+  /** A watch that is followed from the lab's start. */
+  readonly watch?: LabWatch | undefined
 }
 
 /** A started lab, initially at time zero. */
@@ -139,6 +139,9 @@ export class Simulation implements LiveLab {
   readonly topology: Topology
   readonly world: World
   readonly lab: InprocLab
+  /** Virtual seconds per real second; null unless {@link runAt} runs the lab. */
+  pace: number | null = null
+  private readonly findings: LabFindings
   private readonly say: (text: string) => void
   readonly traffic: LabTraffic
   private readonly iperf: LabIperf
@@ -173,22 +176,24 @@ export class Simulation implements LiveLab {
     const elections = new LabElections(world, say)
     const place: NodePlace = {
       start: async (config, onLife) => {
-        const watch = (node: Node): void => {
+        const greet = (node: Node): void => {
           elections.watch(node)
           onStarted?.(node)
         }
         const node = await world.start(config, life => {
-          watch(life)
+          greet(life)
           return onLife?.(life)
         })
-        if (config.centre === undefined) watch(node)
+        if (config.centre === undefined) greet(node)
         return node
       },
       stop: name => world.stop(name),
       kill: name => world.kill(name),
       virtualMs: () => START_WALL_MS + world.nowMs,
     }
-    const where = { say, place, ...(sockets === undefined ? {} : { sockets }) }
+    const watch = options.watch ?? new LabWatch(topology)
+    watch.nowUs = () => Math.round(world.nowMs * 1_000)
+    const where = { say, place, watch, ...(sockets === undefined ? {} : { sockets }) }
     const lab = await InprocLab.start({ ...topology, nodes }, where)
     const simulation = new Simulation(world, lab, say, elections, mayPlay)
     started = simulation
@@ -218,6 +223,12 @@ export class Simulation implements LiveLab {
     this.members = new LabMembers(world, lab, report)
     this.fallacies = new LabFallacies(world, lab, report)
     this.attacks = new LabAttacks(world, lab, report)
+    const { iperf, groups, fallacies, attacks } = this
+    this.findings = new LabFindings(lab.watch, { iperf, groups, fallacies, attacks })
+    world.onRest = () => {
+      this.findings.look()
+      lab.watch.report()
+    }
     this.random = new Prng(~world.seed)
     this.events = [...(lab.topology.events ?? [])].sort((a, b) => a.atMs - b.atMs)
   }
@@ -230,6 +241,10 @@ export class Simulation implements LiveLab {
 
   get authority(): InprocLab['authority'] {
     return this.lab.authority
+  }
+
+  get watch(): LabWatch {
+    return this.lab.watch
   }
 
   linkStatus(): WireStatus {
@@ -270,20 +285,14 @@ export class Simulation implements LiveLab {
    * Advances virtual time in step with real time, in whole milliseconds, and runs commands in between. Ends on a whole
    * second.
    */
-  async runAt({ secondsPerSecond, signal }: SimPace, endMs: number): Promise<void> {
-    let dueMs = this.world.nowMs
-    const host = new HostMachine(null)
-    for (let before = host.clock.now(); !signal.aborted && dueMs < endMs; ) {
-      const look = after(before, milliseconds(LOOK_MS))
-      await new Promise<void>(resolve => void host.setAlarm(look, resolve))
-      const now = host.clock.now()
-      dueMs = Math.min(endMs, dueMs + Math.min(CATCH_UP_MS, (now - before) / 1_000) * secondsPerSecond)
-      before = now
-      await this.runTo(Math.floor(dueMs))
+  async runAt({ secondsPerSecond, signal }: Omit<SimPace, 'site'>, endMs: number): Promise<void> {
+    const obey = async (): Promise<void> => {
       for (const act of this.asked.splice(0)) await act()
     }
+    this.pace = secondsPerSecond
+    await keepPace(this, endMs, signal, obey)
     this.ending = true
-    for (const act of this.asked.splice(0)) await act()
+    await obey()
     await this.runTo(Math.ceil(this.world.nowMs / 1_000) * 1_000)
   }
 
@@ -295,7 +304,9 @@ export class Simulation implements LiveLab {
       (action === 'clock' || action === 'disk') && values.length === 0 ? ['is healthy again'] : values
     this.say(`${(this.world.nowMs / 1_000).toFixed(3)} s: ${[action, ...targets, ...end].join(' ')}`)
     const player = this.players[action]
-    await (player === undefined ? this.lab.play(event) : player(targets[0]!, event))
+    await this.watch.during(event, () =>
+      player === undefined ? this.lab.play(event) : player(targets[0]!, event),
+    )
     if (event.forMs !== undefined && ACTIONS[action].undo !== undefined)
       this.plan(faultEnd(event, this.topology))
   }
@@ -358,8 +369,13 @@ export class Simulation implements LiveLab {
       machine.isPaused = false
       machine.disk.settings.fault = null
       machine.disk.settings.sizeBytes = Number.POSITIVE_INFINITY
-      if (!lab.names.includes(name)) await lab.startNode(name)
+      if (!lab.names.includes(name)) await lab.happen(`start ${name}`)
     }
+  }
+
+  /** Sums up the run on the timeline, while it goes on. This asks the stores about each commit, as {@link end} does. */
+  concludeAt(ms: number): void {
+    this.world.at(ms, () => void this.commits.reports().then(commits => this.findings.conclude(commits)))
   }
 
   async end(): Promise<SimulationReport> {
@@ -374,6 +390,7 @@ export class Simulation implements LiveLab {
     const iperf = await world.until(this.iperf.end())
     await world.until(traffic.end())
     await world.until(this.groups.end())
+    this.findings.conclude(commits)
     this.ending = true
     await this.lab.close()
     const trace = await world.end()

@@ -29,13 +29,15 @@ export interface WorldOptions {
 
 /** Maximum steps at one instant before a livelock is assumed. */
 const STEPS_MAX = 10_000_000
-/** Steps between yields to the host's event loop, which delivers signals. */
-const STEPS_PER_TURN = 4_096
 
 export class World {
   readonly seed: number
   /** A hash over every packet and every event of a node, with their times. */
   readonly trace = new Trace(Number.POSITIVE_INFINITY)
+  /** Steps between yields to the host's event loop, which delivers signals. */
+  stepsPerTurn = 4_096
+  /** Called whenever time has passed, and all due work has run. It must not change the world. */
+  onRest: (() => void) | null = null
   private readonly time = new VirtualTime()
   private readonly machines = new Map<string, VirtualMachine>()
   private readonly processors = new Map<Clock, VirtualProcessor>()
@@ -219,6 +221,7 @@ export class World {
     await this.rest()
     while (await this.next(end));
     this.time.moveTo(end)
+    this.onRest?.()
   }
 
   /**
@@ -252,6 +255,7 @@ export class World {
     if (at === null || at > end) return false
     this.time.moveTo(at)
     await this.rest()
+    this.onRest?.()
     return true
   }
 
@@ -265,7 +269,9 @@ export class World {
         continue
       }
       if (left-- === 0) throw new Error(`the world does not come to rest at ${this.nowMs} ms`)
-      await (++this.steps % STEPS_PER_TURN === 0 ? new Promise(resolve => setImmediate(resolve)) : settled())
+      await (++this.steps % this.stepsPerTurn === 0
+        ? new Promise(resolve => setImmediate(resolve))
+        : settled())
     }
   }
 

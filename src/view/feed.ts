@@ -6,7 +6,7 @@ export interface Feed {
   readonly outline: Outline
   /** Origin of the entries, for people. */
   readonly origin: string
-  /** Null unless a lab runs. */
+  /** Null unless a lab runs. They work only until {@link run} has ended. */
   readonly controls: LabControls | null
   /** Feeds the sink, in an order that no message contradicts, until the entries end or the signal aborts. */
   run(sink: EntrySink, signal: AbortSignal): Promise<void>

@@ -18,10 +18,8 @@ import { isHealthy, labStatus } from '../../lab/status.ts'
 import { labNameOf } from '../../lab/targets.ts'
 import type { Topology } from '../../lab/topology.ts'
 import { bringUp } from '../../lab/up.ts'
-import type { CommitReport } from '../../sim/lab-commits.ts'
-import type { BeliefReport } from '../../sim/lab-fallacies.ts'
-import type { CountReport } from '../../sim/lab-groups.ts'
 import type { IperfReport } from '../../sim/lab-iperf.ts'
+import { beliefLine, commitLine, countLine, trafficLine } from '../../sim/lab-results.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
@@ -122,17 +120,15 @@ async function simulate(topology: Topology, { args, out, signal }: Invocation): 
       : await withSite(topology, { say }, site =>
           simulateLab(topology, { ...options, pace: { secondsPerSecond, signal, site } }),
         )
-  const lines = report.traffic.map(
-    ({ kind, from, to, sent, answered, meanMs, maxMs }) =>
-      `${kind} ${from} -> ${to}: ${answered} of ${sent} answered` +
-      (answered === 0 ? '' : `, ${meanMs.toFixed(3)} ms on average, ${maxMs.toFixed(3)} ms at most`),
-  )
-  lines.push(
+  const lines = [
+    ...report.traffic.map(one => trafficLine(one).text),
     ...report.iperf.map(iperfText),
-    ...report.commits.map(commitText),
-    ...report.counts.map(countText),
-    ...report.beliefs.map(beliefText),
-  )
+    ...[
+      ...report.commits.map(commitLine),
+      ...report.counts.map(countLine),
+      ...report.beliefs.map(beliefLine),
+    ].map(({ text }) => text),
+  ]
   if (report.commands.length > 0)
     lines.push('the commands, as events of the lab file:', ...report.commands.map(event => `  - ${event}`))
   out.report(
@@ -193,25 +189,4 @@ function iperfText({ from, to, seconds, received, bitsPerSecond, retransmits, fa
     failed ??
     `${bytesText(received)} in ${seconds.toFixed(3)} s, ${rateText(bitsPerSecond)}, ${counted(retransmits, 'segment')} sent again`
   return `iperf ${from} -> ${to}: ${result}`
-}
-
-function commitText({ number, protocol, done, undone, unknown }: CommitReport): string {
-  const parts = [
-    ...(done.length > 0 ? [`done on ${done.join(', ')}`] : []),
-    ...(undone.length > 0 ? [`not on ${undone.join(', ')}`] : []),
-    ...(unknown.length > 0 ? [`outcome unknown on ${unknown.join(', ')}`] : []),
-  ]
-  const isHalf = done.length > 0 && undone.length > 0
-  return `commit ${number} by ${protocol}: ${parts.join('; ')}${isHalf ? ' (half done!)' : ''}`
-}
-
-function countText({ by, stores, counted, twice }: CountReport): string {
-  const wrong =
-    twice.length === 0 ? 'none of them twice' : `${twice.length} of them twice: ${twice.join(', ')}`
-  return `${by.join(', ')} counted in ${stores.join(', ')}: ${counted} numbers, ${wrong}`
-}
-
-function beliefText({ sentence, naive, ours }: BeliefReport): string {
-  const verdict = (isOk: boolean | undefined): string => (isOk === true ? 'did its work' : 'broke')
-  return `${sentence}? The naive program ${verdict(naive?.isWell)}, ours ${verdict(ours?.isWell)}.`
 }

@@ -1,21 +1,51 @@
 /** Shows a feed on the page until Ctrl-C. `view`, `sim replay --view` and `course start` end here. */
+import { once } from 'node:events'
 import type { Shown } from '../../service/view/shown.ts'
 import { Timeline } from '../../timeline/timeline.ts'
 import type { Feed } from '../../view/feed.ts'
 import { openPage } from '../../view/page-node.ts'
 import type { Invocation } from '../command.ts'
+import { openBrowser } from './open-browser.ts'
 
-export async function showFeed(
-  { args, out, signal }: Invocation,
-  feed: Feed,
-  more: Pick<Shown, 'opening' | 'lesson'> = {},
-): Promise<undefined> {
+type PageExtras = Pick<Shown, 'opening' | 'lesson'>
+
+/** Serves the page first, and runs the feed then. The command needs `PAGE_OPTIONS`. */
+export function showFeed(invocation: Invocation, feed: Feed, more: PageExtras = {}): Promise<undefined> {
+  const { out, signal } = invocation
   const timeline = new Timeline(feed.outline)
-  const { controls, origin } = feed
-  const page = await openPage({ timeline, controls, origin, ...more }, { port: args.number('port') })
-  try {
-    out.record({ url: page.url }, `${feed.outline.name} is at ${page.url}; Ctrl-C ends it`)
+  let { controls } = feed
+  const shown: Shown = {
+    ...{ timeline, origin: feed.origin, ...more },
+    get controls() {
+      return controls
+    },
+  }
+  return showPage(invocation, shown, async () => {
     await feed.run(entries => timeline.add(entries), signal)
+    if (controls !== null && !signal.aborted)
+      out.note(`${feed.outline.name} has ended; the page shows what happened, until Ctrl-C`)
+    controls = null
+  })
+}
+
+/** Serves the page until Ctrl-C. @param meanwhile - work that begins once the page answers */
+export async function showPage(
+  { args, out, signal, host }: Invocation,
+  shown: Shown,
+  meanwhile: () => Promise<void> = async () => {},
+): Promise<undefined> {
+  if (args.flag('present')) Object.assign(shown, { opening: { ...shown.opening, presents: true } })
+  const place = {
+    address: args.string('address'),
+    port: args.number('port'),
+    needsTicket: args.flag('ticket'),
+  }
+  const page = await openPage(shown, place)
+  try {
+    out.record({ url: page.url }, `${shown.timeline.outline.name} is at ${page.url} until Ctrl-C`)
+    if (!args.flag('no-open')) openBrowser(host, page.url)
+    await meanwhile()
+    if (!signal.aborted) await once(signal, 'abort')
   } finally {
     await page.close()
   }

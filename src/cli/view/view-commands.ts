@@ -1,5 +1,6 @@
 /** Declarations of `view`; see {@link CommandSpec}. */
 import type { CommandSpec } from '../command.ts'
+import { PAGE_OPTIONS } from './page-options.ts'
 
 const view: CommandSpec = {
   name: 'view',
@@ -7,16 +8,7 @@ const view: CommandSpec = {
   arguments: [
     { name: 'LAB', summary: 'name of a lab that is up, path of a lab file, or path of a recording' },
   ],
-  options: {
-    port: {
-      type: 'integer',
-      value: 'N',
-      min: 0,
-      max: 65_535,
-      summary: 'port of the page',
-      fallback: 'a free one',
-    },
-  },
+  options: PAGE_OPTIONS,
   examples: [
     { command: 'view docs/examples/labs/dying-leader.yaml', text: 'three nodes elect their leader' },
   ],

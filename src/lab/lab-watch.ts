@@ -1,0 +1,150 @@
+/** Makes the timeline's entries of a lab in one process. Its nodes share one thread, so the entries need no merging. */
+import type { Node } from '../node/node.ts'
+import { NodeWatch } from '../node/watch/node-watch.ts'
+import type { EntrySink, FaultEntry, FindingEntry, TimelineEntry } from '../timeline/entries.ts'
+import { PlumbingTurns } from './plumbing-turns.ts'
+import type { LabEvent, Topology } from './topology.ts'
+
+/** Interval between two reports of the nodes' counts, in µs. */
+const COUNTS_US = 100_000
+/** Most entries that wait for an event to succeed. More are passed on, with the event. */
+const WAITING_MAX = 10_000
+
+/** For each action with a lasting effect: the kind of state that it sets, and true if that state is a fault. */
+const LASTING: Readonly<Record<string, readonly [kind: string, isFault: boolean]>> = {
+  ...{ cut: ['cut', true], join: ['cut', false], impair: ['impair', true], clear: ['impair', true] },
+  ...{ partition: ['partition', true], heal: ['partition', false] },
+  ...{ kill: ['life', true], stop: ['life', true], 'power-off': ['life', true] },
+  ...{ rot: ['life', true], restore: ['life', true], start: ['life', false], restart: ['life', false] },
+  ...{ pause: ['pause', true], continue: ['pause', false] },
+}
+
+/** Nodes are watched only while a sink follows. There is no timer, so that a simulation runs the same when watched. */
+export class LabWatch {
+  /** Reads the lab's clock, in µs. A simulation replaces it before its nodes start. */
+  nowUs = (): number => Math.round(performance.now() * 1_000)
+  private readonly nodes = new Map<string, Node>()
+  private readonly watches = new Map<string, NodeWatch>()
+  private readonly sinks = new Set<EntrySink>()
+  /** The faults that last, for sinks that come later. */
+  private readonly standing = new Map<string, FaultEntry>()
+  private readonly turns: PlumbingTurns
+  private waiting: TimelineEntry[] = []
+  /** Number of events that are being played. */
+  private playing = 0
+  private countsAtUs = 0
+
+  constructor({ nodes }: Topology) {
+    this.turns = new PlumbingTurns(nodes.map(({ name }) => name))
+  }
+
+  /** Gives a sink the faults that last, and all entries from now on. @returns a function that ends this */
+  follow(sink: EntrySink): () => void {
+    this.flush()
+    const us = this.nowUs()
+    sink([...this.standing.values()].map(fault => ({ ...fault, us })))
+    if (this.sinks.size > 0) sink([...this.nodes.values()].flatMap(node => rolesOf(node, us)))
+    this.sinks.add(sink)
+    if (this.sinks.size === 1) for (const node of this.nodes.values()) this.started(node)
+    return () => {
+      this.flush()
+      if (this.sinks.delete(sink) && this.sinks.size === 0) this.unwatch([...this.watches.keys()])
+    }
+  }
+
+  started(node: Node): void {
+    this.unwatch([node.name])
+    this.nodes.set(node.name, node)
+    if (this.sinks.size === 0) return
+    this.watches.set(node.name, new NodeWatch(node, { nowUs: this.nowUs, sink: this.take, isPrompt: true }))
+  }
+
+  ended(name: string): void {
+    this.unwatch([name])
+    this.nodes.delete(name)
+  }
+
+  private unwatch(names: readonly string[]): void {
+    for (const name of names) {
+      this.watches.get(name)?.close()
+      this.watches.delete(name)
+    }
+  }
+
+  /** Plays an event. If that succeeds, the event stands on the timeline, before its effects. */
+  async during({ action, targets, options }: Omit<LabEvent, 'atMs'>, play: () => unknown): Promise<void> {
+    const values = Object.fromEntries(Object.entries(options).map(([key, value]) => [key, String(value)]))
+    const fault: FaultEntry = { type: 'fault', us: this.nowUs(), action, targets, options: values }
+    // A change of a wire's impairment also joins it.
+    const joins = LASTING[action]?.[0] === 'impair' && this.standing.has(`cut ${targets[0]}`)
+    const faults = joins ? [{ ...fault, action: 'join', options: {} }, fault] : [fault]
+    this.take(faults)
+    this.playing++
+    try {
+      await play()
+      for (const one of faults) this.remember(one)
+    } catch (error) {
+      this.waiting = this.waiting.filter(entry => !faults.includes(entry as FaultEntry))
+      throw error
+    } finally {
+      this.playing--
+    }
+  }
+
+  private remember(fault: FaultEntry): void {
+    const [kind, isFault] = LASTING[fault.action] ?? []
+    const key = kind === 'partition' ? kind : `${kind} ${fault.targets[0]}`
+    if (kind === 'life') this.standing.delete(`pause ${fault.targets[0]}`)
+    if (isFault === true) this.standing.set(key, fault)
+    else this.standing.delete(key)
+  }
+
+  get isFollowed(): boolean {
+    return this.sinks.size > 0
+  }
+
+  find(finding: Omit<FindingEntry, 'type' | 'us'>): void {
+    this.take([{ type: 'finding', us: this.nowUs(), ...finding }])
+  }
+
+  lookAtPlumbing(node: string): void {
+    this.watches.get(node)?.reportPlumbing()
+    if (this.playing === 0) this.flush()
+  }
+
+  /** Gives the sinks all that waits, with the counts and the plumbing that are due. Call it often. */
+  report(): void {
+    if (this.sinks.size === 0) return
+    const us = this.nowUs()
+    if (us >= this.countsAtUs) {
+      this.countsAtUs = us + COUNTS_US
+      for (const watch of this.watches.values()) watch.report()
+      for (const node of this.turns.due(us)) this.watches.get(node)?.reportPlumbing()
+    }
+    if (this.playing === 0) this.flush()
+  }
+
+  /** Gives the sinks their last entries. The lab's shutdown is not shown. */
+  close(): void {
+    for (const watch of this.watches.values()) watch.report()
+    this.flush()
+    this.sinks.clear()
+    this.unwatch([...this.watches.keys()])
+  }
+
+  private readonly take: EntrySink = entries => {
+    if (this.sinks.size === 0) return
+    for (const entry of entries) this.waiting.push(entry)
+    if (this.waiting.length > WAITING_MAX) this.flush()
+  }
+
+  private flush(): void {
+    const { waiting } = this
+    if (waiting.length === 0) return
+    this.waiting = []
+    for (const sink of this.sinks) sink(waiting)
+  }
+}
+
+const rolesOf = ({ name, runtime }: Node, us: number): TimelineEntry[] =>
+  [...runtime.roles.values()].map(mark => ({ type: 'mark', node: name, us, ...mark }))

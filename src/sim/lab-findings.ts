@@ -1,0 +1,61 @@
+/** Puts the results of a simulated lab's programs on the timeline, each when it is known. */
+import type { LabWatch } from '../lab/lab-watch.ts'
+import type { LabAttacks } from './lab-attacks.ts'
+import type { CommitReport } from './lab-commits.ts'
+import type { LabFallacies } from './lab-fallacies.ts'
+import type { LabGroups } from './lab-groups.ts'
+import type { LabIperf } from './lab-iperf.ts'
+import { attackLine, beliefLine, commitLine, countLine, iperfLine, type ResultLine } from './lab-results.ts'
+
+interface FindingSources {
+  readonly iperf: LabIperf
+  readonly groups: LabGroups
+  readonly fallacies: LabFallacies
+  readonly attacks: LabAttacks
+}
+
+/** Interval between two looks at the results, in µs. */
+const LOOK_US = 100_000
+
+export class LabFindings {
+  private readonly watch: LabWatch
+  private readonly sources: FindingSources
+  /** Reports that are shown; for counts, the names of their stores. */
+  private readonly shown = new Set<unknown>()
+  private lookAtUs = 0
+
+  constructor(watch: LabWatch, sources: FindingSources) {
+    this.watch = watch
+    this.sources = sources
+  }
+
+  /** Shows the results that are new, if it is time to look. */
+  look(): void {
+    const { watch } = this
+    if (!watch.isFollowed || watch.nowUs() < this.lookAtUs) return
+    this.lookAtUs = watch.nowUs() + LOOK_US
+    this.showEnded()
+    for (const report of this.sources.groups.reports())
+      if (report.twice.length > 0) this.showOnce(report.stores.join(), () => countLine(report))
+  }
+
+  /** Shows the results that sum up a run. */
+  conclude(commits: readonly CommitReport[]): void {
+    this.showEnded()
+    for (const line of [...commits.map(commitLine), ...this.sources.groups.reports().map(countLine)])
+      this.watch.find(line)
+  }
+
+  private showEnded(): void {
+    const { iperf, fallacies, attacks } = this.sources
+    for (const report of iperf.reported) this.showOnce(report, () => iperfLine(report))
+    for (const report of fallacies.reported) this.showOnce(report, () => beliefLine(report))
+    for (const report of attacks.reported) this.showOnce(report, () => attackLine(report))
+  }
+
+  private showOnce(report: unknown, lineOf: () => ResultLine): void {
+    if (this.shown.has(report)) return
+    this.shown.add(report)
+    this.watch.find(lineOf())
+  }
+}

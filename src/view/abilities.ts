@@ -1,0 +1,35 @@
+/** The actions that each kind of lab offers, and the requests that the page's changes become. */
+import { StackError } from '../base/errors.ts'
+import type { LabMode } from '../lab/topology.ts'
+import type { PlumbingRequest } from '../node/control-requests.ts'
+import type { PlumbingChange } from '../service/view/shown.ts'
+
+const FAULTS = ['cut', 'join', 'impair', 'clear', 'partition', 'heal', 'kill', 'start', 'stop', 'restart']
+const PAUSES = ['pause', 'continue']
+
+export const ACTIONS_OF: Readonly<Record<LabMode, readonly string[]>> = {
+  inproc: FAULTS,
+  netns: [...FAULTS, ...PAUSES, 'power-off'],
+  sim: [...FAULTS, ...PAUSES, 'power-off', 'ping', 'call', 'iperf'],
+}
+
+const needsVirtualTime = (what: string): StackError =>
+  new StackError('ERR_NOT_SUPPORTED', `${what} needs virtual time`, { hint: 'run the lab with --mode sim' })
+
+/** A simulation plays every event of a lab file. @throws StackError `ERR_NOT_SUPPORTED` */
+export function checkHappening(mode: LabMode, what: string): void {
+  if (mode === 'sim') return
+  const [action = '', ...words] = what.trim().split(/\s+/)
+  if (!ACTIONS_OF[mode].includes(action)) throw needsVirtualTime(`"${action}" in this lab`)
+  if (words.some(word => word.startsWith('for='))) throw needsVirtualTime('"for="')
+}
+
+export function refusePace(): never {
+  throw needsVirtualTime('a pace')
+}
+
+export function plumbingRequestOf(change: PlumbingChange): PlumbingRequest {
+  const { stream, module } = change.at
+  if (change.op === 'remove') return { op: change.op, stream, module }
+  return { op: change.op, stream, below: module, module: change.module, options: change.options }
+}
