@@ -1,21 +1,96 @@
-/** The timeline: a lane for each node, in which time runs down. */
+/** The timeline's panel: steps, filters, lanes and their legend. */
 import type { VNode } from 'preact'
-import type { RowsAnswer } from '../../timeline/answers.ts'
-import { answerTo } from '../server.ts'
+import { useEffect } from 'preact/hooks'
 import { filter, isRunning, selected } from '../state.ts'
+import { Filters, isFiltered } from './filters.tsx'
+import { ALL_KINDS, KINDS } from './kinds.tsx'
+import { Lanes } from './lanes.tsx'
+import { follows, isScrolledAway, presentKinds, rows } from './position.ts'
+import { stepByKey, Transport } from './transport.tsx'
 
-const rows = answerTo<RowsAnswer>(
-  'rows',
-  () => ({ ...filter.value, around: selected.value ?? undefined, selected: selected.value ?? undefined }),
-  () => isRunning.value && selected.value === null,
-)
+function filterText(): string {
+  const { kinds, nodes, connection, key } = filter.value
+  const labels = presentKinds.value.filter(kind => kinds?.includes(kind)).map(kind => KINDS[kind].label)
+  if (kinds !== undefined && labels.length === 0)
+    return 'Every kind of event that this lab has is switched off.'
+  const parts = [
+    `There are no ${kinds === undefined ? 'events' : labels.join(' or ')}`,
+    nodes !== undefined && `on ${nodes.join(' or ')}`,
+    connection !== undefined && `of the connection “${connection}”`,
+    key !== undefined && `with “${key}” in their key`,
+  ]
+  return `${parts.filter(Boolean).join(' ')}.`
+}
+
+function Empty(): VNode {
+  if (presentKinds.value.length === 0)
+    return (
+      <div class="empty">
+        <p>{isRunning.value ? 'Nothing has happened yet.' : 'Nothing happened in this lab.'}</p>
+        {isRunning.value && (
+          <p>Events appear as soon as a node sends a packet, or you cut a link on the map.</p>
+        )}
+      </div>
+    )
+  return (
+    <div class="empty">
+      <p>{filterText()}</p>
+      <button
+        type="button"
+        onClick={() => (filter.value = isFiltered() ? {} : { kinds: ALL_KINDS, acks: true })}
+      >
+        {isFiltered() ? 'Clear filters' : 'Show all events'}
+      </button>
+    </div>
+  )
+}
+
+function Diagram(): VNode {
+  const answer = rows.value
+  if (answer === null) return <div class="empty" />
+  // Faults and gaps pass every key and connection, and would hide that nothing else does.
+  const isNarrowed = (filter.value.key ?? filter.value.connection) !== undefined
+  const isFound = answer.events.some(({ kind }) => !isNarrowed || (kind !== 'fault' && kind !== 'gap'))
+  return isFound || answer.hasEarlier || answer.hasLater ? <Lanes answer={answer} /> : <Empty />
+}
+
+function Legend(): VNode {
+  if (selected.value !== null)
+    return (
+      <p class="legend">
+        <span data-relation="before">
+          <b>Before:</b> may have led to it
+        </span>
+        <span data-relation="after">
+          <b>After:</b> may follow from it
+        </span>
+        <span data-relation="beside">
+          <b>Beside:</b> no message orders the two
+        </span>
+      </p>
+    )
+  if (isRunning.value && !follows.value)
+    return (
+      <p class="legend held">
+        {isScrolledAway.value
+          ? 'Holding still. The lab goes on: press Live to follow it.'
+          : 'Holding still while you point here. The lab goes on.'}
+      </p>
+    )
+  return <p class="legend">Time runs down. Arrows are messages. Click an event to see why it happened.</p>
+}
 
 export function TimelinePanel(): VNode {
+  useEffect(() => {
+    addEventListener('keydown', stepByKey)
+    return () => removeEventListener('keydown', stepByKey)
+  }, [])
   return (
     <section class="panel timeline" aria-label="Timeline">
-      {rows.value?.events.map(({ id, row, lane, text }) => (
-        <div key={id}>{`${row} ${lane} ${text}`}</div>
-      ))}
+      <Transport />
+      <Filters />
+      <Diagram />
+      <Legend />
     </section>
   )
 }

@@ -1,0 +1,83 @@
+/** One event in the lanes. */
+import { Component, type VNode } from 'preact'
+import { LAB_LANE, type PlacedEvent, type ShownEvent } from '../../timeline/answers.ts'
+import { secondsText } from '../format.ts'
+import { KINDS, Sign } from './kinds.tsx'
+
+const RELATION_TEXTS = {
+  before: 'before the selected event',
+  after: 'after the selected event',
+  beside: 'beside the selected event',
+  selected: '',
+}
+
+export const elementIdOf = (id: number): string => `event-${id}`
+
+export const laneText = (lane: string): string => (lane === LAB_LANE ? 'lab' : lane)
+
+/** Actions of a lab that do harm. The others end a fault, or start a program. */
+const HARMFUL = /^(cut|impair|partition|kill|stop|restart|power-off|rot|pause|clock|disk|attack)\b/
+
+/** The colour of an event, where that of its kind would mislead. */
+export function toneOf({ kind, text, isLost, isProblem }: ShownEvent): 'bad' | 'calm' | undefined {
+  if (isLost || isProblem) return 'bad'
+  return kind === 'fault' && !HARMFUL.test(text) ? 'calm' : undefined
+}
+
+/** The event's sign and words. */
+export function Wording({ event }: { readonly event: ShownEvent }): VNode {
+  return (
+    <>
+      <Sign path={event.isLost ? 'm3.5 3.5 9 9m0-9-9 9' : KINDS[event.kind].sign} />
+      <span class="words">
+        {event.isLost && <b>lost </b>}
+        {event.text}
+      </span>
+    </>
+  )
+}
+
+interface CardProps {
+  readonly event: PlacedEvent
+  /** Line and column of the grid. Column 0 reaches across all lanes. */
+  readonly line: number
+  readonly column: number
+}
+
+export class Card extends Component<CardProps> {
+  /** Each answer brings new objects for events that are drawn already. */
+  override shouldComponentUpdate({ event, line, column }: CardProps): boolean {
+    const { props } = this
+    const isSame = event.relation === props.event.relation && event.isLost === props.event.isLost
+    return !isSame || event.text !== props.event.text || line !== props.line || column !== props.column
+  }
+
+  override render({ event, line, column }: CardProps): VNode {
+    const { id, lane, kind, text, seconds, relation, from, isLost } = event
+    const spoken = [
+      `${laneText(lane)}, ${secondsText(seconds)}, ${kind}: ${text}`,
+      isLost && 'lost',
+      from !== undefined && kind !== 'packet' && `after a message from ${from.lane}`,
+      relation !== undefined && RELATION_TEXTS[relation],
+    ]
+    return (
+      // biome-ignore lint/a11y/useFocusableInteractive: the list has the focus, and names its active event
+      <div
+        role="option"
+        id={elementIdOf(id)}
+        class={column === 0 ? 'event across' : 'event'}
+        style={{ gridRow: `${line}`, gridColumn: column === 0 ? '2 / -1' : `${column}` }}
+        title={text}
+        aria-label={spoken.filter(Boolean).join(', ')}
+        aria-selected={relation === 'selected'}
+        data-id={id}
+        data-kind={kind}
+        data-tone={toneOf(event)}
+        data-role={event.role}
+        data-relation={relation}
+      >
+        <Wording event={event} />
+      </div>
+    )
+  }
+}

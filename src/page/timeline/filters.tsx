@@ -1,0 +1,143 @@
+/** The filters of the timeline: kinds, nodes, connection and key. */
+import type { VNode } from 'preact'
+import type { EventFilter, EventKind } from '../../timeline/answers.ts'
+import { filter, lab } from '../state.ts'
+import { ALL_KINDS, KINDS, Sign } from './kinds.tsx'
+import { appliedFilter, presentKinds, rows } from './position.ts'
+
+/** Most characters of a typed filter. */
+const TYPED_MAX = 200
+
+/** Changes parts of the filter. A part that is undefined or empty goes. */
+export function changeFilter(change: { [Part in keyof EventFilter]?: EventFilter[Part] | undefined }): void {
+  const parts = Object.entries({ ...filter.value, ...change })
+  filter.value = Object.fromEntries(parts.filter(([, value]) => value !== undefined && value !== ''))
+}
+
+export const isFiltered = (): boolean => Object.keys(filter.value).length > 0
+
+const toggled = <Item,>(items: readonly Item[], item: Item): Item[] =>
+  items.includes(item) ? items.filter(one => one !== item) : [...items, item]
+
+function toggleNode(name: string): void {
+  const nodes = toggled(filter.value.nodes ?? [], name)
+  changeFilter({ nodes: nodes.length > 0 ? nodes : undefined })
+}
+
+function Kinds(): VNode {
+  const { kinds, acks = true } = appliedFilter.value
+  const isShown = (kind: EventKind): boolean => kinds?.includes(kind) ?? true
+  // Kinds that have not occurred yet stay on: the first fault must not go unseen.
+  const toggle = (kind: EventKind): void => {
+    const coming = ALL_KINDS.filter(one => !presentKinds.value.includes(one))
+    const shown = filter.value.kinds ?? [...presentKinds.value.filter(isShown), ...coming]
+    changeFilter({ kinds: toggled(shown, kind) })
+  }
+  return (
+    <fieldset class="kinds" aria-label="Kinds of events">
+      {presentKinds.value.map(kind => (
+        <button
+          key={kind}
+          type="button"
+          data-kind={kind}
+          aria-pressed={isShown(kind)}
+          onClick={() => toggle(kind)}
+        >
+          <Sign path={KINDS[kind].sign} />
+          {KINDS[kind].label}
+        </button>
+      ))}
+      {presentKinds.value.includes('packet') && isShown('packet') && (
+        <button
+          type="button"
+          title="Packets that only acknowledge others"
+          aria-pressed={acks}
+          onClick={() => changeFilter({ acks: !acks })}
+        >
+          bare ACKs
+        </button>
+      )}
+    </fieldset>
+  )
+}
+
+function Nodes(): VNode {
+  const chosen = filter.value.nodes ?? []
+  return (
+    <>
+      <select
+        aria-label="Filter by node"
+        value=""
+        onChange={({ currentTarget }) => toggleNode(currentTarget.value)}
+      >
+        <option value="">{chosen.length === 0 ? 'All nodes' : 'Add a node'}</option>
+        {lab.outline.nodes
+          .filter(({ name }) => !chosen.includes(name))
+          .map(({ name }) => (
+            <option key={name}>{name}</option>
+          ))}
+      </select>
+      {chosen.map(name => (
+        <button
+          key={name}
+          type="button"
+          class="set"
+          aria-label={`Remove ${name} from the filter`}
+          onClick={() => toggleNode(name)}
+        >
+          {name} ×
+        </button>
+      ))}
+    </>
+  )
+}
+
+function Typed({ part, label }: { readonly part: 'key' | 'connection'; readonly label: string }): VNode {
+  const value = filter.value[part] ?? ''
+  return (
+    <input
+      type="search"
+      class={value === '' ? '' : 'set'}
+      name={part}
+      list={`${part}-choices`}
+      aria-label={`Filter by ${part}`}
+      placeholder={label}
+      maxLength={TYPED_MAX}
+      autocomplete="off"
+      value={value}
+      onInput={({ currentTarget }) => changeFilter({ [part]: currentTarget.value })}
+    />
+  )
+}
+
+/** Offers the keys or connections of the loaded events. */
+function Choices({ part }: { readonly part: 'key' | 'connection' }): VNode {
+  const texts = new Set(rows.value?.events.flatMap(event => event[part] ?? []))
+  return (
+    <datalist id={`${part}-choices`}>
+      {[...texts].sort().map(text => (
+        <option key={text} value={text} />
+      ))}
+    </datalist>
+  )
+}
+
+export function Filters(): VNode {
+  return (
+    <div class="bar filters">
+      <Kinds />
+      <div class="narrowing">
+        <Nodes />
+        <Typed part="connection" label="Connection" />
+        <Choices part="connection" />
+        <Typed part="key" label="Key" />
+        <Choices part="key" />
+        {isFiltered() && (
+          <button type="button" id="clear-filters" onClick={() => (filter.value = {})}>
+            Clear filters
+          </button>
+        )}
+      </div>
+    </div>
+  )
+}

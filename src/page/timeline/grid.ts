@@ -1,0 +1,31 @@
+/** Gives each event its lane and its line in the diagram. */
+import { LAB_LANE, type PlacedEvent } from '../../timeline/answers.ts'
+import type { OutlineNode } from '../../timeline/entries.ts'
+
+/** Most nodes that keep their lane while they have no events. */
+const STEADY_LANES_MAX = 8
+
+/** Names of the lanes, in the order of the lab's nodes. */
+export function lanesOf(
+  nodes: readonly OutlineNode[],
+  chosen: readonly string[] | undefined,
+  events: readonly PlacedEvent[],
+): string[] {
+  const busy = new Set(events.map(({ lane }) => lane))
+  const wanted = chosen ?? nodes.filter(({ kind }) => kind === 'stack').map(({ name }) => name)
+  const steady = wanted.length <= STEADY_LANES_MAX ? wanted : []
+  const known = nodes.map(({ name }) => name).filter(name => busy.has(name) || steady.includes(name))
+  return [...new Set([...known, ...busy])].filter(name => name !== LAB_LANE)
+}
+
+/** A line for each row. An event of the whole lab reaches across all lanes, so it gets a line of its own. */
+export function linesOf(events: readonly PlacedEvent[]): PlacedEvent[][] {
+  const lines: PlacedEvent[][] = []
+  for (const event of events) {
+    const above = lines.at(-1)?.[0]
+    if (above?.row === event.row && above.lane !== LAB_LANE && event.lane !== LAB_LANE)
+      lines.at(-1)!.push(event)
+    else lines.push([event])
+  }
+  return lines
+}
