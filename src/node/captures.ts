@@ -4,10 +4,10 @@ import { StackError } from '../base/errors.ts'
 import { openCaptureFile } from '../module/capture/capture-file.ts'
 import type { CaptureSink } from '../module/capture/capture-options.ts'
 import type { CaptureTotals } from '../module/capture/capture-recording.ts'
-import { type CapturePoint, captureAt } from './capture-point.ts'
+import type { CapturePoint } from './capture-point.ts'
 import type { CaptureRequest } from './control-requests.ts'
+import { startCapture } from './joints.ts'
 import type { Node } from './node.ts'
-import { findStream } from './plumbing.ts'
 
 const CAPTURES_MAX = 64
 
@@ -38,17 +38,13 @@ export class Captures {
   async start(request: CaptureRequest, sink?: CaptureSink): Promise<RunningCapture> {
     if (this.running.size + this.starting >= CAPTURES_MAX)
       throw new StackError('ERR_BUSY', `${CAPTURES_MAX} captures are running`)
-    const { runtime, whole } = this.node
     const stream = request.stream ?? linkWithPackets(this.node)
     if (stream === undefined) throw new StackError('ERR_NOT_FOUND', 'the node has no link to capture on')
     const openSink = (): CaptureSink => sink ?? fileSink(request)
     this.starting++
     let point: CapturePoint
     try {
-      point =
-        whole === null
-          ? captureAt(findStream(runtime, stream), request, openSink)
-          : await whole.capture({ ...request, stream }, openSink)
+      point = await startCapture(this.node, { ...request, stream }, openSink)
     } finally {
       this.starting--
     }

@@ -1,12 +1,9 @@
 /** POST /plumbing and POST /faults: changes to the modules of a node. */
 import type { FaultRequest, PlumbingRequest } from './control-requests.ts'
+import { changeStream } from './joints.ts'
 import type { Node } from './node.ts'
-import { requestOf, type StreamView } from './plumbing.ts'
+import { requestOf } from './plumbing.ts'
 import type { Reloaded } from './reload.ts'
-import { prepareStreamChange, type StreamChange } from './stream-change.ts'
-
-const changeStream = async ({ whole, runtime }: Node, change: StreamChange): Promise<StreamView> =>
-  whole?.changeStream(change) ?? (await prepareStreamChange(runtime, change)).commit()
 
 export async function changePlumbing(node: Node, request: PlumbingRequest): Promise<unknown> {
   if (request.op === 'load')
@@ -19,14 +16,7 @@ export async function changePlumbing(node: Node, request: PlumbingRequest): Prom
     const answers = await node.whole.ioctl(request)
     return { answer: answers[0], answers }
   }
-  const stream = await changeStream(node, request)
-  const labels = stream.instances.flatMap(({ kind, label }) => (kind === 'module' ? label : []))
-  const what =
-    request.op === 'configure'
-      ? `${request.module} ${JSON.stringify(request.options)}`
-      : labels.join(', ') || 'no module'
-  node.events.add('info', 'plumbing.changed', `${request.op} on ${stream.name}: ${what}`)
-  return { stream }
+  return { stream: await changeStream(node, request) }
 }
 
 /** Also logs the result: a module's author may be watching the node's events rather than the command. */
@@ -43,7 +33,5 @@ async function reload(node: Node, file: string, allowsOlder?: boolean): Promise<
 }
 
 export async function impairLink(node: Node, { link, impair }: FaultRequest): Promise<unknown> {
-  const stream = await changeStream(node, { op: 'faults', stream: link, impair })
-  node.events.add('info', 'link.impaired', `${link}: ${impair === null ? 'mended' : JSON.stringify(impair)}`)
-  return { stream }
+  return { stream: await changeStream(node, { op: 'faults', stream: link, impair }) }
 }

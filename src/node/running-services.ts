@@ -21,15 +21,18 @@ import { importFile } from './module-loader.ts'
 import type { Network } from './network.ts'
 import type { PartCounters } from './node-metrics.ts'
 import type { Processors } from './processors/tasks.ts'
+import type { SelfViewedNode } from './watch/self-view.ts'
 
-interface ServicesHost extends SocketHost, ObservedNode {
-  readonly name: string
-  readonly config: NodeConfig
-  readonly disk: Disk
-  readonly network: Network
-  readonly processors?: Processors | null
-  openPrograms(path: string): Promise<{ readonly path: string }>
-}
+type ServicesHost = SocketHost &
+  ObservedNode &
+  SelfViewedNode & {
+    readonly name: string
+    readonly config: NodeConfig
+    readonly disk: Disk
+    readonly network: Network
+    readonly processors?: Processors | null
+    openPrograms(path: string): Promise<{ readonly path: string }>
+  }
 
 /** A service, or one of those that a declaration hosts for a user. */
 interface ServiceUnit {
@@ -248,6 +251,7 @@ export class RunningServices {
       centres: node.config.centre?.address,
       machineSockets: async () => (await import('./machine-sockets.ts')).machineSockets(node.runtime),
       loadFileCheck: () => import('./file-mistakes.ts'),
+      loadSelfView: async () => (await import('./watch/self-view.ts')).viewSelf.bind(null, node),
       packageKeys: node.config.centre?.trusted ?? node.config.signing?.trusted,
       audit: auditOf(node.runtime),
       programEnvironment: async () => (await import('./program-environment.ts')).programEnvironment(node),

@@ -12,6 +12,7 @@ import type { Audit } from '../transport/audit.ts'
 import type { SignedCode } from '../trust/signatures/signed-code.ts'
 import type { PacketBalancer } from './balancer/packets.ts'
 import type { LimitReporter } from './service-limit.ts'
+import type { SelfView, SelfViewOptions } from './view/shown.ts'
 
 export interface ServicePort {
   readonly protocol: 'udp' | 'tcp'
@@ -129,6 +130,8 @@ export interface ServiceContext {
     mistakesOf(file: unknown): readonly string[]
     restartKeysOf(before: unknown, after: unknown): readonly string[]
   }>
+  /** Loads the function with which the node watches itself, for its page. */
+  loadSelfView(): Promise<(options: SelfViewOptions) => SelfView>
   /** The public keys that sign packages, or their files, as the node file names them. */
   readonly packageKeys?: readonly string[] | undefined
   /** The node's audit log; null if it keeps none. */

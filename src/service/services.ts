@@ -21,6 +21,7 @@ import { own } from './own/declaration.ts'
 import { rpcbind } from './rpcbind/declaration.ts'
 import { chargen, discard, echo } from './small/declaration.ts'
 import { store } from './store/declaration.ts'
+import { view } from './view/declaration.ts'
 import { witness } from './witness/declaration.ts'
 
 export const SERVICES = {
@@ -46,6 +47,7 @@ export const SERVICES = {
   centre,
   console: consoleService,
   boot,
+  view,
   own,
   app,
 }

@@ -1,8 +1,6 @@
 /** The actions that each kind of lab offers, and the requests that the page's changes become. */
 import { StackError } from '../base/errors.ts'
 import type { LabMode } from '../lab/topology.ts'
-import type { PlumbingRequest } from '../node/control-requests.ts'
-import type { PlumbingChange } from '../service/view/shown.ts'
 
 const FAULTS = ['cut', 'join', 'impair', 'clear', 'partition', 'heal', 'kill', 'start', 'stop', 'restart']
 const PAUSES = ['pause', 'continue']
@@ -28,8 +26,4 @@ export function refusePace(): never {
   throw needsVirtualTime('a pace')
 }
 
-export function plumbingRequestOf(change: PlumbingChange): PlumbingRequest {
-  const { stream, module } = change.at
-  if (change.op === 'remove') return { op: change.op, stream, module }
-  return { op: change.op, stream, below: module, module: change.module, options: change.options }
-}
+export { streamChangeOf as plumbingRequestOf } from '../node/watch/page-joints.ts'

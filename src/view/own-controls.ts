@@ -1,17 +1,12 @@
 /** The controls of a lab that runs in this process. */
-import { Readable } from 'node:stream'
 import { StackError } from '../base/errors.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import type { LiveLab } from '../lab/lab-port.ts'
 import type { LabMode } from '../lab/topology.ts'
-import { Captures } from '../node/captures.ts'
-import { changePlumbing } from '../node/control-plumbing.ts'
-import type { Node } from '../node/node.ts'
+import { changeStream } from '../node/joints.ts'
+import { captureOn, streamChangeOf } from '../node/watch/page-joints.ts'
 import type { Joint, LabControls } from '../service/view/shown.ts'
-import { ACTIONS_OF, checkHappening, plumbingRequestOf, refusePace } from './abilities.ts'
-
-/** Most bytes of a capture that wait for a slow reader; then the capture ends. */
-const WAITING_BYTES_MAX = 64 * 1024 * 1024
+import { ACTIONS_OF, checkHappening, refusePace } from './abilities.ts'
 
 export class OwnControls implements LabControls {
   private readonly mode: LabMode
@@ -60,35 +55,11 @@ export class OwnControls implements LabControls {
   }
 
   async plumb(change: Parameters<LabControls['plumb']>[0]): Promise<void> {
-    await changePlumbing(this.lab.nodes.node(change.at.node), plumbingRequestOf(change))
+    await changeStream(this.lab.nodes.node(change.at.node), streamChangeOf(change))
     this.lookAtPlumbing(change.at.node)
   }
 
   capture(at: Joint, signal: AbortSignal): AsyncIterable<Uint8Array> {
     return captureOn(this.lab.nodes.node(at.node), at, signal)
-  }
-}
-
-async function* captureOn(
-  node: Node,
-  { stream, module }: Joint,
-  signal: AbortSignal,
-): AsyncIterable<Uint8Array> {
-  const chunks = new Readable({ read() {} })
-  const write = (bytes: Uint8Array): void => {
-    chunks.push(Buffer.from(bytes))
-    // The module is writing, so it may be removed only later.
-    if (chunks.readableLength > WAITING_BYTES_MAX) setImmediate(() => end())
-  }
-  const sink = { startedAtUs: node.runtime.wallMs() * 1_000, write }
-  const { done, end } = await new Captures(node).start({ stream, module }, sink)
-  void done.then(() => chunks.push(null))
-  signal.addEventListener('abort', end, { once: true })
-  try {
-    if (signal.aborted) end()
-    yield* chunks
-  } finally {
-    signal.removeEventListener('abort', end)
-    end()
   }
 }

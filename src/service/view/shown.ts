@@ -36,3 +36,14 @@ export interface Shown {
   readonly opening?: Opening
   readonly lesson?: Lesson
 }
+
+export interface SelfViewOptions {
+  /** The page's port, whose packets are left out. */
+  readonly port: number
+  readonly mayPlumb: boolean
+}
+
+/** A node that watches itself, until `close`. */
+export interface SelfView extends Shown {
+  close(): void
+}

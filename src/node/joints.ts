@@ -1,0 +1,51 @@
+/** Changes and captures at the joints of a node's plumbing, on all its processors. */
+import type { CaptureSink } from '../module/capture/capture-options.ts'
+import type { Runtime } from '../streams/index.ts'
+import { type CapturePoint, captureAt } from './capture-point.ts'
+import type { CaptureRequest } from './control-requests.ts'
+import type { EventLog } from './event-log.ts'
+import { findStream, type StreamView } from './plumbing.ts'
+import { prepareStreamChange, type StreamChange } from './stream-change.ts'
+
+type StreamCapture = CaptureRequest & { stream: string }
+
+export interface PlumbedNode {
+  readonly runtime: Runtime
+  readonly events: Pick<EventLog, 'add'>
+  /** Null unless the node has several processors. */
+  readonly whole: {
+    changeStream(change: StreamChange): Promise<StreamView>
+    capture(request: StreamCapture, openSink: () => CaptureSink): Promise<CapturePoint>
+  } | null
+}
+
+/** Also logs the change. */
+export async function changeStream(
+  { whole, runtime, events }: PlumbedNode,
+  change: StreamChange,
+): Promise<StreamView> {
+  const stream = await (whole?.changeStream(change) ?? (await prepareStreamChange(runtime, change)).commit())
+  if (change.op === 'faults') {
+    const { impair } = change
+    events.add(
+      'info',
+      'link.impaired',
+      `${change.stream}: ${impair === null ? 'mended' : JSON.stringify(impair)}`,
+    )
+    return stream
+  }
+  const labels = stream.instances.flatMap(({ kind, label }) => (kind === 'module' ? label : []))
+  const what =
+    change.op === 'configure'
+      ? `${change.module} ${JSON.stringify(change.options)}`
+      : labels.join(', ') || 'no module'
+  events.add('info', 'plumbing.changed', `${change.op} on ${stream.name}: ${what}`)
+  return stream
+}
+
+export const startCapture = (
+  { whole, runtime }: PlumbedNode,
+  request: StreamCapture,
+  openSink: () => CaptureSink,
+): CapturePoint | Promise<CapturePoint> =>
+  whole?.capture(request, openSink) ?? captureAt(findStream(runtime, request.stream), request, openSink)

@@ -1,0 +1,38 @@
+/** The page's changes and captures on a node of this process. */
+import { Readable } from 'node:stream'
+import type { Joint, PlumbingChange } from '../../service/view/shown.ts'
+import { type PlumbedNode, startCapture } from '../joints.ts'
+import type { StreamChange } from '../stream-change.ts'
+
+/** Most bytes of a capture that wait for a slow reader; then the capture ends. */
+const WAITING_BYTES_MAX = 64 * 1024 * 1024
+
+export function streamChangeOf(change: PlumbingChange): Exclude<StreamChange, { op: 'faults' }> {
+  const { stream, module } = change.at
+  if (change.op === 'remove') return { op: change.op, stream, module }
+  return { op: change.op, stream, below: module, module: change.module, options: change.options }
+}
+
+export async function* captureOn(
+  node: PlumbedNode,
+  { stream, module }: Joint,
+  signal: AbortSignal,
+): AsyncIterable<Uint8Array> {
+  const chunks = new Readable({ read() {} })
+  const write = (bytes: Uint8Array): void => {
+    chunks.push(Buffer.from(bytes))
+    // The module is writing, so it may be removed only later.
+    if (chunks.readableLength > WAITING_BYTES_MAX) setImmediate(() => end())
+  }
+  const sink = { startedAtUs: node.runtime.wallMs() * 1_000, write }
+  const { done, end } = await startCapture(node, { stream, module }, () => sink)
+  void done.then(() => chunks.push(null))
+  signal.addEventListener('abort', end, { once: true })
+  try {
+    if (signal.aborted) end()
+    yield* chunks
+  } finally {
+    signal.removeEventListener('abort', end)
+    end()
+  }
+}

@@ -1,0 +1,75 @@
+/** A node as its own page shows it, for `services.view`. */
+import { StackError } from '../../base/errors.ts'
+import type { SelfView, SelfViewOptions } from '../../service/view/shown.ts'
+import type { Outline } from '../../timeline/entries.ts'
+import { Timeline } from '../../timeline/timeline.ts'
+import type { NodeConfig } from '../config.ts'
+import { configured } from '../config-services.ts'
+import { changeStream, type PlumbedNode } from '../joints.ts'
+import { currentAddresses } from '../live-addresses.ts'
+import type { Network } from '../network.ts'
+import { hostNowUs } from './host-clock.ts'
+import { NodeWatch, type WatchedNode } from './node-watch.ts'
+import { captureOn, streamChangeOf } from './page-joints.ts'
+
+const REPORT_MS = 50
+
+export type SelfViewedNode = WatchedNode &
+  PlumbedNode & { readonly config: NodeConfig; readonly network: Network }
+
+function outlineOf(node: SelfViewedNode): Outline {
+  const { name, config } = node
+  const services = configured(config.services).map(service => service.name)
+  return {
+    name,
+    mode: 'node',
+    nodes: [
+      {
+        name,
+        kind: config.kind === 'switch' ? 'switch' : 'stack',
+        addresses: currentAddresses(node),
+        services,
+      },
+    ],
+    links: [...node.links.keys()].map(link => ({
+      ...{ name: link, kind: 'segment' as const, impair: null },
+      ends: [{ node: name, interfaces: [link] }],
+    })),
+  }
+}
+
+/** Watches the node until `close`. */
+export function viewSelf(node: SelfViewedNode, { port, mayPlumb }: SelfViewOptions): SelfView {
+  const timeline = new Timeline(outlineOf(node))
+  const watch = new NodeWatch(node, {
+    nowUs: hostNowUs,
+    sink: entries => timeline.add(entries),
+    hiddenPort: port,
+  })
+  const timer = setInterval(() => watch.report(), REPORT_MS).unref()
+  const refuse = (): never => {
+    throw new StackError('ERR_NOT_SUPPORTED', 'a node shows only itself', {
+      hint: 'for faults, use putnext view LAB',
+    })
+  }
+  const plumbed = (): PlumbedNode => {
+    if (mayPlumb) return node
+    throw new StackError('ERR_ACCESS', 'this page only looks', { hint: 'give services.view {plumb: true}' })
+  }
+  return {
+    timeline,
+    origin: 'the node itself',
+    controls: {
+      abilities: () => ({ actions: [], canPlumb: mayPlumb, pace: null }),
+      happen: refuse,
+      setPace: refuse,
+      lookAtPlumbing: () => watch.reportPlumbing(),
+      plumb: async change => void (await changeStream(plumbed(), streamChangeOf(change))),
+      capture: (at, signal) => captureOn(plumbed(), at, signal),
+    },
+    close: () => {
+      clearInterval(timer)
+      watch.close()
+    },
+  }
+}
