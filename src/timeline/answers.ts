@@ -28,13 +28,18 @@ export interface ShownEvent {
   readonly role?: string
 }
 
-/** An event matches if it matches every part that is given. Faults and gaps match any connection and key. */
+/**
+ * An event matches if it matches every part that is given. Faults and gaps match any connection and key. With both a
+ * connection and a key, packets match by the one and other events by the other.
+ */
 export interface EventFilter {
   readonly kinds?: readonly EventKind[]
   readonly nodes?: readonly string[]
   readonly connection?: string
   /** A part of the key. */
   readonly key?: string
+  /** False hides TCP segments that only acknowledge. */
+  readonly acks?: boolean
 }
 
 export interface RowsQuestion extends EventFilter {
@@ -72,6 +77,8 @@ export interface Cause {
 
 export interface WhyAnswer {
   readonly event: ShownEvent
+  /** The event and its main cause, in a sentence or two. */
+  readonly summary: string
   /** Fields of the event, such as a packet's headers. */
   readonly details: readonly (readonly [name: string, value: string])[]
   /** Depth first: each cause is followed by its own causes. */
@@ -93,7 +100,10 @@ export interface NodeState extends Rates {
 }
 
 export interface LinkState {
+  /** True also for a pair whose ends a partition separates. */
   readonly isCut: boolean
+  /** True if a partition separates ends of the link. A segment then still works within each group. */
+  readonly isPartitioned?: boolean
   /** The node whose packets alone are lost, if the link is cut one way. */
   readonly cutFrom?: string
   readonly impair: Readonly<Record<string, string>> | null

@@ -128,6 +128,7 @@ export class Timeline {
     const details = entry.type === 'packet' ? dissectEntry(entry).fields : []
     return {
       event: describer.show(place),
+      summary: describer.show(place).text,
       details,
       causes: new CauseFinder(table, describer).causesOf(place),
     }

@@ -51,6 +51,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
       nodes: v.exactOptional(v.array(text)),
       connection: v.exactOptional(text),
       key: v.exactOptional(text),
+      acks: v.exactOptional(v.boolean()),
       around: v.exactOptional(id),
       selected: v.exactOptional(id),
     }),
