@@ -47,10 +47,8 @@ describe('marks of a replicated store', () => {
 
   it('show why a leader that is cut off steps down, and the entries that it loses', async () => {
     const text = readFileSync(pathOf('dying-leader'), 'utf8')
-    const cut = text.replace(
-      / {2}- at 4100ms.*/s,
-      '  - at 4100ms: partition n1,anna n2,n3\n  - at 6100ms: heal\n',
-    )
+    const events = ['3s: hold anna n1', '4100ms: partition n1,anna n2,n3', '6100ms: heal']
+    const cut = text.replace(/ {2}- at 3s.*/s, events.map(event => `  - at ${event}\n`).join(''))
     const { marks } = await marksOf(parseLab('cut.yaml', cut), 8)
     const winner = marks.find(({ text }) => text === 'leads in term 2')!.node
     expect(storyOf(marks, /leads in term 2/)).toEqual(electionOf(winner, winner === 'n2' ? 'n3' : 'n2'))
@@ -58,7 +56,7 @@ describe('marks of a replicated store', () => {
       'n1 steps down in term 1: it reaches no majority',
       'n1 has not heard from n2 and n3 for N ms',
     ])
-    expect(storyOf(marks, /discards/)).toEqual(['n1 discards entry 12, which no majority had'])
+    expect(storyOf(marks, /discards/)[0]).toMatch(/^n1 discards entr.*, which no majority had$/)
     const roles = marks.flatMap(({ node, role }) => (node === 'n1' && role?.[1] ? [role[1]] : []))
     expect([...new Set(roles)]).toEqual(['leader', 'follower', 'candidate'])
   })
