@@ -1,11 +1,108 @@
-/** The map: nodes and links, with their state and traffic. */
+/** The map: nodes and links, with their state and traffic at the page's moment. */
+import { computed } from '@preact/signals'
 import type { VNode } from 'preact'
-import { now } from '../state.ts'
+import type { Moment } from '../../timeline/answers.ts'
+import { Canvas, frame } from '../canvas/canvas.tsx'
+import type { Spot } from '../canvas/geometry.ts'
+import { isMoving } from '../canvas/motion.ts'
+import { openedSpot } from '../canvas/spots.ts'
+import { CaptureBar } from '../plumbing/capture.tsx'
+import { lab, now } from '../state.ts'
+import { LinkCard, NodeCard } from './cards.tsx'
+import { layOutMap, linkId, nodeId } from './layout.ts'
+import { cableLook, faultOf, impairText, linkStateText, nodeLook } from './looks.ts'
+import { CableLabel, CableLine, middleOf, NodeTile, SegmentPill } from './shapes.tsx'
+
+/** Most cables of a map that writes rates beside them, and whose traffic moves smoothly. */
+const LABELLED_MAX = 24
+
+const { outline } = lab
+
+/** Few shapes of the frame, so that the nodes stay in their places while it changes a little. */
+const aspect = computed(() => {
+  const exact = frame.value.width / frame.value.height
+  return exact < 1.15 ? 1 : exact < 2 ? 1.5 : 2.5
+})
+const layout = computed(() => layOutMap(outline, aspect.value))
+const spots = computed((): Spot[] => [
+  ...[...layout.value.places].map(([id, place]) => ({ id, ...place })),
+  ...layout.value.cables.map(cable => ({ id: cable.id, ...middleOf(cable) })),
+])
+const hint = computed(() =>
+  now.value?.abilities?.actions.length
+    ? 'Click a link to cut or slow it, a node to kill it or to look inside.'
+    : 'Click a node or a link for its details.',
+)
+
+function Drawing({ moment }: { readonly moment: Moment }): VNode {
+  const { cables, trunks, isCompact } = layout.value
+  const isCrowded = isCompact || cables.length > LABELLED_MAX
+  const looks = cables.map(cable => ({ cable, ...cableLook(cable, moment) }))
+  const segments = outline.links.filter(({ name }) => layout.value.places.has(linkId(name)))
+  const faults = new Map(segments.map(({ name }) => [linkId(name), faultOf(moment.links[name])]))
+  return (
+    <g class={`${isMoving.value ? 'moves' : ''} ${isCrowded ? 'crowded' : ''} ${isCompact ? 'compact' : ''}`}>
+      {[...trunks].map(([hub, path]) => (
+        <g key={hub} class={`trunk ${faults.get(hub) ?? ''}`} data-opens={hub}>
+          <path class="reach" d={path} />
+          <path class="wire" d={path} />
+        </g>
+      ))}
+      {looks.map(look => (
+        <CableLine key={look.cable.id} {...look} rate="" trouble="" isCompact={isCompact} />
+      ))}
+      {segments.map(({ name }) => {
+        const state = moment.links[name]
+        const note = state?.isCut ? 'cut' : impairText(state?.impair ?? null)
+        const spoken = `segment ${name}, ${linkStateText(state)}`
+        return (
+          <SegmentPill key={name} {...{ name, note, spoken }} layout={layout.value} fault={faultOf(state)} />
+        )
+      })}
+      {outline.nodes.map(node => (
+        <NodeTile
+          key={node.name}
+          node={node}
+          layout={layout.value}
+          {...nodeLook(node, moment)}
+          {...(isCompact && { status: '' })}
+        />
+      ))}
+      {!isCrowded && looks.map(look => <CableLabel key={`label ${look.cable.id}`} {...look} />)}
+    </g>
+  )
+}
+
+function OpenedCard({ id, moment }: { readonly id: string; readonly moment: Moment }): VNode | null {
+  const node = outline.nodes.find(({ name }) => nodeId(name) === id)
+  if (node !== undefined) return <NodeCard node={node} moment={moment} />
+  const cable = layout.value.cables.find(one => one.id === id)
+  const link = cable?.link ?? outline.links.find(({ name }) => linkId(name) === id)
+  const member = cable?.nodes[1] === null ? cable.nodes[0] : null
+  return link === undefined ? null : <LinkCard {...{ link, member, moment }} />
+}
+
+/** "4 nodes, 1 dead" */
+function summaryOf({ nodes }: Moment): string {
+  const count = (wanted: string): number =>
+    Object.values(nodes).filter(({ state }) => state === wanted).length
+  const faults = ['paused', 'dead'].flatMap(state => (count(state) > 0 ? `${count(state)} ${state}` : []))
+  return [`${outline.nodes.length} ${outline.nodes.length === 1 ? 'node' : 'nodes'}`, ...faults].join(', ')
+}
 
 export function LabMap(): VNode {
+  const [moment, opened] = [now.value?.moment, openedSpot.value]
   return (
     <section class="panel map" aria-label="Map">
-      {JSON.stringify(now.value?.moment)}
+      <div class="bar">
+        <h2>Map</h2>
+        <span class="origin">{moment && summaryOf(moment)}</span>
+      </div>
+      <Canvas label="Nodes and links" size={layout.value} spots={spots.value} hint={hint.value}>
+        {moment && <Drawing moment={moment} />}
+      </Canvas>
+      {moment && opened !== null && <OpenedCard key={opened} id={opened} moment={moment} />}
+      <CaptureBar />
     </section>
   )
 }

@@ -1,6 +1,135 @@
-/** The plumbing of one node. */
+/** The plumbing of one node at the page's moment. */
+import { computed, signal } from '@preact/signals'
 import type { VNode } from 'preact'
+import { useLayoutEffect, useRef } from 'preact/hooks'
+import type { PlumbingAnswer } from '../../timeline/answers.ts'
+import { Canvas } from '../canvas/canvas.tsx'
+import type { Spot } from '../canvas/geometry.ts'
+import { isMoving } from '../canvas/motion.ts'
+import { closeCard, elementOf, focusedSpot, openedSpot } from '../canvas/spots.ts'
+import { countText } from '../format.ts'
+import { nodeId } from '../map/layout.ts'
+import { answerTo } from '../server.ts'
+import { isRunning, lab, now, plumbed, selected } from '../state.ts'
+import { CaptureBar } from './capture.tsx'
+import { BoxCard, JointCard } from './cards.tsx'
+import { layOutPlumbing } from './layout.ts'
+import { copiesText, PlumbingMeter } from './meter.ts'
+import { Box, JointKnob, Pipes } from './shapes.tsx'
+
+const answer = answerTo<PlumbingAnswer>(
+  'plumbing',
+  () => (plumbed.value === null ? null : { node: plumbed.value, at: selected.value ?? undefined }),
+  () => isRunning.value && selected.value === null,
+)
+
+/** Key of the stream that the user took out of those that are collapsed. */
+const chosen = signal<string | null>(null)
+
+/** Null while there is nothing to draw. The answer for the former node stays until that for the new one comes. */
+const shown = computed(() => {
+  const { now: entry = null, before = null } = answer.value ?? {}
+  if (entry === null || entry.node !== plumbed.value) return null
+  const layout = layOutPlumbing(entry.streams, chosen.value)
+  const knobs = layout.joints.filter(({ stream }) => stream !== null)
+  const spots: Spot[] = [...layout.boxes, ...knobs].sort((a, b) => a.y - b.y || a.x - b.x)
+  return { entry, layout, knobs, spots, meter: new PlumbingMeter(entry, before) }
+})
+
+function choose(key: string): void {
+  closeCard()
+  chosen.value = key
+}
+
+function backToMap(node: string): void {
+  plumbed.value = null
+  focusedSpot.value = nodeId(node)
+  requestAnimationFrame(() => elementOf(nodeId(node))?.focus({ preventScroll: true }))
+}
+
+function absenceText(node: string, isDead: boolean): string {
+  if (isDead) return `${node} is dead, so it has no streams. Start it on the map.`
+  if (isRunning.value && selected.value === null) return `Waiting for the plumbing of ${node}…`
+  return `The plumbing of ${node} was not watched at this moment. Select a later event, or look at a lab that runs.`
+}
+
+function Drawing({
+  node,
+  view,
+}: {
+  readonly node: string
+  readonly view: NonNullable<typeof shown.value>
+}): VNode {
+  const { entry, layout, knobs, spots, meter } = view
+  const canPlumb = now.value?.abilities?.canPlumb ?? false
+  const moves = isMoving.value && now.value?.moment.nodes[node]?.state === 'runs'
+  const box = layout.boxes.find(({ id }) => id === openedSpot.value)
+  const joint = knobs.find(({ id }) => id === openedSpot.value)
+  const hint = `Click a box for its counters${canPlumb ? ', a + to push a module or to capture' : ''}.`
+  return (
+    <>
+      <Canvas label={`Streams of ${node}`} size={layout} spots={spots} hint={hint}>
+        <g class={moves ? 'moves' : ''}>
+          {layout.joints.map(one => (
+            <Pipes key={`pipes ${one.id}`} joint={one} meter={meter} />
+          ))}
+          {layout.boxes.map(one => (
+            <Box key={one.id} box={one} />
+          ))}
+          {knobs.map(one => (
+            <JointKnob key={one.id} joint={one} canPush={canPlumb} />
+          ))}
+        </g>
+      </Canvas>
+      {box && <BoxCard key={box.id} {...{ node, meter, canPlumb, box, choose }} />}
+      {joint && <JointCard key={joint.id} {...{ node, meter, canPlumb, joint }} modules={entry.modules} />}
+      <p class="totals">
+        <span>
+          Copied since its start: <b>{copiesText(entry.copied) || 'nothing'}</b>
+        </span>
+        {entry.more > 0 && <span>{countText(entry.more)} further streams are not listed.</span>}
+      </p>
+    </>
+  )
+}
 
 export function Plumbing({ node }: { readonly node: string }): VNode {
-  return <section class="panel plumbing" aria-label={`Plumbing of ${node}`} />
+  const back = useRef<HTMLButtonElement>(null)
+  // The button that led here is gone, and the focus with it.
+  useLayoutEffect(() => {
+    if (focusedSpot.peek() === nodeId(node)) back.current!.focus({ preventScroll: true })
+  }, [])
+  const isDead = now.value?.moment.nodes[node]?.state === 'dead'
+  const { nodes, mode } = lab.outline
+  return (
+    <section class="panel plumbing" aria-label={`Plumbing of ${node}`}>
+      <div class="bar">
+        <button type="button" ref={back} onClick={() => backToMap(node)}>
+          ← Map
+        </button>
+        <h2>Plumbing of</h2>
+        <select
+          aria-label="Node"
+          value={node}
+          onChange={event => (plumbed.value = event.currentTarget.value)}
+        >
+          {nodes
+            .filter(({ kind }) => kind !== 'linux' || mode !== 'netns')
+            .map(({ name }) => (
+              <option key={name}>{name}</option>
+            ))}
+        </select>
+        <span class="group last legend">
+          <span class="write">↓ write</span>
+          <span class="read">↑ read</span>
+        </span>
+      </div>
+      {shown.value === null || isDead ? (
+        <p class="absent">{absenceText(node, isDead)}</p>
+      ) : (
+        <Drawing key={node} node={node} view={shown.value} />
+      )}
+      <CaptureBar />
+    </section>
+  )
 }

@@ -1,0 +1,36 @@
+/** Points and boxes of a drawing, in pixels at normal type. */
+
+export interface CanvasPoint {
+  readonly x: number
+  readonly y: number
+}
+
+export interface CanvasSize {
+  readonly width: number
+  readonly height: number
+}
+
+/** A place that can be clicked, and reached with the arrow keys. */
+export interface Spot extends CanvasPoint {
+  readonly id: string
+}
+
+/** The largest scale at which a drawing fits into a frame. */
+export const fitScale = (drawing: CanvasSize, frame: CanvasSize): number =>
+  Math.min(frame.width / drawing.width, frame.height / drawing.height)
+
+/** The nearest spot in a direction. A step to the side counts double. */
+export function nextSpot(spots: readonly Spot[], from: Spot, direction: CanvasPoint): Spot {
+  let [best, least] = [from, Number.POSITIVE_INFINITY]
+  for (const spot of spots) {
+    const [dx, dy] = [spot.x - from.x, spot.y - from.y]
+    const ahead = dx * direction.x + dy * direction.y
+    const cost = ahead + 2 * Math.abs(dx * direction.y - dy * direction.x)
+    if (ahead > 1 && cost < least) [best, least] = [spot, cost]
+  }
+  return best
+}
+
+/** Shortens a text to a number of characters, since SVG neither wraps nor clips it. */
+export const clipped = (text: string, length: number): string =>
+  text.length <= length ? text : `${text.slice(0, length - 1)}…`

@@ -1,0 +1,186 @@
+/** Places the boxes of a graph, so that neighbours are near and no two overlap. The same graph gets the same places. */
+import { type CanvasPoint, type CanvasSize, fitScale } from '../canvas/geometry.ts'
+
+/** Two boxes, by their numbers. */
+export type GraphEdge = readonly [number, number]
+
+const STRESS_ROUNDS = 60
+const PUSH_ROUNDS = 80
+const TURNS = 72
+/** Most boxes of a ring that is drawn round. A longer one is folded. */
+const ROUND_MAX = 12
+
+interface Movable {
+  x: number
+  y: number
+}
+
+/** The smallest box around boxes whose middles are given. */
+export function boundsOf(at: readonly CanvasPoint[], sizes: readonly CanvasSize[]): CanvasPoint & CanvasSize {
+  const x = Math.min(...at.map((one, i) => one.x - sizes[i]!.width / 2))
+  const y = Math.min(...at.map((one, i) => one.y - sizes[i]!.height / 2))
+  const width = Math.max(...at.map((one, i) => one.x + sizes[i]!.width / 2)) - x
+  return { x, y, width, height: Math.max(...at.map((one, i) => one.y + sizes[i]!.height / 2)) - y }
+}
+
+/** The first of the choices that can be shown largest. @param aspect - width of the frame, if its height is 1 */
+export function bestFit<Choice>(
+  choices: readonly Choice[],
+  aspect: number,
+  sizeOf: (choice: Choice) => CanvasSize,
+): Choice {
+  const scales = choices.map(choice => fitScale(sizeOf(choice), { width: aspect, height: 1 }))
+  const best = Math.max(...scales)
+  // Rounding must not decide between symmetric choices.
+  return choices[scales.findIndex(scale => scale > best * 0.995)]!
+}
+
+/** The boxes in their order, if the graph is one chain or one long ring. */
+function chainOf(neighbours: readonly (readonly number[])[]): number[] | null {
+  if (neighbours.some(({ length }) => length > 2)) return null
+  const end = neighbours.findIndex(({ length }) => length < 2)
+  if (end < 0 && neighbours.length <= ROUND_MAX) return null
+  const chain = new Set([Math.max(0, end)])
+  for (const at of chain) {
+    const next = neighbours[at]!.find(one => !chain.has(one))
+    if (next !== undefined) chain.add(next)
+  }
+  return chain.size === neighbours.length ? [...chain] : null
+}
+
+/** Folds a chain into rows. A ring comes back to its start in a column of its own. */
+function folded(chain: readonly number[], isRing: boolean, columns: number): CanvasPoint[] {
+  const rows = 2 * Math.ceil(chain.length / (columns + 1) / 2)
+  const ahead = isRing ? Math.min(chain.length - rows, rows * columns) : chain.length
+  const places: CanvasPoint[] = []
+  for (const [i, box] of chain.entries()) {
+    const [y, step] = [Math.floor(i / columns), i % columns]
+    places[box] = i < ahead ? { x: y % 2 ? columns - 1 - step : step, y } : { x: -1, y: chain.length - 1 - i }
+  }
+  return places
+}
+
+/** Lengths of the shortest ways from one box. Boxes that it cannot reach count as a little further than all others. */
+function distancesFrom(start: number, neighbours: readonly (readonly number[])[], radii: number[]): number[] {
+  const distances = neighbours.map((_, i) => (i === start ? 0 : Number.POSITIVE_INFINITY))
+  const waiting = new Set([start])
+  for (const at of waiting) {
+    waiting.delete(at)
+    for (const next of neighbours[at]!) {
+      const distance = distances[at]! + radii[at]! + radii[next]!
+      if (distance >= distances[next]!) continue
+      distances[next] = distance
+      waiting.add(next)
+    }
+  }
+  const far = Math.max(...distances.filter(Number.isFinite)) + radii[start]!
+  return distances.map((distance, i) => (Number.isFinite(distance) ? distance : far + radii[i]!))
+}
+
+/** Stress majorization (Gansner, Koren and North, 2004): distances in the plane approach those in the graph. */
+function relaxed(neighbours: readonly (readonly number[])[], radii: number[]): Movable[] {
+  const wanted = neighbours.map((_, i) => distancesFrom(i, neighbours, radii))
+  const farthest = (score: (i: number) => number): number =>
+    wanted.reduce((best, _, i) => (score(i) > score(best) ? i : best), 0)
+  // Start from the distances to four outlying boxes, so that a mesh does not end up folded.
+  const a = wanted[farthest(i => wanted[0]![i]!)]!
+  const b = wanted[farthest(i => a[i]!)]!
+  const c = wanted[farthest(i => Math.min(a[i]!, b[i]!) - Math.abs(a[i]! - b[i]!) / 8)]!
+  const d = wanted[farthest(i => c[i]! + Math.min(a[i]!, b[i]!))]!
+  const turn = (2 * Math.PI) / wanted.length
+  const places = wanted.map((_, i) => ({
+    x: (a[i]! - b[i]!) / 2 + Math.cos(i * turn) / 2,
+    y: (c[i]! - d[i]!) / 2 + Math.sin(i * turn) / 2,
+  }))
+  for (let round = 0; round < STRESS_ROUNDS; round++)
+    for (const [i, one] of places.entries()) {
+      let [x, y, sum] = [0, 0, 0]
+      for (let j = 0; j < places.length; j++) {
+        if (j === i) continue
+        const other = places[j]!
+        const dx = one.x - other.x
+        const dy = one.y - other.y
+        const distance = wanted[i]![j]!
+        const weight = 1 / (distance * distance)
+        const stretch = distance / (Math.sqrt(dx * dx + dy * dy) || 1)
+        x += weight * (other.x + dx * stretch)
+        y += weight * (other.y + dy * stretch)
+        sum += weight
+      }
+      if (sum > 0) Object.assign(one, { x: x / sum, y: y / sum })
+    }
+  return places
+}
+
+/** Pushes overlapping boxes apart, and then enlarges the whole until no overlap is left. */
+function separated(places: Movable[], sizes: readonly CanvasSize[]): CanvasPoint[] {
+  let worst = 1
+  for (let round = PUSH_ROUNDS; round >= 0; round--) {
+    worst = 1
+    for (const [i, one] of places.entries())
+      for (let j = 0; j < i; j++) {
+        const other = places[j]!
+        const dx = one.x - other.x || 0.001
+        const dy = one.y - other.y
+        const apart = Math.max(
+          (2 * Math.abs(dx)) / (sizes[i]!.width + sizes[j]!.width),
+          (2 * Math.abs(dy)) / (sizes[i]!.height + sizes[j]!.height),
+        )
+        if (apart >= 1) continue
+        worst = Math.min(worst, apart)
+        const push = round === 0 ? 0 : (1 / apart - 1) / 2
+        one.x += dx * push
+        one.y += dy * push
+        other.x -= dx * push
+        other.y -= dy * push
+      }
+    if (worst === 1) break
+  }
+  return places.map(({ x, y }) => ({ x: x / worst, y: y / worst }))
+}
+
+/**
+ * @param sizes - of the boxes with the room around them, in cells; a node takes one cell
+ * @param aspect - width of the frame in cells, if its height is one cell
+ * @returns the middles of the boxes, in cells
+ */
+export function arrange(
+  sizes: readonly CanvasSize[],
+  edges: readonly GraphEdge[],
+  aspect: number,
+): CanvasPoint[] {
+  const sets = sizes.map(() => new Set<number>())
+  for (const [a, b] of edges) {
+    sets[a]!.add(b)
+    sets[b]!.add(a)
+  }
+  const neighbours = sets.map(set => [...set])
+  const sizeOf = (places: readonly CanvasPoint[]): CanvasSize => boundsOf(places, sizes)
+  const chain = sizes.every(({ width, height }) => width * height <= 1) ? chainOf(neighbours) : null
+  if (chain !== null) {
+    const isRing = neighbours.every(({ length }) => length === 2)
+    const widths = chain.map((_, i) => chain.length - i).filter(columns => columns > 1 || chain.length === 1)
+    return bestFit(
+      widths.map(columns => folded(chain, isRing, columns)),
+      aspect,
+      sizeOf,
+    )
+  }
+  const radii = sizes.map(({ width, height }) => (width + height) / 4)
+  const places = relaxed(neighbours, radii)
+  // The first turn lays the first edge level, which makes regular shapes upright.
+  const [from, to] = (edges[0] ?? [0, 0]).map(i => places[i]!)
+  const level = Math.atan2(to!.y - from!.y, to!.x - from!.x)
+  const turned = Array.from({ length: TURNS }, (_, step) => {
+    const angle = (step * Math.PI) / (TURNS / 2) - level
+    const [cos, sin] = [Math.cos(angle), Math.sin(angle)]
+    return places.map(({ x, y }) => ({ x: x * cos - y * sin, y: x * sin + y * cos }))
+  })
+  const isFew = sizes.length <= ROUND_MAX
+  if (!isFew) return separated(bestFit(turned, aspect, sizeOf), sizes)
+  return bestFit(
+    turned.map(one => separated(one, sizes)),
+    aspect,
+    sizeOf,
+  )
+}

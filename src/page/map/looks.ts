@@ -1,0 +1,141 @@
+/** The state of nodes and cables at a moment, in the words and classes that the map shows. */
+import type { LinkState, Moment, NodeState, Rates } from '../../timeline/answers.ts'
+import type { OutlineNode } from '../../timeline/entries.ts'
+import { flowLevel } from '../canvas/flow.ts'
+import { bitsText, bytesText, countText } from '../format.ts'
+import type { Cable } from './layout.ts'
+
+/** Roles that stand out. */
+const LEADING = /^(leader|master|coordinator|holder|holds)\b/
+
+export const KIND_TEXTS = { stack: 'node', linux: 'kernel host', switch: 'switch' } as const
+
+/** The number of a node's group in a partition. The nodes that no group names form one more. */
+export function groupOf({ partition }: Moment, node: string): number {
+  const group = partition?.findIndex(names => names.includes(node)) ?? 0
+  return group < 0 ? partition!.length : group
+}
+
+export const isAlone = (moment: Moment, node: string): boolean =>
+  moment.partition !== null &&
+  Object.keys(moment.nodes).every(other => other === node || groupOf(moment, other) !== groupOf(moment, node))
+
+/** The node's place in a partition. Empty if there is none, or if it only cuts single nodes off from this one's group. */
+export function groupText(moment: Moment, node: string): string {
+  if (moment.partition === null) return ''
+  if (isAlone(moment, node)) return 'cut off'
+  const group = groupOf(moment, node)
+  const isSplit = Object.keys(moment.nodes).some(
+    other => groupOf(moment, other) !== group && !isAlone(moment, other),
+  )
+  return isSplit ? `group ${group + 1}` : ''
+}
+
+export const rolesText = (roles: NodeState['roles']): string =>
+  Object.entries(roles)
+    .map(([part, role]) => `${role} (${part})`)
+    .join(', ')
+
+export const impairText = (impair: LinkState['impair']): string =>
+  Object.entries(impair ?? {})
+    .map(pair => pair.join(' '))
+    .join(', ')
+
+function troubleText({ lostPerSecond, queuedBytes }: Pick<Rates, 'lostPerSecond' | 'queuedBytes'>): string {
+  const parts = [
+    lostPerSecond > 0 && `${countText(lostPerSecond)}/s lost`,
+    queuedBytes > 0 && `${bytesText(queuedBytes)} queued`,
+  ]
+  return parts.filter(Boolean).join(', ')
+}
+
+export function ratesText(rates: Rates | undefined): string {
+  if (rates === undefined) return ''
+  const sent = `${bitsText(rates.bitsPerSecond)}, ${countText(rates.packetsPerSecond)} packets/s`
+  return [sent, troubleText(rates)].filter(Boolean).join(', ')
+}
+
+export interface NodeLook {
+  readonly state: NodeState['state']
+  readonly role: string
+  readonly leads: boolean
+  readonly group: string
+  /** The node's rate, or its state if it does not run. */
+  readonly status: string
+  readonly spoken: string
+}
+
+export function nodeLook({ name, kind }: OutlineNode, moment: Moment): NodeLook {
+  const { state = 'runs', roles = {}, bitsPerSecond = 0 } = moment.nodes[name] ?? {}
+  const all = Object.values(roles)
+  const leading = all.find(role => LEADING.test(role))
+  const group = groupText(moment, name)
+  return {
+    ...{ state, group, role: leading ?? all[0] ?? '', leads: leading !== undefined },
+    status: state !== 'runs' ? state : bitsPerSecond > 0 ? bitsText(bitsPerSecond) : 'idle',
+    spoken: [`${KIND_TEXTS[kind]} ${name}`, state, rolesText(roles), group].filter(Boolean).join(', '),
+  }
+}
+
+export type LinkFault = 'none' | 'impaired' | 'cut' | 'one-way' | 'parted'
+
+export const faultOf = (link: LinkState | undefined): LinkFault =>
+  link?.isCut ? (link.cutFrom === undefined ? 'cut' : 'one-way') : link?.impair ? 'impaired' : 'none'
+
+export function linkStateText(link: LinkState | undefined): string {
+  const cut = link?.isCut && (link.cutFrom === undefined ? 'cut' : `cut from ${link.cutFrom}`)
+  return [cut, link?.impair && `impaired: ${impairText(link.impair)}`].filter(Boolean).join(', ') || 'works'
+}
+
+/** True if a partition keeps the cable's node from all others that the cable leads to. */
+export function isParted({ link, nodes: [node] }: Pick<Cable, 'link' | 'nodes'>, moment: Moment): boolean {
+  if (moment.partition === null) return false
+  const group = groupOf(moment, node)
+  return link.ends.every(end => end.node === node || groupOf(moment, end.node) !== group)
+}
+
+export interface CableLook {
+  readonly fault: LinkFault
+  /** True if a one-way cut loses the packets of the cable's second node. */
+  readonly isCutBack: boolean
+  /** Levels of the traffic from its first node, and from its second. */
+  readonly forth: number
+  readonly back: number
+  readonly rate: string
+  /** The fault in words. */
+  readonly note: string
+  readonly trouble: string
+  readonly spoken: string
+}
+
+export function cableLook(cable: Cable, moment: Moment): CableLook {
+  const { link, nodes } = cable
+  const state = moment.links[link.name]
+  const isMember = nodes[1] === null
+  const fault = faultOf(state) !== 'cut' && isParted(cable, moment) ? 'parted' : faultOf(state)
+  const ends = nodes.map(node =>
+    node === null || moment.nodes[node]?.state === 'dead' ? undefined : state?.ends[node],
+  )
+  const sum = (key: keyof Rates): number => (ends[0]?.[key] ?? 0) + (ends[1]?.[key] ?? 0)
+  const isOpen = fault !== 'cut' && fault !== 'parted'
+  const level = (end: 0 | 1): number =>
+    isOpen && state?.cutFrom !== nodes[end] && moment.nodes[nodes[end] ?? '']?.state === 'runs'
+      ? flowLevel(ends[end]?.packetsPerSecond ?? 0)
+      : 0
+  const notes = {
+    none: '',
+    impaired: impairText(state?.impair ?? null),
+    cut: 'cut',
+    'one-way': `cut from ${state?.cutFrom}`,
+    parted: 'partition',
+  }
+  const name = isMember ? `cable of ${nodes[0]} to ${link.name}` : `link ${link.name}`
+  return {
+    ...{ fault, isCutBack: state?.cutFrom === nodes[1], forth: level(0), back: level(1) },
+    // A segment shows its own faults, and its members their rates.
+    rate: isOpen && !isMember && sum('bitsPerSecond') > 0 ? bitsText(sum('bitsPerSecond')) : '',
+    note: isMember && fault !== 'parted' ? '' : notes[fault],
+    trouble: troubleText({ lostPerSecond: sum('lostPerSecond'), queuedBytes: sum('queuedBytes') }),
+    spoken: `${name}, ${fault === 'parted' ? 'cut by a partition' : linkStateText(state)}`,
+  }
+}

@@ -1,0 +1,204 @@
+/** The shapes of the map. Their properties are plain values, so that only those that change are drawn again. */
+import type { VNode } from 'preact'
+import type { OutlineNode } from '../../timeline/entries.ts'
+import { flowClass } from '../canvas/flow.ts'
+import { type CanvasPoint, type CanvasSize, clipped } from '../canvas/geometry.ts'
+import { useSpot } from '../canvas/spots.ts'
+import { type Cable, linkId, type MapLayout, nodeId } from './layout.ts'
+import { type CableLook, KIND_TEXTS, type LinkFault, type NodeLook } from './looks.ts'
+
+/** Paths in a square of 16 around the origin. */
+const ICONS = {
+  stack: 'M-7-7h14v4h-14zM-7 3h14v4h-14zM-3-3v6M3-3v6',
+  linux: 'M-8-7h16v14h-16zM-4.5-3l3 3-3 3M1 3h4',
+  switch: 'M-7-4h14M4-7l3 3-3 3M7 4h-14M-4 1l-3 3 3 3',
+  dead: 'M-5-5l10 10M5-5l-10 10',
+  paused: 'M-3-5v10M3-5v10',
+  crown: 'M-6 4l-1-8 4 3 3-5 3 5 4-3-1 8z',
+} as const
+
+/** Marks on a cable. That of a one-way cut is an arrow that runs into a wall. */
+const FAULT_ICONS: Readonly<Record<LinkFault, string | null>> = {
+  none: null,
+  impaired: 'M-6 0q3-7 6 0t6 0',
+  cut: 'M-4-4l8 8M4-4l-8 8',
+  'one-way': 'M-6 0h7M-2-3l3 3-3 3M4.5-4v8',
+  parted: 'M-2.5-5v10M2.5-5v10',
+}
+
+const moveTo = ({ x, y }: CanvasPoint): string => `translate(${x} ${y})`
+
+/** Attributes of a rectangle around the origin. */
+const around = ({ width, height }: CanvasSize, grown = 0): object => ({
+  ...{ x: -width / 2 - grown, y: -height / 2 - grown },
+  ...{ width: width + 2 * grown, height: height + 2 * grown },
+})
+
+function Badge(props: { text: string; kind: string; y: number; hasCrown?: boolean }): VNode {
+  const { kind, y, hasCrown = false } = props
+  const text = clipped(props.text, 18)
+  const width = text.length * 6.2 + (hasCrown ? 34 : 14)
+  return (
+    <g class={`badge ${kind}`} transform={moveTo({ x: 0, y })}>
+      <rect {...around({ width, height: 17 })} rx="8.5" />
+      {hasCrown && <path d={ICONS.crown} transform={`translate(${13 - width / 2} 0.5) scale(0.85)`} />}
+      <text x={hasCrown ? 8 : 0} y="3.8">
+        {text}
+      </text>
+    </g>
+  )
+}
+
+export function NodeTile(
+  props: NodeLook & { readonly node: OutlineNode; readonly layout: MapLayout },
+): VNode {
+  const { node, layout, state, role, leads, group, status, spoken } = props
+  const { tile, isCompact } = layout
+  const [id, left] = [nodeId(node.name), -tile.width / 2]
+  const icon = state !== 'runs' ? ICONS[state] : isCompact && leads ? ICONS.crown : ICONS[node.kind]
+  const corner = node.kind === 'linux' ? 2 : isCompact ? 6 : 10
+  const services =
+    node.services.join(', ') || (node.kind === 'stack' ? node.addresses[0] : KIND_TEXTS[node.kind])
+  return (
+    <g
+      class={`tile ${node.kind} ${state} ${leads ? 'leads' : ''}`}
+      transform={moveTo(layout.places.get(id)!)}
+      {...useSpot(id, spoken)}
+    >
+      <rect class="ring" {...around(tile, 5)} rx={corner + 4} />
+      <rect class="body" {...around(tile)} rx={corner} />
+      <path
+        class="icon"
+        d={icon}
+        transform={`translate(${left + (isCompact ? 12 : 20)}) scale(${isCompact ? 0.65 : 1.1})`}
+      />
+      {isCompact ? (
+        <text class="name" x={left + 22} y="4.5">
+          {clipped(node.name, 15)}
+        </text>
+      ) : (
+        <>
+          <text class={node.name.length > 9 ? 'name long' : 'name'} x={left + 38} y="-6">
+            {clipped(node.name, 15)}
+          </text>
+          <text x={left + 38} y="7">
+            {clipped(services ?? '', 16)}
+          </text>
+          <text class="status" x={left + 38} y="20">
+            {status}
+          </text>
+          {role !== '' && (
+            <Badge text={role} kind={leads ? 'leading' : ''} y={-tile.height / 2 - 1} hasCrown={leads} />
+          )}
+        </>
+      )}
+      {group !== '' && (
+        <Badge text={isCompact ? group.replace(/^\w+ /, '') : group} kind="parted" y={tile.height / 2 + 4} />
+      )}
+    </g>
+  )
+}
+
+export function CableLine(props: CableLook & { readonly cable: Cable; readonly isCompact: boolean }): VNode {
+  const { cable, isCompact, fault, isCutBack, forth, back, spoken } = props
+  const { from, to } = cable
+  const half = Math.hypot(to.x - from.x, to.y - from.y) / 2
+  const degrees = (Math.atan2(to.y - from.y, to.x - from.x) * 180) / Math.PI
+  const isMember = cable.nodes[1] === null
+  const lane = isMember ? 0 : isCompact ? 2.5 : 4
+  const icon = isMember && fault !== 'parted' ? null : FAULT_ICONS[fault]
+  return (
+    <g
+      class={`cable ${fault}`}
+      transform={`${moveTo(middleOf(cable))} rotate(${degrees})`}
+      {...useSpot(cable.id, spoken)}
+    >
+      <rect class="ring" {...around({ width: 2 * half, height: isCompact ? 16 : 22 })} rx="6" />
+      <path class="wire" d={`M${-half} 0H${half}`} />
+      {forth > 0 && <path class={flowClass(forth)} d={`M${-half} ${lane}H${half}`} />}
+      {back > 0 && <path class={flowClass(back)} d={`M${half} ${-lane}H${-half}`} />}
+      {icon !== null && (
+        <g
+          class="sign"
+          transform={`rotate(${fault === 'one-way' ? (isCutBack ? 180 : 0) : fault === 'parted' ? 0 : -degrees}) scale(${isCompact ? 0.7 : 1})`}
+        >
+          <circle r="10" />
+          <path d={icon} />
+        </g>
+      )}
+    </g>
+  )
+}
+
+export const middleOf = ({ from, to }: Cable): CanvasPoint => ({
+  x: (from.x + to.x) / 2,
+  y: (from.y + to.y) / 2,
+})
+
+/** The words at a cable: above and below a level one, beside a steep one. */
+export function CableLabel({
+  cable,
+  fault,
+  rate,
+  note,
+  trouble,
+}: CableLook & { readonly cable: Cable }): VNode {
+  const [dx, dy] = [cable.to.x - cable.from.x, cable.to.y - cable.from.y]
+  const isLevel = Math.abs(dy) < Math.abs(dx) * 0.3
+  const notes = note.split(', ').filter(Boolean)
+  const lines = [
+    ...(rate === '' ? [] : [{ text: rate, kind: '' }]),
+    ...(notes.length > 2 ? [notes[0]!, `and ${notes.length - 1} more`] : notes).map(text => ({
+      text,
+      kind: fault,
+    })),
+    ...trouble
+      .split(', ')
+      .flatMap(text => (text === '' ? [] : { text, kind: text.endsWith('lost') ? 'cut' : '' })),
+  ]
+  const above = Math.ceil(lines.length / 2)
+  // Beside a slanted cable the words move to the side on which it leaves room.
+  const slant =
+    Math.abs(dx) < 8 ? 0 : -Math.sign(dx * dy) * Math.min(1, Math.abs(dx / dy)) * (lines.length * 5 + 2)
+  const yOf = (i: number): number =>
+    isLevel ? (i - above) * 12 + (i < above ? -2 : 22) : (i - (lines.length - 1) / 2) * 12 + 4 + slant
+  return (
+    <g class={isLevel ? 'label' : 'label beside'} transform={moveTo(middleOf(cable))}>
+      {lines.map(({ text, kind }, i) => (
+        <text key={yOf(i)} class={`haloed ${kind}`} x={isLevel ? 0 : 14} y={yOf(i)}>
+          {clipped(text, 20)}
+        </text>
+      ))}
+    </g>
+  )
+}
+
+interface SegmentProps {
+  readonly name: string
+  readonly layout: MapLayout
+  readonly fault: LinkFault
+  readonly note: string
+  readonly spoken: string
+}
+
+export function SegmentPill({ name, layout, fault, note, spoken }: SegmentProps): VNode {
+  const { segment, places } = layout
+  return (
+    <g
+      class={`segment ${fault}`}
+      transform={moveTo(places.get(linkId(name))!)}
+      {...useSpot(linkId(name), spoken)}
+    >
+      <rect class="ring" {...around(segment, 5)} rx="18" />
+      <rect class="body" {...around(segment)} rx={segment.height / 2} />
+      <text class="name" y="4.5">
+        {clipped(name, 10)}
+      </text>
+      {note !== '' && (
+        <text class="haloed note" y={segment.height / 2 + 14}>
+          {clipped(note, 28)}
+        </text>
+      )}
+    </g>
+  )
+}
