@@ -29,7 +29,11 @@ function draw(svg: SVGSVGElement, events: readonly PlacedEvent[], lanes: readonl
     if (source === undefined) continue
     // The arrow of a sender that is not shown starts at its lane, just above the receiver.
     const y = sender === null ? card.offsetTop - 0.8 * em : sender.offsetTop + sender.offsetHeight + 1
-    const [line, head] = arrow([middleOf(source), y], [middleOf(card), card.offsetTop - 0.2 * em], 0.6 * em)
+    const [line, head] = arrow(
+      [middleOf(source), y],
+      [middleOf(card), card.offsetTop - (relation === 'selected' ? 0.5 : 0.25) * em],
+      0.6 * em,
+    )
     const at = relation === 'selected' || sender?.dataset['relation'] === 'selected' ? 2 : 0
     paths[at] += line
     paths[at + 1] += `${head}M${middleOf(source) - 2} ${y}a2 2 0 1 0 0-.1z`

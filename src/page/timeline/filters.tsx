@@ -25,14 +25,8 @@ function toggleNode(name: string): void {
 }
 
 function Kinds(): VNode {
-  const { kinds, acks = true } = appliedFilter.value
-  const isShown = (kind: EventKind): boolean => kinds?.includes(kind) ?? true
-  // Kinds that have not occurred yet stay on: the first fault must not go unseen.
-  const toggle = (kind: EventKind): void => {
-    const coming = ALL_KINDS.filter(one => !presentKinds.value.includes(one))
-    const shown = filter.value.kinds ?? [...presentKinds.value.filter(isShown), ...coming]
-    changeFilter({ kinds: toggled(shown, kind) })
-  }
+  const { kinds = ALL_KINDS, acks = true } = appliedFilter.value
+  const isShown = (kind: EventKind): boolean => kinds.includes(kind)
   return (
     <fieldset class="kinds" aria-label="Kinds of events">
       {presentKinds.value.map(kind => (
@@ -41,7 +35,7 @@ function Kinds(): VNode {
           type="button"
           data-kind={kind}
           aria-pressed={isShown(kind)}
-          onClick={() => toggle(kind)}
+          onClick={() => changeFilter({ kinds: toggled(kinds, kind) })}
         >
           <Sign path={KINDS[kind].sign} />
           {KINDS[kind].label}

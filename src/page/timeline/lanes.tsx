@@ -39,7 +39,7 @@ function Time({ events, line }: { readonly events: readonly PlacedEvent[]; reado
   const [from, to] = [Math.min(...times).toFixed(3), Math.max(...times).toFixed(3)]
   return (
     <span class="time" aria-hidden="true" style={{ gridRow: `${line}` }}>
-      {from === to ? from : `${from}\n–${to}`}
+      {from === to ? from : `${from}\nto ${to}`}
     </span>
   )
 }

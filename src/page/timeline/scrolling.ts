@@ -41,7 +41,7 @@ export class Scrolling {
     const id = selected.peek()
     const card = id === null ? null : document.getElementById(elementIdOf(id))
     if (id === null && (follows.peek() || !isKept)) box.scrollTop = box.scrollHeight
-    if (card !== null && (id !== this.revealedId || !isKept || kept.card === card)) reveal(box, card)
+    if (card !== null && (id !== this.revealedId || !isKept)) reveal(box, card)
     if (id === null || card !== null) this.revealedId = id
     this.lastTop = box.scrollTop
     this.kept = null

@@ -1,8 +1,9 @@
 /** Chooses the kinds of events that tell a lab's story, for a user who has chosen none. */
 import type { EventFilter, EventKind } from '../../timeline/answers.ts'
+import { ALL_KINDS } from './kinds.tsx'
 
-/** Kinds that come by the hundred, from the most telling to the least. */
-const DETAILS: readonly EventKind[] = ['entry', 'call', 'packet']
+/** Kinds that come by the hundred, and would drown a story. */
+const DETAILS: readonly EventKind[] = ['log', 'entry', 'call', 'packet']
 /** Kinds that are a story by themselves. */
 const PLOTS: readonly EventKind[] = ['election', 'vote', 'lease', 'transaction', 'job', 'trust']
 
@@ -15,7 +16,7 @@ export function withStory(filter: EventFilter, present: readonly EventKind[]): E
   const hidesDetails = !isNarrowed && present.some(kind => PLOTS.includes(kind))
   return {
     acks: filter.connection !== undefined,
-    ...(hidesDetails && { kinds: present.filter(kind => !DETAILS.includes(kind)) }),
+    ...(hidesDetails && { kinds: ALL_KINDS.filter(kind => !DETAILS.includes(kind)) }),
     ...filter,
   }
 }

@@ -12,7 +12,7 @@ import { choose, isPlaying, turns } from './steps.ts'
 /** Most events that "Back" returns through. */
 const TRAIL_MAX = 100
 /** Deepest level of causes that is indented further. */
-const INDENT_MAX = 8
+const INDENT_MAX = 12
 
 const why = answerTo<WhyAnswer | null>('why', () => (selected.value === null ? null : { id: selected.value }))
 
