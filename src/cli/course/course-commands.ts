@@ -1,6 +1,6 @@
 /** Declarations of the course's commands; see {@link CommandSpec}. */
 import type { ArgumentSpec, CommandSpec, OptionSpec } from '../command.ts'
-import { VIEW_COMMANDS } from '../view/view-commands.ts'
+import { PAGE_OPTIONS } from '../view/page-options.ts'
 
 const PART: ArgumentSpec = { name: 'PART', summary: "a part's name, the beginning of it, or its number" }
 const FOLDER: OptionSpec = {
@@ -24,7 +24,7 @@ const start: CommandSpec = {
   name: 'course start',
   summary: "get a part's exercise, and see its lab in the browser",
   description:
-    'Copies the exercise into your folder, unless it is there already. Then the lab runs in virtual time, and the page shows it with the lesson, until Ctrl-C. It needs no root.',
+    'Copies the exercise into your folder, unless it is there already. Then the lab runs in virtual time, and the page shows it with the lesson, until Ctrl-C. It needs no root. With --present, no exercise is copied.',
   arguments: [PART],
   options: {
     folder: FOLDER,
@@ -35,8 +35,7 @@ const start: CommandSpec = {
       fallback: 'its first',
     },
     'no-view': { type: 'flag', summary: 'only copy the exercise' },
-    present: { type: 'flag', summary: 'for the wall: large type, and no exercise is copied' },
-    ...VIEW_COMMANDS[0]!.options,
+    ...PAGE_OPTIONS,
   },
   examples: [
     { command: 'course start 1', text: 'begin the course' },

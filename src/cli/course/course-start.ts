@@ -2,11 +2,8 @@
 import { chooseLab, labsOf, loadMaterial, readLesson } from '../../course/material.ts'
 import { findPart, type PartName } from '../../course/parts.ts'
 import { packagePath } from '../../host/package-path.ts'
-import { readLab } from '../../lab/lab-file.ts'
-import { simFeed } from '../../view/sim-feed.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
-import { showFeed } from '../view/show-feed.ts'
 import { courseLine, folderOf } from './course-folder.ts'
 
 export const courseStart: CommandRun = async invocation => {
@@ -23,7 +20,10 @@ export const courseStart: CommandRun = async invocation => {
   if (!presents) handOut(invocation, part)
   if (labs.size > 1) out.line(`  labs:   ${[...labs.keys()].join(', ')}; choose one with --lab`)
   if (args.flag('no-view')) return undefined
-  const opening = { ...material.opening, presents }
+  const { readLab } = await import('../../lab/lab-file.ts')
+  const { simFeed } = await import('../../view/sim-feed.ts')
+  const { showFeed } = await import('../view/show-feed.ts')
+  const { opening = {} } = material
   return showFeed(invocation, simFeed(readLab(lab, { mode: 'sim' })), { opening, lesson })
 }
 

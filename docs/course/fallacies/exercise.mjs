@@ -1,0 +1,22 @@
+// The eight fallacies: ask a distant shop for many prices, and believe none of the first three.
+// Check it with: putnext course check fallacies
+
+/** The link has room for this many questions at a time. */
+export const AT_ONCE_MAX = 20
+/** A shop that has not answered one question after this many tries counts as down. */
+export const TRIES_MAX = 10
+
+/**
+ * Returns the prices of `items`, in their order. Rejects if the shop is down.
+ *
+ * `await ask(item)` sends one question and returns the price. It takes 400 ms. If the question or its answer is lost,
+ * it rejects after a second. Asking twice does no harm.
+ */
+export async function pricesOf(items, ask) {
+  // The hole begins.
+  // This believes that the network is reliable, and that latency is zero.
+  const prices = []
+  for (const item of items) prices.push(await ask(item))
+  return prices
+  // The hole ends.
+}
