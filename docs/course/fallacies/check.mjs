@@ -21,7 +21,7 @@ export const labs = Object.fromEntries(
 /** Starts a node at one end of the wire. */
 function start(world, name, address, impair) {
   const link = { name: 'w0', driver: 'wire', wire: 'between', addresses: [address], modules: [{ impair }] }
-  return world.start(checkNodeConfig({ version: 1, name, links: [link] }))
+  return world.start(checkNodeConfig({ version: 1, name, links: [link], arena: { size: '4MiB' } }))
 }
 
 const SHOP = { name: 'SHOP', program: 0x2000_0300, version: 1 }

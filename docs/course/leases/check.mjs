@@ -13,7 +13,7 @@ const PRINT = { ...KEEPER, name: 'PRINT', procedure: 2, argument: xdrHyperNumber
 /** Starts a node at one end of the wire. */
 function start(world, name, address) {
   const link = { name: 'w0', driver: 'wire', wire: 'between', addresses: [address] }
-  return world.start(checkNodeConfig({ version: 1, name, links: [link] }))
+  return world.start(checkNodeConfig({ version: 1, name, links: [link], arena: { size: '4MiB' } }))
 }
 
 /** The student's keeper as a server. Each call names the second at which it is made. */

@@ -9,7 +9,7 @@ export const lab = 'lab.yaml'
 /** Starts a node at one end of the wire. */
 function start(world, name, address, impair) {
   const link = { name: 'w0', driver: 'wire', wire: 'between', addresses: [address], modules: [{ impair }] }
-  return world.start(checkNodeConfig({ version: 1, name, links: [link] }))
+  return world.start(checkNodeConfig({ version: 1, name, links: [link], arena: { size: '4MiB' } }))
 }
 
 const BANK = { name: 'BANK', program: 0x2000_0301, version: 1 }
