@@ -4,7 +4,7 @@ import { useLayoutEffect, useMemo } from 'preact/hooks'
 import type { PlacedEvent, RowsAnswer } from '../../timeline/answers.ts'
 import { filter, lab, now } from '../state.ts'
 import { Arrows } from './arrows.tsx'
-import { Card, elementIdOf } from './card.tsx'
+import { Card, elementIdOf, laneText } from './card.tsx'
 import { lanesOf, linesOf } from './grid.ts'
 import { isPointedAt, isScrolledAway, loadAround } from './position.ts'
 import { Scrolling } from './scrolling.ts'
@@ -12,6 +12,11 @@ import { choose } from './steps.ts'
 
 /** Most lanes that are squeezed into the panel. More are wider, and scroll. */
 const SQUEEZED_MAX = 5
+/** Most lanes in which events show their words. More are narrow, and each line has a caption. */
+const WORDY_MAX = 8
+
+const formOf = (laneCount: number): 'squeezed' | 'wide' | 'crowded' =>
+  laneCount > WORDY_MAX ? 'crowded' : laneCount > SQUEEZED_MAX ? 'wide' : 'squeezed'
 
 /** The lanes' names, with each node's state at the selected event. */
 function Heads({ lanes }: { readonly lanes: readonly string[] }): VNode {
@@ -23,9 +28,9 @@ function Heads({ lanes }: { readonly lanes: readonly string[] }): VNode {
         const { state = 'runs', roles = {} } = nodes[name] ?? {}
         const note = state === 'runs' ? Object.values(roles).find(role => role === 'leader') : state
         return (
-          <span key={name} class="head">
+          <span key={name} class="head" data-note={note}>
             <b>{name}</b>
-            {note !== undefined && <small data-note={note}>{note}</small>}
+            {note !== undefined && <small>{note}</small>}
           </span>
         )
       })}
@@ -33,13 +38,34 @@ function Heads({ lanes }: { readonly lanes: readonly string[] }): VNode {
   )
 }
 
-/** The time of a line: that of its earliest event, and that of its latest if they differ. */
-function Time({ events, line }: { readonly events: readonly PlacedEvent[]; readonly line: number }): VNode {
+/** The words of a line's most notable event. */
+function Caption({ events }: { readonly events: readonly PlacedEvent[] }): VNode {
+  const { id, lane, text, relation } =
+    events.find(one => one.relation === 'selected') ?? events.find(one => one.kind !== 'packet') ?? events[0]!
+  return (
+    <span class={relation === 'selected' ? 'caption chosen' : 'caption'} data-id={id} title={text}>
+      <span>
+        <b>{laneText(lane)}</b> {text}
+      </span>
+      {events.length > 1 && <small>+{events.length - 1}</small>}
+    </span>
+  )
+}
+
+interface TimeProps {
+  readonly events: readonly PlacedEvent[]
+  readonly line: number
+  readonly hasCaption: boolean
+}
+
+/** The time of a line: that of its earliest event, and that of its latest if they differ and there is room. */
+function Time({ events, line, hasCaption }: TimeProps): VNode {
   const times = events.map(({ seconds }) => seconds)
   const [from, to] = [Math.min(...times).toFixed(3), Math.max(...times).toFixed(3)]
   return (
     <span class="time" aria-hidden="true" style={{ gridRow: `${line}` }}>
-      {from === to ? from : `${from}\nto ${to}`}
+      {from === to || hasCaption ? from : `${from}\nto ${to}`}
+      {hasCaption && <Caption events={events} />}
     </span>
   )
 }
@@ -57,7 +83,7 @@ function More({ label, around }: { readonly label: string; readonly around: numb
 }
 
 function chooseClicked({ target }: MouseEvent): void {
-  const id = (target as Element).closest<HTMLElement>('.event')?.dataset['id']
+  const id = (target as Element).closest<HTMLElement>('[data-id]')?.dataset['id']
   if (id !== undefined) choose(Number(id))
 }
 
@@ -66,6 +92,7 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
   const { events, hasEarlier, hasLater } = answer
   const lanes = lanesOf(lab.outline.nodes, filter.value.nodes, events)
   const lines = linesOf(events)
+  const form = formOf(lanes.length)
   const active = events.find(({ relation }) => relation === 'selected')
   const scrolling = useMemo(() => new Scrolling(), [])
   scrolling.remember()
@@ -86,10 +113,7 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
       onPointerMove={() => (isPointedAt.value = true)}
       onPointerLeave={() => (isPointedAt.value = false)}
     >
-      <div
-        class={lanes.length > SQUEEZED_MAX ? 'sheet wide' : 'sheet'}
-        style={{ '--lanes': `${Math.max(1, lanes.length)}` }}
-      >
+      <div class={`sheet ${form}`} style={{ '--lanes': `${Math.max(1, lanes.length)}` }}>
         <Heads lanes={lanes} />
         {hasEarlier && <More label="Earlier events" around={events[0]!.id} />}
         {/* biome-ignore lint/a11y/useKeyWithClickEvents: `stepByKey` has the keys */}
@@ -108,7 +132,12 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
           ))}
           <Arrows events={events} lanes={lanes} />
           {lines.flatMap((inLine, at) => [
-            <Time key={`time ${inLine[0]!.id}`} events={inLine} line={at + 1} />,
+            <Time
+              key={`time ${inLine[0]!.id}`}
+              events={inLine}
+              line={at + 1}
+              hasCaption={form === 'crowded'}
+            />,
             ...inLine.map(event => {
               const lane = lanes.indexOf(event.lane)
               return <Card key={event.id} event={event} line={at + 1} column={lane < 0 ? 0 : lane + 2} />

@@ -3,7 +3,7 @@ import { effect, signal } from '@preact/signals'
 import type { EventFilter, RowsAnswer, ShownEvent } from '../../timeline/answers.ts'
 import { answerTo, ask } from '../server.ts'
 import { isRunning, now, selected } from '../state.ts'
-import { appliedFilter, goLive, labSeconds, presentKinds } from './position.ts'
+import { appliedFilter, goLive, labSeconds, presentKinds, rows } from './position.ts'
 
 export type Direction = 1 | -1
 
@@ -22,13 +22,23 @@ export const turns = answerTo<RowsAnswer>('rows', () => {
   return TURNS
 })
 
+const nearest = (events: readonly ShownEvent[], id: number, by: Direction): ShownEvent | undefined =>
+  by === 1 ? events.find(one => one.id > id) : events.findLast(one => one.id < id)
+
 /** The nearest matching event beyond an id. A server that does not answer is reported by the lanes. */
 async function beyond(id: number, by: Direction, filter: EventFilter): Promise<ShownEvent | undefined> {
   const answer = await ask<RowsAnswer>('rows', { ...filter, around: Math.max(0, id) }).catch(() => null)
-  return by === 1 ? answer?.events.find(one => one.id > id) : answer?.events.findLast(one => one.id < id)
+  return nearest(answer?.events ?? [], id, by)
 }
 
-const END = Number.MAX_SAFE_INTEGER
+/** Selects the neighbour of the selected event. It asks the server only if the loaded events do not have it. */
+async function stepAmong(loaded: RowsAnswer | null, by: Direction, filter: EventFilter): Promise<void> {
+  const id = selected.value ?? Number.MAX_SAFE_INTEGER
+  const events = loaded?.events ?? []
+  const isInside = events.some(one => one.id <= id) && events.some(one => one.id >= id)
+  select((isInside ? nearest(events, id, by) : undefined) ?? (await beyond(id, by, filter)))
+}
+
 let moves = Promise.resolve()
 let waitingCount = 0
 
@@ -44,11 +54,9 @@ function select(event: ShownEvent | undefined): void {
   if (event !== undefined) selected.value = event.id
 }
 
-export const step = (by: Direction): void =>
-  move(async () => select(await beyond(selected.value ?? END, by, appliedFilter.value)))
+export const step = (by: Direction): void => move(() => stepAmong(rows.value, by, appliedFilter.value))
 
-export const stepToTurn = (by: Direction): void =>
-  move(async () => select(await beyond(selected.value ?? END, by, TURNS)))
+export const stepToTurn = (by: Direction): void => move(() => stepAmong(turns.value, by, TURNS))
 
 export const stepToFirst = (): void => move(async () => select(await beyond(-1, 1, appliedFilter.value)))
 

@@ -92,13 +92,14 @@ function Causes({ causes }: { readonly causes: readonly Cause[] }): VNode {
 function Explanation({ answer }: { readonly answer: WhyAnswer }): VNode {
   const { event, summary, causes, details } = answer
   const { connection, key } = event
+  const hasSummary = summary !== event.text
   return (
     <>
-      {summary && <p class="summary">{summary}</p>}
+      {hasSummary && <p class="summary">{summary}</p>}
       {causes.length > 0 ? (
         <Causes causes={causes} />
       ) : (
-        !summary && (
+        !hasSummary && (
           <p class="keys">
             {event.kind === 'fault'
               ? 'The lab file or a user did this.'
