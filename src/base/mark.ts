@@ -34,10 +34,14 @@ export interface Mark {
   readonly role?: readonly [part: string, role: string | null]
 }
 
+export interface MarkWatcher {
+  mark(mark: Mark): void
+}
+
 /** The part of a node's `runtime` that takes marks. */
 export interface MarkTarget {
   /** Null unless the node is watched. `watcher?.mark({ … })` costs nothing then. */
-  readonly watcher: { mark(mark: Mark): void } | null
+  readonly watcher: MarkWatcher | null
   /** Reports a mark that changes the node's role, and keeps it for a later watcher. */
   markRole(mark: Mark & Required<Pick<Mark, 'role'>>): void
 }

@@ -10,6 +10,7 @@ import type { Operation } from '../store/protocol/store-types.ts'
 import { Again } from './again.ts'
 import type { AssignmentRule } from './assign.ts'
 import type { Cluster } from './cluster.ts'
+import { assignmentMark, proposalMark } from './marks.ts'
 import { dropsXdr, pieceXdr, type View, viewXdr } from './member-types.ts'
 import type { MemberSeat } from './seat.ts'
 import { doIf, ifUnchanged, put, remove, unchanged } from './steps.ts'
@@ -124,6 +125,9 @@ export class Decider {
     // Stop acting as master before another member can take over.
     if (next !== null && view?.master === incarnation && next.master !== incarnation)
       this.resignedAt = viewRevision
+    const { watcher } = this.place.time
+    if (next !== null) watcher?.mark(proposalMark(cluster, next, incarnation))
+    if (watcher != null) for (const change of changes) watcher.mark(assignmentMark(change, (next ?? view)!))
     const { result } = await doIf(this.seat.store, [unchanged(keys.view, viewRevision)], operations)
     return result.succeeded
   }

@@ -10,6 +10,7 @@ import { type AssignmentRule, balanced } from './assign.ts'
 import { Cluster } from './cluster.ts'
 import { Decider } from './decider.ts'
 import { HEARTBEAT_MS, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN } from './limits.ts'
+import { outMark, viewRoleMark } from './marks.ts'
 import { pieceXdr, type Served, type View } from './member-types.ts'
 import { Mirror } from './mirror.ts'
 import { checkName, checkPieceName, clusterKeys } from './names.ts'
@@ -64,6 +65,7 @@ export class Member {
   private readonly acts = new Set<Piece>()
   private place: Place | null = null
   private reportedView = 0
+  private role: 'master' | 'member' | null = null
   private leaving: Promise<void> | null = null
   private change: (() => void) | null = null
 
@@ -236,9 +238,17 @@ export class Member {
     if (place !== null && present.get(this.name)?.incarnation !== place.seat.incarnation) {
       if (this.cluster.revision >= place.seat.incarnation) place.seat.life.lose()
     }
+    if (place !== null && view !== null) this.markRole(view, place.seat.incarnation)
     place?.worker.look()
     place?.decider.look()
     this.change?.()
+  }
+
+  private markRole(view: View, self: bigint): void {
+    const isListed = view.members.some(({ incarnation }) => incarnation === self)
+    const role = view.master === self ? 'master' : isListed ? 'member' : null
+    if (role !== this.role) this.time.markRole?.(viewRoleMark(this.cluster, view, role))
+    this.role = role
   }
 
   private reportView(view: View): void {
@@ -273,7 +283,10 @@ export class Member {
       this.look()
       await anyAborted(seat.signal)
       decider.end()
-      this.place = null
+      this.place = this.role = null
+      this.time.markRole?.(
+        outMark(this.leaving === null ? (seat.signal.reason as Error).message : 'it leaves'),
+      )
       if (this.leaving !== null) return
       this.event('warn', 'member.out', `${this.name} dropped out: ${(seat.signal.reason as Error).message}`)
       // Release the lease once our programs have returned, so that other members need not wait for it to expire.

@@ -90,7 +90,14 @@ export class PieceWorker {
       hasStopped: false,
     }
     running.set(key, run)
+    const { time } = this.place
+    time.watcher?.mark({ kind: 'job', text: `starts the piece ${key}`, key })
     void this.run(run, program).then(() => {
+      time.watcher?.mark({
+        kind: 'job',
+        text: `${run.piece.isFinished ? 'finishes' : 'stops'} the piece ${key}`,
+        key,
+      })
       run.hasStopped = true
       onStopped()
     })

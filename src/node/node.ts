@@ -430,6 +430,7 @@ export class Node {
 
   /** Ends the node as if its machine had died: undelivered data is lost, and no peer is notified. */
   kill(): Promise<CloseReport> {
+    this.runtime.watcher = null // A dead node takes no steps, although its calls still fail.
     if (this.closing === null) for (const name of [...this.open.keys()]) this.removeLink(name)
     this.closing ??= this.end(false)
     return this.closing

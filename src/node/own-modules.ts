@@ -56,6 +56,10 @@ export class OwnModules {
         'code.verified',
         `${file}: key ${keyId}, version ${version}, check: ${check}`,
       )
+      this.runtime.watcher?.mark({
+        kind: 'trust',
+        text: `accepts the signature of key ${keyId} on ${file}, version ${version}`,
+      })
     }
     this.signed = new SignedCode(signing, directory, this.disk, this.keepsRecords ? onLoaded : null)
   }
@@ -77,7 +81,13 @@ export class OwnModules {
   /** Checks and imports a file. Its modules are not in use yet. */
   async read(file: string, directory?: string, allowsOlder = false): Promise<ReadModules> {
     const { runtime } = this
-    const { modules, names } = await loadModuleFile(file, directory, this.source(allowsOlder))
+    const { modules, names } = await loadModuleFile(file, directory, this.source(allowsOlder)).catch(
+      error => {
+        if (this.signed !== null)
+          runtime.watcher?.mark({ kind: 'trust', text: `refuses to load ${file}: ${error.message}` })
+        throw error
+      },
+    )
     const load = (): string[] => {
       answersFor(runtime, names, modules)
       this.register(modules)

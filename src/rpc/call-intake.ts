@@ -15,6 +15,7 @@ import { takeEnvelope } from './channel.ts'
 import type { Dispatch } from './dispatch.ts'
 import type { CachedCall, DuplicateCache } from './duplicate-cache.ts'
 import { replyBytes } from './kept-reply.ts'
+import { markDuplicate, markRun } from './marks.ts'
 import {
   CallHeader,
   readCall,
@@ -179,6 +180,7 @@ export class CallIntake {
     this.done(body)
     this.counters['denied-auth']++
     this.counters['denied-trust']++
+    this.runtime.watcher?.mark({ kind: 'trust', text: `refuses a call: ${message}` })
     this.answer(from, envelope, () => {
       writeAuthError(encoder, this.header.xid, AUTH_TOOWEAK)
       // A datagram's source may be forged, so its reply must not be longer than the call.
@@ -267,6 +269,7 @@ export class CallIntake {
     }
     counters[`duplicate-${verdict}`]++
     entry.metrics.counters.duplicates++
+    if (this.runtime.watcher !== null) markDuplicate(this.runtime.watcher, entry.procedure, xid, verdict)
     if (verdict === 'shed') return this.refuse(from, envelope, xid)
     const reply = verdict === 'answered' ? dupmsg(record!.reply!) : null
     if (reply !== null) from.reply(envelope, reply)
@@ -315,6 +318,8 @@ export class CallIntake {
       cached.holder = call
     }
     if (auth.session !== null) this.setDeadline(call)
+    const { watcher } = this.runtime
+    if (watcher !== null) markRun(watcher, entry.procedure, call.id, call.peer)
     if (queue.enter(lane)) return runner.run(call, body)
     this.wait(call, body, size)
   }

@@ -8,6 +8,7 @@ import { AsideAnswers } from './aside-answers.ts'
 import type { DuplicateCache } from './duplicate-cache.ts'
 import { warnOfEach } from './handler-warnings.ts'
 import { keptReply } from './kept-reply.ts'
+import { markAnswered } from './marks.ts'
 import { writeAccepted, writeAuthError } from './message.ts'
 import { CallPool, ServerCall, type ServerQueue } from './server-call.ts'
 import type { ProcedureCounter, RpcServerOptions, ServerCounter, ServerSettings } from './server-settings.ts'
@@ -310,6 +311,8 @@ export class CallRunner {
     metrics.counters[counter]++
     if (call.isCancelled) metrics.counters.cancelled++
     if (call.isMeasured || this.options.trace !== undefined) this.measure(call, result)
+    const { watcher } = this.runtime
+    if (watcher !== null) markAnswered(watcher, call.entry!.procedure, call.id, result)
     call.freeViews()
     if (call.session !== null || call.cached !== null) this.remember(call, reply)
     call.envelope = null

@@ -21,6 +21,7 @@ import { ClientSender } from './client-sender.ts'
 import type { RpcClientSession } from './client-session.ts'
 import { ClientSignals } from './client-signals.ts'
 import type { ClientTracer } from './client-tracer.ts'
+import { markEnded } from './marks.ts'
 import type { ReplyFault, ReplyHeader } from './message.ts'
 import { answerError, type RpcError, refused, undecodable, unknownOutcome } from './outcome.ts'
 import { RECORD_FAULT_CODE } from './rpcmod.ts'
@@ -285,6 +286,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
       metrics.latency.record(now - call.beganAt)
     }
     this.tracer?.ended(call, now, this.peer, 'ok')
+    if (this.runtime.watcher !== null) markEnded(this.runtime.watcher, call, this.peer, null)
     this.over(call)
     resolve(value)
     this.programHasNews()
@@ -298,6 +300,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
       if (outcome === 'answered') metrics.latency.record(this.runtime.recent[0]! - call.beganAt)
     }
     this.tracer?.ended(call, this.runtime.recent[0]!, this.peer, `${outcome} ${error.status ?? error.code}`)
+    if (this.runtime.watcher !== null) markEnded(this.runtime.watcher, call, this.peer, error)
     if (call.asksForSession) {
       this.session.unanswered()
       for (const waiter of this.waiters.splice(0)) waiter.reject(error)

@@ -24,6 +24,7 @@ import { ClientCore, FREE, SENT, WAITING } from './client-core.ts'
 import type { ClientSettings } from './client-options.ts'
 import { RpcClientSession } from './client-session.ts'
 import { DATAGRAM_BYTES_MAX } from './datagram-channel.ts'
+import { markSent } from './marks.ts'
 import { type RpcError, refused } from './outcome.ts'
 import { keptOutside } from './waiting-message.ts'
 import { XdrEncoder } from './xdr/index.ts'
@@ -201,6 +202,8 @@ export class ClientSender {
       again = !this.isStream || call.inSession || call.procedure.isIdempotent
       const mp = again ? dupmsg(call.message!) : call.message!
       if (mp === null) return this.outOfMemory()
+      // Mark first, so that the call comes before its packet.
+      if (this.runtime.watcher !== null) markSent(this.runtime.watcher, call, channel.name)
       if (!channel.send(mp)) {
         if (mp !== call.message) freemsg(mp)
         this.blocked = true

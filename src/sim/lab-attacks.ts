@@ -4,7 +4,7 @@ import type { AttackName } from '../lab/fallacies.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import { nodeOf } from '../lab/topology.ts'
 import type { Attack, AttackOutcome, AttackScene } from '../lecture/attacks/bank.ts'
-import { runtimeEnd } from './lab-programs.ts'
+import { markProgram, runtimeEnd } from './lab-programs.ts'
 import type { World } from './world.ts'
 
 export interface AttackReport {
@@ -52,8 +52,10 @@ export class LabAttacks {
         throw new Error(`${node.name} has ended`)
       })
       this.say(`${client} calls ${bank}; ${attacker} ${attacks[that].plan}`)
+      markProgram(this.lab, attacker, attacks[that].plan)
       const outcome = await Promise.race([attacks[that].play(scene), ...dead])
       this.say(`the attack on ${bank} ${outcome.succeeded ? 'succeeded' : 'failed'}: ${outcome.text}`)
+      markProgram(this.lab, attacker, `${outcome.succeeded ? 'succeeds' : 'fails'}: ${outcome.text}`)
       return outcome
     } catch (error) {
       this.say(`the attack on ${bank} could not be played: ${(error as Error).message}`)

@@ -5,6 +5,7 @@ import type { InprocLab } from '../lab/inproc-lab.ts'
 import { nodeOf } from '../lab/topology.ts'
 import { connectStore } from '../store/client/remote.ts'
 import { commitAmong, commitTogether, type Share } from '../store/commit/together.ts'
+import { markProgram } from './lab-programs.ts'
 
 export type CommitProtocol = 'two-phase' | 'e3pc' | 'three-phase'
 
@@ -42,10 +43,14 @@ export class LabCommits {
     const commit = { number: this.begun.length + 1, protocol, names }
     this.begun.push(commit)
     const what = `commit ${commit.number} by ${protocol}`
+    const report = (result: string): void => {
+      this.say(`${what}: ${result}`)
+      markProgram(this.lab, names[0]!, `has the result of ${what}: ${result}`)
+    }
     // Not awaited: the commit never finishes if its node dies.
     this.run(commit).then(
-      () => this.say(`${what}: done`),
-      error => this.say(`${what}: ${(error as Error).message}`),
+      () => report('done'),
+      error => report((error as Error).message),
     )
   }
 

@@ -11,7 +11,7 @@ import { StoreClient } from '../store/client/client.ts'
 import { connectStore } from '../store/client/remote.ts'
 import { STORE_PORT } from '../store/protocol/port.ts'
 import { StoreV1Client } from '../store/protocol/store-types.ts'
-import { runSimProgram, type SimProgram, type SimProgramContext } from './lab-programs.ts'
+import { markProgram, runSimProgram, type SimProgram, type SimProgramContext } from './lab-programs.ts'
 
 const KEY = 'count'
 
@@ -124,16 +124,21 @@ export class Counter implements SimProgram {
   }
 
   private async count(way: Way): Promise<void> {
-    const { from, say } = this.place
     try {
       const number = await way.next()
       this.numbers.push(number)
       this.isWaiting = false
-      say(`${from} counts ${number}`)
+      this.report(`counts ${number}`)
     } catch (error) {
-      if (!this.isWaiting && !this.isOver) say(`${from} has to wait: ${(error as Error).message}`)
+      if (!this.isWaiting && !this.isOver) this.report(`has to wait: ${(error as Error).message}`)
       this.isWaiting = true
     }
+  }
+
+  private report(text: string): void {
+    const { lab, from, say } = this.place
+    say(`${from} ${text}`)
+    markProgram(lab, from, text, KEY)
   }
 
   async end(): Promise<void> {

@@ -10,7 +10,7 @@ import { fallacies } from '../lecture/fallacies/fallacies.ts'
 import type { Ending, Scene } from '../lecture/fallacies/scene.ts'
 import { RpcError } from '../rpc/index.ts'
 import { Names } from '../service/naming/names.ts'
-import { runtimeEnd } from './lab-programs.ts'
+import { markProgram, runtimeEnd } from './lab-programs.ts'
 import type { World } from './world.ts'
 
 /** Time limit for each of the two programs, in ms of virtual time. */
@@ -27,7 +27,9 @@ export interface BeliefReport {
 export class LabFallacies {
   private readonly world: World
   private readonly lab: InprocLab
-  private readonly say: (text: string) => void
+  private readonly print: (text: string) => void
+  /** The node whose program plays now. */
+  private player = ''
   /** Runs the stories one at a time, so that they do not interfere. */
   private last: Promise<unknown> = Promise.resolve()
   readonly reported: BeliefReport[] = []
@@ -37,7 +39,12 @@ export class LabFallacies {
   constructor(world: World, lab: InprocLab, say: (text: string) => void) {
     this.world = world
     this.lab = lab
-    this.say = say
+    this.print = say
+  }
+
+  private readonly say = (text: string): void => {
+    this.print(text)
+    markProgram(this.lab, this.player, `reports: ${text}`)
   }
 
   begin(names: readonly string[], { that, times }: LabEvent['options']): void {
@@ -50,6 +57,7 @@ export class LabFallacies {
     times: string | undefined,
   ): Promise<void> {
     const { sentence, belief, remedy, naive, ours } = fallacies[that]
+    this.player = names[0]!
     const scene = (): Scene => ({
       world: this.world,
       nodes: names.map(name => this.lab.node(name)),

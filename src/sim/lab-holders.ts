@@ -6,8 +6,9 @@ import type { StoreClient } from '../store/client/client.ts'
 import { connectStore } from '../store/client/remote.ts'
 import type { Lease } from '../store/lease/lease.ts'
 import { Leases } from '../store/lease/leases.ts'
+import { leaseMarkName } from '../store/lease/marks.ts'
 import { StoreRefusal } from '../store/protocol/refusal.ts'
-import { runSimProgram, type SimProgram, type SimProgramContext } from './lab-programs.ts'
+import { markProgram, runSimProgram, type SimProgram, type SimProgramContext } from './lab-programs.ts'
 
 /** Name of the resource that the programs take turns using. */
 const NAME = 'printer'
@@ -42,7 +43,7 @@ export class LeaseHolder implements SimProgram {
   }
 
   async live(node: Node): Promise<void> {
-    const { address, from, say } = this.place
+    const { address, lab, from, say } = this.place
     this.store = null
     while (!this.isOver)
       try {
@@ -50,7 +51,15 @@ export class LeaseHolder implements SimProgram {
         await (this.place.isMaster ? this.lead(node, this.store) : this.turn(node, this.store))
       } catch (error) {
         const what = error instanceof StoreRefusal ? `${from} is refused` : from
-        if (!this.isOver) say(`${what}: ${(error as Error).message}`)
+        if (!this.isOver) {
+          say(`${what}: ${(error as Error).message}`)
+          markProgram(
+            lab,
+            from,
+            `fails: ${(error as Error).message}`,
+            this.place.isMaster ? RESERVATION : NAME,
+          )
+        }
         await delay(node.runtime, EVERY_MS)
       }
   }
@@ -68,8 +77,25 @@ export class LeaseHolder implements SimProgram {
 
   private async lead(node: Node, store: StoreClient): Promise<void> {
     const { from, say } = this.place
-    const serve = async ({ signal }: Lease): Promise<void> => {
+    const serve = async ({ signal, holder }: Lease): Promise<void> => {
       say(`${from} is the master`)
+      const because = [leaseMarkName(holder.lease, 'held')]
+      node.runtime.markRole({
+        kind: 'service',
+        text: 'is the master',
+        key: RESERVATION,
+        because,
+        role: [RESERVATION, 'master'],
+      })
+      signal.addEventListener('abort', () =>
+        node.runtime.markRole({
+          kind: 'service',
+          text: 'is no longer the master',
+          key: RESERVATION,
+          because: [leaseMarkName(holder.lease, 'given up')],
+          role: [RESERVATION, null],
+        }),
+      )
       while (!this.isOver && !signal.aborted) await delay(node.runtime, EVERY_MS)
       if (!this.isOver) say(`${from} is no longer the master`)
     }
@@ -78,6 +104,7 @@ export class LeaseHolder implements SimProgram {
 
   async end(): Promise<void> {
     this.isOver = true
-    await this.store?.close()
+    // A dead node's connection never finishes closing.
+    if (this.place.lab.names.includes(this.place.from)) await this.store?.close()
   }
 }

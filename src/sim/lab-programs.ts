@@ -12,6 +12,12 @@ export interface SimProgramContext {
   readonly from: string
 }
 
+/** Shows a step of a program on the timeline, unless its node is down. */
+export function markProgram(lab: InprocLab, node: string, text: string, key?: string): void {
+  if (lab.names.includes(node))
+    lab.node(node).runtime.watcher?.mark({ kind: 'service', text, ...(key && { key }) })
+}
+
 export interface SimProgram {
   readonly isOver: boolean
   live(node: Node): Promise<void>

@@ -24,6 +24,7 @@ import {
   VoteKind,
 } from './election-types.ts'
 import { type KeptElection, KeptFile } from './kept-file.ts'
+import { markStep } from './marks.ts'
 import { atRest, type Paced, type PacedStep, receivePaced, tick, wake } from './pace.ts'
 import { ElectionPeers } from './peers.ts'
 import { type RuleName, ruleOf } from './rules.ts'
@@ -270,6 +271,7 @@ export class ElectionServer {
       this.steps.push(step)
       if (this.steps.length > STEPS) this.steps.shift()
       this.onStep?.(step)
+      markStep(this.host.runtime, this.group, step, this.names)
       if (one.kind === StepKind.HAS_QUORUM || one.kind === StepKind.HEARS_WINNER)
         this.logEvent('info', 'election.won', `election ${election}: ${this.names[one.who]}`)
     }

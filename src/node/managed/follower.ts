@@ -269,6 +269,11 @@ export class CentreFollower implements NodeFollower {
   /** @throws StackError if a download fails; the centre then sends the assignment again */
   private async take(next: Assignment): Promise<void> {
     if (next.id !== this.applied.assignment?.id) {
+      this.node.runtime.watcher?.mark({
+        kind: 'service',
+        text: `gets the assignment ${next.id.slice(0, 6)} from its centre`,
+        because: [`assignment ${this.node.name} ${next.id}`],
+      })
       if (this.phase === 'starting') await this.pause(STARTING_MS, this.waiting.signal)
       for (const release of next.packages) {
         if (this.isEnded || this.keeper.images.has(release)) continue

@@ -7,7 +7,19 @@ import type { PlumbingLook } from './plumbing-look.ts'
 import { type ProbedStack, type ProbeReading, StackProbe } from './stack-probe.ts'
 
 /** Log events for which the protocol has a mark of its own. */
-const MARKED_EVENTS: ReadonlySet<string> = new Set(['store.leads', 'store.follows'])
+const MARKED_EVENTS: ReadonlySet<string> = new Set([
+  'store.leads',
+  'store.follows',
+  'election.won',
+  'member.out',
+  'farm.well',
+  'farm.ill',
+  'farm.serves',
+  'farm.lost',
+  'centre.active',
+  'trust.refused',
+  'code.verified',
+])
 const LOG_CHARACTERS_MAX = 300
 
 export interface WatchedNode extends ProbedStack {

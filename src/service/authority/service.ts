@@ -83,6 +83,11 @@ export class AuthorityService implements CertificateSource {
         const { cause, asker } = typeof by === 'string' ? { cause: by, asker: undefined } : by
         this.counted[action]++
         runtime.event('info', `authority.${action}`, `${text}; by ${cause}`)
+        if (action === 'issued' || action === 'revoked')
+          runtime.watcher?.mark({
+            kind: 'trust',
+            text: `${action === 'issued' ? 'issues' : 'revokes'} the certificate ${text}`,
+          })
         const entry = context.audit?.record({ action: `authority.${action}`, detail: { text, cause } }, asker)
         if (entry !== undefined) this.entries.push(entry)
         entry?.catch(() => {})

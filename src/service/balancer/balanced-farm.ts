@@ -258,12 +258,21 @@ export class BalancedFarm {
       ({ condition, isLeaving }) => condition === 'well' && !isLeaving,
     ).length
     const isGood = finding === 'well'
-    if (backend.condition === 'ill' || before.condition === 'ill')
-      this.host.runtime.event(
-        isGood ? 'info' : 'warn',
-        isGood ? 'farm.well' : 'farm.ill',
-        `${this.text}: ${keyOf(backend)} ${isGood ? 'answers again' : 'does not answer'}; ${serving} of ${this.backends.length} serve`,
-      )
+    if (backend.condition !== 'ill' && before.condition !== 'ill') return
+    const { runtime } = this.host
+    const left = `${serving} of ${this.backends.length} serve`
+    const change = isGood ? 'answers again' : 'does not answer'
+    runtime.event(
+      isGood ? 'info' : 'warn',
+      isGood ? 'farm.well' : 'farm.ill',
+      `${this.text}: ${keyOf(backend)} ${change}; ${left}`,
+    )
+    runtime.watcher?.mark({
+      kind: 'service',
+      text: `finds that the backend ${backend.address} ${change}; ${left}`,
+      key: this.text,
+      ...(finding === 'silent' && { misses: backend.address }),
+    })
   }
 
   // ---- by hand

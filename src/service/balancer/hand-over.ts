@@ -9,6 +9,7 @@ import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { Lease, LeaseTime } from '../../store/lease/lease.ts'
 import { Leases } from '../../store/lease/leases.ts'
+import { leaseMarkName } from '../../store/lease/marks.ts'
 import { flowPageXdr, type SharedFlow } from './farm-types.ts'
 import type { PacketBalancer } from './packets.ts'
 
@@ -106,6 +107,12 @@ export class HandOver {
     try {
       for (const address of addresses) this.options.hold(address)
       this.holds = true
+      this.time.markRole?.({
+        kind: 'service',
+        text: `answers for ${addresses.join(', ')}, with ${count} connections from another balancer`,
+        because: [leaseMarkName(lease.holder.lease, 'held')],
+        role: ['balancer', 'active'],
+      })
       onEvent(
         'info',
         'farm.serves',
@@ -128,6 +135,11 @@ export class HandOver {
     this.holds = false
     for (const address of addresses) this.options.release(address)
     this.packets.forgetFlows()
+    this.time.markRole?.({
+      kind: 'service',
+      text: `no longer answers for ${addresses.join(', ')}`,
+      role: ['balancer', null],
+    })
     if (!this.closing.signal.aborted)
       this.options.onEvent(
         'warn',

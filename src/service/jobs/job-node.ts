@@ -22,6 +22,7 @@ import { JobBoard } from './board.ts'
 import { cancelled, hasJobEnded, holds, newJob, type TaskEnd, taskEnded, taskReturned } from './job.ts'
 import { type Job, jobXdr, type Offer, type Order, offerXdr, orderXdr, TaskState } from './jobs-types.ts'
 import { OPEN_JOBS_MAX, ORDER_BYTES_MAX } from './limits.ts'
+import { acceptedMark, endedMark, planMarks, startedMark } from './marks.ts'
 import { type JobChange, plan } from './plan.ts'
 
 /** The information that a program gets about its job. */
@@ -156,7 +157,8 @@ export class JobNode {
     const nodes = job.tasks.map(({ node }) => node)
     const addresses = nodes.map(node => this.board.offers.get(node)?.address ?? '')
     const launch = { id, task, number, order: job.order, isFollowed: job.isFollowed, nodes, addresses }
-    const { member, runner } = this.options
+    const { member, runner, time, cluster } = this.options
+    time.watcher?.mark(startedMark(cluster, run))
     // If this node loses its membership, it reports nothing: another node has the task by then.
     void member
       .act(`job ${key}`, async act => {
@@ -165,6 +167,7 @@ export class JobNode {
         const end = await runner
           .run(launch, leash)
           .catch((error): TaskEnd => ({ exitCode: -1, trouble: shortened((error as Error).message) }))
+        time.watcher?.mark(endedMark(cluster, run, end))
         await this.report(act, run, end)
       })
       .catch(error => this.event('warn', 'jobs.lost', `job ${key}: ${(error as Error).message}`))
@@ -217,13 +220,16 @@ export class JobNode {
   }
 
   private async decide(): Promise<void> {
-    const { member } = this.options
+    const { member, time, cluster } = this.options
     const { view } = member
     // Wait until the local mirror shows the previous decision.
     if (view === null || this.board.revision < this.decidedAt || this.isClosing) return
     const { jobs, offers, revision } = this.board
     const changes = plan({ jobs, offers, members: view.members, revision }, this.nowMs).slice(0, CHANGES_MAX)
     if (changes.length === 0) return
+    if (time.watcher != null)
+      for (const change of changes)
+        for (const mark of planMarks(cluster, change, jobs.get(change.id)!)) time.watcher.mark(mark)
     try {
       const operations = changes.map(change => this.operationOf(change))
       const done = await member.act('plan', act => doIf(act.store, [], operations))
@@ -280,7 +286,7 @@ export class JobNode {
       )
     const last = Buffer.from(this.board.keys.last, 'latin1')
     const asked = Buffer.from(this.board.requestKey(request), 'latin1')
-    return this.options.store.transact(async txn => {
+    const accepted = await this.options.store.transact(async txn => {
       const known = request === '' ? null : await txn.get(asked)
       if (known !== null) return this.sameJob(txn, Number(Buffer.from(known).toString()), order, request)
       const before = await txn.get(last)
@@ -290,6 +296,8 @@ export class JobNode {
       txn.put(Buffer.from(this.board.jobKey(id), 'latin1'), value)
       return id
     })
+    this.options.time.watcher?.mark(acceptedMark(accepted, order.name))
+    return accepted
   }
 
   private async sameJob(txn: Transaction, id: number, order: Order, request: string): Promise<number> {

@@ -2,6 +2,7 @@
  * Leads a job from its input to its output. If the master dies, its successor continues from the state in the store.
  */
 import { delay } from '../../base/delay.ts'
+import type { MarkWatcher } from '../../base/mark.ts'
 import type { Piece } from '../../cluster/piece.ts'
 import { doIf, put, unchanged } from '../../cluster/steps.ts'
 import { RpcError } from '../../rpc/outcome.ts'
@@ -18,6 +19,7 @@ import {
   OrderState,
   type Report,
 } from './mapreduce-types.ts'
+import { attemptMark, attemptOf } from './marks.ts'
 import { JobPlan, NOT_MADE, type TaskAttempt } from './plan.ts'
 import { splitsOf } from './splits.ts'
 import { Tally } from './tally.ts'
@@ -84,6 +86,10 @@ class JobMaster {
     this.tally = new Tally(splits, spec.reduces)
     this.workers = new Workers(given)
     this.isEnding = known?.phase === JobPhase.ENDING
+  }
+
+  private get watcher(): MarkWatcher | null {
+    return this.given.host.runtime.watcher
   }
 
   private get nowMs(): number {
@@ -189,6 +195,8 @@ class JobMaster {
     const { plan, workers, piece } = this
     const { task, worker } = attempt
     let order = this.orderOf(attempt)
+    const why = attempt.isBackup ? ' too, since it is slow' : task.failures > 0 ? ', to run it again' : ''
+    this.watcher?.mark(attemptMark(order, `places TASK on ${worker.name}${why}`, { is: 'placed' }))
     while (task.running.has(attempt) && !piece.signal.aborted) {
       let report: Report
       try {
@@ -199,6 +207,9 @@ class JobMaster {
         if (error instanceof RpcError && error.outcome === 'answered') this.fail(attempt, message)
         else {
           this.tally.problem(`${worker.name} does not answer: ${message}`)
+          this.watcher?.mark(
+            attemptMark(order, `gives TASK up: ${worker.name} does not answer`, { after: 'placed' }),
+          )
           plan.lost(attempt)
         }
         break
@@ -222,6 +233,13 @@ class JobMaster {
       const others = plan.done(attempt, report.attempt, this.nowMs)
       if (others === null) return this.stop(attempt)
       tally.done(task, report)
+      this.watcher?.mark(
+        attemptMark(
+          { ...attemptOf(this.piece.name, attempt), attempt: report.attempt },
+          `accepts the output of TASK from ${worker.name}`,
+          { after: 'ended' },
+        ),
+      )
       for (const other of others) {
         plan.lost(other)
         this.stop(other)
@@ -230,6 +248,11 @@ class JobMaster {
       plan.lost(attempt)
       for (const index of report.missing) {
         tally.problem(`what map ${index} made is lost`)
+        this.watcher?.mark({
+          kind: 'job',
+          text: `has to run map ${index} again: its output is lost`,
+          key: this.piece.name,
+        })
         const { made } = plan.maps[index]!
         if (made !== null) plan.missing(index, made.attempt)
       }
@@ -253,6 +276,11 @@ class JobMaster {
           : ` at byte ${bad.position} of ${path}, ${JSON.stringify(bad.what)}`
     const problem = `${what} fails${where}: ${reason}`
     this.tally.problem(problem)
+    this.watcher?.mark(
+      attemptMark(attemptOf(this.piece.name, attempt), `counts a failure of TASK on ${attempt.worker.name}`, {
+        after: 'placed',
+      }),
+    )
     // In a map task, a failing key comes from combine and stems from several lines, so no line can be skipped for it.
     this.plan.failed(attempt, problem, bad?.isKey === isMap ? null : bad)
   }
@@ -296,6 +324,12 @@ class JobMaster {
     // The store refuses this once this member has dropped out of the cluster.
     const { result } = await doIf(piece.store, [unchanged(ofSpec, this.stored.modRevision)], operations)
     if (!result.succeeded) throw new Cancelled(`${piece.name} was cancelled`)
+    if (isOver)
+      this.watcher?.mark({
+        kind: 'job',
+        text: `ends the job ${piece.name}: it ${phase === JobPhase.DONE ? 'is done' : 'has failed'}`,
+        key: piece.name,
+      })
   }
 }
 

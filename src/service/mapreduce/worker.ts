@@ -23,6 +23,7 @@ import {
   type Report,
   type Want,
 } from './mapreduce-types.ts'
+import { attemptMark } from './marks.ts'
 import { RecordFailure } from './record-failure.ts'
 import type { RunPart } from './records.ts'
 import { type FilePart, NotKept, Shuffle } from './shuffle.ts'
@@ -148,6 +149,8 @@ export class MapReduceWorker implements MapreduceV1Service {
   }
 
   private begin(job: Job, order: Order): Try {
+    const { runtime } = this.given.host
+    runtime.watcher?.mark(attemptMark(order, 'starts TASK', { is: 'started', after: 'placed' }))
     const controller = new AbortController()
     const attempt: Try = {
       ...{ name: order.attempt, isMap: order.isMap, task: order.task, number: order.number },
@@ -159,6 +162,8 @@ export class MapReduceWorker implements MapreduceV1Service {
         } catch (error) {
           attempt.report = failureOf(order, error)
         }
+        const text = attempt.report.state === OrderState.OVER ? 'ends TASK' : 'ends TASK without a result'
+        runtime.watcher?.mark(attemptMark(order, text, { is: 'ended', after: 'started' }))
       }),
     }
     return attempt

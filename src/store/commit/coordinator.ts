@@ -4,6 +4,8 @@
  * an abort: a query for an unknown transaction is answered with "aborted". Read-only parts are checked once all other
  * parts are locked, and need no decision.
  */
+
+import type { MarkTarget } from '../../base/mark.ts'
 import type { Random } from '../../base/prng.ts'
 import type { Clock } from '../../base/time.ts'
 import { Timer, type Timers } from '../../base/timers.ts'
@@ -21,9 +23,11 @@ import {
   type TxnDone,
   type TxnReply,
 } from '../protocol/store-types.ts'
+import { txnWords } from '../server/marks.ts'
 import type { Store } from '../server/store.ts'
 import { isReadOnly } from '../state/execute.ts'
 import { txnName } from '../state/state.ts'
+import { addressesOf, txnMark } from './marks.ts'
 import type { PeerAt, StorePeer } from './store-peer.ts'
 
 export interface CoordinatorOptions {
@@ -34,6 +38,7 @@ export interface CoordinatorOptions {
   readonly wallMs: () => number
   readonly clock: Clock
   readonly timers: Timers
+  readonly marks?: MarkTarget
 }
 
 export class Coordinator {
@@ -65,14 +70,25 @@ export class Coordinator {
     const readers = parts.filter(({ change }) => isReadOnly(change.txn))
     const name = txnName(id)
     this.open.add(name)
+    this.watcher?.mark(
+      txnMark(
+        id,
+        `coordinates "${txnWords(own.txn).text}", and asks ${addressesOf(parts.map(({ store }) => store))} to prepare`,
+        'asked',
+      ),
+    )
+    const votes: string[] = []
     try {
-      const done = await this.decide({ id, coordinator, own, writers, readers })
+      const done = await this.decide({ id, coordinator, own, writers, readers, votes })
       return { isDone: true, done }
     } catch (error) {
       // After a disk error or a leader change the commit may be durable anyway, so announce no abort. Participants ask
       // for the outcome once the store is back.
       if (!(error instanceof StoreRefusal)) throw error
-      if (!error.mayHaveRun) for (const { store } of writers) void this.sendOutcome(store, id, false)
+      if (!error.mayHaveRun) {
+        this.watcher?.mark(txnMark(id, `decides to abort: ${error.reason}`, 'decided', votes))
+        for (const { store } of writers) void this.sendOutcome(store, id, false)
+      }
       return { isDone: false, refusal: error.reason }
     } finally {
       this.open.delete(name)
@@ -80,7 +96,8 @@ export class Coordinator {
   }
 
   /** @throws StoreRefusal if the transaction is aborted */
-  private async decide({ id, coordinator, own, writers, readers }: Plan): Promise<TxnDone> {
+  private async decide(plan: Plan): Promise<TxnDone> {
+    const { id, coordinator, own, writers, readers, votes } = plan
     const store = this.options.store()
     const { leadership } = store
     const atMs = this.options.wallMs()
@@ -89,13 +106,13 @@ export class Coordinator {
       const others = places.filter(({ cluster }) => cluster !== participant)
       return { id, participant, coordinator, others, change, atMs }
     }
-    await this.ask(writers, (peer, part) => peer.prepare(question(part.store.cluster, part.change)))
+    await this.ask(plan, writers, (peer, part) => peer.prepare(question(part.store.cluster, part.change)))
     // Lock the local writes too, before other stores validate their reads. Otherwise two transactions could each read
     // what the other changes.
     const isLocked = readers.length > 0 && !isReadOnly(own.txn)
     if (isLocked) await store.joint.prepare(question(store.cluster, own))
     try {
-      await this.ask(readers, (peer, part) => peer.check(question(part.store.cluster, part.change)))
+      await this.ask(plan, readers, (peer, part) => peer.check(question(part.store.cluster, part.change)))
     } catch (error) {
       if (isLocked)
         await store.joint.decide({ id, participant: store.cluster, isCommitted: false, byHand: false })
@@ -105,6 +122,7 @@ export class Coordinator {
     // Refuse if another member has led meanwhile: not knowing this transaction, it may have reported it as aborted.
     refuseIf(store.leadership !== leadership, 'not-leader')
     const done = await store.joint.commit(commit)
+    this.watcher?.mark(txnMark(id, 'decides to commit, and has that on its disk', 'decided', votes))
     if (writers.length > 0) {
       const { clock, timers } = this.options
       this.unsent.push(commit)
@@ -115,20 +133,44 @@ export class Coordinator {
 
   /** @throws StoreRefusal for the first no vote */
   private async ask(
+    plan: Plan,
     parts: readonly Part[],
     question: (peer: StorePeer, part: Part) => string | Promise<string>,
   ): Promise<void> {
     const answers = await Promise.all(
       parts.map(async part => {
+        let answer: string | null = null
         try {
-          return await question(await this.options.peerAt(part.store), part)
+          answer = await question(await this.options.peerAt(part.store), part)
         } catch {
-          return 'unreachable'
+          // No answer counts as a no.
         }
+        this.markVote(plan, part.store, answer)
+        return answer ?? 'unreachable'
       }),
     )
     const refusal = answers.find(answer => answer !== '')
     if (refusal !== undefined) throw new StoreRefusal(refusal)
+  }
+
+  private get watcher(): MarkTarget['watcher'] | undefined {
+    return this.options.marks?.watcher
+  }
+
+  /** @param answer - empty for yes; null if none came */
+  private markVote({ id, votes }: Plan, { address, cluster }: StorePlace, answer: string | null): void {
+    const { watcher } = this
+    if (watcher == null) return
+    const step = `counted ${cluster}`
+    if (answer === null)
+      watcher.mark({ ...txnMark(id, `gets no vote from ${address}`, step, ['asked']), misses: address })
+    else
+      watcher.mark(
+        txnMark(id, `has the ${answer === '' ? 'yes' : 'no'} of ${address}`, step, [`voted ${cluster}`]),
+      )
+    // The vote that spoils a transaction comes first among the causes.
+    if (answer === '') votes.push(step)
+    else votes.unshift(step)
   }
 
   /** Resends all commits that some participant has not received. Called periodically. */
@@ -172,8 +214,24 @@ export class Coordinator {
   }
 
   /** The outcome of a transaction that this store coordinates, or whose decision it has received. */
-  outcome({ id, coordinator }: OutcomeRequest): Outcome {
+  outcome(request: OutcomeRequest): Outcome {
     const store = this.options.store()
+    const outcome = this.outcomeIn(store, request)
+    if (outcome === Outcome.COMMITTED || outcome === Outcome.ABORTED) {
+      const isPresumed = outcome === Outcome.ABORTED && request.coordinator === store.cluster
+      const text = outcome === Outcome.COMMITTED ? 'answers "committed"' : 'answers "aborted"'
+      this.watcher?.mark(
+        txnMark(
+          request.id,
+          isPresumed ? `${text}: it has no record of a commit` : text,
+          `answered ${store.cluster}`,
+        ),
+      )
+    }
+    return outcome
+  }
+
+  private outcomeIn(store: Store, { id, coordinator }: OutcomeRequest): Outcome {
     if (coordinator !== store.cluster) {
       const outcome = store.joint.outcomeOf(id)
       return outcome === null ? Outcome.MOVED : outcome ? Outcome.COMMITTED : Outcome.ABORTED
@@ -189,4 +247,6 @@ interface Plan {
   readonly own: Change
   readonly writers: readonly Part[]
   readonly readers: readonly Part[]
+  /** Names of the marks of the votes so far. */
+  readonly votes: string[]
 }

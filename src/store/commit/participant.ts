@@ -3,16 +3,20 @@
  * restarts. It periodically asks the coordinator, or the other participants if the coordinator does not answer. The
  * answers are kept for operators who have to decide by hand.
  */
+
+import type { MarkTarget } from '../../base/mark.ts'
 import { refuseIf } from '../protocol/refusal.ts'
 import { type Decide, Outcome, type Prepare, type StorePlace } from '../protocol/store-types.ts'
 import type { Store } from '../server/store.ts'
 import { txnName } from '../state/state.ts'
+import { txnMark } from './marks.ts'
 import type { PeerAt } from './store-peer.ts'
 
 export interface ParticipantOptions {
   readonly store: () => Store
   readonly peerAt: PeerAt
   readonly wallMs: () => number
+  readonly marks?: MarkTarget
 }
 
 /** A transaction whose outcome must be requested from the coordinator. */
@@ -42,20 +46,48 @@ export class Participant {
 
   /** Votes yes. @throws StoreRefusal to vote no */
   async prepare(prepare: Prepare): Promise<void> {
-    await this.storeFor(prepare.participant).joint.prepare({ ...prepare, atMs: this.options.wallMs() })
+    try {
+      await this.storeFor(prepare.participant).joint.prepare({ ...prepare, atMs: this.options.wallMs() })
+    } catch (error) {
+      this.markVote(prepare, `votes no: ${(error as Error).message}`)
+      throw error
+    }
+    this.markVote(prepare, 'votes yes, and locks its part')
+  }
+
+  private markVote({ id, participant }: Prepare, text: string): void {
+    this.options.marks?.watcher?.mark(txnMark(id, text, `voted ${participant}`, ['asked']))
   }
 
   /** @throws StoreRefusal if a read-only part is no longer valid */
-  async check({ participant, change }: Prepare): Promise<void> {
-    const store = this.storeFor(participant)
-    const confirmed = store.confirm()
-    if (confirmed !== null) await confirmed
-    store.joint.check(change)
+  async check(prepare: Prepare): Promise<void> {
+    try {
+      const store = this.storeFor(prepare.participant)
+      const confirmed = store.confirm()
+      if (confirmed !== null) await confirmed
+      store.joint.check(prepare.change)
+    } catch (error) {
+      this.markVote(prepare, `votes no: ${(error as Error).message}`)
+      throw error
+    }
+    this.markVote(prepare, 'votes yes: the keys that were read are unchanged')
   }
 
   /** @throws StoreRefusal */
   async decide(decide: Decide): Promise<void> {
-    await this.storeFor(decide.participant).joint.decide(decide)
+    await this.finish(this.storeFor(decide.participant), decide, null)
+  }
+
+  /** @param source - the store that answered a query; null if the decision came unasked */
+  private finish(store: Store, decide: Decide, source: StorePlace | null): Promise<void> {
+    const { id, isCommitted, byHand } = decide
+    const watcher = this.options.marks?.watcher
+    if (watcher != null && store.joint.outcomeOf(id) === null) {
+      const text = `${isCommitted ? 'commits' : 'aborts'} its part${byHand ? ', as an operator has decided' : ''}`
+      const cause = source === null ? 'decided' : `answered ${source.cluster}`
+      watcher.mark(txnMark(id, text, `finished ${store.cluster}`, byHand ? [] : [cause]))
+    }
+    return store.joint.decide(decide)
   }
 
   private storeFor(cluster: bigint): Store {
@@ -91,12 +123,13 @@ export class Participant {
 
   /** Queries one coordinator. If a query gets no answer, the remaining ones wait for the next attempt. */
   private async askOne(cluster: bigint, questions: readonly Question[]): Promise<void> {
-    if (this.asking.has(cluster)) return
+    if (this.asking.has(cluster)) return this.markBlocked(questions[0]!)
     this.asking.add(cluster)
     try {
       for (const question of questions)
         if (!(await this.askCoordinator(question)) && !(await this.askOthers(question))) {
           const evidence = this.evidenceOf(question.id)
+          this.markBlocked(question)
           for (const { id } of questions) this.evidence.set(txnName(id), evidence)
           return
         }
@@ -107,6 +140,17 @@ export class Participant {
     }
   }
 
+  private markBlocked({ id, coordinator: { address }, others }: Question): void {
+    const watcher = this.options.marks?.watcher
+    if (watcher == null || this.options.store().joint.outcomeOf(id) !== null) return
+    const why = `${address} gives no decision${others.length > 0 ? ', and no other participant has one' : ''}`
+    const cause = `voted ${this.options.store().cluster}`
+    watcher.mark({
+      ...txnMark(id, `is blocked with its keys locked: ${why}`, 'blocked', [cause]),
+      misses: address,
+    })
+  }
+
   /** @returns whether the coordinator answered */
   private async askCoordinator({ id, coordinator }: Question): Promise<boolean> {
     const outcome = await this.outcomeAt(coordinator, id, coordinator.cluster)
@@ -115,7 +159,7 @@ export class Participant {
       return false
     }
     this.evidence.set(txnName(id), ANSWERS[outcome])
-    await this.applyOutcome(id, outcome)
+    await this.applyOutcome(id, outcome, coordinator)
     return outcome !== Outcome.MOVED && outcome !== Outcome.ELSEWHERE
   }
 
@@ -127,7 +171,7 @@ export class Participant {
     const outcome = answers[at] as Outcome
     const what = outcome === Outcome.COMMITTED ? 'committed' : 'aborted'
     this.evidence.set(txnName(id), `${others[at]!.name} learned that it was ${what}`)
-    await this.applyOutcome(id, outcome)
+    await this.applyOutcome(id, outcome, others[at]!)
     return true
   }
 
@@ -140,10 +184,10 @@ export class Participant {
     }
   }
 
-  private async applyOutcome(id: Uint8Array, outcome: Outcome): Promise<void> {
+  private async applyOutcome(id: Uint8Array, outcome: Outcome, source: StorePlace): Promise<void> {
     if (outcome !== Outcome.COMMITTED && outcome !== Outcome.ABORTED) return
     const store = this.options.store()
     const isCommitted = outcome === Outcome.COMMITTED
-    await store.joint.decide({ id, participant: store.cluster, isCommitted, byHand: false })
+    await this.finish(store, { id, participant: store.cluster, isCommitted, byHand: false }, source)
   }
 }

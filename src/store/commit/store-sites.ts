@@ -5,6 +5,7 @@
  */
 import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
+import type { MarkTarget } from '../../base/mark.ts'
 import type { Random } from '../../base/prng.ts'
 import { after, type Clock, type Instant, milliseconds } from '../../base/time.ts'
 import type { Timers } from '../../base/timers.ts'
@@ -22,6 +23,7 @@ import {
 } from '../protocol/store-types.ts'
 import type { Store } from '../server/store.ts'
 import { txnName } from '../state/state.ts'
+import { heardMark, heardStep, silenceMark, silenceStep, stepMarks } from './marks.ts'
 import { decisionIn, E3PC, type Said, type SiteMachine, type SiteProtocol } from './site-machine.ts'
 import { type SiteSet, setOf } from './sites.ts'
 import type { PeerAt } from './store-peer.ts'
@@ -33,6 +35,7 @@ export interface StoreSitesOptions {
   readonly clock: Clock
   readonly timers: Timers
   readonly wallMs: () => number
+  readonly marks?: MarkTarget
   /** Textbook three-phase commit, from `src/lecture`. Without it, a store refuses that protocol. */
   readonly threePhase?: SiteProtocol | undefined
 }
@@ -65,7 +68,8 @@ interface Live {
   readonly onDecided: (() => void)[]
 }
 
-const isOver = ({ machine }: Live): boolean => ['committed', 'aborted'].includes(machine.kept.phase)
+const isDecided = ({ phase }: SiteMachine['kept']): boolean => phase === 'committed' || phase === 'aborted'
+const isOver = ({ machine }: Live): boolean => isDecided(machine.kept)
 
 export class StoreSites {
   private readonly options: StoreSitesOptions
@@ -92,7 +96,7 @@ export class StoreSites {
       parts.map(({ change }) => change),
     )
     const decided = new Promise<void>(resolve => live.onDecided.push(resolve))
-    await this.step(live, machine => machine.begin(), parts[0]!.change)
+    await this.step(live, machine => machine.begin(), null, parts[0]!.change)
     await Promise.race([decided, this.pause(DECISION_MS)])
     if (!isOver(live)) return UNDECIDED
     return live.machine.kept.phase === 'committed' ? '' : live.refusal
@@ -130,7 +134,16 @@ export class StoreSites {
     if (decisionIn(says) === null) site.untold.add(from)
     else site.untold.delete(from)
     if (isOver(site)) void this.sendOutcome(site)
-    else await this.step(site, machine => machine.receive(from, says), change)
+    else {
+      const watcher = this.options.marks?.watcher
+      watcher?.mark(heardMark(about, from, says))
+      await this.step(
+        site,
+        machine => machine.receive(from, says),
+        watcher ? heardStep(to, from, says) : null,
+        change,
+      )
+    }
   }
 
   /**
@@ -161,12 +174,14 @@ export class StoreSites {
     return kept === undefined ? null : this.add(kept, this.protocol(kept.protocol).restart(kept))
   }
 
+  /** @param cause - name of the mark that caused the step; null if there is none */
   private async step(
     live: Live,
     act: (machine: SiteMachine) => readonly Said[],
+    cause: string | null,
     change: Change | null = null,
   ): Promise<void> {
-    const step = live.last.then(() => this.take(live, act, change))
+    const step = live.last.then(() => this.take(live, act, cause, change))
     live.last = step.catch(() => {})
     return step
   }
@@ -175,6 +190,7 @@ export class StoreSites {
   private async take(
     live: Live,
     act: (machine: SiteMachine) => readonly Said[],
+    cause: string | null,
     change: Change | null,
   ): Promise<void> {
     const { about } = live
@@ -193,6 +209,12 @@ export class StoreSites {
       // Drop the in-memory site. It will resume from its state in the log.
       this.live.delete(txnName(about.id))
       throw error
+    }
+    const watcher = this.options.marks?.watcher
+    if (watcher != null && !isDecided(before)) {
+      const { phase } = live.machine.kept
+      const decision = isOver(live) ? this.protocol(about.protocol).decision(phase === 'committed') : null
+      for (const mark of stepMarks(about, said, decision, cause)) watcher.mark(mark)
     }
     if (isOver(live) && !isNew) return this.end(live)
     for (const { to, says } of said) void this.send(about, to, says, live.changes[to] ?? null)
@@ -291,7 +313,10 @@ export class StoreSites {
   private async goOn(live: Live): Promise<void> {
     const isRelying = live.about.protocol === CommitProtocol.THREE_PHASE
     const reached = isRelying ? await this.reach(live.about) : 0
-    await this.step(live, machine => machine.goOn(reached))
+    const { clock, marks } = this.options
+    const watcher = isOver(live) ? null : marks?.watcher
+    watcher?.mark(silenceMark(live.about, Math.round((clock.now() - live.heardAt) / 1_000), reached))
+    await this.step(live, machine => machine.goOn(reached), watcher ? silenceStep(live.about.self) : null)
   }
 
   /** The sites that do not know the decision of a transaction that has ended here. */

@@ -3,10 +3,12 @@
  * request, and shortens it for clock drift; the store counts it from the grant. So the lease ends for the holder first.
  */
 import { StackError } from '../../base/errors.ts'
+import type { MarkTarget } from '../../base/mark.ts'
 import { after, between, type Clock, type Duration, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer, type Timers } from '../../base/timers.ts'
 import type { StoreClient } from '../client/client.ts'
 import type { Grant, Holder } from '../protocol/store-types.ts'
+import { holderMark, leaseMarkName } from './marks.ts'
 
 /** How much two clocks may differ in speed. */
 const DRIFT = 0.01
@@ -15,9 +17,10 @@ const RENEWALS = 3
 /** The delay between attempts to reach the store is the TTL divided by this. */
 const RETRY_SHARE = 20
 const LATE = 'it was not renewed in time'
+const RELEASED = 'its holder released it'
 
 /** Where time comes from: a node's `runtime`. */
-export interface LeaseTime {
+export interface LeaseTime extends Partial<MarkTarget> {
   readonly clock: Clock
   readonly timers: Timers
   /** Optional timers that fire before any received input is handled. */
@@ -68,6 +71,8 @@ export class Lease {
 }
 
 export interface Renewals {
+  /** The lease's name, for the timeline. Only a lease with a name marks its renewals. */
+  readonly name?: string
   /** Interval between renewals, in ms. Default: a third of the TTL. */
   readonly everyMs?: number
   /**
@@ -89,6 +94,7 @@ export class KeptLease {
   private readonly endFirst: Timer
   private readonly renewals: Renewals
   private deadline: Instant
+  private renewed = 0
 
   /** @param askedAt - when the grant was requested */
   constructor(store: StoreClient, time: LeaseTime, grant: Grant, askedAt: Instant, renewals: Renewals = {}) {
@@ -131,7 +137,7 @@ export class KeptLease {
     const askedAt = this.time.clock.now()
     const isGood = await this.ask()
     if (this.signal.aborted) return
-    if (isGood) this.renewals.onRenewed?.(between(dueAt, this.time.clock.now()))
+    if (isGood) this.noteRenewal(dueAt)
     if (isGood === false) this.lose()
     // A renewal that arrives after the deadline does not count.
     else if (isGood && this.time.clock.now() < this.deadline) this.extend(askedAt)
@@ -139,6 +145,21 @@ export class KeptLease {
       this.time.timers.arm(
         this.next,
         after(this.time.clock.now(), milliseconds(this.grant.ttlMs / RETRY_SHARE)),
+      )
+  }
+
+  private noteRenewal(dueAt: Instant): void {
+    const { name, onRenewed } = this.renewals
+    onRenewed?.(between(dueAt, this.time.clock.now()))
+    const count = ++this.renewed
+    // Renewals never end, so only the powers of 2 get a mark.
+    if (name !== undefined && (count & (count - 1)) === 0)
+      this.time.watcher?.mark(
+        holderMark(
+          this.grant.lease,
+          name,
+          what => `has renewed ${what} ${count === 1 ? 'once' : `${count} times`}`,
+        ),
       )
   }
 
@@ -157,6 +178,12 @@ export class KeptLease {
   }
 
   private stop(why: string): void {
+    this.time.watcher?.mark({
+      ...holderMark(this.grant.lease, this.renewals.name, what =>
+        why === RELEASED ? `releases ${what}` : `loses ${what}: ${why}`,
+      ),
+      name: leaseMarkName(this.grant.lease, 'given up'),
+    })
     this.time.timers.cancel(this.next)
     this.time.timers.cancel(this.end)
     this.time.rights?.cancel(this.endFirst)
@@ -165,7 +192,7 @@ export class KeptLease {
 
   async release(): Promise<void> {
     if (this.signal.aborted) return
-    this.stop('its holder released it')
+    this.stop(RELEASED)
     await this.store.api.release(this.grant)
   }
 }

@@ -19,6 +19,7 @@ import {
   SortTarget,
 } from '../protocol/store-types.ts'
 import { KeptLease, Lease, type LeaseTime } from './lease.ts'
+import { holdsMark, waitsMark } from './marks.ts'
 
 export interface LeaseOptions {
   /** Lifetime without renewal, in ms. Default: 10 seconds. The lease is renewed as long as the program runs. */
@@ -74,11 +75,16 @@ export class Leases {
     need(isTime, `waitMs is a number of milliseconds, not ${waitMs}`, 'acquire("printer", { waitMs: 5_000 })')
     const end = (this.time.clock.now() + waitMs * 1_000) as Instant
     let entry = await this.getInLine(name, options)
+    let awaited: string | null = null
     for (;;)
       try {
         const before = await this.before(entry)
         signal?.throwIfAborted()
+        const { lease } = entry.kept.grant
+        if (before === null) this.time.watcher?.mark(holdsMark(lease, name, entry.number, awaited))
         if (before === null) return new Lease(this.store, name, entry.number, entry.kept)
+        if (before.key !== awaited) this.time.watcher?.mark(waitsMark(lease, name, before.key))
+        awaited = before.key
         const leftMs = (end - this.time.clock.now()) / 1_000
         if (leftMs <= 0)
           throw new StackError('ERR_BUSY', `somebody has the lease "${name}"`, {
@@ -119,7 +125,7 @@ export class Leases {
     signal?.throwIfAborted()
     const askedAt = this.time.clock.now()
     const grant = await this.store.grant({ ttlMs, savepoint })
-    const kept = new KeptLease(this.store, this.time, grant, askedAt)
+    const kept = new KeptLease(this.store, this.time, grant, askedAt, { name })
     try {
       // Escape slashes in names, so that "a/b" is not in the queue for "a".
       const prefix = `${this.root}${name.replace(/[%/]/g, encodeURIComponent)}/`

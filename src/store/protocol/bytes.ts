@@ -72,6 +72,12 @@ function checkLength(what: string, bytes: number, most: number): void {
 
 export const keyBytes = (key: string): Uint8Array => Buffer.from(key, 'latin1')
 
+const KEY_BYTES_SHOWN = 200
+
+/** The start of a key, as text for people. */
+export const keyText = (key: string): string =>
+  Buffer.from(key.slice(0, KEY_BYTES_SHOWN), 'latin1').toString()
+
 /** The end of the range of all keys that begin with `prefix`. */
 export function prefixEnd(prefix: string): string {
   const last = prefix.replace(/\xff+$/, '')

@@ -3,6 +3,8 @@
  * holds the lease.
  */
 
+import type { Mark } from '../../base/mark.ts'
+import { endedMark } from '../lease/marks.ts'
 import type { LeaseSeen } from '../protocol/store-types.ts'
 import type { LeaseTable } from '../state/leases.ts'
 import type { LeaseClock } from './lease-clock.ts'
@@ -47,6 +49,12 @@ export class LeasesById {
     return logged === null || !this.clock.isRunning(lease)
       ? null
       : { ...logged, leftMs: this.clock.leftMs(lease) }
+  }
+
+  /** The mark for a lease that ends now. */
+  endMark(lease: bigint, isReleased: boolean): Mark {
+    const how = isReleased ? 'released' : this.clock.isRunning(lease) ? 'broken' : 'expired'
+    return endedMark(lease, this.logged(lease), how)
   }
 
   /** Restarts a lease's TTL. @returns the TTL in ms; null if the lease has ended */

@@ -1,18 +1,15 @@
-/** Words for a store's commands and snapshots on the timeline. They name keys, and never show values or cookies. */
+/** Words for a store's commands on the timeline. They name keys, and never show values or cookies. */
 import { unreachable } from '../../base/assert.ts'
 import type { Mark } from '../../base/mark.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import { keyBytes } from '../protocol/bytes.ts'
+import { shortLease } from '../lease/marks.ts'
+import { keyText } from '../protocol/bytes.ts'
 import { type Command, CommandKind, commandXdr, OperationKind, type Txn } from '../protocol/store-types.ts'
+import { shortTxn } from '../state/state.ts'
 
 type Words = Pick<Mark, 'text' | 'key'>
 
-const KEY_BYTES_SHOWN = 200
 const xdr = new XdrBytes()
-
-/** The last digits of a lease's or a transaction's number, which are enough to follow it. */
-export const shortLease = (lease: bigint): string => BigInt.asUintN(24, lease).toString(16).padStart(6, '0')
-export const shortTxn = (id: Uint8Array): string => Buffer.from(id.subarray(-3)).toString('hex')
 
 /** The first change of a transaction, and the number of its other operations. */
 export function txnWords({ success, failure }: Txn): Words {
@@ -21,14 +18,17 @@ export function txnWords({ success, failure }: Txn): Words {
     if (one.kind === OperationKind.RANGE) continue
     if (one.kind === OperationKind.TXN) return txnWords(one.txn)
     const [verb, bytes] = one.kind === OperationKind.PUT ? ['put', one.put.key] : ['remove', one.remove.key]
-    const key = new TextDecoder().decode(keyBytes(bytes.slice(0, KEY_BYTES_SHOWN)))
+    const key = keyText(bytes)
     return { text: `${verb} ${key}${success.length > 1 ? ` and ${success.length - 1} more` : ''}`, key }
   }
   return { text: 'no change' }
 }
 
 function commandWords(command: Command): Words {
-  const ofTxn = (text: string, id: Uint8Array): Words => ({ text: `${text} transaction ${shortTxn(id)}` })
+  const ofTxn = (text: string, id: Uint8Array): Words => ({
+    text: `${text} transaction ${shortTxn(id)}`,
+    key: shortTxn(id),
+  })
   switch (command.kind) {
     case CommandKind.CHANGE:
       return txnWords(command.change.txn)

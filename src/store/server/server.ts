@@ -104,6 +104,7 @@ export class StoreServer {
       random,
       clock,
       timers,
+      marks: host.runtime,
       onEnded: error => this.ended(error),
       onLeaseEnded: lease => this.quotas.ended(lease),
     }
@@ -113,7 +114,12 @@ export class StoreServer {
     })
     this.peers = new CommitPeers(host)
     const { wallMs } = host.runtime
-    const common = { store: () => this.current(), peerAt: this.peers.at.bind(this.peers), wallMs }
+    const common = {
+      store: () => this.current(),
+      peerAt: this.peers.at.bind(this.peers),
+      wallMs,
+      marks: host.runtime,
+    }
     this.parts = {
       coordinator: new Coordinator({ ...common, random, clock, timers }),
       participant: new Participant(common),

@@ -23,6 +23,7 @@
  * If the journal fails, pending changes have an unknown outcome: the store ends, and its owner opens it again.
  */
 import { StackError } from '../../base/errors.ts'
+import type { MarkTarget } from '../../base/mark.ts'
 import type { Random } from '../../base/prng.ts'
 import { Pacer } from '../../base/steps.ts'
 import type { Clock } from '../../base/time.ts'
@@ -32,6 +33,7 @@ import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { Finding } from '../journal/cases.ts'
 import { type CommandLog, OwnLog } from '../journal/command-log.ts'
 import { Journal } from '../journal/journal.ts'
+import { grantedMark } from '../lease/marks.ts'
 import type { People } from '../people/people.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import {
@@ -83,6 +85,7 @@ export interface StoreOptions extends UpkeepOptions {
   /** Called once if the journal fails. Reopening the store shows what is durable. */
   readonly onEnded?: (error: StackError) => void
   readonly onLeaseEnded?: (lease: bigint) => void
+  readonly marks?: MarkTarget
   /** As in `JournalOptions`. */
   readonly segmentBytes?: number | undefined
 }
@@ -340,6 +343,7 @@ export class Store {
     await this.commands.propose({ kind: CommandKind.GRANT, grant }).catch(error => {
       if (!leases.holds(grant)) throw error
     })
+    this.options.marks?.watcher?.mark(grantedMark(grant))
     return grant
   }
 
@@ -367,11 +371,13 @@ export class Store {
   /** Releases a lease whose holder has finished. @throws StoreRefusal `lease-lost` */
   async release(holder: Holder): Promise<void> {
     refuseIf(!this.state.leases.holds(holder), 'lease-lost')
+    this.options.marks?.watcher?.mark(this.leasesById.endMark(holder.lease, true))
     await this.commands.propose({ kind: CommandKind.FINISH, finished: holder.lease })
   }
 
   /** Ends a lease that its holder has not released. Changes under a savepoint are rolled back. */
   async revoke(lease: bigint): Promise<void> {
+    this.options.marks?.watcher?.mark(this.leasesById.endMark(lease, false))
     await this.commands.propose({ kind: CommandKind.REVOKE, revoked: lease })
   }
 

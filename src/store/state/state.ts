@@ -43,6 +43,8 @@ export interface Applied {
 const PREPARED_MAX = 10_000
 
 export const txnName = (id: Uint8Array): string => Buffer.from(id).toString('hex')
+/** The last digits of a transaction's name, which are enough to follow it on the timeline. */
+export const shortTxn = (id: Uint8Array): string => txnName(id).slice(-6)
 
 export class StoreState {
   /** Prepared parts of transactions that other stores coordinate, by transaction name. */

@@ -68,11 +68,12 @@ export class AdmittedConnections {
   ): void {
     this.counters[counter]++
     const name = services.join(' or ')
+    const address = (stream?.bottom.state as ConnectionEnd | undefined)?.remote.address ?? 'a client'
+    this.runtime.watcher?.mark({ kind: 'trust', text: `refuses ${address} at ${name}: ${error.message}` })
     const nowMs = this.runtime.clock.now() / 1_000
     const key = `${counter} ${name}`
     if (nowMs < (this.warnedAtMs.get(key) ?? Number.NEGATIVE_INFINITY) + WARN_MS) return
     this.warnedAtMs.set(key, nowMs)
-    const address = (stream?.bottom.state as ConnectionEnd | undefined)?.remote.address ?? 'a client'
     const hint = error.hint === undefined ? '' : ` (${error.hint})`
     this.runtime.event('warn', 'trust.refused', `${name} refused ${address}: ${error.message}${hint}`)
   }

@@ -144,8 +144,17 @@ export class TlsTrust implements Trust {
     }
   }
 
-  private readonly onFault = (fault: TlsFault, error: StackError, { connection }: TlsSession): void => {
+  private readonly onFault = (
+    fault: TlsFault,
+    error: StackError,
+    { connection, isSealed }: TlsSession,
+  ): void => {
     this.counters[fault]++
+    if (fault !== 'truncated')
+      this.runtime.watcher?.mark({
+        kind: 'trust',
+        text: `ends the ${isSealed ? 'connection' : 'handshake'} with ${connection.remote.address}: ${error.message}`,
+      })
     const now = this.runtime.clock.now()
     // Peers that stop, and checks of whether a port is open, are too common for the log.
     if (fault === 'truncated' || fault === 'handshakes-cut-off') return

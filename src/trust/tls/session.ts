@@ -166,6 +166,10 @@ export class TlsSession implements Seal {
         : claimed
     this.isSealed = true
     this.setup.counters.handshakes++
+    this.runtime.watcher?.mark({
+      kind: 'trust',
+      text: `has a ${this.facts.version} connection ${this.isServer ? 'from' : 'to'} ${this.connection.remote.address}, which ${this.peer === null ? 'shows no certificate' : `proves to be ${this.peer.kind}:${this.peer.name}`}`,
+    })
     qenable(this.q.other)
     this.notify(null)
   }

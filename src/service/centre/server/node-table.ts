@@ -149,6 +149,11 @@ export class NodeTable {
       const { assignment, reply } = this.assignments.of(node)
       if (assignment.id === node.report.seen) return null
       this.counters.assignments++
+      this.runtime.watcher?.mark({
+        kind: 'service',
+        text: `sends ${node.name} the assignment ${assignment.id.slice(0, 6)}${assignment.onTrial ? ', on trial' : ''}`,
+        name: `assignment ${node.name} ${assignment.id}`,
+      })
       return reply
     } catch (error) {
       return refusedReply(error)

@@ -5,6 +5,7 @@ import { isAway } from '../../../store/client/away.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import type { Lease } from '../../../store/lease/lease.ts'
 import { Leases } from '../../../store/lease/leases.ts'
+import { leaseMarkName } from '../../../store/lease/marks.ts'
 import { CENTRE_MARK } from '../../../store/people/centre-keys.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
 import type { CentrePlace } from '../protocol/centre-types.ts'
@@ -125,7 +126,15 @@ export class Succession {
         'centre.active',
         `this centre is active, and knows ${held.term.table.nodes.size} nodes`,
       )
+      const because = [leaseMarkName(lease.holder.lease, 'held')]
+      runtime.markRole({ kind: 'service', text: 'is the active centre', because, role: ['centre', 'active'] })
       await anyAborted(lease.signal)
+      runtime.markRole({
+        kind: 'service',
+        text: 'is no longer the active centre',
+        because: [leaseMarkName(lease.holder.lease, 'given up')],
+        role: ['centre', null],
+      })
       if (!this.stopped.signal.aborted) runtime.event('warn', 'centre.standby', lease.signal.reason.message)
     } catch (error) {
       // The end of the lease is no fault of the records.

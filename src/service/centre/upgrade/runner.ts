@@ -1,12 +1,13 @@
 /** Runs the core of an upgrade: makes each of its steps durable, and only then changes assignments or switches power. */
 import { delay } from '../../../base/delay.ts'
+import type { Mark } from '../../../base/mark.ts'
 import type { Assignment, Release } from '../protocol/messages.ts'
 import type { CentreContext, KnownNode } from '../server/parts.ts'
 import type { UpgradeSummary } from './answers.ts'
 import type { UpgradeFleet } from './fleet.ts'
 import { summaryOf, type UpgradeLedger } from './ledger.ts'
 import { Rollout } from './rollout.ts'
-import { isOver, namesIn, type Upgrade, versionText } from './upgrade.ts'
+import { isOver, namesIn, namesText, type Upgrade, versionText } from './upgrade.ts'
 
 /** Interval between the steps of the core, in ms. */
 const STEP_MS = 250
@@ -16,6 +17,17 @@ const OFF_MS = 2_000
 const ON_ATTEMPTS = 5
 
 type AssignedPackages = Pick<Assignment, 'packages' | 'onTrial'>
+
+/** The mark for a batch that gets the new version, or goes back. @param before - number of batches that had it */
+function batchMark({ name, to, batches, given, reason }: Upgrade, before: number): Mark {
+  const changed = batches.slice(Math.min(given, before), Math.max(given, before))
+  const [what, nodes] = [`${name} ${versionText(to)}`, namesText(namesIn(changed))]
+  const text =
+    given > before
+      ? `gives ${what} to ${nodes}, in stage ${changed[0]?.stage}`
+      : `takes ${what} back from ${nodes}: ${reason}`
+  return { kind: 'service', text, key: name }
+}
 
 export class UpgradeRunner {
   /** The reason why the last step could not be stored; null if it was. */
@@ -95,6 +107,8 @@ export class UpgradeRunner {
     const last = this.ledger.running
     // After a failure, the loop finds out whether the store has the record.
     await this.ledger.save(next, context.host.runtime.wallMs(), usedKey).finally(() => this.follow())
+    if (next.given !== (last?.given ?? 0))
+      context.host.runtime.watcher?.mark(batchMark(next, last?.given ?? 0))
     if (next.state === 'done') context.reassign()
     else context.reassign(namesIn(next.batches).filter(name => given.has(name) !== this.given.has(name)))
     if (next.state !== last?.state) {
