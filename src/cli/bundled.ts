@@ -12,7 +12,18 @@ const PLACE = new URL('../bundle/commands/', import.meta.url)
 const SETTINGS = new URL('../../tsconfig.json', import.meta.url)
 const FIRST = './run-process.cjs'
 /** Commands that run unbundled, because they load user modules that must share this package's code. */
-const SHARING = new Set(['bench', 'module', 'run', 'sim', 'course start', 'lab up', 'node boot', 'node run'])
+const SHARING = new Set([
+  'bench',
+  'module',
+  'run',
+  'sim',
+  'view',
+  'course start',
+  'lab record',
+  'lab up',
+  'node boot',
+  'node run',
+])
 
 interface Part {
   readonly exports: Record<string, unknown>

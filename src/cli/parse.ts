@@ -243,6 +243,9 @@ function namePositionals(
       continue
     }
     const later = specs.length - 1 - specs.indexOf(spec)
+    // An optional argument leaves its word to a required one behind it, as in `[LAB] SEED`.
+    const required = specs.slice(specs.length - later).filter(({ optional }) => optional !== true).length
+    if (spec.optional === true && given.length - at <= required) continue
     const end = Math.max(at + 1, spec.repeat === true ? given.length - later : 0)
     named.set(spec.name, spec.repeat === true ? given.slice(at, end) : given[at]!)
     at = end

@@ -6,7 +6,7 @@ import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { cableEnds, type LabPiece, pieceKey } from './pieces.ts'
 import type { LabNode } from './topology.ts'
 
-/** One line of the journal. */
+/** One line of the journal. `us` is the time at which a fault began, on the host's monotonic clock. */
 export type JournalEntry =
   /** The first entry. `pid` and `startTime` identify the command that brings the lab up. */
   | {
@@ -42,11 +42,23 @@ export type JournalEntry =
   /** The change has ended. `isWhole` says whether it completed. */
   | { readonly kind: 'changed'; readonly isWhole: boolean }
   /** A node was ended on purpose. */
-  | { readonly kind: 'stopped'; readonly node: string }
+  | {
+      readonly kind: 'stopped'
+      readonly node: string
+      readonly action?: 'stop' | 'power-off'
+      readonly us?: number
+    }
+  /** A node was paused or continued. */
+  | {
+      readonly kind: 'signalled'
+      readonly node: string
+      readonly action: 'pause' | 'continue'
+      readonly us: number
+    }
   /** The lab is completely up. */
   | { readonly kind: 'up' }
-  /** A link was cut or joined on purpose, a node paused, an impairment changed. Shown by `lab status`. */
-  | { readonly kind: 'fault'; readonly what: string; readonly value: unknown }
+  /** A link was cut or joined on purpose, or an impairment changed. Shown by `lab status`. */
+  | { readonly kind: 'fault'; readonly what: string; readonly value: unknown; readonly us?: number }
 
 /** The settings that take effect only when a node starts. Other changes are applied to the running node. */
 export type NodeStart = Omit<LabNode, 'dependsOn' | 'power'>

@@ -1,4 +1,5 @@
 /** Cuts and restores links of a running lab, singly or between groups of nodes. */
+import { hostNowUs } from '../node/watch/host-clock.ts'
 import { bridgeName } from './bridge-name.ts'
 import type { JournalSummary } from './journal.ts'
 import { setRoutes } from './kernel-routes.ts'
@@ -8,7 +9,7 @@ import type { RunningLab } from './running-lab.ts'
 import { FABRIC, type LabLink } from './topology.ts'
 
 export const LINK_FAULT = 'link '
-const PARTITION_FAULT = 'partition'
+export const PARTITION_FAULT = 'partition'
 
 /** The faults of links that the journal records. */
 interface LinkFaults {
@@ -35,7 +36,9 @@ export function isDown(link: LabLink, faults: LinkFaults): boolean {
 /** Takes a link down or up. Records the change in the journal, then applies the journal. */
 export function setLink(lab: RunningLab, name: string, state: 'up' | 'down'): void {
   const link = lab.link(name)
-  lab.record(journal => journal.write({ kind: 'fault', what: `${LINK_FAULT}${link.name}`, value: state }))
+  lab.record(journal =>
+    journal.write({ kind: 'fault', what: `${LINK_FAULT}${link.name}`, value: state, us: hostNowUs() }),
+  )
   applyLinkFaults(lab)
 }
 
@@ -45,7 +48,9 @@ export function setPartition(lab: RunningLab, groups: Partition | null): void {
     for (const name of groups.flat()) lab.node(name)
     checkPartition(lab.topology, groups)
   }
-  lab.record(journal => journal.write({ kind: 'fault', what: PARTITION_FAULT, value: groups }))
+  lab.record(journal =>
+    journal.write({ kind: 'fault', what: PARTITION_FAULT, value: groups, us: hostNowUs() }),
+  )
   applyLinkFaults(lab)
 }
 

@@ -4,6 +4,7 @@ import { StackError } from '../base/errors.ts'
 import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { ControlClient } from '../node/control-client.ts'
 import type { InstanceView } from '../node/plumbing.ts'
+import { hostNowUs } from '../node/watch/host-clock.ts'
 import { spoiledAt } from './ethernet.ts'
 import { IMPAIR_FAULT, type ImpairModule, impairModules } from './impairments.ts'
 import type { JournalSummary } from './journal.ts'
@@ -52,9 +53,12 @@ export async function clearImpairment(lab: RunningLab, name: string): Promise<vo
 }
 
 async function change(lab: RunningLab, link: LabLink, impair: ImpairInput | null): Promise<void> {
+  const us = hostNowUs()
   if (lab.topology.ethernet === true) await changeEnds(lab, link, impair)
   else await changeStacks(lab, link, impair)
-  lab.record(journal => journal.write({ kind: 'fault', what: `${IMPAIR_FAULT}${link.name}`, value: impair }))
+  lab.record(journal =>
+    journal.write({ kind: 'fault', what: `${IMPAIR_FAULT}${link.name}`, value: impair, us }),
+  )
 }
 
 async function changeStacks(lab: RunningLab, link: LabLink, impair: ImpairInput | null): Promise<void> {

@@ -1,5 +1,6 @@
 /** Kills, starts, pauses and resumes the nodes of a running lab. */
 import { StackError } from '../base/errors.ts'
+import { hostNowUs } from '../node/watch/host-clock.ts'
 import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { openHostPorts } from './host-ports.ts'
 import type { ProcessRecord } from './journal.ts'
@@ -39,7 +40,8 @@ function processesOf(lab: RunningLab, node: LabNode): ProcessRecord[] {
 export async function killNode(lab: RunningLab, name: string, orderly = false): Promise<void> {
   const node = lab.stackNode(name)
   const records = processesOf(lab, node)
-  lab.record(journal => journal.write({ kind: 'stopped', node: node.name }))
+  const how = orderly ? ({ action: 'stop' } as const) : {}
+  lab.record(journal => journal.write({ kind: 'stopped', node: node.name, ...how, us: hostNowUs() }))
   await endProcesses(() => records.filter(isAlive), orderly ? 2_000 : 0)
 }
 
@@ -47,13 +49,16 @@ export async function killNode(lab: RunningLab, name: string, orderly = false): 
 export async function powerOffNode(lab: RunningLab, name: string): Promise<void> {
   const node = lab.stackNode(name)
   const records = processesOf(lab, node)
+  lab.record(journal =>
+    journal.write({ kind: 'stopped', node: node.name, action: 'power-off', us: hostNowUs() }),
+  )
   // Stop the node first, or it would replace its killed guard.
   for (const record of records) signalProcess(record, 'SIGSTOP')
   const guards = markedProcesses(lab.place.site.mark).filter(one =>
     records.some(({ pid }) => pid === guardedBy(one)),
   )
   await endProcesses(() => guards.filter(isAlive), 0)
-  await killNode(lab, name)
+  await endProcesses(() => records.filter(isAlive), 0)
 }
 
 /** Restarts an ended node with its previous configuration. */
@@ -74,12 +79,19 @@ export async function startAgain(
   return started.record
 }
 
+function signalNode(lab: RunningLab, name: string, action: 'pause' | 'continue'): void {
+  const records = processesOf(lab, lab.stackNode(name))
+  const us = hostNowUs()
+  for (const record of records) signalProcess(record, action === 'pause' ? 'SIGSTOP' : 'SIGCONT')
+  lab.record(journal => journal.write({ kind: 'signalled', node: name, action, us }))
+}
+
 export function pauseNode(lab: RunningLab, name: string): void {
-  for (const record of processesOf(lab, lab.stackNode(name))) signalProcess(record, 'SIGSTOP')
+  signalNode(lab, name, 'pause')
 }
 
 export function continueNode(lab: RunningLab, name: string): void {
-  for (const record of processesOf(lab, lab.stackNode(name))) signalProcess(record, 'SIGCONT')
+  signalNode(lab, name, 'continue')
 }
 
 /** The state of a node's process. `stopped`: ended on purpose. `dead`: exited by itself or killed from outside. */

@@ -13,7 +13,7 @@ export class PlumbingTurns {
 
   constructor(nodes: readonly string[]) {
     this.nodes = nodes
-    this.turnUs = Math.max(TURN_US_MIN, ROUND_US_MIN / nodes.length)
+    this.turnUs = Math.max(TURN_US_MIN, ROUND_US_MIN / Math.max(1, nodes.length))
   }
 
   /** @returns the nodes whose turn has come since the last call, each once at most */

@@ -1,4 +1,4 @@
-/** The actions that each kind of lab offers, and the requests that the page's changes become. */
+/** The actions that each kind of lab offers. */
 import { StackError } from '../base/errors.ts'
 import type { LabMode } from '../lab/topology.ts'
 
@@ -25,5 +25,3 @@ export function checkHappening(mode: LabMode, what: string): void {
 export function refusePace(): never {
   throw needsVirtualTime('a pace')
 }
-
-export { streamChangeOf as plumbingRequestOf } from '../node/watch/page-joints.ts'

@@ -1,12 +1,21 @@
 /** A lab's topology as the page needs it. */
 import { cidrAddress } from '../lab/addressing.ts'
-import { wireLinkName, wiresOf } from '../lab/inproc-wiring.ts'
-import type { Topology } from '../lab/topology.ts'
+import { type PlannedWire, wireLinkName, wiresOf } from '../lab/inproc-wiring.ts'
+import { isInOneProcess, type LabLink, type LinkEnd, type Topology } from '../lab/topology.ts'
 import type { Outline } from '../timeline/entries.ts'
+
+/** The options of an event have only strings; those of a file may have numbers. */
+export const optionsOf = (options: object): Record<string, string> =>
+  Object.fromEntries(Object.entries(options).map(([key, value]) => [key, String(value)]))
 
 export function outlineOf(topology: Topology): Outline {
   const { name, mode, nodes, links } = topology
-  const wires = wiresOf(topology)
+  const wires = new Map<LabLink, PlannedWire[]>(links.map(link => [link, []]))
+  if (isInOneProcess(topology)) for (const wire of wiresOf(topology)) wires.get(wire.link)!.push(wire)
+  const interfacesOf = (link: LabLink, end: LinkEnd): string[] => {
+    const own = wires.get(link)!.filter(wire => wire.nodes.includes(end.node))
+    return isInOneProcess(topology) ? own.map(wire => wireLinkName(own, wire, end.node)) : [end.interface]
+  }
   const ends = links.flatMap(link => link.ends)
   return {
     ...{ name, mode },
@@ -19,15 +28,8 @@ export function outlineOf(topology: Topology): Outline {
     links: links.map(link => ({
       name: link.name,
       kind: link.kind,
-      impair:
-        link.impair &&
-        Object.fromEntries(Object.entries(link.impair).map(([key, value]) => [key, String(value)])),
-      ends: link.ends.map(({ node }) => ({
-        node,
-        interfaces: wires.flatMap(wire =>
-          wire.link === link && wire.nodes.includes(node) ? wireLinkName(wires, wire, node) : [],
-        ),
-      })),
+      impair: link.impair && optionsOf(link.impair),
+      ends: link.ends.map(end => ({ node: end.node, interfaces: interfacesOf(link, end) })),
     })),
   }
 }

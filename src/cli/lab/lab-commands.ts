@@ -1,5 +1,6 @@
 /** Declarations of the `lab` commands; see {@link CommandSpec}. */
 import type { ArgumentSpec, CommandSpec, OptionSpec } from '../command.ts'
+import { LAB_RECORD } from '../view/view-commands.ts'
 
 const NODE_ARGUMENT: ArgumentSpec = {
   name: 'NODE',
@@ -211,5 +212,5 @@ const fault: CommandSpec = {
 
 export const LAB_COMMANDS: readonly CommandSpec[] = [
   ...[fresh, draw, up, down, status, ping],
-  ...[exec, logs, fault, prune],
+  ...[exec, logs, fault, LAB_RECORD, prune],
 ]

@@ -1,5 +1,6 @@
 /** Declarations of the simulation commands; see {@link CommandSpec}. */
 import type { ArgumentSpec, CommandSpec, OptionSpec } from '../command.ts'
+import { PAGE_OPTIONS } from '../view/page-options.ts'
 
 const SECONDS: OptionSpec = {
   type: 'number',
@@ -62,7 +63,10 @@ const simReplay: CommandSpec = {
   name: 'sim replay',
   summary: 'run one seed of a lab again, and show what happens',
   description: 'Exit code 3 if it fails.',
-  arguments: [LAB, SEED],
+  arguments: [
+    { ...LAB, summary: `${LAB.summary}; by default that of the last "sim run" that failed`, optional: true },
+    SEED,
+  ],
   options: {
     seconds: SECONDS,
     faults: {
@@ -72,9 +76,15 @@ const simReplay: CommandSpec = {
       fallback: 'all',
     },
     history: { type: 'string', value: 'FILE', summary: `write what clients did; ${FORMAT}` },
+    view: { type: 'flag', summary: 'show the run in the browser, from its first problem, until Ctrl-C' },
+    ...PAGE_OPTIONS,
   },
   examples: [
     { command: 'sim replay docs/examples/labs/stores.yaml 12', text: 'the run of seed 12' },
+    {
+      command: 'sim replay 12 --view',
+      text: 'after a "sim run" in which seed 12 failed: how that came about',
+    },
     {
       command: 'sim replay docs/examples/labs/stores.yaml 12 --faults 2,3 --history h.jsonl',
       text: 'with two of its faults, and what clients did in a file',

@@ -12,6 +12,7 @@ import { assertWritable, writePage } from '../bench/bench-report.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
+import { lastFailure, rememberFailure } from './last-failure.ts'
 import { SeedProgress } from './seed-progress.ts'
 
 const SECONDS = 10
@@ -22,8 +23,8 @@ interface Campaign {
   readonly seconds: number
 }
 
-function campaignOf({ args }: Invocation, file: string): Campaign {
-  return { file, topology: readLab(file, { mode: 'sim' }), seconds: args.number('seconds') ?? SECONDS }
+function campaignOf({ args }: Invocation, file: string, seconds = SECONDS): Campaign {
+  return { file, topology: readLab(file, { mode: 'sim' }), seconds: args.number('seconds') ?? seconds }
 }
 
 /** The machine-readable form of a run. */
@@ -72,6 +73,7 @@ export async function runLab(
     printResult(out, result)
     if (hasFailed) {
       out.note(`  again: ${command('replay', campaign, seed)}`)
+      out.note(`  in the browser: ${command('replay', campaign, seed)} --view`)
       out.note(`  the fewest faults that still fail: ${command('shrink', campaign, seed)}`)
     }
     // Yield, so that signal handlers can run.
@@ -79,6 +81,7 @@ export async function runLab(
   }
   out.progressDone()
   if (path !== undefined && kept !== null) await writePage(path, formatHistory(kept.history))
+  if (failed > 0) rememberFailure(host, campaign)
   if (failed > 0) out.failed({ code: 'ERR_CHECK_FAILED', message: `${failed} of ${runs} runs failed` })
   out.report({ runs, failed })
   return failed === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
@@ -105,17 +108,43 @@ function faultsOf(
   return faults.filter((_, at) => numbers.includes(at + 1))
 }
 
+async function showReplay(
+  invocation: Invocation,
+  { topology, seconds }: Campaign,
+  result: CampaignResult,
+): Promise<void> {
+  const { out, signal } = invocation
+  const { replayWatched } = await import('../../view/replay-timeline.ts')
+  const { showPage } = await import('../view/show-feed.ts')
+  signal.throwIfAborted()
+  const { timeline, opening, trace } = await out.waitFor(
+    'running it again for the page',
+    replayWatched(topology, result, seconds),
+  )
+  if (trace !== result.trace)
+    out.note(`the run on the page has the trace ${trace}: with "trust", each run has keys of its own`)
+  await showPage(invocation, { timeline, opening, controls: null, origin: `replay of seed ${result.seed}` })
+}
+
 export const simReplay: CommandRun = async invocation => {
-  const { args, out } = invocation
-  const campaign = campaignOf(invocation, args.required('LAB'))
+  const { args, out, host } = invocation
   const seed = seedOf(args.required('SEED'))
+  const given = args.optional('LAB')
+  const last = given === undefined ? lastFailure(host) : { file: given, seconds: SECONDS }
+  if (given === undefined) out.note(`the last "sim run" that failed had ${last.file}`)
+  const campaign = campaignOf(invocation, last.file, last.seconds)
   const faults = faultsOf(campaign, seed, args.string('faults'))
   const { topology, seconds } = campaign
   const path = args.string('history')
   if (path !== undefined) await assertWritable(path)
-  const result = await runCampaign(topology, seed, { seconds, faults, say: text => out.note(text) })
+  const say = (text: string): void => (args.flag('view') ? out.detail(text) : out.note(text))
+  const result = await out.waitFor(
+    `running seed ${seed}`,
+    runCampaign(topology, seed, { seconds, faults, say }),
+  )
   if (path !== undefined) await writePage(path, formatHistory(result.history))
   printResult(out, result)
+  if (args.flag('view')) await showReplay(invocation, campaign, result)
   if (result.problems.length === 0) return EXIT_DONE
   out.failed({ code: 'ERR_CHECK_FAILED', message: `seed ${seed} failed` })
   return EXIT_CHECK_FAILED
@@ -157,5 +186,5 @@ export const simShrink: CommandRun = async invocation => {
 
 function seedOf(text: string): number {
   if (/^\d{1,10}$/.test(text)) return Number(text)
-  throw new UsageError(`"${text}" is not a seed`, 'write a number, as "sim run" shows it')
+  throw new UsageError(`"${text}" is not a seed`, 'the last argument is a number, as "sim run" shows it')
 }

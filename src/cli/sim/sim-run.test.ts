@@ -29,11 +29,17 @@ describe('cli/sim-lab', () => {
   it('what fails begins with its seed, and says how to see it again; replay and shrink do', async () => {
     const lab = join(folder, 'broken.yaml')
     writeFileSync(lab, BROKEN)
-    const run = await runLine(PROGRAM, `sim run ${lab} --seeds 5-5 --seconds 1`)
+    const env = { PUTNEXT_STATE_DIR: folder }
+    expect(await runLine(PROGRAM, 'sim replay 5', { env })).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('LAB is missing'),
+    })
+    const run = await runLine(PROGRAM, `sim run ${lab} --seeds 5-5 --seconds 1`, { env })
     expect(run.code).toBe(3)
     expect(run.stdout).toMatch(/^seed 5: FAILED, .+\n {2}after the faults: no ping from a to b is answered\n/)
     expect(run.stderr).toContain(`again: putnext sim replay ${lab} 5 --seconds 1`)
-    const replay = await runLine(PROGRAM, `sim replay ${lab} 5 --seconds 1`)
+    expect(run.stderr).toContain(`putnext sim replay ${lab} 5 --seconds 1 --view`)
+    const replay = await runLine(PROGRAM, 'sim replay 5', { env })
     expect(replay.code).toBe(3)
     expect(replay.stdout).toBe(run.stdout)
     expect(replay.stderr).toMatch(/^0\.000 s: a: node\.\w+: /m)

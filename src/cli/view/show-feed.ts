@@ -5,12 +5,13 @@ import { Timeline } from '../../timeline/timeline.ts'
 import type { Feed } from '../../view/feed.ts'
 import { openPage } from '../../view/page-node.ts'
 import type { Invocation } from '../command.ts'
+import { EXIT_DONE } from '../exit-codes.ts'
 import { openBrowser } from './open-browser.ts'
 
 type PageExtras = Pick<Shown, 'opening' | 'lesson'>
 
 /** Serves the page first, and runs the feed then. The command needs `PAGE_OPTIONS`. */
-export function showFeed(invocation: Invocation, feed: Feed, more: PageExtras = {}): Promise<undefined> {
+export function showFeed(invocation: Invocation, feed: Feed, more: PageExtras = {}): Promise<number> {
   const { out, signal } = invocation
   const timeline = new Timeline(feed.outline)
   let { controls } = feed
@@ -33,7 +34,7 @@ export async function showPage(
   { args, out, signal, host }: Invocation,
   shown: Shown,
   meanwhile: () => Promise<void> = async () => {},
-): Promise<undefined> {
+): Promise<number> {
   if (args.flag('present')) Object.assign(shown, { opening: { ...shown.opening, presents: true } })
   const place = {
     address: args.string('address'),
@@ -46,6 +47,7 @@ export async function showPage(
     if (!args.flag('no-open')) openBrowser(host, page.url)
     await meanwhile()
     if (!signal.aborted) await once(signal, 'abort')
+    return EXIT_DONE
   } finally {
     await page.close()
   }

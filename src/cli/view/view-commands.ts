@@ -1,19 +1,94 @@
-/** Declarations of `view`; see {@link CommandSpec}. */
-import type { CommandSpec } from '../command.ts'
+/** Declarations of `view` and `lab record`; see {@link CommandSpec}. */
+import type { CommandSpec, OptionSpec } from '../command.ts'
 import { PAGE_OPTIONS } from './page-options.ts'
+
+const RUN_OPTIONS: Readonly<Record<string, OptionSpec>> = {
+  mode: {
+    type: 'string',
+    value: 'MODE',
+    choices: ['inproc', 'sim'],
+    summary: 'how a lab file runs',
+    fallback: 'the file; inproc in place of netns',
+  },
+  seed: {
+    type: 'integer',
+    value: 'N',
+    min: 0,
+    summary: 'seed with which a lab file runs',
+    fallback: 'the file',
+  },
+}
 
 const view: CommandSpec = {
   name: 'view',
   summary: 'show a lab in the browser: its map, its plumbing and one timeline',
+  description:
+    'Prints the link to the page, and opens it if you sit at a desktop. The page stays until Ctrl-C, also after its lab has gone down.\n\n' +
+    "A lab file whose lab is not up runs in this command's process, where other commands reach it. That needs no root. --verbose shows its events.",
   arguments: [
-    { name: 'LAB', summary: 'name of a lab that is up, path of a lab file, or path of a recording' },
+    {
+      name: 'LAB',
+      summary:
+        'a lab by its name or its file, a running node, or a recording; by default the only lab that is up',
+      optional: true,
+    },
   ],
-  options: PAGE_OPTIONS,
+  options: {
+    ...RUN_OPTIONS,
+    pace: {
+      type: 'number',
+      value: 'N',
+      min: 0,
+      max: 1_000,
+      summary: 'mode sim: virtual seconds in each real one; the page can change it, and 0 stops the time',
+      fallback: '1',
+    },
+    ...PAGE_OPTIONS,
+  },
   examples: [
     { command: 'view docs/examples/labs/dying-leader.yaml', text: 'three nodes elect their leader' },
+    { command: 'view pair', text: 'a lab that is up' },
+    { command: 'view storm.jsonl.gz', text: 'a recording' },
   ],
   streams: true,
   load: async () => (await import('./view.ts')).view,
+}
+
+export const LAB_RECORD: CommandSpec = {
+  name: 'lab record',
+  summary: 'write all that happens in a lab to a file, for "putnext view"',
+  description:
+    "A lab that is up is recorded until Ctrl-C, or until it goes down. A lab file whose lab is not up runs in this command's process; in mode sim as fast as possible. " +
+    'A recording has the first bytes of packets, so it may show what programs sent.',
+  arguments: [
+    {
+      name: 'LAB',
+      summary: 'a lab by its name or its file, or a running node; by default the only lab that is up',
+      optional: true,
+    },
+  ],
+  options: {
+    output: {
+      type: 'string',
+      short: 'o',
+      value: 'FILE',
+      summary: 'write to FILE; gzipped if it ends with .gz',
+    },
+    seconds: {
+      type: 'number',
+      value: 'N',
+      min: 0.001,
+      max: 604_800,
+      summary: 'how long; in virtual time for a simulation that this command runs',
+      fallback: 'until Ctrl-C; a simulation five more than its last event',
+    },
+    ...RUN_OPTIONS,
+  },
+  examples: [
+    { command: 'lab record docs/examples/labs/storm.yaml -o storm.jsonl.gz', text: 'a whole simulation' },
+    { command: 'lab record pair -o pair.jsonl --seconds 60', text: 'a minute of a lab that is up' },
+  ],
+  load: async () => (await import('./lab-record.ts')).labRecord,
 }
 
 export const VIEW_COMMANDS: readonly CommandSpec[] = [view]

@@ -1,8 +1,30 @@
 /** `putnext view`. */
-import { readLab } from '../../lab/lab-file.ts'
-import { simFeed } from '../../view/sim-feed.ts'
-import type { CommandRun } from '../command.ts'
+import type { Feed } from '../../view/feed.ts'
+import { isRecording, recordingFeed } from '../../view/recording-feed.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { findFeed, isFile } from './find-feed.ts'
 import { showFeed } from './show-feed.ts'
 
-export const view: CommandRun = invocation =>
-  showFeed(invocation, simFeed(readLab(invocation.args.required('LAB'), { mode: 'sim' })))
+async function loading({ out }: Invocation, path: string): Promise<Feed> {
+  const feed = await recordingFeed(path, {
+    onProgress: share => out.progress(`loading ${path}: ${Math.floor(share * 100)} %`),
+    warn: text => out.warn(text),
+  })
+  return {
+    ...feed,
+    run: (sink, signal) =>
+      feed.run(sink, signal).then(() => out.progressDone(signal.aborted ? undefined : `${path} is loaded`)),
+  }
+}
+
+export const view: CommandRun = async invocation => {
+  const { args, out } = invocation
+  const word = args.optional('LAB')
+  if (word !== undefined && isFile(word) && isRecording(word))
+    return showFeed(invocation, await loading(invocation, word))
+  const feed = await findFeed(invocation, async (topology, state) => {
+    const { simFeed } = await import('../../view/sim-feed.ts')
+    return simFeed(topology, { pace: args.number('pace'), state, say: text => out.detail(text) })
+  })
+  return showFeed(invocation, feed)
+}

@@ -7,7 +7,8 @@ import { Group } from '../../store/client/group.ts'
 import type { MemberAddress } from '../../store/client/leader-link.ts'
 import { connectStore } from '../../store/client/remote.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
-import type { Recorder } from '../checkers/recorder.ts'
+import type { RecordedClient, Recorder } from '../checkers/recorder.ts'
+import { operationMark } from './operation-marks.ts'
 import { type CampaignWorker, changeLists, count, readLists, Shared, useLease, useRegister } from './work.ts'
 
 export interface CampaignStore {
@@ -23,6 +24,8 @@ export interface ClientsOptions {
   readonly stores: readonly CampaignStore[]
   readonly recorder: Recorder
   readonly random: Random
+  /** Called with the index of each event of the history, after its mark. */
+  readonly onHistory?: ((index: number) => void) | undefined
 }
 
 /** How long a change is tried before its client gives up. */
@@ -78,8 +81,13 @@ export class Clients {
   }
 
   private worker(node: SocketHost, stores: readonly StoreClient[]): CampaignWorker {
-    const { recorder, random } = this.options
-    return { node, stores, random, recorder, client: recorder.client(), shared: this.shared }
+    const { recorder, random, onHistory } = this.options
+    const client = (): RecordedClient =>
+      recorder.client(event => {
+        node.runtime.watcher?.mark(operationMark(event))
+        onHistory?.(recorder.events.length - 1)
+      })
+    return { node, stores, random, recorder: { client }, client: client(), shared: this.shared }
   }
 
   private async connect(node: SocketHost): Promise<StoreClient[]> {

@@ -1,7 +1,7 @@
 /** Checks that a history from `work.ts` is correct. */
 import { type HistoryEvent, type Operation, operationsOf } from '../checkers/history.ts'
 import { COUNTER, findNoOrder, GUARDED, REGISTER, type SequentialModel } from '../checkers/linearizable.ts'
-import { findDisorder } from '../checkers/serializable.ts'
+import { findDisorder, type Step } from '../checkers/serializable.ts'
 
 /** Sequential models, by operation name. */
 const MODELS: Readonly<Record<string, SequentialModel<never>>> = {
@@ -15,20 +15,42 @@ const MODELS: Readonly<Record<string, SequentialModel<never>>> = {
 const describe = ({ process, f, argument, result }: Operation): string =>
   `client ${process} ${f} ${JSON.stringify(argument)} gave ${result === undefined ? 'no answer' : JSON.stringify(result.value)}`
 
-/** @returns what is wrong, one text for each key */
-export function judgeHistory(history: readonly HistoryEvent[]): string[] {
-  const operations = operationsOf(history)
+export interface HistoryProblem {
+  readonly text: string
+  /** Of a cycle of transactions, the key that leads from the first to the second. */
+  readonly key: string | undefined
+  /** Index of the event of the history at which the problem shows. */
+  readonly at: number
+}
+
+/** The index of an operation's last event. */
+const lastOf = ({ start, end }: Operation): number => (Number.isFinite(end) ? end : start)
+
+function transactionProblems(operations: readonly Operation[]): HistoryProblem[] {
   const disorder = findDisorder(operations.filter(({ f }) => f === 'txn'))
-  const problems = disorder === null ? [] : [`transactions: ${disorder.text}`]
+  if (disorder === null) return []
+  const { text, transactions } = disorder
+  const keys = transactions.flatMap(({ argument }) => (argument as readonly Step[]).map(([, key]) => key))
+  const key = text.split(/[ :]/).find(word => keys.includes(word))
+  return [{ text: `transactions: ${text}`, key, at: Math.max(...transactions.map(lastOf)) }]
+}
+
+/** @returns one problem for each key that has any */
+export function historyProblems(history: readonly HistoryEvent[]): HistoryProblem[] {
+  const operations = operationsOf(history)
+  const problems = transactionProblems(operations)
   for (const key of new Set(operations.map(one => one.key)))
     if (key !== undefined) {
       const own = operations.filter(one => one.key === key)
       const found = findNoOrder(own, MODELS[own[0]!.f]!)
       if (found === null) continue
       const last = found.order.slice(-3).map(describe).join(', ')
-      problems.push(
-        `${key}: nothing fits behind ${last || 'the start'}; next: ${found.next.map(describe).join(', ')}`,
-      )
+      const text = `${key}: nothing fits behind ${last || 'the start'}; next: ${found.next.map(describe).join(', ')}`
+      problems.push({ text, key, at: Math.min(...found.next.map(({ end }) => end)) })
     }
   return problems
 }
+
+/** @returns what is wrong, one text for each key */
+export const judgeHistory = (history: readonly HistoryEvent[]): string[] =>
+  historyProblems(history).map(({ text }) => text)

@@ -4,6 +4,7 @@
  */
 import { Prng } from '../../base/prng.ts'
 import { cidrAddress } from '../../lab/addressing.ts'
+import type { LabWatch } from '../../lab/lab-watch.ts'
 import type { LabEvent, LabNode, Topology } from '../../lab/topology.ts'
 import type { Node } from '../../node/node.ts'
 import type { MemberAddress } from '../../store/client/leader-link.ts'
@@ -24,6 +25,10 @@ export interface CampaignOptions {
   readonly faults?: readonly LabEvent[]
   /** Called with one line of text for each event. */
   readonly say?: (text: string) => void
+  /** A watch that is followed from the lab's start. It does not change the run. */
+  readonly watch?: LabWatch
+  /** Called with the index of each event of the history, when it happens. */
+  readonly onHistory?: (index: number) => void
 }
 
 export interface CampaignResult {
@@ -82,7 +87,7 @@ export async function runCampaign(
   seed: number,
   options: CampaignOptions = {},
 ): Promise<CampaignResult> {
-  const { seconds = SECONDS, say = () => {} } = options
+  const { seconds = SECONDS, say = () => {}, watch, onHistory } = options
   const faults = options.faults ?? drawFaults(topology, seed, seconds * 1_000)
   const world: World = new World({
     seed,
@@ -93,14 +98,14 @@ export async function runCampaign(
   const stores = storesOf(topology)
   const hosts = topology.nodes.filter(({ kind }) => kind !== 'switch')
   const holders = hosts.filter(node => storeOf(node) !== null).length
-  const clients = new Clients({ recorder, stores, random: new Prng(~seed) })
+  const clients = new Clients({ recorder, stores, onHistory, random: new Prng(~seed) })
   // Clients run on the nodes without a store, if there are any.
   const isClient = ({ config }: Node): boolean =>
     holders > 0 && config.kind !== 'switch' && (config.services.store === null || holders === hosts.length)
   const simulation = await Simulation.start(
     { ...topology, seed, events: [...(topology.events ?? []), ...faults] },
     {
-      ...{ world, say, isSilent: true },
+      ...{ world, say, watch, isSilent: true },
       onStarted: node => void (isClient(node) && clients.begin(node)),
       mayPlay: event => event.action !== 'rot' || othersHaveStore(topology, event, world),
     },

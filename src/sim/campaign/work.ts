@@ -35,7 +35,8 @@ export interface CampaignWorker {
   readonly node: SocketHost
   readonly stores: readonly StoreClient[]
   readonly client: RecordedClient
-  readonly recorder: Recorder
+  /** Makes further clients on the same node. */
+  readonly recorder: Pick<Recorder, 'client'>
   readonly random: Random
   readonly shared: Shared
 }
@@ -86,7 +87,11 @@ export async function useRegister({
 }
 
 /** Writes all registers in one turn, so that they reach the store together. Each write is a separate operation. */
-async function writeAll(store: StoreClient, recorder: Recorder, shared: Shared): Promise<void> {
+async function writeAll(
+  store: StoreClient,
+  recorder: CampaignWorker['recorder'],
+  shared: Shared,
+): Promise<void> {
   const write = (number: number): Promise<void> => {
     const [key, value] = [`register${number}`, `${shared.next()}`]
     const intent = { key: `${nameOf(store)}/${key}`, f: 'write', value }

@@ -18,9 +18,9 @@ export class Recorder {
     this.now = now
   }
 
-  /** A client that does one thing at a time. */
-  client(): RecordedClient {
-    return new RecordedClient(this)
+  /** A client that does one thing at a time. @param onEvent - called after each of its events is recorded */
+  client(onEvent?: (event: HistoryEvent) => void): RecordedClient {
+    return new RecordedClient(this, onEvent)
   }
 
   /** @returns a new process number */
@@ -35,9 +35,11 @@ export class Recorder {
 
 export class RecordedClient {
   private readonly recorder: Recorder
+  private readonly onEvent: ((event: HistoryEvent) => void) | undefined
   private process: number
 
-  constructor(recorder: Recorder) {
+  constructor(recorder: Recorder, onEvent?: (event: HistoryEvent) => void) {
+    this.onEvent = onEvent
     this.recorder = recorder
     this.process = recorder.newProcess()
   }
@@ -50,16 +52,21 @@ export class RecordedClient {
    */
   async do<T>(intent: Intent, act: () => Promise<T>, hasFailed: (error: unknown) => boolean): Promise<T> {
     const { recorder, process } = this
-    recorder.add({ type: 'invoke', process, ...intent })
+    this.add({ type: 'invoke', process, ...intent })
     try {
       const value = await act()
-      recorder.add({ type: 'ok', process, ...intent, value })
+      this.add({ type: 'ok', process, ...intent, value })
       return value
     } catch (error) {
       const type = hasFailed(error) ? 'fail' : 'info'
-      recorder.add({ type, process, ...intent })
+      this.add({ type, process, ...intent })
       if (type === 'info') this.process = recorder.newProcess()
       throw error
     }
+  }
+
+  private add(event: Omit<HistoryEvent, 'time'>): void {
+    this.recorder.add(event)
+    this.onEvent?.(this.recorder.events.at(-1)!)
   }
 }

@@ -1,0 +1,141 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { FollowedFeed, PCAPNG_START } from '../../test/support/followed-feed.ts'
+import { until } from '../../test/support/until.ts'
+import { LabDirectory } from '../lab/lab-directory.ts'
+import { parseLab, readLab } from '../lab/lab-file.ts'
+import { askLab } from '../lab/lab-port.ts'
+import { PlumbingTurns } from '../lab/plumbing-turns.ts'
+import type { Topology } from '../lab/topology.ts'
+import { ControlClient } from '../node/control-client.ts'
+import { runCampaign } from '../sim/campaign/run.ts'
+import { inprocFeed } from './inproc-feed.ts'
+import { nodeFeed } from './node-feed.ts'
+import { oneProcessFeed } from './one-process-feed.ts'
+import { replayWatched } from './replay-timeline.ts'
+import { fastSimFeed, simFeed } from './sim-feed.ts'
+
+const example = (name: string): Topology =>
+  readLab(new URL(`../../docs/examples/labs/${name}.yaml`, import.meta.url).pathname)
+
+const chain = (mode: string, events = '[]'): Topology =>
+  parseLab('f', `version: 1\nname: x\nnodes: {a: , b: , c: }\nlinks: [a -- b, b -- c]\nevents: ${events}`, {
+    mode,
+  })
+
+/** Runs a lab that other commands reach. */
+async function up(mode: 'sim' | 'inproc') {
+  const state = mkdtempSync(join(tmpdir(), 'pn-view-'))
+  onTestFinished(() => rmSync(state, { recursive: true }))
+  const topology = chain(mode)
+  const said: string[] = []
+  const say = (text: string): void => void said.push(text)
+  const own = new FollowedFeed(
+    mode === 'sim' ? simFeed(topology, { pace: 0, state, say }) : inprocFeed(topology, state, say),
+  )
+  await until(() => said.some(text => text.includes('is up')))
+  return { own, topology, directory: new LabDirectory('x', state) }
+}
+
+describe('a simulation as fast as possible', () => {
+  it('has each fault before its effects, none that failed, and plumbing for each second', async () => {
+    const events = '[at 0s: ping a b every=250ms, at 1100ms: kill b for=1s, at 1500ms: kill b]'
+    const feed = new FollowedFeed(fastSimFeed(chain('sim', events), 4))
+    await feed.ended
+    expect(feed.faults).toEqual(['ping a b every=250ms', 'kill b', 'start b'])
+    expect(feed.all('fault').map(({ us }) => us)).toEqual([0, 1_100_000, 2_100_000])
+    const [, killed, started] = feed.all('fault').map(fault => feed.entries.indexOf(fault))
+    const ofB = feed.entries.flatMap((entry, at) => ('node' in entry && entry.node === 'b' ? at : []))
+    expect(ofB.filter(at => at > killed! && at < started!)).toEqual([])
+    expect(feed.all('packet').some(({ node, us }) => node === 'b' && us > 2_100_000)).toBe(true)
+    const seconds = feed.all('plumbing').flatMap(({ node, us }) => (node === 'c' ? Math.floor(us / 1e6) : []))
+    expect([...new Set(seconds)].slice(0, 4)).toEqual([0, 1, 2, 3])
+  })
+
+  it('reports a number that came twice before the end, and sums up at the end', async () => {
+    const feed = new FollowedFeed(fastSimFeed(example('split-brain'), 7))
+    await feed.ended
+    const [early, ...sums] = feed.all('finding')
+    expect(early).toMatchObject({ isProblem: true, text: expect.stringContaining('1 of them twice') })
+    expect(early!.us).toBeLessThan(7e6)
+    expect(sums.map(({ isProblem }) => isProblem).sort()).toEqual([false, true])
+  })
+})
+
+describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode => {
+  it('obeys its own page and other commands, and errors reach the page', async () => {
+    const { own, directory } = await up(mode)
+    await own.controls.happen('cut b--a')
+    await askLab(directory, 'impair a--b delay=5ms')
+    await expect(own.controls.happen('start a')).rejects.toThrow('a runs')
+    await expect(own.controls.happen('cut a--c')).rejects.toThrow('there is no link')
+    await own.controls.happen('kill c')
+    expect(own.faults).toEqual(['cut a--b', 'join a--b', 'impair a--b delay=5ms', 'kill c'])
+    await own.push('a', 'eth0', 'count')
+    expect(await own.captureStart('a', 'eth0')).toBe(PCAPNG_START)
+    expect(own.controls.abilities().actions.includes('pause')).toBe(mode === 'sim')
+    if (mode === 'sim') expect(own.entries.filter(({ us }) => us > 0)).toEqual([])
+    else await expect(own.controls.happen('pause a')).rejects.toThrow('needs virtual time')
+  })
+
+  it('gives a late viewer the faults that last, takes its commands, and ends its feed', async () => {
+    const { own, directory, topology } = await up(mode)
+    for (const what of ['cut a--b', 'cut b--c', 'join a--b', 'kill c', 'kill a', 'start a'])
+      await askLab(directory, what)
+    const late = new FollowedFeed(oneProcessFeed(directory, topology))
+    await late.one('fault')
+    await late.controls.happen('partition a b,c')
+    await late.one('fault', ({ action }) => action === 'partition')
+    expect(late.faults).toEqual(['cut b--c', 'kill c', 'partition a b,c'])
+    await late.push('b', 'eth0', 'count')
+    if (mode === 'sim') {
+      late.controls.setPace(20)
+      await late.one('packet', ({ us }) => us >= 1e6)
+      await until(() => late.controls.abilities().pace === 20)
+    } else expect(() => late.controls.setPace(2)).toThrow('needs virtual time')
+    await own.stop()
+    await late.ended
+  })
+})
+
+it('a single node is followed through its restart', async () => {
+  const { directory } = await up('inproc')
+  const client = new ControlClient(directory.socket('a'))
+  const feed = new FollowedFeed(await nodeFeed(client))
+  await feed.one('counts')
+  await askLab(directory, 'restart a')
+  const { us } = await feed.one('fault', ({ action }) => action === 'start')
+  await client.reach(['10.77.2.2'], 10_000)
+  await feed.one('packet', packet => packet.us > us)
+  expect(feed.faults).toEqual(['stop a', 'start a'])
+})
+
+it('a replay is the same run, and opens at the operation that cannot be explained', async () => {
+  const topology = example('stores')
+  const first = await runCampaign(topology, 1, { seconds: 0.3 })
+  const wrong = first.history.findLast(({ type, f }) => type === 'ok' && f === 'read')!
+  const history = first.history.map(event => (event === wrong ? { ...event, value: 'never written' } : event))
+  const { timeline, opening, trace } = await replayWatched(topology, { ...first, history }, 0.3)
+  expect(trace).toBe(first.trace)
+  expect(opening.filter).toEqual({ key: wrong.key })
+  const [operation, finding] = [1, 0].map(back => timeline.why(opening.selected! - back)!.event)
+  expect(finding).toMatchObject({
+    isProblem: true,
+    key: wrong.key,
+    text: expect.stringContaining('never written'),
+  })
+  expect(operation).toMatchObject({
+    key: wrong.key,
+    text: expect.stringContaining(`client ${wrong.process} has done`),
+  })
+})
+
+it('a large lab reports the plumbing of ten nodes a second, each in its turn', () => {
+  const turns = new PlumbingTurns(Array.from({ length: 100 }, (_, at) => `n${at}`))
+  turns.due(0)
+  const seconds = Array.from({ length: 10 }, (_, at) => turns.due((at + 1) * 1e6))
+  expect(seconds.map(nodes => nodes.length)).toEqual(Array(10).fill(10))
+  expect(new Set(seconds.flat()).size).toBe(100)
+})

@@ -1,0 +1,14 @@
+import { StackError } from '../base/errors.ts'
+import type { LabDirectory } from '../lab/lab-directory.ts'
+import { isInOneProcess, type Topology } from '../lab/topology.ts'
+import { ControlClient } from '../node/control-client.ts'
+
+/** @throws StackError `ERR_NOT_FOUND`, `ERR_NOT_SUPPORTED` */
+export function labNodeClient(directory: LabDirectory, topology: Topology, name: string): ControlClient {
+  const node = topology.nodes.find(one => one.name === name)
+  if (node === undefined)
+    throw new StackError('ERR_NOT_FOUND', `the lab ${topology.name} has no node ${name}`)
+  if (node.kind === 'linux' && !isInOneProcess(topology))
+    throw new StackError('ERR_NOT_SUPPORTED', `${name} is a host of the kernel's stack: it has no plumbing`)
+  return new ControlClient(directory.socket(name))
+}

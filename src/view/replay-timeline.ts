@@ -1,0 +1,60 @@
+/** Shows how a seed of a campaign failed. */
+import { LabWatch } from '../lab/lab-watch.ts'
+import type { Topology } from '../lab/topology.ts'
+import { historyProblems } from '../sim/campaign/judge.ts'
+import { type CampaignResult, runCampaign } from '../sim/campaign/run.ts'
+import type { Opening } from '../timeline/answers.ts'
+import type { FindingEntry } from '../timeline/entries.ts'
+import { Timeline } from '../timeline/timeline.ts'
+import { outlineOf } from './outline.ts'
+
+export interface ReplayedRun {
+  readonly timeline: Timeline
+  /** Selects the first problem, among the events of its key. */
+  readonly opening: Opening
+  /** The same as that of the first run, unless the lab has `trust`. */
+  readonly trace: string
+}
+
+/**
+ * Runs a seed again, watched. The first run has shown where the problems are, so each finding follows right after the
+ * operation that cannot be explained.
+ * @param seconds - of virtual time with faults
+ */
+export async function replayWatched(
+  topology: Topology,
+  first: CampaignResult,
+  seconds: number,
+): Promise<ReplayedRun> {
+  const timeline = new Timeline(outlineOf(topology))
+  let opening: Opening | undefined
+  const add = (finding: FindingEntry): void => {
+    timeline.add([finding])
+    const { key, isProblem } = finding
+    if (isProblem)
+      opening ??= { selected: timeline.extent.last, ...(key !== undefined && { filter: { key } }) }
+  }
+  const watch = new LabWatch(topology)
+  watch.follow(entries => {
+    for (const entry of entries) entry.type === 'finding' ? add(entry) : timeline.add([entry])
+  })
+  const problems = historyProblems(first.history)
+  const shown = new Set<string>()
+  const onHistory = (index: number): void => {
+    for (const { at, text, key } of problems) {
+      if (at !== index) continue
+      shown.add(text)
+      watch.find({ text, isProblem: true, ...(key !== undefined && { key }) })
+    }
+  }
+  const { trace } = await runCampaign(topology, first.seed, {
+    seconds,
+    faults: first.faults,
+    watch,
+    onHistory,
+  })
+  const end = { type: 'finding', us: watch.nowUs() } as const
+  for (const text of first.problems) if (!shown.has(text)) add({ ...end, text, isProblem: true })
+  if (first.problems.length === 0) add({ ...end, text: 'the checkers find no problem', isProblem: false })
+  return { timeline, opening: opening ?? {}, trace }
+}

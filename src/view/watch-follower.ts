@@ -1,0 +1,64 @@
+/** Follows the entries of a node in another process, through all its lives. */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { ControlClient } from '../node/control-client.ts'
+import type { EntrySink, TimelineEntry } from '../timeline/entries.ts'
+import { linesOf } from './lines.ts'
+
+const RETRY_MS = 50
+/** Failed attempts in a row after which a node that should run is reported. */
+const FAILURES_REPORTED = 200
+
+export interface FollowerEvents {
+  readonly take: EntrySink
+  /** False while the node is known to be dead. */
+  shouldRun(): boolean
+  onConnected?(): void
+  onLost(): void
+  onUnreachable(error: Error): void
+}
+
+export class WatchFollower {
+  private readonly client: ControlClient
+  private readonly events: FollowerEvents
+  /** The node's name for the watch; null while there is none. */
+  private id: string | null = null
+  private isLooking = false
+
+  constructor(client: ControlClient, events: FollowerEvents) {
+    this.client = client
+    this.events = events
+  }
+
+  /** A paused node answers when it continues; there is no time limit. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { events } = this
+    for (let failures = 0; !signal.aborted; await delay(RETRY_MS, null, { signal }).catch(() => {})) {
+      if (!events.shouldRun()) continue
+      const error = await this.follow(signal).catch((error: Error) => error)
+      if (signal.aborted) return
+      if (this.id !== null) {
+        this.id = null
+        failures = 0
+        events.onLost()
+      } else if (error !== undefined && ++failures === FAILURES_REPORTED) events.onUnreachable(error)
+    }
+  }
+
+  private async follow(signal: AbortSignal): Promise<undefined> {
+    const response = await this.client.watch(signal)
+    this.id = String(response.headers['putnext-watch'])
+    this.events.onConnected?.()
+    for await (const lines of linesOf(response))
+      this.events.take(lines.map(line => JSON.parse(line) as TimelineEntry).filter(entry => 'type' in entry))
+  }
+
+  /** Asks the node to add its plumbing to its entries. */
+  lookAtPlumbing(): void {
+    if (this.id === null || this.isLooking) return
+    this.isLooking = true
+    const done = (): void => {
+      this.isLooking = false
+    }
+    this.client.json('GET', `/watch/plumbing?id=${this.id}`).then(done, done)
+  }
+}
