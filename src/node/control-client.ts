@@ -193,9 +193,8 @@ export class ControlClient {
     return this.follow('GET', `/events?follow=1&after=${after}`, undefined, signal)
   }
 
-  /** Watches the node until `signal` is aborted. Resolves once the watch has begun. */
+  /** Watches the node until `signal` is aborted. Resolves once the watch has begun, also after a pause. */
   async watch(signal?: AbortSignal): Promise<RemoteWatch> {
-    await this.checkAnswers()
     const response = await this.send('GET', '/watch', undefined, signal)
     const path = `/watch/plumbing?id=${response.headers['putnext-watch']}`
     return { entries: lines(this.path, response, signal), askPlumbing: () => this.json('GET', path) }

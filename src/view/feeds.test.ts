@@ -73,7 +73,7 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
     await expect(own.controls.happen('cut a--c')).rejects.toThrow('there is no link')
     await own.controls.happen('kill c')
     expect(own.faults).toEqual(['cut a--b', 'join a--b', 'impair a--b delay=5ms', 'kill c'])
-    await own.push('a', 'eth0', 'count')
+    await own.push('a', 'eth0', 'null')
     expect(await own.captureStart('a', 'eth0')).toBe(PCAPNG_START)
     expect(own.controls.abilities().actions.includes('pause')).toBe(mode === 'sim')
     if (mode === 'sim') expect(own.entries.filter(({ us }) => us > 0)).toEqual([])
@@ -89,7 +89,7 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
     await late.controls.happen('partition a b,c')
     await late.one('fault', ({ action }) => action === 'partition')
     expect(late.faults).toEqual(['cut b--c', 'kill c', 'partition a b,c'])
-    await late.push('b', 'eth0', 'count')
+    await late.push('b', 'eth0', 'null')
     if (mode === 'sim') {
       late.controls.setPace(20)
       await late.one('packet', ({ us }) => us >= 1e6)

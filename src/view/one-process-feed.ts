@@ -6,7 +6,6 @@ import type { Topology } from '../lab/topology.ts'
 import { ACTIONS_OF, checkHappening, refusePace } from './abilities.ts'
 import type { Feed } from './feed.ts'
 import { labNodeClient } from './lab-clients.ts'
-import { linesOf } from './lines.ts'
 import { outlineOf } from './outline.ts'
 import { portControls } from './port-controls.ts'
 
@@ -33,19 +32,16 @@ export function oneProcessFeed(directory: LabDirectory, topology: Topology): Fee
     },
     async run(sink, signal) {
       try {
-        const response = await client.watch(signal)
-        if (response.headers['content-type'] !== 'application/x-ndjson')
-          throw new StackError('ERR_NOT_SUPPORTED', `an older Putnext runs the lab ${topology.name}`, {
-            hint: 'take it down, and bring it up again',
-          })
-        for await (const lines of linesOf(response))
-          for (const line of lines) {
-            const news = JSON.parse(line) as LabNews
-            pace = news.pace
-            sink(news.entries)
-          }
+        for await (const news of client.follow<Partial<LabNews>>('GET', '/watch', undefined, signal)) {
+          if (news.entries === undefined)
+            throw new StackError('ERR_NOT_SUPPORTED', `an older Putnext runs the lab ${topology.name}`, {
+              hint: 'take it down, and bring it up again',
+            })
+          pace = news.pace ?? null
+          sink(news.entries)
+        }
       } catch (error) {
-        const hasEnded = (error as NodeJS.ErrnoException).code === 'ECONNRESET'
+        const hasEnded = error instanceof StackError && error.code === 'ERR_HANGUP'
         if (!signal.aborted && !hasEnded) throw error
       }
     },

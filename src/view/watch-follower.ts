@@ -1,8 +1,7 @@
 /** Follows the entries of a node in another process, through all its lives. */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { ControlClient } from '../node/control-client.ts'
-import type { EntrySink, TimelineEntry } from '../timeline/entries.ts'
-import { linesOf } from './lines.ts'
+import type { ControlClient, RemoteWatch } from '../node/control-client.ts'
+import type { EntrySink } from '../timeline/entries.ts'
 
 const RETRY_MS = 50
 /** Failed attempts in a row after which a node that should run is reported. */
@@ -20,8 +19,7 @@ export interface FollowerEvents {
 export class WatchFollower {
   private readonly client: ControlClient
   private readonly events: FollowerEvents
-  /** The node's name for the watch; null while there is none. */
-  private id: string | null = null
+  private watch: RemoteWatch | null = null
   private isLooking = false
 
   constructor(client: ControlClient, events: FollowerEvents) {
@@ -36,8 +34,8 @@ export class WatchFollower {
       if (!events.shouldRun()) continue
       const error = await this.follow(signal).catch((error: Error) => error)
       if (signal.aborted) return
-      if (this.id !== null) {
-        this.id = null
+      if (this.watch !== null) {
+        this.watch = null
         failures = 0
         events.onLost()
       } else if (error !== undefined && ++failures === FAILURES_REPORTED) events.onUnreachable(error)
@@ -45,20 +43,18 @@ export class WatchFollower {
   }
 
   private async follow(signal: AbortSignal): Promise<undefined> {
-    const response = await this.client.watch(signal)
-    this.id = String(response.headers['putnext-watch'])
+    this.watch = await this.client.watch(signal)
     this.events.onConnected?.()
-    for await (const lines of linesOf(response))
-      this.events.take(lines.map(line => JSON.parse(line) as TimelineEntry).filter(entry => 'type' in entry))
+    for await (const entry of this.watch.entries) this.events.take([entry])
   }
 
   /** Asks the node to add its plumbing to its entries. */
   lookAtPlumbing(): void {
-    if (this.id === null || this.isLooking) return
+    if (this.watch === null || this.isLooking) return
     this.isLooking = true
     const done = (): void => {
       this.isLooking = false
     }
-    this.client.json('GET', `/watch/plumbing?id=${this.id}`).then(done, done)
+    this.watch.askPlumbing().then(done, done)
   }
 }

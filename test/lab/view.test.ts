@@ -50,7 +50,7 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
       'counts',
       ({ node, link, packets }) => node === 'host' && link === 'eth0' && packets >= before.packets + 20,
     )
-    await feed.push('n1', 'tun0', 'count')
+    await feed.push('n1', 'tun0', 'null')
     expect(await feed.captureStart('n1', 'tun0')).toBe(PCAPNG_START)
 
     continueNode(lab, 'n2')

@@ -6,6 +6,7 @@ import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { runLine } from '../../../test/support/cli/run-line.ts'
 import { freePort } from '../../../test/support/free-port.ts'
 import { until } from '../../../test/support/until.ts'
+import { readJournal, summarize } from '../../lab/journal.ts'
 import type { LabAnswer, NowAnswer } from '../../timeline/answers.ts'
 import type { CommandHost } from '../command-host.ts'
 import { COMMANDS, GROUPS } from '../commands.ts'
@@ -40,7 +41,7 @@ const isCut = ({ moment }: NowAnswer): boolean => moment.links['a--b']!.isCut
 describe('view', () => {
   it('runs a lab file, where a second view finds it, and that one outlasts the lab', async () => {
     const first = await show(`view ${lab}`)
-    await until(() => existsSync(join(env.PUTNEXT_STATE_DIR, 'x/(lab).sock')))
+    await until(() => summarize(readJournal(join(env.PUTNEXT_STATE_DIR, 'x/journal'))).up)
     await first.when(({ abilities }) => abilities !== null)
     const second = await show('view --present')
     await second.when(({ extent, abilities }) => abilities !== null && extent.seconds > 0)
