@@ -8,13 +8,13 @@ modules: [./copy.mjs]
 nodes:
   copier: { modules: [copy, copy, copy] }
   sharer: { modules: ["null", "null", "null"] }
-  server: { services: [iperf] }
-  server2: { services: [iperf] }
+  sink1: { services: [iperf] }
+  sink2: { services: [iperf] }
 
 links:
-  - { endpoints: [copier, server], impair: { delay: 20ms, rate: 1mbit } }
-  - { endpoints: [sharer, server2], impair: { delay: 20ms, rate: 1mbit } }
+  - { endpoints: [copier, sink1], impair: { delay: 20ms, rate: 1mbit } }
+  - { endpoints: [sharer, sink2], impair: { delay: 20ms, rate: 1mbit } }
 
 events:
-  - at 0s: iperf copier server for=2min
-  - at 0s: iperf sharer server2 for=2min
+  - at 0s: iperf copier sink1 for=10min
+  - at 0s: iperf sharer sink2 for=10min
