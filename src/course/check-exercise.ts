@@ -29,7 +29,12 @@ export async function checkExercise(part: PartName, file: string, run: ExerciseR
     execArgv: [`--max-old-space-size=${HEAP_MIB}`],
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
   })
-  const kill = (): boolean => child.kill('SIGKILL')
+  const outputs = [child.stdout!, child.stderr!]
+  const kill = (): boolean => {
+    // A program that the student's code started may hold the pipes open.
+    for (const output of outputs) output.destroy()
+    return child.kill('SIGKILL')
+  }
   const verdicts: CheckVerdict[] = []
   const add = (verdict: CheckVerdict): void => {
     verdicts.push(verdict)
@@ -48,7 +53,7 @@ export async function checkExercise(part: PartName, file: string, run: ExerciseR
     }
   })
   const print = bounded(run.onOutput)
-  for (const stream of [child.stdout!, child.stderr!]) stream.setEncoding('utf8').on('data', print)
+  for (const output of outputs) output.setEncoding('utf8').on('data', print)
   run.signal.addEventListener('abort', kill)
   try {
     const [code] = (await once(child, 'close')) as [number | null]

@@ -5,10 +5,11 @@ import { pathToFileURL } from 'node:url'
 import { readTextFile } from '../host/text-file.ts'
 import * as hooks from './exercise-hooks.ts'
 import { loadMaterial } from './material.ts'
-import { findPart } from './parts.ts'
+import { findPart, partFile } from './parts.ts'
 import { type CheckFailure, type CheckReport, EXERCISE_QUERY, failureOf, LOADS } from './verdict.ts'
 
-const [part = '', file = ''] = process.argv.slice(2)
+const [partName = '', file = ''] = process.argv.slice(2)
+const part = findPart(partName)
 
 /** Fails the check that runs. */
 let interrupt: (error: unknown) => void = () => {}
@@ -42,16 +43,19 @@ process.on('uncaughtException', error => interrupt(error))
 process.on('unhandledRejection', error => interrupt(error))
 process.on('beforeExit', () => interrupt(new Error('it waits for a promise that never settles')))
 
-const { checks } = await loadMaterial(findPart(part))
+const { checks } = await loadMaterial(part)
+const exported = Object.keys(await import(pathToFileURL(partFile(part, 'exercise.mjs')).href))
 
 // Node has `registerHooks` since 22.15.
 const { registerHooks } = nodeModule as { registerHooks?: (hooks: object) => void }
 if (registerHooks === undefined) nodeModule.register('./exercise-hooks.js', import.meta.url)
 else registerHooks({ ...hooks })
 
-let exercise: unknown
+let exercise: object = {}
 const load = async (): Promise<void> => {
   exercise = await import(pathToFileURL(file).href + EXERCISE_QUERY)
+  const missing = exported.filter(name => !(name in exercise))
+  if (missing.length > 0) throw new Error(`it must export ${missing.join(', ')}: change only the hole`)
 }
 if (await judge(LOADS, load, describeLoadError))
   for (const [sentence, check] of Object.entries(checks)) await judge(sentence, () => check(exercise))

@@ -1,6 +1,6 @@
 /** A student's folder: one file for each exercise that was begun, and `progress.json`. */
 import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as v from 'valibot'
 import { StackError } from '../base/errors.ts'
@@ -31,6 +31,8 @@ export class StudentFolder {
   begin(part: PartName): boolean {
     const path = this.exercisePath(part)
     if (existsSync(path)) return false
+    if (existsSync(this.path) && !statSync(this.path).isDirectory())
+      throw new StackError('ERR_ALREADY', `${this.path} is a file`, { hint: 'name a folder with --folder' })
     // Not `copyFile`: an installed package may be read-only, and the copy would be too.
     const text = readFileSync(partFile(part, 'exercise.mjs'))
     try {

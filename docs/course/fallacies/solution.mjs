@@ -10,7 +10,7 @@ export const TRIES_MAX = 10
  * Returns the prices of `items`, in their order. Rejects if the shop is down.
  *
  * `await ask(item)` sends one question and returns the price. It takes 400 ms. If the question or its answer is lost,
- * it rejects after a second. Asking twice does no harm.
+ * it rejects after a second. Asking twice does no harm. Time is virtual here, so do not use `setTimeout`.
  */
 export async function pricesOf(items, ask) {
   // The hole begins.

@@ -66,6 +66,11 @@ describe.skipIf(!compiled)(`cli/course${why}`, () => {
     expect(stdout).toContain(`FAIL the file loads\n       ${file}:3: SyntaxError: `)
   })
 
+  it('names an export that the student has removed', async () => {
+    const { stdout } = await check(SOLUTION.replace('export function packetOf', 'function packetOf'))
+    expect(stdout).toContain('it must export packetOf')
+  })
+
   it('ends an endless loop', async () => {
     const { code, stdout } = await check('for (;;);', '100ms')
     expect(code).toBe(3)
@@ -74,7 +79,7 @@ describe.skipIf(!compiled)(`cli/course${why}`, () => {
 
   it('does not take process.exit(0) for a pass, and bounds the output', async () => {
     const said = await check(
-      "export const packetOf = () => { console.log('x'.repeat(20_000)); process.exit(0) }",
+      SOLUTION.replace('// The hole begins.', "process.stdout.write('x'.repeat(20_000)); process.exit(0)"),
     )
     expect(said.code).toBe(3)
     expect(said.stdout).toMatch(/FAIL a packet has the header.*\n.*never calls process\.exit\n/)
