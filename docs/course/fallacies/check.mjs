@@ -17,6 +17,7 @@ const NAMES = [
 export const labs = Object.fromEntries(
   NAMES.map((name, index) => [name, `../../examples/labs/fallacies/${index + 1}-${name}.yaml`]),
 )
+export const opening = { filter: { kinds: ['service', 'finding', 'fault'] } }
 
 /** Starts a node at one end of the wire. */
 function start(world, name, address, impair) {

@@ -5,6 +5,7 @@ import { World } from 'putnext/sim'
 import { xdrBool, xdrHyperNumber, xdrString } from 'putnext/xdr'
 
 export const lab = '../../examples/labs/lease.yaml'
+export const opening = { filter: { kinds: ['lease', 'service', 'fault'], key: 'printer' } }
 
 const KEEPER = { name: 'KEEPER', program: 0x2000_0302, version: 1 }
 const ACQUIRE = { ...KEEPER, name: 'ACQUIRE', procedure: 1, argument: xdrString(), result: xdrHyperNumber }

@@ -5,6 +5,7 @@ import { World } from 'putnext/sim'
 import { xdrArray, xdrInt } from 'putnext/xdr'
 
 export const lab = 'lab.yaml'
+export const opening = { filter: { kinds: ['call', 'fault'] } }
 
 /** Starts a node at one end of the wire. */
 function start(world, name, address, impair) {
