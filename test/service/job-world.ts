@@ -1,5 +1,6 @@
 /** Jobs of a cluster in virtual time. Programs are processes of their own: they go on while the process of their node stands still, or has died. */
 import { delay } from '../../src/base/delay.ts'
+import type { Mark } from '../../src/base/mark.ts'
 import { after, milliseconds } from '../../src/base/time.ts'
 import { Timer } from '../../src/base/timers.ts'
 import { Mirror } from '../../src/cluster/mirror.ts'
@@ -41,6 +42,7 @@ export class JobWorld {
     exitCode: 0,
   })
   readonly events: string[] = []
+  readonly marks: string[] = []
   private readonly ended = new Map<number, string>()
 
   private constructor(members: MemberWorld) {
@@ -62,6 +64,7 @@ export class JobWorld {
       clock: machine.clock,
       timers: timersOf(machine),
       wallMs: () => this.members.world.nowMs + 1,
+      watcher: { mark: ({ text }: Mark) => void this.marks.push(`${name} ${text}`) },
     }
     const runner: TaskRunner = { run: (launch, leash) => this.begin(process, launch, leash) }
     const offer = { address: `at ${name}`, addresses: [], port: 1, cpus, memory: 0, submitters: [] }

@@ -69,6 +69,13 @@ describe('service/jobs', () => {
     expect(places(w)).toEqual(['1.0 b'])
     await w.run(9_000)
     expect([stateOf(w.job(1)), w.job(1).tasks[0]!.starts, w.members.problems]).toEqual(['done', 2, []])
+    expect(w.marks.filter(line => line.startsWith('b ') && line.includes('task'))).toEqual([
+      'b places task 0 of job 1 on a',
+      'b takes task 0 of job 1 from a, which is gone',
+      'b places task 0 of job 1 on b, for start 2',
+      'b starts task 0 of job 1',
+      'b ends task 0 of job 1: exit code 0',
+    ])
   })
 
   it.each(['paused', 'cut off'])(

@@ -54,12 +54,12 @@ function wordsOf(says: SiteSays): readonly [sends: string, noun: string] {
 const sentStep = (site: number, says: SiteSays): string => `${site} says ${decisionIn(says) ?? says.kind}`
 
 /** The event that made a site take a step: its name within the transaction. */
-export const heardStep = (self: number, from: number, { kind }: SiteSays): string =>
+export const receivedStep = (self: number, from: number, { kind }: SiteSays): string =>
   `${self} has ${kind} ${from}`
 export const silenceStep = (self: number): string => `${self} waits`
 
-export const heardMark = ({ id, sites, self }: About, from: number, says: SiteSays): Mark =>
-  txnMark(id, `gets ${wordsOf(says)[1]} from ${sites[from]!.address}`, heardStep(self, from, says), [
+export const receivedMark = ({ id, sites, self }: About, from: number, says: SiteSays): Mark =>
+  txnMark(id, `gets ${wordsOf(says)[1]} from ${sites[from]!.address}`, receivedStep(self, from, says), [
     sentStep(from, says),
   ])
 

@@ -23,7 +23,7 @@ import {
 } from '../protocol/store-types.ts'
 import type { Store } from '../server/store.ts'
 import { txnName } from '../state/state.ts'
-import { heardMark, heardStep, silenceMark, silenceStep, stepMarks } from './marks.ts'
+import { receivedMark, receivedStep, silenceMark, silenceStep, stepMarks } from './marks.ts'
 import { decisionIn, E3PC, type Said, type SiteMachine, type SiteProtocol } from './site-machine.ts'
 import { type SiteSet, setOf } from './sites.ts'
 import type { PeerAt } from './store-peer.ts'
@@ -136,11 +136,11 @@ export class StoreSites {
     if (isOver(site)) void this.sendOutcome(site)
     else {
       const watcher = this.options.marks?.watcher
-      watcher?.mark(heardMark(about, from, says))
+      watcher?.mark(receivedMark(about, from, says))
       await this.step(
         site,
         machine => machine.receive(from, says),
-        watcher ? heardStep(to, from, says) : null,
+        watcher ? receivedStep(to, from, says) : null,
         change,
       )
     }
