@@ -11,7 +11,7 @@ import { KIND_MARK, putU64, RECORD_HEADER_BYTES, readRecord, recordBytes, sealRe
  * `index`, `term` and `vote` are those at the end of the log; `segment` is the last segment; `sequence` is the next
  * sequence number.
  */
-export interface Mark extends FileHeader {
+export interface JournalMark extends FileHeader {
   /** Offset of the next flush in `segment`. */
   readonly at: number
   /** The log lacks some of the entries up to `index`: its disk has lost them. */
@@ -24,7 +24,7 @@ const BODY_BYTES = 16
 const [LOST, CUT] = [1, 2]
 
 /** Marks of one owner all have the same size. */
-export function writeMark(mark: Mark): Uint8Array {
+export function writeMark(mark: JournalMark): Uint8Array {
   const header = writeHeader(mark)
   const bytes = new Uint8Array(header.length + recordBytes(BODY_BYTES))
   bytes.set(header)
@@ -36,13 +36,13 @@ export function writeMark(mark: Mark): Uint8Array {
 }
 
 /** @returns null if there is no mark, or a crash left it half written */
-export async function readMark(disk: Disk, folder: string): Promise<Mark | null> {
+export async function readMark(disk: Disk, folder: string): Promise<JournalMark | null> {
   const isThere = (await disk.list(folder)).includes(MARK)
   return isThere ? markIn(await readWhole(disk, `${folder}/${MARK}`)) : null
 }
 
 /** @throws StackError `ERR_NOT_SUPPORTED` if a later version wrote the mark */
-export function markIn(bytes: Uint8Array): Mark | null {
+export function markIn(bytes: Uint8Array): JournalMark | null {
   const found = readHeader(bytes)
   const record = found && readRecord(bytes, found.next, found.header.salt)
   if (found === null || record?.kind !== KIND_MARK) return null
@@ -52,7 +52,7 @@ export function markIn(bytes: Uint8Array): Mark | null {
 }
 
 /** Whether the log was still idle when it was damaged: nothing was written after the mark. */
-export async function isLatest(disk: Disk, folder: string, { segment, at }: Mark): Promise<boolean> {
+export async function isLatest(disk: Disk, folder: string, { segment, at }: JournalMark): Promise<boolean> {
   if (numbersOf('log', await disk.list(folder)).at(-1) !== segment) return false
   const bytes = await readWhole(disk, `${folder}/${fileName('log', segment)}`)
   // A file shorter than `at` has lost more than its tail.

@@ -6,7 +6,7 @@ import { after, type Clock, type Instant, milliseconds } from '../../base/time.t
 import { Timer, type Timers } from '../../base/timers.ts'
 import type { Disk, DiskFile } from '../../machine/disk.ts'
 import { MARK, makeWhole } from './files.ts'
-import { type Mark, writeMark } from './mark.ts'
+import { type JournalMark, writeMark } from './mark.ts'
 
 /** Time without a flush after which a log counts as idle. */
 const QUIET = milliseconds(100)
@@ -17,10 +17,10 @@ export interface MarkerOptions {
   readonly clock?: Clock | undefined
   readonly timers?: Timers | undefined
   /** @returns null while the log has something that is not durable */
-  readonly mark: () => Mark | null
+  readonly mark: () => JournalMark | null
 }
 
-const isSame = (one: Mark, other: Mark | null): boolean =>
+const isSame = (one: JournalMark, other: JournalMark | null): boolean =>
   one.sequence === other?.sequence && one.isLost === other.isLost && one.isCut === other.isCut
 
 export class Marker {
@@ -29,7 +29,7 @@ export class Marker {
   private file: DiskFile | null = null
   private flushedAt = 0 as Instant
   /** The mark currently on disk. */
-  private marked: Mark | null = null
+  private marked: JournalMark | null = null
   private writing: Promise<unknown> = Promise.resolve()
   private isClosed = false
 

@@ -8,7 +8,7 @@ import { type Finding, RECOVERY_CASES, type RecoveryId } from './cases.ts'
 import { fileName, numbersOf, readWhole } from './files.ts'
 import { type FileHeader, readHeader } from './header.ts'
 import { LogIndex } from './log-index.ts'
-import { type Mark, readMark } from './mark.ts'
+import { type JournalMark, readMark } from './mark.ts'
 import { KIND_CLOSED, RECORD_HEADER_BYTES } from './record.ts'
 import { type ChainEnd, scanRecords } from './scan.ts'
 import { readSnapshotHeader, type SnapshotInfo } from './snapshot.ts'
@@ -27,7 +27,7 @@ export interface Recovered {
   /** Bytes that are rewritten before the journal goes on, and their offset in the last segment. */
   readonly unsure: { readonly at: number; readonly bytes: Uint8Array } | null
   readonly snapshot: SnapshotInfo | null
-  readonly mark: Mark | null
+  readonly mark: JournalMark | null
   readonly findings: readonly Finding[]
   readonly owner: string | null
 }
@@ -143,7 +143,7 @@ class Recovery {
   }
 
   /** @returns null if there is no mark for this journal */
-  private ownMark(mark: Mark | null): Mark | null {
+  private ownMark(mark: JournalMark | null): JournalMark | null {
     if (mark === null || mark.salt !== this.salt) return null
     if (this.last.sequence + 1 < mark.sequence)
       throw this.stop('J15', `${fileName('log', mark.segment)} lacks what stood behind byte ${this.at}`)
