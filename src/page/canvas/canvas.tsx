@@ -70,7 +70,8 @@ export function Canvas({ label, size, spots, hint, children }: CanvasProps): VNo
     if (!has(focusedSpot.peek())) {
       const distance = ({ x, y }: Spot): number => (gone ? Math.hypot(x - gone.x, y - gone.y) : 0)
       focusedSpot.value = spots.toSorted((a, b) => distance(a) - distance(b))[0]?.id ?? null
-      if (gone && document.activeElement === document.body) elementOf(focusedSpot.peek())?.focus()
+      if (gone && document.activeElement === document.body)
+        elementOf(focusedSpot.peek())?.focus({ preventScroll: true })
     }
     if (!has(openedSpot.peek())) openedSpot.value = null
   }, [spots])
@@ -122,7 +123,8 @@ export function Canvas({ label, size, spots, hint, children }: CanvasProps): VNo
 
   return (
     <>
-      <div class="canvas" ref={holder}>
+      {/* Chromium makes a tab stop of any SVG element that listens for the focus. */}
+      <div class="canvas" ref={holder} onFocusIn={onFocusIn}>
         {/* biome-ignore lint/a11y/useSemanticElements: SVG has no fieldset */}
         <svg
           role="group"
@@ -132,7 +134,7 @@ export function Canvas({ label, size, spots, hint, children }: CanvasProps): VNo
           onPointerDown={event =>
             (press.current = { at: { x: event.clientX, y: event.clientY }, camera, isDrag: false })
           }
-          {...{ onKeyDown, onWheel, onPointerMove, onClick, onFocusIn }}
+          {...{ onKeyDown, onWheel, onPointerMove, onClick }}
         >
           {children}
         </svg>

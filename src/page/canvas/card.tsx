@@ -85,9 +85,10 @@ export function Facts({ facts }: { readonly facts: readonly Fact[] }): VNode | n
 
 /** Asks for an action. Once it is done, the card closes and the page returns to the present. */
 export async function perform(path: 'happen' | 'plumb', body: object): Promise<void> {
+  const spot = openedSpot.value
   if (!(await act(path, body))) return
   selected.value = null
-  closeCard()
+  if (openedSpot.value === spot) closeCard()
 }
 
 interface CardFormProps {

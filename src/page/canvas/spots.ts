@@ -14,12 +14,13 @@ export function closeCard(): void {
 }
 
 /**
- * The attributes that make an element a spot.
+ * The attributes that make a rectangle a spot. The shapes that follow it in its group let the pointer through.
  * @param id - must not change while the component lives
  * @param name - for screen readers. It has the state but no rates, which would be read out again at each change
  */
 export function useSpot(id: string, name: string): object {
   return {
+    class: 'ring',
     'data-spot': id,
     role: 'button',
     tabindex: useComputed(() => (focusedSpot.value === id ? 0 : -1)).value,

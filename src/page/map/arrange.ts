@@ -6,7 +6,8 @@ export type GraphEdge = readonly [number, number]
 
 const STRESS_ROUNDS = 60
 const PUSH_ROUNDS = 80
-const TURNS = 72
+/** Steps of half a turn, among which the one that fits best is chosen. */
+const TURNS = 12
 /** Most boxes of a ring that is drawn round. A longer one is folded. */
 const ROUND_MAX = 12
 
@@ -14,6 +15,8 @@ interface Movable {
   x: number
   y: number
 }
+
+const isRack = ({ height }: CanvasSize): boolean => height > 1
 
 /** The smallest box around boxes whose middles are given. */
 export function boundsOf(at: readonly CanvasPoint[], sizes: readonly CanvasSize[]): CanvasPoint & CanvasSize {
@@ -31,8 +34,8 @@ export function bestFit<Choice>(
 ): Choice {
   const scales = choices.map(choice => fitScale(sizeOf(choice), { width: aspect, height: 1 }))
   const best = Math.max(...scales)
-  // Rounding must not decide between symmetric choices.
-  return choices[scales.findIndex(scale => scale > best * 0.995)]!
+  // A small gain, or rounding, must not decide between similar choices.
+  return choices[scales.findIndex(scale => scale > best * 0.97)]!
 }
 
 /** The boxes in their order, if the graph is one chain or one long ring. */
@@ -48,16 +51,24 @@ function chainOf(neighbours: readonly (readonly number[])[]): number[] | null {
   return chain.size === neighbours.length ? [...chain] : null
 }
 
-/** Folds a chain into rows. A ring comes back to its start in a column of its own. */
-function folded(chain: readonly number[], isRing: boolean, columns: number): CanvasPoint[] {
-  const rows = 2 * Math.ceil(chain.length / (columns + 1) / 2)
-  const ahead = isRing ? Math.min(chain.length - rows, rows * columns) : chain.length
-  const places: CanvasPoint[] = []
-  for (const [i, box] of chain.entries()) {
+/** Folds a chain into rows. */
+function foldedChain(count: number, columns: number): CanvasPoint[] {
+  return Array.from({ length: count }, (_, i) => {
     const [y, step] = [Math.floor(i / columns), i % columns]
-    places[box] = i < ahead ? { x: y % 2 ? columns - 1 - step : step, y } : { x: -1, y: chain.length - 1 - i }
-  }
-  return places
+    return { x: y % 2 ? columns - 1 - step : step, y }
+  })
+}
+
+/** Folds a ring into pairs of rows. It comes back to its start in a column of its own. */
+function foldedRing(count: number, columns: number): CanvasPoint[] {
+  const full = 2 * Math.floor((count - 4) / (2 * columns + 2))
+  // The last pair is shorter, and ends beside that column.
+  const rest = count - 2 - full * (columns + 1)
+  return [
+    ...foldedChain(full * columns, columns),
+    ...foldedChain(rest, Math.ceil(rest / 2)).map(({ x, y }) => ({ x: x - y * (rest % 2), y: y + full })),
+    ...Array.from({ length: full + 2 }, (_, i) => ({ x: -1, y: full + 1 - i })),
+  ]
 }
 
 /** Lengths of the shortest ways from one box. Boxes that it cannot reach count as a little further than all others. */
@@ -114,6 +125,8 @@ function relaxed(neighbours: readonly (readonly number[])[], radii: number[]): M
 
 /** Pushes overlapping boxes apart, and then enlarges the whole until no overlap is left. */
 function separated(places: Movable[], sizes: readonly CanvasSize[]): CanvasPoint[] {
+  // Pushing spoils the symmetry of a small graph, so a slight overlap there is left to the enlargement.
+  const isSmall = places.length <= ROUND_MAX && !sizes.some(isRack)
   let worst = 1
   for (let round = PUSH_ROUNDS; round >= 0; round--) {
     worst = 1
@@ -122,13 +135,16 @@ function separated(places: Movable[], sizes: readonly CanvasSize[]): CanvasPoint
         const other = places[j]!
         const dx = one.x - other.x || 0.001
         const dy = one.y - other.y
-        const apart = Math.max(
-          (2 * Math.abs(dx)) / (sizes[i]!.width + sizes[j]!.width),
-          (2 * Math.abs(dy)) / (sizes[i]!.height + sizes[j]!.height),
-        )
+        const across = (2 * Math.abs(dx)) / (sizes[i]!.width + sizes[j]!.width)
+        const down = (2 * Math.abs(dy)) / (sizes[i]!.height + sizes[j]!.height)
+        // The corners of a single node's cell are empty, those of a rack are not.
+        const apart =
+          isRack(sizes[i]!) || isRack(sizes[j]!)
+            ? Math.max(across, down)
+            : Math.sqrt(across * across + down * down)
         if (apart >= 1) continue
         worst = Math.min(worst, apart)
-        const push = round === 0 ? 0 : (1 / apart - 1) / 2
+        const push = round === 0 || (isSmall && apart > 0.75) ? 0 : (1 / apart - 1) / 2
         one.x += dx * push
         one.y += dy * push
         other.x -= dx * push
@@ -156,31 +172,27 @@ export function arrange(
   }
   const neighbours = sets.map(set => [...set])
   const sizeOf = (places: readonly CanvasPoint[]): CanvasSize => boundsOf(places, sizes)
-  const chain = sizes.every(({ width, height }) => width * height <= 1) ? chainOf(neighbours) : null
+  const chain = sizes.some(isRack) ? null : chainOf(neighbours)
   if (chain !== null) {
-    const isRing = neighbours.every(({ length }) => length === 2)
-    const widths = chain.map((_, i) => chain.length - i).filter(columns => columns > 1 || chain.length === 1)
-    return bestFit(
-      widths.map(columns => folded(chain, isRing, columns)),
-      aspect,
-      sizeOf,
-    )
+    const fold = neighbours.every(({ length }) => length === 2) ? foldedRing : foldedChain
+    const folds = chain.map((_, i) => fold(chain.length, Math.max(3, chain.length - i)))
+    const best = bestFit(folds, aspect, sizeOf)
+    return sizes.map((_, box) => best[chain.indexOf(box)]!)
   }
   const radii = sizes.map(({ width, height }) => (width + height) / 4)
   const places = relaxed(neighbours, radii)
-  // The first turn lays the first edge level, which makes regular shapes upright.
+  // Turns count from the one that lays the first edge level, so that regular shapes stand upright.
   const [from, to] = (edges[0] ?? [0, 0]).map(i => places[i]!)
   const level = Math.atan2(to!.y - from!.y, to!.x - from!.x)
   const turned = Array.from({ length: TURNS }, (_, step) => {
-    const angle = (step * Math.PI) / (TURNS / 2) - level
+    const angle = (step * Math.PI) / TURNS - level
     const [cos, sin] = [Math.cos(angle), Math.sin(angle)]
     return places.map(({ x, y }) => ({ x: x * cos - y * sin, y: x * sin + y * cos }))
   })
-  const isFew = sizes.length <= ROUND_MAX
-  if (!isFew) return separated(bestFit(turned, aspect, sizeOf), sizes)
-  return bestFit(
-    turned.map(one => separated(one, sizes)),
-    aspect,
-    sizeOf,
+  const best = separated(bestFit(turned, aspect, sizeOf), sizes)
+  // The lab is read from its first node, so that lies at the top left.
+  const [across, down] = (['x', 'y'] as const).map(axis =>
+    best.reduce((sum, one) => sum + one[axis] - best[0]![axis], 0) < -0.1 ? -1 : 1,
   )
+  return best.map(({ x, y }) => ({ x: x * across!, y: y * down! }))
 }

@@ -23,13 +23,14 @@ export interface MapMeasures {
 
 const ROOMY: MapMeasures = {
   ...{ tile: { width: 132, height: 58 }, segment: { width: 76, height: 26 } },
-  ...{ cell: { width: 216, height: 136 }, stub: 62, gap: 44 },
+  ...{ cell: { width: 224, height: 132 }, stub: 62, gap: 44 },
 }
 
-function compactMeasures({ nodes }: Outline): MapMeasures {
-  const width = 26 + 7.5 * Math.min(15, Math.max(2, ...nodes.map(({ name }) => name.length)))
+function compactMeasures({ nodes, links }: Outline): MapMeasures {
+  const names = [...nodes, ...links.filter(({ kind }) => kind === 'segment')].map(({ name }) => name.length)
+  const width = 28 + 8 * Math.min(15, Math.max(2, ...names))
   return {
-    ...{ tile: { width, height: 26 }, segment: { width: 76, height: 24 } },
+    ...{ tile: { width, height: 26 }, segment: { width, height: 24 } },
     ...{ cell: { width: width + 26, height: 54 }, stub: 18, gap: 10 },
   }
 }
@@ -42,6 +43,10 @@ export interface Cable {
   readonly nodes: readonly [string, string | null]
   readonly from: CanvasPoint
   readonly to: CanvasPoint
+  /** Place of its sign and its label. */
+  readonly middle: CanvasPoint
+  /** True if another cable crosses its middle, which leaves no room for rates. */
+  readonly isCrossed: boolean
 }
 
 export interface MapLayout extends CanvasSize, MapMeasures {
@@ -123,6 +128,28 @@ function edgeOf(from: CanvasPoint, to: CanvasPoint, middle: CanvasPoint, size: C
   return { x: from.x + dx * part, y: from.y + dy * part }
 }
 
+type BareCable = Omit<Cable, 'middle' | 'isCrossed'>
+
+/** Cables that cross near their middles get their signs further up. */
+function withMiddles(cables: readonly BareCable[]): Cable[] {
+  const along = ({ from, to }: BareCable, share: number): CanvasPoint => ({
+    x: from.x + (to.x - from.x) * share,
+    y: from.y + (to.y - from.y) * share,
+  })
+  const middles = cables.map(cable => along(cable, 0.5))
+  return cables.map((cable, i) => {
+    const middle = middles[i]!
+    const isCrossed = middles.some(
+      ({ x, y }, j) => j !== i && Math.abs(x - middle.x) + Math.abs(y - middle.y) < 12,
+    )
+    return {
+      ...cable,
+      isCrossed,
+      middle: isCrossed ? along(cable, cable.from.y < cable.to.y ? 0.25 : 0.75) : middle,
+    }
+  })
+}
+
 interface Wire {
   readonly link: OutlineLink
   readonly nodes: Cable['nodes']
@@ -170,10 +197,10 @@ export function layOutMap(outline: Outline, aspect: number): MapLayout {
       bestRack(count, core.length > 1 || !segments.has(id), measures, aspect / Math.sqrt(leaves.size))
     )
   })
-  const cells = racks.map(rack => ({
-    width: rack ? (rack.width - tile.width) / cell.width + 1 : 1,
-    height: rack ? (rack.height - tile.height) / cell.height + 1 : 1,
-  }))
+  const cells = core.map((id, i) => {
+    const { width, height } = racks[i] || sizeOf(id)
+    return { width: (width - tile.width) / cell.width + 1, height: (height - tile.height) / cell.height + 1 }
+  })
   const edges = wires
     .map(({ ids }): GraphEdge => [core.indexOf(ids[0]), core.indexOf(ids[1])])
     .filter(edge => !edge.includes(-1))
@@ -206,7 +233,7 @@ export function layOutMap(outline: Outline, aspect: number): MapLayout {
   const places = new Map(ids.map(id => [id, moved(found.get(id)!.x, found.get(id)!.y)]))
   const footOf = (id: string): CanvasPoint => moved(found.get(id)!.x, found.get(id)!.barY!)
 
-  const cableOf = (wire: Wire): Cable => {
+  const cableOf = (wire: Wire): BareCable => {
     const { link, nodes, ids } = wire
     const id = nodes[1] === null ? `cable ${nodes[0]} ${link.name}` : linkId(link.name)
     const leaf = ids.find(one => racked.has(one))
@@ -227,7 +254,7 @@ export function layOutMap(outline: Outline, aspect: number): MapLayout {
     return { id, link, nodes, from: end(ids[0], a, b), to: end(ids[1], b, a) }
   }
   return {
-    ...{ ...measures, isCompact, places, cables: wires.map(cableOf) },
+    ...{ ...measures, isCompact, places, cables: withMiddles(wires.map(cableOf)) },
     ...{ width: bounds.width + 2 * MARGIN, height: bounds.height + 2 * MARGIN },
     trunks: new Map([...leaves].map(([hub, its]) => [hub, trunkOf(places.get(hub)!, its.map(footOf))])),
   }

@@ -6,7 +6,7 @@ import { bitsText, bytesText, countText } from '../format.ts'
 import type { Cable } from './layout.ts'
 
 /** Roles that stand out. */
-const LEADING = /^(leader|master|coordinator|holder|holds)\b/
+const LEADING = /^(leader|master|coordinator|elected|active|holder)\b/
 
 export const KIND_TEXTS = { stack: 'node', linux: 'kernel host', switch: 'switch' } as const
 
@@ -133,9 +133,14 @@ export function cableLook(cable: Cable, moment: Moment): CableLook {
   return {
     ...{ fault, isCutBack: state?.cutFrom === nodes[1], forth: level(0), back: level(1) },
     // A segment shows its own faults, and its members their rates.
-    rate: isOpen && !isMember && sum('bitsPerSecond') > 0 ? bitsText(sum('bitsPerSecond')) : '',
+    rate:
+      isOpen && !isMember && !cable.isCrossed && sum('bitsPerSecond') > 0
+        ? bitsText(sum('bitsPerSecond'))
+        : '',
     note: isMember && fault !== 'parted' ? '' : notes[fault],
-    trouble: troubleText({ lostPerSecond: sum('lostPerSecond'), queuedBytes: sum('queuedBytes') }),
+    trouble: cable.isCrossed
+      ? ''
+      : troubleText({ lostPerSecond: sum('lostPerSecond'), queuedBytes: sum('queuedBytes') }),
     spoken: `${name}, ${fault === 'parted' ? 'cut by a partition' : linkStateText(state)}`,
   }
 }

@@ -11,7 +11,7 @@ import { lab, now } from '../state.ts'
 import { LinkCard, NodeCard } from './cards.tsx'
 import { layOutMap, linkId, nodeId } from './layout.ts'
 import { cableLook, faultOf, impairText, linkStateText, nodeLook } from './looks.ts'
-import { CableLabel, CableLine, middleOf, NodeTile, SegmentPill } from './shapes.tsx'
+import { CableLabel, CableLine, NodeTile, SegmentPill } from './shapes.tsx'
 
 /** Most cables of a map that writes rates beside them, and whose traffic moves smoothly. */
 const LABELLED_MAX = 24
@@ -26,7 +26,7 @@ const aspect = computed(() => {
 const layout = computed(() => layOutMap(outline, aspect.value))
 const spots = computed((): Spot[] => [
   ...[...layout.value.places].map(([id, place]) => ({ id, ...place })),
-  ...layout.value.cables.map(cable => ({ id: cable.id, ...middleOf(cable) })),
+  ...layout.value.cables.map(cable => ({ id: cable.id, ...cable.middle })),
 ])
 const hint = computed(() =>
   now.value?.abilities?.actions.length
@@ -68,7 +68,8 @@ function Drawing({ moment }: { readonly moment: Moment }): VNode {
           {...(isCompact && { status: '' })}
         />
       ))}
-      {!isCrowded && looks.map(look => <CableLabel key={`label ${look.cable.id}`} {...look} />)}
+      {!isCrowded &&
+        looks.map(look => <CableLabel key={`label ${look.cable.id}`} layout={layout.value} {...look} />)}
     </g>
   )
 }

@@ -7,6 +7,8 @@ import { useSpot } from '../canvas/spots.ts'
 import { type Cable, linkId, type MapLayout, nodeId } from './layout.ts'
 import { type CableLook, KIND_TEXTS, type LinkFault, type NodeLook } from './looks.ts'
 
+const LABEL_WIDTH = 100
+
 /** Paths in a square of 16 around the origin. */
 const ICONS = {
   stack: 'M-7-7h14v4h-14zM-7 3h14v4h-14zM-3-3v6M3-3v6',
@@ -63,9 +65,8 @@ export function NodeTile(
     <g
       class={`tile ${node.kind} ${state} ${leads ? 'leads' : ''}`}
       transform={moveTo(layout.places.get(id)!)}
-      {...useSpot(id, spoken)}
     >
-      <rect class="ring" {...around(tile, 5)} rx={corner + 4} />
+      <rect {...useSpot(id, spoken)} {...around(tile, 5)} rx={corner + 4} />
       <rect class="body" {...around(tile)} rx={corner} />
       <path
         class="icon"
@@ -79,10 +80,10 @@ export function NodeTile(
       ) : (
         <>
           <text class={node.name.length > 9 ? 'name long' : 'name'} x={left + 38} y="-6">
-            {clipped(node.name, 15)}
+            {clipped(node.name, 14)}
           </text>
           <text x={left + 38} y="7">
-            {clipped(services ?? '', 16)}
+            {clipped(services ?? '', 15)}
           </text>
           <text class="status" x={left + 38} y="20">
             {status}
@@ -101,22 +102,29 @@ export function NodeTile(
 
 export function CableLine(props: CableLook & { readonly cable: Cable; readonly isCompact: boolean }): VNode {
   const { cable, isCompact, fault, isCutBack, forth, back, spoken } = props
-  const { from, to } = cable
-  const half = Math.hypot(to.x - from.x, to.y - from.y) / 2
+  const { from, to, middle } = cable
+  const [start, end] = [
+    -Math.hypot(middle.x - from.x, middle.y - from.y),
+    Math.hypot(to.x - middle.x, to.y - middle.y),
+  ]
+  const reach = isCompact ? 8 : 11
   const degrees = (Math.atan2(to.y - from.y, to.x - from.x) * 180) / Math.PI
   const isMember = cable.nodes[1] === null
-  const lane = isMember ? 0 : isCompact ? 2.5 : 4
+  const lane = isMember ? 0 : isCompact ? 2 : 3.5
   const icon = isMember && fault !== 'parted' ? null : FAULT_ICONS[fault]
   return (
-    <g
-      class={`cable ${fault}`}
-      transform={`${moveTo(middleOf(cable))} rotate(${degrees})`}
-      {...useSpot(cable.id, spoken)}
-    >
-      <rect class="ring" {...around({ width: 2 * half, height: isCompact ? 16 : 22 })} rx="6" />
-      <path class="wire" d={`M${-half} 0H${half}`} />
-      {forth > 0 && <path class={flowClass(forth)} d={`M${-half} ${lane}H${half}`} />}
-      {back > 0 && <path class={flowClass(back)} d={`M${half} ${-lane}H${-half}`} />}
+    <g class={`cable ${fault}`} transform={`${moveTo(middle)} rotate(${degrees})`}>
+      <rect
+        {...useSpot(cable.id, spoken)}
+        x={start}
+        y={-reach}
+        width={end - start}
+        height={2 * reach}
+        rx="6"
+      />
+      <path class="wire" d={`M${start} 0H${end}`} />
+      {forth > 0 && <path class={flowClass(forth)} d={`M${start} ${lane}H${end}`} />}
+      {back > 0 && <path class={flowClass(back)} d={`M${end} ${-lane}H${start}`} />}
       {icon !== null && (
         <g
           class="sign"
@@ -130,11 +138,6 @@ export function CableLine(props: CableLook & { readonly cable: Cable; readonly i
   )
 }
 
-export const middleOf = ({ from, to }: Cable): CanvasPoint => ({
-  x: (from.x + to.x) / 2,
-  y: (from.y + to.y) / 2,
-})
-
 /** The words at a cable: above and below a level one, beside a steep one. */
 export function CableLabel({
   cable,
@@ -142,7 +145,11 @@ export function CableLabel({
   rate,
   note,
   trouble,
-}: CableLook & { readonly cable: Cable }): VNode {
+  layout,
+}: CableLook & { readonly cable: Cable; readonly layout: MapLayout }): VNode {
+  // The words go to the outer side, if they have room there.
+  const { x } = cable.middle
+  const side = x > layout.width - LABEL_WIDTH || (x > LABEL_WIDTH && x < layout.width / 2 - 1) ? -1 : 1
   const [dx, dy] = [cable.to.x - cable.from.x, cable.to.y - cable.from.y]
   const isLevel = Math.abs(dy) < Math.abs(dx) * 0.3
   const notes = note.split(', ').filter(Boolean)
@@ -159,13 +166,18 @@ export function CableLabel({
   const above = Math.ceil(lines.length / 2)
   // Beside a slanted cable the words move to the side on which it leaves room.
   const slant =
-    Math.abs(dx) < 8 ? 0 : -Math.sign(dx * dy) * Math.min(1, Math.abs(dx / dy)) * (lines.length * 5 + 2)
+    Math.abs(dx) < 8
+      ? 0
+      : -side * Math.sign(dx * dy) * Math.min(1, Math.abs(dx / dy)) * (lines.length * 5 + 2)
   const yOf = (i: number): number =>
     isLevel ? (i - above) * 12 + (i < above ? -2 : 22) : (i - (lines.length - 1) / 2) * 12 + 4 + slant
   return (
-    <g class={isLevel ? 'label' : 'label beside'} transform={moveTo(middleOf(cable))}>
+    <g
+      class={isLevel ? 'label' : side > 0 ? 'label beside' : 'label before'}
+      transform={moveTo(cable.middle)}
+    >
       {lines.map(({ text, kind }, i) => (
-        <text key={yOf(i)} class={`haloed ${kind}`} x={isLevel ? 0 : 14} y={yOf(i)}>
+        <text key={yOf(i)} class={`haloed ${kind}`} x={isLevel ? 0 : 14 * side} y={yOf(i)}>
           {clipped(text, 20)}
         </text>
       ))}
@@ -184,15 +196,11 @@ interface SegmentProps {
 export function SegmentPill({ name, layout, fault, note, spoken }: SegmentProps): VNode {
   const { segment, places } = layout
   return (
-    <g
-      class={`segment ${fault}`}
-      transform={moveTo(places.get(linkId(name))!)}
-      {...useSpot(linkId(name), spoken)}
-    >
-      <rect class="ring" {...around(segment, 5)} rx="18" />
+    <g class={`segment ${fault}`} transform={moveTo(places.get(linkId(name))!)}>
+      <rect {...useSpot(linkId(name), spoken)} {...around(segment, 5)} rx="18" />
       <rect class="body" {...around(segment)} rx={segment.height / 2} />
       <text class="name" y="4.5">
-        {clipped(name, 10)}
+        {clipped(name, layout.isCompact ? 15 : 10)}
       </text>
       {note !== '' && (
         <text class="haloed note" y={segment.height / 2 + 14}>

@@ -124,13 +124,15 @@ export function JointCard(
               Module
               <select name="module">
                 {modules.map(name => (
-                  <option key={name}>{name}</option>
+                  <option key={name} selected={name === 'impair'}>
+                    {name}
+                  </option>
                 ))}
               </select>
             </label>
             <label>
               Options
-              <input name="options" placeholder="key=value" maxLength={1_000} />
+              <input name="options" placeholder="e.g. delay=10ms" maxLength={1_000} />
             </label>
           </CardForm>
         </>

@@ -55,6 +55,10 @@ export interface PlumbingLayout extends CanvasSize {
   readonly joints: readonly PlumbingJoint[]
 }
 
+/** Messages that passed the ends of a stream while it was watched. */
+const trafficOf = ({ instances }: PlumbingStream): number =>
+  instances[0]!.read.messages + instances.at(-1)!.write.messages
+
 /** The streams of one column: one, or several that are collapsed. */
 type Column = readonly KeyedStream[]
 
@@ -81,18 +85,17 @@ const modulesOf = (column: Column): readonly KeyedInstance[] =>
 const rowsOf = (columns: readonly Column[]): number =>
   Math.max(0, ...columns.map(one => modulesOf(one).length))
 
-/** Collapses the streams that do not fit. The chosen one stays, then those with modules, then the busiest. */
+/** Collapses the streams that do not fit. The chosen one stays, then the busiest, then those with modules. */
 function columnsOf(streams: readonly KeyedStream[], most: number, chosen: string | null): Column[] {
-  if (streams.length <= most) return streams.map(stream => [stream])
-  const rank = (stream: KeyedStream): number => {
-    const { read, write } = driverOf(stream)
-    // Only the order of magnitude counts, so that streams with similar traffic do not change places all the time.
-    const traffic = Math.ceil(
-      Math.log10(1 + write.messages + read.messages + stream.instances[0]!.read.messages),
-    )
-    return stream.key === chosen ? 1_000 : (stream.instances.length > 2 ? 100 : 0) + traffic
-  }
-  const kept = new Set(streams.toSorted((a, b) => rank(b) - rank(a)).slice(0, most - 1))
+  // The logarithm keeps streams with similar traffic from changing places all the time.
+  const rank = (stream: KeyedStream): number =>
+    stream.key === chosen
+      ? 1_000
+      : 2 * Math.ceil(Math.log2(1 + trafficOf(stream))) + Number(stream.instances.length > 2)
+  // Idle heads without modules show nothing, so they make room even if they would fit.
+  const worthy = streams.filter(stream => stream.under !== null || rank(stream) > 0)
+  if (streams.length <= Math.min(most, worthy.length + 1)) return streams.map(stream => [stream])
+  const kept = new Set(worthy.sort((a, b) => rank(b) - rank(a)).slice(0, most - 1))
   return [...streams.filter(one => kept.has(one)).map(one => [one]), streams.filter(one => !kept.has(one))]
 }
 
@@ -110,7 +113,7 @@ class Sheet {
     this.streams = streams
     this.chosen = chosen
     this.undrawn = new Set(streams)
-    const all = new Set(streams.flatMap(({ under }) => under ?? []))
+    const all = new Set(streams.flatMap(({ under, over }) => [under ?? [], over ?? []].flat()))
     this.undrawnMultiplexors = new Set(all)
     const isLowest = (name: string): boolean =>
       !streams.some(stream => stream.under === name && all.has(driverOf(stream).module))
@@ -197,7 +200,7 @@ class Sheet {
         : {
             id: `more ${end} ${column[0]!.under} ${driverOf(column[0]!).module}`,
             kind: 'more' as const,
-            title: `${column.length} more`,
+            title: `${column.length} streams`,
           }
     this.boxes.push({ ...named, ...BOX, x, y, streams: column, instances })
   }

@@ -23,7 +23,7 @@ const answer = answerTo<PlumbingAnswer>(
   () => isRunning.value && selected.value === null,
 )
 
-/** Key of the stream that the user took out of those that are collapsed. */
+/** Key of the stream that the user chose last. It is not collapsed. */
 const chosen = signal<string | null>(null)
 
 /** Null while there is nothing to draw. The answer for the former node stays until that for the new one comes. */
@@ -65,6 +65,12 @@ function Drawing({
   const moves = isMoving.value && now.value?.moment.nodes[node]?.state === 'runs'
   const box = layout.boxes.find(({ id }) => id === openedSpot.value)
   const joint = knobs.find(({ id }) => id === openedSpot.value)
+  // A stream must not be collapsed while the user works on it.
+  const worked =
+    joint?.stream ?? (box?.kind === 'more' || box?.kind === 'multiplexor' ? undefined : box?.streams[0])
+  useLayoutEffect(() => {
+    if (worked !== undefined) chosen.value = worked.key
+  }, [worked?.key])
   const hint = `Click a box for its counters${canPlumb ? ', a + to push a module or to capture' : ''}.`
   return (
     <>

@@ -41,9 +41,10 @@ function Gauge({ box, side }: { readonly box: PlumbingBox; readonly side: QueueS
 }
 
 /** The name of a box, for its card and for screen readers. */
-export function boxName({ kind, title, streams }: PlumbingBox): string {
+export function boxName({ kind, title, streams, instances }: PlumbingBox): string {
   if (kind === 'multiplexor') return `multiplexor ${title}`
-  if (kind === 'more') return `${title} streams`
+  if (kind === 'more')
+    return `${title} ${instances[0]!.kind === 'head' ? `above ${streams[0]!.instances.at(-1)!.module}` : `below ${streams[0]!.under ?? 'their heads'}`}`
   return `${kind === 'head' ? 'head' : `${kind} ${title}`} of ${streams[0]!.key}`
 }
 
@@ -57,7 +58,7 @@ export function Box({ box }: { readonly box: PlumbingBox }): VNode {
   const stream = shortName(streams[0]?.key ?? '', lab.outline)
   const [name, what] = {
     ...{ head: [stream, 'head'], driver: [stream, `driver ${title}`], module: [title, 'module'] },
-    ...{ multiplexor: [title, 'multiplexor'], more: [title, 'streams'] },
+    ...{ multiplexor: [title, 'multiplexor'], more: [title, 'together'] },
   }[kind] as [string, string]
   const rect = (grown: number): object => ({
     ...{ x: -width / 2 - grown, y: -height / 2 - grown, rx: (kind === 'driver' ? 2 : 7) + grown },
@@ -65,12 +66,8 @@ export function Box({ box }: { readonly box: PlumbingBox }): VNode {
   })
   const lift = copied > 0 ? 6 : 0
   return (
-    <g
-      class={`box ${kind}`}
-      transform={`translate(${x} ${y})`}
-      {...useSpot(box.id, [boxName(box), alarm].filter(Boolean).join(', '))}
-    >
-      <rect class="ring" {...rect(4)} />
+    <g class={`box ${kind}`} transform={`translate(${x} ${y})`}>
+      <rect {...useSpot(box.id, [boxName(box), alarm].filter(Boolean).join(', '))} {...rect(4)} />
       {kind === 'more' && <rect class="body" {...rect(0)} transform="translate(3 -3)" />}
       <rect class="body" {...rect(0)} />
       {SIDES.map(side => (
@@ -140,8 +137,8 @@ export function JointKnob({
   readonly canPush: boolean
 }): VNode {
   return (
-    <g class="knob" transform={`translate(${joint.x} ${joint.y})`} {...useSpot(joint.id, jointName(joint))}>
-      <rect class="ring" x="-22" y="-13" width="44" height="26" rx="8" />
+    <g class="knob" transform={`translate(${joint.x} ${joint.y})`}>
+      <rect {...useSpot(joint.id, jointName(joint))} x="-22" y="-13" width="44" height="26" rx="8" />
       <circle r={canPush ? 7 : 2.5} />
       {canPush && <path d="M-3 0h6M0-3v6" />}
     </g>
