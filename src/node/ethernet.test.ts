@@ -2,10 +2,12 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { until } from '../../test/support/until.ts'
 import type { InetStack } from '../inet/stack.ts'
-import { Arena } from '../streams/index.ts'
+import { Arena, holdq } from '../streams/index.ts'
+import type { CountsEntry, TimelineEntry } from '../timeline/entries.ts'
 import { checkNodeConfig, type NodeConfigInput } from './config.ts'
 import { ownAddress } from './live-addresses.ts'
 import { Node } from './node.ts'
+import { NodeWatch } from './watch/node-watch.ts'
 import { Wires } from './wires.ts'
 
 let nodes: Node[]
@@ -96,6 +98,27 @@ describe('node/ethernet', () => {
     ])
     hub.removeLink('p4')
     expect(await ping(hosts[0]!, '10.0.0.3')).toMatchObject({ kind: 'reply' })
+  })
+
+  it('a watch counts the frames that a switch sends, and those that find their port full', async () => {
+    const hub = await start('hub', { kind: 'switch', links: [wire('p1'), wire('p2')] })
+    const a = await start('a', { links: [wire('p1', '10.0.0.1/24')] })
+    await start('b', { links: [wire('p2', '10.0.0.2/24')] })
+    await ping(a, '10.0.0.2')
+    const entries: TimelineEntry[] = []
+    const watch = new NodeWatch(hub, { nowUs: () => 0, sink: more => entries.push(...more) })
+    const counts = (): CountsEntry => {
+      watch.report()
+      return entries.findLast(entry => entry.type === 'counts' && entry.link === 'p2') as CountsEntry
+    }
+    const large = { address: '10.0.0.2', sequence: 2, bytes: 1_400, timeoutMs: 5_000 }
+    await a.network.ping(large)
+    // The hosts also announce themselves, in small frames.
+    expect(counts()).toMatchObject({ bytes: expect.toSatisfy(bytes => bytes >= 1_442), lost: 0 })
+    holdq(hub.links.get('p2')!.stream.top.other.next!.forward)
+    await a.network.ping({ ...large, timeoutMs: 1 })
+    await until(() => counts().lost > 0)
+    expect(counts().lost).toBe(hub.network.counters()['switch']!['port-full'])
   })
 
   it('a loop of switches is named, and does not stop the nodes', async () => {

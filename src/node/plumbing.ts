@@ -75,10 +75,10 @@ function ask<T>(q: AnyQueue, question: () => T, otherwise: T): T {
   }
 }
 
-function instanceView(label: string, q: AnyQueue, kind: InstanceView['kind']): InstanceView {
+function instanceView(label: string, q: AnyQueue, kind: InstanceView['kind'], isBrief = false): InstanceView {
   const { info, state } = q
   const counters = kind === 'head' ? {} : ask(q, () => ({ ...info.counters?.(state) }), {})
-  const settings = kind === 'head' ? null : ask(q, () => info.describe?.(state) ?? null, null)
+  const settings = kind === 'head' || isBrief ? null : ask(q, () => info.describe?.(state) ?? null, null)
   return { label, kind, module: info.name, counters, settings, read: queueView(q), write: queueView(q.other) }
 }
 
@@ -89,7 +89,7 @@ function multiplexors(streams: Iterable<Stream>): ReadonlyMap<Stream, string> {
   return above
 }
 
-function viewOf(stream: Stream, above: ReadonlyMap<Stream, string>): StreamView {
+function viewOf(stream: Stream, above: ReadonlyMap<Stream, string>, isBrief = false): StreamView {
   const error = stream.poll().error
   return {
     name: stream.name,
@@ -98,7 +98,7 @@ function viewOf(stream: Stream, above: ReadonlyMap<Stream, string>): StreamView 
     instances: [
       instanceView(HEAD, stream.topNow as AnyQueue, 'head'),
       ...stream.instances().map(({ label, queue }) => instanceView(label, queue, 'module')),
-      instanceView(stream.driver.name, stream.bottomNow, 'driver'),
+      instanceView(stream.driver.name, stream.bottomNow, 'driver', isBrief),
     ],
   }
 }
@@ -108,10 +108,16 @@ export function describeStream(stream: Stream): StreamView {
   return viewOf(stream, multiplexors(stream.runtime.streams))
 }
 
-/** Some streams, which include those that have linked them. */
-export function describeStreams(streams: readonly Stream[]): StreamView[] {
+/**
+ * Some streams, which include those that have linked them.
+ * @param isBrief - true for a stream whose driver's settings are left out
+ */
+export function describeStreams(
+  streams: readonly Stream[],
+  isBrief: (stream: Stream) => boolean,
+): StreamView[] {
   const above = multiplexors(streams)
-  return streams.map(stream => viewOf(stream, above))
+  return streams.map(stream => viewOf(stream, above, isBrief(stream)))
 }
 
 /** Maximum number of unnamed streams shown. These are connections, and there may be very many. */

@@ -58,6 +58,7 @@ export class DgramReceiver {
     const size = mp.cont === null ? 0 : messageBytes(mp.cont)
     const data = Buffer.allocUnsafe(size)
     if (size > 0) readMessage(mp.cont!, 0, data, 0, size, 'edge')
+    this.stream.runtime.watcher?.copied(this.stream, size)
     const remote: RemoteInfo = {
       address: this.textOf(mp),
       family: this.family === 4 ? 'IPv4' : 'IPv6',

@@ -106,6 +106,7 @@ export class DgramSender {
       copyBytes(arena, 'edge', data.dblk.bytes, data.wptr, bytes, 0, part.byteLength)
       data.wptr += part.byteLength
     }
+    this.stream.runtime.watcher?.copied(this.stream, size)
     mp.cont = data
     const at = mp.rptr >> 2
     if (remote !== null) {

@@ -38,5 +38,6 @@ export function takeChunk(connection: TcpConnection, most: number): Buffer | nul
     at += bytes
   }
   gathered.length = 0
+  connection.stream.runtime.watcher?.copied(connection.stream, size)
   return chunk
 }

@@ -102,6 +102,7 @@ export class Outbox {
     }
     this.block = mp
     this.blockBytes = mp.wptr - mp.rptr
+    this.connection.stream.runtime.watcher?.copied(this.connection.stream, this.blockBytes)
     return true
   }
 
@@ -153,6 +154,7 @@ export class Outbox {
     }
     this.left -= size
     this.blockBytes = size
+    this.connection.stream.runtime.watcher?.copied(this.connection.stream, size)
     return mp
   }
 

@@ -178,6 +178,7 @@ export class TcpConnection implements Program {
         putbq(this.stream.topNow, dropEmptyHead(mp))
       }
     }
+    this.stream.runtime.watcher?.copied(this.stream, done)
     return done
   }
 
@@ -228,6 +229,7 @@ export class TcpConnection implements Program {
         break
       }
       done += part
+      stream.runtime.watcher?.copied(stream, part)
       stream.putmsg(mp)
     }
     this.bytesWritten += done

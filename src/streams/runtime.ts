@@ -61,6 +61,8 @@ export interface StackWatcher {
   frame(link: string, mp: Mblk): void
   /** A packet or frame was dropped, because the link was full. */
   refused(link: string): void
+  /** A socket has copied bytes between its program and the head of a stream. */
+  copied(stream: Stream, bytes: number): void
   mark(mark: Mark): void
 }
 

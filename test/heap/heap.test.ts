@@ -20,10 +20,11 @@ beforeAll(() => {
 })
 
 describe('heap', () => {
-  it.each(['modules', 'fragments', 'ether', 'udp', 'echo', 'filter', 'tcp'])(
+  it.each(['modules', 'fragments', 'ether', 'udp', 'udp watched', 'echo', 'filter', 'tcp'])(
     '10^6 packets (%s) allocate nothing, and no collection runs',
-    program => {
-      const output = execFileSync(process.execPath, [join(BUILD, `${program}.js`)], { cwd: ROOT })
+    line => {
+      const [program, ...words] = line.split(' ')
+      const output = execFileSync(process.execPath, [join(BUILD, `${program}.js`), ...words], { cwd: ROOT })
       const { bytesPerRun, collections, kept } = JSON.parse(output.toString()) as Allocation
       // The smallest object for each packet would be 16 bytes; what is left is compiled code.
       expect(bytesPerRun).toBeLessThan(2)

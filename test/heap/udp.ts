@@ -1,8 +1,11 @@
 // Datagrams of 64 bytes from one stack to another over a wire, and echoed, IPv4 and IPv6 by turns. Prints what that
-// allocated, as JSON.
+// allocated, as JSON. With the argument "watched" the server has a watch, whose plumbing is looked at.
 
 import { parseAddress } from '../../src/base/address.ts'
 import { microseconds } from '../../src/base/time.ts'
+import { EventLog } from '../../src/node/event-log.ts'
+import { hostNowUs } from '../../src/node/watch/host-clock.ts'
+import { NodeWatch } from '../../src/node/watch/node-watch.ts'
 import { type StackSide, Stacks } from '../../src/sim/stacks.ts'
 import { allocb, freemsg } from '../../src/streams/mblk/alloc.ts'
 import { messageBytes } from '../../src/streams/mblk/message.ts'
@@ -64,6 +67,12 @@ function loop(datagrams: number): void {
     stacks.settle()
   }
   if (back < datagrams) throw new Error(`only ${back} of ${datagrams} came back`)
+}
+
+if (process.argv[2] === 'watched') {
+  const links = new Map([['wire0', { stream: server.link! }]])
+  const node = { name: 'server', runtime: server.runtime, events: new EventLog(), links }
+  new NodeWatch(node, { nowUs: hostNowUs, sink: () => {} }).reportPlumbing()
 }
 
 stacks.settle()

@@ -12,6 +12,7 @@ import { checkNodeConfig } from '../../src/node/config.ts'
 import { applyLive } from '../../src/node/managed/apply-live.ts'
 import { changedKeys } from '../../src/node/managed/live-keys.ts'
 import type { NodeParts } from '../../src/node/managed/node-parts.ts'
+import type { PlumbingStream, TimelineEntry } from '../../src/timeline/entries.ts'
 import { makeSignature, publicKeyWord } from '../../src/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/trust/signatures/secret-key.ts'
 import { FLOWS, ProcessorsSite } from '../support/processors-site.ts'
@@ -73,6 +74,36 @@ describe.skipIf(reason !== '')(titled('two processors are one node', reason), ()
   }
   const countersOf = async (label: string) =>
     (await site.stream()).instances.find(one => one.label === label)!.counters
+
+  it('a watch has the packets of both in one order, and the sums of counts and plumbing', async () => {
+    const stop = new AbortController()
+    onTestFinished(() => stop.abort())
+    const watch = await site.client.watch(stop.signal)
+    const entries: TimelineEntry[] = []
+    const read = async (): Promise<void> => {
+      for await (const entry of watch.entries) entries.push(entry)
+    }
+    read().catch(() => {})
+    const looks = () => entries.filter(entry => entry.type === 'plumbing')
+    async function look(): Promise<PlumbingStream[]> {
+      const { length } = looks()
+      await watch.askPlumbing()
+      await until(() => looks().length > length)
+      return looks()[length]!.streams.filter(({ name }) => name === 'tun0')
+    }
+    await look()
+    await site.send(7, 100)
+    await until(() => entries.some(entry => entry.type === 'counts' && entry.bytes === FLOWS * 128))
+    await until(
+      () => entries.filter(entry => entry.type === 'packet' && entry.bytes === 128).length === 2 * FLOWS,
+    )
+    const [tun, ...others] = await look()
+    expect([tun, others]).toMatchObject([{ processors: [0, 1] }, []])
+    expect(tun!.instances.at(-1)!.write.messages).toBe(FLOWS)
+    expect(tun!.instances.at(-1)!.copied['kernel']).toBeGreaterThanOrEqual(2 * FLOWS * 128)
+    const times = entries.map(({ us }) => us)
+    expect(times).toEqual(times.toSorted((one, other) => one - other))
+  })
   async function pushProbe(options: object = {}): Promise<void> {
     await site.client.change({ op: 'load', file: probeFile(1) })
     await site.client.change({ op: 'push', stream: 'tun0', module: 'probe', options })

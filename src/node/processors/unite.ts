@@ -1,6 +1,6 @@
 /** Unites what the processors of a node report into the description of one node. The first of each list has the say on settings. */
 import { type Counters, sumCounters } from '../../base/counters.ts'
-import { type InstanceView, type QueueView, type StreamView, UNNAMED_SHOWN_MAX } from '../plumbing.ts'
+import { type InstanceView, type StreamView, UNNAMED_SHOWN_MAX } from '../plumbing.ts'
 
 /** The streams of one processor. */
 export interface ShownStreams {
@@ -57,6 +57,10 @@ const IP: UniteRules = {
   reassembly: sumCounters,
   routeCacheMisses: sum,
 }
+
+/** Only a watch reports `messages` and `copied`. */
+const QUEUE = record({ bytes: sum, messages: sum, full: (values: boolean[]) => values.includes(true) })
+const INSTANCE: UniteRules = { counters: sumCounters, copied: sumCounters, read: QUEUE, write: QUEUE }
 
 /** The state that Putnext's own modules show among their settings, by module. */
 const SETTINGS: ReadonlyMap<string, UniteRules> = new Map([
@@ -144,17 +148,11 @@ export function uniteStream(held: readonly HeldStream[]): StreamView {
 
 function uniteInstance(all: readonly InstanceView[]): InstanceView {
   const first = all[0]!
-  const queue = (side: 'read' | 'write'): QueueView => ({
-    bytes: sum(all.map(one => one[side].bytes)),
-    full: all.some(one => one[side].full),
-  })
   const rules = SETTINGS.get(first.module)
   const settings = all.map(one => one.settings as Described | null).filter(one => one !== null)
   return {
     ...first,
-    counters: sumCounters(all.map(({ counters }) => counters)),
+    ...record(INSTANCE)(all.map(one => ({ ...one }))),
     settings: rules === undefined || settings.length === 0 ? first.settings : record(rules)(settings),
-    read: queue('read'),
-    write: queue('write'),
   }
 }

@@ -23,7 +23,9 @@ import { findStream, type StreamView } from '../plumbing.ts'
 import type { PortAccess } from '../port-access.ts'
 import type { Reloaded } from '../reload.ts'
 import type { StreamChange } from '../stream-change.ts'
+import type { TapOptions } from '../watch/event-tap.ts'
 import { bounded, type ChangeResults } from './changes.ts'
+import { JointWatch, serveWatches } from './joint-watch.ts'
 import type { NodeShare } from './node-share.ts'
 import { OtherReadings, type ProcessorReadings, type ReadingTopic, readOwn } from './readings.ts'
 import { makeNumberTable } from './shared-numbers.ts'
@@ -46,6 +48,7 @@ export async function joinProcessors(share: NodeShare): Promise<WholeNode | null
   const { processors } = share
   if (processors.index === 0) return new WholeNode(share)
   serveView(share, await processors.call(0, NUMBER_TABLE, undefined))
+  serveWatches(share)
   return null
 }
 
@@ -156,6 +159,11 @@ export class WholeNode {
       captures.collect(key, { startedAtUs: 0, write: () => {} }).end()
       throw error
     }
+  }
+
+  /** Begins a watch on the other processors. */
+  watch(options: TapOptions): JointWatch {
+    return new JointWatch(this.share, this.nextId++, options)
   }
 
   async changeFilter(request: FilterRequest): Promise<void> {

@@ -34,7 +34,7 @@ export interface TapOptions {
 
 export class EventTap {
   private readonly runtime: Runtime
-  private readonly options: TapOptions
+  readonly options: TapOptions
   private readonly packetBudget: FairBudget
   private readonly markBudget: FairBudget
   private readonly ring: PacketRing

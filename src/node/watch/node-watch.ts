@@ -22,10 +22,18 @@ const MARKED_EVENTS: ReadonlySet<string> = new Set([
 ])
 const LOG_CHARACTERS_MAX = 300
 
+/** The probes of a node's further processors. Each method adds their results to that of the first, and never rejects. */
+export interface OtherProbes {
+  read(own: ProbeReading): Promise<ProbeReading>
+  look(own: PlumbingLook): Promise<PlumbingLook>
+  close(): void
+}
+
 export interface WatchedNode extends ProbedStack {
   readonly name: string
   readonly events: { listen(listener: (event: { name: string; text: string }) => void): () => void }
   readonly processors?: { readonly count: number } | null
+  readonly whole?: { watch(options: TapOptions): OtherProbes } | null
 }
 
 export interface WatchOptions {
@@ -46,6 +54,10 @@ export class NodeWatch {
   private readonly tap: EventTap
   private readonly stopListening: () => void
   private reported: ReadonlyMap<string, LinkCounts> = new Map()
+  private reportedUs: number
+  /** Null with one processor. */
+  private readonly others: OtherProbes | null
+  private isWaitingForOthers = false
   private isClosed = false
 
   /** @throws StackError `ERR_BUSY` if the node has too many watches */
@@ -58,44 +70,57 @@ export class NodeWatch {
     this.options = options
     this.probe = StackProbe.of(node)
     this.tap = this.probe.open(tapOptions)
+    this.others = node.whole?.watch(tapOptions) ?? null
+    this.reportedUs = nowUs()
     this.stopListening = node.events.listen(({ name, text }) => {
       if (MARKED_EVENTS.has(name)) return
       this.tap.mark({ kind: 'log', text: `${name}: ${text.split('\n', 1)[0]}`.slice(0, LOG_CHARACTERS_MAX) })
     })
   }
 
-  /** Gives the sink all that waits, and the counts that have changed. */
+  /** Gives the sink all that waits, and the counts that have changed. With several processors that happens soon after. */
   report(): void {
-    if (!this.isClosed) this.pass(this.probe.read(this.tap))
+    if (this.isClosed || this.isWaitingForOthers) return
+    const own = this.probe.read(this.tap)
+    if (this.others === null) return this.pass(own)
+    this.isWaitingForOthers = true
+    void this.others.read(own).then(all => {
+      this.isWaitingForOthers = false
+      this.pass(all)
+    })
   }
 
   /** Gives the sink the plumbing. Its messages and copies are counted from now on, until no call has come for 5 s. */
   reportPlumbing(): void {
     if (this.isClosed) return
     this.report()
-    this.passPlumbing(this.probe.look())
+    const own = this.probe.look()
+    if (this.others === null) this.passPlumbing(own)
+    else void this.others.look(own).then(all => this.passPlumbing(all))
   }
 
   /** Entries that wait are dropped: call {@link report} first. */
   close(): void {
+    if (this.isClosed) return
     this.isClosed = true
+    this.others?.close()
     this.stopListening()
     this.probe.close(this.tap)
   }
 
-  private pass({ events, counts }: ProbeReading): void {
-    const stamp = { node: this.node.name, us: this.options.nowUs() }
+  private pass({ us, events, counts }: ProbeReading): void {
     const changed = [...counts]
       .filter(([link, now]) => !isSame(now, this.reported.get(link)))
-      .map(([link, now]): CountsEntry => ({ type: 'counts', ...stamp, link, ...now }))
+      .map(([link, now]): CountsEntry => ({ type: 'counts', node: this.node.name, us, link, ...now }))
     this.reported = counts
+    this.reportedUs = us
     const entries: TimelineEntry[] = [...events, ...changed]
     if (entries.length > 0) this.options.sink(entries)
   }
 
   private passPlumbing(look: PlumbingLook): void {
     const { name, runtime } = this.node
-    const us = this.options.nowUs()
+    const us = this.reportedUs
     this.options.sink([{ type: 'plumbing', node: name, us, ...look, modules: pushableModules(runtime) }])
   }
 }

@@ -5,7 +5,7 @@ import { describeStreams } from '../plumbing.ts'
 import type { QueueMeter } from './queue-meter.ts'
 
 /** Number of the oldest streams, and of the newest, that are searched for those to show. */
-const SEARCHED_STREAMS = 512
+export const SEARCHED_STREAMS = 512
 /** Most connections and listeners that are shown: the oldest half, and the newest. */
 export const UNNAMED_MAX = 32
 
@@ -16,6 +16,10 @@ const readQueues = (stream: Stream): AnyQueue[] => [
   ...stream.instances().map(({ queue }) => queue),
   stream.bottomNow,
 ]
+
+/** True for the control stream of TCP or UDP. Describing its driver would walk through all connections. */
+const listsConnections = ({ driver, linked }: Stream): boolean =>
+  linked.size > 0 && (driver.name === 'tcp' || driver.name === 'udp')
 
 function shownStreams(runtime: Runtime, links: readonly Stream[]): Stream[] {
   // A resting stream is idle, and describing it would wake it.
@@ -31,7 +35,7 @@ export function lookAtPlumbing(runtime: Runtime, links: readonly Stream[], meter
   const shown = shownStreams(runtime, links)
   const queues = shown.map(readQueues)
   meter.cover(queues.flat().flatMap(read => [read, read.other]))
-  const streams = describeStreams(shown).map((view, index): PlumbingStream => {
+  const streams = describeStreams(shown, listsConnections).map((view, index): PlumbingStream => {
     const driver: DriverInfo = shown[index]!.driver
     const instances = view.instances.map((instance, at) => {
       const read = queues[index]![at]!

@@ -65,6 +65,15 @@ export class QueueMeter {
     return nonZero(Object.fromEntries(names.map((name, at) => [name, of(read, at) + of(read.other, at)])))
   }
 
+  /** Charges a stream's head with bytes that were just copied at the edge, perhaps outside of all procedures. */
+  chargeHead(stream: Stream, bytes: number): void {
+    const metered = this.queues.size === 0 || stream.isResting ? undefined : this.queues.get(stream.topNow)
+    if (metered === undefined) return
+    const edge = this.places.indexOf(this.copies.edge)
+    metered.copied[edge]! += bytes
+    this.charged[edge]! += bytes
+  }
+
   private wrap(q: AnyQueue): MeteredQueue {
     const metered = new MeteredQueue(q, this.places.length)
     const { put, service } = metered.own

@@ -19,6 +19,8 @@ export interface ProbedStack {
 
 /** The news of one stack for one watch. */
 export interface ProbeReading {
+  /** The time up to which `events` are complete. */
+  readonly us: number
   readonly events: readonly EventEntry[]
   readonly counts: ReadonlyMap<string, LinkCounts>
 }
@@ -74,7 +76,7 @@ export class StackProbe implements StackWatcher {
     for (const name of this.meters.keys()) if (!links.has(name)) this.meters.delete(name)
     this.lastLink = ''
     const counts = new Map([...links].map(([name, { stream }]) => [name, this.meterOf(name).read(stream)]))
-    return { events: tap.take(), counts }
+    return { events: tap.take(), counts, us: tap.options.nowUs() }
   }
 
   look(): PlumbingLook {
@@ -100,6 +102,10 @@ export class StackProbe implements StackWatcher {
 
   refused(link: string): void {
     this.meterOf(link).lost++
+  }
+
+  copied(stream: Stream, bytes: number): void {
+    this.queueMeter.chargeHead(stream, bytes)
   }
 
   mark(mark: Mark): void {

@@ -1,0 +1,127 @@
+/** A watch of a node with several processors: each has a probe, and the first merges their readings. */
+import { sumCounters } from '../../base/counters.ts'
+import type { EventEntry, PlumbingStream } from '../../timeline/entries.ts'
+import type { EventTap, TapOptions } from '../watch/event-tap.ts'
+import { hostNowUs } from '../watch/host-clock.ts'
+import type { LinkCounts } from '../watch/link-meter.ts'
+import type { OtherProbes } from '../watch/node-watch.ts'
+import { type PlumbingLook, SEARCHED_STREAMS } from '../watch/plumbing-look.ts'
+import { type ProbeReading, StackProbe } from '../watch/stack-probe.ts'
+import { asJson, endsWithin, isCommon, type NodeShare } from './node-share.ts'
+import { processorTask } from './tasks.ts'
+import { uniteStreams } from './unite.ts'
+
+/** Longest wait for a busy processor, in ms. Its entries then come later, with the time of the batch before. */
+const ANSWER_MS = 250
+
+interface WatchStart extends Omit<TapOptions, 'nowUs' | 'promptSink'> {
+  readonly id: number
+  /** The watch's clock minus the host's. */
+  readonly offsetUs: number
+}
+
+type SharedLook = PlumbingLook & { readonly common: readonly string[] }
+
+const OPEN = processorTask<WatchStart>('watch.open')
+const READ = processorTask<number, ProbeReading>('watch.read')
+const LOOK = processorTask<void, SharedLook>('watch.look')
+const CLOSE = processorTask<number>('watch.close')
+
+function withCommon({ node, links }: NodeShare, look: PlumbingLook): SharedLook {
+  const common = node.runtime.streams.ends(SEARCHED_STREAMS).filter(isCommon)
+  return { ...look, common: [...links.keys(), ...common.map(({ name }) => name)] }
+}
+
+/** Sets up the part of a further processor. */
+export function serveWatches(share: NodeShare): void {
+  const { processors, node, links } = share
+  const probe = (): StackProbe => StackProbe.of({ runtime: node.runtime, links })
+  const taps = new Map<number, EventTap>()
+  processors.handle(OPEN, ({ id, offsetUs, ...options }) => {
+    taps.set(id, probe().open({ ...options, nowUs: () => hostNowUs() + offsetUs, promptSink: null }))
+  })
+  processors.handle(READ, id => probe().read(taps.get(id)!))
+  processors.handle(LOOK, () => withCommon(share, asJson(probe().look())))
+  processors.handle(CLOSE, id => {
+    probe().close(taps.get(id)!)
+    taps.delete(id)
+  })
+}
+
+/** The first processor's knowledge of another's probe. */
+interface OtherProbe {
+  readonly index: number
+  counts: ProbeReading['counts']
+  look: SharedLook | undefined
+  /** The tasks that it has not answered yet. It is not given the same again, so no calls pile up. */
+  readonly pending: Set<object>
+}
+
+export class JointWatch implements OtherProbes {
+  private readonly share: NodeShare
+  private readonly id: number
+  private readonly others: readonly OtherProbe[]
+  /** Events that are newer than the first processor's last reading. */
+  private held: EventEntry[] = []
+  private releasedUs = Number.NEGATIVE_INFINITY
+
+  constructor(share: NodeShare, id: number, { nowUs, promptSink: _, ...options }: TapOptions) {
+    const { processors } = share
+    this.share = share
+    this.id = id
+    this.others = Array.from({ length: processors.count - 1 }, (_, at) => ({
+      index: at + 1,
+      counts: new Map(),
+      look: undefined,
+      pending: new Set(),
+    }))
+    const offsetUs = nowUs === hostNowUs ? 0 : nowUs() - hostNowUs()
+    processors.callOthers(OPEN, { ...options, id, offsetUs }).catch(() => {})
+  }
+
+  async read(own: ProbeReading): Promise<ProbeReading> {
+    await this.ask(READ, async other => {
+      const { events, counts } = await this.share.processors.call(other.index, READ, this.id)
+      for (const event of events) this.held.push({ ...event, us: Math.max(event.us, this.releasedUs) })
+      other.counts = counts
+    })
+    const all = [...own.events, ...this.held].sort((one, other) => one.us - other.us)
+    this.held = all.filter(({ us }) => us > own.us)
+    this.releasedUs = own.us
+    const sum = (link: string, first: LinkCounts): LinkCounts =>
+      sumCounters([first, ...this.others.flatMap(({ counts }) => counts.get(link) ?? [])])
+    const counts = new Map([...own.counts].map(([link, first]) => [link, sum(link, first)]))
+    return { us: own.us, events: all.slice(0, all.length - this.held.length), counts }
+  }
+
+  async look(own: PlumbingLook): Promise<PlumbingLook> {
+    const first = withCommon(this.share, own)
+    await this.ask(LOOK, async other => {
+      other.look = await this.share.processors.call(other.index, LOOK, undefined)
+    })
+    const all = [first, ...this.others.map(({ look }) => look)]
+    const united = uniteStreams(all.map(look => look && { views: look.streams, common: look.common }))
+    const known = all.filter(look => look !== undefined)
+    const open = known.reduce((sum, { streams, more }) => sum + streams.length + more, 0)
+    return {
+      streams: united as unknown as PlumbingStream[],
+      more: united.reduce((left, { processors }) => left - processors!.length, open),
+      copied: sumCounters(known.map(({ copied }) => copied)),
+    }
+  }
+
+  close(): void {
+    this.share.processors.callOthers(CLOSE, this.id).catch(() => {})
+  }
+
+  /** A call fails only if its processor has ended, which has its own event. */
+  private async ask(task: object, call: (other: OtherProbe) => Promise<void>): Promise<void> {
+    const calls = this.others
+      .filter(({ pending }) => !pending.has(task))
+      .map(other => {
+        other.pending.add(task)
+        return call(other).finally(() => other.pending.delete(task))
+      })
+    await endsWithin(ANSWER_MS, Promise.allSettled(calls))
+  }
+}
