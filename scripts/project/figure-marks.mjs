@@ -42,6 +42,7 @@ const TITLES = {
   mapreduce: 'MapReduce',
   nfs: 'Files',
   filter: 'Filter',
+  watch: 'Watching',
   modules: 'Modules',
   copies: 'Copies',
 }

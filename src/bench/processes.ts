@@ -227,7 +227,7 @@ interface NodeProcessOptions {
 /** A real `putnext node run` with its control port, and a preloaded probe that reports heap usage. */
 export class NodeProcess extends AskedProcess<'now' | 'collected'> {
   private readonly options: NodeProcessOptions
-  private readonly control: ControlClient
+  readonly control: ControlClient
 
   constructor(options: NodeProcessOptions) {
     super()

@@ -100,6 +100,7 @@ const SHAPES = {
   store: scenarios,
   tcp: scenarios,
   udp,
+  watch: scenarios,
   wireguard: scenarios,
   inproc: v.object({ ...HEAD, windowPerSecond: summary, pingpongP50Us: summary, pingpongP99Us: summary }),
 }
@@ -119,7 +120,7 @@ export function reportIn(document: unknown, name: string): BenchReport {
   if (!Object.hasOwn(SHAPES, kind) || kind === 'inproc')
     return refuse(
       'is not a report of putnext bench',
-      'it takes what putnext bench copies, farm, filter, http, mapreduce, modules, names, nfs, processors, rpc, store, tcp, tls, udp or wireguard wrote with --json',
+      'it takes what putnext bench copies, farm, filter, http, mapreduce, modules, names, nfs, processors, rpc, store, tcp, tls, udp, watch or wireguard wrote with --json',
     )
   if (kind === 'copies' && report?.version !== COPIES_VERSION)
     refuse(

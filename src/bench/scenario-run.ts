@@ -83,6 +83,7 @@ export interface TcpReport {
     | 'nfs'
     | 'processors'
     | 'tls'
+    | 'watch'
     | 'wireguard'
   readonly machine: MachineInfo
   readonly rounds: number

@@ -91,6 +91,16 @@ const benchWireguard: CommandSpec = {
   load: async () => (await import('./bench.ts')).benchWireguard,
 }
 
+const benchWatch: CommandSpec = {
+  name: 'bench watch',
+  summary: 'the packets per second that a node loses while "putnext view" watches it',
+  description:
+    'Small datagrams to the echo service of three nodes, in turn each round: one is not watched, one is, and one also counts the messages and copies of its plumbing. Needs root.',
+  options: { rounds: { ...ROUNDS, fallback: '9' }, seconds: seconds('1'), check: CHECK },
+  examples: [{ command: 'bench watch', text: 'about a minute, as root' }],
+  load: async () => (await import('./bench.ts')).benchWatch,
+}
+
 const benchRpc: CommandSpec = {
   name: 'bench rpc',
   summary: 'remote calls, compared with libtirpc, gRPC and a local call',
@@ -344,5 +354,6 @@ export const BENCH_COMMANDS: readonly CommandSpec[] = [
   benchNfs,
   benchModules,
   benchFilter,
+  benchWatch,
   benchCopies,
 ]

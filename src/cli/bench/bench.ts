@@ -76,6 +76,7 @@ const bench =
 
 export const benchUdp = bench(() => import('../../bench/udp.ts'))
 export const benchTcp = bench(() => import('../../bench/tcp.ts'))
+export const benchWatch = bench(() => import('../../bench/watch.ts'))
 export const benchWireguard = bench(() => import('../../bench/wireguard.ts'))
 export const benchRpc = bench(() => import('../../bench/rpc.ts'))
 export const benchTls = bench(() => import('../../bench/tls.ts'))
