@@ -26,7 +26,7 @@ export async function runMarkedLab(topology: Topology, ms: number, isWatched = t
       marks.push(seen)
       if (given.name !== undefined) named.set(given.name, seen)
     }
-    runtime.watcher = { mark, packet() {}, frame() {}, refused() {} }
+    runtime.watcher = { mark, packet() {}, frame() {}, refused() {}, copied() {} }
     runtime.roles.forEach(mark)
   }
   const simulation = await Simulation.start(topology, { say() {}, ...(isWatched && { onStarted }) })
