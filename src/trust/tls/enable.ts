@@ -153,7 +153,7 @@ export class TlsTrust implements Trust {
     if (fault !== 'truncated')
       this.runtime.watcher?.mark({
         kind: 'trust',
-        text: `ends the ${isSealed ? 'connection' : 'handshake'} with ${connection.remote.address}: ${error.message}`,
+        text: `breaks off the ${isSealed ? 'connection' : 'handshake'} with ${connection.remote.address}: ${error.message}`,
       })
     const now = this.runtime.clock.now()
     // Peers that stop, and checks of whether a port is open, are too common for the log.
