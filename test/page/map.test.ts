@@ -103,7 +103,7 @@ describe.skipIf(findBrowser('chrome') === null)(
       expect(await focused(page)).toContain('link n1--s1')
 
       const viewBox = (): Promise<unknown> =>
-        page.evaluate('document.querySelector(".canvas svg").getAttribute("viewBox")')
+        page.evaluate('document.querySelector("svg[role=group]").getAttribute("viewBox")')
       const whole = await viewBox()
       await page.keyboard.press('+')
       await page.waitForSelector('svg.zoomed')

@@ -38,10 +38,12 @@ interface CanvasProps {
   readonly spots: readonly Spot[]
   /** Tells a new user what can be clicked. */
   readonly hint: string
+  /** Moving shapes. They get a layer of their own, so that the drawing is not painted again for each step. */
+  readonly backdrop?: VNode
   readonly children: ComponentChildren
 }
 
-export function Canvas({ label, size, spots, hint, children }: CanvasProps): VNode {
+export function Canvas({ label, size, spots, hint, backdrop, children }: CanvasProps): VNode {
   const holder = useRef<HTMLDivElement>(null)
   const press = useRef<{ at: CanvasPoint; camera: Camera; isDrag: boolean } | null>(null)
   /** Null while the whole drawing is shown. */
@@ -125,6 +127,11 @@ export function Canvas({ label, size, spots, hint, children }: CanvasProps): VNo
     <>
       {/* Chromium makes a tab stop of any SVG element that listens for the focus. */}
       <div class="canvas" ref={holder} onFocusIn={onFocusIn}>
+        {backdrop && (
+          <svg class="backdrop" aria-hidden="true" viewBox={lens.viewBox(camera)}>
+            {backdrop}
+          </svg>
+        )}
         {/* biome-ignore lint/a11y/useSemanticElements: SVG has no fieldset */}
         <svg
           role="group"

@@ -183,6 +183,7 @@ export function LinkCard({ link, member, moment }: LinkCardProps): VNode {
             >{`Cut ${node} → ${ends[1 - i]}`}</Action>
           ))}
       </div>
+      {member !== null && can('impair') && <h4>For all nodes of {name}</h4>}
       <div class="actions">
         <Action what={`impair ${name} ${wordsOf({ ...impair, delay: '100ms', rate: '1mbit' })}`}>
           Slow down

@@ -11,7 +11,7 @@ import { lab, now } from '../state.ts'
 import { LinkCard, NodeCard } from './cards.tsx'
 import { layOutMap, linkId, nodeId } from './layout.ts'
 import { cableLook, faultOf, impairText, linkStateText, nodeLook } from './looks.ts'
-import { CableLabel, CableLine, NodeTile, SegmentPill } from './shapes.tsx'
+import { CableLabel, CableLine, NodeTile, SegmentPill, Traffic } from './shapes.tsx'
 
 /** Most cables of a map that writes rates beside them, and whose traffic moves smoothly. */
 const LABELLED_MAX = 24
@@ -28,6 +28,11 @@ const spots = computed((): Spot[] => [
   ...[...layout.value.places].map(([id, place]) => ({ id, ...place })),
   ...layout.value.cables.map(cable => ({ id: cable.id, ...cable.middle })),
 ])
+const isCrowded = computed(() => layout.value.isCompact || layout.value.cables.length > LABELLED_MAX)
+const looks = computed(() => {
+  const moment = now.value?.moment
+  return moment ? layout.value.cables.map(cable => ({ cable, ...cableLook(cable, moment) })) : []
+})
 const hint = computed(() =>
   now.value?.abilities?.actions.length
     ? 'Click a link to cut or slow it, a node to kill it or to look inside.'
@@ -35,21 +40,19 @@ const hint = computed(() =>
 )
 
 function Drawing({ moment }: { readonly moment: Moment }): VNode {
-  const { cables, trunks, isCompact } = layout.value
-  const isCrowded = isCompact || cables.length > LABELLED_MAX
-  const looks = cables.map(cable => ({ cable, ...cableLook(cable, moment) }))
+  const { trunks, isCompact } = layout.value
   const segments = outline.links.filter(({ name }) => layout.value.places.has(linkId(name)))
   const faults = new Map(segments.map(({ name }) => [linkId(name), faultOf(moment.links[name])]))
   return (
-    <g class={`${isMoving.value ? 'moves' : ''} ${isCrowded ? 'crowded' : ''} ${isCompact ? 'compact' : ''}`}>
+    <g class={isCompact ? 'compact' : ''}>
       {[...trunks].map(([hub, path]) => (
         <g key={hub} class={`trunk ${faults.get(hub) ?? ''}`} data-opens={hub}>
           <path class="reach" d={path} />
           <path class="wire" d={path} />
         </g>
       ))}
-      {looks.map(look => (
-        <CableLine key={look.cable.id} {...look} rate="" trouble="" isCompact={isCompact} />
+      {looks.value.map(({ cable, fault, isCutBack, spoken }) => (
+        <CableLine key={cable.id} {...{ cable, fault, isCutBack, spoken, isCompact }} />
       ))}
       {segments.map(({ name }) => {
         const state = moment.links[name]
@@ -68,8 +71,10 @@ function Drawing({ moment }: { readonly moment: Moment }): VNode {
           {...(isCompact && { status: '' })}
         />
       ))}
-      {!isCrowded &&
-        looks.map(look => <CableLabel key={`label ${look.cable.id}`} layout={layout.value} {...look} />)}
+      {!isCrowded.value &&
+        looks.value.map(look => (
+          <CableLabel key={`label ${look.cable.id}`} layout={layout.value} {...look} />
+        ))}
     </g>
   )
 }
@@ -93,13 +98,24 @@ function summaryOf({ nodes }: Moment): string {
 
 export function LabMap(): VNode {
   const [moment, opened] = [now.value?.moment, openedSpot.value]
+  const traffic = (
+    <g class={`${isMoving.value ? 'moves' : ''} ${isCrowded.value ? 'crowded' : ''}`}>
+      <Traffic looks={looks.value} isCompact={layout.value.isCompact} />
+    </g>
+  )
   return (
     <section class="panel map" aria-label="Map">
       <div class="bar">
         <h2>Map</h2>
-        <span class="origin">{moment && summaryOf(moment)}</span>
+        <span class="aside">{moment && summaryOf(moment)}</span>
       </div>
-      <Canvas label="Nodes and links" size={layout.value} spots={spots.value} hint={hint.value}>
+      <Canvas
+        label="Nodes and links"
+        size={layout.value}
+        spots={spots.value}
+        hint={hint.value}
+        backdrop={traffic}
+      >
         {moment && <Drawing moment={moment} />}
       </Canvas>
       {moment && opened !== null && <OpenedCard key={opened} id={opened} moment={moment} />}

@@ -100,8 +100,13 @@ export function NodeTile(
   )
 }
 
-export function CableLine(props: CableLook & { readonly cable: Cable; readonly isCompact: boolean }): VNode {
-  const { cable, isCompact, fault, isCutBack, forth, back, spoken } = props
+export function CableLine(
+  props: Pick<CableLook, 'fault' | 'isCutBack' | 'spoken'> & {
+    readonly cable: Cable
+    readonly isCompact: boolean
+  },
+): VNode {
+  const { cable, isCompact, fault, isCutBack, spoken } = props
   const { from, to, middle } = cable
   const [start, end] = [
     -Math.hypot(middle.x - from.x, middle.y - from.y),
@@ -110,7 +115,7 @@ export function CableLine(props: CableLook & { readonly cable: Cable; readonly i
   const reach = isCompact ? 8 : 11
   const degrees = (Math.atan2(to.y - from.y, to.x - from.x) * 180) / Math.PI
   const isMember = cable.nodes[1] === null
-  const lane = isMember ? 0 : isCompact ? 2 : 3.5
+
   const icon = isMember && fault !== 'parted' ? null : FAULT_ICONS[fault]
   return (
     <g class={`cable ${fault}`} transform={`${moveTo(middle)} rotate(${degrees})`}>
@@ -123,8 +128,7 @@ export function CableLine(props: CableLook & { readonly cable: Cable; readonly i
         rx="6"
       />
       <path class="wire" d={`M${start} 0H${end}`} />
-      {forth > 0 && <path class={flowClass(forth)} d={`M${start} ${lane}H${end}`} />}
-      {back > 0 && <path class={flowClass(back)} d={`M${end} ${-lane}H${start}`} />}
+
       {icon !== null && (
         <g
           class="sign"
@@ -135,6 +139,31 @@ export function CableLine(props: CableLook & { readonly cable: Cable; readonly i
         </g>
       )}
     </g>
+  )
+}
+
+/** The traffic of all cables, each direction on its right. One path for each level keeps the animation cheap. */
+export function Traffic(props: {
+  readonly looks: readonly (CableLook & { readonly cable: Cable })[]
+  readonly isCompact: boolean
+}): VNode {
+  const paths = new Map<number, string>()
+  const add = (level: number, from: CanvasPoint, to: CanvasPoint): void => {
+    if (level === 0) return
+    const [dx, dy] = [to.x - from.x, to.y - from.y]
+    const aside = (props.isCompact ? 2.5 : 4) / Math.hypot(dx, dy)
+    paths.set(level, `${paths.get(level) ?? ''}M${from.x - dy * aside} ${from.y + dx * aside}l${dx} ${dy}`)
+  }
+  for (const { cable, forth, back } of props.looks) {
+    add(forth, cable.from, cable.to)
+    add(back, cable.to, cable.from)
+  }
+  return (
+    <>
+      {[...paths].sort().map(([level, path]) => (
+        <path key={level} class={flowClass(level)} d={path} />
+      ))}
+    </>
   )
 }
 

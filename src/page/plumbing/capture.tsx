@@ -76,7 +76,7 @@ export function CaptureBar(): VNode | null {
           ? `Capturing on ${place}`
           : `Captured ${countText(file.packets)} ${file.packets === 1 ? 'packet' : 'packets'} on ${place}. ${file.ending}`}
       </span>
-      <span class="origin">{bytesText(bytes)}</span>
+      <span class="aside">{bytesText(bytes)}</span>
       <span class="group last">
         {file !== null && (
           <a href={file.url} download={`${at.node}-${at.stream}.pcapng`.replace(/[^\w.-]/g, '_')}>

@@ -27,6 +27,11 @@ interface PlumbingCardProps {
 /** The server finds a stream by its name, so it cannot find the second one of a name. */
 const isNamedOnce = ({ key, name }: KeyedStream): boolean => key === name
 
+/** The link of the lab that an interface leads to; empty for none. */
+const linkOf = (node: string, name: string): string =>
+  lab.outline.links.find(({ ends }) => ends.some(end => end.node === node && end.interfaces.includes(name)))
+    ?.name ?? ''
+
 const titled = (text: string): string => text[0]!.toUpperCase() + text.slice(1)
 
 function Section({
@@ -57,6 +62,7 @@ export function BoxCard(
   }
   const facts: Fact[] = [
     ['Error', kind === 'more' ? '' : (stream?.error ?? '')],
+    ['Link', kind === 'driver' ? linkOf(node, stream!.name) : ''],
     ['Write queue', queueText('write')],
     ['Read queue', queueText('read')],
     ['Copied', copiesText(copiesOf(instances)) || 'nothing while it was watched'],
