@@ -49,7 +49,7 @@ const ROWS = {
     undo: 'disk',
   },
   ping: { targets: PAIR, options: { every: ANY }, isProgram: true },
-  call: { targets: PAIR, options: { every: ANY }, isProgram: true },
+  call: { targets: PAIR, options: { every: ANY, at: ANY }, isProgram: true },
   // Needs no `undo`: iperf ends by itself after the `for=` time.
   iperf: { targets: PAIR, isProgram: true },
   hold: { targets: PAIR, options: { as: ANY }, isProgram: true },
@@ -58,6 +58,9 @@ const ROWS = {
   found: { targets: ['nodes', 1], options: { device: ANY }, isProgram: true },
   count: { targets: ['nodes', 2], options: { every: ANY, majority: /^no$/ }, isProgram: true },
   work: { targets: ['nodes', 1], options: { pieces: /^[1-9]\d{0,2}$/ }, isProgram: true },
+  wordcount: { targets: ['nodes', 2], isProgram: true },
+  configure: { targets: PAIR, options: { target: /./, set: /^[^=]+=./ }, isProgram: true },
+  reload: { targets: NODE, options: { file: /./ }, isProgram: true },
   believe: { targets: ['nodes', 2], options: { that: ANY, times: /^[1-9]\d{0,4}$/ }, isProgram: true },
   attack: { targets: ['node', 3], options: { that: ANY }, isProgram: true },
 } as const satisfies Record<string, ActionRules<string>>

@@ -1,5 +1,6 @@
 /** A lab's events and their times, as its file gives them: `at 5s: cut n1--n2`. */
 
+import { parseAddress } from '../base/address.ts'
 import { didYouMean, suggestion } from '../base/did-you-mean.ts'
 import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { ACTIONS } from './actions.ts'
@@ -76,6 +77,11 @@ function checkTargets({ action, targets }: LabEvent, topology: Topology): void {
   if (idle !== undefined) throw new RangeError(`${action}: ${idle} is a switch, and no program runs there`)
   if (action === 'iperf' && !nodeOf(topology, targets[1]!).services['iperf'])
     throw new RangeError(`iperf: ${targets[1]} has no server for it; write "services: [iperf]" there`)
+  const stranger = targets.find(name => action === 'wordcount' && !nodeOf(topology, name).services['member'])
+  if (stranger !== undefined)
+    throw new RangeError(`wordcount: ${stranger} is in no cluster; write "services: [member]" there`)
+  if (action === 'configure' && !nodeOf(topology, targets[1]!).services['centre'])
+    throw new RangeError(`configure: ${targets[1]} has no centre; add "centre: true" to its services`)
 }
 
 function checkOptions({ action, targets, options }: LabEvent, topology: Topology): void {
@@ -85,7 +91,13 @@ function checkOptions({ action, targets, options }: LabEvent, topology: Topology
   if (unknown !== undefined) throw new RangeError(`${action} takes no "${unknown}"`)
   if (options['every'] !== undefined && !(readTimeMs(options['every'])! > 0))
     throw new RangeError(`"${options['every']}" is not a time: write "every=200ms"`)
+  if (options['at'] !== undefined && parseAddress(options['at']) === null)
+    throw new RangeError(`"${options['at']}" is not an address: write "at=10.77.2.100"`)
   const { from, by, as, device } = options
+  if (action === 'configure' && (options['target'] === undefined || options['set'] === undefined))
+    throw new RangeError('configure: name the nodes and the value, as in "target=role=web set=limits.ttl=32"')
+  if (action === 'reload' && options['file'] === undefined)
+    throw new RangeError('reload: name the module, as in "file=hop.mjs"')
   if (action === 'believe') checkBelief(targets, options)
   if (action === 'attack' && !ATTACKS.includes(options['that'] as AttackName))
     throw new RangeError(`attack: say which, as in "that=replay"; there are ${ATTACKS.join(', ')}`)

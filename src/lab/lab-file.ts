@@ -47,7 +47,8 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     mode === 'netns' ? options.running?.(input.name)?.numbers : undefined,
   )
   const { nodes, complaints: ofNodes } = placeModules(input, expanded, directory)
-  const topology = { ...expanded, nodes }
+  const events = expanded.events?.map(event => ('file' in event.options ? { ...event, directory } : event))
+  const topology = { ...expanded, nodes, ...(events && { events }) }
   const complaints = [...misfits, ...ofNodes, ...ofLinks]
   const placed = {
     ...topology,

@@ -120,6 +120,8 @@ export interface LabEvent {
   readonly options: Readonly<Record<string, string>>
   /** Time in ms after which the event is undone. Absent for never. */
   readonly forMs?: number
+  /** Folder of the lab file, for an event with the option `file`. */
+  readonly directory?: string
 }
 
 export interface Topology {

@@ -41,13 +41,13 @@ class Flow {
   private clientOf: Node | null = null
   private sumMs = 0
 
-  constructor(world: World, lab: InprocLab, kind: 'ping' | 'call', from: string, to: string) {
+  constructor(world: World, lab: InprocLab, kind: 'ping' | 'call', from: string, to: string, at?: string) {
     this.world = world
     this.lab = lab
     this.kind = kind
     this.from = from
     this.to = to
-    this.address = cidrAddress(nodeOf(lab.topology, to).addresses[0]!)
+    this.address = at ?? cidrAddress(nodeOf(lab.topology, to).addresses[0]!)
   }
 
   async ask(): Promise<void> {
@@ -120,9 +120,12 @@ export class LabTraffic {
     return flows.filter(({ report }) => report.answered === 0).map(({ from, to }) => `${from} to ${to}`)
   }
 
-  /** @param every - interval such as `200ms`; one second by default */
-  begin(kind: 'ping' | 'call', from: string, to: string, every = EVERY): void {
-    const flow = new Flow(this.world, this.lab, kind, from, to)
+  /**
+   * @param every - interval such as `200ms`; one second by default
+   * @param at - an address in place of the node's own, such as that of its farm
+   */
+  begin(kind: 'ping' | 'call', from: string, to: string, every = EVERY, at?: string): void {
+    const flow = new Flow(this.world, this.lab, kind, from, to, at)
     this.flows.push(flow)
     const everyMs = readTimeMs(every)!
     const beganMs = this.world.nowMs

@@ -24,8 +24,10 @@ import { LabFindings } from './lab-findings.ts'
 import { type CountReport, LabGroups, loggingWorld } from './lab-groups.ts'
 import { IPERF_MS, type IperfReport, LabIperf } from './lab-iperf.ts'
 import { LabMembers, WORK_PIECES } from './lab-members.ts'
+import { LabOperator } from './lab-operator.ts'
 import { keepPace } from './lab-pace.ts'
 import { LabTraffic, type TrafficReport } from './lab-traffic.ts'
+import { LabWordCount } from './lab-wordcount.ts'
 import { START_WALL_MS, type VirtualMachine } from './machine.ts'
 import { faultEnd, skewClock, spoilDisk } from './machine-faults.ts'
 import type { Platter } from './platter.ts'
@@ -149,6 +151,8 @@ export class Simulation implements LiveLab {
   private readonly elections: LabElections
   private readonly groups: LabGroups
   private readonly members: LabMembers
+  private readonly operator: LabOperator
+  private readonly wordCount: LabWordCount
   private readonly fallacies: LabFallacies
   private readonly attacks: LabAttacks
   /** The file's events, in the order of their times. */
@@ -221,6 +225,8 @@ export class Simulation implements LiveLab {
     this.commits = new LabCommits(lab, report)
     this.groups = new LabGroups(world, lab, report)
     this.members = new LabMembers(world, lab, report)
+    this.operator = new LabOperator(world, lab, report)
+    this.wordCount = new LabWordCount(world, lab, report)
     this.fallacies = new LabFallacies(world, lab, report)
     this.attacks = new LabAttacks(world, lab, report)
     const { iperf, groups, fallacies, attacks } = this
@@ -314,7 +320,8 @@ export class Simulation implements LiveLab {
   /** Handlers for actions that exist only in a simulation, or do more in one. The lab plays all other actions. */
   private readonly players: Partial<Record<LabAction, (first: string, event: LabEvent) => unknown>> = {
     ping: (from, { targets, options }) => this.traffic.begin('ping', from, targets[1]!, options['every']),
-    call: (from, { targets, options }) => this.traffic.begin('call', from, targets[1]!, options['every']),
+    call: (from, { targets, options }) =>
+      this.traffic.begin('call', from, targets[1]!, options['every'], options['at']),
     hold: (from, { targets, options }) =>
       this.traffic.hold(from, targets[1]!, options['as'] === 'master', this.say),
     iperf: (from, { targets, forMs }) => this.iperf.begin(from, targets[1]!, forMs),
@@ -322,6 +329,9 @@ export class Simulation implements LiveLab {
       this.commits.begin(targets, (options['by'] ?? COMMIT_PROTOCOLS[0]) as CommitProtocol),
     elect: name => this.elections.begin(this.lab.node(name)),
     work: (_, { targets, options }) => this.members.begin(targets, Number(options['pieces'] ?? WORK_PIECES)),
+    wordcount: (from, { targets }) => this.wordCount.begin(from, targets.slice(1)),
+    configure: (_, event) => this.operator.configure(event),
+    reload: (_, event) => this.operator.reload(event),
     believe: (_, { targets, options }) => this.fallacies.begin(targets, options),
     attack: (_, { targets, options }) => this.attacks.begin(targets, options['that'] as AttackName),
     found: (_, { targets, options }) => this.groups.found(targets, options['device']),
@@ -387,6 +397,7 @@ export class Simulation implements LiveLab {
     const seconds = Math.round(world.nowMs) / 1_000
     const commits = await world.until(this.commits.reports())
     this.members.end()
+    await world.until(this.wordCount.end())
     const iperf = await world.until(this.iperf.end())
     await world.until(traffic.end())
     await world.until(this.groups.end())

@@ -13,6 +13,7 @@ import {
   type JobState,
   StepKind,
 } from '../../src/service/mapreduce/mapreduce-types.ts'
+import { MemorySink } from '../../src/service/mapreduce/memory-place.ts'
 import type { RunPart } from '../../src/service/mapreduce/records.ts'
 import { MapReduceService } from '../../src/service/mapreduce/service.ts'
 import { splitsOf } from '../../src/service/mapreduce/splits.ts'
@@ -21,7 +22,7 @@ import { type JobSteps, runMap, runReduce, stepsOf } from '../../src/service/map
 import { Simulation } from '../../src/sim/lab.ts'
 import { prefixEnd } from '../../src/store/protocol/bytes.ts'
 import { seedsOf } from '../support/nightly.ts'
-import { MemoryPlace, MemorySink, SharedFolder } from './memory-place.ts'
+import { FaultyFolder, FaultyPlace } from './faulty-place.ts'
 
 const NODES = ['n1', 'n2', 'n3', 'n4']
 const LAB = `
@@ -41,8 +42,8 @@ const SPEC: JobSpec = {
 }
 
 class JobWorld {
-  readonly shared = new SharedFolder()
-  readonly places = new Map<string, MemoryPlace>()
+  readonly shared = new FaultyFolder()
+  readonly places = new Map<string, FaultyPlace>()
   readonly random: Prng
   readonly simulation: Simulation
   /** As it was last told. */
@@ -59,7 +60,7 @@ class JobWorld {
     let made: JobWorld | null = null
     const serve = (node: Node): void => {
       if (node.member === null) return
-      const place = new MemoryPlace(made!.shared, steps, node.runtime, made!.random, taskMs)
+      const place = new FaultyPlace(made!.shared, steps, node.runtime, made!.random, taskMs)
       made!.places.set(node.name, place)
       const store = lateStore(node, { address: node.config.services.member!.store[0]! }, () => {})
       const more = { member: node.member, store, cluster: 'shop', name: node.name, place }

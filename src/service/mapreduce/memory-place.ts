@@ -1,17 +1,16 @@
 /** Workers of simulated nodes: files in memory, and tasks that take virtual time. */
-import { delay } from '../../src/base/delay.ts'
-import type { Random } from '../../src/base/prng.ts'
-import { MemorySource, type Sink } from '../../src/service/mapreduce/bytes-source.ts'
-import { type JobSteps, runMap, runReduce } from '../../src/service/mapreduce/task.ts'
-import type { MapMade, MapWork, ReduceWork, Workplace } from '../../src/service/mapreduce/workplace.ts'
-import type { LeaseTime } from '../../src/store/lease/lease.ts'
+import { delay } from '../../base/delay.ts'
+import type { Random } from '../../base/prng.ts'
+import type { LeaseTime } from '../../store/lease/lease.ts'
+import { MemorySource, type Sink } from './bytes-source.ts'
+import { type JobSteps, runMap, runReduce } from './task.ts'
+import type { MapMade, MapWork, ReduceWork, Workplace } from './workplace.ts'
 
-/** What all nodes see: inputs, drafts and outputs. */
+/** The files that all nodes see: inputs, drafts and outputs. */
 export class SharedFolder {
   readonly inputs = new Map<string, Buffer>()
   readonly drafts = new Map<string, Map<string, Buffer>>()
   readonly outputs = new Map<string, Map<string, Buffer>>()
-  isReadOnly = false
 }
 
 export class MemorySink implements Sink {
@@ -28,16 +27,10 @@ export class MemorySink implements Sink {
 
 export class MemoryPlace implements Workplace {
   readonly slots = 2
-  /** Tasks that begin now never end. */
-  hangs = false
-  /** The next task takes so many times as long. */
-  slowness = 1
-  /** What others have made has no place here. */
-  isFull = false
-  private readonly files = new Map<string, Buffer>()
-  private readonly shared: SharedFolder
+  protected readonly files = new Map<string, Buffer>()
+  protected readonly shared: SharedFolder
   private readonly steps: JobSteps
-  private readonly time: LeaseTime
+  protected readonly time: LeaseTime
   private readonly random: Random
   private readonly taskMs: number
 
@@ -49,13 +42,12 @@ export class MemoryPlace implements Workplace {
     this.taskMs = taskMs
   }
 
-  private async work(signal: AbortSignal, onProgress: (bytes: number) => void): Promise<void> {
-    while (this.hangs) {
-      await delay(this.time, 100)
-      signal.throwIfAborted()
-    }
-    const { slowness } = this
-    this.slowness = 1
+  /** Lets the time of one task pass. @param slowness - factor of that time */
+  protected async work(
+    signal: AbortSignal,
+    onProgress: (bytes: number) => void,
+    slowness = 1,
+  ): Promise<void> {
     for (let left = this.taskMs * slowness * (0.5 + this.random.unit()); left > 0; left -= 100) {
       await delay(this.time, 100)
       signal.throwIfAborted()
@@ -103,7 +95,6 @@ export class MemoryPlace implements Workplace {
   }
 
   async append(name: string, bytes: Uint8Array): Promise<void> {
-    if (this.isFull) throw new Error('no space left on device')
     this.files.set(name, Buffer.concat([this.files.get(name) ?? Buffer.alloc(0), bytes]))
   }
 
@@ -111,12 +102,7 @@ export class MemoryPlace implements Workplace {
     for (const name of this.files.keys()) if (name.startsWith(prefix)) this.files.delete(name)
   }
 
-  get left(): string[] {
-    return [...this.files.keys()]
-  }
-
   async beginOutput(draft: string): Promise<void> {
-    if (this.shared.isReadOnly) throw new Error('read-only file system')
     if (!this.shared.drafts.has(draft)) this.shared.drafts.set(draft, new Map())
   }
 

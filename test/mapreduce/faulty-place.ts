@@ -1,0 +1,41 @@
+/** A simulated worker that hangs, is slow, or has trouble with its disk. */
+import { delay } from '../../src/base/delay.ts'
+import { MemoryPlace, SharedFolder } from '../../src/service/mapreduce/memory-place.ts'
+
+export class FaultyFolder extends SharedFolder {
+  isReadOnly = false
+}
+
+export class FaultyPlace extends MemoryPlace {
+  /** Tasks that begin now never end. */
+  hangs = false
+  /** The next task takes so many times as long. */
+  slowness = 1
+  /** The outputs of other workers have no room here. */
+  isFull = false
+  declare protected readonly shared: FaultyFolder
+
+  get left(): string[] {
+    return [...this.files.keys()]
+  }
+
+  protected override async work(signal: AbortSignal, onProgress: (bytes: number) => void): Promise<void> {
+    while (this.hangs) {
+      await delay(this.time, 100)
+      signal.throwIfAborted()
+    }
+    const { slowness } = this
+    this.slowness = 1
+    await super.work(signal, onProgress, slowness)
+  }
+
+  override async append(name: string, bytes: Uint8Array): Promise<void> {
+    if (this.isFull) throw new Error('no space left on device')
+    await super.append(name, bytes)
+  }
+
+  override async beginOutput(draft: string): Promise<void> {
+    if (this.shared.isReadOnly) throw new Error('read-only file system')
+    await super.beginOutput(draft)
+  }
+}
