@@ -1,0 +1,84 @@
+import { ok } from 'node:assert/strict'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { jobSpec, submitJob, watchJob } from 'putnext/mapreduce'
+import { checkNodeConfig, Node } from 'putnext/node'
+import { connectStore } from 'putnext/store'
+
+export const lab = 'lab.yaml'
+
+/** Oslo has most of its readings early and Rome late, so map tasks have unequal numbers of each. */
+const READINGS = Array.from({ length: 2_000 }, (_, at) => [
+  (at * 7) % 2_000 > at ? 'Oslo' : 'Rome',
+  Math.floor(at / 50) - 10,
+])
+
+/** Runs the job on a real worker, without `combine` and with it. Workers use threads, so this takes real time. */
+async function runJobs({ url, map, combine, reduce }) {
+  for (const [name, step] of Object.entries({ map, combine, reduce }))
+    ok(typeof step === 'function', `the file exports no function ${name}`)
+  const directory = mkdtempSync(join(tmpdir(), 'putnext-course-'))
+  const services = { store: { directory: 'store' }, member: { cluster: 'school' }, mapreduce: { tasks: 1 } }
+  const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1', services }), { directory })
+  node.loop.hold()
+  try {
+    const [file, input] = [fileURLToPath(url), join(directory, 'readings')]
+    writeFileSync(input, READINGS.map(reading => `${reading}\n`).join(''))
+    const store = await connectStore(node, { address: '127.0.0.1' })
+    const run = async (name, more) => {
+      const output = join(directory, name)
+      const job = { map: file, reduce: file, inputs: [input], output, maps: 4, tries: 1, timeoutMs: 10_000 }
+      await submitJob(store, 'school', name, jobSpec({ ...job, ...more }))
+      let last
+      for await (last of watchJob(store, 'school', name));
+      ok(last.problem === '', `the job failed: ${last.problem}`)
+      const lines = readFileSync(join(output, 'part-00000'), 'utf8').trimEnd().split('\n')
+      return { lines: lines.map(line => line.split('\t')), sentBytes: last.progress.shuffledBytes }
+    }
+    return { plain: await run('plain'), combined: await run('combined', { combine: file }) }
+  } finally {
+    await node.close()
+    rmSync(directory, { recursive: true })
+  }
+}
+
+const results = new WeakMap()
+
+function resultsOf(exercise) {
+  if (!results.has(exercise)) results.set(exercise, runJobs(exercise))
+  return results.get(exercise)
+}
+
+function checkMeans({ lines }, advice) {
+  ok(
+    lines.length === 2,
+    `the output has ${lines.length} lines, and should have one for Oslo and one for Rome`,
+  )
+  for (const city of ['Oslo', 'Rome']) {
+    const own = READINGS.filter(([name]) => name === city)
+    const mean = own.reduce((sum, [, degrees]) => sum + degrees, 0) / own.length
+    const got = lines.find(([key]) => key === city)?.[1]
+    ok(
+      Math.abs(got - mean) < 0.01,
+      `${city} has the mean ${mean.toFixed(2)}, and the job says ${got}: ${advice}`,
+    )
+  }
+}
+
+export const checks = {
+  'the means are right without combine': async exercise =>
+    checkMeans((await resultsOf(exercise)).plain, 'reduce must also read the values of map, which are texts'),
+
+  'the means are right with combine': async exercise =>
+    checkMeans((await resultsOf(exercise)).combined, 'a mean of means is wrong unless it knows their counts'),
+
+  'combine saves nine tenths of the traffic': async exercise => {
+    const { plain, combined } = await resultsOf(exercise)
+    ok(
+      10 * combined.sentBytes < plain.sentBytes,
+      `reduce got ${combined.sentBytes} bytes with combine and ${plain.sentBytes} without: emit one short value for a key`,
+    )
+  },
+}
