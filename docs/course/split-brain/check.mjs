@@ -29,7 +29,8 @@ async function survivors({ mayGoOn }, sides, dead = []) {
     links: all.flatMap((one, at) => all.slice(at + 1).map(other => `${one} -- ${other}`)),
   })
   for (const name of dead) await lab.killNode(name)
-  for (const one of sides[0]) for (const other of sides[1] ?? []) lab.setLink([one, other].sort().join('--'), 'down')
+  for (const one of sides[0])
+    for (const other of sides[1] ?? []) lab.setLink([one, other].sort().join('--'), 'down')
   const going = []
   for (const name of sides.flat()) {
     const node = lab.node(name)
