@@ -1,4 +1,5 @@
 /** The modules that a node loaded from files: loading, reloading, and replacing their earlier versions. */
+import { basename } from 'node:path'
 import { StackError } from '../base/errors.ts'
 import type { Disk } from '../machine/disk.ts'
 import type { AnyModule } from '../streams/module.ts'
@@ -83,8 +84,8 @@ export class OwnModules {
     const { runtime } = this
     const { modules, names } = await loadModuleFile(file, directory, this.source(allowsOlder)).catch(
       error => {
-        if (this.signed !== null)
-          runtime.watcher?.mark({ kind: 'trust', text: `refuses to load ${file}: ${error.message}` })
+        const reason = error.message.replaceAll(file, basename(file))
+        if (this.signed !== null) runtime.watcher?.mark({ kind: 'trust', text: `refuses a module: ${reason}` })
         throw error
       },
     )

@@ -29,7 +29,7 @@ describe('events of a simulated lab', () => {
     const lines: string[] = []
     const simulation = await Simulation.start(labOf('management'), { say: line => lines.push(line) })
     await simulation.runTo(12_000)
-    const having = simulation.world.nodes.filter(node => node.status().services.join().includes('echo'))
+    const having = simulation.world.nodes.filter(({ config }) => config.services.echo?.tcp)
     expect(having.map(({ name }) => name).sort()).toEqual(['web1', 'web2', 'web3'])
     expect(lines.join('\n')).toMatch(/cannot set limits.ttl=999.*1 to 255.*waits for a second person/s)
     await simulation.end()

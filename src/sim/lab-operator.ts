@@ -1,5 +1,5 @@
 /** An operator's commands in a simulated lab: changes at a centre, and new versions of modules. */
-import { basename, dirname, resolve } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { cidrAddress } from '../lab/addressing.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import { type LabEvent, nodeOf } from '../lab/topology.ts'
@@ -27,8 +27,8 @@ export class LabOperator {
     const [key, value] = set.split(/=(.*)/s) as [string, string]
     const change = `${set} for ${target}`
     this.send(node, targets[1]!, { target, values: [[key, readValue(value)]] }).then(
-      answer => this.report(node, 'service', key, `sets ${change}: ${answerText(answer)}`),
-      error => this.report(node, 'service', key, `cannot set ${change}: ${(error as Error).message}`),
+      answer => this.report(node, key, `sets ${change}: ${answerText(answer)}`),
+      error => this.report(node, key, `cannot set ${change}: ${(error as Error).message}`),
     )
   }
 
@@ -56,11 +56,11 @@ export class LabOperator {
       error => `refuses ${file}: ${(error as Error).message.replaceAll(`${dirname(path)}/`, '')}`,
     )
     disk.isInstant = false
-    this.report(node, 'trust', basename(path), text)
+    this.say(`${node.name} ${text}`)
   }
 
-  private report({ name, runtime }: Node, kind: 'service' | 'trust', key: string, text: string): void {
-    runtime.watcher?.mark({ kind, key, text })
+  private report({ name, runtime }: Node, key: string, text: string): void {
+    runtime.watcher?.mark({ kind: 'service', key, text })
     this.say(`${name} ${text}`)
   }
 }

@@ -7,6 +7,7 @@ export const labs = {
   eavesdropper: '../../examples/labs/attacks/1-eavesdropper.yaml',
   replay: '../../examples/labs/attacks/2-replay.yaml',
 }
+export const opening = { filter: { kinds: ['call', 'trust', 'service', 'fault', 'finding'] } }
 
 const PORT = 7_000
 const ORDERS = ['pay 10 to the baker', 'pay 20 to the grocer', 'pay 10 to the baker']

@@ -7,6 +7,7 @@ export const labs = {
   nomination: '../../examples/labs/election.yaml',
   raft: '../../examples/labs/dying-leader.yaml',
 }
+export const opening = { filter: { kinds: ['election', 'vote', 'fault', 'finding'] } }
 
 const MEMBERS = ['n1', 'n2', 'n3']
 const PORT = 7_000

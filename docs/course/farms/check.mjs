@@ -5,6 +5,7 @@ import { connectStore } from 'putnext/store'
 import { xdr } from 'putnext/xdr'
 
 export const lab = 'lab.yaml'
+export const opening = { filter: { kinds: ['call', 'service', 'fault', 'finding'] } }
 
 const SERVERS = ['s1', 's2', 's3']
 const FARM = { address: '10.77.2.100', port: 7_000 }

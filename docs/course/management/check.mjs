@@ -3,6 +3,7 @@ import { startLab } from 'putnext/sim'
 import { connectStore } from 'putnext/store'
 
 export const lab = 'lab.yaml'
+export const opening = { filter: { kinds: ['service', 'log', 'fault', 'finding'] } }
 
 const show = settings =>
   [...settings]

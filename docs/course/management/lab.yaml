@@ -14,7 +14,8 @@ nodes:
   web1..3: { labels: { role: web } }
   db1..2: { labels: { role: db } }
 
-links: [desk -- hub, web1..3 -- hub, db1..2 -- hub, desk -- web3]
+links:
+  - { segment: lan, members: [hub, desk, web1..3, db1..2], impair: { delay: 2ms } }
 
 events:
   - at 2s: power-off web3 for=4s
@@ -22,3 +23,4 @@ events:
   - at 9s: configure desk hub target=role=db set=limits.ttl=999
   - at 11s: configure desk hub target=all set=limits.ttl=32
   - at 13s: kill hub for=5s
+  - at 14s: call desk web1 every=2s

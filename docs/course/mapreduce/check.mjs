@@ -2,12 +2,12 @@ import { ok } from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { jobSpec, submitJob, watchJob } from 'putnext/mapreduce'
 import { checkNodeConfig, Node } from 'putnext/node'
 import { connectStore } from 'putnext/store'
 
 export const lab = 'lab.yaml'
+export const opening = { filter: { kinds: ['job', 'fault', 'finding'] } }
 
 /** Oslo has most of its readings early and Rome late, so map tasks have unequal numbers of each. */
 const READINGS = Array.from({ length: 2_000 }, (_, at) => [
@@ -24,7 +24,8 @@ async function runJobs({ url, map, combine, reduce }) {
   const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1', services }), { directory })
   node.loop.hold()
   try {
-    const [file, input] = [fileURLToPath(url), join(directory, 'readings')]
+    const [file, input] = [join(directory, 'steps.mjs'), join(directory, 'readings')]
+    writeFileSync(file, `export * from ${JSON.stringify(url)}`)
     writeFileSync(input, READINGS.map(reading => `${reading}\n`).join(''))
     const store = await connectStore(node, { address: '127.0.0.1' })
     const run = async (name, more) => {

@@ -6,6 +6,7 @@ export const labs = {
   tickets: '../../examples/labs/split-brain.yaml',
   device: '../../examples/labs/dying-device.yaml',
 }
+export const opening = { filter: { kinds: ['election', 'vote', 'service', 'fault', 'finding'] } }
 
 const NODES = ['n1', 'n2', 'n3', 'n4']
 const addressOf = name => `10.77.${[...NODES, 'device'].indexOf(name) + 1}.2`

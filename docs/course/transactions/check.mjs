@@ -6,6 +6,7 @@ export const labs = {
   'two-phase': '../../examples/labs/commit.yaml',
   'three-phase': '../../examples/labs/three-phase.yaml',
 }
+export const opening = { filter: { kinds: ['transaction', 'fault', 'finding'] } }
 
 const BANKS = ['north', 'south']
 

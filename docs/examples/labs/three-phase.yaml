@@ -22,6 +22,7 @@ events:
   - at 11s: commit n1 n2 n3 by=three-phase
   - at 11650ms: partition n1,n2 n3
   - at 20s: heal
+  - at 31s: cut n2--n3 for=9s # or n2 would pass the decision on before the partition
   - at 31s: commit n1 n2 n3 by=e3pc
   - at 31650ms: partition n1,n2 n3
   - at 40s: heal
