@@ -7,6 +7,7 @@ import { labsOf, loadMaterial, readLesson } from '../src/course/material.ts'
 import { PARTS, type PartName, partFile } from '../src/course/parts.ts'
 import { failureOf } from '../src/course/verdict.ts'
 import { PACKAGE_ROOT } from '../src/host/package-path.ts'
+import { nightly } from './support/nightly.ts'
 
 // The course's files import the package as it is installed, so these tests need the compiled one.
 const compiled = existsSync(join(PACKAGE_ROOT, 'dist/cli/main.js'))
@@ -58,6 +59,46 @@ const MISTAKES: readonly (readonly [PartName, string, string, string])[] = [
   ['rpc', 'pay(amount))', 'pay(amount).finally(() => answers.delete(key)))', 'ran again'],
   ['leases', ' && nowMs < lease.endMs', '', 'may print'],
   ['leases', 'number === lease.number', 'number > 0 && number <= lease.number', 'compare the numbers'],
+  ...nightly<readonly [PartName, string, string, string]>(
+    [
+      'transactions',
+      'numberOf(await debit.get(KEY))',
+      'numberOf((await payer.get(KEY)).value)',
+      'wrote over a deposit at north',
+    ],
+    ['transactions', 'if (balance < amount) return false', '', 'must return false'],
+    ['elections', 'if (request.term < memory.term) return false', '', 'refuse older terms'],
+    [
+      'elections',
+      'memory.votedFor ??=',
+      'if (memory.votedFor) return false; memory.votedFor =',
+      'the same answer',
+    ],
+    [
+      'split-brain',
+      '2 * reachable.length !== members.length',
+      '2 * reachable.length > members.length',
+      'Only a majority',
+    ],
+    ['split-brain', 'catch(() => false)', 'catch(() => true)', 'both must return false'],
+    ['farms', '{click}', '{item}', 'put in bread twice'],
+    ['farms', '{click}', '{Math.random()}', 'use the click'],
+    ['mapreduce', '{sum} $', '{sum / count} 1 $', 'a mean of means'],
+    ['mapreduce', '.map(Number)', '', 'which are texts'],
+    ['conversations', '      decipher.final()', '', 'only the tag shows a change'],
+    ['conversations', 'number <= newest', 'number === newest', 'look at its number'],
+    ['certificates', 'issuers[at].ca &&', '', 'her own good certificate'],
+    ['certificates', 'verify(issuers[at].publicKey)', 'checkIssued(issuers[at])', 'Mallory signed it'],
+    [
+      'signed-modules',
+      'trustedKey, offer.signature',
+      'offer.signerKey, offer.signature',
+      "the sender's choice",
+    ],
+    ['signed-modules', 'versions.set(offer.name, offer.version)', '', 'remember the version'],
+    ['management', ', number + 1', '', 'go on from its number'],
+    ['management', 'settings.clear()', '', 'keep nothing that it lacks'],
+  ),
 ]
 
 describe.skipIf(!compiled)(`the course${why}`, () => {

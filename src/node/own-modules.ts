@@ -85,7 +85,8 @@ export class OwnModules {
     const { modules, names } = await loadModuleFile(file, directory, this.source(allowsOlder)).catch(
       error => {
         const reason = error.message.replaceAll(file, basename(file))
-        if (this.signed !== null) runtime.watcher?.mark({ kind: 'trust', text: `refuses a module: ${reason}` })
+        if (this.signed !== null)
+          runtime.watcher?.mark({ kind: 'trust', text: `refuses a module: ${reason}` })
         throw error
       },
     )

@@ -55,6 +55,25 @@ export const checks = {
     )
   },
 
+  'a deposit during a transfer is not lost': async ({ transfer }) => {
+    const { world, connect, balances } = await openBanks()
+    const stores = await connect('shop')
+    const add = async txn => txn.put('balance', `${Number(Buffer.from(await txn.get('balance'))) + 1}`)
+    let total = 200
+    for (const [at, bank] of BANKS.entries()) {
+      const counter = (await connect(bank))[at]
+      for (const afterMs of [20, 40]) {
+        const deposit = world.delay(afterMs).then(() => counter.transact(add))
+        await world.until(Promise.all([transfer(...stores, 10), deposit]))
+        const [north, south] = await balances()
+        ok(
+          north + south === ++total,
+          `your transfer wrote over a deposit at ${bank}: read its balance inside the transaction`,
+        )
+      }
+    }
+  },
+
   'a power loss at any moment leaves all of a transfer, or none': async ({ transfer }) => {
     const { world, lab, connect, balances } = await openBanks()
     let hasEnded = false
