@@ -35,6 +35,12 @@ function Empty(): VNode {
   return (
     <div class="empty">
       <p>{filterText()}</p>
+      {filter.value.connection !== undefined && (
+        <p>
+          A connection has its protocol and both ends, as in <code>tcp n1:7379 n2:40222</code>. The details of a
+          packet have a button for it.
+        </p>
+      )}
       <button
         type="button"
         onClick={() => (filter.value = isFiltered() ? {} : { kinds: ALL_KINDS, acks: true })}
