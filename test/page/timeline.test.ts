@@ -177,6 +177,12 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
     expect(await page.$('img')).toBeNull()
   })
 
+  it('offers the latest leader also after hundreds of vain requests for votes', async () => {
+    const requests = Array.from({ length: 250 }, (_, at) => mark(4_000 + at, 1, 'election', 'asks for votes'))
+    const page = await visit(browser, shownOf([...ELECTION, ...requests]))
+    await eventually(page, '.offer .question').toEqual(['Why did n2 become the leader?'])
+  })
+
   it('shows packets at once in a lab that has nothing else', async () => {
     const page = await visit(browser, shownOf(datagram(1, 1, 2)), { width: 380 })
     await eventually(page, '.event', 'data-kind').toEqual(['packet', 'packet'])
@@ -215,5 +221,10 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
     await press(page, '#live')
     shown.timeline.add(jobs(350, 30))
     await seen(page, 'job 379')
+
+    shown.timeline.add(Array.from({ length: 20 }, (_, at) => mark(400, at + 1, 'job', `job of n${at + 1}`)))
+    await eventually(page, '.timeline .head b').toHaveLength(21)
+    await press(page, '.event[title="job of n7"]')
+    await eventually(page, '.caption.chosen span').toEqual(['n7 job of n7'])
   })
 })

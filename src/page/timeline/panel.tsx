@@ -37,8 +37,8 @@ function Empty(): VNode {
       <p>{filterText()}</p>
       {filter.value.connection !== undefined && (
         <p>
-          A connection has its protocol and both ends, as in <code>tcp n1:7379 n2:40222</code>. The details of a
-          packet have a button for it.
+          A connection has its protocol and both ends, as in <code>tcp n1:7379 n2:40222</code>. The details of
+          a packet have a button for it.
         </p>
       )}
       <button

@@ -2,7 +2,7 @@
 import type { RowsAnswer } from '../../timeline/answers.ts'
 import { selected } from '../state.ts'
 import { elementIdOf } from './card.tsx'
-import { follows, isScrolledAway, loadAround } from './position.ts'
+import { follows, isPointedAt, isScrolledAway, loadAround } from './position.ts'
 
 /** Distance from an end within which the lanes count as scrolled to it, in pixels. */
 const END_PX = 4
@@ -66,15 +66,16 @@ export class Scrolling {
   }
 }
 
-/** Scrolls only the lanes, and only if the card is not wholly in view. */
+/** Scrolls only the lanes, and only if the card is not well in view. A card under the pointer stays. */
 function reveal(box: HTMLElement, card: HTMLElement): void {
   const corner = box.querySelector('.corner')!.getBoundingClientRect()
   const outer = box.getBoundingClientRect()
   const { left, right, top, bottom } = card.getBoundingClientRect()
+  const margin = isPointedAt.peek() ? 0 : box.clientHeight / 5
   const offset = (from: number, to: number, start: number, end: number): number =>
     from >= start && to <= end ? 0 : (from + to - start - end) / 2
   box.scrollBy(
     card.matches('.across') ? 0 : offset(left, right, corner.right, outer.left + box.clientWidth),
-    offset(top, bottom, corner.bottom, outer.top + box.clientHeight),
+    offset(top, bottom, corner.bottom + margin, outer.top + box.clientHeight - margin),
   )
 }

@@ -1,9 +1,10 @@
 /** Moves the selection through the history: by steps, to a place, or by itself. */
 import { effect, signal } from '@preact/signals'
 import type { EventFilter, RowsAnswer, ShownEvent } from '../../timeline/answers.ts'
-import { answerTo, ask } from '../server.ts'
+import { ask } from '../server.ts'
 import { isRunning, now, selected } from '../state.ts'
-import { appliedFilter, goLive, labSeconds, presentKinds, rows } from './position.ts'
+import { appliedFilter, goLive, rows } from './position.ts'
+import { TURNS, turns } from './turns.ts'
 
 export type Direction = 1 | -1
 
@@ -12,15 +13,7 @@ const WAITING_MAX = 8
 /** Shortest and longest time for which playing stays at an event, in ms. */
 const STAY_MS = { min: 150, max: 1_000 }
 
-const TURNS: EventFilter = { kinds: ['fault', 'election'] }
-
 export const isPlaying = signal(false)
-
-/** The latest faults and elections. */
-export const turns = answerTo<RowsAnswer>('rows', () => {
-  void [labSeconds.value, presentKinds.value, isRunning.value]
-  return TURNS
-})
 
 const nearest = (events: readonly ShownEvent[], id: number, by: Direction): ShownEvent | undefined =>
   by === 1 ? events.find(one => one.id > id) : events.findLast(one => one.id < id)

@@ -14,9 +14,11 @@ const PLOTS: readonly EventKind[] = ['election', 'vote', 'lease', 'transaction',
 export function withStory(filter: EventFilter, present: readonly EventKind[]): EventFilter {
   const isNarrowed = filter.connection !== undefined || filter.key !== undefined
   const hidesDetails = !isNarrowed && present.some(kind => PLOTS.includes(kind))
+  // The clients of a replicated store report each of their steps.
+  const details = present.includes('entry') ? [...DETAILS, 'service'] : DETAILS
   return {
     acks: filter.connection !== undefined,
-    ...(hidesDetails && { kinds: ALL_KINDS.filter(kind => !DETAILS.includes(kind)) }),
+    ...(hidesDetails && { kinds: ALL_KINDS.filter(kind => !details.includes(kind)) }),
     ...filter,
   }
 }

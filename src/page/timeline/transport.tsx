@@ -6,17 +6,8 @@ import { isRunning, now, selected } from '../state.ts'
 import { toneOf } from './card.tsx'
 import { Sign } from './kinds.tsx'
 import { isScrolledAway } from './position.ts'
-import {
-  canPlay,
-  isPlaying,
-  seek,
-  step,
-  stepToEnd,
-  stepToFirst,
-  stepToTurn,
-  togglePlay,
-  turns,
-} from './steps.ts'
+import { canPlay, isPlaying, seek, step, stepToEnd, stepToFirst, stepToTurn, togglePlay } from './steps.ts'
+import { faults, turns } from './turns.ts'
 
 const KEYS = new Map<string, () => void>([
   ['Home', stepToFirst],
@@ -64,11 +55,13 @@ function Scrubber(): VNode {
   const dragged = useSignal<number | null>(null)
   const { first = 0, last = 0 } = now.value?.extent ?? {}
   const shareOf = (id: number): string => `${(100 * (id - first)) / Math.max(1, last - first)}%`
+  const elections = turns.value?.events.filter(({ kind }) => kind === 'election') ?? []
+  const ticks = [...elections, ...(faults.value?.events ?? [])].filter(({ id }) => id >= first)
   const release = (): void => void (dragged.value = null)
   return (
     <span class="scrubber">
       <svg aria-hidden="true">
-        {turns.value?.events.map(event => {
+        {ticks.map(event => {
           const x = shareOf(event.id)
           // Faults stand above the track and elections below it, since one follows closely on the other.
           const y = event.kind === 'fault' ? '12%' : '88%'

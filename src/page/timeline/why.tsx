@@ -7,7 +7,8 @@ import { secondsText } from '../format.ts'
 import { answerTo } from '../server.ts'
 import { filter, isRunning, selected } from '../state.ts'
 import { laneText, toneOf, Wording } from './card.tsx'
-import { choose, isPlaying, turns } from './steps.ts'
+import { choose, isPlaying } from './steps.ts'
+import { latestLeader, turns } from './turns.ts'
 
 /** Most events that "Back" returns through. */
 const TRAIL_MAX = 100
@@ -40,9 +41,8 @@ function Line({ event }: { readonly event: ShownEvent }): VNode {
 }
 
 function Start(): VNode {
-  const events = turns.value?.events ?? []
-  const leader = events.findLast(({ role }) => role === 'leader')
-  const offered = leader ?? events.findLast(({ kind }) => kind === 'election')
+  const leader = latestLeader.value
+  const offered = leader ?? turns.value?.events.findLast(({ kind }) => kind === 'election')
   return (
     <>
       <p>
