@@ -10,8 +10,8 @@ import { type BenchSite, requirePrivileges } from './site.ts'
 
 const TIMES = { rounds: 9, seconds: 1, warmupSeconds: 0.3 }
 const RATE = 'datagrams/s'
-/** Time between two requests for the plumbing, in ms. */
-const PLUMBING_MS = 250
+/** Time between two requests for the plumbing, in ms: as `putnext view` asks. */
+const PLUMBING_MS = 500
 const ARMS = {
   unwatched: 'not watched',
   watched: 'watched through GET /watch',

@@ -7,7 +7,7 @@ import type { Node } from './node.ts'
 import { hostNowUs } from './watch/host-clock.ts'
 import { NodeWatch } from './watch/node-watch.ts'
 
-const REPORT_MS = 50
+const REPORT_MS = 100
 
 /** Each running watch by its id, with the function that sends its plumbing. */
 const watches = new Map<string, { readonly node: Node; readonly sendPlumbing: () => void }>()

@@ -4,6 +4,8 @@ import type { ControlClient, RemoteWatch } from '../node/control-client.ts'
 import type { EntrySink } from '../timeline/entries.ts'
 
 const RETRY_MS = 50
+/** Shortest time between two requests for the plumbing, in ms. Each takes time from the node's packets. */
+const LOOK_PAUSE_MS = 500
 /** Failed attempts in a row after which a node that should run is reported. */
 const FAILURES_REPORTED = 200
 
@@ -55,6 +57,7 @@ export class WatchFollower {
     const done = (): void => {
       this.isLooking = false
     }
-    this.watch.askPlumbing().then(done, done)
+    const pause = (): void => void setTimeout(done, LOOK_PAUSE_MS).unref()
+    this.watch.askPlumbing().then(pause, pause)
   }
 }

@@ -6,7 +6,7 @@ import type { LinkCounts } from './link-meter.ts'
 import type { PlumbingLook } from './plumbing-look.ts'
 import { type ProbedStack, type ProbeReading, StackProbe } from './stack-probe.ts'
 
-/** Log events for which the protocol has a mark of its own. */
+/** Log events for which the protocol has a mark of its own, beside those of TLS. */
 const MARKED_EVENTS: ReadonlySet<string> = new Set([
   'store.leads',
   'store.follows',
@@ -19,6 +19,8 @@ const MARKED_EVENTS: ReadonlySet<string> = new Set([
   'centre.active',
   'trust.refused',
   'code.verified',
+  'authority.issued',
+  'authority.revoked',
 ])
 const LOG_CHARACTERS_MAX = 300
 
@@ -32,6 +34,7 @@ export interface OtherProbes {
 export interface WatchedNode extends ProbedStack {
   readonly name: string
   readonly events: { listen(listener: (event: { name: string; text: string }) => void): () => void }
+  readonly config?: { readonly services: { readonly view?: { readonly port: number } | null } }
   readonly processors?: { readonly count: number } | null
   readonly whole?: { watch(options: TapOptions): OtherProbes } | null
 }
@@ -42,7 +45,7 @@ export interface WatchOptions {
   readonly sink: EntrySink
   /** True if the sink gets each packet and mark at once. Nodes of one process then need no merging. */
   readonly isPrompt?: boolean
-  /** The node's TCP port that serves the page. Its packets are left out. */
+  /** The node's TCP port that serves the page. Its packets are left out. Default: that of `services.view`. */
   readonly hiddenPort?: number | undefined
 }
 
@@ -62,7 +65,7 @@ export class NodeWatch {
 
   /** @throws StackError `ERR_BUSY` if the node has too many watches */
   constructor(node: WatchedNode, options: WatchOptions) {
-    const { nowUs, sink, isPrompt = false, hiddenPort = -1 } = options
+    const { nowUs, sink, isPrompt = false, hiddenPort = node.config?.services.view?.port ?? -1 } = options
     const processors = node.processors?.count ?? 1
     const promptSink = isPrompt && processors === 1 ? sink : null
     const tapOptions: TapOptions = { node: node.name, nowUs, hiddenPort, processors, promptSink }
@@ -73,7 +76,7 @@ export class NodeWatch {
     this.others = node.whole?.watch(tapOptions) ?? null
     this.reportedUs = nowUs()
     this.stopListening = node.events.listen(({ name, text }) => {
-      if (MARKED_EVENTS.has(name)) return
+      if (MARKED_EVENTS.has(name) || name.startsWith('tls.')) return
       this.tap.mark({ kind: 'log', text: `${name}: ${text.split('\n', 1)[0]}`.slice(0, LOG_CHARACTERS_MAX) })
     })
   }

@@ -28,15 +28,17 @@ export class QueueMeter {
   private readonly copies: CopyCounts
   private readonly places: CopyCounts[keyof CopyCounts][]
   private queues = new Map<AnyQueue, MeteredQueue>()
-  /** Bytes by place that have been charged, then their sum. */
+  /** Bytes by place that have been charged. */
   private readonly charged: Float64Array
+  /** Copies of all places up to the last charge. */
+  private chargedCalls = 0
   /** The queue whose procedure runs; null outside of all. */
   private running: MeteredQueue | null = null
 
   constructor(copies: CopyCounts) {
     this.copies = copies
     this.places = Object.values(copies)
-    this.charged = new Float64Array(this.places.length + 1)
+    this.charged = new Float64Array(this.places.length)
   }
 
   /** Counts for these queues from now on, and for no others. */
@@ -104,16 +106,17 @@ export class QueueMeter {
 
   /** Charges the latest copies to the queue that ran until now. @returns that queue */
   private switchTo(next: MeteredQueue | null): MeteredQueue | null {
-    const { running, copies, charged } = this
-    const sum =
-      copies.stack.bytes +
-      copies.edge.bytes +
-      copies.kernel.bytes +
-      copies.link.bytes +
-      copies.ipc.bytes +
-      copies['ipc-kernel'].bytes
-    if (sum !== charged[charged.length - 1]) {
-      charged[charged.length - 1] = sum
+    const { running, copies } = this
+    // Written out, since this runs twice for each message.
+    const calls =
+      copies.stack.calls +
+      copies.edge.calls +
+      copies.kernel.calls +
+      copies.link.calls +
+      copies.ipc.calls +
+      copies['ipc-kernel'].calls
+    if (calls !== this.chargedCalls) {
+      this.chargedCalls = calls
       this.charge(running)
     }
     this.running = next
