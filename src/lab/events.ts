@@ -55,6 +55,10 @@ function readDuration(action: LabAction, text: string): number {
   return forMs
 }
 
+/** Options as an event has them. Those of a link in the file may have numbers. */
+export const optionTexts = (options: object): Record<string, string> =>
+  Object.fromEntries(Object.entries(options).map(([key, value]) => [key, String(value)]))
+
 /** Formats an event in lab file syntax. */
 export function eventText({ atMs, action, targets, options, forMs }: LabEvent): string {
   const values = Object.entries(options).map(pair => pair.join('='))

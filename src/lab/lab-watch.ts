@@ -1,7 +1,10 @@
 /** Makes the timeline's entries of a lab in one process. Its nodes share one thread, so the entries need no merging. */
+import { StackError } from '../base/errors.ts'
 import type { Node } from '../node/node.ts'
+import { hostNowUs } from '../node/watch/host-clock.ts'
 import { NodeWatch } from '../node/watch/node-watch.ts'
 import type { EntrySink, FaultEntry, FindingEntry, TimelineEntry } from '../timeline/entries.ts'
+import { optionTexts } from './events.ts'
 import { PlumbingTurns } from './plumbing-turns.ts'
 import type { LabEvent, Topology } from './topology.ts'
 
@@ -22,7 +25,7 @@ const LASTING: Readonly<Record<string, readonly [kind: string, isFault: boolean]
 /** Nodes are watched only while a sink follows. There is no timer, so that a simulation runs the same when watched. */
 export class LabWatch {
   /** Reads the lab's clock, in µs. A simulation replaces it before its nodes start. */
-  nowUs = (): number => Math.round(performance.now() * 1_000)
+  nowUs = hostNowUs
   private readonly nodes = new Map<string, Node>()
   private readonly watches = new Map<string, NodeWatch>()
   private readonly sinks = new Set<EntrySink>()
@@ -56,7 +59,12 @@ export class LabWatch {
     this.unwatch([node.name])
     this.nodes.set(node.name, node)
     if (this.sinks.size === 0) return
-    this.watches.set(node.name, new NodeWatch(node, { nowUs: this.nowUs, sink: this.take, isPrompt: true }))
+    try {
+      this.watches.set(node.name, new NodeWatch(node, { nowUs: this.nowUs, sink: this.take, isPrompt: true }))
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error
+      this.find({ text: `${node.name} cannot be watched: ${error.message}`, isProblem: true })
+    }
   }
 
   ended(name: string): void {
@@ -73,8 +81,13 @@ export class LabWatch {
 
   /** Plays an event. If that succeeds, the event stands on the timeline, before its effects. */
   async during({ action, targets, options }: Omit<LabEvent, 'atMs'>, play: () => unknown): Promise<void> {
-    const values = Object.fromEntries(Object.entries(options).map(([key, value]) => [key, String(value)]))
-    const fault: FaultEntry = { type: 'fault', us: this.nowUs(), action, targets, options: values }
+    const fault: FaultEntry = {
+      type: 'fault',
+      us: this.nowUs(),
+      action,
+      targets,
+      options: optionTexts(options),
+    }
     // A change of a wire's impairment also joins it.
     const joins = LASTING[action]?.[0] === 'impair' && this.standing.has(`cut ${targets[0]}`)
     const faults = joins ? [{ ...fault, action: 'join', options: {} }, fault] : [fault]

@@ -1,12 +1,12 @@
 /** Finds the faults of a lab in namespaces: in its journal, which every command writes, and in its processes. */
 import { statSync } from 'node:fs'
+import { optionTexts } from '../lab/events.ts'
 import { IMPAIR_FAULT } from '../lab/impairments.ts'
 import { type JournalEntry, type ProcessRecord, readJournal } from '../lab/journal.ts'
 import { LINK_FAULT, PARTITION_FAULT } from '../lab/link-faults.ts'
 import { isAlive, isPaused } from '../lab/marks.ts'
 import { findLink, type Topology } from '../lab/topology.ts'
 import type { FaultEntry } from '../timeline/entries.ts'
-import { optionsOf } from './outline.ts'
 
 type Happening = Pick<FaultEntry, 'action' | 'targets' | 'options'>
 type NodeLife = 'runs' | 'paused' | 'dead'
@@ -109,7 +109,7 @@ export class JournalFaults {
     const link = what.slice(IMPAIR_FAULT.length)
     // Without a value, the link is as the file says again.
     const impair = value === undefined ? findLink(this.topology, link)?.impair : value
-    return impair ? on('impair', link, optionsOf(impair)) : on('clear', link)
+    return impair ? on('impair', link, optionTexts(impair)) : on('clear', link)
   }
 
   /** Only a change counts, since a command writes to the journal shortly before or after it sends its signal. */

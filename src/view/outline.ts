@@ -1,12 +1,9 @@
 /** A lab's topology as the page needs it. */
 import { cidrAddress } from '../lab/addressing.ts'
+import { optionTexts } from '../lab/events.ts'
 import { type PlannedWire, wireLinkName, wiresOf } from '../lab/inproc-wiring.ts'
 import { isInOneProcess, type LabLink, type LinkEnd, type Topology } from '../lab/topology.ts'
 import type { Outline } from '../timeline/entries.ts'
-
-/** The options of an event have only strings; those of a file may have numbers. */
-export const optionsOf = (options: object): Record<string, string> =>
-  Object.fromEntries(Object.entries(options).map(([key, value]) => [key, String(value)]))
 
 export function outlineOf(topology: Topology): Outline {
   const { name, mode, nodes, links } = topology
@@ -28,7 +25,7 @@ export function outlineOf(topology: Topology): Outline {
     links: links.map(link => ({
       name: link.name,
       kind: link.kind,
-      impair: link.impair && optionsOf(link.impair),
+      impair: link.impair && optionTexts(link.impair),
       ends: link.ends.map(end => ({ node: end.node, interfaces: interfacesOf(link, end) })),
     })),
   }

@@ -113,7 +113,7 @@ async function showReplay(
   { topology, seconds }: Campaign,
   result: CampaignResult,
 ): Promise<void> {
-  const { out, signal } = invocation
+  const { args, out, signal } = invocation
   const { replayWatched } = await import('../../view/replay-timeline.ts')
   const { showPage } = await import('../view/show-feed.ts')
   signal.throwIfAborted()
@@ -123,7 +123,12 @@ async function showReplay(
   )
   if (trace !== result.trace)
     out.note(`the run on the page has the trace ${trace}: with "trust", each run has keys of its own`)
-  await showPage(invocation, { timeline, opening, controls: null, origin: `replay of seed ${result.seed}` })
+  await showPage(invocation, {
+    timeline,
+    opening: { ...opening, presents: args.flag('present') },
+    controls: null,
+    origin: `replay of seed ${result.seed}`,
+  })
 }
 
 export const simReplay: CommandRun = async invocation => {

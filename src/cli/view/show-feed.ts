@@ -12,20 +12,15 @@ type PageExtras = Pick<Shown, 'opening' | 'lesson'>
 
 /** Serves the page first, and runs the feed then. The command needs `PAGE_OPTIONS`. */
 export function showFeed(invocation: Invocation, feed: Feed, more: PageExtras = {}): Promise<number> {
-  const { out, signal } = invocation
+  const { args, out, signal } = invocation
   const timeline = new Timeline(feed.outline)
-  let { controls } = feed
-  const shown: Shown = {
-    ...{ timeline, origin: feed.origin, ...more },
-    get controls() {
-      return controls
-    },
-  }
+  const opening = { ...more.opening, ...(args.flag('present') && { presents: true }) }
+  const shown = { timeline, origin: feed.origin, controls: feed.controls, ...more, opening }
   return showPage(invocation, shown, async () => {
     await feed.run(entries => timeline.add(entries), signal)
-    if (controls !== null && !signal.aborted)
+    if (shown.controls !== null && !signal.aborted)
       out.note(`${feed.outline.name} has ended; the page shows what happened, until Ctrl-C`)
-    controls = null
+    shown.controls = null
   })
 }
 
@@ -35,7 +30,6 @@ export async function showPage(
   shown: Shown,
   meanwhile: () => Promise<void> = async () => {},
 ): Promise<number> {
-  if (args.flag('present')) Object.assign(shown, { opening: { ...shown.opening, presents: true } })
   const place = {
     address: args.string('address'),
     port: args.number('port'),
