@@ -55,6 +55,8 @@ export type JournalEntry =
       readonly action: 'pause' | 'continue'
       readonly us: number
     }
+  /** A fault begins that takes a while to apply. A `fault` entry follows, or another one of these that takes it back. */
+  | { readonly kind: 'applying'; readonly what: string; readonly value: unknown; readonly us: number }
   /** The lab is completely up. */
   | { readonly kind: 'up' }
   /** A link was cut or joined on purpose, or an impairment changed. Shown by `lab status`. */

@@ -53,12 +53,17 @@ export async function clearImpairment(lab: RunningLab, name: string): Promise<vo
 }
 
 async function change(lab: RunningLab, link: LabLink, impair: ImpairInput | null): Promise<void> {
-  const us = hostNowUs()
-  if (lab.topology.ethernet === true) await changeEnds(lab, link, impair)
-  else await changeStacks(lab, link, impair)
-  lab.record(journal =>
-    journal.write({ kind: 'fault', what: `${IMPAIR_FAULT}${link.name}`, value: impair, us }),
-  )
+  const what = `${IMPAIR_FAULT}${link.name}`
+  const announce = (value: unknown): void =>
+    lab.record(journal => journal.write({ kind: 'applying', what, value, us: hostNowUs() }))
+  announce(impair)
+  try {
+    await (lab.topology.ethernet === true ? changeEnds : changeStacks)(lab, link, impair)
+  } catch (error) {
+    announce(lab.summary().faults.get(what))
+    throw error
+  }
+  lab.record(journal => journal.write({ kind: 'fault', what, value: impair }))
 }
 
 async function changeStacks(lab: RunningLab, link: LabLink, impair: ImpairInput | null): Promise<void> {

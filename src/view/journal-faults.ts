@@ -34,6 +34,8 @@ export class JournalFaults {
   /** The state of each node as the timeline has it, and as its process had it at the last look. */
   private readonly shown = new Map<string, NodeLife>()
   private readonly seen = new Map<string, NodeLife>()
+  /** Faults that were shown when they began. */
+  private readonly applying = new Set<string>()
   private readonly hangupsUs = new Map<string, number>()
 
   constructor(path: string, topology: Topology) {
@@ -72,7 +74,10 @@ export class JournalFaults {
       if (entry.kind === 'process') return this.ofNode('start', entry.node, us)
       if (entry.kind === 'stopped') return this.ofNode(entry.action ?? 'kill', entry.node, us)
       if (entry.kind === 'signalled') return this.ofNode(entry.action, entry.node, us)
-      const happening = entry.kind === 'fault' ? this.linkFaultOf(entry.what, entry.value) : null
+      if (entry.kind !== 'fault' && entry.kind !== 'applying') return []
+      const isShown = entry.kind === 'fault' && this.applying.delete(entry.what)
+      if (entry.kind === 'applying') this.applying.add(entry.what)
+      const happening = isShown ? null : this.linkFaultOf(entry.what, entry.value)
       return happening === null ? [] : [{ type: 'fault', us, ...happening } as const]
     })
     return this.isGone ? [] : [...written, ...this.ofProcesses(nowUs)]

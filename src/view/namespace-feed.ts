@@ -70,7 +70,9 @@ export class NamespaceFeed implements Feed {
       ended.abort()
       await Promise.all(followed)
     }
-    merger.take(faults.news(hostNowUs()))
+    const us = hostNowUs()
+    merger.take(faults.news(us))
+    if (faults.isGone) merger.take([{ type: 'finding', us, text: 'the lab has gone down', isProblem: false }])
     merger.release(Number.POSITIVE_INFINITY)
   }
 

@@ -4,7 +4,15 @@
  */
 
 import { once } from 'node:events'
-import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -111,6 +119,9 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
     expect(putnext('ping', 'pnuser/n1', '10.77.2.2', '-c', '1')).toMatchObject({ code: 0 })
     expect(putnext('lab', 'fault', 'down', 'n1--host')).toMatchObject({ code: 0 })
     expect(putnext('ping', 'pnuser/n1', '10.77.2.2', '-c', '1', '-W', '200ms')).toMatchObject({ code: 1 })
+    const recording = join(state, 'lab.jsonl')
+    expect(putnext('lab', 'record', '-o', recording, '--seconds', '0.1')).toMatchObject({ code: 0 })
+    expect(readFileSync(recording, 'utf8')).toMatch(/"action":"cut".*"type":"counts","node":"host"/s)
     const more = text.replace('nodes:', 'nodes:\n  n2:').replace('[n1', '[n2 -- host, n1')
     writeFileSync(file(), more.replace('[echo]', '[echo, discard]'))
     const preview = putnext('lab', 'up', '--reconfigure', '--dry-run', '--json', file()).text

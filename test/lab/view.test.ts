@@ -72,5 +72,6 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
     ])
     await removeLab(lab.directory, shim!, () => {})
     await feed.ended
+    expect(feed.all('finding').map(({ text }) => text)).toEqual(['the lab has gone down'])
   })
 })

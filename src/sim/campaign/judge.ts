@@ -17,7 +17,7 @@ const describe = ({ process, f, argument, result }: Operation): string =>
 
 export interface HistoryProblem {
   readonly text: string
-  /** Of a cycle of transactions, the key that leads from the first to the second. */
+  /** The key that the text names first; a cycle of transactions may have more. */
   readonly key: string | undefined
   /** Index of the event of the history at which the problem shows. */
   readonly at: number

@@ -9,16 +9,22 @@ const VERBS: Readonly<Record<HistoryEvent['type'], string>> = {
   fail: 'is refused',
   info: 'has no answer to',
 }
-const VALUE_CHARACTERS_MAX = 120
+const CHARACTERS_MAX = 160
 
 /** The keys that an operation uses, with spaces between them. */
 const keysOf = (key: string | undefined, value: unknown): string =>
   key ?? [...new Set((value as readonly Step[]).map(([, name]) => name))].join(' ')
 
+const jsonOf = (value: unknown): string => (value == null ? '' : JSON.stringify(value))
+
+const stepText = ([f, key, value]: Step): string =>
+  `${f === 'r' ? 'read' : f} ${key} ${jsonOf(value)}`.trimEnd()
+
 export function operationMark({ type, process, f, key, value }: Omit<HistoryEvent, 'time'>): Mark {
-  const json = value == null ? '' : JSON.stringify(value)
-  const shown = json.length > VALUE_CHARACTERS_MAX ? `${json.slice(0, VALUE_CHARACTERS_MAX)}…` : json
-  const operation = [f, key, type === 'ok' && shown !== '' && '→', shown].filter(Boolean).join(' ')
+  const given = `${type === 'ok' && value != null ? '→ ' : ''}${jsonOf(value)}`
+  const whole =
+    key === undefined ? (value as readonly Step[]).map(stepText).join(', ') : `${f} ${key} ${given}`
+  const operation = whole.length > CHARACTERS_MAX ? `${whole.slice(0, CHARACTERS_MAX)}…` : whole.trimEnd()
   const name = `operation of client ${process}`
   return {
     ...{
