@@ -1,82 +1,105 @@
 /** The words with which the page shows an event. */
 import type { ShownEvent } from './answers.ts'
-import { type Dissection, dissect } from './dissect.ts'
-import type { EventEntry, Outline, PacketEntry } from './entries.ts'
-import { EVENT_KINDS, type EventTable } from './event-table.ts'
+import type { FaultEntry } from './entries.ts'
+import {
+  EVENT_KINDS,
+  type EventTable,
+  follow,
+  type KeptEntry,
+  PASSED_ON,
+  REPEATED,
+  SENT,
+} from './event-table.ts'
+import type { Lanes } from './lanes.ts'
+import { dissect } from './packet/dissect.ts'
+import type { PacketFieldList, PayloadWords } from './packet/words.ts'
+import type { PacketLog } from './packet-log.ts'
 
-/** Time after which a packet that has not arrived counts as lost, in µs. */
-const LOST_US = 1_000_000
-const ADDRESS = /\b\d{1,3}(?:\.\d{1,3}){3}\b|\b[\da-f]{1,4}(?::[\da-f]{0,4}){2,7}\b/g
+const ADDRESS = /\b\d{1,3}(?:\.\d{1,3}){3}\b|\b[\da-f]{1,4}(?::[\da-f]{0,4}){1,6}:[\da-f]{1,4}\b/g
 
-export const dissectEntry = ({ head, bytes }: PacketEntry): Dissection =>
-  dissect(Buffer.from(head, 'base64'), bytes)
+export const faultText = ({ action, targets, options }: FaultEntry): string =>
+  [action, ...targets, ...Object.entries(options).map(one => one.join('='))].join(' ')
 
 export class Describer {
   /** Times of the timeline's start and of its newest entry. */
   startUs = Number.NaN
   endUs = Number.NEGATIVE_INFINITY
   private readonly table: EventTable
-  private readonly names: ReadonlyMap<string, string>
+  private readonly lanes: Lanes
+  private readonly packets: PacketLog
 
-  constructor(outline: Outline, table: EventTable) {
+  constructor(table: EventTable, lanes: Lanes, packets: PacketLog) {
     this.table = table
-    this.names = new Map(outline.nodes.flatMap(({ name, addresses }) => addresses.map(one => [one, name])))
-  }
-
-  /** The node that has an address, or else the address. */
-  nameOf(address: string): string {
-    return this.names.get(address) ?? address
+    this.lanes = lanes
+    this.packets = packets
   }
 
   secondsOf(us: number): number {
     return Math.max(0, Math.round(us - this.startUs) / 1e6) || 0
   }
 
-  /** A name that the packets of both directions share. */
-  connectionOf({ protocol, source, sourcePort, destination, destinationPort }: Dissection): string {
-    const end = (address: string, port: number): string =>
-      this.nameOf(address) + (port === 0 ? '' : `:${port}`)
-    return [protocol, ...[end(source, sourcePort), end(destination, destinationPort)].sort()].join(' ')
+  laneAt(place: number): string {
+    return this.lanes.names[this.table.columns.lane[place]!]!
+  }
+
+  isLost(place: number): boolean {
+    return this.packets.isLost(place, this.endUs)
   }
 
   show(place: number): ShownEvent {
     const { table } = this
-    const entry = table.entries[place]!
-    const subject = table.subjects.texts[table.subject[place]!]!
+    const { columns } = table
+    const entry = table.entryAt(place)
+    const subject = table.texts.texts[columns.subject[place]!]!
     const sender = table.senderOf(place)
-    const isPacket = entry.type === 'packet'
-    const isLost =
-      isPacket && entry.isSent && table.hasArrived[place] === 0 && entry.us + LOST_US < this.endUs
     return {
       id: table.first + place,
-      seconds: this.secondsOf(entry.us),
-      lane: table.laneOf(place),
-      kind: EVENT_KINDS[table.kind[place]!]!,
-      text: this.textOf(entry),
-      ...(subject !== '' && (isPacket ? { connection: subject } : { key: subject })),
-      ...(sender >= 0 && { from: { id: table.first + sender, lane: table.laneOf(sender) } }),
-      ...(entry.type === 'mark' && entry.role?.[1] != null && { role: entry.role[1] }),
-      ...(isLost && { isLost }),
-      ...(entry.type === 'finding' && { isProblem: entry.isProblem }),
+      seconds: this.secondsOf(columns.us[place]!),
+      lane: this.laneAt(place),
+      kind: EVENT_KINDS[columns.kind[place]!]!,
+      text: entry === null ? this.packetText(place) : this.entryText(entry),
+      ...(subject !== '' && (entry === null ? { connection: subject } : { key: subject })),
+      ...(sender >= 0 && { from: { id: table.first + sender, lane: this.laneAt(sender) } }),
+      ...(entry?.type === 'mark' && entry.role?.[1] != null && { role: entry.role[1] }),
+      ...(this.isLost(place) && { isLost: true }),
+      ...(entry?.type === 'finding' && { isProblem: entry.isProblem }),
     }
   }
 
-  private textOf(entry: EventEntry): string {
+  detailsOf(place: number): PacketFieldList {
+    const { table } = this
+    const entry = table.entryAt(place)
+    if (entry === null)
+      return [['interface', table.texts.texts[table.columns.link[place]!]!], ...this.dissectAt(place).fields]
+    if (entry.type !== 'mark' || entry.role === undefined) return []
+    return [[`role in ${entry.role[0]}`, entry.role[1] ?? 'none']]
+  }
+
+  /** @param place - of a packet */
+  dissectAt(place: number): PayloadWords {
+    const { table } = this
+    const call = follow(table.columns.call, place)
+    return dissect(table.headAt(place), call < 0 ? null : table.headAt(call))
+  }
+
+  private packetText(place: number): string {
+    const { table, lanes } = this
+    const head = table.headAt(place)
+    const [from, to] = [lanes.nameOf(head.source), lanes.nameOf(head.destination)]
+    const { summary } = this.dissectAt(place)
+    if (table.has(place, PASSED_ON)) return `to ${to}, from ${from}: ${summary}`
+    if (table.has(place, SENT)) return `to ${to}${table.has(place, REPEATED) ? ' again' : ''}: ${summary}`
+    return `from ${from}${to === this.laneAt(place) ? '' : `, for ${to}`}: ${summary}`
+  }
+
+  private entryText(entry: KeptEntry): string {
     switch (entry.type) {
-      case 'packet': {
-        const { source, destination, summary } = dissectEntry(entry)
-        return `${entry.isSent ? `to ${this.nameOf(destination)}` : `from ${this.nameOf(source)}`}: ${summary}`
-      }
       case 'mark':
-        return entry.text.replace(ADDRESS, address => this.nameOf(address))
+        return entry.text.replace(ADDRESS, address => this.lanes.nameOf(address))
       case 'fault':
-        return [
-          entry.action,
-          ...entry.targets,
-          ...Object.entries(entry.options).map(one => one.join('=')),
-        ].join(' ')
+        return faultText(entry)
       case 'gap':
-        return `${entry.count} events left out`
+        return `${entry.count} event${entry.count === 1 ? '' : 's'} left out`
       case 'finding':
         return entry.text
     }

@@ -1,12 +1,45 @@
-/** The events of a timeline, in an order that no message contradicts. Scans read the typed columns. */
+/**
+ * The events of a timeline, in an order that no message contradicts. They are kept in typed columns, which scans read
+ * and the garbage collector does not. A column is indexed by place, which is an event's id minus `first`.
+ */
 import { MARK_KINDS } from '../base/mark.ts'
 import type { EventKind } from './answers.ts'
-import type { EventEntry } from './entries.ts'
+import type { EventEntry, PacketEntry } from './entries.ts'
+import { PacketHead } from './packet/head.ts'
 
 export const EVENT_KINDS: readonly EventKind[] = [...MARK_KINDS, 'packet', 'fault', 'finding', 'gap']
+export const PACKET = EVENT_KINDS.indexOf('packet')
+export const FAULT = EVENT_KINDS.indexOf('fault')
+export const GAP = EVENT_KINDS.indexOf('gap')
 
 /** Most events that are kept. When the table is full, the oldest quarter goes. */
 export const EVENTS_MAX = 1_500_000
+/** Most bytes of heads and texts that are kept for each event, on average. */
+const BODY_BYTES_MEAN = 256
+/** Size of the blocks in which heads and texts lie, and so the most that one event may have. */
+export const BODY_BYTES_MAX = 65_535
+const FIRST_ROOM = 256
+
+/** Bits of the column `flags`. */
+export const SENT = 1
+export const BARE_ACK = 2
+/** A sent packet that a node received, or one of its identical copies. */
+export const MAY_HAVE_ARRIVED = 4
+/** A sent TCP segment whose sequence numbers the node has all sent before. */
+export const REPEATED = 8
+/** A sent packet whose source address is not the node's own. */
+export const PASSED_ON = 16
+/** A received packet that was sent more than once. It follows from the first sending, whichever one arrived. */
+export const SENT_REPEATEDLY = 32
+export const HAS_PAYLOAD = 64
+
+/** An event other than a packet. `causes` has the ids of the marks that its `because` names. */
+export type KeptEntry = Exclude<EventEntry, PacketEntry> & { readonly causes?: readonly number[] }
+
+const encoder = new TextEncoder()
+const decoder = new TextDecoder()
+
+export const bodyOfEntry = (entry: KeptEntry): Uint8Array => encoder.encode(JSON.stringify(entry))
 
 /** Numbers for texts that many events share. 0 is the empty text. */
 export class TextNumbers {
@@ -25,65 +58,139 @@ export class TextNumbers {
   }
 }
 
-/** Columns are indexed by place, which is an event's id minus `first`. */
+/** A distance leads back to an earlier event; 0 is none. */
+const makeColumns = (room: number) => ({
+  us: new Float64Array(room),
+  lane: new Uint16Array(room),
+  kind: new Uint8Array(room),
+  flags: new Uint8Array(room),
+  /** The connection of a packet, or the key of another event, among the table's `texts`. */
+  subject: new Int32Array(room),
+  /** Distance to the event of another node from which a message led here. */
+  from: new Int32Array(room),
+  /** Position of a packet's head, or of another event's JSON, among all bytes that were ever kept. */
+  body: new Float64Array(room),
+  bodyBytes: new Uint16Array(room),
+  // The rest is for packets.
+  size: new Int32Array(room),
+  /** The interface, among `texts`. */
+  link: new Int32Array(room),
+  /** Lane of the destination of a sent packet, or of the source of a received one; 0 if that is no node. */
+  peer: new Uint16Array(room),
+  /** Distance from a reply to its remote procedure call. */
+  call: new Int32Array(room),
+  /** Distances to the previous sending with the same hash, and to that with sequence numbers of the same flow. */
+  sameHash: new Int32Array(room),
+  sameFlow: new Int32Array(room),
+})
+
+export type EventColumns = ReturnType<typeof makeColumns>
+
+/** The place to which a column of distances leads; -1 for none, and for an event that is no longer kept. */
+export function follow(distances: Int32Array, place: number): number {
+  const distance = distances[place]!
+  return distance === 0 || distance > place ? -1 : place - distance
+}
+
 export class EventTable {
   first = 0
-  readonly entries: EventEntry[] = []
-  readonly kinds = new Set<EventKind>()
-  readonly lanes = new TextNumbers()
-  /** Connections of packets, and keys of other events. */
-  readonly subjects = new TextNumbers()
-  readonly lane: Uint16Array
-  readonly kind: Uint8Array
-  readonly subject: Int32Array
-  /** Distance back to the event of another node from which a message led here; 0 for none. */
-  readonly from: Int32Array
-  /** 1 for a sent packet that a node received. */
-  readonly hasArrived: Uint8Array
+  length = 0
+  /** Adding an event may replace the columns and the texts, and move all places. */
+  columns = makeColumns(FIRST_ROOM)
+  texts = new TextNumbers()
+  /** The kinds of which there have been events, one bit for each. */
+  kindBits = 0
+  private readonly blocks: Uint8Array[] = []
+  private firstBlock = 0
+  private bodyEnd = 0
   private readonly capacity: number
 
   constructor(capacity = EVENTS_MAX) {
     this.capacity = capacity
-    this.lane = new Uint16Array(capacity)
-    this.kind = new Uint8Array(capacity)
-    this.subject = new Int32Array(capacity)
-    this.from = new Int32Array(capacity)
-    this.hasArrived = new Uint8Array(capacity)
   }
 
-  get length(): number {
-    return this.entries.length
+  /** @param body - up to {@link BODY_BYTES_MAX} bytes, which are copied @returns the place; its other columns are 0 */
+  add(us: number, lane: number, kind: number, subject: string, body: Uint8Array): number {
+    const keptBytes = this.length === 0 ? 0 : this.bodyEnd - this.columns.body[0]!
+    if (this.length >= this.capacity || keptBytes > this.capacity * BODY_BYTES_MEAN)
+      this.forget(Math.ceil(this.length / 4))
+    if (this.length === this.columns.us.length) this.moveColumns(Math.min(this.capacity, this.length * 2), 0)
+    const { columns } = this
+    const place = this.length++
+    columns.us[place] = us
+    columns.lane[place] = lane
+    columns.kind[place] = kind
+    this.kindBits |= 1 << kind
+    columns.subject[place] = this.texts.numberOf(subject)
+    columns.body[place] = this.keep(body)
+    columns.bodyBytes[place] = body.length
+    return place
   }
 
-  /** @param from - id of the sending event, or -1 @returns the id */
-  add(entry: EventEntry, lane: string, kind: EventKind, subject: string, from: number): number {
-    if (this.length === this.capacity) this.forget(this.capacity >> 2)
-    const place = this.entries.push(entry) - 1
-    const id = this.first + place
-    this.lane[place] = this.lanes.numberOf(lane)
-    this.kinds.add(kind)
-    this.kind[place] = EVENT_KINDS.indexOf(kind)
-    this.subject[place] = this.subjects.numberOf(subject)
-    this.from[place] = from < this.first ? 0 : id - from
-    this.hasArrived[place] = 0
-    if (from >= this.first) this.hasArrived[from - this.first] = 1
-    return id
+  has(place: number, flag: number): boolean {
+    return (this.columns.flags[place]! & flag) !== 0
+  }
+
+  setFlag(place: number, flag: number): void {
+    this.columns.flags[place]! |= flag
   }
 
   /** The place of the event that sent to the one at `place`; -1 for none. */
   senderOf(place: number): number {
-    const distance = this.from[place]!
-    return distance === 0 || distance > place ? -1 : place - distance
+    return follow(this.columns.from, place)
   }
 
-  laneOf(place: number): string {
-    return this.lanes.texts[this.lane[place]!]!
+  /** @param place - of a packet */
+  headAt(place: number): PacketHead {
+    return new PacketHead(this.bodyAt(place), this.columns.size[place]!)
+  }
+
+  /** @returns null for a packet */
+  entryAt(place: number): KeptEntry | null {
+    return this.columns.kind[place] === PACKET ? null : JSON.parse(decoder.decode(this.bodyAt(place)))
+  }
+
+  private bodyAt(place: number): Uint8Array {
+    const position = this.columns.body[place]!
+    const at = position % BODY_BYTES_MAX
+    const block = this.blocks[Math.floor(position / BODY_BYTES_MAX) - this.firstBlock]!
+    return block.subarray(at, at + this.columns.bodyBytes[place]!)
+  }
+
+  private keep(body: Uint8Array): number {
+    const blocksEnd = (this.firstBlock + this.blocks.length) * BODY_BYTES_MAX
+    if (this.bodyEnd + body.length >= blocksEnd) {
+      this.blocks.push(new Uint8Array(BODY_BYTES_MAX))
+      this.bodyEnd = blocksEnd
+    }
+    const position = this.bodyEnd
+    this.blocks.at(-1)!.set(body, position % BODY_BYTES_MAX)
+    this.bodyEnd += body.length
+    return position
+  }
+
+  private moveColumns(room: number, start: number): void {
+    const moved = makeColumns(room)
+    for (const name of Object.keys(moved) as (keyof EventColumns)[])
+      moved[name].set(this.columns[name].subarray(start, this.length))
+    this.columns = moved
   }
 
   private forget(count: number): void {
-    this.entries.splice(0, count)
-    for (const column of [this.lane, this.kind, this.subject, this.from, this.hasArrived])
-      column.copyWithin(0, count)
+    const unused = Math.floor(this.columns.body[count - 1]! / BODY_BYTES_MAX) - this.firstBlock
+    this.blocks.splice(0, unused)
+    this.firstBlock += unused
+    this.moveColumns(this.columns.us.length, count)
     this.first += count
+    this.length -= count
+    const { texts } = this.texts
+    const renumbered = new Int32Array(texts.length).fill(-1)
+    this.texts = new TextNumbers()
+    for (const column of [this.columns.subject, this.columns.link])
+      for (let place = 0; place < this.length; place++) {
+        const old = column[place]!
+        if (renumbered[old] === -1) renumbered[old] = this.texts.numberOf(texts[old]!)
+        column[place] = renumbered[old]!
+      }
   }
 }

@@ -1,8 +1,115 @@
-/** The lines of a recording: a header with the outline, then one entry on each line, all in JSON. */
+/**
+ * The lines of a recording: a header with the outline, then one entry on each line, all in JSON.
+ * docs/reference/recordings.md describes them. Fields that this version does not know are ignored.
+ */
+import { StackError } from '../base/errors.ts'
+import { MARK_KINDS } from '../base/mark.ts'
 import type { Outline, TimelineEntry } from './entries.ts'
 
 const FORMAT = 'putnext-recording'
 const VERSION = 1
+/** Limits of an outline. They leave room above those of a lab. */
+const NODES_MAX = 1_000
+const LINKS_MAX = 4_000
+const PACKET_BYTES_MAX = 2 ** 31 - 1
+
+type Guard = (value: unknown) => boolean
+
+const isObject = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
+const text: Guard = value => typeof value === 'string'
+const flag: Guard = value => typeof value === 'boolean'
+const time: Guard = value => typeof value === 'number' && Math.abs(value) <= Number.MAX_SAFE_INTEGER
+const count: Guard = value => time(value) && (value as number) >= 0
+const oneOf =
+  (...values: readonly unknown[]): Guard =>
+  value =>
+    values.includes(value)
+const either =
+  (...guards: readonly Guard[]): Guard =>
+  value =>
+    guards.some(guard => guard(value))
+const optional = (guard: Guard): Guard => either(oneOf(undefined), guard)
+const orNull = (guard: Guard): Guard => either(oneOf(null), guard)
+const listOf =
+  (guard: Guard, most = Number.POSITIVE_INFINITY): Guard =>
+  value =>
+    Array.isArray(value) && value.length <= most && value.every(one => guard(one))
+const recordOf =
+  (guard: Guard): Guard =>
+  value =>
+    isObject(value) && Object.values(value).every(one => guard(one))
+
+function shape(fields: Readonly<Record<string, Guard>>): Guard {
+  const all = Object.entries(fields)
+  return value => isObject(value) && all.every(([name, guard]) => guard(value[name]))
+}
+
+const texts = listOf(text)
+/** A lab file may give an option as a number or a boolean. */
+const options = recordOf(either(text, time, flag))
+const counters = recordOf(time)
+const queue = shape({ bytes: count, full: flag, messages: count })
+const ofNode = { us: time, node: text }
+
+const isOutline = shape({
+  name: text,
+  mode: oneOf('netns', 'inproc', 'sim', 'node'),
+  nodes: listOf(
+    shape({ name: text, kind: oneOf('stack', 'linux', 'switch'), addresses: texts, services: texts }),
+    NODES_MAX,
+  ),
+  links: listOf(
+    shape({
+      name: text,
+      kind: oneOf('pair', 'segment'),
+      ends: listOf(shape({ node: text, interfaces: texts }), NODES_MAX),
+      impair: orNull(options),
+    }),
+    LINKS_MAX,
+  ),
+})
+
+const instance = shape({
+  ...{ label: text, kind: oneOf('head', 'module', 'driver'), module: text },
+  ...{ counters, read: queue, write: queue, copied: counters },
+})
+
+const ENTRY_GUARDS: ReadonlyMap<unknown, Guard> = new Map(
+  Object.entries({
+    packet: shape({
+      ...{ ...ofNode, link: text, isSent: flag, head: text },
+      bytes: value => Number.isInteger(value) && count(value) && (value as number) <= PACKET_BYTES_MAX,
+    }),
+    mark: shape({
+      ...{ ...ofNode, kind: oneOf(...MARK_KINDS), text, key: optional(text), name: optional(text) },
+      ...{ because: optional(texts), misses: optional(text) },
+      role: optional(value => Array.isArray(value) && text(value[0]) && orNull(text)(value[1])),
+    }),
+    gap: shape({ ...ofNode, count }),
+    counts: shape({ ...ofNode, link: text, packets: count, bytes: count, lost: count, queued: count }),
+    plumbing: shape({
+      ...{ ...ofNode, more: count, copied: counters, modules: texts },
+      streams: listOf(
+        shape({ name: text, under: orNull(text), error: orNull(text), instances: listOf(instance) }),
+      ),
+    }),
+    fault: shape({ us: time, action: text, targets: texts, options }),
+    finding: shape({ us: time, text, isProblem: flag, key: optional(text) }),
+  } satisfies Record<TimelineEntry['type'], Guard>),
+)
+
+/** @returns null for a line that is no JSON object. Trimming also removes a byte order mark. */
+function objectOf(line: string): Record<string, unknown> | null {
+  const trimmed = line.trim()
+  // A file of another sort would otherwise cost an exception for each line.
+  if (!trimmed.startsWith('{')) return null
+  try {
+    return JSON.parse(trimmed)
+  } catch {
+    return null
+  }
+}
 
 export const headerLine = (outline: Outline): string =>
   `${JSON.stringify({ format: FORMAT, version: VERSION, outline })}\n`
@@ -10,8 +117,33 @@ export const headerLine = (outline: Outline): string =>
 export const entryLines = (entries: readonly TimelineEntry[]): string =>
   entries.map(entry => `${JSON.stringify(entry)}\n`).join('')
 
-/** @throws StackError `ERR_BAD_ARGUMENT` for another format, or a later version */
-export const readHeader = (line: string): Outline => JSON.parse(line).outline
+/** @throws StackError `ERR_BAD_ARGUMENT` for another format, a later version, or a damaged outline */
+export function readHeader(line: string): Outline {
+  const { format, version, outline } = objectOf(line) ?? {}
+  const refusal = (message: string, hint = 'Make a recording with "putnext lab record".'): StackError =>
+    new StackError('ERR_BAD_ARGUMENT', message, { hint })
+  if (format !== FORMAT) throw refusal('this is not a recording: its first line is not the header of one')
+  if (typeof version === 'number' && version > VERSION)
+    throw refusal(
+      `the recording has version ${version}, and this Putnext reads version ${VERSION}`,
+      'Open it with the Putnext that made it, or a newer one.',
+    )
+  if (version !== VERSION || !isOutline(outline) || !isConsistent(outline as Outline))
+    throw refusal('the header of the recording is damaged')
+  return outline as Outline
+}
+
+function isConsistent({ nodes, links }: Outline): boolean {
+  const names = new Set(nodes.map(({ name }) => name))
+  return (
+    names.size === nodes.length &&
+    new Set(links.map(({ name }) => name)).size === links.length &&
+    links.every(({ ends }) => ends.every(({ node }) => names.has(node)))
+  )
+}
 
 /** @returns null for a line that is no entry */
-export const readEntry = (line: string): TimelineEntry | null => JSON.parse(line)
+export function readEntry(line: string): TimelineEntry | null {
+  const value = objectOf(line)
+  return ENTRY_GUARDS.get(value?.['type'])?.(value) ? (value as unknown as TimelineEntry) : null
+}

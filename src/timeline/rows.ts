@@ -1,24 +1,39 @@
 /** Chooses the events that the page shows, and puts those side by side that no message orders. */
-import { type EventFilter, LAB_LANE, type Relation } from './answers.ts'
-import { EVENT_KINDS, type EventTable } from './event-table.ts'
+import type { EventFilter, Relation } from './answers.ts'
+import { BARE_ACK, EVENT_KINDS, type EventTable, FAULT, follow, GAP, PACKET } from './event-table.ts'
 
-const PACKET = EVENT_KINDS.indexOf('packet')
-const ABOUT_ALL = [EVENT_KINDS.indexOf('fault'), EVENT_KINDS.indexOf('gap')]
-
-/** Returns a test for the event at a place. */
-export function matcherOf(table: EventTable, filter: EventFilter): (place: number) => boolean {
-  const { kinds, nodes, connection, key } = filter
-  const flags = (texts: readonly string[], test: (text: string) => boolean): Uint8Array =>
-    Uint8Array.from(texts, text => Number(test(text)))
-  const hasKind = flags(EVENT_KINDS, kind => kinds?.some(one => one === kind) ?? true)
-  const hasLane = flags(table.lanes.texts, lane => lane === LAB_LANE || (nodes?.includes(lane) ?? true))
-  const hasKey = key === undefined ? null : flags(table.subjects.texts, text => text.includes(key))
-  const wanted = connection === undefined ? null : table.subjects.find(connection)
-  const { kind, lane, subject } = table
+/**
+ * Returns a test for the event at a place.
+ * @param lanes - their names by number
+ * @param selected - a place that passes in any case
+ */
+export function matcherOf(
+  table: EventTable,
+  lanes: readonly string[],
+  { kinds, nodes, connection, key, acks = true }: EventFilter,
+  selected: number,
+): (place: number) => boolean {
+  const hasKind = Uint8Array.from(EVENT_KINDS, name => Number(kinds?.includes(name) ?? true))
+  const hasLane = Uint8Array.from(lanes, (name, lane) =>
+    Number(lane === 0 || (nodes?.includes(name) ?? true)),
+  )
+  const hidden = acks ? 0 : BARE_ACK
+  const hasAnySubject = connection === undefined && key === undefined
+  const wanted = connection === undefined ? -1 : table.texts.find(connection)
+  const { texts } = table.texts
+  // Each key is searched once: 1 if it matches, -1 if not.
+  const hasKey = new Int8Array(key === undefined ? 0 : texts.length)
+  const { kind, lane, subject, flags } = table.columns
   return place => {
-    if (hasKind[kind[place]!] === 0 || hasLane[lane[place]!] === 0) return false
-    if ((hasKey === null && wanted === null) || ABOUT_ALL.includes(kind[place]!)) return true
-    return kind[place] === PACKET ? subject[place] === wanted : hasKey?.[subject[place]!] === 1
+    if (place === selected) return true
+    const its = kind[place]!
+    if (hasKind[its] === 0 || hasLane[lane[place]!] === 0 || (flags[place]! & hidden) !== 0) return false
+    if (hasAnySubject || its === FAULT || its === GAP) return true
+    const text = subject[place]!
+    if (its === PACKET) return text === wanted
+    if (key === undefined) return false
+    hasKey[text] ||= texts[text]!.includes(key) ? 1 : -1
+    return hasKey[text] === 1
   }
 }
 
@@ -42,16 +57,17 @@ export function collect(
  * of events that are not shown.
  * @param shown - places in rising order
  */
-export function rowsOf(table: EventTable, shown: readonly number[]): number[] {
+export function rowsOf(table: EventTable, laneCount: number, shown: readonly number[]): number[] {
   if (shown.length === 0) return []
+  const { lane: lanes, from } = table.columns
   const start = shown[0]!
   // For each event and each lane: the number of rows that it follows from.
   const after = new Uint16Array(shown.at(-1)! - start + 1)
-  const laneAfter = new Uint16Array(table.lanes.texts.length)
+  const laneAfter = new Uint16Array(laneCount)
   const rows: number[] = []
   for (let place = start, row = 0; rows.length < shown.length; place++) {
-    const lane = table.lane[place]!
-    const sender = table.senderOf(place)
+    const lane = lanes[place]!
+    const sender = follow(from, place)
     let count = Math.max(laneAfter[lane]!, sender < start ? 0 : after[sender - start]!)
     if (place === shown[rows.length]) {
       row = Math.max(row, count)
@@ -64,23 +80,29 @@ export function rowsOf(table: EventTable, shown: readonly number[]): number[] {
 }
 
 /** How each shown event stands to the selected one, by Lamport's "happened before". */
-export function relationsOf(table: EventTable, shown: readonly number[], selected: number): Relation[] {
+export function relationsOf(
+  table: EventTable,
+  laneCount: number,
+  shown: readonly number[],
+  selected: number,
+): Relation[] {
+  const { lane: lanes, from } = table.columns
   const start = Math.min(selected, shown[0] ?? selected)
   const end = Math.max(selected, shown.at(-1) ?? selected)
   const isTied = new Uint8Array(end - start + 1)
-  const isLaneTied = new Uint8Array(table.lanes.texts.length)
+  const isLaneTied = new Uint8Array(laneCount)
   isTied[selected - start] = 1
   for (let place = selected; place >= start; place--) {
-    const lane = table.lane[place]!
+    const lane = lanes[place]!
     if ((isTied[place - start]! | isLaneTied[lane]!) === 0) continue
     isTied[place - start] = isLaneTied[lane] = 1
-    const sender = table.senderOf(place)
+    const sender = follow(from, place)
     if (sender >= start) isTied[sender - start] = 1
   }
-  isLaneTied.fill(0)[table.lane[selected]!] = 1
+  isLaneTied.fill(0)[lanes[selected]!] = 1
   for (let place = selected + 1; place <= end; place++) {
-    const lane = table.lane[place]!
-    const sender = table.senderOf(place)
+    const lane = lanes[place]!
+    const sender = follow(from, place)
     if (isLaneTied[lane] === 1 || (sender >= selected && isTied[sender - start] === 1))
       isTied[place - start] = isLaneTied[lane] = 1
   }

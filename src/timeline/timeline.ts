@@ -1,113 +1,98 @@
 /** All events of a lab on one axis. It takes entries, and answers the page's questions. */
-import {
-  type Extent,
-  LAB_LANE,
-  type Moment,
-  type PlumbingAnswer,
-  type RowsAnswer,
-  type RowsQuestion,
-  type ShownEvent,
-  type WhyAnswer,
+import type {
+  Extent,
+  Moment,
+  PlumbingAnswer,
+  RowsAnswer,
+  RowsQuestion,
+  ShownEvent,
+  WhyAnswer,
 } from './answers.ts'
-import { Describer, dissectEntry } from './describe.ts'
-import type { EventEntry, MarkEntry, Outline, PacketEntry, TimelineEntry } from './entries.ts'
-import { EventTable } from './event-table.ts'
-import { Moments } from './moments.ts'
+import { Conditions } from './conditions.ts'
+import { Describer } from './describe.ts'
+import type { FaultEntry, FindingEntry, MarkEntry, Outline, TimelineEntry } from './entries.ts'
+import { BODY_BYTES_MAX, bodyOfEntry, EVENT_KINDS, EventTable, type KeptEntry } from './event-table.ts'
+import { Lanes } from './lanes.ts'
+import { momentOf } from './moments.ts'
+import { PacketLog } from './packet-log.ts'
+import { RecentMap } from './recent-map.ts'
 import { collect, matcherOf, relationsOf, rowsOf } from './rows.ts'
-import { CauseFinder } from './why.ts'
+import { Samples } from './samples.ts'
+import { explain } from './why.ts'
 
 /** Events of an answer on each side of the one that is asked for. */
 const SHOWN_AROUND = 100
 const FINDINGS_SHOWN = 20
+/** Names of marks to which later marks can still refer. */
+const NAMES_KEPT = 65_536
+/** Longest text and key of an event, in characters. The rest is cut off. */
+const TEXT_MAX = 2_000
+const KEY_MAX = 256
 
 export class Timeline {
   readonly outline: Outline
-  private readonly table = new EventTable()
+  private readonly table: EventTable
+  private readonly lanes: Lanes
+  private readonly packets: PacketLog
   private readonly describer: Describer
-  private readonly moments: Moments
-  /** Ids of sent packets by their identity, and of marks by their name. */
-  private readonly sent = new Map<string, number>()
-  private readonly named = new Map<string, number>()
+  private readonly conditions = new Conditions()
+  private readonly samples = new Samples()
+  /** Ids of marks by their name. */
+  private readonly named = new RecentMap<string, number>(NAMES_KEPT)
   private readonly findings: number[] = []
   private leftOut = 0
 
-  constructor(outline: Outline) {
+  /** @param capacity - most events that are kept */
+  constructor(outline: Outline, capacity?: number) {
     this.outline = outline
-    this.describer = new Describer(outline, this.table)
-    this.moments = new Moments(outline)
+    this.table = new EventTable(capacity)
+    this.lanes = new Lanes(outline)
+    this.packets = new PacketLog(outline, this.table, this.lanes)
+    this.describer = new Describer(this.table, this.lanes, this.packets)
+    // A link's own impairment is in force before the first event.
+    for (const { name, impair: options } of outline.links)
+      if (options !== null)
+        this.conditions.addFault(-1, { type: 'fault', us: 0, action: 'impair', targets: [name], options })
   }
 
-  /** @param entries - in an order in which each message is sent before it arrives */
+  /**
+   * An entry of a node that the outline lacks counts as left out.
+   * @param entries - in an order in which each message is sent before it arrives
+   */
   add(entries: readonly TimelineEntry[]): void {
     const { describer } = this
     for (const entry of entries) {
       if (Number.isNaN(describer.startUs)) describer.startUs = entry.us
       describer.endUs = Math.max(describer.endUs, entry.us)
-      if (entry.type === 'counts' || entry.type === 'plumbing') this.moments.addSample(entry)
-      else this.addEvent(entry)
+      if (entry.type === 'fault') this.addFault(entry)
+      else if (entry.type === 'finding') this.addFinding(entry)
+      else this.addOfNode(entry, this.lanes.ofNode(entry.node))
     }
-  }
-
-  private addEvent(entry: EventEntry): void {
-    const { table } = this
-    switch (entry.type) {
-      case 'packet':
-        return this.addPacket(entry)
-      case 'mark':
-        return this.addMark(entry)
-      case 'gap':
-        this.leftOut += entry.count
-        return void table.add(entry, entry.node, 'gap', '', -1)
-      case 'finding':
-        return void this.findings.push(table.add(entry, LAB_LANE, 'finding', entry.key ?? '', -1))
-      case 'fault': {
-        const lane = this.outline.nodes.find(({ name }) => name === entry.targets[0])?.name ?? LAB_LANE
-        return this.moments.addChange(table.add(entry, lane, 'fault', '', -1), entry)
-      }
-    }
-  }
-
-  private addPacket(entry: PacketEntry): void {
-    const packet = dissectEntry(entry)
-    const from = entry.isSent ? -1 : (this.sent.get(packet.identity) ?? -1)
-    const id = this.table.add(entry, entry.node, 'packet', this.describer.connectionOf(packet), from)
-    if (entry.isSent) this.sent.set(packet.identity, id)
-  }
-
-  private addMark(entry: MarkEntry): void {
-    const { table } = this
-    const causes = (entry.because ?? []).map(name => this.named.get(name) ?? -1)
-    const from = causes.find(id => id >= table.first && table.laneOf(id - table.first) !== entry.node) ?? -1
-    const id = table.add(entry, entry.node, entry.kind, entry.key ?? '', from)
-    if (entry.name !== undefined) this.named.set(entry.name, id)
-    if (entry.role !== undefined) this.moments.addChange(id, entry)
   }
 
   get extent(): Extent {
     const { table, describer, leftOut } = this
     const seconds = describer.secondsOf(describer.endUs)
-    const kinds = [...table.kinds]
+    const kinds = EVENT_KINDS.filter((_, kind) => (table.kindBits >> kind) & 1)
     return { first: table.first, last: table.first + table.length - 1, seconds, leftOut, kinds }
   }
 
   latestFindings(): ShownEvent[] {
     const { first } = this.table
-    return this.findings
-      .slice(-FINDINGS_SHOWN)
-      .flatMap(id => (id < first ? [] : this.describer.show(id - first)))
+    return this.findings.flatMap(id => (id < first ? [] : this.describer.show(id - first)))
   }
 
   rows({ around, selected, ...filter }: RowsQuestion): RowsAnswer {
     const { table } = this
-    const chosen = this.placeOf(selected)
-    const passes = matcherOf(table, filter)
-    const matches = (place: number): boolean => place === chosen || passes(place)
+    const { names } = this.lanes
+    const chosen = this.keptPlaceOf(selected)
+    const matches = matcherOf(table, names, filter, chosen ?? -1)
     const middle = this.placeOf(around) ?? table.length - 1
     const earlier = collect(table, matches, middle, -1, SHOWN_AROUND + 1)
     const later = collect(table, matches, middle + 1, 1, SHOWN_AROUND + 1)
     const shown = [...earlier.slice(0, SHOWN_AROUND).reverse(), ...later.slice(0, SHOWN_AROUND)]
-    const rows = rowsOf(table, shown)
-    const relations = chosen === null ? null : relationsOf(table, shown, chosen)
+    const rows = rowsOf(table, names.length, shown)
+    const relations = chosen === null ? null : relationsOf(table, names.length, shown, chosen)
     return {
       events: shown.map((place, at) => ({
         ...this.describer.show(place),
@@ -119,38 +104,95 @@ export class Timeline {
     }
   }
 
-  /** @returns null while there are no events */
+  /** @returns null for an event that is not kept */
   why(id: number): WhyAnswer | null {
-    const { table, describer } = this
-    const place = this.placeOf(id)
-    if (place === null) return null
-    const entry = table.entries[place]!
-    const details = entry.type === 'packet' ? dissectEntry(entry).fields : []
-    return {
-      event: describer.show(place),
-      summary: describer.show(place).text,
-      details,
-      causes: new CauseFinder(table, describer).causesOf(place),
-    }
+    const { outline, table, lanes, conditions, describer } = this
+    const place = this.keptPlaceOf(id)
+    return place === null ? null : explain({ outline, table, lanes, conditions, describer }, place)
   }
 
   /** @param id - the newest event by default */
   moment(id?: number): Moment {
     const us = this.usOf(id)
-    return { seconds: this.describer.secondsOf(us), ...this.moments.at(id ?? Number.POSITIVE_INFINITY, us) }
+    const { first, length } = this.table
+    const conditions = this.conditions.at(first + (this.placeOf(id) ?? length))
+    return { seconds: this.describer.secondsOf(us), ...momentOf(this.outline, conditions, this.samples, us) }
   }
 
   plumbing(node: string, id?: number): PlumbingAnswer {
-    return this.moments.plumbingAt(node, this.usOf(id))
+    return this.samples.plumbingAt(node, this.usOf(id))
+  }
+
+  private addOfNode(entry: Exclude<TimelineEntry, FaultEntry | FindingEntry>, lane: number): void {
+    if (lane === 0) return void this.leftOut++
+    if (entry.type === 'gap') this.packets.noteGap(lane, entry.us)
+    // Counts may come from the kernel, so they do not show that the node is watched.
+    else if (entry.type !== 'counts') this.packets.noteReport(lane, entry.us)
+    switch (entry.type) {
+      case 'packet':
+        return this.packets.add(entry, lane)
+      case 'mark':
+        return this.addMark(entry, lane)
+      case 'gap':
+        this.leftOut += entry.count
+        return void this.keep(entry, lane)
+      case 'counts':
+        return this.samples.addCounts(entry)
+      case 'plumbing':
+        return this.samples.addPlumbing(entry)
+    }
+  }
+
+  private addMark({ name, because = [], key, ...mark }: MarkEntry, lane: number): void {
+    const { table } = this
+    const causes = because.flatMap(one => this.named.get(one) ?? [])
+    const id = this.keep({ ...mark, text: mark.text.slice(0, TEXT_MAX), causes }, lane, key)
+    if (id < 0) return
+    const { first, columns } = table
+    const from = causes.find(cause => cause >= first && columns.lane[cause - first] !== lane)
+    if (from !== undefined) columns.from[id - first] = id - from
+    if (name !== undefined) this.named.set(name, id)
+    if (mark.role !== undefined) this.conditions.addRole(id, mark.node, mark.role)
+  }
+
+  private addFault(entry: FaultEntry): void {
+    const lane = entry.action === 'partition' ? 0 : this.lanes.ofNode(entry.targets[0] ?? '')
+    const id = this.keep(entry, lane)
+    if (id < 0) return
+    this.conditions.addFault(id, entry)
+    if (entry.action === 'start' || entry.action === 'restart') this.packets.noteStart(lane, entry.us)
+  }
+
+  private addFinding({ key, ...finding }: FindingEntry): void {
+    const id = this.keep({ ...finding, text: finding.text.slice(0, TEXT_MAX) }, 0, key)
+    if (this.findings.push(id) > FINDINGS_SHOWN) this.findings.shift()
+  }
+
+  /** @returns the id; -1 for an event that is too large, and is left out */
+  private keep(entry: KeptEntry, lane: number, key = ''): number {
+    const body = bodyOfEntry(entry)
+    if (body.length > BODY_BYTES_MAX) {
+      this.leftOut++
+      return -1
+    }
+    const kind = EVENT_KINDS.indexOf(entry.type === 'mark' ? entry.kind : entry.type)
+    const place = this.table.add(entry.us, lane, kind, key.slice(0, KEY_MAX), body)
+    return this.table.first + place
   }
 
   private usOf(id: number | undefined): number {
-    return this.table.entries[this.placeOf(id) ?? -1]?.us ?? this.describer.endUs
+    const place = this.placeOf(id)
+    return place === null ? this.describer.endUs : this.table.columns.us[place]!
   }
 
   /** The place of the kept event that is nearest to an id. */
   private placeOf(id: number | undefined): number | null {
     const { first, length } = this.table
     return id === undefined || length === 0 ? null : Math.min(length - 1, Math.max(0, id - first))
+  }
+
+  private keptPlaceOf(id: number | undefined): number | null {
+    const place = this.placeOf(id)
+    return place !== null && this.table.first + place === id ? place : null
   }
 }

@@ -3,7 +3,8 @@ import { type CopyContext, copyBytes, type Memory, makeCopyCounts } from '../../
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { PacketEntry } from '../../timeline/entries.ts'
 
-export const HEAD_BYTES = 160
+/** Bytes that are kept of each packet: enough for the timeline to name a message of Raft. */
+export const HEAD_BYTES = 240
 /** Most bytes of one copy. A longer one would create a view. */
 const PIECE_BYTES = 96
 

@@ -1,0 +1,80 @@
+/** Searches among the events before one. All searches for one question share a bound. */
+import { type EventTable, HAS_PAYLOAD, PACKET, SENT } from './event-table.ts'
+import { isSamePacket } from './sendings.ts'
+
+/** Most events that one search looks at, and that all of them do. */
+const SEARCH_STEPS_MAX = 300_000
+const STEPS_MAX = 1_000_000
+/** Most events that a search for all returns. */
+const FOUND_MAX = 10_000
+
+type PlaceTest = (place: number) => boolean
+
+export class Lookback {
+  private readonly table: EventTable
+  private stepsLeft = STEPS_MAX
+
+  constructor(table: EventTable) {
+    this.table = table
+  }
+
+  /** The latest place between two others that passes a test; -1 for none. */
+  latest(before: number, after: number, test: PlaceTest): number {
+    const end = Math.max(after, before - 1 - Math.min(SEARCH_STEPS_MAX, this.stepsLeft))
+    let place = before - 1
+    while (place > end && !test(place)) place--
+    this.stepsLeft -= before - 1 - place
+    return place > end ? place : -1
+  }
+
+  /** As {@link latest}, among the events since a time. */
+  since(before: number, sinceUs: number, test: PlaceTest): number {
+    const { us } = this.table.columns
+    const place = this.latest(before, -1, at => us[at]! < sinceUs || test(at))
+    return place >= 0 && us[place]! >= sinceUs ? place : -1
+  }
+
+  /** All places between two others that pass a test, the latest first. */
+  all(before: number, after: number, test: PlaceTest): number[] {
+    const places: number[] = []
+    this.latest(before, after, place => test(place) && places.push(place) === FOUND_MAX)
+    return places
+  }
+
+  /** @param direction - `SENT`, or 0 for a received packet */
+  isPacket(place: number, lane: number, direction: number): boolean {
+    const { columns } = this.table
+    return (
+      columns.lane[place] === lane &&
+      columns.kind[place] === PACKET &&
+      (columns.flags[place]! & SENT) === direction
+    )
+  }
+
+  /** True for a packet between two nodes that has a payload. */
+  isData(place: number, lane: number, peer: number, direction: number): boolean {
+    const { table } = this
+    return (
+      this.isPacket(place, lane, direction) &&
+      table.columns.peer[place] === peer &&
+      table.has(place, HAS_PAYLOAD)
+    )
+  }
+
+  /** The sending of a received packet at the node that made it, also behind routers; -1 if it is not known. */
+  originOf(receipt: number, lane: number): number {
+    const { table } = this
+    const { subject, lane: lanes } = table.columns
+    let sending = table.senderOf(receipt)
+    while (sending >= 0 && lanes[sending] !== lane) {
+      const [router, head] = [lanes[sending]!, table.headAt(sending)]
+      const isSame = (at: number): boolean =>
+        subject[at] === subject[receipt] &&
+        this.isPacket(at, router, 0) &&
+        isSamePacket(table.headAt(at), head)
+      const passed = this.latest(sending, -1, isSame)
+      sending = passed < 0 ? -1 : table.senderOf(passed)
+    }
+    return sending
+  }
+}

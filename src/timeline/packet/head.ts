@@ -1,0 +1,135 @@
+/** The numbers in the first bytes of an IP packet. A byte that is missing reads as 0, so nothing here throws. */
+import { addressText } from '../../base/address-bytes.ts'
+import { i32, u16 } from '../../base/bytes.ts'
+import * as wire from '../../base/wire.ts'
+
+/** `protocol` of bytes that are no IP packet. */
+export const NO_PROTOCOL = -1
+
+const IPV4_TTL = 8
+const IPV6_HOP_LIMIT = 7
+const EXTENSIONS: readonly number[] = [wire.NH_HOP_BY_HOP, wire.NH_ROUTING, wire.NH_DESTINATION]
+const TRANSPORT_HEADER_SIZES: ReadonlyMap<number, number> = new Map([
+  [wire.IPPROTO_TCP, wire.TCP_HEADER_SIZE],
+  [wire.IPPROTO_UDP, wire.UDP_HEADER_SIZE],
+  [wire.IPPROTO_ICMP, wire.ICMP_HEADER_SIZE],
+  [wire.IPPROTO_ICMPV6, wire.ICMP_HEADER_SIZE],
+])
+
+export class PacketHead {
+  readonly bytes: Uint8Array
+  /** Size of the whole packet. */
+  readonly size: number
+  readonly version: number
+  readonly protocol: number = NO_PROTOCOL
+  /** Time to live, or hop limit. */
+  readonly hops: number = 0
+  readonly identification: number = 0
+  readonly fragmentOffset: number = 0
+  readonly hasMoreFragments: boolean = false
+  readonly transportAt: number = 0
+  /** True if the head has the fixed part of a TCP, UDP or ICMP header. */
+  readonly hasTransport: boolean = false
+  readonly payloadAt: number = 0
+
+  constructor(bytes: Uint8Array, size: number) {
+    this.bytes = bytes
+    this.size = size
+    this.version = bytes[0]! >> 4
+    let at = this.version === 4 ? (bytes[0]! & 15) * 4 : this.version === 6 ? wire.IPV6_HEADER_SIZE : 0
+    if (at < wire.IPV4_HEADER_SIZE || at > bytes.length) return
+    if (this.version === 4) {
+      const fragment = u16(bytes, wire.IPV4_FRAGMENT)
+      this.protocol = bytes[wire.IPV4_PROTOCOL]!
+      this.hops = bytes[IPV4_TTL]!
+      this.identification = u16(bytes, wire.IPV4_IDENTIFICATION)
+      this.fragmentOffset = (fragment & wire.IPV4_OFFSET_MASK) * 8
+      this.hasMoreFragments = (fragment & wire.IPV4_MF) !== 0
+    } else {
+      this.protocol = bytes[wire.IPV6_NEXT_HEADER]!
+      this.hops = bytes[IPV6_HOP_LIMIT]!
+      for (; EXTENSIONS.includes(this.protocol) && at + 2 <= bytes.length; at += (bytes[at + 1]! + 1) * 8)
+        this.protocol = bytes[at]!
+      if (this.protocol === wire.NH_FRAGMENT && at + wire.FRAGMENT_HEADER_SIZE <= bytes.length) {
+        const fragment = u16(bytes, at + wire.FRAGMENT_OFFSET)
+        this.protocol = bytes[at]!
+        this.identification = i32(bytes, at + wire.FRAGMENT_IDENTIFICATION) >>> 0
+        this.fragmentOffset = fragment & wire.FRAGMENT_OFFSET_MASK
+        this.hasMoreFragments = (fragment & 1) !== 0
+        at += wire.FRAGMENT_HEADER_SIZE
+      }
+    }
+    this.transportAt = this.payloadAt = at
+    const fixed = TRANSPORT_HEADER_SIZES.get(this.protocol)
+    if (fixed === undefined || this.fragmentOffset > 0 || at + fixed > bytes.length) return
+    this.hasTransport = true
+    this.payloadAt += this.isTcp ? Math.max(fixed, (bytes[at + wire.TCP_DATA_OFFSET]! >> 4) * 4) : fixed
+  }
+
+  get isTcp(): boolean {
+    return this.hasTransport && this.protocol === wire.IPPROTO_TCP
+  }
+
+  get hasPorts(): boolean {
+    return this.hasTransport && (this.protocol === wire.IPPROTO_TCP || this.protocol === wire.IPPROTO_UDP)
+  }
+
+  /** Offset of the source address. The destination follows it. */
+  get addressAt(): number {
+    return this.version === 4 ? wire.IPV4_SOURCE : wire.IPV6_SOURCE
+  }
+
+  get addressBytes(): number {
+    return this.version === 4 ? 4 : 16
+  }
+
+  get source(): string {
+    return this.addressFrom(this.addressAt)
+  }
+
+  get destination(): string {
+    return this.addressFrom(this.addressAt + this.addressBytes)
+  }
+
+  /** 0 if the protocol has no ports. */
+  get sourcePort(): number {
+    return this.hasPorts ? u16(this.bytes, this.transportAt) : 0
+  }
+
+  get destinationPort(): number {
+    return this.hasPorts ? u16(this.bytes, this.transportAt + 2) : 0
+  }
+
+  /** Size of the whole payload, of which {@link payload} is the beginning. */
+  get payloadBytes(): number {
+    return Math.max(0, this.size - this.payloadAt)
+  }
+
+  get payload(): Uint8Array {
+    return this.bytes.subarray(this.payloadAt)
+  }
+
+  /** TCP's flags; 0 for other protocols. */
+  get flags(): number {
+    return this.isTcp ? this.bytes[this.transportAt + wire.TCP_FLAGS]! : 0
+  }
+
+  /** TCP's sequence number, as a signed word. */
+  get sequence(): number {
+    return i32(this.bytes, this.transportAt + wire.TCP_SEQUENCE)
+  }
+
+  /** Sequence numbers that a TCP segment takes; 0 for other protocols. */
+  get sequenceCount(): number {
+    const { flags } = this
+    return this.isTcp ? this.payloadBytes + Math.sign(flags & wire.SYN) + Math.sign(flags & wire.FIN) : 0
+  }
+
+  get isBareAck(): boolean {
+    return (this.flags & (wire.ACK | wire.RST)) === wire.ACK && this.sequenceCount === 0
+  }
+
+  private addressFrom(at: number): string {
+    return this.protocol === NO_PROTOCOL ? '?' : addressText(this.bytes.subarray(at, at + this.addressBytes))
+  }
+}
