@@ -55,12 +55,17 @@ describe('a simulation as fast as possible', () => {
   })
 
   it('reports a number that came twice before the end, and sums up at the end', async () => {
-    const feed = new FollowedFeed(fastSimFeed(example('split-brain'), 7))
+    const counters = ['a', 'b'].map(
+      name => `at 0s: count ${name} ${name} ${name === 'a' ? 'b' : 'a'} majority=no`,
+    )
+    const text = `version: 1\nname: x\ndefaults: {node: {services: {store: {directory: d}}}}\nnodes: {a: , b: }
+links: [a -- b]\nevents: [at 0s: cut a--b, ${counters.join(', ')}]`
+    const feed = new FollowedFeed(fastSimFeed(parseLab('f', text, { mode: 'sim' }), 2))
     await feed.ended
-    const [early, ...sums] = feed.all('finding')
-    expect(early).toMatchObject({ isProblem: true, text: expect.stringContaining('1 of them twice') })
-    expect(early!.us).toBeLessThan(7e6)
-    expect(sums.map(({ isProblem }) => isProblem).sort()).toEqual([false, true])
+    expect(feed.all('finding').map(({ us, text, isProblem }) => [us < 2e6, isProblem, text])).toEqual([
+      [true, true, 'a, b counted in a, b: 2 numbers, 1 of them twice: 1'],
+      [false, true, 'a, b counted in a, b: 4 numbers, 2 of them twice: 1, 2'],
+    ])
   })
 })
 

@@ -1,6 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { runLine } from '../../../test/support/cli/run-line.ts'
@@ -32,7 +33,7 @@ async function show(line: string) {
   const ask = async <T>(path: string): Promise<T> =>
     (await fetch(`http://127.0.0.1:${port}/api/${path}`)).json() as T
   const when = (condition: (now: NowAnswer) => boolean) =>
-    until(() => ask<NowAnswer>('now').then(condition, () => false))
+    until(() => delay(50).then(() => ask<NowAnswer>('now').then(condition, () => false)))
   return { ask, when, stop, port }
 }
 
