@@ -43,6 +43,8 @@ const REPEATS = [
   'test/lab/campus.test.ts',
   // Labs with several processors in a node; test/interop/one-node.test.ts has such a node alone.
   'test/lab/processors.test.ts',
+  // Every action of the map in a browser; test/page/map.test.ts cuts a link.
+  'test/page/map-actions.test.ts',
   // Upgrades of real processes; test/centre has a keeper with its child, and upgrades in virtual time.
   'test/lab/upgrades.test.ts',
 ]

@@ -10,25 +10,40 @@ const LEADING = /^(leader|master|coordinator|elected|active|holder)\b/
 
 export const KIND_TEXTS = { stack: 'node', linux: 'kernel host', switch: 'switch' } as const
 
-/** The number of a node's group in a partition. The nodes that no group names form one more. */
-export function groupOf({ partition }: Moment, node: string): number {
-  const group = partition?.findIndex(names => names.includes(node)) ?? 0
-  return group < 0 ? partition!.length : group
+interface Grouping {
+  /** The number of each node's group. The nodes that no group names form one more. */
+  readonly groups: ReadonlyMap<string, number>
+  readonly sizes: readonly number[]
 }
 
-export const isAlone = (moment: Moment, node: string): boolean =>
-  moment.partition !== null &&
-  Object.keys(moment.nodes).every(other => other === node || groupOf(moment, other) !== groupOf(moment, node))
+/** Each node and cable asks for the grouping, so it is made once for a moment. */
+const groupings = new WeakMap<Moment, Grouping>()
 
-/** The node's place in a partition. Empty if there is none, or if it only cuts single nodes off from this one's group. */
+function groupingOf(moment: Moment): Grouping {
+  const known = groupings.get(moment)
+  if (known !== undefined) return known
+  const named = moment.partition ?? []
+  const groups = new Map(Object.keys(moment.nodes).map(node => [node, named.length]))
+  for (const [group, nodes] of named.entries()) for (const node of nodes) groups.set(node, group)
+  const grouping = {
+    groups,
+    sizes: [...named.map(({ length }) => length), groups.size - named.flat().length],
+  }
+  groupings.set(moment, grouping)
+  return grouping
+}
+
+const groupOf = (moment: Moment, node: string): number => groupingOf(moment).groups.get(node) ?? 0
+
+export const isAlone = (moment: Moment, node: string): boolean =>
+  moment.partition !== null && groupingOf(moment).sizes[groupOf(moment, node)] === 1
+
+/** The node's place in a partition. Empty if there is none, or if all nodes outside its group are alone. */
 export function groupText(moment: Moment, node: string): string {
-  if (moment.partition === null) return ''
   if (isAlone(moment, node)) return 'cut off'
-  const group = groupOf(moment, node)
-  const isSplit = Object.keys(moment.nodes).some(
-    other => groupOf(moment, other) !== group && !isAlone(moment, other),
-  )
-  return isSplit ? `group ${group + 1}` : ''
+  return groupingOf(moment).sizes.filter(size => size > 1).length > 1
+    ? `group ${groupOf(moment, node) + 1}`
+    : ''
 }
 
 export const rolesText = (roles: NodeState['roles']): string =>

@@ -1,0 +1,56 @@
+/** Every kind of action of the map and the plumbing, on a lab that runs. */
+import { expect, it, onTestFinished } from 'vitest'
+import { findBrowser, startBrowser, visit } from './browser.ts'
+import { expectAccessible, open, press, runningLab, spot, textOf } from './map-user.ts'
+
+it.skipIf(findBrowser('chrome') === null)(
+  'breaks and mends a lab that runs, pushes a module and captures',
+  async () => {
+    const browser = await startBrowser()
+    onTestFinished(() => browser.close())
+    const page = await visit(browser, runningLab(), { isDark: true })
+    const does = async (on: string, button: string, then: string): Promise<void> => {
+      await open(page, on)
+      await press(page, button)
+      await page.waitForSelector(spot(then))
+      await page.waitForSelector('.card', { hidden: true })
+    }
+    await does('link b--c', 'Cut c → b', 'link b--c, cut from c')
+    await does('link b--c', 'Join', 'link b--c, works')
+    await does('node c', 'Kill', 'node c, dead')
+    await does('node c', 'Start', 'node c, runs')
+    await does('node c', 'Cut c off', 'link b--c, cut by a partition')
+    await does('node c', 'Heal', 'link b--c, works')
+
+    await open(page, 'link b--c')
+    await page.locator('[name=loss]').fill('much')
+    await page.keyboard.press('Enter')
+    await page.waitForSelector('.card [role=alert]::-p-text(much)')
+    await expectAccessible(page)
+    await page.locator('[name=loss]').fill('5 %')
+    await page.keyboard.press('Enter')
+    await page.waitForSelector(spot('link b--c, impaired: loss 5%'))
+    await page.waitForSelector('.card', { hidden: true })
+
+    await open(page, 'node a')
+    await press(page, 'Show plumbing')
+    await open(page, 'joint of eth0 below ip')
+    await (await page.waitForSelector('[name=module]'))!.select('impair')
+    await page.type('[name=options]', 'delay=7ms\n')
+    await page.waitForSelector('.card', { hidden: true })
+    await open(page, 'module impair of eth0')
+    await page.waitForSelector('.card dd::-p-text(7)')
+    await press(page, 'Remove')
+    await page.waitForSelector(spot('module impair'), { hidden: true })
+
+    await open(page, 'joint of eth0 below ip')
+    await press(page, 'Capture here')
+    await page.waitForSelector('.capture ::-p-text(KiB)')
+    await press(page, 'Stop')
+    await page.waitForSelector('.capture a[download="a-eth0.pcapng"]')
+    expect(await textOf(page, '.capture')).toMatch(/^Captured [1-9]\d* packets on eth0 of a/)
+    await page.waitForSelector(spot('module capture'), { hidden: true })
+    await press(page, 'Map')
+    await page.waitForSelector(`${spot('node a')}:focus`)
+  },
+)
