@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import * as v from 'valibot'
 import { StackError } from '../base/errors.ts'
 import { readTextFile } from '../host/text-file.ts'
 import { writeError } from '../host/write-error.ts'
@@ -11,8 +10,6 @@ import { type PartName, partFile } from './parts.ts'
 export type PartState = 'not begun' | 'begun' | 'passed' | 'changed since'
 
 const VERSION = 1
-/** `passed` has, by part, the fingerprint of the file that passed. */
-const PROGRESS = v.object({ version: v.literal(VERSION), passed: v.record(v.string(), v.string()) })
 
 export class StudentFolder {
   readonly path: string
@@ -69,16 +66,23 @@ export class StudentFolder {
     }
   }
 
-  private readPassed(): Readonly<Record<string, string>> {
+  /** The fingerprints of the files that passed, by part. */
+  private readPassed(): Readonly<Record<string, unknown>> {
     if (!existsSync(this.progressPath)) return {}
-    const text = readTextFile(this.progressPath)
-    try {
-      return v.parse(PROGRESS, JSON.parse(text)).passed
-    } catch (cause) {
-      throw new StackError('ERR_BAD_CONFIG', `${this.progressPath} is damaged, or from a later Putnext`, {
-        cause,
-        hint: 'remove it, and run "putnext course check": your exercises are in the other files',
-      })
-    }
+    const passed = passedIn(readTextFile(this.progressPath))
+    if (passed !== null) return passed
+    throw new StackError('ERR_BAD_CONFIG', `${this.progressPath} is damaged, or from a later Putnext`, {
+      hint: 'remove it, and run "putnext course check": your exercises are in the other files',
+    })
+  }
+}
+
+/** @returns null unless the text is a progress file of this version */
+function passedIn(text: string): Record<string, unknown> | null {
+  try {
+    const { version, passed } = JSON.parse(text)
+    return version === VERSION && typeof passed === 'object' ? passed : null
+  } catch {
+    return null
   }
 }
