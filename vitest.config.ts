@@ -23,7 +23,7 @@ const REPEATS = [
   // Faults of real processes; test/campaigns has the same faults, and store-kill.test.ts real processes.
   'test/interop/cluster-faults.test.ts',
   // More loads in the frame that the benchmarks of TCP and copies use.
-  'test/interop/bench-{http,names,processors,rpc,store,udp,wireguard}.test.ts',
+  'test/interop/bench-{http,names,processors,rpc,store,udp,watch,wireguard}.test.ts',
   // Large programs of others on interfaces that smaller peers test on every run.
   'test/interop/{kubernetes,mapreduce-engines,unchanged-programs}.test.ts',
   // A browser draws the report; src/bench/report tests its content.

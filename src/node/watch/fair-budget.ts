@@ -40,7 +40,7 @@ export class FairBudget {
   refill(nowUs: number): void {
     if (nowUs - this.refilledUs < REFILL_US) return
     const { spent, size } = this
-    const kept = Math.exp((((this.refilledUs - nowUs) / 1e6) * size.perSecond) / size.burst)
+    const kept = size.burst / (size.burst + ((nowUs - this.refilledUs) / 1e6) * size.perSecond)
     this.refilledUs = nowUs
     this.left = size.burst * ITEM
     for (let flow = 0; flow < spent.length; flow++) {

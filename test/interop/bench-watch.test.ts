@@ -1,0 +1,17 @@
+/** `putnext bench watch` runs and gives figures. Their size is not judged here. */
+import { expect, it } from 'vitest'
+import { run } from '../../src/bench/watch.ts'
+import { missing, titled } from '../../src/host/testing/requirements.ts'
+
+const reason = missing('shim', 'namespaces', 'tun')
+
+it.skipIf(reason !== '')(
+  titled('bench watch compares two watched nodes with one that is not', reason),
+  async () => {
+    const { requirements } = await run({ rounds: 1, seconds: 0.2, warmupSeconds: 2 })
+    expect(requirements.map(({ limit, measured }) => [limit, measured > 0])).toEqual(
+      new Array(2).fill([{ atLeast: 0.95 }, true]),
+    )
+  },
+  180_000,
+)
