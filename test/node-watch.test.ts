@@ -5,7 +5,7 @@ import { milliseconds } from '../src/base/time.ts'
 import { impairModule } from '../src/driver/index.ts'
 import { EventLog } from '../src/node/event-log.ts'
 import { BUDGETS } from '../src/node/watch/event-tap.ts'
-import { NodeWatch, type WatchOptions } from '../src/node/watch/node-watch.ts'
+import { NodeWatch, type NodeWatchOptions } from '../src/node/watch/node-watch.ts'
 import { HEAD_BYTES } from '../src/node/watch/packet-ring.ts'
 import { UNNAMED_MAX } from '../src/node/watch/plumbing-look.ts'
 import { PLUMBING_US } from '../src/node/watch/stack-probe.ts'
@@ -36,7 +36,10 @@ beforeEach(() => {
 
 afterEach(() => stacks.close())
 
-function watch(options: Partial<WatchOptions> = {}, { runtime, link }: StackSide = stacks.client): NodeWatch {
+function watch(
+  options: Partial<NodeWatchOptions> = {},
+  { runtime, link }: StackSide = stacks.client,
+): NodeWatch {
   const node = { name: 'a', runtime, events, links: new Map([['wire0', { stream: link! }]]) }
   return new NodeWatch(node, {
     nowUs: () => stacks.clock.now(),

@@ -39,7 +39,7 @@ export interface WatchedNode extends ProbedStack {
   readonly whole?: { watch(options: TapOptions): OtherProbes } | null
 }
 
-export interface WatchOptions {
+export interface NodeWatchOptions {
   /** Reads the clock that all watched nodes share. */
   readonly nowUs: () => number
   readonly sink: EntrySink
@@ -52,7 +52,7 @@ export interface WatchOptions {
 /** A watch has no timer, so that a simulation runs the same with it: its owner calls {@link report}. */
 export class NodeWatch {
   private readonly node: WatchedNode
-  private readonly options: WatchOptions
+  private readonly options: NodeWatchOptions
   private readonly probe: StackProbe
   private readonly tap: EventTap
   private readonly stopListening: () => void
@@ -64,7 +64,7 @@ export class NodeWatch {
   private isClosed = false
 
   /** @throws StackError `ERR_BUSY` if the node has too many watches */
-  constructor(node: WatchedNode, options: WatchOptions) {
+  constructor(node: WatchedNode, options: NodeWatchOptions) {
     const { nowUs, sink, isPrompt = false, hiddenPort = node.config?.services.view?.port ?? -1 } = options
     const processors = node.processors?.count ?? 1
     const promptSink = isPrompt && processors === 1 ? sink : null
