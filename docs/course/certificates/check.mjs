@@ -9,7 +9,7 @@ export const labs = {
   expiry: 'lab.yaml',
   impostor: '../../examples/labs/attacks/3-man-in-the-middle.yaml',
 }
-export const opening = { filter: { kinds: ['call', 'trust', 'service', 'fault', 'finding'] } }
+export const opening = { filter: { kinds: ['trust', 'service', 'fault', 'finding'] } }
 
 const DAY_MS = 86_400_000
 const NOW = { nowMs: Date.UTC(2030, 0, 1), random: new HostRandom() }

@@ -22,4 +22,3 @@ events:
   - at 1s: call ben bank
   - at 1s: call mallory bank every=5s
   - at 2s: cut ben--authority for=13s
-  - at 25s: heal

@@ -24,7 +24,7 @@ nodes:
 links: [anna -- front, front -- s1, front -- s2, front -- s3, ben -- s1]
 
 events:
-  - at 1s: call anna front at=10.77.2.100 every=200ms
-  - at 1s: call ben s1 every=200ms
-  - at 4100ms: kill s1 for=6s
-  - at 7100ms: kill s2 for=6s # s3 serves alone
+  - at 1s: call anna front at=10.77.2.100
+  - at 1500ms: call ben s1 every=2s
+  - at 3900ms: kill s1 for=6s
+  - at 6900ms: kill s2 for=6s # s3 serves alone

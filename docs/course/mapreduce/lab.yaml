@@ -23,4 +23,4 @@ links:
 
 events:
   - at 1s: wordcount anna n1 n2 n3
-  - at 3s: kill n2 for=20s
+  - at 3s: kill n2 for=10s
