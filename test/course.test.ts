@@ -7,6 +7,7 @@ import { labsOf, loadMaterial, readLesson } from '../src/course/material.ts'
 import { PARTS, type PartName, partFile } from '../src/course/parts.ts'
 import { failureOf } from '../src/course/verdict.ts'
 import { PACKAGE_ROOT } from '../src/host/package-path.ts'
+import type { Topology } from '../src/lab/topology.ts'
 import { nightly } from './support/nightly.ts'
 
 // The course's files import the package as it is installed, so these tests need the compiled one.
@@ -19,6 +20,11 @@ const HOLE = /^ *\/\/ The hole begins\b.*?\/\/ The hole ends\b/gms
 const textOf = (part: PartName, name: string): string => readFileSync(partFile(part, name), 'utf8')
 const importCompiled = <T>(path: string): Promise<T> =>
   import(pathToFileURL(join(PACKAGE_ROOT, 'dist', path)).href)
+
+async function readLabs(part: PartName): Promise<Topology[]> {
+  const { readLab } = await importCompiled<typeof import('../src/lab/lab-file.ts')>('lab/lab-file.js')
+  return [...labsOf(part, await loadMaterial(part)).values()].map(path => readLab(path, { mode: 'sim' }))
+}
 
 /** Runs the checks on a student's text. @returns the message of the first one that fails; null if all hold */
 async function firstFailure(part: PartName, text: string): Promise<string | null> {
@@ -143,18 +149,23 @@ describe.skipIf(!compiled)(`the course${why}`, () => {
       expect(await firstFailure(part, textOf(part, 'solution.mjs'))).toBeNull()
     })
 
-    it('has labs that start in virtual time, with the nodes that the page opens', async () => {
-      const { readLab } = await importCompiled<typeof import('../src/lab/lab-file.ts')>('lab/lab-file.js')
-      const { Simulation } = await importCompiled<typeof import('../src/sim/lab.ts')>('sim/lab.js')
-      const material = await loadMaterial(part)
-      const { plumbing = [], filter } = material.opening ?? {}
-      for (const path of labsOf(part, material).values()) {
-        const simulation = await Simulation.start(readLab(path, { mode: 'sim' }), { say: () => {} })
-        const { names } = simulation.lab
-        await simulation.end()
-        expect(names).toEqual(expect.arrayContaining([plumbing, filter?.nodes ?? []].flat()))
-      }
+    it('has valid labs, with the nodes that the page opens', async () => {
+      const { plumbing = [], filter } = (await loadMaterial(part)).opening ?? {}
+      for (const { nodes } of await readLabs(part))
+        expect(nodes.map(({ name }) => name)).toEqual(
+          expect.arrayContaining([plumbing, filter?.nodes ?? []].flat()),
+        )
     })
+  })
+
+  // The first three labs load modules of the course. Other tests play the events of the later ones.
+  it.each([...PARTS.slice(0, 3), ...nightly(...PARTS.slice(3))])('%s has labs that start', async part => {
+    const { Simulation } = await importCompiled<typeof import('../src/sim/lab.ts')>('sim/lab.js')
+    for (const topology of await readLabs(part)) {
+      const simulation = await Simulation.start(topology, { say: () => {} })
+      expect(simulation.lab.names).toHaveLength(topology.nodes.length)
+      await simulation.end()
+    }
   })
 
   it.each(MISTAKES)('%s refuses a solution with "%s" as "%s"', async (part, right, wrong, message) => {
