@@ -89,6 +89,7 @@ for (const words of [
   'lab fault x kill x',
   'lab status x',
   'lab down x',
+  'view x',
   'mapreduce x -m cat -i / -o /x',
 ])
   spawnSync(process.execPath, [`${root}scripts/project/compile-bundle.mjs`, ...words.split(' ')], {

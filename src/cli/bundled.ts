@@ -17,13 +17,26 @@ const SHARING = new Set([
   'module',
   'run',
   'sim',
-  'view',
   'course start',
   'lab record',
   'lab up',
   'node boot',
   'node run',
 ])
+
+/** Larger files are no lab files. */
+const LAB_FILE_BYTES_MAX = 1_000_000
+
+/** True for a file that may name code of the user. `view` starts twice as fast from the bundle, so it looks first. */
+function mayLoadCode(path: string): boolean {
+  try {
+    const stat = statSync(path)
+    if (!stat.isFile() || stat.size > LAB_FILE_BYTES_MAX) return false
+    return /\b(?:app|own|modules?)["']?\s*:|\.[cm]?[jt]s\b/.test(readFileSync(path, 'latin1'))
+  } catch {
+    return false
+  }
+}
 
 interface Part {
   readonly exports: Record<string, unknown>
@@ -79,6 +92,7 @@ function openPart(name: string): Script | null {
 export function startBundled(words: readonly string[]): boolean {
   const [group = '', command = ''] = words.filter(word => !word.startsWith('-'))
   if (SHARING.has(group) || SHARING.has(`${group} ${command}`)) return false
+  if (group === 'view' && words.some(mayLoadCode)) return false
   let first: Script | null
   try {
     // Check for a stale bundle only in a git clone, because file times in an installed package are arbitrary.

@@ -8,6 +8,7 @@ import { dirname, join } from 'node:path'
 import { counted } from '../base/counted.ts'
 import { StackError } from '../base/errors.ts'
 import { HostMachine } from '../machine/host.ts'
+import { turnOf } from '../machine/machine.ts'
 import { checkNodeConfig, type NodeConfig } from '../node/config.ts'
 import type { ControlPort } from '../node/control.ts'
 import { EventLog } from '../node/event-log.ts'
@@ -144,6 +145,8 @@ export class InprocLab implements LiveLab {
         if (node.exec.length > 0)
           say(`${node.name}: its commands are not run, there is no namespace for them`)
         await lab.run(node)
+        // The page of a large lab answers while its nodes start.
+        if (lab.watch.isFollowed) await turnOf(new HostMachine(null))
       }
       // In a simulation, catching up is a part of the run.
       if (lab.place.virtualMs === undefined)
@@ -311,8 +314,8 @@ export class InprocLab implements LiveLab {
   /** @returns whether all memory was freed */
   async close(): Promise<boolean> {
     this.watch.close()
-    const turnOf = (name: string): number => endingTurn(nodeOf(this.topology, name))
-    for (const name of [...this.names].reverse().sort((a, b) => turnOf(a) - turnOf(b)))
+    const rankOf = (name: string): number => endingTurn(nodeOf(this.topology, name))
+    for (const name of [...this.names].reverse().sort((a, b) => rankOf(a) - rankOf(b)))
       await this.stopNode(name)
     if (this.temporary !== null) rmSync(this.temporary, { recursive: true, force: true })
     return this.thisProcess.isWhole
