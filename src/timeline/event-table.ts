@@ -6,6 +6,7 @@ import { MARK_KINDS } from '../base/mark.ts'
 import type { EventKind } from './answers.ts'
 import type { EventEntry, PacketEntry } from './entries.ts'
 import { PacketHead } from './packet/head.ts'
+import { TextNumbers } from './text-numbers.ts'
 
 export const EVENT_KINDS: readonly EventKind[] = [...MARK_KINDS, 'packet', 'fault', 'finding', 'gap']
 export const PACKET = EVENT_KINDS.indexOf('packet')
@@ -40,23 +41,6 @@ const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
 export const bodyOfEntry = (entry: KeptEntry): Uint8Array => encoder.encode(JSON.stringify(entry))
-
-/** Numbers for texts that many events share. 0 is the empty text. */
-export class TextNumbers {
-  readonly texts: string[] = ['']
-  private readonly numbers = new Map<string, number>([['', 0]])
-
-  numberOf(text: string): number {
-    let number = this.numbers.get(text)
-    if (number === undefined) this.numbers.set(text, (number = this.texts.push(text) - 1))
-    return number
-  }
-
-  /** @returns -1 for a text that no event has */
-  find(text: string): number {
-    return this.numbers.get(text) ?? -1
-  }
-}
 
 /** A distance leads back to an earlier event; 0 is none. */
 const makeColumns = (room: number) => ({

@@ -4,7 +4,7 @@ import { isSamePacket } from './sendings.ts'
 
 /** Most events that one search looks at, and that all of them do. */
 const SEARCH_STEPS_MAX = 300_000
-const STEPS_MAX = 1_000_000
+const STEPS_MAX = 600_000
 /** Most events that a search for all returns. */
 const FOUND_MAX = 10_000
 

@@ -1,10 +1,11 @@
 /** Merges the entries of several nodes, which arrive in batches and with delays, into one order. */
 import type { EntrySink, TimelineEntry } from './entries.ts'
-import { BODY_BYTES_MAX, EventTable, PACKET, TextNumbers } from './event-table.ts'
+import { BODY_BYTES_MAX, EventTable, PACKET } from './event-table.ts'
 import type { PacketHead } from './packet/head.ts'
 import { headOf } from './packet-log.ts'
 import { RecentMap } from './recent-map.ts'
 import { Sendings } from './sendings.ts'
+import { TextNumbers } from './text-numbers.ts'
 
 /** Longest wait for the batch of a node whose packet another node has reported as received, in µs. */
 const LATE_US = 1_000_000

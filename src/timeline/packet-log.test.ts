@@ -63,6 +63,6 @@ describe('timeline/packet-log', () => {
     expect(fates([received(0, one), sent(1, one)])).toBe('. .')
     const netns: Outline = { ...outlineOfNodes(2), mode: 'netns' }
     expect(fates([sent(0, one), marked(50, 2, 'x'), sent(60, { ...one, id: 1 })], netns)).toBe('. . lost')
-    expect(fates([marked(0, 2, 'x'), played(10, 'start n2'), sent(60, one)], netns)).toBe('. . .')
+    expect(fates([marked(0, 2, 'x'), played(10, 'start n2'), sent(60, one)])).toBe('. . .')
   })
 })

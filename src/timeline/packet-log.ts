@@ -37,20 +37,20 @@ export class PacketLog {
   private readonly calls = new RecentMap<string, number>(CALLS_KEPT)
   /** By lane. */
   private readonly blind: readonly BlindTimes[]
-  /** True if the nodes are processes, whose watch begins some time after their start. */
-  private readonly isWatchLate: boolean
 
   constructor({ mode }: Outline, table: EventTable, lanes: Lanes) {
     this.table = table
     this.lanes = lanes
     this.sendings = new Sendings(table)
     this.blind = lanes.names.map(() => new BlindTimes())
-    this.isWatchLate = mode === 'netns'
-    for (const lane of lanes.names.keys()) this.noteStart(lane, Number.NEGATIVE_INFINITY)
+    // Nodes that are processes are watched one after the other, and kernel hosts never.
+    if (mode === 'netns')
+      for (const lane of lanes.names.keys()) this.noteStart(lane, Number.NEGATIVE_INFINITY)
   }
 
+  /** A node that starts again has its first packets before it is watched. */
   noteStart(lane: number, us: number): void {
-    if (this.isWatchLate) this.blind[lane]!.begin(us)
+    this.blind[lane]!.begin(us)
   }
 
   noteReport(lane: number, us: number): void {

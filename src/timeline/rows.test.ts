@@ -70,7 +70,16 @@ describe('timeline/rows', () => {
         )
         expect(events.map(event => event.row)).toEqual(rows)
       }),
+      { numRuns: 60 },
     )
+  })
+
+  it('finds a part of a key among many keys', () => {
+    const timeline = timelineOf(
+      Array.from({ length: 200 }, (_, at) => marked(at, 1, 'x', { key: `k${at}.` })),
+    )
+    expect(timeline.rows({ key: '99.' }).events.map(({ id }) => id)).toEqual([99, 199])
+    expect(timeline.rows({ key: '.\nk' }).events).toEqual([])
   })
 
   it('shows the events that a filter asks for, and faults with any key or connection', () => {

@@ -1,6 +1,6 @@
 /** Chooses the events that the page shows, and puts those side by side that no message orders. */
 import type { EventFilter, Relation } from './answers.ts'
-import { BARE_ACK, EVENT_KINDS, type EventTable, FAULT, follow, GAP, PACKET } from './event-table.ts'
+import { BARE_ACK, EVENT_KINDS, type EventTable, FAULT, GAP, PACKET } from './event-table.ts'
 
 /**
  * Returns a test for the event at a place.
@@ -20,20 +20,14 @@ export function matcherOf(
   const hidden = acks ? 0 : BARE_ACK
   const hasAnySubject = connection === undefined && key === undefined
   const wanted = connection === undefined ? -1 : table.texts.find(connection)
-  const { texts } = table.texts
-  // Each key is searched once: 1 if it matches, -1 if not.
-  const hasKey = new Int8Array(key === undefined ? 0 : texts.length)
+  const hasKey = key === undefined ? () => false : table.texts.containing(key)
   const { kind, lane, subject, flags } = table.columns
   return place => {
     if (place === selected) return true
     const its = kind[place]!
     if (hasKind[its] === 0 || hasLane[lane[place]!] === 0 || (flags[place]! & hidden) !== 0) return false
     if (hasAnySubject || its === FAULT || its === GAP) return true
-    const text = subject[place]!
-    if (its === PACKET) return text === wanted
-    if (key === undefined) return false
-    hasKey[text] ||= texts[text]!.includes(key) ? 1 : -1
-    return hasKey[text] === 1
+    return its === PACKET ? subject[place] === wanted : hasKey(subject[place]!)
   }
 }
 
@@ -65,16 +59,17 @@ export function rowsOf(table: EventTable, laneCount: number, shown: readonly num
   const after = new Uint16Array(shown.at(-1)! - start + 1)
   const laneAfter = new Uint16Array(laneCount)
   const rows: number[] = []
-  for (let place = start, row = 0; rows.length < shown.length; place++) {
-    const lane = lanes[place]!
-    const sender = follow(from, place)
-    let count = Math.max(laneAfter[lane]!, sender < start ? 0 : after[sender - start]!)
-    if (place === shown[rows.length]) {
-      row = Math.max(row, count)
-      rows.push(row)
-      count = row + 1
+  let [place, row] = [start, 0]
+  for (const next of shown) {
+    for (; place <= next; place++) {
+      const lane = lanes[place]!
+      // Without a sender this is the event itself, whose count is still 0.
+      const sender = place - start - from[place]!
+      after[place - start] = laneAfter[lane] = Math.max(laneAfter[lane]!, sender < 0 ? 0 : after[sender]!)
     }
-    after[place - start] = laneAfter[lane] = count
+    row = Math.max(row, after[next - start]!)
+    after[next - start] = laneAfter[lanes[next]!] = row + 1
+    rows.push(row)
   }
   return rows
 }
@@ -92,17 +87,18 @@ export function relationsOf(
   const isTied = new Uint8Array(end - start + 1)
   const isLaneTied = new Uint8Array(laneCount)
   isTied[selected - start] = 1
+  // An event without a sender has the distance 0. It stands in for its sender, which changes nothing.
   for (let place = selected; place >= start; place--) {
     const lane = lanes[place]!
     if ((isTied[place - start]! | isLaneTied[lane]!) === 0) continue
     isTied[place - start] = isLaneTied[lane] = 1
-    const sender = follow(from, place)
+    const sender = place - from[place]!
     if (sender >= start) isTied[sender - start] = 1
   }
   isLaneTied.fill(0)[lanes[selected]!] = 1
   for (let place = selected + 1; place <= end; place++) {
     const lane = lanes[place]!
-    const sender = follow(from, place)
+    const sender = place - from[place]!
     if (isLaneTied[lane] === 1 || (sender >= selected && isTied[sender - start] === 1))
       isTied[place - start] = isLaneTied[lane] = 1
   }

@@ -78,18 +78,18 @@ describe('timeline/timeline', () => {
   })
 
   it('forgets the oldest events, but not the faults in force', () => {
-    const timeline = new Timeline(outline, 400)
+    const timeline = new Timeline(outline, 1_200)
     timeline.add([played(0, 'kill n3')])
     for (let id = 1; id <= 3_000; id++) {
       const segment = { from: 1, to: 2, id }
       timeline.add([sent(id, segment), received(id, segment), marked(id, 2, 'x', { key: `k${id}` })])
     }
     const { first, last } = timeline.extent
-    expect([first, last]).toEqual([8_700, 9_000])
+    expect([first, last]).toEqual([8_100, 9_000])
     expect(timeline.rows({ around: 0 }).events.slice(0, 3)).toMatchObject([
-      { id: 8_700, key: 'k2900' },
+      { id: 8_100, key: 'k2700' },
       { text: 'to n2: TCP, 10 bytes', connection: 'tcp n1:1 n2:2' },
-      { from: { id: 8_701 } },
+      { from: { id: 8_101 } },
     ])
     expect(timeline.why(0)).toBeNull()
     expect(timeline.moment().nodes['n3']!.state).toBe('dead')

@@ -1,7 +1,9 @@
 /** The numbers in the first bytes of an IP packet. A byte that is missing reads as 0, so nothing here throws. */
+import { formatV4Word } from '../../base/address.ts'
 import { addressText } from '../../base/address-bytes.ts'
 import { i32, u16 } from '../../base/bytes.ts'
 import * as wire from '../../base/wire.ts'
+import { RecentMap } from '../recent-map.ts'
 
 /** `protocol` of bytes that are no IP packet. */
 export const NO_PROTOCOL = -1
@@ -15,6 +17,9 @@ const TRANSPORT_HEADER_SIZES: ReadonlyMap<number, number> = new Map([
   [wire.IPPROTO_ICMP, wire.ICMP_HEADER_SIZE],
   [wire.IPPROTO_ICMPV6, wire.ICMP_HEADER_SIZE],
 ])
+
+/** Texts of IPv4 addresses. A map finds a string that it has seen much faster than a new one. */
+const v4Texts = new RecentMap<number, string>(4_096)
 
 export class PacketHead {
   readonly bytes: Uint8Array
@@ -130,6 +135,11 @@ export class PacketHead {
   }
 
   private addressFrom(at: number): string {
-    return this.protocol === NO_PROTOCOL ? '?' : addressText(this.bytes.subarray(at, at + this.addressBytes))
+    if (this.protocol === NO_PROTOCOL) return '?'
+    if (this.version === 6) return addressText(this.bytes.subarray(at, at + this.addressBytes))
+    const word = i32(this.bytes, at)
+    let text = v4Texts.get(word)
+    if (text === undefined) v4Texts.set(word, (text = formatV4Word(word)))
+    return text
   }
 }
