@@ -21,8 +21,10 @@ function draw(svg: SVGSVGElement, events: readonly PlacedEvent[], lanes: readonl
   const em = Number.parseFloat(getComputedStyle(svg).fontSize)
   // The line and the heads of plain arrows, then those of the selected event.
   const paths = ['', '', '', '']
-  for (const { id, from, relation } of events) {
-    if (from === undefined) continue
+  // Where packets are shown, the arrows between steps of protocols would draw each message twice.
+  const hasPackets = events.some(({ kind, relation }) => kind === 'packet' && relation !== 'selected')
+  for (const { id, kind, from, relation } of events) {
+    if (from === undefined || (hasPackets && kind !== 'packet')) continue
     const card = document.getElementById(elementIdOf(id))!
     const sender = document.getElementById(elementIdOf(from.id))
     const source = sender ?? lifelines[lanes.indexOf(from.lane)]

@@ -79,7 +79,7 @@ function Causes({ causes }: { readonly causes: readonly Cause[] }): VNode {
             <span class="spoken">level {depth}: </span>
             <span class="link">
               {link}
-              {!isProved && <em title="Only the time suggests this cause"> likely</em>}
+              {!isProved && <em title="Only the time suggests this cause"> (likely)</em>}
             </span>
             <Line event={event} />
           </button>
@@ -96,6 +96,31 @@ function Explanation({ answer }: { readonly answer: WhyAnswer }): VNode {
   return (
     <>
       {hasSummary && <p class="summary">{summary}</p>}
+      <div class="facts">
+        {details.length > 0 && (
+          <details>
+            <summary>Details</summary>
+            <dl class="details">
+              {details.map(([name, value]) => (
+                <div key={name}>
+                  <dt>{name}</dt>
+                  <dd>{value}</dd>
+                </div>
+              ))}
+            </dl>
+          </details>
+        )}
+        {connection !== undefined && (
+          <button type="button" class="only" onClick={() => (filter.value = { connection })}>
+            Show only the connection <code>{connection}</code>
+          </button>
+        )}
+        {key !== undefined && (
+          <button type="button" class="only" onClick={() => (filter.value = { key })}>
+            Show only the key <code>{key}</code>
+          </button>
+        )}
+      </div>
       {causes.length > 0 ? (
         <Causes causes={causes} />
       ) : (
@@ -109,26 +134,6 @@ function Explanation({ answer }: { readonly answer: WhyAnswer }): VNode {
       )}
       {causes.some(({ isProved }) => !isProved) && (
         <p class="keys">A solid line is a proved cause. A dashed one is likely: only the time suggests it.</p>
-      )}
-      {details.length > 0 && (
-        <dl class="details">
-          {details.map(([name, value]) => (
-            <div key={name}>
-              <dt>{name}</dt>
-              <dd>{value}</dd>
-            </div>
-          ))}
-        </dl>
-      )}
-      {connection !== undefined && (
-        <button type="button" class="only" onClick={() => (filter.value = { connection })}>
-          Show only the connection <code>{connection}</code>
-        </button>
-      )}
-      {key !== undefined && (
-        <button type="button" class="only" onClick={() => (filter.value = { key })}>
-          Show only the key <code>{key}</code>
-        </button>
       )}
     </>
   )
