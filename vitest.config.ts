@@ -47,6 +47,8 @@ const REPEATS = [
   'test/page/map-actions.test.ts',
   // Upgrades of real processes; test/centre has a keeper with its child, and upgrades in virtual time.
   'test/lab/upgrades.test.ts',
+  // Faults of a watched lab in namespaces; test/lab/rootless.test.ts records such a lab.
+  'test/lab/view.test.ts',
 ]
 
 /** tshark does not find every record where segments were sent again, as a busy machine makes both ends do. */

@@ -149,11 +149,6 @@ export const EXCEPTIONS = [
     reason: 'the clock of watches in real time; a simulation gives them its own',
   },
   {
-    path: 'src/node/watch/fair-budget.ts',
-    name: 'an inexact power',
-    reason: 'decides only which events a watch leaves out, which nothing simulated reads',
-  },
-  {
     path: 'src/sim/world.ts',
     name: 'a timer',
     reason: 'lets the event loop of the host have its turn, which no simulated program sees',
