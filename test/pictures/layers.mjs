@@ -4,7 +4,7 @@ import { posix } from 'node:path'
 import { filesUnder, importsOf, readSource } from '../../scripts/project/source-text.mjs'
 import { box, path, picture } from './svg.mjs'
 
-const [WIDTH, STEP, BOX_WIDTH, BOX_HEIGHT] = [640, 54, 88, 26]
+const [STEP, BOX_WIDTH, BOX_HEIGHT] = [50, 84, 26]
 
 /** @param {string} root @returns {Map<string, Set<string>>} the folders that each folder of src imports */
 function importedFolders(root) {
@@ -65,13 +65,24 @@ export function drawLayers(root) {
     const xs = lines.flatMap(({ from, to }) => places.get(from === name ? to : to === name ? from : '')?.x ?? [])
     return xs.reduce((sum, x) => sum + x, 0) / (xs.length || 1)
   }
-  for (let round = 0; round < 8; round++)
+  const room = (/** @type {string} */ name) => (floors.has(name) ? BOX_WIDTH + 16 : 20)
+  for (let round = 0; round < 40; round++)
     rows.forEach((row, floor) => {
-      row.sort((a, b) => pull(a) - pull(b))
-      row.forEach((name, at) => {
-        places.set(name, { x: Math.round((WIDTH * (at + 1)) / (row.length + 1)), y: 12 + (top - floor) * STEP })
+      const wanted = row.map(name => ({ name, x: pull(name) })).sort((a, b) => a.x - b.x)
+      let edge = Number.NEGATIVE_INFINITY
+      const xs = wanted.map(({ name, x }) => {
+        edge = Math.max(edge, x - room(name) / 2) + room(name)
+        return edge - room(name) / 2
+      })
+      // Pushing neighbours apart must not move the row.
+      const shift = wanted.reduce((sum, { x }, at) => sum + x - (xs[at] ?? 0), 0) / row.length
+      wanted.forEach(({ name }, at) => {
+        places.set(name, { x: Math.round((xs[at] ?? 0) + shift), y: 12 + (top - floor) * STEP })
       })
     })
+  const allXs = [...places.values()].map(({ x }) => x)
+  const left = Math.min(...allXs) - BOX_WIDTH
+  for (const place of places.values()) place.x -= left
 
   const placeOf = (/** @type {string} */ name) => places.get(name) ?? { x: 0, y: 0 }
   const arrows = lines.map(({ from, to, isLast }) => {
@@ -86,5 +97,5 @@ export function drawLayers(root) {
     return box({ x: x - BOX_WIDTH / 2, y, width: BOX_WIDTH, height: BOX_HEIGHT }, folder, colour)
   })
   const height = top * STEP + BOX_HEIGHT + 24
-  return picture('The folders of src, each above those that it imports', WIDTH, height, [...new Set(arrows), ...boxes])
+  return picture('The folders of src, each above those that it imports', Math.max(...allXs) - left + BOX_WIDTH, height, [...new Set(arrows), ...boxes])
 }
