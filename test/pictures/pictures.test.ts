@@ -3,11 +3,13 @@ import { expect, it } from 'vitest'
 import { drawChange } from './change.ts'
 import { drawLayers } from './layers.mjs'
 import { drawPacket } from './packet.ts'
+import { drawPlumbing } from './plumbing.ts'
 
 it.each([
   ['layers', () => drawLayers('.')],
   ['packet', drawPacket],
   ['change', drawChange],
+  ['plumbing', drawPlumbing],
 ])('docs/pictures/%s.svg is as scripts/pictures draws it', async (name, draw) => {
   await expect(await draw()).toMatchFileSnapshot(`../../docs/pictures/${name}.svg`)
 })
