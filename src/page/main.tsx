@@ -13,13 +13,13 @@ function Page(): VNode {
   return (
     <>
       <Header />
-      <Notices />
       <main>
         {lab.lesson !== null && <LessonPanel lesson={lab.lesson} />}
         <div class="stage">{plumbed.value === null ? <LabMap /> : <Plumbing node={plumbed.value} />}</div>
         <TimelinePanel />
         <WhyPanel />
       </main>
+      <Notices />
     </>
   )
 }

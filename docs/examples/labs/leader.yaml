@@ -12,9 +12,6 @@ nodes:
   anna:
   switch: { kind: switch }
 
-defaults:
-  link: { impair: { delay: 1ms } }
-
 links:
   - n1..3 -- switch
   - anna -- switch
