@@ -36,18 +36,24 @@ async function view(lab: string): Promise<string> {
 }
 
 const textsOf = (page: Page, selector: string) =>
-  expect.poll(() => page.$$eval(selector, all => all.map(one => one.textContent).join('\n')), { timeout: 120_000 })
+  expect.poll(() => page.$$eval(selector, all => all.map(one => one.textContent).join('\n')), {
+    timeout: 120_000,
+  })
 
 for (const name of ['chrome', 'firefox'] as const)
   it.skipIf(findBrowser(name) === null)(`page/story in ${name}: why the leader changed`, async () => {
     const browser = await startBrowser(name)
     onTestFinished(() => browser.close())
-    const page = await visit(browser, await view('docs/examples/labs/leader.yaml'), { width: 1_180, height: 720 })
+    const page = await visit(browser, await view('docs/examples/labs/leader.yaml'), {
+      width: 1_180,
+      height: 720,
+    })
     const film = FILM !== undefined && name === 'chrome' ? new Film() : null
     const shoot = async (ms: number, count = 1): Promise<void> => {
       for (let i = 0; film !== null && i < count; i++) film.frames.push({ png: await page.screenshot(), ms })
     }
-    if (film !== null) await page.emulateMediaFeatures([{ name: 'prefers-reduced-motion', value: 'no-preference' }])
+    if (film !== null)
+      await page.emulateMediaFeatures([{ name: 'prefers-reduced-motion', value: 'no-preference' }])
 
     await page.waitForFunction('parseFloat(document.querySelector(".clock").textContent) > 4')
     await page.waitForSelector('[data-spot][aria-label*="node n1, runs, leader"]')

@@ -24,7 +24,8 @@ async function expectAccessible(page: Page): Promise<void> {
   expect(await page.evaluate(faults)).toEqual([])
 }
 
-const valueOf = (page: Page, expression: string) => expect.poll(() => page.evaluate(expression), { timeout: 60_000 })
+const eventually = (page: Page, expression: string) =>
+  expect.poll(() => page.evaluate(expression), { timeout: 60_000 })
 const LESSON_TEXT = 'document.querySelector(".lesson .text").innerText'
 
 describe.skipIf(findBrowser('chrome') === null)('page/whole in Chromium', () => {
@@ -36,12 +37,14 @@ describe.skipIf(findBrowser('chrome') === null)('page/whole in Chromium', () => 
     const shown = recordedLab()
     shown.timeline.add([{ type: 'gap', node: 'n1', us: 9e6, count: 1_234 }])
     const page = await visit(browser, shown, { isDark: true, width: 1_000, height: 600 })
-    await valueOf(page, 'document.querySelector("#left-out")?.textContent').toContain('1,234 events were left out')
+    await eventually(page, 'document.querySelector("#left-out")?.textContent').toContain(
+      '1,234 events were left out',
+    )
     await page.waitForSelector('.event')
     await expectAccessible(page)
     await expectPicture(page, 'dark')
     await page.select('[aria-label=Colours]', 'light')
-    await valueOf(page, 'getComputedStyle(document.body).backgroundColor').toBe('rgb(243, 244, 246)')
+    await eventually(page, 'getComputedStyle(document.body).backgroundColor').toBe('rgb(243, 244, 246)')
   })
 
   it('fits a narrow window, behind a ticket that leaves the address bar', async () => {
@@ -50,17 +53,17 @@ describe.skipIf(findBrowser('chrome') === null)('page/whole in Chromium', () => 
     const page = await visit(browser, served.url, { width: 360 })
     await page.waitForSelector('.event')
     expect(page.url()).not.toContain('ticket')
-    await valueOf(page, 'document.documentElement.scrollWidth').toBe(360)
+    await eventually(page, 'document.documentElement.scrollWidth').toBe(360)
   })
 
   it('presents a lesson, step by step', async () => {
     const page = await visit(browser, { ...recordedLab(), lesson: LESSON, opening: { presents: true } })
-    await valueOf(page, LESSON_TEXT).toBe('A lease ends <b>by itself</b>.')
-    await valueOf(page, 'getComputedStyle(document.body).fontSize').toBe('18px')
+    await eventually(page, LESSON_TEXT).toBe('A lease ends <b>by itself</b>.')
+    await eventually(page, 'getComputedStyle(document.body).fontSize').toBe('18px')
     await page.keyboard.press('PageDown')
-    await valueOf(page, LESSON_TEXT).toMatch(/^Why\?\s+Answer$/)
+    await eventually(page, LESSON_TEXT).toMatch(/^Why\?\s+Answer$/)
     await page.click('.lesson summary')
-    await valueOf(page, LESSON_TEXT).toContain('Its holder may be dead.')
+    await eventually(page, LESSON_TEXT).toContain('Its holder may be dead.')
     await expectAccessible(page)
   })
 })

@@ -29,11 +29,16 @@ export async function drawChange(): Promise<string> {
   const height = 70 + events.length * STEP
   const heads = LANES.flatMap((lane, at) => [
     path(`M${xOf(lane)} 36V${height - 8}`, 'faint'),
-    box({ x: xOf(lane) - 60, y: 10, width: 120, height: 26 }, `${lane}, ${['client', 'leader'][at] ?? 'follower'}`, 'a'),
+    box(
+      { x: xOf(lane) - 60, y: 10, width: 120, height: 26 },
+      `${lane}, ${['client', 'leader'][at] ?? 'follower'}`,
+      'a',
+    ),
   ])
   const steps = events.flatMap(({ kind, lane, from, text: words }, at) => {
     const [x, y] = [xOf(lane), 66 + at * STEP]
-    if (kind === 'entry') return box({ x: x - MARK_WIDTH / 2, y: y - 14, width: MARK_WIDTH, height: 22 }, words, 'b')
+    if (kind === 'entry')
+      return box({ x: x - MARK_WIDTH / 2, y: y - 14, width: MARK_WIDTH, height: 22 }, words, 'b')
     const start = xOf(from!.lane)
     const label = text(Math.min(start, x) + 12, y - 8, words.replace(/^from \S+ /, ''), 'muted')
     return [path(`M${start} ${y}H${x}`, 'arrow strong'), label]

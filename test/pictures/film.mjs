@@ -25,7 +25,13 @@ export class Film {
       for (let at = 0; before !== null && at < pixels.length; at++)
         if (data.readUInt32LE(at * 4) === before.readUInt32LE(at * 4)) pixels[at] = UNCHANGED
       while (palette.length <= UNCHANGED) palette.push([0, 0, 0])
-      gif.writeFrame(pixels, width, height, { palette, delay: ms, transparent: true, transparentIndex: UNCHANGED, dispose: 1 })
+      gif.writeFrame(pixels, width, height, {
+        palette,
+        delay: ms,
+        transparent: true,
+        transparentIndex: UNCHANGED,
+        dispose: 1,
+      })
       before = data
     }
     gif.finish()

@@ -15,7 +15,8 @@ function importedFolders(root) {
     if (!imported.has(folder)) imported.set(folder, new Set())
     for (const { specifier } of importsOf(readSource(root, file))) {
       const [top, other, inside] = posix.join(posix.dirname(file), specifier).split('/')
-      if (specifier.startsWith('.') && top === 'src' && other !== folder && inside) imported.get(folder).add(other)
+      if (specifier.startsWith('.') && top === 'src' && other !== folder && inside)
+        imported.get(folder).add(other)
     }
   }
   return imported
@@ -62,7 +63,9 @@ export function drawLayers(root) {
   }
   // Each box moves towards its neighbours, so that few arrows cross.
   const pull = (/** @type {string} */ name) => {
-    const xs = lines.flatMap(({ from, to }) => places.get(from === name ? to : to === name ? from : '')?.x ?? [])
+    const xs = lines.flatMap(
+      ({ from, to }) => places.get(from === name ? to : to === name ? from : '')?.x ?? [],
+    )
     return xs.reduce((sum, x) => sum + x, 0) / (xs.length || 1)
   }
   const room = (/** @type {string} */ name) => (floors.has(name) ? BOX_WIDTH + 16 : 20)
@@ -97,5 +100,10 @@ export function drawLayers(root) {
     return box({ x: x - BOX_WIDTH / 2, y, width: BOX_WIDTH, height: BOX_HEIGHT }, folder, colour)
   })
   const height = top * STEP + BOX_HEIGHT + 24
-  return picture('The folders of src, each above those that it imports', Math.max(...allXs) - left + BOX_WIDTH, height, [...new Set(arrows), ...boxes])
+  return picture(
+    'The folders of src, each above those that it imports',
+    Math.max(...allXs) - left + BOX_WIDTH,
+    height,
+    [...new Set(arrows), ...boxes],
+  )
 }

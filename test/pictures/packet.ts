@@ -28,7 +28,12 @@ function follow({ streams, arena: { copies } }: Runtime, hops: Hop[]): void {
   const wrap = (q: AnyQueue): void => {
     const { put } = q
     q.put = (queue, mp) => {
-      hops.push({ isUp: q.isRead, to: q.info.name, copied: copies.stack.bytes + copies.edge.bytes, blocks: blocksOf(mp) })
+      hops.push({
+        isUp: q.isRead,
+        to: q.info.name,
+        copied: copies.stack.bytes + copies.edge.bytes,
+        blocks: blocksOf(mp),
+      })
       put(queue, mp)
     }
   }
@@ -71,19 +76,32 @@ export async function drawPacket(): Promise<string> {
     return [
       path(isUp ? `M${x} ${y + STEP - 26}V${y}` : `M${x} ${y}v${STEP - 26}`, 'arrow strong'),
       ...blocks.map(({ label, isControl }, at) =>
-        box({ x: left + at * BLOCK_WIDTH, y: y + 7, width: BLOCK_WIDTH, height: 22 }, label, isControl ? 'c' : 'd'),
+        box(
+          { x: left + at * BLOCK_WIDTH, y: y + 7, width: BLOCK_WIDTH, height: 22 },
+          label,
+          isControl ? 'c' : 'd',
+        ),
       ),
     ]
   }
   const bottom = topOf(names.length - 1) + 50
-  return picture('A datagram passes up through the modules of a node, and its echo down', WIDTH, bottom + 18, [
-    text(middle - 80, 16, `a datagram of ${DATA_BYTES} bytes comes in`, 'end bold'),
-    text(middle + 80, 16, 'its echo goes out', 'bold'),
-    ...names.map((name, place) =>
-      box({ x: middle - BOX_WIDTH / 2, y: topOf(place), width: BOX_WIDTH, height: 26 }, name, place === 0 ? 'b' : 'a'),
-    ),
-    ...up.flatMap(message),
-    ...down.flatMap(message),
-    text(middle, bottom, `bytes copied on the way up and down: ${copiedBytes}`, 'middle muted'),
-  ])
+  return picture(
+    'A datagram passes up through the modules of a node, and its echo down',
+    WIDTH,
+    bottom + 18,
+    [
+      text(middle - 80, 16, `a datagram of ${DATA_BYTES} bytes comes in`, 'end bold'),
+      text(middle + 80, 16, 'its echo goes out', 'bold'),
+      ...names.map((name, place) =>
+        box(
+          { x: middle - BOX_WIDTH / 2, y: topOf(place), width: BOX_WIDTH, height: 26 },
+          name,
+          place === 0 ? 'b' : 'a',
+        ),
+      ),
+      ...up.flatMap(message),
+      ...down.flatMap(message),
+      text(middle, bottom, `bytes copied on the way up and down: ${copiedBytes}`, 'middle muted'),
+    ],
+  )
 }

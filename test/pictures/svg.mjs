@@ -16,7 +16,8 @@ path { fill: none; stroke: var(--line) } .arrow { marker-end: url(#tip) } .stron
 const escaped = text => text.replace(/[&<>"]/g, one => `&#${one.charCodeAt(0)};`)
 
 /** @param {number} x @param {number} y - the middle of the line @param {string} words */
-export const text = (x, y, words, style = '') => `<text x="${x}" y="${y}" class="${style}">${escaped(words)}</text>`
+export const text = (x, y, words, style = '') =>
+  `<text x="${x}" y="${y}" class="${style}">${escaped(words)}</text>`
 
 /** @typedef {{ x: number, y: number, width: number, height: number }} Box */
 
