@@ -6,7 +6,7 @@ import { StackError } from '../../base/errors.ts'
 import { ElectionV1Client, type Progress, type Step } from '../../lecture/election/election-types.ts'
 import { ELECTION_PORT } from '../../lecture/election/settings.ts'
 import { stepDocument, stepText } from '../../lecture/election/step-reports.ts'
-import { Timeline } from '../../lecture/election/timeline.ts'
+import { ElectionTimeline } from '../../lecture/election/timeline.ts'
 import { NOBODY } from '../../lecture/election/votes.ts'
 import { ControlClient } from '../../node/control-client.ts'
 import { resolveNode } from '../../node/state-dir.ts'
@@ -51,7 +51,7 @@ export async function electAmongNodes(invocation: Invocation): Promise<number> {
 
 class Watch {
   private readonly members: ReadonlyMap<string, readonly [socket: string, ElectionV1Client]>
-  private readonly timeline = new Timeline()
+  private readonly timeline = new ElectionTimeline()
 
   constructor(members: Watch['members']) {
     this.members = members

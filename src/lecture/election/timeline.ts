@@ -1,7 +1,7 @@
 /** Merges the steps of several members into causal order, from answers that arrive piecemeal. */
 import type { Progress, Question, Step } from './election-types.ts'
 
-export class Timeline {
+export class ElectionTimeline {
   /** The largest time that any member reported. */
   private time = 0
   private asked = 0
