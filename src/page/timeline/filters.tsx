@@ -1,4 +1,5 @@
 /** The filters of the timeline: kinds, nodes, connection and key. */
+import { useSignal } from '@preact/signals'
 import type { VNode } from 'preact'
 import type { EventFilter, EventKind } from '../../timeline/answers.ts'
 import { filter, lab } from '../state.ts'
@@ -86,33 +87,34 @@ function Nodes(): VNode {
   )
 }
 
+/** A field that offers the keys or connections of the events that were loaded when it got the focus. */
 function Typed({ part, label }: { readonly part: 'key' | 'connection'; readonly label: string }): VNode {
   const value = filter.value[part] ?? ''
+  const choices = useSignal<readonly string[]>([])
+  const offer = (): void => {
+    choices.value = [...new Set(rows.peek()?.events.flatMap(event => event[part] ?? []))].sort()
+  }
   return (
-    <input
-      type="search"
-      class={value === '' ? '' : 'set'}
-      name={part}
-      list={`${part}-choices`}
-      aria-label={`Filter by ${part}`}
-      placeholder={label}
-      maxLength={TYPED_MAX}
-      autocomplete="off"
-      value={value}
-      onInput={({ currentTarget }) => changeFilter({ [part]: currentTarget.value })}
-    />
-  )
-}
-
-/** Offers the keys or connections of the loaded events. */
-function Choices({ part }: { readonly part: 'key' | 'connection' }): VNode {
-  const texts = new Set(rows.value?.events.flatMap(event => event[part] ?? []))
-  return (
-    <datalist id={`${part}-choices`}>
-      {[...texts].sort().map(text => (
-        <option key={text} value={text} />
-      ))}
-    </datalist>
+    <>
+      <input
+        onFocus={offer}
+        type="search"
+        class={value === '' ? '' : 'set'}
+        name={part}
+        list={`${part}-choices`}
+        aria-label={`Filter by ${part}`}
+        placeholder={label}
+        maxLength={TYPED_MAX}
+        autocomplete="off"
+        value={value}
+        onInput={({ currentTarget }) => changeFilter({ [part]: currentTarget.value })}
+      />
+      <datalist id={`${part}-choices`}>
+        {choices.value.map(text => (
+          <option key={text} value={text} />
+        ))}
+      </datalist>
+    </>
   )
 }
 
@@ -123,9 +125,7 @@ export function Filters(): VNode {
       <div class="narrowing">
         <Nodes />
         <Typed part="connection" label="Connection" />
-        <Choices part="connection" />
         <Typed part="key" label="Key" />
-        <Choices part="key" />
         {isFiltered() && (
           <button type="button" id="clear-filters" onClick={() => (filter.value = {})}>
             Clear filters
