@@ -7,6 +7,7 @@ import type { Mark } from '../../src/base/mark.ts'
 import type { LabControls, Shown } from '../../src/service/view/shown.ts'
 import type { MarkEntry, PacketEntry, TimelineEntry } from '../../src/timeline/entries.ts'
 import { Timeline } from '../../src/timeline/timeline.ts'
+import { nightly } from '../support/nightly.ts'
 import { expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
 
 const HOSTILE = '<img src=x onerror=document.title=1>'
@@ -94,6 +95,11 @@ async function press(page: Page, selector: string): Promise<void> {
   await (await page.waitForSelector(selector))!.click()
 }
 
+/** A test that takes too much processor time for every run. */
+function atNight(name: string, run: () => Promise<void>): void {
+  for (const one of nightly(name)) it(one, run)
+}
+
 describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () => {
   let browser: Browser
   beforeAll(async () => void (browser = await startBrowser()), 180_000)
@@ -128,7 +134,7 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
     expect(await page.evaluate(faults)).toEqual([])
   })
 
-  it('steps, scrubs and plays from the keyboard, with the clock following', async () => {
+  atNight('steps, scrubs and plays from the keyboard, with the clock following', async () => {
     const page = await visit(browser, shownOf(ELECTION))
     await (await page.waitForSelector('[name="key"]'))!.focus()
     await page.waitForSelector('.event')
@@ -179,7 +185,7 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
     expect(await page.$('img')).toBeNull()
   })
 
-  it('offers the latest leader also after hundreds of vain requests for votes', async () => {
+  atNight('offers the latest leader also after hundreds of vain requests for votes', async () => {
     const requests = Array.from({ length: 250 }, (_, at) => mark(4_000 + at, 1, 'election', 'asks for votes'))
     const page = await visit(browser, shownOf([...ELECTION, ...requests]))
     await eventually(page, '.offer .question').toEqual(['Why did n2 become the leader?'])
@@ -191,42 +197,45 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
     await eventually(page, '.arrows .shaft:not(.chosen)', 'd').toEqual([expect.stringMatching(/^M[^M]+$/)])
   })
 
-  it('follows a live lab, holds still under the pointer, and scrolls through the whole history', async () => {
-    const abilities: LabControls['abilities'] = () => ({ actions: [], canPlumb: false, pace: null })
-    const shown = { ...shownOf(jobs(0, 300), 50), controls: { abilities } as LabControls }
-    const page = await visit(browser, shown)
-    await seen(page, 'job 299')
-    await eventually(page, '.timeline .head b').toEqual(['n50'])
-    shown.timeline.add(jobs(300, 30))
-    const place = await seen(page, 'job 329')
+  atNight(
+    'follows a live lab, holds still under the pointer, and scrolls through the whole history',
+    async () => {
+      const abilities: LabControls['abilities'] = () => ({ actions: [], canPlumb: false, pace: null })
+      const shown = { ...shownOf(jobs(0, 300), 50), controls: { abilities } as LabControls }
+      const page = await visit(browser, shown)
+      await seen(page, 'job 299')
+      await eventually(page, '.timeline .head b').toEqual(['n50'])
+      shown.timeline.add(jobs(300, 30))
+      const place = await seen(page, 'job 329')
 
-    await page.mouse.move(place.x, place.y)
-    await page.waitForSelector('.legend.held')
-    for (const first of [330, 340]) {
-      shown.timeline.add(jobs(first, 10))
-      await eventually(page, '.clock').toEqual([`0.${first + 9} s`])
-    }
-    await page.mouse.click(place.x, place.y)
-    await eventually(page, SELECTED).toEqual(['job 329'])
-    expect(await seen(page, 'job 329')).toEqual(place)
-
-    for (const [deltaY, text] of [
-      [-5_000, 'job 0'],
-      [5_000, 'job 349'],
-    ] as const) {
-      const turnWheel = async (): Promise<boolean> => {
-        await page.mouse.wheel({ deltaY })
-        return (await page.$(`.event[title="${text}"]`)) !== null
+      await page.mouse.move(place.x, place.y)
+      await page.waitForSelector('.legend.held')
+      for (const first of [330, 340]) {
+        shown.timeline.add(jobs(first, 10))
+        await eventually(page, '.clock').toEqual([`0.${first + 9} s`])
       }
-      await expect.poll(turnWheel, { timeout: 60_000 }).toBe(true)
-    }
-    await press(page, '#live')
-    shown.timeline.add(jobs(350, 30))
-    await seen(page, 'job 379')
+      await page.mouse.click(place.x, place.y)
+      await eventually(page, SELECTED).toEqual(['job 329'])
+      expect(await seen(page, 'job 329')).toEqual(place)
 
-    shown.timeline.add(Array.from({ length: 20 }, (_, at) => mark(400, at + 1, 'job', `job of n${at + 1}`)))
-    await eventually(page, '.timeline .head b').toHaveLength(21)
-    await press(page, '.event[title="job of n7"]')
-    await eventually(page, '.caption.chosen span').toEqual(['n7 job of n7'])
-  })
+      for (const [deltaY, text] of [
+        [-5_000, 'job 0'],
+        [5_000, 'job 349'],
+      ] as const) {
+        const turnWheel = async (): Promise<boolean> => {
+          await page.mouse.wheel({ deltaY })
+          return (await page.$(`.event[title="${text}"]`)) !== null
+        }
+        await expect.poll(turnWheel, { timeout: 60_000 }).toBe(true)
+      }
+      await press(page, '#live')
+      shown.timeline.add(jobs(350, 30))
+      await seen(page, 'job 379')
+
+      shown.timeline.add(Array.from({ length: 20 }, (_, at) => mark(400, at + 1, 'job', `job of n${at + 1}`)))
+      await eventually(page, '.timeline .head b').toHaveLength(21)
+      await press(page, '.event[title="job of n7"]')
+      await eventually(page, '.caption.chosen span').toEqual(['n7 job of n7'])
+    },
+  )
 })
