@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { type Progress, type Step, StepKind } from './election-types.ts'
-import { Timeline } from './timeline.ts'
+import { ElectionTimeline } from './timeline.ts'
 
 const NOTHING = { election: 1, round: 1, kind: StepKind.ENTERS, who: -1, by: -1, members: 0 }
 
@@ -30,7 +30,7 @@ class Asked {
 
 it('a cause that is heard of later still comes first, and every step comes once', () => {
   const [a, b] = [new Asked(0), new Asked(1)]
-  const timeline = new Timeline()
+  const timeline = new ElectionTimeline()
   const told: Step[] = []
   const look = (between = () => {}): void => {
     const question = timeline.ask()
