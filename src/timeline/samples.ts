@@ -111,7 +111,10 @@ export class Samples {
   plumbingAt(node: string, us: number): PlumbingAnswer {
     const series = this.plumbings.get(node)
     const index = series?.lastUntil(us) ?? -1
-    return { now: series?.samples[index] ?? null, before: series?.samples[index - 1] ?? null }
+    const now = series?.samples[index] ?? null
+    // The page asks ten times a second. Over so short a time, slow traffic would flicker.
+    const earlier = now === null ? -1 : Math.min(index - 1, Math.max(0, series!.lastUntil(now.us - RATE_US)))
+    return { now, before: series?.samples[earlier] ?? null }
   }
 
   /** @param names - all interfaces of the node by default */

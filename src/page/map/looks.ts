@@ -1,6 +1,6 @@
 /** The state of nodes and cables at a moment, in the words and classes that the map shows. */
 import type { LinkState, Moment, NodeState, Rates } from '../../timeline/answers.ts'
-import type { OutlineNode } from '../../timeline/entries.ts'
+import type { OutlineLink, OutlineNode } from '../../timeline/entries.ts'
 import { flowLevel } from '../canvas/flow.ts'
 import { bitsText, bytesText, countText } from '../format.ts'
 import type { Cable } from './layout.ts'
@@ -94,8 +94,14 @@ export function nodeLook({ name, kind }: OutlineNode, moment: Moment): NodeLook 
 
 export type LinkFault = 'none' | 'impaired' | 'cut' | 'one-way' | 'parted'
 
-export const faultOf = (link: LinkState | undefined): LinkFault =>
-  link?.isCut ? (link.cutFrom === undefined ? 'cut' : 'one-way') : link?.impair ? 'impaired' : 'none'
+export function faultOf(link: OutlineLink, state: LinkState | undefined): LinkFault {
+  if (state?.isCut) return state.cutFrom === undefined ? 'cut' : 'one-way'
+  // The delay and rate of the lab file describe a sound link.
+  const isSound = Object.entries(state?.impair ?? {}).every(
+    ([key, value]) => (key === 'delay' || key === 'rate') && link.impair?.[key] === value,
+  )
+  return isSound ? 'none' : 'impaired'
+}
 
 export function linkStateText(link: LinkState | undefined): string {
   const cut = link?.isCut && (link.cutFrom === undefined ? 'cut' : `cut from ${link.cutFrom}`)
@@ -127,7 +133,7 @@ export function cableLook(cable: Cable, moment: Moment): CableLook {
   const { link, nodes } = cable
   const state = moment.links[link.name]
   const isMember = nodes[1] === null
-  const fault = faultOf(state) !== 'cut' && isParted(cable, moment) ? 'parted' : faultOf(state)
+  const fault = faultOf(link, state) !== 'cut' && isParted(cable, moment) ? 'parted' : faultOf(link, state)
   const ends = nodes.map(node =>
     node === null || moment.nodes[node]?.state === 'dead' ? undefined : state?.ends[node],
   )
@@ -138,7 +144,7 @@ export function cableLook(cable: Cable, moment: Moment): CableLook {
       ? flowLevel(ends[end]?.packetsPerSecond ?? 0)
       : 0
   const notes = {
-    none: '',
+    none: impairText(state?.impair ?? null),
     impaired: impairText(state?.impair ?? null),
     cut: 'cut',
     'one-way': `cut from ${state?.cutFrom}`,

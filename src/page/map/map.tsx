@@ -42,7 +42,7 @@ const hint = computed(() =>
 function Drawing({ moment }: { readonly moment: Moment }): VNode {
   const { trunks, isCompact } = layout.value
   const segments = outline.links.filter(({ name }) => layout.value.places.has(linkId(name)))
-  const faults = new Map(segments.map(({ name }) => [linkId(name), faultOf(moment.links[name])]))
+  const faults = new Map(segments.map(link => [linkId(link.name), faultOf(link, moment.links[link.name])]))
   return (
     <g class={isCompact ? 'compact' : ''}>
       {[...trunks].map(([hub, path]) => (
@@ -59,7 +59,12 @@ function Drawing({ moment }: { readonly moment: Moment }): VNode {
         const note = state?.isCut ? 'cut' : impairText(state?.impair ?? null)
         const spoken = `segment ${name}, ${linkStateText(state)}`
         return (
-          <SegmentPill key={name} {...{ name, note, spoken }} layout={layout.value} fault={faultOf(state)} />
+          <SegmentPill
+            key={name}
+            {...{ name, note, spoken }}
+            layout={layout.value}
+            fault={faults.get(linkId(name))!}
+          />
         )
       })}
       {outline.nodes.map(node => (
