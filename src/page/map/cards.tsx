@@ -5,7 +5,16 @@ import type { OutlineLink, OutlineNode } from '../../timeline/entries.ts'
 import { Card, CardForm, type Fact, Facts, perform } from '../canvas/card.tsx'
 import { closeCard } from '../canvas/spots.ts'
 import { filter, lab, now, plumbed, selected } from '../state.ts'
-import { groupText, isAlone, isParted, KIND_TEXTS, linkStateText, ratesText, rolesText } from './looks.ts'
+import {
+  groupText,
+  isAlone,
+  isParted,
+  KIND_TEXTS,
+  linkStateText,
+  lossText,
+  ratesText,
+  rolesText,
+} from './looks.ts'
 
 /** Most members of a segment whose rates its card lists. */
 const MEMBERS_LISTED = 8
@@ -76,11 +85,13 @@ export function NodeCard({ node, moment }: { readonly node: OutlineNode; readonl
     filter.value = isFiltered ? rest : { ...rest, nodes: [name] }
     closeCard()
   }
+  // Rows that change are always there, so that the buttons do not move under the pointer.
   const facts: Fact[] = [
-    ['Roles', rolesText(at?.roles ?? {})],
+    ['Roles', rolesText(at?.roles ?? {}) || 'none'],
     ['Services', services.join(', ')],
     ['Addresses', addresses.slice(0, 6).join(', ') + (addresses.length > 6 ? ', …' : '')],
-    ['Sends', state === 'dead' ? '' : ratesText(at)],
+    ['Sends', ratesText(at)],
+    ['Lost, queued', lossText([at])],
   ]
   return (
     <Card title={name} note={[KIND_TEXTS[kind], state, groupText(moment, name)].filter(Boolean).join(', ')}>
@@ -154,7 +165,12 @@ export function LinkCard({ link, member, moment }: LinkCardProps): VNode {
   }
   return (
     <Card title={name} note={note}>
-      <Facts facts={listed.map(node => [`${node} sends`, ratesText(state?.ends[node])])} />
+      <Facts
+        facts={[
+          ...listed.map((node): Fact => [`${node} sends`, ratesText(state?.ends[node])]),
+          ['Lost, queued', lossText((member === null ? ends : listed).map(node => state?.ends[node]))],
+        ]}
+      />
       <PastNote />
       <div class="actions">
         {member !== null && <PartitionActions node={member} moment={moment} />}

@@ -64,10 +64,12 @@ function troubleText({ lostPerSecond, queuedBytes }: Pick<Rates, 'lostPerSecond'
   return parts.filter(Boolean).join(', ')
 }
 
-export function ratesText(rates: Rates | undefined): string {
-  if (rates === undefined) return ''
-  const sent = `${bitsText(rates.bitsPerSecond)}, ${countText(rates.packetsPerSecond)} packets/s`
-  return [sent, troubleText(rates)].filter(Boolean).join(', ')
+export const ratesText = (rates: Rates | undefined): string =>
+  `${bitsText(rates?.bitsPerSecond ?? 0)}, ${countText(rates?.packetsPerSecond ?? 0)} packets/s`
+
+export function lossText(ends: readonly (Rates | undefined)[]): string {
+  const sum = (key: keyof Rates): number => ends.reduce((total, end) => total + (end?.[key] ?? 0), 0)
+  return `${countText(sum('lostPerSecond'))}/s, ${bytesText(sum('queuedBytes'))}`
 }
 
 export interface NodeLook {
