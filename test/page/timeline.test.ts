@@ -106,7 +106,7 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
   afterAll(() => browser.close())
 
   it('leads from a new leader to the packet that made a node vote, and back', async () => {
-    const page = await visit(browser, shownOf(ELECTION), { width: 1_100, height: 640 })
+    const page = await visit(browser, shownOf(ELECTION))
     await eventually(page, '.offer .question').toEqual(['Why did n2 become the leader?'])
     await eventually(page, '.event[data-kind="packet"]').toEqual([])
     await press(page, '.offer')
@@ -116,6 +116,11 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
     await eventually(page, '.event[data-relation="after"]').toContain('leads in term 2')
     await eventually(page, '.event[data-relation="beside"]').toContain(`grants ${HOSTILE}`)
     await eventually(page, '.why .subject .words').toEqual(['votes for n2'])
+    // With a size of its own, the picture does not change with the rest of the page.
+    const style = `document.querySelector('.timeline').style`
+    await page.evaluate(
+      `${style}.cssText = 'position: fixed; top: 0; right: 0; margin: 0; width: 640px; height: 400px'`,
+    )
     await page.mouse.move(0, 0)
     await expectPicture(page, 'timeline', '.timeline')
 

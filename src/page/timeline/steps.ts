@@ -6,7 +6,7 @@ import { isRunning, now, selected } from '../state.ts'
 import { appliedFilter, goLive, rows } from './position.ts'
 import { TURNS, turns } from './turns.ts'
 
-export type Direction = 1 | -1
+type Direction = 1 | -1
 
 /** Most steps that wait for the server. A key that is held down makes no more. */
 const WAITING_MAX = 8
