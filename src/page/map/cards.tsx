@@ -51,7 +51,12 @@ function Action({ what, kind, children }: ActionProps): VNode | null {
 
 /** Cuts a node off, or ends the partition. Nodes that are cut off already stay so. */
 function PartitionActions({ node, moment }: { readonly node: string; readonly moment: Moment }): VNode {
-  const others = (moment.partition ?? []).map(group => group.filter(name => name !== node).join(','))
+  // The largest group needs no names, which keeps the event short.
+  const others = (moment.partition ?? [])
+    .map(group => group.filter(name => name !== node))
+    .sort((a, b) => b.length - a.length)
+    .slice(1)
+    .map(group => group.join(','))
   return (
     <>
       {!isAlone(moment, node) && lab.outline.nodes.length > 1 && (
@@ -179,7 +184,7 @@ export function LinkCard({ link, member, moment }: LinkCardProps): VNode {
             Heal the partition
           </Action>
         )}
-        {state?.isCut && (
+        {state?.isCut && !(isPair && parted) && (
           <Action what={`join ${name}`} kind="mends">
             Join
           </Action>

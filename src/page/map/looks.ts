@@ -135,7 +135,7 @@ export function cableLook(cable: Cable, moment: Moment): CableLook {
   const { link, nodes } = cable
   const state = moment.links[link.name]
   const isMember = nodes[1] === null
-  const fault = faultOf(link, state) !== 'cut' && isParted(cable, moment) ? 'parted' : faultOf(link, state)
+  const fault = isParted(cable, moment) ? 'parted' : faultOf(link, state)
   const ends = nodes.map(node =>
     node === null || moment.nodes[node]?.state === 'dead' ? undefined : state?.ends[node],
   )
