@@ -15,7 +15,7 @@ import { type Entry, readEntries } from './entries.ts'
 import { fileName, isTemporaryFile, numbersOf } from './files.ts'
 import { putVote, VOTE_BYTES, type Vote, writeHeader } from './header.ts'
 import { ENTRY_HEAD_BYTES, type LogEnd, type LogIndex } from './log-index.ts'
-import type { Mark } from './mark.ts'
+import type { JournalMark } from './mark.ts'
 import { Marker } from './marker.ts'
 import { KIND_CLOSED, KIND_ENTRY, KIND_SNAPSHOT, KIND_TRUNCATE, KIND_VOTE, putU64 } from './record.ts'
 import { type Recovered, recover, recoveryError } from './recover.ts'
@@ -318,7 +318,7 @@ export class Journal {
     )
   }
 
-  private mark(): Mark | null {
+  private mark(): JournalMark | null {
     const { batch, salt, lost } = this
     if (this.failure !== null || this.flushing !== null || batch.count > 0) return null
     const { index, term, vote } = this.state()
