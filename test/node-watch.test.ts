@@ -73,7 +73,7 @@ const leftOut = (): number => all('gap').reduce((sum, { count }) => sum + count,
 const headOf = ({ head }: PacketEntry): Buffer => Buffer.from(head, 'base64')
 const sentTo = (port: number, at = 22): number =>
   all('packet').filter(packet => headOf(packet).readUInt16BE(at) === port).length
-const pass = (ms: number): void => stacks.clock.advance(milliseconds(ms))
+const pass = (ms: number): void => void stacks.clock.advance(milliseconds(ms))
 
 describe('node/watch: packets and marks', () => {
   it("keeps their order and the first bytes, and its copies are not the stack's", () => {

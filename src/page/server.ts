@@ -58,7 +58,8 @@ export function answerTo<Answer>(
       const got = await ask<Answer>(path, asked).catch(() => undefined)
       if (!isCurrent) return
       isConnected.value = got !== undefined
-      if (got !== undefined) answer.value = got
+      // An equal answer would make the page draw itself again.
+      if (got !== undefined && JSON.stringify(got) !== JSON.stringify(answer.peek())) answer.value = got
       if (isRepeated || got === undefined)
         setTimeout(() => isCurrent && poll(), got === undefined ? 1_000 : POLL_MS)
     }

@@ -5,7 +5,7 @@ import type { LiveLab } from '../lab/lab-port.ts'
 import type { LabMode } from '../lab/topology.ts'
 import { changeStream } from '../node/joints.ts'
 import { captureOn, streamChangeOf } from '../node/watch/page-joints.ts'
-import type { Joint, LabControls } from '../service/view/shown.ts'
+import type { LabControls, PageJoint } from '../service/view/shown.ts'
 import { ACTIONS_OF, checkHappening, refusePace } from './abilities.ts'
 
 export class OwnControls implements LabControls {
@@ -59,7 +59,7 @@ export class OwnControls implements LabControls {
     this.lookAtPlumbing(change.at.node)
   }
 
-  capture(at: Joint, signal: AbortSignal): AsyncIterable<Uint8Array> {
+  capture(at: PageJoint, signal: AbortSignal): AsyncIterable<Uint8Array> {
     return captureOn(this.lab.nodes.node(at.node), at, signal)
   }
 }

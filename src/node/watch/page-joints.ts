@@ -1,6 +1,6 @@
 /** The page's changes and captures on a node of this process. */
 import { Readable } from 'node:stream'
-import type { Joint, PlumbingChange } from '../../service/view/shown.ts'
+import type { PageJoint, PlumbingChange } from '../../service/view/shown.ts'
 import { type PlumbedNode, startCapture } from '../joints.ts'
 import type { StreamChange } from '../stream-change.ts'
 
@@ -15,7 +15,7 @@ export function streamChangeOf(change: PlumbingChange): Exclude<StreamChange, { 
 
 export async function* captureOn(
   node: PlumbedNode,
-  { stream, module }: Joint,
+  { stream, module }: PageJoint,
   signal: AbortSignal,
 ): AsyncIterable<Uint8Array> {
   const chunks = new Readable({ read() {} })

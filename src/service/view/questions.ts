@@ -3,7 +3,7 @@ import * as v from 'valibot'
 import { StackError } from '../../base/errors.ts'
 import type { LabAnswer, NowAnswer, RowsQuestion } from '../../timeline/answers.ts'
 import { EVENT_KINDS } from '../../timeline/event-table.ts'
-import type { Joint, LabControls, Shown } from './shown.ts'
+import type { LabControls, PageJoint, Shown } from './shown.ts'
 
 type Route = (shown: Shown, question: unknown) => unknown
 
@@ -30,7 +30,7 @@ function controlsOf({ controls }: Shown): LabControls {
 const checkedJoint = route(joint, (_, at) => at)
 
 export const captureOf = (shown: Shown, question: unknown, signal: AbortSignal): AsyncIterable<Uint8Array> =>
-  controlsOf(shown).capture(checkedJoint(shown, question) as Joint, signal)
+  controlsOf(shown).capture(checkedJoint(shown, question) as PageJoint, signal)
 
 export const ROUTES: Readonly<Record<string, Route>> = {
   'GET /api/lab': ({ timeline, origin, opening = {}, lesson = null }): LabAnswer => ({

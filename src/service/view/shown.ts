@@ -3,7 +3,7 @@ import type { Abilities, Lesson, Opening } from '../../timeline/answers.ts'
 import type { Timeline } from '../../timeline/timeline.ts'
 
 /** A joint of the plumbing: right below the instance `module` of a stream. */
-export interface Joint {
+export interface PageJoint {
   readonly node: string
   readonly stream: string
   readonly module: string
@@ -11,8 +11,8 @@ export interface Joint {
 
 /** A change of a stream. The page cannot load files. */
 export type PlumbingChange =
-  | { readonly op: 'insert'; readonly at: Joint; readonly module: string; readonly options?: unknown }
-  | { readonly op: 'remove'; readonly at: Joint }
+  | { readonly op: 'insert'; readonly at: PageJoint; readonly module: string; readonly options?: unknown }
+  | { readonly op: 'remove'; readonly at: PageJoint }
 
 /** Acts on a lab that runs. Each method throws a StackError if it cannot be done. */
 export interface LabControls {
@@ -25,7 +25,7 @@ export interface LabControls {
   lookAtPlumbing(node: string): void
   plumb(change: PlumbingChange): Promise<void>
   /** Yields a pcapng file of the packets that pass a joint, until the signal aborts. */
-  capture(at: Joint, signal: AbortSignal): AsyncIterable<Uint8Array>
+  capture(at: PageJoint, signal: AbortSignal): AsyncIterable<Uint8Array>
 }
 
 export interface Shown {
