@@ -60,3 +60,18 @@ it('leaves a batch with any other change to the decoder', () => {
       expect(arePlainPuts(writeSeveral(batch))).toBe(false)
   expect(arePlainPuts(writeSeveral([plain]).subarray(0, -4))).toBe(false)
 })
+
+it('does not take the change behind a put without a request for that request', () => {
+  const nested = (inner: Operation): Operation => ({
+    kind: OperationKind.TXN,
+    txn: { compares: [], success: [inner], failure: [] },
+  })
+  const remove: Operation = { kind: OperationKind.REMOVE, remove: { key: '', end: '', previous: false } }
+  // The two levels are as long as a request, and the rest looks like a plain put.
+  const txn = { compares: [], success: [nested(nested(put(3)))], failure: [remove] }
+  const batch = [
+    { ...change(put(3)), request: null },
+    { txn, holder: null, request: null },
+  ]
+  expect(arePlainPuts(writeSeveral(batch))).toBe(false)
+})
