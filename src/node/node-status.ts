@@ -1,6 +1,7 @@
 /** The status of a node: what `GET /status` answers. */
 import type { Runtime } from '../streams/runtime.ts'
 import type { NodeConfig } from './config.ts'
+import { withoutSecrets } from './config-services.ts'
 import { linkStatus } from './link-status.ts'
 import type { NodeLink } from './links.ts'
 import type { InterfacesView } from './live-addresses.ts'
@@ -43,7 +44,7 @@ export function nodeStatus(node: DescribedNode, version: string): NodeStatus {
     links: [...links.values()].map(link => linkStatus(link, stacks.network as InterfacesView)),
     hosts: config.hosts,
     dns: nameServersOf(config, links.values()),
-    services: config.services,
+    services: withoutSecrets(config.services),
     ...stacks,
     ...(certificateProblem === null ? {} : { certificateProblem }),
     ...(follower === null ? {} : { centre: follower.status() }),

@@ -68,9 +68,10 @@ it('pushes a module if its file allows it', async () => {
   expect(n1.status().links[0]!.modules).toEqual(['impair'])
 })
 
-it('needs a ticket on an address of the node', async () => {
+it('needs a ticket on an address of the node, and keeps it secret', async () => {
   await expect(start({ address: '10.0.0.1' })).rejects.toThrow('other machines need a ticket')
-  const [, n2] = await start({ address: '10.0.0.1', ticket: TICKET })
+  const [n1, n2] = await start({ address: '10.0.0.1', ticket: TICKET })
+  expect(JSON.stringify(n1.status())).not.toContain(TICKET)
   expect(await statusFrom(n2, 7388)).toBe(403)
   expect(await statusFrom(n2, 7388, { authorization: `Bearer ${TICKET}` })).toBe(200)
 })
