@@ -14,10 +14,14 @@ export const ACTIONS_OF: Readonly<Record<LabMode, readonly string[]>> = {
 const needsVirtualTime = (what: string): StackError =>
   new StackError('ERR_NOT_SUPPORTED', `${what} needs virtual time`, { hint: 'run the lab with --mode sim' })
 
-/** A simulation plays every event of a lab file. @throws StackError `ERR_NOT_SUPPORTED` */
+/** Other events of a lab file are refused, since some load code. @throws StackError `ERR_NOT_SUPPORTED` */
 export function checkHappening(mode: LabMode, what: string): void {
-  if (mode === 'sim') return
   const [action = '', ...words] = what.trim().split(/\s+/)
+  if (!ACTIONS_OF.sim.includes(action))
+    throw new StackError('ERR_NOT_SUPPORTED', `the page has no action "${action}"`, {
+      hint: `it has ${ACTIONS_OF[mode].join(', ')}; other events belong in the lab file`,
+    })
+  if (mode === 'sim') return
   if (!ACTIONS_OF[mode].includes(action)) throw needsVirtualTime(`"${action}" in this lab`)
   if (words.some(word => word.startsWith('for='))) throw needsVirtualTime('"for="')
 }

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -83,6 +83,18 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
     expect(own.controls.abilities().actions.includes('pause')).toBe(mode === 'sim')
     if (mode === 'sim') expect(own.entries.filter(({ us }) => us > 0)).toEqual([])
     else await expect(own.controls.happen('pause a')).rejects.toThrow('needs virtual time')
+  })
+
+  it('lets no page load or write a file', async () => {
+    const { own, directory, topology } = await up(mode)
+    const file = join(directory.path, 'notes')
+    const at = { node: 'a', stream: 'eth0', module: 'head' }
+    for (const { controls } of [own, new FollowedFeed(oneProcessFeed(directory, topology))]) {
+      await expect(controls.happen(`reload a file=${file}`)).rejects.toThrow('has no action "reload"')
+      const pushed = controls.plumb({ op: 'insert', at, module: 'capture', options: { file } })
+      await expect(pushed).rejects.toThrow('may not name a file')
+    }
+    expect(existsSync(file)).toBe(false)
   })
 
   it('gives a late viewer the faults that last, takes its commands, and ends its feed', async () => {

@@ -1,5 +1,8 @@
+import { once } from 'node:events'
 import { request } from 'node:http'
+import { connect } from 'node:net'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { until } from '../../test/support/until.ts'
 import { StackError } from '../base/errors.ts'
 import type { LabControls } from '../service/view/shown.ts'
 import { Timeline } from '../timeline/timeline.ts'
@@ -92,6 +95,28 @@ describe('the server of the page', () => {
       `/api/capture?q=${JSON.stringify({ node: 'n1', stream, module: 'head' })}`
     expect((await ask(at('eth0'))).text).toBe('head, packet')
     expect((await ask(at('eth9'))).status).toBe(404)
+  })
+
+  it('ends all captures of a client that goes, also those that wait for their turn', async () => {
+    let running = 0
+    const { port } = await open(
+      {},
+      {
+        async *capture(_, signal) {
+          running++
+          yield Buffer.from('head')
+          if (!signal.aborted) await once(signal, 'abort')
+          running--
+        },
+      },
+    )
+    const client = connect(Number(port), '127.0.0.1')
+    const at = JSON.stringify({ node: 'n1', stream: 'eth0', module: 'head' })
+    client.write(`GET /api/capture?q=${at} HTTP/1.1\r\nhost: localhost\r\n\r\n`.repeat(2))
+    await once(client, 'data')
+    expect(running).toBe(2)
+    client.destroy()
+    await until(() => running === 0)
   })
 
   it('says that a port is in use', async () => {

@@ -1,5 +1,6 @@
 /** The page's changes and captures on a node of this process. */
 import { Readable } from 'node:stream'
+import { StackError } from '../../base/errors.ts'
 import type { PageJoint, PlumbingChange } from '../../service/view/shown.ts'
 import { type PlumbedNode, startCapture } from '../joints.ts'
 import type { StreamChange } from '../stream-change.ts'
@@ -7,9 +8,14 @@ import type { StreamChange } from '../stream-change.ts'
 /** Most bytes of a capture that wait for a slow reader; then the capture ends. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024
 
+/** @throws StackError `ERR_ACCESS` for the option `file`, which the node would open with its own rights */
 export function streamChangeOf(change: PlumbingChange): Exclude<StreamChange, { op: 'faults' }> {
   const { stream, module } = change.at
   if (change.op === 'remove') return { op: change.op, stream, module }
+  if (Object.hasOwn(change.options ?? {}, 'file'))
+    throw new StackError('ERR_ACCESS', "the page may not name a file on the node's machine", {
+      hint: 'capture at the joint, which saves a file in your browser; or use putnext plumb',
+    })
   return { op: change.op, stream, below: module, module: change.module, options: change.options }
 }
 

@@ -71,12 +71,13 @@ function pageFile(name: string): Promise<Buffer> {
 /** Sends a capture until the client goes. */
 async function sendCapture(shown: Shown, question: unknown, response: ServerResponse): Promise<void> {
   const gone = new AbortController()
-  response.once('close', () => gone.abort())
+  // A response that waits behind another on its connection gets no `close`.
+  response.req.once('close', () => gone.abort())
   const chunks = captureOf(shown, question, gone.signal)[Symbol.asyncIterator]()
   // The first chunk shows that the joint exists, while an error can still be sent.
   const first = await chunks.next()
   response.writeHead(200, { 'content-type': 'application/x-pcapng' }).write(first.value ?? '')
-  await pipeline({ [Symbol.asyncIterator]: () => chunks }, response)
+  await pipeline({ [Symbol.asyncIterator]: () => chunks }, response, { signal: gone.signal })
 }
 
 async function answer(
