@@ -20,6 +20,8 @@ const BODY_BYTES_MEAN = 256
 /** Size of the blocks in which heads and texts lie, and so the most that one event may have. */
 export const BODY_BYTES_MAX = 65_535
 const FIRST_ROOM = 256
+/** Places that a search skips at once if they have no event of a kind that it seeks. */
+export const STRETCH = 256
 
 /** Bits of the column `flags`. */
 export const SENT = 1
@@ -84,6 +86,8 @@ export class EventTable {
   texts = new TextNumbers()
   /** The kinds of which there have been events, one bit for each. */
   kindBits = 0
+  /** The same for each {@link STRETCH} of places. */
+  readonly stretchKinds: Int32Array
   private readonly blocks: Uint8Array[] = []
   private firstBlock = 0
   private bodyEnd = 0
@@ -91,6 +95,7 @@ export class EventTable {
 
   constructor(capacity = EVENTS_MAX) {
     this.capacity = capacity
+    this.stretchKinds = new Int32Array(Math.ceil(capacity / STRETCH))
   }
 
   /** @param body - up to {@link BODY_BYTES_MAX} bytes, which are copied @returns the place; its other columns are 0 */
@@ -104,7 +109,7 @@ export class EventTable {
     columns.us[place] = us
     columns.lane[place] = lane
     columns.kind[place] = kind
-    this.kindBits |= 1 << kind
+    this.noteKind(place)
     columns.subject[place] = this.texts.numberOf(subject)
     columns.body[place] = this.keep(body)
     columns.bodyBytes[place] = body.length
@@ -132,6 +137,12 @@ export class EventTable {
   /** @returns null for a packet */
   entryAt(place: number): KeptEntry | null {
     return this.columns.kind[place] === PACKET ? null : JSON.parse(decoder.decode(this.bodyAt(place)))
+  }
+
+  private noteKind(place: number): void {
+    const bit = 1 << this.columns.kind[place]!
+    this.kindBits |= bit
+    this.stretchKinds[Math.floor(place / STRETCH)]! |= bit
   }
 
   private bodyAt(place: number): Uint8Array {
@@ -167,6 +178,8 @@ export class EventTable {
     this.moveColumns(this.columns.us.length, count)
     this.first += count
     this.length -= count
+    this.stretchKinds.fill(0)
+    for (let place = 0; place < this.length; place++) this.noteKind(place)
     const { texts } = this.texts
     const renumbered = new Int32Array(texts.length).fill(-1)
     this.texts = new TextNumbers()

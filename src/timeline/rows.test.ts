@@ -8,8 +8,9 @@ import {
   type TestSegment,
   timelineOf,
 } from '../../test/support/timeline-entries.ts'
-import type { EventFilter } from './answers.ts'
+import type { EventFilter, RowsQuestion } from './answers.ts'
 import type { TimelineEntry } from './entries.ts'
+import { Timeline } from './timeline.ts'
 
 const NODES = [1, 2, 3, 4]
 
@@ -80,6 +81,19 @@ describe('timeline/rows', () => {
     )
     expect(timeline.rows({ key: '99.' }).events.map(({ id }) => id)).toEqual([99, 199])
     expect(timeline.rows({ key: '.\nk' }).events).toEqual([])
+  })
+
+  it('finds rare events among many of another kind, also after the oldest have gone', () => {
+    const rare = [3, 700, 767, 768, 1_279, 1_990]
+    const timeline = new Timeline(timelineOf([]).outline, 1_800)
+    timeline.add(
+      Array.from({ length: 2_000 }, (_, at) =>
+        rare.includes(at) ? marked(at, 1, 'x', { key: 'k' }) : sent(at, { from: 1, to: 2, id: at }),
+      ),
+    )
+    const found = (question: RowsQuestion) => timeline.rows(question).events.map(({ id }) => id)
+    expect(found({ kinds: ['vote'] })).toEqual(rare.slice(1))
+    expect(found({ key: 'k', around: 0, selected: 1_600 })).toEqual([700, 767, 768, 1_279, 1_600, 1_990])
   })
 
   it('shows the events that a filter asks for, and faults with any key or connection', () => {

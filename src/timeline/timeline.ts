@@ -86,10 +86,10 @@ export class Timeline {
     const { table } = this
     const { names } = this.lanes
     const chosen = this.keptPlaceOf(selected)
-    const matches = matcherOf(table, names, filter, chosen ?? -1)
+    const matcher = matcherOf(table, names, filter, chosen ?? -1)
     const middle = this.placeOf(around) ?? table.length - 1
-    const earlier = collect(table, matches, middle, -1, SHOWN_AROUND + 1)
-    const later = collect(table, matches, middle + 1, 1, SHOWN_AROUND + 1)
+    const earlier = collect(table, matcher, middle, -1, SHOWN_AROUND + 1)
+    const later = collect(table, matcher, middle + 1, 1, SHOWN_AROUND + 1)
     const shown = [...earlier.slice(0, SHOWN_AROUND).reverse(), ...later.slice(0, SHOWN_AROUND)]
     const rows = rowsOf(table, names.length, shown)
     const relations = chosen === null ? null : relationsOf(table, names.length, shown, chosen)
