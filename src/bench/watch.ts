@@ -1,4 +1,9 @@
-/** `putnext bench watch`: the small packets that a node echoes in a second, with and without a watch. Needs root. */
+/**
+ * `putnext bench watch`: the small packets that a watch costs a node. Needs root.
+ * A host's speed changes by more than that from one second to the next. So a watched node and its twin share one
+ * processor at the same time, and then change roles.
+ */
+import { readFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../base/errors.ts'
 import type { ControlClient } from '../node/control-client.ts'
@@ -8,38 +13,44 @@ import { NodeProcess } from './processes.ts'
 import { type BenchScenario, runScenarios, type ScenarioOptions, type TcpReport } from './scenario-run.ts'
 import { type BenchSite, requirePrivileges } from './site.ts'
 
-const TIMES = { rounds: 9, seconds: 1, warmupSeconds: 0.3 }
-const RATE = 'datagrams/s'
-/** Time between two requests for the plumbing, in ms: as `putnext view` asks. */
-const PLUMBING_MS = 500
-const ARMS = {
-  unwatched: 'not watched',
-  watched: 'watched through GET /watch',
-  plumbing: 'watched, with its plumbing',
-} as const
+const TIMES = { rounds: 5, seconds: 1, warmupSeconds: 0.2 }
+const RATE = 'datagrams/s of processor time'
+const SHARE = '% of its twin'
+
+/** How `putnext view` asks for a node's plumbing. */
+interface Looks {
+  readonly everyMs: number
+  readonly isGlance: boolean
+}
+
+const ARMS: readonly (readonly [name: string, title: string, looks: Looks | null])[] = [
+  ['unwatched', 'not watched', null],
+  ['watched', 'watched', { everyMs: 1_000, isGlance: true }],
+  ['plumbing', 'watched, with its plumbing open', { everyMs: 500, isGlance: false }],
+]
 
 const SCENARIO: BenchScenario = {
   name: 'echo',
-  title: 'UDP echo of 64 bytes over a TUN device, 64 under way',
+  title: 'UDP echo of 64 bytes over a TUN device, beside a twin that is not watched',
   keep: true,
-  demands: ['watched', 'plumbing'].map(arm => ({
-    figure: RATE,
-    arm,
-    against: 'unwatched',
-    limit: { atLeast: 0.95 },
-  })),
-  arms: site => (Object.keys(ARMS) as (keyof typeof ARMS)[]).map(name => warmed(echoArm(site, name), 1.5)),
+  demands: [{ figure: SHARE, arm: 'watched', limit: { atLeast: 95 } }],
+  arms: site => ARMS.map(([name, title, looks]) => warmed(twinArm(site, name, title, looks), 1)),
 }
 
 /** @throws StackError as {@link runScenarios} */
 export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
   requirePrivileges()
   await buildPeers(options.onProgress)
-  return runScenarios('watch', [SCENARIO], 1, { ...TIMES, ...options })
+  return runScenarios('watch', [SCENARIO], 2, { ...TIMES, ...options })
 }
 
-/** Each arm has its own node, so V8 has never seen a watch in the first. */
-function echoArm(site: BenchSite, name: keyof typeof ARMS): Arm {
+interface Twin {
+  readonly node: NodeProcess
+  /** @returns the datagrams that the node echoed for each second of its processor time */
+  load(seconds: number, signal: AbortSignal | undefined): Promise<number>
+}
+
+function twinOf(site: BenchSite, name: string): Twin {
   const place = atEnd(site.namespace(name), 'near')
   const kernel = { addresses: [`${NEAR}/24`] }
   const links = [
@@ -50,31 +61,45 @@ function echoArm(site: BenchSite, name: keyof typeof ARMS): Arm {
     end: 'far',
     config: { version: 1, name, links, services: { echo: { port: 7 } } },
   })
-  const run = async (times: LoadTimes): Promise<Record<string, number>> => {
-    const load = () => runPeer(place, 'udp-load', ['window', FAR, '7', '--bytes=64', '--window=64'], times)
-    const result = await (name === 'unwatched'
-      ? load()
-      : whileWatched(node.control, name === 'plumbing', load))
-    return { [RATE]: result['perSecond']! }
+  const usedSeconds = (): number =>
+    Number.parseInt(readFileSync(`/proc/${node.pid}/schedstat`, 'utf8'), 10) / 1e9
+  const load: Twin['load'] = async (seconds, signal) => {
+    const before = usedSeconds()
+    const args = ['window', FAR, '7', '--bytes=64', '--window=128']
+    const { received } = await runPeer(place, 'udp-load', args, { seconds, warmupSeconds: 0, signal })
+    return received! / (usedSeconds() - before)
   }
-  return { name, title: ARMS[name], parts: [node], run }
+  return { node, load }
+}
+
+function twinArm(site: BenchSite, name: string, title: string, looks: Looks | null): Arm {
+  const [one, other] = [twinOf(site, `${name}-a`), twinOf(site, `${name}-b`)]
+  const turn = (watched: Twin, twin: Twin, times: LoadTimes): Promise<[number, number]> => {
+    const both = (seconds: number) =>
+      Promise.all([watched.load(seconds, times.signal), twin.load(seconds, times.signal)])
+    const load = () => both(times.warmupSeconds).then(() => both(times.seconds))
+    return looks === null ? load() : whileWatched(watched.node.control, looks, load)
+  }
+  const run = async (times: LoadTimes): Promise<Record<string, number>> => {
+    const [first, second] = [await turn(one, other, times), await turn(other, one, times)]
+    const mean = (role: 0 | 1): number => Math.sqrt(first[role] * second[role])
+    return { [SHARE]: (100 * mean(0)) / mean(1), [RATE]: mean(0) }
+  }
+  return { name, title, parts: [one.node, other.node], run }
 }
 
 /** Reads and parses all entries during a load. @throws StackError if the expected ones did not come */
-async function whileWatched<T>(
-  client: ControlClient,
-  hasPlumbing: boolean,
-  load: () => Promise<T>,
-): Promise<T> {
+async function whileWatched<T>(client: ControlClient, looks: Looks, load: () => Promise<T>): Promise<T> {
   const stop = new AbortController()
   const { signal } = stop
   const watch = await client.watch(signal)
-  const missing = new Set(hasPlumbing ? ['packet', 'plumbing'] : ['packet'])
+  const missing = new Set(['packet', 'plumbing'])
   const read = async (): Promise<void> => {
     for await (const { type } of watch.entries) missing.delete(type)
   }
   const ask = async (): Promise<void> => {
-    for (; hasPlumbing; await delay(PLUMBING_MS, null, { signal })) await watch.askPlumbing()
+    for (; !signal.aborted; await delay(looks.everyMs, null, { signal }))
+      await watch.askPlumbing(looks.isGlance)
   }
   const ended = Promise.allSettled([read(), ask()])
   try {

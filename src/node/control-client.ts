@@ -65,8 +65,8 @@ export interface PeerName {
 export interface RemoteWatch {
   /** `us` is on the clock of `hostNowUs`. @throws StackError `ERR_HANGUP` if the node dies */
   readonly entries: AsyncGenerator<TimelineEntry>
-  /** Has one plumbing entry added to {@link entries}. */
-  askPlumbing(): Promise<void>
+  /** Has one plumbing entry added to {@link entries}. After a glance, a busy node estimates its counts. */
+  askPlumbing(isGlance?: boolean): Promise<void>
 }
 
 export class ControlClient {
@@ -197,7 +197,10 @@ export class ControlClient {
   async watch(signal?: AbortSignal): Promise<RemoteWatch> {
     const response = await this.send('GET', '/watch', undefined, signal)
     const path = `/watch/plumbing?id=${response.headers['putnext-watch']}`
-    return { entries: lines(this.path, response, signal), askPlumbing: () => this.json('GET', path) }
+    return {
+      entries: lines(this.path, response, signal),
+      askPlumbing: isGlance => this.json('GET', isGlance ? `${path}&glance` : path),
+    }
   }
 
   /** Starts a live capture. The response stream is a pcapng file. */

@@ -10,7 +10,7 @@ import { NodeWatch } from './watch/node-watch.ts'
 const REPORT_MS = 100
 
 /** Each running watch by its id, with the function that sends its plumbing. */
-const watches = new Map<string, { readonly node: Node; readonly sendPlumbing: () => void }>()
+const watches = new Map<string, { readonly node: Node; readonly sendPlumbing: (isGlance: boolean) => void }>()
 let nextId = 1
 
 export async function getWatch({ node, response, signal }: ControlContext): Promise<void> {
@@ -20,10 +20,10 @@ export async function getWatch({ node, response, signal }: ControlContext): Prom
   }
   const watch = new NodeWatch(node, { nowUs: hostNowUs, sink })
   // While the reader is behind, entries wait in the watch, whose budgets bound them.
-  const ifRead = (send: () => void) => (): void => void (response.writableNeedDrain || send())
-  const report = ifRead(() => watch.report())
+  const ifRead = (send: () => void): void => void (response.writableNeedDrain || send())
+  const report = (): void => ifRead(() => watch.report())
   const timer = setInterval(report, REPORT_MS)
-  watches.set(id, { node, sendPlumbing: ifRead(() => watch.reportPlumbing()) })
+  watches.set(id, { node, sendPlumbing: isGlance => ifRead(() => watch.reportPlumbing(isGlance)) })
   try {
     response.writeHead(200, { 'content-type': 'application/x-ndjson', 'putnext-watch': id })
     response.flushHeaders()
@@ -43,5 +43,5 @@ export function getWatchPlumbing({ node, url }: ControlContext): void {
     throw new StackError('ERR_NOT_FOUND', `${node.name} has no watch with that id`, {
       hint: 'give ?id=ID from the header "putnext-watch" of a GET /watch that still runs',
     })
-  watch.sendPlumbing()
+  watch.sendPlumbing(url.searchParams.has('glance'))
 }

@@ -87,7 +87,7 @@ export class NamespaceFeed implements Feed {
         kernelAtUs = us + KERNEL_US
         merger.take(kernel.read(us))
       }
-      for (const node of turns.due(us)) followers.get(node)!.lookAtPlumbing()
+      for (const node of turns.due(us)) followers.get(node)!.lookAtPlumbing(true)
       merger.release(us - MERGE_US)
     }
   }

@@ -6,12 +6,12 @@ import { missing, titled } from '../../src/host/testing/requirements.ts'
 const reason = missing('shim', 'namespaces', 'tun')
 
 it.skipIf(reason !== '')(
-  titled('bench watch compares two watched nodes with one that is not', reason),
+  titled('bench watch compares watched nodes with their twins', reason),
   async () => {
-    const { requirements } = await run({ rounds: 1, seconds: 0.2, warmupSeconds: 2 })
-    expect(requirements.map(({ limit, measured }) => [limit, measured > 0])).toEqual(
-      new Array(2).fill([{ atLeast: 0.95 }, true]),
-    )
+    const { requirements } = await run({ rounds: 1, seconds: 0.2, warmupSeconds: 0.5 })
+    expect(requirements.map(({ limit, measured }) => [limit, measured > 0])).toEqual([
+      [{ atLeast: 95 }, true],
+    ])
   },
   180_000,
 )

@@ -95,8 +95,8 @@ const benchWatch: CommandSpec = {
   name: 'bench watch',
   summary: 'the packets per second that a node loses while "putnext view" watches it',
   description:
-    'Small datagrams to the echo service of three nodes, in turn each round: one is not watched, one is, and one also counts the messages and copies of its plumbing. Needs root.',
-  options: { rounds: { ...ROUNDS, fallback: '9' }, seconds: seconds('1'), check: CHECK },
+    'Small datagrams to the echo service of two nodes that share a processor, of which one is watched: with its plumbing closed, and open. Needs root.',
+  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('1'), check: CHECK },
   examples: [{ command: 'bench watch', text: 'about a minute, as root' }],
   load: async () => (await import('./bench.ts')).benchWatch,
 }

@@ -13,6 +13,8 @@ class MeteredQueue {
   messages = 0
   /** Bytes by place, in the order of `CopyCounts`. */
   readonly copied: Float64Array
+  /** `messages`, then `copied`, when the meter last began to count. */
+  begun: readonly number[] = []
   readonly stream: Stream
   readonly own: Procedures
   wrapped: Procedures
@@ -35,6 +37,9 @@ export class QueueMeter {
   /** The queue whose procedure runs; null outside of all. */
   private running: MeteredQueue | null = null
 
+  /** True while the queues have their own procedures back, and their counts stand still. */
+  isPaused = false
+
   constructor(copies: CopyCounts) {
     this.copies = copies
     this.places = Object.values(copies)
@@ -44,6 +49,8 @@ export class QueueMeter {
   /** Counts for these queues from now on, and for no others. */
   cover(queues: readonly AnyQueue[]): void {
     const before = this.queues
+    if (this.isPaused) this.exchange('own', 'wrapped')
+    this.isPaused = false
     this.queues = new Map()
     for (const q of queues) {
       const known = before.get(q)
@@ -54,6 +61,27 @@ export class QueueMeter {
     }
     for (const [q, { own, wrapped }] of before) if (q.put === wrapped.put) Object.assign(q, own)
     for (const q of queues) if (!this.queues.has(q)) this.queues.set(q, this.wrap(q))
+    for (const metered of this.queues.values()) metered.begun = [metered.messages, ...metered.copied]
+  }
+
+  /** Stops counting until the next {@link cover}, and keeps the counts. */
+  pause(): void {
+    this.exchange('wrapped', 'own')
+    this.isPaused = true
+  }
+
+  /** Multiplies all that was counted since the last {@link cover}, as an estimate for the pause. */
+  scale(factor: number): void {
+    const scaled = (now: number, begun: number): number => begun + Math.round((now - begun) * factor)
+    for (const metered of this.queues.values()) {
+      metered.messages = scaled(metered.messages, metered.begun[0]!)
+      metered.copied.set(metered.copied.map((bytes, at) => scaled(bytes, metered.begun[at + 1]!)))
+    }
+  }
+
+  private exchange(from: 'own' | 'wrapped', to: 'own' | 'wrapped'): void {
+    for (const [q, metered] of this.queues)
+      if (q.stream === metered.stream && q.put === metered[from].put) Object.assign(q, metered[to])
   }
 
   messagesOf(q: AnyQueue): number {
@@ -69,7 +97,8 @@ export class QueueMeter {
 
   /** Charges a stream's head with bytes that were just copied at the edge, perhaps outside of all procedures. */
   chargeHead(stream: Stream, bytes: number): void {
-    const metered = this.queues.size === 0 || stream.isResting ? undefined : this.queues.get(stream.topNow)
+    if (this.isPaused || this.queues.size === 0 || stream.isResting) return
+    const metered = this.queues.get(stream.topNow)
     if (metered === undefined) return
     const edge = this.places.indexOf(this.copies.edge)
     metered.copied[edge]! += bytes

@@ -11,6 +11,8 @@ import { QueueMeter } from './queue-meter.ts'
 export const WATCHES_MAX = 8
 /** Time for which messages and copies are counted after a look at the plumbing, in µs. */
 export const PLUMBING_US = 5_000_000
+/** Packets after a glance at the plumbing from which the next reading pauses the counting. */
+export const GLANCE_PACKETS = 2_000
 
 export interface ProbedStack {
   readonly runtime: Runtime
@@ -34,6 +36,11 @@ export class StackProbe implements StackWatcher {
   private lastMeter = new LinkMeter()
   private readonly queueMeter: QueueMeter
   private lookedUs = 0
+  /** Time up to which every message is counted, since someone has the plumbing open. */
+  private exactUntilUs = Number.NEGATIVE_INFINITY
+  /** Packets and frames since the last look, and those of them that passed before the counting paused. */
+  private packets = 0
+  private countedPackets = 0
 
   private constructor(stack: ProbedStack) {
     this.stack = stack
@@ -72,30 +79,36 @@ export class StackProbe implements StackWatcher {
 
   read(tap: EventTap): ProbeReading {
     const { runtime, links } = this.stack
-    if (runtime.clock.now() - this.lookedUs > PLUMBING_US) this.queueMeter.cover([])
+    this.limitCounting(runtime.clock.now())
     for (const name of this.meters.keys()) if (!links.has(name)) this.meters.delete(name)
     this.lastLink = ''
     const counts = new Map([...links].map(([name, { stream }]) => [name, this.meterOf(name).read(stream)]))
     return { events: tap.take(), counts, us: tap.options.nowUs() }
   }
 
-  look(): PlumbingLook {
+  /** @param isGlance - true if nobody has the plumbing open. A busy stack then counts briefly, and estimates the rest */
+  look(isGlance: boolean): PlumbingLook {
     const { runtime, links } = this.stack
     this.lookedUs = runtime.clock.now()
+    if (!isGlance) this.exactUntilUs = this.lookedUs + PLUMBING_US
+    if (this.queueMeter.isPaused) this.queueMeter.scale(this.packets / this.countedPackets)
+    this.packets = 0
     const streams = [...links.values()].map(({ stream }) => stream)
     return lookAtPlumbing(runtime, streams, this.queueMeter)
   }
 
   packet(link: string, mp: Mblk, isSent: boolean): void {
+    if (isSent && link !== 'lo') this.frame(link, mp)
+    else this.packets++
     // Loopback packets prove no order between nodes.
     if (link === 'lo') return
-    if (isSent) this.frame(link, mp)
     const { taps } = this
     for (let i = 0; i < taps.length; i++) taps[i]!.packet(link, mp, isSent)
   }
 
   frame(link: string, mp: Mblk): void {
     const meter = this.meterOf(link)
+    this.packets++
     meter.packets++
     meter.bytes += messageBytes(mp)
   }
@@ -110,6 +123,17 @@ export class StackProbe implements StackWatcher {
 
   mark(mark: Mark): void {
     for (const tap of this.taps) tap.mark(mark)
+  }
+
+  private limitCounting(nowUs: number): void {
+    const { queueMeter, packets } = this
+    if (nowUs - this.lookedUs > PLUMBING_US) {
+      queueMeter.cover([])
+      this.packets = 0
+    } else if (packets >= GLANCE_PACKETS && nowUs > this.exactUntilUs && !queueMeter.isPaused) {
+      queueMeter.pause()
+      this.countedPackets = packets
+    }
   }
 
   private meterOf(link: string): LinkMeter {
