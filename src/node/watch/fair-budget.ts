@@ -7,6 +7,8 @@
 const ITEM = 256
 /** Shortest time between two refills, in µs. */
 const REFILL_US = 20_000
+/** A flood gets its items back this many times more slowly. Its samples tell little, and each takes the node's time. */
+const FLOOD_SLOWER = 5
 
 export interface BudgetSize {
   /** Items that all flows together can spend at once. */
@@ -18,19 +20,30 @@ export interface BudgetSize {
 export class FairBudget {
   private readonly size: BudgetSize
   private readonly spent: Int32Array
+  /** Items that each flow was refused since the last refill. More than half a burst is a flood. */
+  private readonly refused: Int32Array
+  /** The flows that have spent something are the first `activeCount`. */
+  private readonly active: Int32Array
+  private activeCount = 0
   private left: number
   private refilledUs: number
 
   constructor(size: BudgetSize, flows: number, nowUs: number) {
     this.size = size
     this.spent = new Int32Array(flows)
+    this.refused = new Int32Array(flows)
+    this.active = new Int32Array(flows)
     this.left = size.burst * ITEM
     this.refilledUs = nowUs
   }
 
   /** Spends one item. @returns false if the flow has had its share */
   admits(flow: number): boolean {
-    if (this.spent[flow]! + ITEM > this.left) return false
+    if (this.spent[flow]! + ITEM > this.left) {
+      this.refused[flow]!++
+      return false
+    }
+    if (this.spent[flow] === 0) this.active[this.activeCount++] = flow
     this.spent[flow]! += ITEM
     this.left -= ITEM
     return true
@@ -39,14 +52,18 @@ export class FairBudget {
   /** Lets the spending of all flows fade, by the time since the last refill. */
   refill(nowUs: number): void {
     if (nowUs - this.refilledUs < REFILL_US) return
-    const { spent, size } = this
-    const kept = size.burst / (size.burst + ((nowUs - this.refilledUs) / 1e6) * size.perSecond)
+    const { spent, refused, active, activeCount, size } = this
+    const back = ((nowUs - this.refilledUs) / 1e6) * size.perSecond
     this.refilledUs = nowUs
     this.left = size.burst * ITEM
-    for (let flow = 0; flow < spent.length; flow++) {
-      if (spent[flow] === 0) continue
-      spent[flow]! *= kept
+    this.activeCount = 0
+    for (let at = 0; at < activeCount; at++) {
+      const flow = active[at]!
+      spent[flow]! *=
+        size.burst / (size.burst + (refused[flow]! > size.burst / 2 ? back / FLOOD_SLOWER : back))
       this.left -= spent[flow]!
+      if (spent[flow] !== 0) active[this.activeCount++] = flow
     }
+    refused.fill(0)
   }
 }
