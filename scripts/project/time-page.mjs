@@ -2,6 +2,9 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { launch } from 'puppeteer-core'
 import { findChromium } from './browser.mjs'
@@ -14,6 +17,8 @@ const STARTS = 3
 const CLICKS = 5
 /** A click's answer is complete when the page has not changed for this long, in ms. */
 const SETTLED_MS = 200
+/** Longest wait for a page, in ms. */
+const OPEN_MS = 120_000
 const FLOOD_MS = 4_000
 const BATCH_EVENTS = 200
 
@@ -23,6 +28,8 @@ const built = path => import(new URL(`../../dist/${path}`, import.meta.url).href
 const { Timeline } = await built('timeline/timeline.js')
 /** @type {typeof import('../../src/view/page-node.ts')} */
 const { openPage } = await built('view/page-node.js')
+/** @type {typeof import('../../src/view/recording-file.ts')} */
+const { RecordingFile } = await built('view/recording-file.js')
 
 /** Runs in the page: notes the last click, and each painted frame in which the map, the lanes or the causes changed. */
 const RECORDER = `
@@ -59,23 +66,51 @@ function report(name, times) {
   console.log(`${name.padEnd(44)} median ${median} ms   worst ${worst} ms   of ${times.length}`)
 }
 
-/** @param {Page} page */
-async function timeStart(page) {
+/**
+ * Opens the page of a `putnext view`.
+ * @param {Page} page @param {string} target
+ * @param {() => Promise<number>} reached - resolves to the time at which the page got to its goal
+ */
+async function timeView(page, target, reached) {
   await page.goto('about:blank')
   const startMs = Date.now()
-  const command = spawn(process.execPath, ['dist/cli/main.js', 'view', LAB, '--no-open', '--json'], {
+  const command = spawn(process.execPath, ['dist/cli/main.js', 'view', target, '--no-open', '--json'], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   const ended = once(command, 'exit')
   try {
-    const [line] = await once(command.stdout, 'data', { signal: AbortSignal.timeout(30_000) })
+    const [line] = await once(command.stdout, 'data', { signal: AbortSignal.timeout(OPEN_MS) })
     await page.goto(JSON.parse(line).url)
-    // The page moves once it has painted events, and then something else.
-    await page.waitForFunction('painted.filter(({ newest }) => newest >= 0).length > 1', { polling: 50 })
-    return ((await takeFrames(page)).filter(({ newest }) => newest >= 0)[1]?.ms ?? Number.NaN) - startMs
+    return (await reached()) - startMs
   } finally {
     command.kill('SIGINT')
     await ended
+  }
+}
+
+/** The page moves once it has painted events, and then something else. @param {Page} page */
+const timeStart = page =>
+  timeView(page, LAB, async () => {
+    await page.waitForFunction('painted.filter(({ newest }) => newest >= 0).length > 1', { polling: 50 })
+    return (await takeFrames(page)).filter(({ newest }) => newest >= 0)[1]?.ms ?? Number.NaN
+  })
+
+/** @param {Page} page @param {number} eventCount */
+async function timeRecording(page, eventCount) {
+  const directory = mkdtempSync(join(tmpdir(), 'time-page-'))
+  try {
+    const path = join(directory, 'busy.jsonl')
+    const file = new RecordingFile(path, BUSY_OUTLINE)
+    for (; file.entries < eventCount; await file.hasRoom()) file.take(busyEntries(file.entries, BATCH_EVENTS))
+    await file.close()
+    const isWhole = `document.querySelector('.scrubber input')?.max >= ${file.entries - 1} && painted.at(-1)?.newest >= 0`
+    const ms = await timeView(page, path, async () => {
+      await page.waitForFunction(isWhole, { polling: 50, timeout: OPEN_MS })
+      return Date.now()
+    })
+    report('from the command to a whole recording', [ms])
+  } finally {
+    rmSync(directory, { recursive: true })
   }
 }
 
@@ -157,6 +192,7 @@ try {
   while (starts.length < STARTS) starts.push(await timeStart(page))
   report('from the command to a page that moves', starts)
   await timeBusyLab(page, Number(process.argv[2]))
+  await timeRecording(page, Number(process.argv[2]))
 } finally {
   await browser.close()
 }

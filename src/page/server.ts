@@ -1,5 +1,5 @@
 /** Requests to the node that serves the page. */
-import { effect, type ReadonlySignal, signal } from '@preact/signals'
+import { batch, effect, type ReadonlySignal, signal } from '@preact/signals'
 
 /** Time between two questions about a lab that runs, in ms. */
 const POLL_MS = 100
@@ -39,6 +39,22 @@ export async function act(path: 'happen' | 'pace' | 'plumb', body: object): Prom
   }
 }
 
+/** The questions of this turn of the event loop. Each resolves to a function that shows its answer. */
+let together: Promise<() => void>[] = []
+
+/** Shows the answers to one click at once, so that the page is laid out and painted once. */
+function showTogether(asked: Promise<() => void>): void {
+  if (together.push(asked) > 1) return
+  queueMicrotask(async () => {
+    const all = Promise.all(together)
+    together = []
+    const shows = await all
+    batch(() => {
+      for (const show of shows) show()
+    })
+  })
+}
+
 /**
  * The latest answer to a question. It is asked again when a signal changes that one of the functions reads.
  * @param question - returns null if there is nothing to ask
@@ -54,8 +70,14 @@ export function answerTo<Answer>(
     const [asked, isRepeated] = [question(), repeats()]
     if (asked === null) return void (answer.value = null)
     let isCurrent = true
-    const poll = async (): Promise<void> => {
-      const got = await ask<Answer>(path, asked).catch(() => undefined)
+    const poll = (): void =>
+      showTogether(
+        ask<Answer>(path, asked).then(
+          got => () => show(got),
+          () => show,
+        ),
+      )
+    const show = (got?: Answer): void => {
       if (!isCurrent) return
       isConnected.value = got !== undefined
       // An equal answer would make the page draw itself again.
@@ -63,7 +85,7 @@ export function answerTo<Answer>(
       if (isRepeated || got === undefined)
         setTimeout(() => isCurrent && poll(), got === undefined ? 1_000 : POLL_MS)
     }
-    void poll()
+    poll()
     return () => void (isCurrent = false)
   })
   return answer

@@ -196,6 +196,20 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
     await eventually(page, '.offer .question').toEqual(['Why did n2 become the leader?'])
   })
 
+  it('draws only the lines of many lanes that are in view, and the ends of arrows that cross them', async () => {
+    const [sent, received] = datagram(0, 20, 50)
+    const lanes = Array.from({ length: 10 }, (_, at) => mark(0, at + 1, 'job', 'begins'))
+    const shown = shownOf([sent, ...lanes, ...jobs(1, 80), { ...received, us: 90_000 }], 50)
+    const page = await visit(browser, { ...shown, opening: { filter: { kinds: ['job', 'packet'] } } })
+    const drawn = (text: string) => eventually(page, `.event[title="${text}"]`)
+    await drawn('job 80').toHaveLength(1)
+    await drawn('job 30').toHaveLength(0)
+    await page.$eval('.lanes', lanes => lanes.scrollTo(0, 500))
+    await drawn('job 30').toHaveLength(1)
+    await drawn('job 80').toHaveLength(0)
+    await eventually(page, '.event[data-kind="packet"]').toHaveLength(2)
+  })
+
   it('shows packets at once in a lab that has nothing else', async () => {
     const page = await visit(browser, shownOf(datagram(1, 1, 2)), { width: 380 })
     await eventually(page, '.event', 'data-kind').toEqual(['packet', 'packet'])

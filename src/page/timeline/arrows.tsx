@@ -16,13 +16,18 @@ function arrow([fromX, fromY]: Point, [x, y]: Point, size: number): [line: strin
 
 const middleOf = (element: HTMLElement): number => element.offsetLeft + element.offsetWidth / 2
 
-function draw(svg: SVGSVGElement, events: readonly PlacedEvent[], lanes: readonly string[]): void {
+interface ArrowsProps {
+  readonly events: readonly PlacedEvent[]
+  readonly lanes: readonly string[]
+  /** Where packets are shown, the arrows between steps of protocols would draw each message twice. */
+  readonly hasPackets: boolean
+}
+
+function draw(svg: SVGSVGElement, { events, lanes, hasPackets }: ArrowsProps): void {
   const lifelines = svg.parentElement!.querySelectorAll<HTMLElement>('.lifeline')
   const em = Number.parseFloat(getComputedStyle(svg).fontSize)
   // The line and the heads of plain arrows, then those of the selected event.
   const paths = ['', '', '', '']
-  // Where packets are shown, the arrows between steps of protocols would draw each message twice.
-  const hasPackets = events.some(({ kind, relation }) => kind === 'packet' && relation !== 'selected')
   for (const { id, kind, from, relation } of events) {
     if (from === undefined || (hasPackets && kind !== 'packet')) continue
     const card = document.getElementById(elementIdOf(id))!
@@ -43,17 +48,14 @@ function draw(svg: SVGSVGElement, events: readonly PlacedEvent[], lanes: readonl
   for (const [at, path] of paths.entries()) svg.children[at]!.setAttribute('d', path)
 }
 
-export function Arrows(props: {
-  readonly events: readonly PlacedEvent[]
-  readonly lanes: readonly string[]
-}): VNode {
+export function Arrows(props: ArrowsProps): VNode {
   const svg = useRef<SVGSVGElement>(null)
   // An observer reports once at its start, between layout and paint.
   useLayoutEffect(() => {
-    const observer = new ResizeObserver(() => draw(svg.current!, props.events, props.lanes))
+    const observer = new ResizeObserver(() => draw(svg.current!, props))
     observer.observe(svg.current!.parentElement!)
     return () => observer.disconnect()
-  }, [props.events, props.lanes])
+  }, [props])
   return (
     <svg class="arrows" ref={svg} aria-hidden="true">
       <path class="shaft" />

@@ -1,11 +1,12 @@
 /** The space-time diagram: a lane for each node, in which time runs down. */
 import type { VNode } from 'preact'
-import { useLayoutEffect, useMemo } from 'preact/hooks'
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import type { PlacedEvent, RowsAnswer } from '../../timeline/answers.ts'
 import { filter, lab, now } from '../state.ts'
 import { Arrows } from './arrows.tsx'
 import { Card, elementIdOf, laneText } from './card.tsx'
 import { lanesOf, linesOf } from './grid.ts'
+import { idsInLines, SPARE_LINES } from './in-view.ts'
 import { isPointedAt, isScrolledAway, loadAround } from './position.ts'
 import { Scrolling } from './scrolling.ts'
 import { choose } from './steps.ts'
@@ -94,7 +95,17 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
   const lines = linesOf(events)
   const form = formOf(lanes.length)
   const active = events.find(({ relation }) => relation === 'selected')
+  const hasPackets = events.some(({ kind, relation }) => kind === 'packet' && relation !== 'selected')
   const scrolling = useMemo(() => new Scrolling(), [])
+  const [inView, setInView] = useState<ReadonlySet<number>>(new Set())
+  const isDrawn = (event: PlacedEvent): boolean =>
+    form !== 'crowded' || event === active || inView.has(event.id)
+  scrolling.onMoved = () => {
+    if (form !== 'crowded') return
+    const [first, last] = scrolling.linesInView()
+    if ([...idsInLines(lines, first - 1, last + 1)].some(id => !inView.has(id)))
+      setInView(idsInLines(lines, first - SPARE_LINES, last + SPARE_LINES))
+  }
   scrolling.remember()
   useLayoutEffect(() => scrolling.restore())
   useLayoutEffect(() => {
@@ -123,22 +134,24 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
           tabIndex={0}
           aria-label="Events, oldest first"
           aria-activedescendant={active && elementIdOf(active.id)}
-          style={{ gridTemplateRows: `repeat(${lines.length}, auto) 1fr` }}
+          style={{ gridTemplateRows: `repeat(${lines.length}, var(--row, auto)) 1fr` }}
           onClick={chooseClicked}
         >
           <span class="gutter" aria-hidden="true" />
           {lanes.map((name, at) => (
             <span key={name} class="lifeline" aria-hidden="true" style={{ gridColumn: `${at + 2}` }} />
           ))}
-          <Arrows events={events} lanes={lanes} />
+          <Arrows events={events.filter(isDrawn)} hasPackets={hasPackets} lanes={lanes} />
           {lines.flatMap((inLine, at) => [
-            <Time
-              key={`time ${inLine[0]!.id}`}
-              events={inLine}
-              line={at + 1}
-              hasCaption={form === 'crowded'}
-            />,
-            ...inLine.map(event => {
+            inLine.some(isDrawn) && (
+              <Time
+                key={`time ${inLine[0]!.id}`}
+                events={inLine}
+                line={at + 1}
+                hasCaption={form === 'crowded'}
+              />
+            ),
+            ...inLine.filter(isDrawn).map(event => {
               const lane = lanes.indexOf(event.lane)
               return <Card key={event.id} event={event} line={at + 1} column={lane < 0 ? 0 : lane + 2} />
             }),

@@ -11,6 +11,8 @@ const LOAD_PX = 300
 
 export class Scrolling {
   box: HTMLElement | null = null
+  /** Called when other lines may have come into view. */
+  onMoved = (): void => {}
   /** An event in view, and its place in the window before the lanes changed. */
   private kept: { readonly card: Element; readonly rect: DOMRect } | null = null
   /** The selected event that was last brought into view. */
@@ -45,11 +47,23 @@ export class Scrolling {
     if (id === null || card !== null) this.revealedId = id
     this.lastTop = box.scrollTop
     this.kept = null
+    this.onMoved()
+  }
+
+  /** The first and the last line in view, from 0, if all have one height. */
+  linesInView(): [first: number, last: number] {
+    const diagram = this.box!.querySelector('.diagram')!
+    const { gridTemplateRows, rowGap, paddingTop } = getComputedStyle(diagram)
+    const pitch = Number.parseFloat(gridTemplateRows) + Number.parseFloat(rowGap)
+    const start = diagram.getBoundingClientRect().top + Number.parseFloat(paddingTop)
+    const { top, bottom } = this.box!.getBoundingClientRect()
+    return [Math.floor((top - start) / pitch), Math.floor((bottom - start) / pitch)]
   }
 
   /** Call when the panel has another size. */
   resized(): void {
     if (selected.peek() !== null || follows.peek()) this.restore()
+    else this.onMoved()
   }
 
   /** Call when the lanes have scrolled. */
@@ -58,6 +72,7 @@ export class Scrolling {
     const by = scrollTop - this.lastTop
     const below = scrollHeight - clientHeight - scrollTop
     this.lastTop = scrollTop
+    this.onMoved()
     if (by === 0 || events.length === 0) return
     isScrolledAway.value = hasLater || below > END_PX
     if (by < 0 && hasEarlier && scrollTop < LOAD_PX) loadAround(events[0]!.id)
