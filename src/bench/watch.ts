@@ -4,7 +4,7 @@
  * processor at the same time, and then change roles.
  */
 import { readFileSync } from 'node:fs'
-import { setTimeout as delay } from 'node:timers/promises'
+import { setInterval } from 'node:timers/promises'
 import { StackError } from '../base/errors.ts'
 import type { ControlClient } from '../node/control-client.ts'
 import { type Arm, type LoadTimes, warmed } from './harness.ts'
@@ -13,20 +13,19 @@ import { NodeProcess } from './processes.ts'
 import { type BenchScenario, runScenarios, type ScenarioOptions, type TcpReport } from './scenario-run.ts'
 import { type BenchSite, requirePrivileges } from './site.ts'
 
-const TIMES = { rounds: 5, seconds: 1, warmupSeconds: 0.2 }
+const TIMES = { rounds: 5, seconds: 2, warmupSeconds: 0.3 }
 const RATE = 'datagrams/s of processor time'
 const SHARE = '% of its twin'
 
-/** How `putnext view` asks for a node's plumbing. */
+/** How `putnext view` asks for a node's plumbing, with twice the interval for a node that has half a processor. */
 interface Looks {
   readonly everyMs: number
   readonly isGlance: boolean
 }
 
-const ARMS: readonly (readonly [name: string, title: string, looks: Looks | null])[] = [
-  ['unwatched', 'not watched', null],
-  ['watched', 'watched', { everyMs: 1_000, isGlance: true }],
-  ['plumbing', 'watched, with its plumbing open', { everyMs: 500, isGlance: false }],
+const ARMS: readonly (readonly [name: string, title: string, looks: Looks])[] = [
+  ['watched', 'watched', { everyMs: 2_000, isGlance: true }],
+  ['plumbing', 'watched, with its plumbing open', { everyMs: 1_000, isGlance: false }],
 ]
 
 const SCENARIO: BenchScenario = {
@@ -72,13 +71,13 @@ function twinOf(site: BenchSite, name: string): Twin {
   return { node, load }
 }
 
-function twinArm(site: BenchSite, name: string, title: string, looks: Looks | null): Arm {
+function twinArm(site: BenchSite, name: string, title: string, looks: Looks): Arm {
   const [one, other] = [twinOf(site, `${name}-a`), twinOf(site, `${name}-b`)]
   const turn = (watched: Twin, twin: Twin, times: LoadTimes): Promise<[number, number]> => {
     const both = (seconds: number) =>
       Promise.all([watched.load(seconds, times.signal), twin.load(seconds, times.signal)])
     const load = () => both(times.warmupSeconds).then(() => both(times.seconds))
-    return looks === null ? load() : whileWatched(watched.node.control, looks, load)
+    return whileWatched(watched.node.control, looks, load)
   }
   const run = async (times: LoadTimes): Promise<Record<string, number>> => {
     const [first, second] = [await turn(one, other, times), await turn(other, one, times)]
@@ -98,11 +97,12 @@ async function whileWatched<T>(client: ControlClient, looks: Looks, load: () => 
     for await (const { type } of watch.entries) missing.delete(type)
   }
   const ask = async (): Promise<void> => {
-    for (; !signal.aborted; await delay(looks.everyMs, null, { signal }))
+    for await (const _ of setInterval(looks.everyMs, null, { signal }))
       await watch.askPlumbing(looks.isGlance)
   }
   const ended = Promise.allSettled([read(), ask()])
   try {
+    await watch.askPlumbing(looks.isGlance)
     const result = await load()
     if (missing.size > 0)
       throw new StackError('ERR_HOST', `the watch sent no ${[...missing].join(' and no ')}`)

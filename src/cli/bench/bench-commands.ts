@@ -96,7 +96,7 @@ const benchWatch: CommandSpec = {
   summary: 'the packets per second that a node loses while "putnext view" watches it',
   description:
     'Small datagrams to the echo service of two nodes that share a processor, of which one is watched: with its plumbing closed, and open. Needs root.',
-  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('1'), check: CHECK },
+  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('2'), check: CHECK },
   examples: [{ command: 'bench watch', text: 'about a minute, as root' }],
   load: async () => (await import('./bench.ts')).benchWatch,
 }
