@@ -106,8 +106,9 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
     if ([...idsInLines(lines, first - 1, last + 1)].some(id => !inView.has(id)))
       setInView(idsInLines(lines, first - SPARE_LINES, last + SPARE_LINES))
   }
-  scrolling.remember()
-  useLayoutEffect(() => scrolling.restore())
+  // Drawing the lines that came into view moves nothing.
+  useMemo(() => scrolling.remember(), [answer, filter.value])
+  useLayoutEffect(() => scrolling.restore(), [answer, filter.value])
   useLayoutEffect(() => {
     const observer = new ResizeObserver(() => scrolling.resized())
     observer.observe(scrolling.box!)
