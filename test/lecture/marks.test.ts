@@ -57,6 +57,9 @@ describe('marks of a replicated store', () => {
       'n1 steps down in term 1: it reaches no majority',
       'n1 has not heard from n2 and n3 for N ms',
     ])
+    const asked = marks.filter(({ line }) => line.startsWith('n1 asks'))
+    expect(asked.slice(0, 3).map(({ kind }) => kind)).toEqual(['election', 'call', 'call'])
+    expect(storyOf(marks, /n1 asks again/)[1]).toBe('n1 steps down in term 1: it reaches no majority')
     expect(storyOf(marks, /discards/)[0]).toMatch(/^n1 discards entr.*, which no majority had$/)
     const roles = marks.flatMap(({ node, role }) => (node === 'n1' && role?.[1] ? [role[1]] : []))
     expect([...new Set(roles)]).toEqual(['leader', 'follower', 'candidate'])
@@ -80,7 +83,7 @@ describe('marks of other protocols', () => {
     expect(storyOf(marks, /n2 is blocked/)).toEqual([
       'n2 is blocked with its keys locked: n1 gives no decision, and no other participant has one (X)',
       'n2 votes yes, and locks its part (X)',
-      'n1 coordinates "put commit/1", and asks n2 and n3 to prepare (X)',
+      'n1 coordinates "put commit/2", and asks n2 and n3 to prepare (X)',
     ])
     expect(storyOf(marks, /n2 aborts/)[1]).toBe('n1 answers "aborted": it has no record of a commit (X)')
     expect(storyOf(marks, /n1 decides/).slice(0, 2)).toEqual([

@@ -32,6 +32,8 @@ export class ElectionMarks implements ElectionObserver {
   private support: string[] = []
   private isSilenceMarked = false
   private hasRole = false
+  /** Name of the request for pre-votes, if that was the member's latest step. */
+  private asked: string | null = null
 
   constructor(core: Raft, { target, addressOf }: MemberMarksOptions) {
     this.core = core
@@ -50,6 +52,7 @@ export class ElectionMarks implements ElectionObserver {
 
   private becomes(role: Role, text: string, name: string, because: readonly string[] = []): void {
     this.hasRole = true
+    this.asked = null
     this.target.markRole({ kind: 'election', text, name, because, role: [PART, role] })
   }
 
@@ -79,11 +82,16 @@ export class ElectionMarks implements ElectionObserver {
         handOverName(id, term - 1),
       ])
     else if (isReal) this.becomes('candidate', `asks for votes in term ${term}`, name, this.support)
-    else {
-      const text = `asks if the others would elect it in term ${term + 1} (pre-vote)`
-      this.becomes('candidate', text, name, [this.leaderless])
-    }
+    else this.asksAhead(name, `if the others would elect it in term ${term + 1} (pre-vote)`)
     this.support = []
+  }
+
+  /** A member that is cut off asks several times a second. Its repeats are mere calls, or they would bury the election. */
+  private asksAhead(name: string, question: string): void {
+    const because = [this.leaderless]
+    if (name !== this.asked) this.becomes('candidate', `asks ${question}`, name, because)
+    else this.target.watcher?.mark({ kind: 'call', text: `asks again ${question}`, name, because })
+    this.asked = name
   }
 
   answers(candidate: bigint, term: number, isReal: boolean, ballot: Ballot): void {
