@@ -69,7 +69,7 @@ export interface Cause {
   readonly event: ShownEvent
   /** Distance from the event that is explained: 1 for its direct causes. */
   readonly depth: number
-  /** Words that lead from the effect to this cause: "because", "carried by". */
+  /** Words that lead from the effect to this cause: "because", "in a packet to". */
   readonly link: string
   /** False if only the time suggests the cause. */
   readonly isProved: boolean

@@ -45,8 +45,8 @@ describe('timeline/why', () => {
     ).toEqual([
       'n4 votes for n2. The reason: n2 had no message from n1 for 0.60 s, after "cut n1--n3 from=n1".',
       '1 because 5',
-      '2 carried by 7',
-      '2 silence since the last packet from n1 1',
+      '2 in a packet to 7',
+      '2 silence since the last packet to 1',
       '2 lost on the way 3',
       '2 because of the fault 2',
     ])
@@ -81,7 +81,7 @@ describe('timeline/why', () => {
 
   it('offers guesses as such: for a mark without causes, and for a finding', () => {
     const step = marked(1, 2, 'writes', { key: 'a' })
-    expect(why([...passed(0, 1, 2, 1), step]).slice(1)).toEqual(['1 right after 1?', '2 sent as 0'])
+    expect(why([...passed(0, 1, 2, 1), step]).slice(1)).toEqual(['1 right after 1?', '2 sent by 0'])
     const finding = { type: 'finding', us: 9_000, text: 'a is wrong', isProblem: true, key: 'a' } as const
     expect(why([step, marked(2, 2, 'writes', { key: 'b' }), played(3, 'kill n4'), finding]).slice(1)).toEqual(
       ['1 with the same key 0?', '1 during the fault 2?'],

@@ -117,7 +117,7 @@ class CauseFinder {
     const isVote = (at: number): boolean => /\bvote\b/.test(this.describer.dissectAt(at).summary)
     const votes = this.describer.show(effect).kind === 'vote' ? all.slice(0, CAUSES_MAX).filter(isVote) : []
     const carriers = votes.length > 0 ? votes : all
-    this.note(carriers[0] ?? -1, depth, 'carried by', carriers.length === 1)
+    this.note(carriers[0] ?? -1, depth, 'in a packet to', carriers.length === 1)
   }
 
   private ofSilence(place: number, address: string, depth: number): void {
@@ -129,7 +129,7 @@ class CauseFinder {
     const isFromPeer = (at: number): boolean =>
       back.isData(at, own, peer, 0) && (peer !== 0 || table.headAt(at).source === address)
     const last = back.latest(place, -1, isFromPeer)
-    this.note(last, depth, `silence since the last packet from ${name}`, true)
+    this.note(last, depth, 'silence since the last packet to', true)
     const lost = back.all(place, last, at => back.isData(at, peer, own, SENT) && describer.isLost(at))
     const link =
       lost.length === 1 ? 'lost on the way' : `lost on the way, the first of ${lost.length} packets`
@@ -146,7 +146,7 @@ class CauseFinder {
   }
 
   private ofReceipt(place: number, depth: number): void {
-    const link = this.table.has(place, SENT_REPEATEDLY) ? 'sent several times, first as' : 'sent as'
+    const link = this.table.has(place, SENT_REPEATEDLY) ? 'sent several times by' : 'sent by'
     this.pursue(this.table.senderOf(place), depth, link, true)
   }
 
