@@ -22,6 +22,12 @@ it.skipIf(findBrowser('chrome') === null)(
     await does('node c', 'Cut c off', 'link b--c, cut by a partition')
     await does('node c', 'Heal', 'link b--c, works')
 
+    await open(page, 'node c')
+    await press(page, 'Ping')
+    await page.waitForSelector('[name=connection].set')
+    await page.waitForSelector('.event[title^="from a: ping reply"]')
+    await page.waitForSelector('.card', { hidden: true })
+
     await open(page, 'link b--c')
     await page.locator('[name=loss]').fill('much')
     await page.keyboard.press('Enter')

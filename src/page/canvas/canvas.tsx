@@ -147,7 +147,7 @@ export function Canvas({ label, size, spots, hint, backdrop, children }: CanvasP
         </svg>
       </div>
       <div class="canvas-foot">
-        <span>{hint}</span>
+        <span class="hint">{hint}</span>
         <span class="group last">
           <button
             type="button"

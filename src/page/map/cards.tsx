@@ -90,6 +90,12 @@ export function NodeCard({ node, moment }: { readonly node: OutlineNode; readonl
     filter.value = isFiltered ? rest : { ...rest, nodes: [name] }
     closeCard()
   }
+  // Pings are packets, which the timeline may hide or drown.
+  const ping = async (peer: string): Promise<void> => {
+    await happen(`ping ${name} ${peer}`)
+    const isIpv6 = peers.find(one => one.name === peer)?.addresses[0]?.includes(':')
+    filter.value = { connection: `${isIpv6 ? 'icmp6' : 'icmp'} ${[name, peer].sort().join(' ')}` }
+  }
   // Rows that change are always there, so that the buttons do not move under the pointer.
   const facts: Fact[] = [
     ['Roles', rolesText(at?.roles ?? {}) || 'none'],
@@ -132,7 +138,7 @@ export function NodeCard({ node, moment }: { readonly node: OutlineNode; readonl
         </button>
       </div>
       {can('ping') && state === 'runs' && kind !== 'switch' && peers.length > 0 && (
-        <CardForm name="Ping" button="Ping" submit={({ peer }) => happen(`ping ${name} ${peer}`)}>
+        <CardForm name="Ping" button="Ping" submit={({ peer }) => ping(peer!)}>
           <label>
             Ping every second
             <select name="peer">

@@ -18,13 +18,15 @@ export function lanesOf(
   return [...new Set([...known, ...busy])].filter(name => name !== LAB_LANE)
 }
 
-/** A line for each row. An event of the whole lab reaches across all lanes, so it gets a line of its own. */
+/** An event of the whole lab reaches across all lanes. A fault must stand above its effects, though no message orders them. */
+const standsAlone = ({ lane, kind }: PlacedEvent): boolean => lane === LAB_LANE || kind === 'fault'
+
+/** A line for each row, and for each event that stands alone. */
 export function linesOf(events: readonly PlacedEvent[]): PlacedEvent[][] {
   const lines: PlacedEvent[][] = []
   for (const event of events) {
     const above = lines.at(-1)?.[0]
-    if (above?.row === event.row && above.lane !== LAB_LANE && event.lane !== LAB_LANE)
-      lines.at(-1)!.push(event)
+    if (above?.row === event.row && !standsAlone(above) && !standsAlone(event)) lines.at(-1)!.push(event)
     else lines.push([event])
   }
   return lines

@@ -1,7 +1,8 @@
 /** The timeline's panel: steps, filters, lanes and their legend. */
+import { useSignal } from '@preact/signals'
 import type { VNode } from 'preact'
 import { useEffect } from 'preact/hooks'
-import { filter, isRunning, selected } from '../state.ts'
+import { filter, isPresenting, isRunning, selected } from '../state.ts'
 import { Filters, isFiltered } from './filters.tsx'
 import { ALL_KINDS, KINDS } from './kinds.tsx'
 import { Lanes } from './lanes.tsx'
@@ -87,14 +88,27 @@ function Legend(): VNode {
 }
 
 export function TimelinePanel(): VNode {
+  // On a wall the filters would take the room of the events.
+  const isUnfolded = useSignal(false)
   useEffect(() => {
     addEventListener('keydown', stepByKey)
     return () => removeEventListener('keydown', stepByKey)
   }, [])
   return (
     <section class="panel timeline" aria-label="Timeline">
-      <Transport />
-      <Filters />
+      <Transport>
+        {isPresenting.value && (
+          <button
+            type="button"
+            id="unfold"
+            aria-expanded={isUnfolded}
+            onClick={() => (isUnfolded.value = !isUnfolded.value)}
+          >
+            Filters
+          </button>
+        )}
+      </Transport>
+      {(isUnfolded.value || !isPresenting.value) && <Filters />}
       <Diagram />
       <Legend />
     </section>

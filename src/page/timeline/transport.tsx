@@ -1,6 +1,6 @@
 /** The buttons, keys and scrubber that move through the history. */
 import { useSignal } from '@preact/signals'
-import type { VNode } from 'preact'
+import type { ComponentChildren, VNode } from 'preact'
 import { secondsText } from '../format.ts'
 import { isRunning, now, selected } from '../state.ts'
 import { toneOf } from './card.tsx'
@@ -95,7 +95,7 @@ function Scrubber(): VNode {
   )
 }
 
-export function Transport(): VNode {
+export function Transport({ children }: { readonly children: ComponentChildren }): VNode {
   const isAtEnd = selected.value === null
   return (
     <div class="bar transport">
@@ -135,6 +135,7 @@ export function Transport(): VNode {
       >
         {isRunning.value ? 'Live' : 'Last'}
       </button>
+      {children}
     </div>
   )
 }

@@ -45,7 +45,7 @@ function Start(): VNode {
   const offered = leader ?? turns.value?.events.findLast(({ kind }) => kind === 'election')
   return (
     <>
-      <p>
+      <p class="hint">
         {isRunning.value &&
           'Click a link on the map to cut it, or a node to kill it, and watch the timeline. '}
         Click any event in the timeline: the map goes back to that moment, and its causes appear here.
@@ -78,8 +78,8 @@ function Causes({ causes }: { readonly causes: readonly Cause[] }): VNode {
           <button type="button" onClick={() => walk([...trail.value, event.id])}>
             <span class="spoken">level {depth}: </span>
             <span class="link">
+              {!isProved && <em title="Only the time suggests this cause">(likely) </em>}
               {link}
-              {!isProved && <em title="Only the time suggests this cause"> (likely)</em>}
             </span>
             <Line event={event} />
           </button>
