@@ -14,8 +14,12 @@ const part = findPart(partName)
 /** Fails the check that runs. */
 let interrupt: (error: unknown) => void = () => {}
 
+// Code that is written to run under a supervisor sends it messages, which are no reports.
+const send = process.send!.bind(process)
+delete process.send
+
 function report(message: CheckReport): Promise<unknown> {
-  return new Promise(resolve => process.send!(message, resolve))
+  return new Promise(resolve => send(message, resolve))
 }
 
 /** @returns true if the sentence holds */

@@ -16,7 +16,7 @@ let folder: string
 let file: string
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'putnext course #'))
+  folder = mkdtempSync(join(tmpdir(), 'putnext $course #'))
   file = join(folder, 'copies.mjs')
 })
 
@@ -37,7 +37,9 @@ const state = async (): Promise<string> =>
 describe.skipIf(!compiled)(`cli/course${why}`, () => {
   it("follows an exercise from its start to its pass, and never overwrites the student's work", async () => {
     expect(await state()).toBe('not begun')
-    expect((await course('start 3 --no-view')).stdout).toContain(`check copies --folder "${folder}"`)
+    expect((await course('start 3 --no-view')).stdout).toContain(
+      `check copies --folder "${folder.replace('$', '\\$')}"`,
+    )
     const failed = await course('check --timeout 10m')
     const line =
       readFileSync(file, 'utf8')
@@ -69,6 +71,10 @@ describe.skipIf(!compiled)(`cli/course${why}`, () => {
   it('names an export that the student has removed', async () => {
     const { stdout } = await check(SOLUTION.replace('export function packetOf', 'function packetOf'))
     expect(stdout).toContain('it must export packetOf')
+  })
+
+  it("does not take a message of the student's code for a report", async () => {
+    expect((await check(`${SOLUTION}\nprocess.send?.('ready')`)).code).toBe(0)
   })
 
   it('ends an endless loop', async () => {
