@@ -13,6 +13,8 @@ import { NodeWatch, type WatchedNode } from './node-watch.ts'
 import { captureOn, streamChangeOf } from './page-joints.ts'
 
 const REPORT_MS = 50
+/** Most events that are kept. A page may stay open for weeks, and they take the memory of a node that has other work. */
+const EVENTS_MAX = 100_000
 
 export type SelfViewedNode = WatchedNode &
   PlumbedNode & { readonly config: NodeConfig; readonly network: Network }
@@ -40,7 +42,7 @@ function outlineOf(node: SelfViewedNode): Outline {
 
 /** Watches the node until `close`. */
 export function viewSelf(node: SelfViewedNode, { port, mayPlumb }: SelfViewOptions): SelfView {
-  const timeline = new Timeline(outlineOf(node))
+  const timeline = new Timeline(outlineOf(node), EVENTS_MAX)
   const watch = new NodeWatch(node, {
     nowUs: hostNowUs,
     sink: entries => timeline.add(entries),
