@@ -32,6 +32,11 @@ describe('timeline/recording', () => {
       expect(readEntry(line), line).toBeNull()
   })
 
+  it('drops the fields that it does not know', () => {
+    const lines = ENTRIES.map(entry => JSON.stringify({ ...entry, causes: 7, constructor: [] }))
+    expect(lines.map(readEntry)).toEqual(ENTRIES)
+  })
+
   it('refuses another format, a later version and a damaged outline', () => {
     expect(() => readHeader('version: 1')).toThrow('not a recording')
     expect(() => readHeader(headerLine(outline).replace('"version":1', '"version":2'))).toThrow(

@@ -75,28 +75,30 @@ const instance = shape({
   ...{ counters, read: queue, write: queue, copied: counters },
 })
 
-const ENTRY_GUARDS: ReadonlyMap<unknown, Guard> = new Map(
+const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new Map(
   Object.entries({
-    packet: shape({
+    packet: {
       ...{ ...ofNode, link: text, isSent: flag, head: text },
       bytes: value => Number.isInteger(value) && count(value) && (value as number) <= PACKET_BYTES_MAX,
-    }),
-    mark: shape({
+    },
+    mark: {
       ...{ ...ofNode, kind: oneOf(...MARK_KINDS), text, key: optional(text), name: optional(text) },
       ...{ because: optional(texts), misses: optional(text) },
-      role: optional(value => Array.isArray(value) && text(value[0]) && orNull(text)(value[1])),
-    }),
-    gap: shape({ ...ofNode, count }),
-    counts: shape({ ...ofNode, link: text, packets: count, bytes: count, lost: count, queued: count }),
-    plumbing: shape({
+      role: optional(
+        value => Array.isArray(value) && value.length === 2 && text(value[0]) && orNull(text)(value[1]),
+      ),
+    },
+    gap: { ...ofNode, count },
+    counts: { ...ofNode, link: text, packets: count, bytes: count, lost: count, queued: count },
+    plumbing: {
       ...{ ...ofNode, more: count, copied: counters, modules: texts },
       streams: listOf(
         shape({ name: text, under: orNull(text), error: orNull(text), instances: listOf(instance) }),
       ),
-    }),
-    fault: shape({ us: time, action: text, targets: texts, options }),
-    finding: shape({ us: time, text, isProblem: flag, key: optional(text) }),
-  } satisfies Record<TimelineEntry['type'], Guard>),
+    },
+    fault: { us: time, action: text, targets: texts, options },
+    finding: { us: time, text, isProblem: flag, key: optional(text) },
+  } satisfies { [Entry in TimelineEntry as Entry['type']]: Record<Exclude<keyof Entry, 'type'>, Guard> }),
 )
 
 /** @returns null for a line that is no JSON object. Trimming also removes a byte order mark. */
@@ -142,8 +144,12 @@ function isConsistent({ nodes, links }: Outline): boolean {
   )
 }
 
-/** @returns null for a line that is no entry */
+/** Unknown fields are dropped, since a timeline keeps whole entries. @returns null for a line that is no entry */
 export function readEntry(line: string): TimelineEntry | null {
   const value = objectOf(line)
-  return ENTRY_GUARDS.get(value?.['type'])?.(value) ? (value as unknown as TimelineEntry) : null
+  const fields = ENTRY_FIELDS.get(value?.['type'])
+  if (value === null || fields === undefined) return null
+  for (const name in fields) if (!fields[name]!(value[name])) return null
+  for (const name in value) if (name !== 'type' && !Object.hasOwn(fields, name)) delete value[name]
+  return value as unknown as TimelineEntry
 }

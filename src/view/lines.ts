@@ -5,10 +5,14 @@ import { StackError } from '../base/errors.ts'
 const LINE_CHARACTERS_MAX = 64 * 1024 * 1024
 
 /**
- * Yields the whole lines of each chunk. A last line without its end is left out, since it was cut off.
+ * Yields the whole lines of each chunk.
+ * @param isWhole - tests a last line without its end, which is left out if it was cut off
  * @throws StackError `ERR_MSG_TOO_LONG`
  */
-export async function* linesOf(stream: Readable): AsyncGenerator<string[], void> {
+export async function* linesOf(
+  stream: Readable,
+  isWhole: (line: string) => boolean,
+): AsyncGenerator<string[], void> {
   let rest = ''
   for await (const chunk of stream.setEncoding('utf8') as AsyncIterable<string>) {
     const lines = chunk.split('\n')
@@ -18,4 +22,5 @@ export async function* linesOf(stream: Readable): AsyncGenerator<string[], void>
       throw new StackError('ERR_MSG_TOO_LONG', `a line is longer than ${LINE_CHARACTERS_MAX} characters`)
     if (lines.length > 0) yield lines
   }
+  if (isWhole(rest)) yield [rest]
 }

@@ -41,7 +41,10 @@ export async function recordingFeed(path: string, listener: RecordingListener): 
   // With this flush, a file that is cut off just ends.
   const unzip = (): Readable =>
     pipeline(file, createGunzip({ finishFlush: constants.Z_SYNC_FLUSH }), () => {})
-  const chunks = linesOf(startOf(path).startsWith(GZIP_START) ? unzip() : file)
+  const chunks = linesOf(
+    startOf(path).startsWith(GZIP_START) ? unzip() : file,
+    line => readEntry(line) !== null,
+  )
   const refuse = (reason: string): never => {
     throw new StackError('ERR_BAD_ARGUMENT', `${path} cannot be shown: ${reason}`, {
       hint: 'make a recording with: putnext lab record LAB -o FILE',

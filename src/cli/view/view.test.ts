@@ -87,7 +87,7 @@ describe('view', () => {
 })
 
 describe('lab record', () => {
-  it('writes what view shows, also if the file is cut off', async () => {
+  it('writes what view shows, also if the file is cut off or lacks its last line end', async () => {
     const zipped = join(folder, 'r.jsonl.gz')
     const said = await runLine(PROGRAM, `lab record ${lab} --mode sim --seconds 3 -o ${zipped} --json`, {
       env,
@@ -97,7 +97,9 @@ describe('lab record', () => {
     const plain = join(folder, 'plain')
     writeFileSync(plain, text.slice(0, -20))
     writeFileSync(zipped, readFileSync(zipped).subarray(0, -40))
-    for (const file of [plain, zipped]) {
+    const unended = join(folder, 'unended')
+    writeFileSync(unended, text.slice(0, text.indexOf('\n', text.indexOf('"action":"cut"'))))
+    for (const file of [plain, zipped, unended]) {
       const page = await show(`view ${file}`)
       await page.when(now => isCut(now) && now.abilities === null)
       expect((await page.stop()).stderr).not.toContain('warning')
