@@ -3,7 +3,7 @@ import { seconds } from '../base/time.ts'
 import { discardDriver } from '../driver/null.ts'
 import { freemsg, M_IOCTL, type ModuleInfo, putnext, Stream } from '../streams/index.ts'
 import { makeTestRuntime } from '../streams/testing/runtime.ts'
-import { requestOf } from './plumbing.ts'
+import { describeStream, requestOf } from './plumbing.ts'
 
 /** Answers no request. */
 const silent: ModuleInfo = {
@@ -30,4 +30,11 @@ it('a request that nobody answers ends with its time, or with the stream', async
   stream.close()
   await expect(asked).rejects.toMatchObject({ code: 'ERR_STREAM_CLOSED' })
   expect(runtime.timers.idle).toBe(true)
+})
+
+it('leaves out the settings of a module if they cannot be sent as JSON', () => {
+  const stream = Stream.open(runtime, discardDriver, { name: 's' })
+  stream.push({ ...silent, describe: () => ({ total: 1n }), counters: () => ({ seen: 1 }) })
+  expect(describeStream(stream).instances[1]).toMatchObject({ settings: null, counters: { seen: 1 } })
+  stream.close()
 })

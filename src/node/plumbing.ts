@@ -68,7 +68,10 @@ const queueView = (q: AnyQueue): QueueView => ({ bytes: q.bytes, full: q.zero.fu
 /** Queries a module. If the module throws, returns `otherwise`: the fault affects only that module. */
 function ask<T>(q: AnyQueue, question: () => T, otherwise: T): T {
   try {
-    return question()
+    const answer = question()
+    // A bigint or a cycle would otherwise throw where the answer is sent or recorded.
+    JSON.stringify(answer)
+    return answer
   } catch (error) {
     q.stream.runtime.event('warn', 'stream.describe-fault', `${q.holderName}: ${String(error)}`)
     return otherwise
