@@ -64,6 +64,8 @@ export async function visit(browser: Browser, target: string | Shown, how: Visit
  */
 export async function expectPicture(page: Page, name: string, selector = 'body'): Promise<void> {
   const path = `${PICTURES}/${name}.png`
+  // On a busy machine, an element that has just moved may be only half painted.
+  await page.evaluate('new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))')
   const bytes = Buffer.from(await (await page.waitForSelector(selector))!.screenshot())
   if (process.env['PUTNEXT_PICTURES'] === 'keep') return writeFileSync(path, bytes)
   expect(existsSync(path), `${path} is missing: run the test with PUTNEXT_PICTURES=keep`).toBe(true)
