@@ -36,7 +36,7 @@ export class StackProbe implements StackWatcher {
   private lastMeter = new LinkMeter()
   private readonly queueMeter: QueueMeter
   private lookedUs = 0
-  /** Time up to which every message is counted, since someone has the plumbing open. */
+  /** Time up to which every message is counted, since a page has the plumbing open. */
   private exactUntilUs = Number.NEGATIVE_INFINITY
   /** Packets and frames since the last look, and those of them that passed before the counting paused. */
   private packets = 0
@@ -86,7 +86,7 @@ export class StackProbe implements StackWatcher {
     return { events: tap.take(), counts, us: tap.options.nowUs() }
   }
 
-  /** @param isGlance - true if nobody has the plumbing open. A busy stack then counts briefly, and estimates the rest */
+  /** @param isGlance - true if no page has the plumbing open. A busy stack then counts briefly, and estimates the rest */
   look(isGlance: boolean): PlumbingLook {
     const { runtime, links } = this.stack
     this.lookedUs = runtime.clock.now()
