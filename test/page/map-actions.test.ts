@@ -1,5 +1,5 @@
 /** Every kind of action of the map and the plumbing, on a lab that runs. */
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { findBrowser, startBrowser, visit } from './browser.ts'
 import { expectAccessible, open, press, runningLab, spot, textOf } from './map-user.ts'
 
@@ -8,15 +8,25 @@ it.skipIf(findBrowser('chrome') === null)(
   async () => {
     const browser = await startBrowser()
     onTestFinished(() => browser.close())
-    const page = await visit(browser, runningLab(), { isDark: true })
+    const lab = runningLab()
+    const page = await visit(browser, lab, { isDark: true })
     const does = async (on: string, button: string, then: string): Promise<void> => {
       await open(page, on)
       await press(page, button)
       await page.waitForSelector(spot(then))
       await page.waitForSelector('.card', { hidden: true })
     }
+    const { happen } = lab.controls!
+    const slowLab = vi.spyOn(lab.controls!, 'happen').mockImplementationOnce(async what => {
+      await page.waitForSelector('.card [role=status]::-p-text(Waiting)')
+      await press(page, 'Cut c → b')
+      return happen.call(lab.controls, what)
+    })
     await does('link b--c', 'Cut c → b', 'link b--c, cut from c')
+    expect(slowLab).toHaveBeenCalledOnce()
     await does('link b--c', 'Join', 'link b--c, works')
+    await does('node c', 'Pause', 'node c, paused')
+    await does('node c', 'Continue', 'node c, runs')
     await does('node c', 'Kill', 'node c, dead')
     await does('node c', 'Start', 'node c, runs')
     await does('node c', 'Cut c off', 'link b--c, cut by a partition')

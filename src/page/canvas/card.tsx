@@ -1,5 +1,5 @@
 /** The card of the opened spot, with its details and actions. */
-import { useSignal } from '@preact/signals'
+import { signal, useSignal } from '@preact/signals'
 import type { ComponentChildren, VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { act, problem } from '../server.ts'
@@ -8,6 +8,9 @@ import { closeCard, elementOf, openedSpot } from './spots.ts'
 
 /** Distance of a card from its spot and from the window's edge, in pixels. */
 const GAP = 10
+
+/** The spot whose action is under way. In namespaces that can take seconds. */
+const waitingSpot = signal<string | null>(null)
 
 /** Puts the card beside its spot, or else below or above it, and keeps it in the window. */
 function place(card: HTMLElement): void {
@@ -58,6 +61,11 @@ export function Card({ title, note, children }: CardProps): VNode {
         <span>{note}</span>
       </div>
       {children}
+      {waitingSpot.value === openedSpot.value && (
+        <p class="card-waits" role="status">
+          Waiting for the lab…
+        </p>
+      )}
       <button type="button" class="card-close" aria-label="Close" onClick={closeCard}>
         ×
       </button>
@@ -86,7 +94,11 @@ export function Facts({ facts }: { readonly facts: readonly Fact[] }): VNode | n
 /** Asks for an action. Once it is done, the card closes and the page returns to the present. */
 export async function perform(path: 'happen' | 'plumb', body: object): Promise<void> {
   const spot = openedSpot.value
-  if (!(await act(path, body))) return
+  if (waitingSpot.value === spot) return
+  waitingSpot.value = spot
+  const isDone = await act(path, body)
+  if (waitingSpot.value === spot) waitingSpot.value = null
+  if (!isDone) return
   selected.value = null
   if (openedSpot.value === spot) closeCard()
 }
