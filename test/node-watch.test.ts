@@ -159,7 +159,7 @@ describe('node/watch: packets and marks', () => {
     events.add('error', 'stream.module-fault', 'it threw\n  at line 3')
     watching.report()
     expect(all('mark').map(({ text, because, role }) => ({ text, because, role }))).toEqual([
-      { text: 'before the watch began: leads', role: ['store', 'leader'] },
+      { text: 'leads (before the watch began)', role: ['store', 'leader'] },
       { text: 'stream.module-fault: it threw' },
     ])
   })

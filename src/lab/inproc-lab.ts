@@ -11,10 +11,8 @@ import { HostMachine } from '../machine/host.ts'
 import { turnOf } from '../machine/machine.ts'
 import { checkNodeConfig, type NodeConfig } from '../node/config.ts'
 import type { ControlPort } from '../node/control.ts'
-import { EventLog } from '../node/event-log.ts'
-import type { KeptNode, LifeListener } from '../node/managed/kept-node.ts'
-import { type CloseReport, Node, type NodeOptions } from '../node/node.ts'
-import { Wires } from '../node/wires.ts'
+import type { LifeListener } from '../node/managed/kept-node.ts'
+import type { Node } from '../node/node.ts'
 import { endingTurn, startingWaves } from './dependencies.ts'
 import { readEvent } from './events.ts'
 import { hostsOf } from './hosts.ts'
@@ -23,22 +21,11 @@ import type { LabAuthority } from './lab-authority.ts'
 import type { LiveLab } from './lab-port.ts'
 import { joinedTrust, withLabAuthority } from './lab-renewal.ts'
 import { LabWatch } from './lab-watch.ts'
+import { type NodePlace, ThisProcess } from './node-place.ts'
 import type { Partition } from './partition.ts'
 import type { ImpairInput } from './schema.ts'
 import { type LabEvent, type LabNode, nodeOf, type Topology } from './topology.ts'
 import { WireFaults, type WireStatus } from './wire-faults.ts'
-
-/** Runs a lab's nodes, in real time or in a simulation's virtual time. */
-export interface NodePlace {
-  /** @param onLife - called for each life of a managed node, which its keeper may restart */
-  start(config: NodeConfig, onLife?: LifeListener): Promise<Node>
-  /** Stops a node gracefully. */
-  stop(name: string): Promise<unknown>
-  /** Kills a node, like `kill -9`. */
-  kill(name: string): Promise<unknown>
-  /** The true time of day in a simulation, in ms since 1970. */
-  readonly virtualMs?: () => number
-}
 
 export interface InprocOptions {
   /** Receives progress messages, one line each. */
@@ -51,54 +38,6 @@ export interface InprocOptions {
   readonly watch?: LabWatch | undefined
 }
 
-/** Runs nodes in this process in real time, joined by wires whose ends can attach and detach. */
-class ThisProcess implements NodePlace {
-  private readonly wires = new Wires({ alwaysUp: true })
-  private readonly running = new Map<string, Node>()
-  private readonly kept = new Map<string, KeptNode>()
-  /** Whether every node that ended freed all its memory. */
-  isWhole = true
-
-  async start(config: NodeConfig, onLife?: LifeListener): Promise<Node> {
-    // An in-process node needs the shim only for its IPC port.
-    const shim = config.ipc === undefined ? { shim: null } : {}
-    const options = { wires: this.wires, ...shim }
-    if (config.centre !== undefined) return this.startKept(config, options, onLife)
-    const node = await Node.start(config, options)
-    this.running.set(config.name, node)
-    return node
-  }
-
-  private async startKept(config: NodeConfig, options: NodeOptions, onLife?: LifeListener): Promise<Node> {
-    const { KeptNode } = await import('../node/managed/kept-node.ts')
-    const machine = new HostMachine(null)
-    const events = new EventLog()
-    const kept = new KeptNode({
-      ...{ machine, disk: machine.beginLife().disk, events, config, onLife, directory: '.' },
-      start: (whole, given) => Node.start(whole, { ...options, ...given }),
-      onEnded: (_, { arenaWhole }) => {
-        this.isWhole &&= arenaWhole
-      },
-    })
-    this.kept.set(config.name, kept)
-    return kept.first
-  }
-
-  stop(name: string): Promise<void> {
-    return this.kept.get(name)?.stop() ?? this.end(name, node => node.close())
-  }
-
-  kill(name: string): Promise<void> {
-    return this.kept.get(name)?.kill() ?? this.end(name, node => node.kill())
-  }
-
-  private async end(name: string, how: (node: Node) => Promise<CloseReport>): Promise<void> {
-    const node = this.running.get(name)!
-    this.running.delete(name)
-    this.isWhole = (await how(node)).arenaWhole && this.isWhole
-  }
-}
-
 export class InprocLab implements LiveLab {
   readonly topology: Topology
   /** Null for a lab without `trust`. */
@@ -109,6 +48,7 @@ export class InprocLab implements LiveLab {
   private readonly thisProcess = new ThisProcess()
   private readonly place: NodePlace
   private readonly running = new Map<string, { readonly node: Node; readonly port: ControlPort | null }>()
+  private readonly starting = new Set<string>()
   private readonly options: InprocOptions
   private readonly faults: WireFaults
   /**
@@ -176,7 +116,6 @@ export class InprocLab implements LiveLab {
     const added = { ...(trust && { trust }), ...(node.audit && { audit: node.audit }), hosts: this.hosts }
     const attach = async (started: Node): Promise<ControlPort | null> => {
       this.running.set(node.name, { node: started, port: null })
-      this.watch.started(started)
       if (sockets === null) return null
       const { ControlPort } = await import('../node/control.ts')
       return ControlPort.open(started, { path: sockets.control })
@@ -184,20 +123,29 @@ export class InprocLab implements LiveLab {
     const { centre } = config
     if (centre === undefined) {
       const services = withLabAuthority(config.services, signer)
-      const started = await this.place.start({ ...config, ...added, services })
+      const started = await this.startWatched({ ...config, ...added, services })
       this.running.set(node.name, { node: started, port: await attach(started) })
       return
     }
     const directory = centre.directory ?? this.folderFor(`${node.name}.images`, sockets?.control)
     const services = withLabAuthority(file.services, signer)
     const own = checkNodeConfig({ ...file, ...added, services, centre: { ...centre, directory } })
-    await this.place.start(own, async started => {
+    await this.startWatched(own, async started => {
       const isRestart = this.running.has(node.name)
       const opened = attach(started)
       if (isRestart) this.faults.apply()
       const port = await opened
       return async () => port?.close()
     })
+  }
+
+  private async startWatched(config: NodeConfig, onLife?: LifeListener): Promise<Node> {
+    try {
+      return await this.place.start(config, node => this.watch.started(node), onLife)
+    } catch (error) {
+      this.watch.ended(config.name)
+      throw error
+    }
   }
 
   /** @throws StackError `ERR_NOT_FOUND` */
@@ -273,6 +221,10 @@ export class InprocLab implements LiveLab {
       case 'restart':
         if (this.running.has(first)) await this.killNode(first)
         return this.startNode(first)
+      case 'pause':
+        return this.place.setPaused(this.node(first).name, true)
+      case 'continue':
+        return this.place.setPaused(first, false)
       default:
         throw new StackError('ERR_NOT_SUPPORTED', `${action} is an event of mode sim only`)
     }
@@ -280,10 +232,11 @@ export class InprocLab implements LiveLab {
 
   /** Starts a node that was stopped or killed. @throws StackError `ERR_ALREADY` if it runs, `ERR_NOT_FOUND` */
   async startNode(name: string): Promise<void> {
-    if (this.running.has(name)) throw new StackError('ERR_ALREADY', `${name} runs`)
+    if (this.running.has(name) || this.starting.has(name)) throw new StackError('ERR_ALREADY', `${name} runs`)
     if (!this.topology.nodes.some(node => node.name === name))
       throw new StackError('ERR_NOT_FOUND', `there is no node ${name}`)
-    await this.run(nodeOf(this.topology, name))
+    this.starting.add(name)
+    await this.run(nodeOf(this.topology, name)).finally(() => this.starting.delete(name))
     this.faults.apply()
   }
 

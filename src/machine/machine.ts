@@ -29,6 +29,8 @@ export interface Machine {
   readonly shim: Shim | null
   /** Whether open sockets keep the program running, as Node's own do. */
   readonly keepsProgram: boolean
+  /** True while the machine holds back its callbacks. Machines that cannot pause omit it. */
+  readonly isPaused?: boolean
 
   /** Processor usage of this process so far; null where computing takes no time. */
   readonly processorUsage: (() => ProcessorUsage) | null

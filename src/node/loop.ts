@@ -195,6 +195,7 @@ export class NodeLoop {
 
   /** Runs a turn now. For callbacks of the event loop. @param hasInput - a device is ready */
   run(hasInput = false): void {
+    if (this.machine.isPaused === true) return this.schedule()
     const { recent } = this.runtime
     this.runtime.refresh()
     if (hasInput) this.busyPoll.endWatch(recent[0]!)

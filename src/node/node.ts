@@ -72,9 +72,13 @@ export const VERSION = (
   JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as { version: string }
 ).version
 
-/** For the thread of a further processor: `follows` joins its node to the first. */
-interface FollowerOptions {
+export type CreationListener = (node: Node) => void
+
+interface StartHooks {
+  /** For the thread of a further processor: joins its node to the first. */
   readonly follows?: (node: Node) => Promise<void>
+  /** Called before the node has links, modules or services, so that a watch sees its whole start. */
+  readonly onCreated?: CreationListener | undefined
 }
 
 export class Node {
@@ -158,9 +162,10 @@ export class Node {
    * @param config - validated, for example by `readNodeConfig` or `checkNodeConfig`
    * @throws StackError naming the part that failed to start; nothing stays open then
    */
-  static async start(config: NodeConfig, options: NodeOptions & FollowerOptions = {}): Promise<Node> {
+  static async start(config: NodeConfig, options: NodeOptions & StartHooks = {}): Promise<Node> {
     const node = new Node(checkedConfig(config), options)
     try {
+      options.onCreated?.(node)
       await node.setUp(options)
     } catch (error) {
       await node.close()
@@ -169,7 +174,7 @@ export class Node {
     return node
   }
 
-  private async setUp({ directory, signal, keeper, follows }: NodeOptions & FollowerOptions): Promise<void> {
+  private async setUp({ directory, signal, keeper, follows }: NodeOptions & StartHooks): Promise<void> {
     const { config, runtime } = this
     const { shim } = this.loop
     if (follows !== undefined) await follows(this).then(() => this.joinProcessors())

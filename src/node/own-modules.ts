@@ -90,6 +90,8 @@ export class OwnModules {
         throw error
       },
     )
+    if (this.signed === null)
+      runtime.watcher?.mark({ kind: 'service', text: `loads ${basename(file)}, and checks no signature` })
     const load = (): string[] => {
       answersFor(runtime, names, modules)
       this.register(modules)

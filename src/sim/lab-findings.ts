@@ -5,9 +5,19 @@ import type { CommitReport } from './lab-commits.ts'
 import type { LabFallacies } from './lab-fallacies.ts'
 import type { LabGroups } from './lab-groups.ts'
 import type { LabIperf } from './lab-iperf.ts'
-import { attackLine, beliefLine, commitLine, countLine, iperfLine, type ResultLine } from './lab-results.ts'
+import {
+  attackLine,
+  beliefLine,
+  commitLine,
+  countLine,
+  iperfLine,
+  type ResultLine,
+  trafficLine,
+} from './lab-results.ts'
+import type { LabTraffic } from './lab-traffic.ts'
 
 interface FindingSources {
+  readonly traffic: LabTraffic
   readonly iperf: LabIperf
   readonly groups: LabGroups
   readonly fallacies: LabFallacies
@@ -42,8 +52,13 @@ export class LabFindings {
   /** Shows the results that sum up a run. */
   conclude(commits: readonly CommitReport[]): void {
     this.showEnded()
-    for (const line of [...commits.map(commitLine), ...this.sources.groups.reports().map(countLine)])
-      this.watch.find(line)
+    const { traffic, groups } = this.sources
+    const lines = [
+      ...traffic.orderedReports().map(trafficLine),
+      ...commits.map(commitLine),
+      ...groups.reports().map(countLine),
+    ]
+    for (const line of lines) this.watch.find(line)
   }
 
   private showEnded(): void {

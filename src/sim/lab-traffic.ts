@@ -25,7 +25,7 @@ export interface TrafficReport {
 const TIMEOUT_MS = 1_000
 const EVERY = '1s'
 const PING_BYTES = 56
-const NULL_CALL = nullProcedure(RPCBIND_PROGRAM, 4)
+const NULL_CALL = { ...nullProcedure(RPCBIND_PROGRAM, 4), name: 'RPCBPROC_NULL' }
 
 /** Repeated requests from one node to another. A node that is down sends none. */
 class Flow {
@@ -33,6 +33,8 @@ class Flow {
   readonly kind: 'ping' | 'call'
   readonly from: string
   readonly to: string
+  /** Called for the first result, and for each that differs from the one before. */
+  onChange: ((isAnswered: boolean) => void) | null = null
   private readonly world: World
   private readonly lab: InprocLab
   private readonly address: string
@@ -40,6 +42,9 @@ class Flow {
   /** The node on which the client was created. A restarted node needs a new client. */
   private clientOf: Node | null = null
   private sumMs = 0
+  private unanswered = 0
+  /** The fate of the request that ended last; null before the first. */
+  private wasAnswered: boolean | null = null
 
   constructor(world: World, lab: InprocLab, kind: 'ping' | 'call', from: string, to: string, at?: string) {
     this.world = world
@@ -55,12 +60,21 @@ class Flow {
     const node = this.lab.node(this.from)
     const beganMs = this.world.nowMs
     this.report.sent++
-    if (!(await (this.kind === 'ping' ? this.ping(node) : this.call(node)))) return
+    const isAnswered = await (this.kind === 'ping' ? this.ping(node) : this.call(node))
+    if (isAnswered !== this.wasAnswered) this.onChange?.(isAnswered)
+    this.wasAnswered = isAnswered
+    if (!isAnswered) return void this.unanswered++
     const tookMs = this.world.nowMs - beganMs
     this.sumMs += tookMs
     this.report.answered++
     this.report.meanMs = this.sumMs / this.report.answered
     this.report.maxMs = Math.max(this.report.maxMs, tookMs)
+  }
+
+  /** The report without the requests that still wait for their answers. */
+  get settled(): TrafficReport {
+    const { kind, from, to, report } = this
+    return { kind, from, to, ...report, sent: report.answered + this.unanswered }
   }
 
   private async ping(node: Node): Promise<boolean> {
@@ -92,6 +106,8 @@ export class LabTraffic {
   private readonly world: World
   private readonly lab: InprocLab
   private readonly flows: Flow[] = []
+  /** The flows that events began. */
+  private readonly ordered: Flow[] = []
   private readonly asked = new Set<Promise<void>>()
   private readonly holders: LeaseHolder[] = []
   private ended = false
@@ -104,7 +120,8 @@ export class LabTraffic {
   /** Makes each node ping and call all its neighbours. */
   betweenNeighbours(): void {
     for (const [from, to] of this.neighbours())
-      for (const kind of ['ping', 'call'] as const) this.begin(kind, from, to)
+      for (const kind of ['ping', 'call'] as const)
+        this.repeat(new Flow(this.world, this.lab, kind, from, to), EVERY)
   }
 
   private neighbours(): (readonly [from: string, to: string])[] {
@@ -126,6 +143,18 @@ export class LabTraffic {
    */
   begin(kind: 'ping' | 'call', from: string, to: string, every = EVERY, at?: string): void {
     const flow = new Flow(this.world, this.lab, kind, from, to, at)
+    // Each call has marks of its own.
+    if (kind === 'ping')
+      flow.onChange = isAnswered =>
+        this.lab.watch.find({
+          text: `ping ${from} -> ${to} ${isAnswered ? 'is answered' : 'gets no answer'}`,
+          isProblem: false,
+        })
+    this.ordered.push(flow)
+    this.repeat(flow, every)
+  }
+
+  private repeat(flow: Flow, every: string): void {
     this.flows.push(flow)
     const everyMs = readTimeMs(every)!
     const beganMs = this.world.nowMs
@@ -156,6 +185,11 @@ export class LabTraffic {
     await Promise.all(this.holders.map(holder => holder.end()))
     await Promise.all(this.asked)
     for (const flow of this.flows) flow.close()
+  }
+
+  /** The results so far of the pings and calls that events began. */
+  orderedReports(): TrafficReport[] {
+    return this.ordered.map(({ settled }) => settled)
   }
 
   reports(): TrafficReport[] {

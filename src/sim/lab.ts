@@ -9,9 +9,10 @@ import { ACTIONS, type LabAction } from '../lab/actions.ts'
 import { COMMIT_PROTOCOLS, readEvent, readTimeMs } from '../lab/events.ts'
 import type { AttackName } from '../lab/fallacies.ts'
 import type { LabSite } from '../lab/inproc-foreground.ts'
-import { InprocLab, type NodePlace } from '../lab/inproc-lab.ts'
+import { InprocLab } from '../lab/inproc-lab.ts'
 import type { LiveLab } from '../lab/lab-port.ts'
 import { LabWatch } from '../lab/lab-watch.ts'
+import type { NodePlace } from '../lab/node-place.ts'
 import type { LabEvent, LabNode, Topology } from '../lab/topology.ts'
 import type { WireStatus } from '../lab/wire-faults.ts'
 import { DECLARED } from '../node/config-services.ts'
@@ -179,20 +180,24 @@ export class Simulation implements LiveLab {
     const nodes = topology.nodes.map(node => simulated(node, say))
     const elections = new LabElections(world, say)
     const place: NodePlace = {
-      start: async (config, onLife) => {
+      start: async (config, onCreated, onLife) => {
         const greet = (node: Node): void => {
           elections.watch(node)
           onStarted?.(node)
         }
-        const node = await world.start(config, life => {
+        const greetLife: typeof onLife = life => {
           greet(life)
           return onLife?.(life)
-        })
+        }
+        const node = await world.start(config, greetLife, onCreated)
         if (config.centre === undefined) greet(node)
         return node
       },
       stop: name => world.stop(name),
       kill: name => world.kill(name),
+      setPaused: (name, isPaused) => {
+        world.machine(name).isPaused = isPaused
+      },
       virtualMs: () => START_WALL_MS + world.nowMs,
     }
     const watch = options.watch ?? new LabWatch(topology)
@@ -229,8 +234,8 @@ export class Simulation implements LiveLab {
     this.wordCount = new LabWordCount(world, lab, report)
     this.fallacies = new LabFallacies(world, lab, report)
     this.attacks = new LabAttacks(world, lab, report)
-    const { iperf, groups, fallacies, attacks } = this
-    this.findings = new LabFindings(lab.watch, { iperf, groups, fallacies, attacks })
+    const { traffic, iperf, groups, fallacies, attacks } = this
+    this.findings = new LabFindings(lab.watch, { traffic, iperf, groups, fallacies, attacks })
     world.onRest = () => {
       this.findings.look()
       lab.watch.report()
@@ -337,14 +342,6 @@ export class Simulation implements LiveLab {
     found: (_, { targets, options }) => this.groups.found(targets, options['device']),
     count: (from, { targets, options: { every = '1s', majority } }) =>
       this.groups.count(from, targets.slice(1), readTimeMs(every)!, majority !== 'no'),
-    pause: name => {
-      // Throws unless the node runs.
-      this.lab.node(name)
-      this.world.machine(name).isPaused = true
-    },
-    continue: name => {
-      this.world.machine(name).isPaused = false
-    },
     clock: (name, { options }) => skewClock(this.world.machine(name), options),
     disk: (name, { options }) => spoilDisk(this.world.machine(name), options, this.random),
     'power-off': async name => (await this.diskOfKilled(name)).losePower(),

@@ -10,7 +10,7 @@ import type { Disk } from '../machine/disk.ts'
 import type { NodeConfig } from '../node/config.ts'
 import { EventLog, type NodeEvent } from '../node/event-log.ts'
 import type { KeptNode, LifeListener } from '../node/managed/kept-node.ts'
-import { type CloseReport, Node } from '../node/node.ts'
+import { type CloseReport, type CreationListener, Node } from '../node/node.ts'
 import { Wires } from '../node/wires.ts'
 import { type AnyDriver, type AnyQueue, type DriverInfo, M_DATA } from '../streams/index.ts'
 import { keepArena, takeArena } from './arenas.ts'
@@ -81,7 +81,7 @@ export class World {
    * @param onLife - called for each life of such a node
    * @throws StackError as `Node.start`, and `ERR_ALREADY` if it is running
    */
-  async start(config: NodeConfig, onLife?: LifeListener): Promise<Node> {
+  async start(config: NodeConfig, onLife?: LifeListener, onCreated?: CreationListener): Promise<Node> {
     const { name } = config
     if (this.running.has(name) || this.kept.has(name))
       throw new StackError('ERR_ALREADY', `the node ${name} runs already`)
@@ -92,19 +92,24 @@ export class World {
       this.trace.event(`${this.time.now()} ${name} ${event.level} ${event.name}`)
       this.onEvent?.(name, event)
     })
-    if (config.centre !== undefined) return this.startKept(config, events, onLife)
+    if (config.centre !== undefined) return this.startKept(config, events, onLife, onCreated)
     machine.disk.isInstant = true
     const arena = takeArena(config.arena.size)
-    const node = await this.still(Node.start(config, { machine, events, wires: this.wires, arena })).finally(
-      () => {
-        machine.disk.isInstant = false
-      },
-    )
+    const node = await this.still(
+      Node.start(config, { machine, events, wires: this.wires, arena, onCreated }),
+    ).finally(() => {
+      machine.disk.isInstant = false
+    })
     this.running.set(name, node)
     return node
   }
 
-  private async startKept(config: NodeConfig, events: EventLog, onLife?: LifeListener): Promise<Node> {
+  private async startKept(
+    config: NodeConfig,
+    events: EventLog,
+    onLife?: LifeListener,
+    onCreated?: CreationListener,
+  ): Promise<Node> {
     const { KeptNode } = await import('../node/managed/kept-node.ts')
     const { wires } = this
     const machine = this.machine(config.name)
@@ -118,7 +123,7 @@ export class World {
         return detach && (() => machine.still(detach))
       },
       start: (whole, options) =>
-        Node.start(whole, { ...options, machine, wires, arena: takeArena(whole.arena.size) }),
+        Node.start(whole, { ...options, machine, wires, onCreated, arena: takeArena(whole.arena.size) }),
       onEnded: (node, report) => this.ended(node, report),
     })
     this.kept.set(config.name, { keeper, disk })

@@ -6,7 +6,7 @@ const FAULTS = ['cut', 'join', 'impair', 'clear', 'partition', 'heal', 'kill', '
 const PAUSES = ['pause', 'continue']
 
 export const ACTIONS_OF: Readonly<Record<LabMode, readonly string[]>> = {
-  inproc: FAULTS,
+  inproc: [...FAULTS, ...PAUSES],
   netns: [...FAULTS, ...PAUSES, 'power-off'],
   sim: [...FAULTS, ...PAUSES, 'power-off', 'ping', 'call', 'iperf'],
 }

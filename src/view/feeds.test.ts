@@ -69,6 +69,29 @@ links: [a -- b]\nevents: [at 0s: cut a--b, ${counters.join(', ')}]`
   })
 })
 
+describe('the story of a simulation', () => {
+  const textsOf = async (topology: Topology, seconds: number): Promise<string[]> => {
+    const feed = new FollowedFeed(fastSimFeed(topology, seconds))
+    await feed.ended
+    return [...feed.all('mark'), ...feed.all('finding')].map(({ text }) => text)
+  }
+
+  it('begins with the start of its nodes', async () => {
+    const texts = await textsOf(example('attacks/6-altered-module'), 0.1)
+    expect(texts).toContain('loads size-guard.mjs, and checks no signature')
+  })
+
+  it('has the fate of pings, and one name for a call on both sides', async () => {
+    const events = '[at 0s: ping a b, at 0s: call b c, at 500ms: cut a--b for=1s]'
+    const texts = await textsOf(chain('sim', events), 3.5)
+    expect(texts.filter(text => /^(ping|call) /.test(text)).map(text => text.split(',')[0])).toEqual([
+      ...['ping a -> b is answered', 'ping a -> b gets no answer', 'ping a -> b is answered'],
+      ...['ping a -> b: 3 of 4 answered', 'call b -> c: 4 of 4 answered'],
+    ])
+    expect(new Set(texts.flatMap(text => text.match(/\S*NULL/) ?? []))).toEqual(new Set(['RPCBPROC_NULL']))
+  })
+})
+
 describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode => {
   it('obeys its own page and other commands, and errors reach the page', async () => {
     const { own, directory } = await up(mode)
@@ -80,9 +103,9 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
     expect(own.faults).toEqual(['cut a--b', 'join a--b', 'impair a--b delay=5ms', 'kill c'])
     await own.push('a', 'eth0', 'null')
     expect(await own.captureStart('a', 'eth0')).toBe(PCAPNG_START)
-    expect(own.controls.abilities().actions.includes('pause')).toBe(mode === 'sim')
+    expect(own.controls.abilities().actions).toContain('pause')
     if (mode === 'sim') expect(own.entries.filter(({ us }) => us > 0)).toEqual([])
-    else await expect(own.controls.happen('pause a')).rejects.toThrow('needs virtual time')
+    else await expect(own.controls.happen('ping a b')).rejects.toThrow('needs virtual time')
   })
 
   it('lets no page load or write a file', async () => {

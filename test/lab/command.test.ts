@@ -110,7 +110,7 @@ describe.skipIf(compiled !== '')(titled('lab commands: mistakes', compiled), () 
         expect(putnext('ping', 'pncmd/a', name, '-c', '1')).toMatchObject({ code: 0 })
       expect(putnext('lab', 'ping', 'pncmd').text).toContain('4 of 4 pings answered')
       expect(putnext('lab', 'exec', 'a', '--', 'true').text).toContain('in one process')
-      expect(putnext('lab', 'fault', 'pause', 'a').text).toContain('none can pause alone')
+      for (const fault of ['pause', 'continue']) expect(putnext('lab', 'fault', fault, 'a').code).toBe(0)
       expect(putnext('lab', 'fault', 'down', 'b--a')).toMatchObject({ code: 0 })
       expect(putnext('lab', 'status').text).toMatch(/a--b +down/)
       expect(putnext('ping', 'pncmd/a', '10.77.2.2', '-c', '1', '--timeout', '100ms')).toMatchObject({

@@ -43,7 +43,6 @@ const ON_NODES: Readonly<Record<string, Act>> = {
 
 /** Event names for these actions in a single-process lab; other actions keep their names. */
 const AS_EVENT: Readonly<Record<string, string>> = { down: 'cut', up: 'join' }
-const ON_PROCESSES = ['pause', 'continue']
 
 /** Sends the fault, in lab file syntax, to a single-process lab. */
 async function askFor(
@@ -52,12 +51,6 @@ async function askFor(
   directory: LabDirectory,
   args: Arguments,
 ): Promise<void> {
-  if (ON_PROCESSES.includes(action) && directory.readTopology()?.mode !== 'sim')
-    throw new StackError(
-      'ERR_NOT_SUPPORTED',
-      `all nodes of ${directory.lab} are in one process: none can ${action} alone`,
-      { hint: 'cut its links, or bring the lab up with --mode netns' },
-    )
   const options = action === 'impair' ? Object.entries(impairOptions(args)).map(pair => pair.join('=')) : []
   await askLab(directory, [AS_EVENT[action] ?? action, ...targets, ...options].join(' '))
 }

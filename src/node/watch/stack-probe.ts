@@ -65,7 +65,7 @@ export class StackProbe implements StackWatcher {
     runtime.watcher = this
     // Their causes are not on the timeline, and a later mark of the same name is none.
     for (const { because: _, misses: __, ...mark } of runtime.roles.values())
-      tap.mark({ ...mark, text: `before the watch began: ${mark.text}` })
+      tap.mark({ ...mark, text: `${mark.text} (before the watch began)` })
     return tap
   }
 

@@ -1,0 +1,31 @@
+import { expect, it } from 'vitest'
+import { InprocLab } from './inproc-lab.ts'
+import { parseLab } from './lab-file.ts'
+
+const PAIR = parseLab('f', 'version: 1\nname: x\nmode: inproc\nnodes: {a: , b: }\nlinks: [a -- b]')
+
+const ping = async (lab: InprocLab, sequence: number, timeoutMs: number): Promise<string> =>
+  (await lab.node('a').network.ping({ address: '10.77.2.2', sequence, bytes: 8, timeoutMs })).kind
+
+it('a paused node answers nothing, and catches up when it continues', async () => {
+  await using lab = await InprocLab.start(PAIR)
+  await lab.happen('pause b')
+  const patient = ping(lab, 1, 60_000)
+  const hasty = ping(lab, 2, 30)
+  // As a program does that is attached to the node.
+  setImmediate(() => lab.node('b').loop.run())
+  expect(await hasty).toBe('timeout')
+  await lab.happen('continue b')
+  expect(await patient).toBe('reply')
+})
+
+it.each(['stop', 'kill'])('%s ends a paused node, and it starts only once', async action => {
+  const lab = await InprocLab.start(PAIR)
+  await lab.happen('pause b')
+  await lab.happen(`${action} b`)
+  const starts = await Promise.allSettled([lab.happen('start b'), lab.happen('start b')])
+  expect(starts).toMatchObject([{ status: 'fulfilled' }, { reason: { message: 'b runs' } }])
+  expect(await ping(lab, 1, 60_000)).toBe('reply')
+  await lab.happen('pause a')
+  expect(await lab.close()).toBe(true)
+})

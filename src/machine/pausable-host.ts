@@ -1,0 +1,50 @@
+/** This host, for one of several nodes in a process: its callbacks can be held back, while time goes on. */
+import type { Instant } from '../base/time.ts'
+import { HostMachine } from './host.ts'
+import type { Alarm } from './machine.ts'
+
+export class PausableHost extends HostMachine {
+  isPaused = false
+  /** The callbacks that fell due during the pause; those of alarms by their alarm. */
+  private readonly held = new Map<object, () => void>()
+
+  pause(): void {
+    this.isPaused = true
+  }
+
+  resume(): void {
+    this.isPaused = false
+    for (const key of this.held.keys()) setImmediate(() => this.release(key))
+  }
+
+  private release(key: object): void {
+    if (this.isPaused) return
+    const callback = this.held.get(key)
+    this.held.delete(key)
+    callback?.()
+  }
+
+  override soon<T>(callback: (of: T) => void, of: T): void {
+    if (this.isPaused) this.keep(callback, of)
+    else super.soon(callback, of)
+  }
+
+  override nextTurn<T>(callback: (of: T) => void, of: T): void {
+    if (this.isPaused) this.keep(callback, of)
+    else super.nextTurn(callback, of)
+  }
+
+  private keep<T>(callback: (of: T) => void, of: T): void {
+    this.held.set({}, () => callback(of))
+  }
+
+  override setAlarm(at: Instant, callback: () => void): Alarm {
+    const alarm = super.setAlarm(at, () => (this.isPaused ? this.held.set(alarm, callback) : callback()))
+    return alarm
+  }
+
+  override cancelAlarm(alarm: Alarm): void {
+    this.held.delete(alarm)
+    super.cancelAlarm(alarm)
+  }
+}
