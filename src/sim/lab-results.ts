@@ -16,7 +16,8 @@ export interface ResultLine {
 
 export function trafficLine({ kind, from, to, sent, answered, meanMs, maxMs }: TrafficReport): ResultLine {
   const times = answered === 0 ? '' : `, ${meanMs.toFixed(3)} ms on average, ${maxMs.toFixed(3)} ms at most`
-  return { text: `${kind} ${from} -> ${to}: ${answered} of ${sent} answered${times}`, isProblem: false }
+  const text = `${kind} ${from} -> ${to}: ${answered} of ${sent} answered${times}`
+  return { text, isProblem: answered < sent }
 }
 
 export function iperfLine({ from, to, bitsPerSecond, retransmits, failed }: IperfReport): ResultLine {

@@ -148,7 +148,7 @@ export class LabTraffic {
       flow.onChange = isAnswered =>
         this.lab.watch.find({
           text: `ping ${from} -> ${to} ${isAnswered ? 'is answered' : 'gets no answer'}`,
-          isProblem: false,
+          isProblem: !isAnswered,
         })
     this.ordered.push(flow)
     this.repeat(flow, every)

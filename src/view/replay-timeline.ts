@@ -27,11 +27,13 @@ export async function replayWatched(
   seconds: number,
 ): Promise<ReplayedRun> {
   const timeline = new Timeline(outlineOf(topology))
+  const shown = new Set<string>()
   let opening: Opening | undefined
   const add = (finding: FindingEntry): void => {
     timeline.add([finding])
-    const { key, isProblem } = finding
-    if (isProblem)
+    const { key, text } = finding
+    // A lost ping is a finding too, but no failure of a campaign.
+    if (shown.has(text) || first.problems.includes(text))
       opening ??= { selected: timeline.extent.last, ...(key !== undefined && { filter: { key } }) }
   }
   const watch = new LabWatch(topology)
@@ -39,7 +41,6 @@ export async function replayWatched(
     for (const entry of entries) entry.type === 'finding' ? add(entry) : timeline.add([entry])
   })
   const problems = historyProblems(first.history)
-  const shown = new Set<string>()
   const onHistory = (index: number): void => {
     for (const { at, text, key } of problems) {
       if (at !== index) continue

@@ -15,7 +15,7 @@ const nameOf = (cluster: string, { id, task, number }: TaskStart, step: string):
 const jobMark = (id: number, text: string): Mark => ({ kind: 'job', text, key: `job ${id}` })
 
 export const acceptedMark = (id: number, name: string): Mark =>
-  jobMark(id, `accepts job ${id}${name && ` "${name}"`}`)
+  jobMark(id, `confirms job ${id}${name && ` "${name}"`} to its submitter`)
 
 /** The tasks that a change places, or takes from a node that is gone. */
 export function planMarks(cluster: string, { id, job }: JobChange, before: Job): Mark[] {
