@@ -31,6 +31,14 @@ export interface NodeOptions {
   readonly keeper?: Keeping
 }
 
+/** Not for programs. */
+export interface StartHooks<Node> {
+  /** For the thread of a further processor: joins its node to the first. */
+  readonly follows?: (node: Node) => Promise<void>
+  /** Called before the node has links, modules or services, so that a watch sees its whole start. */
+  readonly onCreated?: ((node: Node) => void) | undefined
+}
+
 /** The result of `Node.close`. With several processors, that of the first one whose memory was not all returned. */
 export interface CloseReport {
   readonly arenaWhole: boolean

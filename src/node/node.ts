@@ -54,7 +54,7 @@ import { nameServersOf } from './name-servers.ts'
 import type { Network } from './network.ts'
 import { nodeMetrics, type PartCounters, stackFamilies } from './node-metrics.ts'
 import { nodeStatus } from './node-status.ts'
-import type { CertificateProblem, CloseReport, NodeOptions, NodeStatus } from './node-types.ts'
+import type { CertificateProblem, CloseReport, NodeOptions, NodeStatus, StartHooks } from './node-types.ts'
 import { OwnModules } from './own-modules.ts'
 import { describePlumbing, pushableModules, type StreamView } from './plumbing.ts'
 import type { Processors } from './processors/tasks.ts'
@@ -73,13 +73,6 @@ export const VERSION = (
 ).version
 
 export type CreationListener = (node: Node) => void
-
-interface StartHooks {
-  /** For the thread of a further processor: joins its node to the first. */
-  readonly follows?: (node: Node) => Promise<void>
-  /** Called before the node has links, modules or services, so that a watch sees its whole start. */
-  readonly onCreated?: CreationListener | undefined
-}
 
 export class Node {
   /** Current configuration. A lab or the centre may change it. */
@@ -162,7 +155,7 @@ export class Node {
    * @param config - validated, for example by `readNodeConfig` or `checkNodeConfig`
    * @throws StackError naming the part that failed to start; nothing stays open then
    */
-  static async start(config: NodeConfig, options: NodeOptions & StartHooks = {}): Promise<Node> {
+  static async start(config: NodeConfig, options: NodeOptions & StartHooks<Node> = {}): Promise<Node> {
     const node = new Node(checkedConfig(config), options)
     try {
       options.onCreated?.(node)
@@ -174,7 +167,7 @@ export class Node {
     return node
   }
 
-  private async setUp({ directory, signal, keeper, follows }: NodeOptions & StartHooks): Promise<void> {
+  private async setUp({ directory, signal, keeper, follows }: NodeOptions & StartHooks<Node>): Promise<void> {
     const { config, runtime } = this
     const { shim } = this.loop
     if (follows !== undefined) await follows(this).then(() => this.joinProcessors())
