@@ -14,7 +14,7 @@ export class PausableHost extends HostMachine {
 
   resume(): void {
     this.isPaused = false
-    for (const key of this.held.keys()) setImmediate(() => this.release(key))
+    for (const key of this.held.keys()) super.nextTurn(one => this.release(one), key)
   }
 
   private release(key: object): void {
