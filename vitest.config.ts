@@ -47,6 +47,10 @@ const REPEATS = [
   'test/page/map-actions.test.ts',
   // Upgrades of real processes; test/centre has a keeper with its child, and upgrades in virtual time.
   'test/lab/upgrades.test.ts',
+  // More clients of etcd on three members; test/interop/etcd and guide-cluster.test.ts run on every run.
+  'test/interop/{etcd-members,patroni}.test.ts',
+  // A module on both ends of a link; test/lab/switch.test.ts has one too.
+  'test/lab/cipher.test.ts',
   // Faults of a watched lab in namespaces; test/lab/rootless.test.ts records such a lab.
   'test/lab/view.test.ts',
 ]
@@ -60,10 +64,9 @@ const LIMITS = { testTimeout: 300_000, hookTimeout: 300_000 }
 /** It takes minutes, and needs nothing that others have. */
 const INSTALL = ['test/interop/install.test.ts']
 
-/** These bring up labs of the same names, so without networks of their own they run one by one. The second line evens out the stages. */
+/** These bring up labs of the same names, so without networks of their own they run one by one. */
 const LABS = [
   'test/lab/**/*.test.ts',
-  'test/interop/{etcd-members,patroni}.test.ts',
   'test/interop/{guide,guide-cluster,guide-files,guide-leases,guide-rpc}.test.ts',
 ]
 
