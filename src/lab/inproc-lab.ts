@@ -27,6 +27,9 @@ import type { ImpairInput } from './schema.ts'
 import { type LabEvent, type LabNode, nodeOf, type Topology } from './topology.ts'
 import { WireFaults, type WireStatus } from './wire-faults.ts'
 
+/** Turns of the event loop between the starts of two watched nodes. A request of the page takes several. */
+const PAGE_TURNS = 32
+
 export interface InprocOptions {
   /** Receives progress messages, one line each. */
   readonly say?: (text: string) => void
@@ -85,8 +88,7 @@ export class InprocLab implements LiveLab {
         if (node.exec.length > 0)
           say(`${node.name}: its commands are not run, there is no namespace for them`)
         await lab.run(node)
-        // The page of a large lab answers while its nodes start.
-        if (lab.watch.isFollowed) await turnOf(new HostMachine(null))
+        if (lab.watch.isFollowed) await lab.showProgress()
       }
       // In a simulation, catching up is a part of the run.
       if (lab.place.virtualMs === undefined)
@@ -97,6 +99,13 @@ export class InprocLab implements LiveLab {
       await lab.close()
       throw error
     }
+  }
+
+  /** Lets the page of a large lab load and move while its nodes start. */
+  private async showProgress(): Promise<void> {
+    this.watch.report()
+    const host = new HostMachine(null)
+    for (let turn = 0; turn < PAGE_TURNS; turn++) await turnOf(host)
   }
 
   /** Place for the state of `services.authority`, or the images of a node. It ends with the lab. */

@@ -77,7 +77,8 @@ function checkedRoutes(input: NodeConfigInput): NodeConfig {
     throw new NodeLimit(
       `needs ${count} routes, and a stack takes ${ROUTES_MAX}: use mode netns, or fewer links`,
     )
-  return checkNodeConfig(input)
+  // The lab has made the routes, so the user can mend nothing in them. They are checked when the node starts.
+  return checkNodeConfig({ ...input, routes: [] })
 }
 
 class NodeLimit extends Error {}

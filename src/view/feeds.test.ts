@@ -54,6 +54,16 @@ describe('a simulation as fast as possible', () => {
     expect([...new Set(seconds)].slice(0, 4)).toEqual([0, 1, 2, 3])
   })
 
+  it('shows the start of each node before the next one starts, so that the page of a large lab moves', async () => {
+    const batches: string[][] = []
+    await fastSimFeed(chain('sim'), 0).run(
+      entries =>
+        void batches.push([...new Set(entries.flatMap(one => (one.type === 'mark' ? one.node : [])))]),
+      new AbortController().signal,
+    )
+    expect(batches.filter(nodes => nodes.length > 0).slice(0, 3)).toEqual([['a'], ['b'], ['c']])
+  })
+
   it('reports a number that came twice before the end, and sums up at the end', async () => {
     const counters = ['a', 'b'].map(
       name => `at 0s: count ${name} ${name} ${name === 'a' ? 'b' : 'a'} majority=no`,

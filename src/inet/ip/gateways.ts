@@ -7,6 +7,8 @@ export class Gateways {
   readonly words: Int32Array
   /** Number of routes that use each gateway, by gateway number. */
   private readonly routes: Int32Array
+  /** The highest number that was ever assigned. */
+  private highest = 0
 
   /** @param capacity - maximum number of distinct gateways */
   constructor(capacity: number) {
@@ -21,6 +23,7 @@ export class Gateways {
     const wire: AddressWords = [w0, w0 === LINK_LOCAL_WORD ? 0 : w1, w2, w3]
     const number = this.find(wire) || this.routes.indexOf(0, 1)
     this.routes[number]!++
+    this.highest = Math.max(this.highest, number)
     for (let i = 0; i < 4; i++) this.words[4 * number + i] = wire[i]!
     return number
   }
@@ -28,7 +31,7 @@ export class Gateways {
   /** @param address - as on the wire @returns the gateway's number, or 0 if the address is not a gateway */
   find([w0, w1, w2, w3]: AddressWords): number {
     const { routes, words } = this
-    for (let number = 1, at = 4; number < routes.length; number++, at += 4) {
+    for (let number = 1, at = 4; number <= this.highest; number++, at += 4) {
       const isSame = words[at + 3] === w3 && words[at + 2] === w2 && words[at + 1] === w1 && words[at] === w0
       if (isSame && routes[number] !== 0) return number
     }

@@ -62,13 +62,14 @@ export class RouteTable {
   /** @throws StackError `ERR_ALREADY` if a route with the same prefix, interface, gateway and metric exists */
   add(route: IpRoute): void {
     const prefix = network(route.prefix)
-    if (this.list.some(each => isSame(each, { ...route, prefix }))) {
+    const added = { ...route, prefix, nextHop: 0, failure: 0 }
+    if (this.list.some(each => isSame(each, added))) {
       const text = `${formatPrefix(prefix)} by ${route.interface.name} with metric ${route.metric}`
       throw new StackError('ERR_ALREADY', `there is a route to ${text}`)
     }
     if (this.list.length >= ROUTES_MAX)
       throw new StackError('ERR_NO_BUFFERS', `a stack has at most ${ROUTES_MAX} routes`)
-    const added = { ...route, prefix, nextHop: this.gateways.hold(route.gateway), failure: 0 }
+    added.nextHop = this.gateways.hold(route.gateway)
     this.fallbacks.fill(0)
     const before = this.list.findIndex(each => rank(each, added) > 0)
     this.list.splice(before < 0 ? this.list.length : before, 0, added)
