@@ -22,14 +22,19 @@ const NOTHING_BYTES = 2
 /**
  * What a loop allocates on the JavaScript heap, whether it keeps it or not: the least of several measurements.
  * @param loop - called to warm up, then to measure, with the number of runs to do
+ * @param measurements - the most; one is enough for a loop that is known to allocate
  */
-export async function measureAllocation(runs: number, loop: (runs: number) => void): Promise<Allocation> {
+export async function measureAllocation(
+  runs: number,
+  loop: (runs: number) => void,
+  measurements = MEASUREMENTS_MAX,
+): Promise<Allocation> {
   for (let i = 0; i < 8; i++) {
     loop(Math.ceil(runs / 16))
     await new Promise(resolve => setTimeout(resolve, 50))
   }
   let least = await measureOnce(runs, loop)
-  for (let i = 1; i < MEASUREMENTS_MAX && !isNothing(least); i++) {
+  for (let i = 1; i < measurements && !isNothing(least); i++) {
     const next = await measureOnce(runs, loop)
     if (next.bytesPerRun < least.bytesPerRun) least = next
   }

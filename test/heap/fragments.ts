@@ -43,7 +43,7 @@ function loop(datagrams: number): void {
     throw new Error(`${whole} packets came of ${datagrams} datagrams`)
 }
 
-const measured = await measureAllocation(DATAGRAMS, loop)
+const measured = await measureAllocation(DATAGRAMS, loop, joins ? 1 : undefined)
 for (const packet of packets) freemsg(packet)
 arena.assertWhole()
 console.log(JSON.stringify(measured))
