@@ -8,14 +8,27 @@ import type { StreamChange } from '../stream-change.ts'
 /** Most bytes of a capture that wait for a slow reader; then the capture ends. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024
 
-/** @throws StackError `ERR_ACCESS` for the option `file`, which the node would open with its own rights */
+/** The modules of Putnext that take texts, none of which names a file or is code. */
+const TAKE_ANY_OPTIONS: readonly string[] = ['impair', 'integrity']
+
+/** True for options without any text, which a module could take for a path or for code. */
+const hasNoText = (options: unknown): boolean =>
+  typeof options === 'object' &&
+  Object.entries(options ?? {}).every(
+    ([name, value]) =>
+      /^[a-z][\w-]*$/i.test(name) && (typeof value === 'number' || typeof value === 'boolean'),
+  )
+
+/** @throws StackError `ERR_ACCESS` for options that could make the node open a file or run code, with its own rights */
 export function streamChangeOf(change: PlumbingChange): Exclude<StreamChange, { op: 'faults' }> {
   const { stream, module } = change.at
   if (change.op === 'remove') return { op: change.op, stream, module }
-  if (Object.hasOwn(change.options ?? {}, 'file'))
-    throw new StackError('ERR_ACCESS', "the page may not name a file on the node's machine", {
-      hint: 'capture at the joint, which saves a file in your browser; or use putnext plumb',
-    })
+  if (!TAKE_ANY_OPTIONS.includes(change.module) && !hasNoText(change.options ?? {}))
+    throw new StackError(
+      'ERR_ACCESS',
+      `the page gives ${change.module} only numbers, true and false, since a text could name a file`,
+      { hint: 'use putnext plumb for other options; for a file of packets, choose "Capture here"' },
+    )
   return { op: change.op, stream, below: module, module: change.module, options: change.options }
 }
 

@@ -3,8 +3,10 @@ import * as v from 'valibot'
 import { declareService, onTcp } from '../declaration.ts'
 import { ipAddress, portOption, serviceOptions } from '../options.ts'
 
-const VIEW_PORT = 7388
+export const VIEW_PORT = 7388
 const TICKET = 'must be 16 to 200 letters, digits, - or _, as from "openssl rand -hex 16"'
+/** The reader of files adds the value to a message about a type that begins with "must be", so this one does not. */
+const NO_TEXT = 'is not a text: put it in quotes'
 
 const options = serviceOptions(
   'A page for the browser with the links, the plumbing and the timeline of this node',
@@ -17,7 +19,7 @@ const options = serviceOptions(
       ),
     ),
     ticket: v.pipe(
-      v.optional(v.pipe(v.string(TICKET), v.regex(/^[\w-]{16,200}$/, TICKET))),
+      v.optional(v.pipe(v.string(NO_TEXT), v.regex(/^[\w-]{16,200}$/, TICKET))),
       v.description(
         'A secret that browsers give as /?ticket=SECRET. With address it is needed, unless the node has trust',
       ),

@@ -70,6 +70,8 @@ it('pushes a module if its file allows it', async () => {
 
 it('needs a ticket on an address of the node, and keeps it secret', async () => {
   await expect(start({ address: '10.0.0.1' })).rejects.toThrow('other machines need a ticket')
+  for (const ticket of [1_234_567_890_123_456, '12345678'])
+    await expect(start({ ticket })).rejects.toThrow(/ticket: (?!.*12345678)/)
   const [n1, n2] = await start({ address: '10.0.0.1', ticket: TICKET })
   expect(JSON.stringify(n1.status())).not.toContain(TICKET)
   expect(await statusFrom(n2, 7388)).toBe(403)
