@@ -1,5 +1,4 @@
 /** The places where the nodes of a lab in one process run. */
-import { HostMachine } from '../machine/host.ts'
 import { PausableHost } from '../machine/pausable-host.ts'
 import type { NodeConfig } from '../node/config.ts'
 import { EventLog } from '../node/event-log.ts'
@@ -26,14 +25,15 @@ export class ThisProcess implements NodePlace {
   private readonly wires = new Wires({ alwaysUp: true })
   private readonly running = new Map<string, Node>()
   private readonly kept = new Map<string, KeptNode>()
-  private readonly machines = new Map<string, PausableHost>()
+  /** The machine of each node, and that of its keeper. */
+  private readonly machines = new Map<string, PausableHost[]>()
   /** True if every node that ended freed all its memory. */
   isWhole = true
 
   async start(config: NodeConfig, onCreated: CreationListener, onLife?: LifeListener): Promise<Node> {
     // An in-process node needs the shim only for its IPC port.
     const machine = new PausableHost(config.ipc === undefined ? null : undefined)
-    this.machines.set(config.name, machine)
+    this.machines.set(config.name, [machine])
     const options = { wires: this.wires, machine, onCreated }
     if (config.centre !== undefined) return this.startKept(config, options, onLife)
     const node = await Node.start(config, options)
@@ -43,7 +43,8 @@ export class ThisProcess implements NodePlace {
 
   private async startKept(config: NodeConfig, options: NodeOptions, onLife?: LifeListener): Promise<Node> {
     const { KeptNode } = await import('../node/managed/kept-node.ts')
-    const machine = new HostMachine(null)
+    const machine = new PausableHost(null)
+    this.machines.get(config.name)!.push(machine)
     const events = new EventLog()
     const kept = new KeptNode({
       ...{ machine, disk: machine.beginLife().disk, events, config, onLife, directory: '.' },
@@ -57,9 +58,10 @@ export class ThisProcess implements NodePlace {
   }
 
   setPaused(name: string, isPaused: boolean): void {
-    const machine = this.machines.get(name)
-    if (isPaused) machine?.pause()
-    else machine?.resume()
+    for (const machine of this.machines.get(name) ?? []) {
+      if (isPaused) machine.pause()
+      else machine.resume()
+    }
   }
 
   stop(name: string): Promise<void> {
