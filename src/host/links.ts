@@ -16,6 +16,7 @@ import {
   parseAcknowledgement,
   parseMessages,
 } from './netlink.ts'
+import { encodeBlackhole, encodeNeighbour, type KernelNeighbour } from './one-way.ts'
 import {
   type AddressChange,
   encodeAddressAdd,
@@ -202,6 +203,19 @@ export class LinkControl {
     this.#change(bridge === null ? `take ${name} off its bridge` : `put ${name} on ${bridge}`, name, {
       master,
     })
+  }
+
+  /** Makes a link drop all that is sent into it, or ends that. @throws {@link StackError} `ERR_NOT_FOUND` */
+  setBlackhole(name: string, isOn: boolean): void {
+    const { index } = this.get(name)
+    this.#talk(`${isOn ? 'add' : 'remove'} the queueing discipline "blackhole" of ${name}`, sequence =>
+      encodeBlackhole(sequence, index, isOn),
+    )
+  }
+
+  setNeighbour(name: string, neighbour: KernelNeighbour): void {
+    const { index } = this.get(name)
+    this.#talk(`set a neighbour of ${name}`, sequence => encodeNeighbour(sequence, index, neighbour))
   }
 
   rename(name: string, newName: string): void {

@@ -75,9 +75,7 @@ export function openPacketSocket(shim: Shim, options: PacketOptions): PacketDevi
   try {
     // Ignore failure: kernels before 4.20 lack this option, and the module above then drops our own outgoing frames.
     shim.packetOption(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, 1)
-    // Without CAP_NET_ADMIN the kernel gives no more than net.core.rmem_max.
-    if (shim.packetOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, BUFFER_BYTES) < 0)
-      shim.packetOption(fd, SOL_SOCKET, SO_RCVBUF, BUFFER_BYTES)
+    widenReceiveBuffer(shim, fd, BUFFER_BYTES)
     orThrow(shim.packetOption(fd, SOL_PACKET, PACKET_AUXDATA, 1), `receive the VLAN tags of ${name}`)
     const hasHeader = shim.packetOption(fd, SOL_PACKET, PACKET_VNET_HDR, 1) === 0
     const { high, low } = parseMac(options.mac ?? '') ?? NOBODY
@@ -92,6 +90,12 @@ export function openPacketSocket(shim: Shim, options: PacketOptions): PacketDevi
     shim.fdClose(fd)
     throw error
   }
+}
+
+/** Without CAP_NET_ADMIN the kernel gives no more than net.core.rmem_max. */
+export function widenReceiveBuffer(shim: ShimPacket, fd: number, bytes: number): void {
+  if (shim.packetOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, bytes) < 0)
+    shim.packetOption(fd, SOL_SOCKET, SO_RCVBUF, bytes)
 }
 
 /** Makes the kernel divide the frames of an interface among its packet sockets, by flow. @throws StackError */

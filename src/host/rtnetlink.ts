@@ -71,7 +71,7 @@ const RT_SCOPE_LINK = 253
 const RT_SCOPE_NOWHERE = 255
 const RTN_UNICAST = 1
 
-const familyOf = (address: Uint8Array): number => (address.length === 4 ? AF_INET : AF_INET6)
+export const familyOf = (address: Uint8Array): number => (address.length === 4 ? AF_INET : AF_INET6)
 
 /** Settings to change on a link; those left out stay as they are. */
 export interface LinkChange {

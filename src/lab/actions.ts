@@ -48,8 +48,10 @@ const ROWS = {
     options: { error: /^\d+(?:\.\d+)?%$/, stall: /^\d+(?:\.\d+)?(?:ms|s|min)$/, full: /^yes$/ },
     undo: 'disk',
   },
-  ping: { targets: PAIR, options: { every: ANY }, isProgram: true },
-  call: { targets: PAIR, options: { every: ANY, at: ANY }, isProgram: true },
+  ping: { targets: PAIR, options: { every: ANY }, undo: 'stop-ping', isProgram: true },
+  'stop-ping': { targets: PAIR },
+  call: { targets: PAIR, options: { every: ANY, at: ANY }, undo: 'stop-call', isProgram: true },
+  'stop-call': { targets: PAIR },
   // Needs no `undo`: iperf ends by itself after the `for=` time.
   iperf: { targets: PAIR, isProgram: true },
   hold: { targets: PAIR, options: { as: ANY }, isProgram: true },

@@ -29,7 +29,7 @@ export type JournalEntry =
   /** A link gets shared memory. These entries are numbered from 0, and numbers are never reused. */
   | { readonly kind: 'memory'; readonly link: string }
   /** A process with the lab's mark is about to be started. */
-  | { readonly kind: 'process'; readonly node: string }
+  | { readonly kind: 'process'; readonly node: string; readonly us?: number }
   | { readonly kind: 'pid'; readonly node: string; readonly pid: number; readonly startTime: string }
   /** A node's process has started, or a kernel host's commands have run, with the configuration in `as`. */
   | { readonly kind: 'started'; readonly node: string; readonly as: NodeStart }

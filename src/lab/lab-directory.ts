@@ -183,7 +183,8 @@ export class LabDirectory {
     if (!existsSync(this.path)) return
     for (const file of readdirSync(this.path))
       if (file !== JOURNAL) rmSync(join(this.path, file), { recursive: true, force: true })
-    rmSync(this.path, { recursive: true, force: true })
+    // A watcher may add a file at this moment, since its nodes have ended.
+    rmSync(this.path, { recursive: true, force: true, maxRetries: 3 })
   }
 }
 

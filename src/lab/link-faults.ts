@@ -1,5 +1,8 @@
 /** Cuts and restores links of a running lab, singly or between groups of nodes. */
+import { addressBytes } from '../base/address-bytes.ts'
+import { StackError } from '../base/errors.ts'
 import { hostNowUs } from '../node/watch/host-clock.ts'
+import { cidrAddress } from './addressing.ts'
 import { bridgeName } from './bridge-name.ts'
 import type { JournalSummary } from './journal.ts'
 import { setRoutes } from './kernel-routes.ts'
@@ -25,6 +28,12 @@ export function linkFaults(summary: JournalSummary): LinkFaults {
   return { down: new Set(down), partition }
 }
 
+/** @param value - of a link's fault in the journal @returns the node whose packets alone are lost, if there is one */
+export const senderOf = (value: unknown): string | undefined => (value as { from?: string } | undefined)?.from
+
+export const oneWaySender = ({ faults }: JournalSummary, { name }: LabLink): string | undefined =>
+  senderOf(faults.get(`${LINK_FAULT}${name}`))
+
 /** Whether a link is down. A partition cuts a pair whose ends are in different groups, but splits a segment instead. */
 export function isDown(link: LabLink, faults: LinkFaults): boolean {
   if (faults.down.has(link.name)) return true
@@ -33,13 +42,46 @@ export function isDown(link: LabLink, faults: LinkFaults): boolean {
   return groups[0] !== groups[1]
 }
 
-/** Takes a link down or up. Records the change in the journal, then applies the journal. */
-export function setLink(lab: RunningLab, name: string, state: 'up' | 'down'): void {
+/**
+ * Takes a link down or up. Records the change in the journal, then applies the journal.
+ * @param from - with `down`: drop only the packets that this node sends
+ * @throws StackError `ERR_BAD_ARGUMENT` unless `from` is an end of a pair
+ */
+export function setLink(lab: RunningLab, name: string, state: 'up' | 'down', from?: string): void {
   const link = lab.link(name)
-  lab.record(journal =>
-    journal.write({ kind: 'fault', what: `${LINK_FAULT}${link.name}`, value: state, us: hostNowUs() }),
-  )
+  if (from !== undefined && (link.kind !== 'pair' || !link.ends.some(({ node }) => node === from)))
+    throw new StackError('ERR_BAD_ARGUMENT', `"${from}" is not an end of ${link.name}`, {
+      hint: 'only a link between two nodes can be cut one way',
+    })
+  const us = hostNowUs()
+  const [before, sender] = [oneWaySender(lab.summary(), link), state === 'down' ? from : undefined]
+  if (before !== undefined) setOneWay(lab, link, before, false)
+  // A kernel may refuse this, and then the journal must not have it.
+  if (sender !== undefined) setOneWay(lab, link, sender, true)
+  const value = sender === undefined ? state : { from: sender }
+  lab.record(journal => journal.write({ kind: 'fault', what: `${LINK_FAULT}${link.name}`, value, us }))
   applyLinkFaults(lab)
+}
+
+function setOneWay(lab: RunningLab, link: LabLink, from: string, isCut: boolean): void {
+  lab.links(from, control => control.setBlackhole(link.ends.find(end => end.node === from)!.interface, isCut))
+  pinNeighbours(lab, link, isCut)
+}
+
+/**
+ * Across a link that is cut one way, neither kernel can ask for the other's MAC address, so the other way would soon
+ * fail too. On an Ethernet that is a part of the fault.
+ */
+function pinNeighbours(lab: RunningLab, { ends }: LabLink, isPermanent: boolean): void {
+  if (lab.topology.ethernet === true) return
+  for (const [at, end] of ends.entries()) {
+    const other = ends[1 - at]!
+    const { hardwareAddress } = lab.links(other.node, control => control.get(other.interface))
+    lab.links(end.node, control => {
+      for (const address of other.addresses.map(cidrAddress).map(addressBytes))
+        control.setNeighbour(end.interface, { address, hardwareAddress, isPermanent })
+    })
+  }
 }
 
 /** @param groups - null heals the partition */
@@ -56,11 +98,14 @@ export function setPartition(lab: RunningLab, groups: Partition | null): void {
 
 /** Applies the journal's link faults to the kernel's links. Idempotent, and safe to call at any time. */
 export function applyLinkFaults(lab: RunningLab): void {
-  const faults = linkFaults(lab.summary())
+  const summary = lab.summary()
+  const faults = linkFaults(summary)
   for (const link of lab.topology.links) {
     const up = !isDown(link, faults)
     if (link.kind === 'segment') splitSegment(lab, link, faults.partition)
     for (const end of link.ends) lab.links(end.node, control => control.setUp(end.interface, up))
+    // Neighbours disappear while a partition has their link down.
+    if (up && oneWaySender(summary, link) !== undefined) pinNeighbours(lab, link, true)
   }
   // A route disappears with its link, and has to be added again.
   for (const node of lab.topology.nodes) {

@@ -7,6 +7,7 @@ import { StackError } from '../base/errors.ts'
 import { insideNamespace, netnsPath } from '../host/namespace.ts'
 import { withholdDescriptors } from '../host/processes.ts'
 import type { NodeConfigInput } from '../node/config-schema.ts'
+import { hostNowUs } from '../node/watch/host-clock.ts'
 import { compiledFile } from './compiled-file.ts'
 import { ethernetConfigOf } from './ethernet.ts'
 import type { HostPorts } from './host-ports.ts'
@@ -122,7 +123,7 @@ export function startNode(
   writeNodeFile(place, node)
   // User services import the package, so the node must run unbundled to share the same copy.
   const main = serviceFiles(node).length > 0 ? compiledFile('cli/main.js') : nodeProgram()
-  journal.write({ kind: 'process', node: node.name })
+  journal.write({ kind: 'process', node: node.name, us: hostNowUs() })
   withholdDescriptors()
   const log = openSync(directory.log(node.name), 'a', 0o600)
   let child: ChildProcess

@@ -8,6 +8,7 @@ import { runInForeground } from '../host/foreground.ts'
 import { explainTunNode, findProgram, type Privileges, readPrivileges } from '../host/privilege.ts'
 import { stateDirectory } from '../node/state-dir.ts'
 import { listenFor, PARENT_LISTENS_VARIABLE } from './host-ports.ts'
+import type { ProcessRecord } from './journal.ts'
 import { holderOf, LabDirectory } from './lab-directory.ts'
 import { isAlive } from './marks.ts'
 import type { Topology } from './topology.ts'
@@ -104,15 +105,22 @@ export function runInNewUserNamespace(signal: AbortSignal): Promise<number> {
  * @returns its exit code, or null if there is no need
  */
 export function runInLab(lab: string, signal: AbortSignal): Promise<number> | null {
-  if (isInside()) return null
-  const holder = holderOf(new LabDirectory(lab))
-  if (holder === null) return null
+  const enter = enterCommand(lab, holderOf(new LabDirectory(lab)))
+  if (enter.length === 0) return null
+  // Entering a mount namespace changes to its root directory, so change back.
+  return runAgain([...enter, 'sh', '-c', 'cd "$0" && exec "$@"', process.cwd()], signal)
+}
+
+/**
+ * @returns the words before a command that shall run in a lab's user namespace; none if there is no need
+ * @throws StackError `ERR_NOT_FOUND` if the holder has ended
+ */
+export function enterCommand(lab: string, holder: ProcessRecord | null): string[] {
+  if (holder === null || isInside()) return []
   if (!isAlive(holder)) {
     throw new StackError('ERR_NOT_FOUND', `the lab ${lab} has lost its user namespace`, {
       hint: 'remove it with: putnext lab prune',
     })
   }
-  const enter = ['nsenter', '-t', String(holder.pid), '-U', '-n', '-m', '--preserve-credentials', '--']
-  // Entering a mount namespace changes to its root directory, so change back.
-  return runAgain([...enter, 'sh', '-c', 'cd "$0" && exec "$@"', process.cwd()], signal)
+  return ['nsenter', '-t', String(holder.pid), '-U', '-n', '-m', '--preserve-credentials', '--']
 }

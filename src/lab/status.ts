@@ -5,7 +5,7 @@ import { IMPAIR_FAULT } from './impairments.ts'
 import { type JournalSummary, readJournal, summarize } from './journal.ts'
 import type { LabDirectory } from './lab-directory.ts'
 import { askLab } from './lab-port.ts'
-import { isDown, linkFaults } from './link-faults.ts'
+import { isDown, linkFaults, oneWaySender } from './link-faults.ts'
 import { askAddresses, type LiveAddresses, linkAddressesNow, nodeAddressesNow } from './live-addresses.ts'
 import { type ProcessState, processState } from './node-faults.ts'
 import type { Partition } from './partition.ts'
@@ -113,12 +113,13 @@ export async function labStatus(lab: RunningLab): Promise<LabStatus> {
   const nodes = await Promise.all(lab.topology.nodes.map(node => nodeStatus(lab, node)))
   const live = await liveAddressesOf(lab.topology, nodes)
   const links = lab.topology.links.map(link => {
+    const isCut = isDown(link, faults) || oneWaySender(summary, link) !== undefined
     const changed = summary.faults.get(`${IMPAIR_FAULT}${link.name}`)
     return {
       name: link.name,
       kind: link.kind,
       ...endsOf(lab.topology, link, live),
-      state: isDown(link, faults) || !isMade(link, summary) ? ('down' as const) : ('up' as const),
+      state: isCut || !isMade(link, summary) ? ('down' as const) : ('up' as const),
       impair: changed === undefined ? link.impair : changed,
     }
   })

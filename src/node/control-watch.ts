@@ -4,8 +4,7 @@ import { StackError } from '../base/errors.ts'
 import type { EntrySink } from '../timeline/entries.ts'
 import type { ControlContext } from './control-context.ts'
 import type { Node } from './node.ts'
-import { hostNowUs } from './watch/host-clock.ts'
-import { NodeWatch } from './watch/node-watch.ts'
+import { openWatch } from './watch/early-watches.ts'
 
 const REPORT_MS = 100
 
@@ -18,14 +17,15 @@ export async function getWatch({ node, response, signal }: ControlContext): Prom
   const sink: EntrySink = entries => {
     if (!response.writableEnded) response.write(entries.map(entry => `${JSON.stringify(entry)}\n`).join(''))
   }
-  const watch = new NodeWatch(node, { nowUs: hostNowUs, sink })
+  // An early watch may write at once.
+  response.setHeader('content-type', 'application/x-ndjson').setHeader('putnext-watch', id)
+  const watch = openWatch(node, sink)
   // While the reader is behind, entries wait in the watch, whose budgets bound them.
   const ifRead = (send: () => void): void => void (response.writableNeedDrain || send())
   const report = (): void => ifRead(() => watch.report())
   const timer = setInterval(report, REPORT_MS)
   watches.set(id, { node, sendPlumbing: isGlance => ifRead(() => watch.reportPlumbing(isGlance)) })
   try {
-    response.writeHead(200, { 'content-type': 'application/x-ndjson', 'putnext-watch': id })
     response.flushHeaders()
     report()
     if (!signal.aborted) await once(signal, 'abort')

@@ -5,7 +5,7 @@ import { Header, Notices } from './header.tsx'
 import { LessonPanel, turnLesson } from './lesson.tsx'
 import { LabMap } from './map/map.tsx'
 import { Plumbing } from './plumbing/plumbing.tsx'
-import { isPresenting, lab, plumbed } from './state.ts'
+import { isPresenting, lab, now, plumbed } from './state.ts'
 import { TimelinePanel } from './timeline/panel.tsx'
 import { WhyPanel } from './timeline/why.tsx'
 
@@ -26,6 +26,8 @@ function Page(): VNode {
 
 document.title = `${lab.outline.name} · Putnext`
 effect(() => void document.documentElement.classList.toggle('presents', isPresenting.value))
+// The lab has another map, or another command serves this port now.
+effect(() => void (now.value !== null && now.value.timelineId !== lab.timelineId && location.reload()))
 addEventListener('keydown', event => {
   const by = { PageDown: 1, PageUp: -1 }[event.key]
   if (by === undefined || event.defaultPrevented || !isPresenting.value || lab.lesson === null) return

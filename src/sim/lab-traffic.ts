@@ -1,4 +1,5 @@
 /** Pings and RPC calls between the nodes of a simulated lab, and their results. */
+import { StackError } from '../base/errors.ts'
 import { cidrAddress } from '../lab/addressing.ts'
 import { readTimeMs } from '../lab/events.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
@@ -35,6 +36,7 @@ class Flow {
   readonly to: string
   /** Called for the first result, and for each that differs from the one before. */
   onChange: ((isAnswered: boolean) => void) | null = null
+  isStopped = false
   private readonly world: World
   private readonly lab: InprocLab
   private readonly address: string
@@ -154,13 +156,22 @@ export class LabTraffic {
     this.repeat(flow, every)
   }
 
+  /** Ends all pings, or all calls, from one node to another. @throws StackError `ERR_NOT_FOUND` if there are none */
+  stop(kind: 'ping' | 'call', from: string, to: string): void {
+    const flows = this.flows.filter(
+      flow => !flow.isStopped && flow.kind === kind && flow.from === from && flow.to === to,
+    )
+    if (flows.length === 0) throw new StackError('ERR_NOT_FOUND', `${from} does not ${kind} ${to}`)
+    for (const flow of flows) flow.isStopped = true
+  }
+
   private repeat(flow: Flow, every: string): void {
     this.flows.push(flow)
     const everyMs = readTimeMs(every)!
     const beganMs = this.world.nowMs
     let count = 0
     const next = (): void => {
-      if (this.ended) return
+      if (this.ended || flow.isStopped) return
       const asked = flow.ask()
       this.asked.add(asked)
       void asked.then(() => this.asked.delete(asked))

@@ -327,6 +327,8 @@ export class Simulation implements LiveLab {
     ping: (from, { targets, options }) => this.traffic.begin('ping', from, targets[1]!, options['every']),
     call: (from, { targets, options }) =>
       this.traffic.begin('call', from, targets[1]!, options['every'], options['at']),
+    'stop-ping': (from, { targets }) => this.traffic.stop('ping', from, targets[1]!),
+    'stop-call': (from, { targets }) => this.traffic.stop('call', from, targets[1]!),
     hold: (from, { targets, options }) =>
       this.traffic.hold(from, targets[1]!, options['as'] === 'master', this.say),
     iperf: (from, { targets, forMs }) => this.iperf.begin(from, targets[1]!, forMs),

@@ -97,6 +97,8 @@ export interface NodeState extends Rates {
   readonly state: 'runs' | 'paused' | 'dead'
   /** Roles by part: `{store: 'leader'}`. */
   readonly roles: Readonly<Record<string, string>>
+  /** The nodes that it pings because of an event; absent for none. */
+  readonly pings?: readonly string[]
 }
 
 export interface LinkState {
@@ -163,6 +165,7 @@ export interface Opening {
 
 /** `GET /api/lab`. */
 export interface LabAnswer {
+  readonly timelineId: string
   readonly outline: Outline
   /** Origin of the events, for people: "recording storm.jsonl", "seed 12". */
   readonly origin: string
@@ -172,6 +175,8 @@ export interface LabAnswer {
 
 /** `GET /api/now`. */
 export interface NowAnswer {
+  /** Differs from that of {@link LabAnswer} once the server shows another timeline. */
+  readonly timelineId: string
   readonly extent: Extent
   readonly moment: Moment
   /** Null for a recording, and for a lab that has ended. */

@@ -26,7 +26,12 @@ interface RoleCondition extends Period {
   readonly role: string
 }
 
-export type LabCondition = FaultCondition | RoleCondition
+interface PingCondition extends Period {
+  readonly kind: 'ping'
+  readonly peer: string
+}
+
+export type LabCondition = FaultCondition | RoleCondition | PingCondition
 
 const DEATHS = ['kill', 'stop', 'power-off', 'rot', 'restore', 'restart']
 const BEGINNINGS: ReadonlyMap<string, FaultKind> = new Map([
@@ -55,6 +60,16 @@ export class Conditions {
   private readonly ended: LabCondition[] = []
 
   addFault(id: number, fault: FaultEntry): void {
+    const [node = '', peer = ''] = fault.targets
+    if (fault.action === 'stop-ping') this.end(id, keyOf('ping', node, peer))
+    if (fault.action === 'ping')
+      this.begin(keyOf('ping', node, peer), {
+        kind: 'ping',
+        target: node,
+        peer,
+        from: id,
+        until: Number.POSITIVE_INFINITY,
+      })
     const [begun, ended] = [BEGINNINGS.get(fault.action), ENDINGS.get(fault.action)]
     const kind = begun ?? ended
     if (kind === undefined) return
@@ -85,8 +100,8 @@ export class Conditions {
 
   /** The faults that are in force at any time between two events, or end with the first, by their beginnings. */
   faultsBetween(firstId: number, lastId: number): FaultCondition[] {
-    const isWanted = ({ kind, from, until }: LabCondition): boolean =>
-      kind !== 'role' && from <= lastId && until >= firstId
+    const isWanted = (one: LabCondition): boolean =>
+      'fault' in one && one.from <= lastId && one.until >= firstId
     return this.where(isWanted) as FaultCondition[]
   }
 

@@ -14,7 +14,7 @@ export function momentOf(
   for (const one of conditions) if (!byTarget.get(one.target)?.push(one)) byTarget.set(one.target, [one])
   const faultOf = (kind: FaultKind, target: string): FaultEntry | undefined => {
     const found = byTarget.get(target)?.find(one => one.kind === kind)
-    return found?.kind === 'role' ? undefined : found?.fault
+    return found !== undefined && 'fault' in found ? found.fault : undefined
   }
   const partition = faultOf('partition', '')
 
@@ -23,8 +23,14 @@ export function momentOf(
     return faultOf('dead', node) ? { ...rates, queuedBytes: 0 } : rates
   }
 
+  const pingsOf = (name: string): Pick<NodeState, 'pings'> => {
+    const pings = (byTarget.get(name) ?? []).flatMap(one => (one.kind === 'ping' ? one.peer : []))
+    return pings.length === 0 ? {} : { pings }
+  }
+
   const nodeState = (name: string): NodeState => ({
     ...ratesOf(name),
+    ...pingsOf(name),
     state: faultOf('dead', name) ? 'dead' : faultOf('paused', name) ? 'paused' : 'runs',
     roles: Object.fromEntries(
       (byTarget.get(name) ?? []).flatMap(one => (one.kind === 'role' ? [[one.part, one.role]] : [])),

@@ -8,7 +8,7 @@ const PAUSES = ['pause', 'continue']
 export const ACTIONS_OF: Readonly<Record<LabMode, readonly string[]>> = {
   inproc: [...FAULTS, ...PAUSES],
   netns: [...FAULTS, ...PAUSES, 'power-off'],
-  sim: [...FAULTS, ...PAUSES, 'power-off', 'ping', 'call', 'iperf'],
+  sim: [...FAULTS, ...PAUSES, 'power-off', 'ping', 'stop-ping', 'call', 'stop-call', 'iperf'],
 }
 
 const needsVirtualTime = (what: string): StackError =>

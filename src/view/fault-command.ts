@@ -15,10 +15,6 @@ const AS_FAULT: Readonly<Record<string, string>> = { cut: 'down', join: 'up' }
 /** @param what - an event in the words of a lab file @throws RangeError; the command's StackError */
 export function causeFault({ name, topology, directory }: RunningLab, what: string): Promise<void> {
   const { action, targets, options } = readEvent('at 0s', what, topology)
-  if (options['from'] !== undefined)
-    throw new StackError('ERR_NOT_SUPPORTED', 'in namespaces a link is cut both ways', {
-      hint: 'leave out "from=", or run the lab in one process',
-    })
   const flags = Object.entries(options).map(([key, value]) => `--${key}=${value}`)
   const words = ['lab', 'fault', '--json', '--lab', name, ...flags, AS_FAULT[action] ?? action, ...targets]
   const env = { ...process.env, PUTNEXT_STATE_DIR: dirname(directory.path) }

@@ -8,6 +8,9 @@ export interface Feed {
   readonly origin: string
   /** Null unless a lab runs. They work only until {@link run} has ended. */
   readonly controls: LabControls | null
-  /** Feeds the sink, in an order that no message contradicts, until the entries end or the signal aborts. */
-  run(sink: EntrySink, signal: AbortSignal): Promise<void>
+  /**
+   * Feeds the sink, in an order that no message contradicts, until the entries end or the signal aborts.
+   * @param onOutline - called when the lab has changed; the entries then begin anew. Without it the first outline stays
+   */
+  run(sink: EntrySink, signal: AbortSignal, onOutline?: (outline: Outline) => void): Promise<void>
 }

@@ -11,6 +11,7 @@ import { PlumbingTurns } from '../lab/plumbing-turns.ts'
 import type { Topology } from '../lab/topology.ts'
 import { ControlClient } from '../node/control-client.ts'
 import { runCampaign } from '../sim/campaign/run.ts'
+import { Timeline } from '../timeline/timeline.ts'
 import { inprocFeed } from './inproc-feed.ts'
 import { nodeFeed } from './node-feed.ts'
 import { oneProcessFeed } from './one-process-feed.ts'
@@ -102,6 +103,16 @@ describe('the story of a simulation', () => {
   })
 })
 
+it('pings and calls end when they are stopped, and the map knows which pings run', async () => {
+  const events = '[at 0s: ping a b, at 0s: ping a c, at 0s: call a b for=500ms, at 1500ms: stop-ping a b]'
+  const feed = fastSimFeed(chain('sim', events), 3.5)
+  const timeline = new Timeline(feed.outline)
+  await feed.run(entries => timeline.add(entries), new AbortController().signal)
+  const sums = timeline.latestFindings().flatMap(({ text }) => text.match(/.*: \d+ of/) ?? [])
+  expect(sums).toEqual(['ping a -> b: 2 of', 'ping a -> c: 4 of', 'call a -> b: 1 of'])
+  expect(timeline.moment().nodes['a']!.pings).toEqual(['c'])
+})
+
 describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode => {
   it('obeys its own page and other commands, and errors reach the page', async () => {
     const { own, directory } = await up(mode)
@@ -125,7 +136,7 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
     for (const { controls } of [own, new FollowedFeed(oneProcessFeed(directory, topology))]) {
       await expect(controls.happen(`reload a file=${file}`)).rejects.toThrow('has no action "reload"')
       const pushed = controls.plumb({ op: 'insert', at, module: 'capture', options: { file } })
-      await expect(pushed).rejects.toThrow('may not name a file')
+      await expect(pushed).rejects.toThrow('could name a file')
     }
     expect(existsSync(file)).toBe(false)
   })

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs'
 import { optionTexts } from '../lab/events.ts'
 import { IMPAIR_FAULT } from '../lab/impairments.ts'
 import { type JournalEntry, type ProcessRecord, readJournal } from '../lab/journal.ts'
-import { LINK_FAULT, PARTITION_FAULT } from '../lab/link-faults.ts'
+import { LINK_FAULT, PARTITION_FAULT, senderOf } from '../lab/link-faults.ts'
 import { isAlive, isPaused } from '../lab/marks.ts'
 import { findLink, type Topology } from '../lab/topology.ts'
 import type { FaultEntry } from '../timeline/entries.ts'
@@ -25,6 +25,10 @@ const on = (action: string, target: string, options = {}): Happening => ({
 export class JournalFaults {
   /** True once the lab has gone down. */
   isGone = false
+  /** Number of the changed files that `lab up --reconfigure` has applied. */
+  changes = 0
+  /** The latest start of each node, in µs. */
+  readonly startsUs = new Map<string, number>()
   private readonly path: string
   private readonly topology: Topology
   private labId: string | null = null
@@ -45,10 +49,6 @@ export class JournalFaults {
 
   isDead(node: string): boolean {
     return this.shown.get(node) === 'dead'
-  }
-
-  pidOf(node: string): number | undefined {
-    return this.processes.get(node)?.pid
   }
 
   /** Notes that a node's control port has closed, which dates its death better than the next look. */
@@ -95,6 +95,7 @@ export class JournalFaults {
     this.readBytes = bytes ?? 0
     this.readEntries = entries.length
     for (const entry of news) {
+      if (entry.kind === 'changed') this.changes++
       if (entry.kind === 'pid') this.processes.set(entry.node, entry)
       if (entry.kind !== 'process') continue
       this.processes.delete(entry.node)
@@ -108,8 +109,10 @@ export class JournalFaults {
       const groups = (value ?? []) as string[][]
       return { action: value ? 'partition' : 'heal', targets: groups.map(group => group.join()), options: {} }
     }
-    if (what.startsWith(LINK_FAULT))
-      return on(value === 'down' ? 'cut' : 'join', what.slice(LINK_FAULT.length))
+    if (what.startsWith(LINK_FAULT)) {
+      const [link, from] = [what.slice(LINK_FAULT.length), senderOf(value)]
+      return from === undefined ? on(value === 'down' ? 'cut' : 'join', link) : on('cut', link, { from })
+    }
     if (!what.startsWith(IMPAIR_FAULT)) return null
     const link = what.slice(IMPAIR_FAULT.length)
     // Without a value, the link is as the file says again.
@@ -137,6 +140,7 @@ export class JournalFaults {
     const isNews = action === 'start' || (life !== before && before !== 'dead')
     if (!isNews || !this.topology.nodes.some(({ name }) => name === node)) return []
     this.shown.set(node, life)
+    if (action === 'start') this.startsUs.set(node, us)
     return [{ type: 'fault', us, ...on(action, node) }]
   }
 }

@@ -8,8 +8,16 @@ import type { CountsEntry } from '../timeline/entries.ts'
 type Totals = Pick<CountsEntry, 'packets' | 'bytes' | 'lost'>
 type Devices = ReadonlyMap<string, { readonly sent: Totals; readonly received: Totals }>
 
-/** @param text - of /proc/net/dev @see proc_pid_net(5) */
-function parseDevices(text: string): Devices {
+/** @returns the totals of each interface in a node's namespace; none if that is gone @see proc_pid_net(5) */
+export function devicesOf(lab: RunningLab, node: string): Devices {
+  let text: string
+  try {
+    text = insideNamespace(lab.site.shim, lab.namespacePath(node), () =>
+      readFileSync('/proc/thread-self/net/dev', 'latin1'),
+    )
+  } catch {
+    return new Map()
+  }
   const rows = [...text.matchAll(/^ *([^ :]+):(.*)$/gm)].map(([, name, rest]) => {
     const numbers = rest!.trim().split(/ +/).map(Number)
     const from = (at: number): Totals => ({
@@ -24,50 +32,30 @@ function parseDevices(text: string): Devices {
 
 export class KernelCounts {
   private readonly lab: RunningLab
-  private readonly pidOf: (node: string) => number | undefined
-  /** True if the lab is in a user namespace, whose network namespaces this process cannot enter. */
-  private readonly isApart: boolean
+  /** The interfaces over which a kernel sends, by node. */
+  private readonly interfaces = new Map<string, string[]>()
   private readonly reported = new Map<string, Totals>()
 
-  constructor(lab: RunningLab, pidOf: (node: string) => number | undefined) {
+  constructor(lab: RunningLab) {
+    const { topology } = lab
     this.lab = lab
-    this.pidOf = pidOf
-    this.isApart = lab.summary().holder !== null
+    for (const { node, interface: name } of topology.links.flatMap(({ ends }) => ends))
+      if (topology.ethernet !== true || nodeOf(topology, node).kind === 'linux')
+        this.interfaces.set(node, [...(this.interfaces.get(node) ?? []), name])
   }
 
   /** @returns the counts that have changed */
   read(us: number): CountsEntry[] {
-    const { topology } = this.lab
-    const known = new Map<string, Devices | null>()
-    const deviceOf = (end: { node: string; interface: string }) => {
-      if (!known.has(end.node)) known.set(end.node, this.devicesOf(end.node))
-      return known.get(end.node)?.get(end.interface)
-    }
-    return topology.links.flatMap(({ kind, ends }) =>
-      ends.flatMap((end, at): CountsEntry[] => {
-        const { node, interface: link } = end
-        if (topology.ethernet === true && nodeOf(topology, node).kind !== 'linux') return []
-        const totals =
-          deviceOf(end)?.sent ?? (kind === 'pair' ? deviceOf(ends[1 - at]!)?.received : undefined)
+    return [...this.interfaces].flatMap(([node, names]) => {
+      const devices = devicesOf(this.lab, node)
+      return names.flatMap((link): CountsEntry[] => {
+        const totals = devices.get(link)?.sent
         const before = this.reported.get(`${node} ${link}`)
         if (totals === undefined || (totals.packets === before?.packets && totals.lost === before.lost))
           return []
         this.reported.set(`${node} ${link}`, totals)
         return [{ type: 'counts', node, us, link, ...totals, queued: 0 }]
-      }),
-    )
-  }
-
-  /** @returns null if the namespace is gone, or out of reach */
-  private devicesOf(node: string): Devices | null {
-    const { lab } = this
-    const read = (process: string): Devices =>
-      parseDevices(readFileSync(`/proc/${process}/net/dev`, 'latin1'))
-    try {
-      if (this.isApart) return read(String(this.pidOf(node)))
-      return insideNamespace(lab.site.shim, lab.namespacePath(node), () => read('thread-self'))
-    } catch {
-      return null
-    }
+      })
+    })
   }
 }

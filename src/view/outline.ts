@@ -2,7 +2,7 @@
 import { cidrAddress } from '../lab/addressing.ts'
 import { optionTexts } from '../lab/events.ts'
 import { type PlannedWire, wireLinkName, wiresOf } from '../lab/inproc-wiring.ts'
-import { isInOneProcess, type LabLink, type LinkEnd, type Topology } from '../lab/topology.ts'
+import { isInOneProcess, type LabLink, type LinkEnd, nodeOf, type Topology } from '../lab/topology.ts'
 import type { Outline } from '../timeline/entries.ts'
 
 export function outlineOf(topology: Topology): Outline {
@@ -13,7 +13,10 @@ export function outlineOf(topology: Topology): Outline {
     const own = wires.get(link)!.filter(wire => wire.nodes.includes(end.node))
     return isInOneProcess(topology) ? own.map(wire => wireLinkName(own, wire, end.node)) : [end.interface]
   }
-  const ends = links.flatMap(link => link.ends)
+  // Between namespaces without Ethernet, the ends of a stack's links are its kernel's. The stack sees none of their packets.
+  const isKernelEnd = ({ node }: LinkEnd): boolean =>
+    mode === 'netns' && topology.ethernet !== true && nodeOf(topology, node).kind !== 'linux'
+  const ends = links.flatMap(link => link.ends.filter(end => !isKernelEnd(end)))
   return {
     ...{ name, mode },
     nodes: nodes.map(({ name, kind, addresses, services }) => ({

@@ -1,6 +1,7 @@
 /** Follows the entries of a node in another process, through all its lives. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ControlClient, RemoteWatch } from '../node/control-client.ts'
+import { requestWatch, takeWatchRequests } from '../node/watch/watch-request.ts'
 import type { EntrySink } from '../timeline/entries.ts'
 
 const RETRY_MS = 50
@@ -19,10 +20,13 @@ export interface FollowerEvents {
 }
 
 export class WatchFollower {
+  /** True from the first entry of a life of the node until its end. */
+  hasReported = false
   private readonly client: ControlClient
   private readonly events: FollowerEvents
   private watch: RemoteWatch | null = null
   private isLooking = false
+  private hasRequested = false
 
   constructor(client: ControlClient, events: FollowerEvents) {
     this.client = client
@@ -33,21 +37,35 @@ export class WatchFollower {
   async run(signal: AbortSignal): Promise<void> {
     const { events } = this
     for (let failures = 0; !signal.aborted; await delay(RETRY_MS, null, { signal }).catch(() => {})) {
-      if (!events.shouldRun()) continue
-      const error = await this.follow(signal).catch((error: Error) => error)
-      if (signal.aborted) return
+      const error = events.shouldRun() ? await this.follow(signal).catch((error: Error) => error) : undefined
+      if (signal.aborted) break
+      this.request(true)
       if (this.watch !== null) {
         this.watch = null
+        this.hasReported = false
         failures = 0
         events.onLost()
       } else if (error !== undefined && ++failures === FAILURES_REPORTED) events.onUnreachable(error)
     }
+    this.request(false)
   }
 
   private async follow(signal: AbortSignal): Promise<undefined> {
     this.watch = await this.client.watch(signal)
+    this.request(false)
     this.events.onConnected?.()
-    for await (const entry of this.watch.entries) this.events.take([entry])
+    for await (const entry of this.watch.entries) {
+      this.hasReported = true
+      this.events.take([entry])
+    }
+  }
+
+  /** Asks that the node's next life be watched from its start, or takes that back. */
+  private request(isWanted: boolean): void {
+    if (isWanted === this.hasRequested) return
+    this.hasRequested = isWanted
+    if (isWanted) requestWatch(this.client.path)
+    else takeWatchRequests(this.client.path)
   }
 
   /** Asks the node to add its plumbing to its entries. */

@@ -8,7 +8,9 @@ import { continueNode, pauseNode, RunningLab, removeLab, setLink } from '../../s
 import { isPaused } from '../../src/lab/marks.ts'
 import { ControlClient } from '../../src/node/control-client.ts'
 import { hostNowUs } from '../../src/node/watch/host-clock.ts'
+import { Timeline } from '../../src/timeline/timeline.ts'
 import { NamespaceFeed } from '../../src/view/namespace-feed.ts'
+import { outlineOf } from '../../src/view/outline.ts'
 import { FollowedFeed, PCAPNG_START } from '../support/followed-feed.ts'
 import { until } from '../support/until.ts'
 import { run, temporaryState } from './host-state.ts'
@@ -24,7 +26,7 @@ links: [n1 -- n2, n1 -- host]
 const HOST = '10.77.3.2'
 
 describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), () => {
-  it('has the faults of everybody, the rates of kernels, and nodes that came back', async () => {
+  it('has the faults of everybody, the packets of kernels, the first steps of nodes, and a new map', async () => {
     const folder = temporaryState()
     const state = join(folder.path, 's')
     const putnext = (...words: string[]) =>
@@ -44,6 +46,7 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
     const feed = new FollowedFeed(new NamespaceFeed(lab))
     await feed.one('plumbing', ({ node }) => node === 'n1')
     const before = await feed.one('counts', ({ node }) => node === 'host')
+    await feed.one('mark', ({ node }) => node === 'host')
     await n1.reach(Array(20).fill(HOST), 10_000)
     await feed.one('packet', ({ node, isSent }) => node === 'n1' && !isSent)
     await feed.one(
@@ -53,11 +56,30 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
     await feed.push('n1', 'tun0', 'null')
     expect(await feed.captureStart('n1', 'tun0')).toBe(PCAPNG_START)
 
+    // The host's answer is lost, and it needs no ARP for that.
+    await feed.controls.happen('cut n1--host from=host')
+    expect(putnext('lab', 'status').text).toMatch(/n1--host +down/)
+    expect(run('ip', ['-n', 'pnview-host', 'neigh']).text).toContain('PERMANENT')
+    const cutUs = hostNowUs()
+    expect(await n1.reach([HOST], 100)).toEqual([null])
+    await feed.one('packet', ({ node, isSent, us }) => node === 'host' && !isSent && us > cutUs)
+    await feed.controls.happen('join n1--host')
+    expect(await n1.reach([HOST], 10_000)).not.toEqual([null])
+    const timeline = new Timeline(outlineOf(lab.topology))
+    timeline.add(feed.entries)
+    const ways = timeline
+      .rows({ connection: 'icmp host n1' })
+      .events.map(one => `${one.from?.lane} ${one.lane}`)
+    expect(ways).toEqual(expect.arrayContaining(['n1 host', 'host n1']))
+
     continueNode(lab, 'n2')
     const askedUs = hostNowUs()
     setLink(lab, 'n1--n2', 'up')
     const doneUs = hostNowUs()
-    const joined = await feed.one('fault', ({ action }) => action === 'join')
+    const joined = await feed.one(
+      'fault',
+      ({ action, targets }) => action === 'join' && targets[0] === 'n1--n2',
+    )
     expect(joined.us >= askedUs && joined.us <= doneUs).toBe(true)
     await expect(feed.controls.happen('kill host')).rejects.toThrow('there is no process to act on')
     await feed.controls.happen('impair n1--n2 delay=2ms')
@@ -66,12 +88,26 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
     await feed.controls.happen('start n1')
     const { us } = await feed.one('fault', ({ action }) => action === 'start')
     await feed.one('plumbing', entry => entry.node === 'n1' && entry.us > us)
+    expect(feed.all('mark').filter(({ text }) => text.startsWith('node.started'))).toMatchObject([
+      { node: 'n1' },
+    ])
     expect(feed.faults).toEqual([
-      ...['cut n1--n2', 'pause n2', 'continue n2', 'join n1--n2'],
+      ...['cut n1--n2', 'pause n2', 'cut n1--host from=host', 'join n1--host', 'continue n2', 'join n1--n2'],
       ...['impair n1--n2 delay=2ms', 'kill n1', 'start n1'],
     ])
+
+    const changed = TEXT.replace('n2: ,', 'n2: , h2: { kind: linux },').replace('host]', 'host, host -- h2]')
+    writeFileSync(join(folder.path, 'lab.yaml'), changed)
+    expect(putnext('lab', 'up', '--reconfigure', join(folder.path, 'lab.yaml'))).toMatchObject({ code: 0 })
+    await feed.one('mark', ({ node }) => node === 'h2')
+    expect(feed.outlines.map(({ links }) => links.at(-1)!.name)).toEqual(['host--h2'])
+    await feed.controls.happen('cut host--h2')
+
     await removeLab(lab.directory, shim!, () => {})
     await feed.ended
-    expect(feed.all('finding').map(({ text }) => text)).toEqual(['the lab has gone down'])
+    expect(feed.all('finding').map(({ text }) => text)).toEqual([
+      'the lab has changed, so its timeline begins again',
+      'the lab has gone down',
+    ])
   })
 })

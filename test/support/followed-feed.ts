@@ -1,7 +1,7 @@
 /** Runs a feed until the end of the test, and keeps its entries. */
 import { onTestFinished } from 'vitest'
 import type { LabControls } from '../../src/service/view/shown.ts'
-import type { TimelineEntry } from '../../src/timeline/entries.ts'
+import type { Outline, TimelineEntry } from '../../src/timeline/entries.ts'
 import type { Feed } from '../../src/view/feed.ts'
 import { until } from './until.ts'
 
@@ -9,13 +9,19 @@ type EntryOf<Type> = Extract<TimelineEntry, { type: Type }>
 
 export class FollowedFeed {
   readonly entries: TimelineEntry[] = []
+  /** The outlines after the first. */
+  readonly outlines: Outline[] = []
   readonly controls: LabControls
   readonly ended: Promise<void>
   private readonly stopping = new AbortController()
 
   constructor(feed: Feed) {
     this.controls = feed.controls!
-    this.ended = feed.run(entries => this.entries.push(...entries), this.stopping.signal)
+    this.ended = feed.run(
+      entries => this.entries.push(...entries),
+      this.stopping.signal,
+      outline => this.outlines.push(outline),
+    )
     onTestFinished(() => this.stop())
   }
 

@@ -196,6 +196,7 @@ const fault: CommandSpec = {
   ],
   options: {
     lab: { type: 'string', value: 'LAB', summary: 'which lab, if several are up' },
+    from: { type: 'string', value: 'NODE', summary: 'down: lose only the packets that this end sends' },
     ...IMPAIR_OPTIONS,
   },
   examples: [

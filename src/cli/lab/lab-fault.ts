@@ -22,7 +22,7 @@ const IMPAIR_KEYS = ['delay', 'jitter', 'loss', 'duplicate', 'reorder', 'corrupt
 type Act = (lab: RunningLab, name: string, invocation: Invocation) => Promise<void> | void
 
 const ON_LINKS: Readonly<Record<string, Act>> = {
-  down: (lab, name) => setLink(lab, name, 'down'),
+  down: (lab, name, { args }) => setLink(lab, name, 'down', args.string('from')),
   up: (lab, name) => setLink(lab, name, 'up'),
   impair: async (lab, name, { args }) => await impairLink(lab, name, impairOptions(args)),
   clear: async (lab, name) => await clearImpairment(lab, name),
@@ -52,6 +52,7 @@ async function askFor(
   args: Arguments,
 ): Promise<void> {
   const options = action === 'impair' ? Object.entries(impairOptions(args)).map(pair => pair.join('=')) : []
+  if (args.string('from') !== undefined) options.push(`from=${args.string('from')}`)
   await askLab(directory, [AS_EVENT[action] ?? action, ...targets, ...options].join(' '))
 }
 
@@ -111,6 +112,8 @@ export const labFault: CommandRun = async invocation => {
     const known = [...Object.keys(ON_LINKS), ...Object.keys(ON_NODES), ...BETWEEN_GROUPS]
     throw new UsageError(`there is no fault "${action}"`, didYouMean(action, known))
   }
+  if (args.string('from') !== undefined && action !== 'down')
+    throw new UsageError('--from is for the fault "down"', 'as: down n1--n2 --from n1')
   const target =
     act === undefined
       ? { lab: labOfGroups(args), name: groups.map(group => group.join(',')).join(' | ') }

@@ -7,6 +7,7 @@ import { ControlPort } from '../../node/control.ts'
 import type { EventLog } from '../../node/event-log.ts'
 import { Node, type NodeOptions } from '../../node/node.ts'
 import { blameModules } from '../../node/stray-faults.ts'
+import { takeWatchRequests } from '../../node/watch/watch-request.ts'
 
 /** The node that `node run` is to run. */
 export interface NodePlan {
@@ -46,11 +47,16 @@ export async function runLife(
   options: LifeOptions,
 ): Promise<LifeOutcome> {
   const { config = own, onStarted, onReady, onEnding, ...given } = options
+  const watchers = control === null ? 0 : takeWatchRequests(control)
+  const early = watchers === 0 ? null : await import('../../node/watch/early-watches.ts')
+  const onCreated = (node: Node): void => early?.watchEarly(node, watchers)
   const faults = new Uncaught(blameModules)
-  const node = await Node.start(config, { events, directory: dirname(file), ...given }).catch(error => {
-    faults.forget()
-    throw error
-  })
+  const node = await Node.start(config, { events, directory: dirname(file), onCreated, ...given }).catch(
+    error => {
+      faults.forget()
+      throw error
+    },
+  )
   node.loop.hold()
   const end = new Ending(given.signal, faults)
   let port: ControlPort | null = null

@@ -1,6 +1,7 @@
 /** Shows a feed on the page until Ctrl-C. `view`, `sim replay --view` and `course start` end here. */
 import { once } from 'node:events'
 import type { Shown } from '../../service/view/shown.ts'
+import type { Outline } from '../../timeline/entries.ts'
 import { Timeline } from '../../timeline/timeline.ts'
 import type { Feed } from '../../view/feed.ts'
 import { openPage } from '../../view/page-node.ts'
@@ -17,7 +18,10 @@ export function showFeed(invocation: Invocation, feed: Feed, more: PageExtras = 
   const opening = { ...more.opening, ...(args.flag('present') && { presents: true }) }
   const shown = { timeline, origin: feed.origin, controls: feed.controls, ...more, opening }
   return showPage(invocation, shown, async () => {
-    await feed.run(entries => timeline.add(entries), signal)
+    const begin = (outline: Outline): void => {
+      shown.timeline = new Timeline(outline)
+    }
+    await feed.run(entries => shown.timeline.add(entries), signal, begin)
     if (shown.controls !== null && !signal.aborted)
       out.note(`${feed.outline.name} has ended; the page shows what happened, until Ctrl-C`)
     shown.controls = null

@@ -3,6 +3,9 @@ import { i32, viewOf } from '../../base/bytes.ts'
 import { IPPROTO_TCP, IPPROTO_UDP, IPV4_HEADER_SIZE, IPV6_HEADER_SIZE } from '../../base/wire.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 
+/** The first block of a packet. A kernel's packet has no Mblk. */
+type PacketStart = Pick<Mblk, 'bytes' | 'rptr' | 'wptr' | 'cont'>
+
 const FLOW_BITS = 12
 export const PACKET_FLOWS = 1 << FLOW_BITS
 /** The flow of packets that are not shown. */
@@ -15,7 +18,7 @@ export const HIDDEN = -1
  * @param hiddenPort - a TCP port of this node; -1 for none
  * @returns a number below {@link PACKET_FLOWS}, or {@link HIDDEN}
  */
-export function flowOf(mp: Mblk, isSent: boolean, hiddenPort: number): number {
+export function flowOf(mp: PacketStart, isSent: boolean, hiddenPort: number): number {
   const { rptr, wptr } = mp
   if (wptr - rptr < IPV4_HEADER_SIZE) return 0
   const view = viewOf(mp.bytes)
@@ -27,7 +30,7 @@ export function flowOf(mp: Mblk, isSent: boolean, hiddenPort: number): number {
   return flowOfPorts(hosts, protocol, portsAt(mp, rptr + (first & 15) * 4), isSent, hiddenPort)
 }
 
-function flowOfIpv6(mp: Mblk, view: DataView, isSent: boolean, hiddenPort: number): number {
+function flowOfIpv6(mp: PacketStart, view: DataView, isSent: boolean, hiddenPort: number): number {
   const end = mp.rptr + IPV6_HEADER_SIZE
   if (end > mp.wptr) return 0
   let hosts = 0
@@ -36,7 +39,7 @@ function flowOfIpv6(mp: Mblk, view: DataView, isSent: boolean, hiddenPort: numbe
 }
 
 /** @returns the word that follows a header which ends at `at`; 0 if the packet has none */
-function portsAt(mp: Mblk, at: number): number {
+function portsAt(mp: PacketStart, at: number): number {
   if (at + 4 <= mp.wptr) return viewOf(mp.bytes).getInt32(at)
   const { cont } = mp
   return at === mp.wptr && cont !== null && cont.wptr - cont.rptr >= 4 ? i32(cont.bytes, cont.rptr) : 0

@@ -126,6 +126,9 @@ export function NodeCard({ node, moment }: { readonly node: OutlineNode; readonl
           </Action>
         )}
         <PartitionActions node={name} moment={moment} />
+        {at?.pings?.map(peer => (
+          <Action key={peer} what={`stop-ping ${name} ${peer}`}>{`Stop pinging ${peer}`}</Action>
+        ))}
       </div>
       <div class="actions">
         {(kind !== 'linux' || lab.outline.mode !== 'netns') && (

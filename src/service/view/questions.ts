@@ -1,8 +1,10 @@
 /** The requests of the page. A GET has its question as JSON in the parameter `q`, a POST in its body. */
+import { randomUUID } from 'node:crypto'
 import * as v from 'valibot'
 import { StackError } from '../../base/errors.ts'
 import type { LabAnswer, NowAnswer, RowsQuestion } from '../../timeline/answers.ts'
 import { EVENT_KINDS } from '../../timeline/event-table.ts'
+import type { Timeline } from '../../timeline/timeline.ts'
 import type { LabControls, PageJoint, Shown } from './shown.ts'
 
 type Route = (shown: Shown, question: unknown) => unknown
@@ -27,6 +29,13 @@ function controlsOf({ controls }: Shown): LabControls {
   throw new StackError('ERR_NOT_SUPPORTED', 'nothing runs here: the page shows what has happened')
 }
 
+const timelineIds = new WeakMap<Timeline, string>()
+
+function idOf(timeline: Timeline): string {
+  if (!timelineIds.has(timeline)) timelineIds.set(timeline, randomUUID())
+  return timelineIds.get(timeline)!
+}
+
 const checkedJoint = route(joint, (_, at) => at)
 
 export const captureOf = (shown: Shown, question: unknown, signal: AbortSignal): AsyncIterable<Uint8Array> =>
@@ -34,11 +43,12 @@ export const captureOf = (shown: Shown, question: unknown, signal: AbortSignal):
 
 export const ROUTES: Readonly<Record<string, Route>> = {
   'GET /api/lab': ({ timeline, origin, opening = {}, lesson = null }): LabAnswer => ({
-    ...{ outline: timeline.outline, origin, opening, lesson },
+    ...{ timelineId: idOf(timeline), outline: timeline.outline, origin, opening, lesson },
   }),
   'GET /api/now': route(
     v.object({ at: v.optional(id) }),
     ({ timeline, controls }, { at }): NowAnswer => ({
+      timelineId: idOf(timeline),
       extent: timeline.extent,
       moment: timeline.moment(at),
       abilities: controls?.abilities() ?? null,

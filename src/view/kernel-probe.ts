@@ -1,0 +1,60 @@
+/**
+ * A program that writes the entries of a lab's kernels, a list on each line: their counts, and the packets of kernel
+ * hosts. Its arguments are the lab and the state directory. It ends when its input does.
+ */
+import { StackError } from '../base/errors.ts'
+import { loadShim } from '../host/shim.ts'
+import { RunningLab } from '../lab/running-lab.ts'
+import { hostNowUs } from '../node/watch/host-clock.ts'
+import { VIEW_PORT } from '../service/view/declaration.ts'
+import type { TimelineEntry } from '../timeline/entries.ts'
+import { HostTap } from './host-tap.ts'
+import { devicesOf, KernelCounts } from './kernel-counts.ts'
+
+const PACKETS_MS = 100
+const COUNTS_MS = 250
+
+const [name, state] = process.argv.slice(2)
+const lab = new RunningLab(name!, loadShim(), state)
+const { nodes } = lab.topology
+const view = nodes.map(({ services }) => services['view']).find(Boolean) as { port?: number } | undefined
+const hiddenPort = view === undefined ? -1 : (view.port ?? VIEW_PORT)
+
+/** Calls `read` now and at each interval, unless the reader is behind. */
+function report(ms: number, read: () => readonly TimelineEntry[]): void {
+  const send = (): void => {
+    if (!process.stdout.writableNeedDrain) write(read())
+  }
+  send()
+  setInterval(send, ms)
+}
+
+function write(entries: readonly TimelineEntry[]): void {
+  if (entries.length > 0) process.stdout.write(`${JSON.stringify(entries)}\n`)
+}
+
+function tapHost(node: string): void {
+  const tap = new HostTap(lab, node, hiddenPort)
+  report(PACKETS_MS, () =>
+    tap.take(names =>
+      [...devicesOf(lab, node)].reduce(
+        (sum, [name, { sent, received }]) =>
+          sum + (names.includes(name) ? sent.packets + received.packets : 0),
+        0,
+      ),
+    ),
+  )
+}
+
+process.stdin.on('end', () => process.exit()).resume()
+process.stdout.on('error', () => process.exit())
+const counts = new KernelCounts(lab)
+report(COUNTS_MS, () => counts.read(hostNowUs()))
+for (const { name, kind } of nodes) {
+  try {
+    if (kind === 'linux') tapHost(name)
+  } catch (error) {
+    if (!(error instanceof StackError)) throw error
+    write([{ type: 'finding', us: hostNowUs(), text: error.message, isProblem: true }])
+  }
+}
