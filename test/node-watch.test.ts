@@ -8,7 +8,7 @@ import { BUDGETS } from '../src/node/watch/event-tap.ts'
 import { NodeWatch, type NodeWatchOptions } from '../src/node/watch/node-watch.ts'
 import { HEAD_BYTES } from '../src/node/watch/packet-ring.ts'
 import { UNNAMED_MAX } from '../src/node/watch/plumbing-look.ts'
-import { GLANCE_PACKETS, PLUMBING_US } from '../src/node/watch/stack-probe.ts'
+import { COUNTED_PACKETS, PLUMBING_US } from '../src/node/watch/stack-probe.ts'
 import { type StackSide, Stacks } from '../src/sim/stacks.ts'
 import { TcpConnection } from '../src/socket/tcp-connection.ts'
 import { TcpListener } from '../src/socket/tcp-listener.ts'
@@ -230,23 +230,26 @@ describe('node/watch: plumbing', () => {
     expect([link.find('copier').other.put, stacks.client.runtime.watcher]).toEqual([put, null])
   })
 
-  it.each([true, false])('a busy stack estimates its counts only after a glance: %s', isGlance => {
+  it('a busy stack counts briefly, estimates the rest, and says so', () => {
     const link = stacks.client.link!
     link.push(copier)
     const queue = link.find('copier').other
     const { put } = queue
     const watching = watch()
-    watching.reportPlumbing(isGlance)
-    for (const total of [1, 2].map(round => round * (GLANCE_PACKETS + 500))) {
-      for (let i = 0; i < GLANCE_PACKETS; i++) send(7)
+    watching.reportPlumbing()
+    for (const total of [1, 2].map(round => round * (COUNTED_PACKETS + 500))) {
+      for (let i = 0; i < COUNTED_PACKETS; i++) send(7)
       watching.report()
-      expect(queue.put === put).toBe(isGlance)
+      expect(queue.put).toBe(put)
       for (let i = 0; i < 500; i++) send(7)
-      watching.reportPlumbing(isGlance)
+      watching.reportPlumbing()
       const { write, copied } = streamOf(all('plumbing').at(-1)!, 'wire0').instances[1]!
       expect(write.messages / total).toBeCloseTo(1, 1)
       expect(copied['stack']! / total / 38).toBeCloseTo(1, 1)
     }
+    send(7)
+    watching.reportPlumbing()
+    expect(all('plumbing').map(({ isEstimate }) => isEstimate)).toEqual([undefined, true, true, undefined])
     watching.close()
     expect(queue.put).toBe(put)
   })

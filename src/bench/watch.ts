@@ -17,23 +17,18 @@ const TIMES = { rounds: 5, seconds: 2, warmupSeconds: 0.3 }
 const RATE = 'datagrams/s of processor time'
 const SHARE = '% of its twin'
 
-/** How `putnext view` asks for a node's plumbing, with twice the interval for a node that has half a processor. */
-interface Looks {
-  readonly everyMs: number
-  readonly isGlance: boolean
-}
-
-const ARMS: readonly (readonly [name: string, title: string, looks: Looks])[] = [
-  ['watched', 'watched', { everyMs: 2_000, isGlance: true }],
-  ['plumbing', 'watched, with its plumbing open', { everyMs: 1_000, isGlance: false }],
+/** With the interval in which `putnext view` asks for the plumbing, doubled for a node that has half a processor. */
+const ARMS: readonly (readonly [name: string, title: string, lookMs: number])[] = [
+  ['watched', 'watched', 2_000],
+  ['plumbing', 'watched, with its plumbing open', 1_000],
 ]
 
 const SCENARIO: BenchScenario = {
   name: 'echo',
   title: 'UDP echo of 64 bytes over a TUN device, beside a twin that is not watched',
   keep: true,
-  demands: [{ figure: SHARE, arm: 'watched', limit: { atLeast: 95 } }],
-  arms: site => ARMS.map(([name, title, looks]) => warmed(twinArm(site, name, title, looks), 1)),
+  demands: ARMS.map(([arm]) => ({ figure: SHARE, arm, limit: { atLeast: 95 } })),
+  arms: site => ARMS.map(([name, title, lookMs]) => warmed(twinArm(site, name, title, lookMs), 1)),
 }
 
 /** @throws StackError as {@link runScenarios} */
@@ -71,13 +66,13 @@ function twinOf(site: BenchSite, name: string): Twin {
   return { node, load }
 }
 
-function twinArm(site: BenchSite, name: string, title: string, looks: Looks): Arm {
+function twinArm(site: BenchSite, name: string, title: string, lookMs: number): Arm {
   const [one, other] = [twinOf(site, `${name}-a`), twinOf(site, `${name}-b`)]
   const turn = (watched: Twin, twin: Twin, times: LoadTimes): Promise<[number, number]> => {
     const both = (seconds: number) =>
       Promise.all([watched.load(seconds, times.signal), twin.load(seconds, times.signal)])
     const load = () => both(times.warmupSeconds).then(() => both(times.seconds))
-    return whileWatched(watched.node.control, looks, load)
+    return whileWatched(watched.node.control, lookMs, load)
   }
   const run = async (times: LoadTimes): Promise<Record<string, number>> => {
     const [first, second] = [await turn(one, other, times), await turn(other, one, times)]
@@ -88,7 +83,7 @@ function twinArm(site: BenchSite, name: string, title: string, looks: Looks): Ar
 }
 
 /** Reads and parses all entries during a load. @throws StackError if the expected ones did not come */
-async function whileWatched<T>(client: ControlClient, looks: Looks, load: () => Promise<T>): Promise<T> {
+async function whileWatched<T>(client: ControlClient, lookMs: number, load: () => Promise<T>): Promise<T> {
   const stop = new AbortController()
   const { signal } = stop
   const watch = await client.watch(signal)
@@ -97,12 +92,11 @@ async function whileWatched<T>(client: ControlClient, looks: Looks, load: () => 
     for await (const { type } of watch.entries) missing.delete(type)
   }
   const ask = async (): Promise<void> => {
-    for await (const _ of setInterval(looks.everyMs, null, { signal }))
-      await watch.askPlumbing(looks.isGlance)
+    for await (const _ of setInterval(lookMs, null, { signal })) await watch.askPlumbing()
   }
   const ended = Promise.allSettled([read(), ask()])
   try {
-    await watch.askPlumbing(looks.isGlance)
+    await watch.askPlumbing()
     const result = await load()
     if (missing.size > 0)
       throw new StackError('ERR_HOST', `the watch sent no ${[...missing].join(' and no ')}`)

@@ -132,7 +132,7 @@ export class LabWatch {
     if (us >= this.countsAtUs) {
       this.countsAtUs = us + COUNTS_US
       for (const watch of this.watches.values()) watch.report()
-      for (const node of this.turns.due(us)) this.watches.get(node)?.reportPlumbing(true)
+      for (const node of this.turns.due(us)) this.watches.get(node)?.reportPlumbing()
     }
     if (this.playing === 0) this.flush()
   }

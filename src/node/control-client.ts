@@ -65,8 +65,8 @@ export interface PeerName {
 export interface RemoteWatch {
   /** `us` is on the clock of `hostNowUs`. @throws StackError `ERR_HANGUP` if the node dies */
   readonly entries: AsyncGenerator<TimelineEntry>
-  /** Has one plumbing entry added to {@link entries}. After a glance, a busy node estimates its counts. */
-  askPlumbing(isGlance?: boolean): Promise<void>
+  /** Has one plumbing entry added to {@link entries}. */
+  askPlumbing(): Promise<void>
 }
 
 export class ControlClient {
@@ -199,7 +199,7 @@ export class ControlClient {
     const path = `/watch/plumbing?id=${response.headers['putnext-watch']}`
     return {
       entries: lines(this.path, response, signal),
-      askPlumbing: isGlance => this.json('GET', isGlance ? `${path}&glance` : path),
+      askPlumbing: () => this.json('GET', path),
     }
   }
 

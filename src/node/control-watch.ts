@@ -9,7 +9,7 @@ import { openWatch } from './watch/early-watches.ts'
 const REPORT_MS = 100
 
 /** Each running watch by its id, with the function that sends its plumbing. */
-const watches = new Map<string, { readonly node: Node; readonly sendPlumbing: (isGlance: boolean) => void }>()
+const watches = new Map<string, { readonly node: Node; readonly sendPlumbing: () => void }>()
 let nextId = 1
 
 export async function getWatch({ node, response, signal }: ControlContext): Promise<void> {
@@ -24,7 +24,7 @@ export async function getWatch({ node, response, signal }: ControlContext): Prom
   const ifRead = (send: () => void): void => void (response.writableNeedDrain || send())
   const report = (): void => ifRead(() => watch.report())
   const timer = setInterval(report, REPORT_MS)
-  watches.set(id, { node, sendPlumbing: isGlance => ifRead(() => watch.reportPlumbing(isGlance)) })
+  watches.set(id, { node, sendPlumbing: () => ifRead(() => watch.reportPlumbing()) })
   try {
     response.flushHeaders()
     report()
@@ -43,5 +43,5 @@ export function getWatchPlumbing({ node, url }: ControlContext): void {
     throw new StackError('ERR_NOT_FOUND', `${node.name} has no watch with that id`, {
       hint: 'give ?id=ID from the header "putnext-watch" of a GET /watch that still runs',
     })
-  watch.sendPlumbing(url.searchParams.has('glance'))
+  watch.sendPlumbing()
 }

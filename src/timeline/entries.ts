@@ -103,6 +103,8 @@ export interface PlumbingEntry extends NodeEntry {
   readonly more: number
   /** Bytes that the node has copied since its start, by place. */
   readonly copied: Readonly<Record<string, number>>
+  /** True if the node was too busy to count each message since the entry before. `copied` above is always exact. */
+  readonly isEstimate?: boolean
   /** Names of the modules that can be pushed. */
   readonly modules: readonly string[]
 }

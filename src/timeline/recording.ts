@@ -91,7 +91,7 @@ const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new 
     gap: { ...ofNode, count },
     counts: { ...ofNode, link: text, packets: count, bytes: count, lost: count, queued: count },
     plumbing: {
-      ...{ ...ofNode, more: count, copied: counters, modules: texts },
+      ...{ ...ofNode, more: count, copied: counters, modules: texts, isEstimate: optional(flag) },
       streams: listOf(
         shape({ name: text, under: orNull(text), error: orNull(text), instances: listOf(instance) }),
       ),

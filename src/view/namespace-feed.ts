@@ -91,7 +91,7 @@ export class NamespaceFeed implements Feed {
           merger.take(finding('the lab has changed; its first map stays, and new nodes are left out'))
         }
         changes = faults.changes
-        for (const node of turns.due(us)) this.followers.get(node)!.lookAtPlumbing(true)
+        for (const node of turns.due(us)) this.followers.get(node)!.lookAtPlumbing()
         merger.release(this.reportedUntil(us, faults))
       }
     } finally {

@@ -52,7 +52,7 @@ export async function nodeFeed(client: ControlClient): Promise<Feed> {
         onUnreachable: ({ message }) =>
           sink([{ type: 'finding', us: hostNowUs(), text: message, isProblem: true }]),
       })
-      const looks = setInterval(() => follower?.lookAtPlumbing(true), PLUMBING_MS)
+      const looks = setInterval(look, PLUMBING_MS)
       await follower.run(signal).finally(() => clearInterval(looks))
     },
   }

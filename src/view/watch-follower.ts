@@ -69,13 +69,13 @@ export class WatchFollower {
   }
 
   /** Asks the node to add its plumbing to its entries. */
-  lookAtPlumbing(isGlance = false): void {
+  lookAtPlumbing(): void {
     if (this.watch === null || this.isLooking) return
     this.isLooking = true
     const done = (): void => {
       this.isLooking = false
     }
     const pause = (): void => void setTimeout(done, LOOK_PAUSE_MS).unref()
-    this.watch.askPlumbing(isGlance).then(pause, pause)
+    this.watch.askPlumbing().then(pause, pause)
   }
 }

@@ -24,7 +24,7 @@ type SharedLook = PlumbingLook & { readonly common: readonly string[] }
 
 const OPEN = processorTask<WatchStart>('watch.open')
 const READ = processorTask<number, ProbeReading>('watch.read')
-const LOOK = processorTask<boolean, SharedLook>('watch.look')
+const LOOK = processorTask<undefined, SharedLook>('watch.look')
 const CLOSE = processorTask<number>('watch.close')
 
 function withCommon({ node, links }: NodeShare, look: PlumbingLook): SharedLook {
@@ -41,7 +41,7 @@ export function serveWatches(share: NodeShare): void {
     taps.set(id, probe().open({ ...options, nowUs: () => hostNowUs() + offsetUs, promptSink: null }))
   })
   processors.handle(READ, id => probe().read(taps.get(id)!))
-  processors.handle(LOOK, isGlance => withCommon(share, asJson(probe().look(isGlance))))
+  processors.handle(LOOK, () => withCommon(share, asJson(probe().look())))
   processors.handle(CLOSE, id => {
     probe().close(taps.get(id)!)
     taps.delete(id)
@@ -94,10 +94,10 @@ export class JointWatch implements OtherProbes {
     return { us: own.us, events: all.slice(0, all.length - this.held.length), counts }
   }
 
-  async look(own: PlumbingLook, isGlance: boolean): Promise<PlumbingLook> {
+  async look(own: PlumbingLook): Promise<PlumbingLook> {
     const first = withCommon(this.share, own)
     await this.ask(LOOK, async other => {
-      other.look = await this.share.processors.call(other.index, LOOK, isGlance)
+      other.look = await this.share.processors.call(other.index, LOOK, undefined)
     })
     const all = [first, ...this.others.map(({ look }) => look)]
     const united = uniteStreams(all.map(look => look && { views: look.streams, common: look.common }))
@@ -107,6 +107,7 @@ export class JointWatch implements OtherProbes {
       streams: united as unknown as PlumbingStream[],
       more: united.reduce((left, { processors }) => left - processors!.length, open),
       copied: sumCounters(known.map(({ copied }) => copied)),
+      ...(known.some(({ isEstimate }) => isEstimate) && { isEstimate: true }),
     }
   }
 

@@ -27,7 +27,7 @@ const LOG_CHARACTERS_MAX = 300
 /** The probes of a node's further processors. Each method adds their results to that of the first, and never rejects. */
 export interface OtherProbes {
   read(own: ProbeReading): Promise<ProbeReading>
-  look(own: PlumbingLook, isGlance: boolean): Promise<PlumbingLook>
+  look(own: PlumbingLook): Promise<PlumbingLook>
   close(): void
 }
 
@@ -93,16 +93,13 @@ export class NodeWatch {
     })
   }
 
-  /**
-   * Gives the sink the plumbing. Its messages and copies are counted from now on, until no call has come for 5 s.
-   * @param isGlance - see {@link StackProbe.look}
-   */
-  reportPlumbing(isGlance = false): void {
+  /** Gives the sink the plumbing. Its messages and copies are counted from now on, until no call has come for 5 s. */
+  reportPlumbing(): void {
     if (this.isClosed) return
     this.report()
-    const own = this.probe.look(isGlance)
+    const own = this.probe.look()
     if (this.others === null) this.passPlumbing(own)
-    else void this.others.look(own, isGlance).then(all => this.passPlumbing(all))
+    else void this.others.look(own).then(all => this.passPlumbing(all))
   }
 
   /** Entries that wait are dropped: call {@link report} first. */

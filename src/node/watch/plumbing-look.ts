@@ -9,7 +9,7 @@ export const SEARCHED_STREAMS = 512
 /** Most connections and listeners that are shown: the oldest half, and the newest. */
 export const UNNAMED_MAX = 32
 
-export type PlumbingLook = Pick<PlumbingEntry, 'streams' | 'more' | 'copied'>
+export type PlumbingLook = Pick<PlumbingEntry, 'streams' | 'more' | 'copied' | 'isEstimate'>
 
 const readQueues = (stream: Stream): AnyQueue[] => [
   stream.topNow,

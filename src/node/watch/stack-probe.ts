@@ -11,8 +11,8 @@ import { QueueMeter } from './queue-meter.ts'
 export const WATCHES_MAX = 8
 /** Time for which messages and copies are counted after a look at the plumbing, in µs. */
 export const PLUMBING_US = 5_000_000
-/** Packets after a glance at the plumbing from which the next reading pauses the counting. */
-export const GLANCE_PACKETS = 2_000
+/** Packets after a look at the plumbing from which the next reading pauses the counting. */
+export const COUNTED_PACKETS = 2_000
 
 export interface ProbedStack {
   readonly runtime: Runtime
@@ -36,8 +36,6 @@ export class StackProbe implements StackWatcher {
   private lastMeter = new LinkMeter()
   private readonly queueMeter: QueueMeter
   private lookedUs = 0
-  /** Time up to which every message is counted, since a page has the plumbing open. */
-  private exactUntilUs = Number.NEGATIVE_INFINITY
   /** Packets and frames since the last look, and those of them that passed before the counting paused. */
   private packets = 0
   private countedPackets = 0
@@ -86,15 +84,15 @@ export class StackProbe implements StackWatcher {
     return { events: tap.take(), counts, us: tap.options.nowUs() }
   }
 
-  /** @param isGlance - true if no page has the plumbing open. A busy stack then counts briefly, and estimates the rest */
-  look(isGlance: boolean): PlumbingLook {
+  /** Counting costs a busy stack 4 % of its packets. So it counts briefly after each look, and estimates the rest. */
+  look(): PlumbingLook {
     const { runtime, links } = this.stack
     this.lookedUs = runtime.clock.now()
-    if (!isGlance) this.exactUntilUs = this.lookedUs + PLUMBING_US
-    if (this.queueMeter.isPaused) this.queueMeter.scale(this.packets / this.countedPackets)
+    const isEstimate = this.queueMeter.isPaused && this.packets > this.countedPackets
+    if (isEstimate) this.queueMeter.scale(this.packets / this.countedPackets)
     this.packets = 0
     const streams = [...links.values()].map(({ stream }) => stream)
-    return lookAtPlumbing(runtime, streams, this.queueMeter)
+    return { ...lookAtPlumbing(runtime, streams, this.queueMeter), ...(isEstimate && { isEstimate }) }
   }
 
   packet(link: string, mp: Mblk, isSent: boolean): void {
@@ -130,7 +128,7 @@ export class StackProbe implements StackWatcher {
     if (nowUs - this.lookedUs > PLUMBING_US) {
       queueMeter.cover([])
       this.packets = 0
-    } else if (packets >= GLANCE_PACKETS && nowUs > this.exactUntilUs && !queueMeter.isPaused) {
+    } else if (packets >= COUNTED_PACKETS && !queueMeter.isPaused) {
       queueMeter.pause()
       this.countedPackets = packets
     }

@@ -93,6 +93,7 @@ function Drawing({
         <span>
           Copied since its start: <b>{copiesText(entry.copied) || 'nothing'}</b>
         </span>
+        {entry.isEstimate && <span>The node is busy, so the figures of boxes and joints are estimates.</span>}
         {entry.more > 0 && <span>{countText(entry.more)} further streams are not listed.</span>}
       </p>
     </>
