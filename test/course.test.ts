@@ -1,13 +1,17 @@
+import type { ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { describe, expect, it } from 'vitest'
+import { MARK_KINDS } from '../src/base/mark.ts'
 import { labsOf, loadMaterial, readLesson } from '../src/course/material.ts'
 import { PARTS, type PartName, partFile } from '../src/course/parts.ts'
 import { failureOf } from '../src/course/verdict.ts'
 import { PACKAGE_ROOT } from '../src/host/package-path.ts'
 import type { Topology } from '../src/lab/topology.ts'
+import { Timeline } from '../src/timeline/timeline.ts'
 import { nightly } from './support/nightly.ts'
 
 // The course's files import the package as it is installed, so these tests need the compiled one.
@@ -23,7 +27,25 @@ const importCompiled = <T>(path: string): Promise<T> =>
 
 async function readLabs(part: PartName): Promise<Topology[]> {
   const { readLab } = await importCompiled<typeof import('../src/lab/lab-file.ts')>('lab/lab-file.js')
-  return [...labsOf(part, await loadMaterial(part)).values()].map(path => readLab(path, { mode: 'sim' }))
+  return [...labsOf(part, await loadMaterial(part)).values()].map(path => readLab(path))
+}
+
+/** Plays a part's labs to their ends. @returns the texts of their timelines */
+async function timelineText(part: PartName): Promise<string> {
+  const { fastSimFeed } = await importCompiled<typeof import('../src/view/sim-feed.ts')>('view/sim-feed.js')
+  const texts: string[] = []
+  for (const topology of await readLabs(part)) {
+    const feed = fastSimFeed(topology)
+    const timeline = new Timeline(feed.outline)
+    await feed.run(entries => timeline.add(entries), new AbortController().signal)
+    for (let around = 0, hasLater = true; hasLater; ) {
+      const rows = timeline.rows({ kinds: [...MARK_KINDS, 'finding'], around })
+      texts.push(...rows.events.map(({ text }) => text))
+      around = rows.events.at(-1)!.id
+      hasLater = rows.hasLater
+    }
+  }
+  return texts.join('\n')
 }
 
 /** Runs the checks on a student's text. @returns the message of the first one that fails; null if all hold */
@@ -47,6 +69,12 @@ const MISTAKES: readonly (readonly [PartName, string, string, string])[] = [
   ['stacks', '(packet[0] & 0x0f) * 4', '20', 'has IP options'],
   ['stacks', ' || packet[PROTOCOL] !== UDP', '', 'a TCP segment for port 7 was answered'],
   ['stacks', 'swap(packet, SOURCE, DESTINATION, 4)', '', 'swap the addresses'],
+  [
+    'stacks',
+    'packet.readUInt16BE(udp + DESTINATION_PORT) !== ECHO_PORT',
+    '![0, 2].some(at => packet.readUInt16BE(udp + at) === 7)',
+    'from port 7 was answered',
+  ],
   ['streams', 'q.first === null && ', '', 'has to queue too'],
   ['streams', 'q.first === null && canputnext(q)', 'false', 'did not pass at once'],
   ['streams', 'return putbq(q, mp)', 'return putq(q, mp)', 'putbq'],
@@ -65,6 +93,15 @@ const MISTAKES: readonly (readonly [PartName, string, string, string])[] = [
   ['rpc', 'pay(amount))', 'pay(amount).finally(() => answers.delete(key)))', 'ran again'],
   ['leases', ' && nowMs < lease.endMs', '', 'may print'],
   ['leases', 'number === lease.number', 'number > 0 && number <= lease.number', 'compare the numbers'],
+  ['elections', 'if (request.term < memory.term) return false', '', 'refuse older terms'],
+  [
+    'elections',
+    'memory.votedFor ??=',
+    'if (memory.votedFor) return false; memory.votedFor =',
+    'the same answer',
+  ],
+  ['elections', 'request.last.term - memory.last.term || ', '', 'a long log of term 1'],
+  ['elections', '    memory.votedFor = null', '', 'a new term brings a new vote'],
   ...nightly<readonly [PartName, string, string, string]>(
     [
       'transactions',
@@ -73,37 +110,49 @@ const MISTAKES: readonly (readonly [PartName, string, string, string])[] = [
       'wrote over a deposit at north',
     ],
     ['transactions', 'if (balance < amount) return false', '', 'must return false'],
-    ['elections', 'if (request.term < memory.term) return false', '', 'refuse older terms'],
-    [
-      'elections',
-      'memory.votedFor ??=',
-      'if (memory.votedFor) return false; memory.votedFor =',
-      'the same answer',
-    ],
-    [
-      'split-brain',
-      '2 * reachable.length !== members.length',
-      '2 * reachable.length > members.length',
-      'Only a majority',
-    ],
-    ['split-brain', 'catch(() => false)', 'catch(() => true)', 'both must return false'],
+    ['transactions', 'balance < amount', 'balance <= amount', '70 out of 70'],
+    ['split-brain', 'if (!isFree || !hasAll)', 'if (!isFree)', 'n1 and n2 both write'],
+    ['split-brain', 'term < memory.term || ', '', "Putnext's device false"],
+    ['split-brain', 'term < memory.term || epoch < memory.epoch', 'false', 'n1 woke up and writes too'],
+    ['split-brain', 'epoch > memory.epoch || ', '', 'its epoch is newer'],
+    ['split-brain', ' && memory.holders.includes(candidate)', '', 'vote('],
     ['farms', '{click}', '{item}', 'put in bread twice'],
     ['farms', '{click}', '{Math.random()}', 'use the click'],
     ['mapreduce', '{sum} $', '{sum / count} 1 $', 'a mean of means'],
     ['mapreduce', '.map(Number)', '', 'which are texts'],
+    [
+      'mapreduce',
+      'const { sum, count } = total(values)',
+      'const all = [...values], count = all.length, { sum } = total(all)',
+      'values that it emits',
+    ],
     ['conversations', '      decipher.final()', '', 'only the tag shows a change'],
-    ['conversations', 'number <= newest', 'number === newest', 'look at its number'],
+    ['conversations', 'number++', 'number', 'the next number'],
+    ['conversations', 'isBroken = true', 'number--', 'accept nothing after'],
     ['certificates', 'issuers[at].ca &&', '', 'her own good certificate'],
     ['certificates', 'verify(issuers[at].publicKey)', 'checkIssued(issuers[at])', 'Mallory signed it'],
+    ['certificates', 'slice(1), root]', 'slice(1), chain.length > 2 ? chain[2] : root]', 'a root of her own'],
+    ['certificates', 'one.validTo', 'chain[0].validTo', 'the whole chain'],
+    ['certificates', 'checkHost(name) !== undefined', 'subject.includes(name)', 'check the name'],
+    ['signed-modules', 'versions.set(name, version)', '', 'remember the version'],
     [
       'signed-modules',
-      'trustedKey, offer.signature',
-      'offer.signerKey, offer.signature',
-      "the sender's choice",
+      'trustedKey, commentSignature))',
+      'trustedKey, commentSignature) && false)',
+      'the comment too',
     ],
-    ['signed-modules', 'versions.set(offer.name, offer.version)', '', 'remember the version'],
-    ['management', ', number + 1', '', 'go on from its number'],
-    ['management', 'settings.clear()', '', 'keep nothing that it lacks'],
+    [
+      'signed-modules',
+      'trustedKey, codeSignature))',
+      'trustedKey, codeSignature) && false)',
+      'verify its hash',
+    ],
+    ['signed-modules', 'version < (', 'version <= (', "the author's version 10"],
+    ['management', 'state.seen = assignment.id', '', 'without a pause'],
+    ['management', '() => node.sleep(1_000)', 'error => Promise.reject(error)', 'must catch this'],
+    ['management', 'state.refused = null', '', 'forget a refusal'],
+    ['management', 'state.refused = error.message', '', 'the reason as refused'],
+    ['management', 'assignment.isBlank && node.hasValues', 'false', 'refuse a blank assignment'],
   ),
 ]
 
@@ -133,9 +182,7 @@ describe.skipIf(!compiled)(`the course${why}`, () => {
       const exercise = textOf(part, 'exercise.mjs')
       expect(exercise.match(HOLE)).toHaveLength(1)
       expect(exercise.replace(HOLE, '')).toBe(textOf(part, 'solution.mjs').replace(HOLE, ''))
-      for (const [, name] of (exercise + textOf(part, 'check.mjs')).matchAll(
-        /^(?:import|\}).* from '(.*)'$/gm,
-      ))
+      for (const [, name] of exercise.matchAll(/^(?:import|\}).* from '(.*)'$/gm))
         expect(name).toMatch(/^(putnext|node:)/)
     })
 
@@ -158,15 +205,50 @@ describe.skipIf(!compiled)(`the course${why}`, () => {
     })
   })
 
-  // The first three labs load modules of the course. Other tests play the events of the later ones.
-  it.each([...PARTS.slice(0, 3), ...nightly(...PARTS.slice(3))])('%s has labs that start', async part => {
-    const { Simulation } = await importCompiled<typeof import('../src/sim/lab.ts')>('sim/lab.js')
-    for (const topology of await readLabs(part)) {
-      const simulation = await Simulation.start(topology, { say: () => {} })
-      expect(simulation.lab.names).toHaveLength(topology.nodes.length)
-      await simulation.end()
+  it("stacks: each layer of the old server is a process, and the new server's layers copy nothing", async () => {
+    const { InprocLab } = await importCompiled<typeof import('../src/lab/inproc-lab.ts')>('lab/inproc-lab.js')
+    const lab = await InprocLab.start((await readLabs('stacks'))[0]!)
+    const ping = async (address: string, timeoutMs = 60_000): Promise<string> =>
+      (await lab.node('client').network.ping({ address, sequence: 1, bytes: 1_000, timeoutMs })).kind
+    const copied = (name: string): number => lab.node(name).runtime.arena.copies.ipc.bytes
+    try {
+      expect([await ping('10.77.1.2'), await ping('10.77.3.2')]).toEqual(['reply', 'reply'])
+      // Into each of three processes and out again, on the way up and on the way down.
+      expect(copied('old')).toBeGreaterThanOrEqual(12 * 1_028)
+      expect(copied('new')).toBe(0)
+      const { child } = lab.node('old').links.get('eth0')!.stream.bottom.next!.state as {
+        child: ChildProcess
+      }
+      child.kill()
+      await once(child, 'exit')
+      expect([await ping('10.77.1.2', 50), await ping('10.77.3.2')]).toEqual(['timeout', 'reply'])
+    } finally {
+      expect(await lab.close()).toBe(true)
     }
   })
+
+  // These two labs load modules of the course, and their pages describe the plumbing.
+  it.each(['streams', 'copies'] as const)('%s has a lab that starts', async part => {
+    const { Simulation } = await importCompiled<typeof import('../src/sim/lab.ts')>('sim/lab.js')
+    const [topology] = await readLabs(part)
+    const simulation = await Simulation.start(topology!, { say: () => {} })
+    expect(simulation.lab.names).toHaveLength(topology!.nodes.length)
+    await simulation.end()
+  })
+
+  it.each(['rpc', ...nightly(...PARTS.slice(5))] as const)(
+    '%s quotes only words that its labs show',
+    async part => {
+      const shown = await timelineText(part)
+      const quotes = [
+        ...readLesson(part)
+          .steps[2]!.text.join()
+          .matchAll(/"(.*?)"/g),
+      ].map(([, quote]) => quote!)
+      expect(quotes).not.toEqual([])
+      expect(quotes.filter(quote => !shown.includes(quote))).toEqual([])
+    },
+  )
 
   it.each(MISTAKES)('%s refuses a solution with "%s" as "%s"', async (part, right, wrong, message) => {
     const solution = textOf(part, 'solution.mjs')

@@ -116,7 +116,7 @@ function takeOver(directory: LabDirectory): void {
 }
 
 /** Waits for the abort signal, keeping the event loop alive while the lab is idle. */
-function untilAborted(signal: AbortSignal): Promise<void> {
+export function untilAborted(signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve()
   return new Promise(resolve => {
     const alive = setInterval(() => {}, 60_000)

@@ -1,5 +1,6 @@
-/** Runs a lab in this process, in real time. Other commands reach it. */
-import { runInForeground } from '../lab/inproc-foreground.ts'
+/** Runs a lab in this process, in real time. */
+import { runInForeground, untilAborted } from '../lab/inproc-foreground.ts'
+import { InprocLab } from '../lab/inproc-lab.ts'
 import { REPORT_MS } from '../lab/lab-port.ts'
 import { LabWatch } from '../lab/lab-watch.ts'
 import type { Topology } from '../lab/topology.ts'
@@ -7,8 +8,11 @@ import type { Feed } from './feed.ts'
 import { outlineOf } from './outline.ts'
 import { OwnControls } from './own-controls.ts'
 
-/** @param state - the state directory @param say - called with each line of progress */
-export function inprocFeed(topology: Topology, state: string, say: (text: string) => void): Feed {
+/**
+ * @param state - the state directory in which other commands find the lab. With null, they do not
+ * @param say - called with each line of progress
+ */
+export function inprocFeed(topology: Topology, state: string | null, say: (text: string) => void): Feed {
   const controls = new OwnControls('inproc', null)
   return {
     outline: outlineOf(topology),
@@ -19,7 +23,14 @@ export function inprocFeed(topology: Topology, state: string, say: (text: string
       watch.follow(sink)
       const reports = setInterval(() => watch.report(), REPORT_MS)
       try {
-        await runInForeground(topology, { say, signal, state, watch, onUp: lab => controls.attach(lab, lab) })
+        const onUp = (lab: InprocLab): void => controls.attach(lab, lab)
+        if (state !== null) await runInForeground(topology, { say, signal, state, watch, onUp })
+        else {
+          const lab = await InprocLab.start(topology, { say, watch })
+          onUp(lab)
+          await untilAborted(signal)
+          await lab.close()
+        }
       } finally {
         clearInterval(reports)
       }

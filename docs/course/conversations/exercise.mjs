@@ -1,32 +1,33 @@
-// Secure conversations: write the receiving end. Both ends have a fresh key, as after a handshake of TLS.
+// Secure conversations: write the receiving end of TLS 1.3, from the moment when the handshake has given it its keys.
 // Check it with: putnext course check conversations
-import { createCipheriv, createDecipheriv } from 'node:crypto'
+import { createDecipheriv } from 'node:crypto'
 
-const CIPHER = 'aes-256-gcm'
-const NONCE_BYTES = 12
+const CIPHER = 'aes-128-gcm'
+const HEADER_BYTES = 5
 const TAG_BYTES = 16
 
-/** Returns a function that seals a text:  | nonce, which ends with the datagram's number | encrypted text | tag |  */
-export function makeSender(key) {
-  let number = 0
-  return text => {
-    const nonce = Buffer.alloc(NONCE_BYTES)
-    nonce.writeUInt32BE(++number, NONCE_BYTES - 4)
-    const cipher = createCipheriv(CIPHER, key, nonce)
-    return Buffer.concat([nonce, cipher.update(text, 'utf8'), cipher.final(), cipher.getAuthTag()])
-  }
+/** Returns the nonce of a record. The sender counts its records from 0, and does not send their numbers. */
+export function nonceOf(iv, number) {
+  const nonce = Buffer.from(iv)
+  nonce.writeUInt32BE((nonce.readUInt32BE(8) ^ number) >>> 0, 8)
+  return nonce
 }
 
+/** Returns the text in a decrypted record, whose last byte only says that it is data. */
+export const textOf = plain => plain.subarray(0, -1).toString()
+
 /**
- * Returns a function that gets each datagram, and returns its text, or null to drop it. It never throws.
- * The network loses datagrams; Mallory changes them, repeats them, and makes up her own.
+ * Returns a function that gets each record, and returns its text, or null to refuse it. It never throws.
+ * A record is  | header | encrypted bytes | tag |.  Mallory changes, repeats, removes and invents records.
+ * TCP has repaired all accidents, so one bad record means an attack: accept nothing after it.
  *
  *   const decipher = createDecipheriv(CIPHER, key, nonce)
- *   decipher.setAuthTag(tag)
- *   decipher.update(bytes)   returns decrypted bytes, which prove nothing yet
- *   decipher.final()         throws unless the tag fits the key, the nonce and those bytes
+ *   decipher.setAAD(header)   the tag also covers these bytes, which are not encrypted
+ *   decipher.setAuthTag(tag)  throws if the tag has a wrong length
+ *   decipher.update(bytes)    returns decrypted bytes, which prove nothing yet
+ *   decipher.final()          throws unless the tag fits the key, the nonce and all those bytes
  */
-export function makeReceiver(key) {
+export function makeReceiver({ key, iv }) {
   // The hole begins.
   throw new Error('the hole is not filled yet')
   // The hole ends.

@@ -1,35 +1,36 @@
-// Central management: keep a node's settings the same as those at the centre.
+// Central management: write the part of a node that follows its centre.
 // Check it with: putnext course check management
 
-const textOf = bytes => Buffer.from(bytes).toString()
-
-/** Returns the centre's settings as a Map, and the number of the last change that they contain. */
-export async function snapshot(centre) {
-  const { revision, range } = await centre.look({ key: 'config/', end: 'config0' })
-  return { number: Number(revision), values: new Map(range.values.map(one => [one.key, textOf(one.value)])) }
-}
-
 /**
- * Yields { key, value } for each change from the one with this number on, and waits for more. A value of null
- * removes the key. Without a number it begins with the next change. The centre forgets old changes, and then it throws.
+ * Runs from a node's start to its end, and keeps the node as its centre wants it.
+ *
+ *   await centre.ask({ seen, applied, refused })
+ *     reports the node's state, and waits until the centre has another assignment than `seen`. It returns that as
+ *     { id, values, isBlank }, or null after some seconds without one. It throws while the centre is away.
+ *       seen      the id of the last assignment that came, or null
+ *       applied   the id of the one that is in force, or null
+ *       refused   a text that says why `seen` is not in force, or null
+ *     `isBlank` is true if the centre has never been configured, as after the loss of its disk.
+ *
+ *   await node.apply(values)   puts values in force. If it throws, the node keeps those that it had
+ *   node.hasValues             true while some values are in force, also from before this start
+ *   await node.sleep(ms)       time is virtual here, so do not use `setTimeout`
  */
-export async function* changesFrom(centre, number = 0) {
-  for await (const { changes } of centre.watch('config/', number))
-    for (const { now } of changes)
-      yield { key: now.key, value: now.createRevision === 0n ? null : textOf(now.value) }
-}
-
-/**
- * Runs from a node's start to its end. `settings` is a Map with the node's settings from before it was switched off.
- * The node serves with them all the time, also while the centre is away.
- */
-export async function follow(centre, settings) {
+export async function follow(centre, node) {
   // The hole begins.
-  const { number, values } = await snapshot(centre)
-  settings.clear()
-  for (const [key, value] of values) settings.set(key, value)
-  for await (const { key, value } of changesFrom(centre, number + 1))
-    if (value === null) settings.delete(key)
-    else settings.set(key, value)
+  const state = { seen: null, applied: null, refused: null }
+  for (;;) {
+    const assignment = await centre.ask(state).catch(() => node.sleep(1_000))
+    if (!assignment) continue
+    state.seen = assignment.id
+    try {
+      if (assignment.isBlank && node.hasValues) throw new Error('the centre has lost its configuration')
+      await node.apply(assignment.values)
+      state.applied = assignment.id
+      state.refused = null
+    } catch (error) {
+      state.refused = error.message
+    }
+  }
   // The hole ends.
 }

@@ -75,6 +75,19 @@ export const checks = {
   'the means are right with combine': async exercise =>
     checkMeans((await resultsOf(exercise)).combined, 'a mean of means is wrong unless it knows their counts'),
 
+  // A worker combines again only when its memory is full, so this check calls the functions itself.
+  'combine may run on its own output': async ({ map, combine, reduce }) => {
+    const emitted = async (step, ...input) => {
+      const values = []
+      await step(...input, (_, value) => values.push(`${value}`))
+      return values
+    }
+    const [one, two, nine] = await Promise.all([1, 2, 9].map(degrees => emitted(map, `Oslo,${degrees}`)))
+    const once = await emitted(combine, 'Oslo', [...one, ...two])
+    const [mean] = await emitted(reduce, 'Oslo', await emitted(combine, 'Oslo', [...once, ...nine]))
+    ok(Number(mean) === 4, `1, 2 and 9 got the mean ${mean}: combine must read the values that it emits`)
+  },
+
   'combine saves nine tenths of the traffic': async exercise => {
     const { plain, combined } = await resultsOf(exercise)
     ok(

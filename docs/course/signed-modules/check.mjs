@@ -1,86 +1,102 @@
 import { ok } from 'node:assert/strict'
-import { generateKeyPairSync, sign } from 'node:crypto'
-import { startLab } from 'putnext/sim'
-import * as streams from 'putnext/streams'
+import { generateKeyPairSync, randomBytes } from 'node:crypto'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { checkNodeConfig, Node } from 'putnext/node'
+import { formatClaims } from '../../../dist/trust/signatures/claims.js'
+import { makeSignature, publicKeyWord } from '../../../dist/trust/signatures/minisign.js'
 
 export const labs = {
   signed: 'lab.yaml',
   unchecked: '../../examples/labs/attacks/6-altered-module.yaml',
 }
+export const opening = { filter: { kinds: ['trust', 'fault', 'finding'] } }
 
 const [author, mallory] = [generateKeyPairSync('ed25519'), generateKeyPairSync('ed25519')]
+/** The number by which a signature names its key. Mallory gives hers the same. */
+const id = randomBytes(8)
 
-/** Returns the code of a module that drops packets above a size. */
-const guardOf = largestBytes => `export default ({ freemsg, M_DATA, messageBytes, putnext }) => ({
-  name: 'guard', hiwat: 65536, lowat: 16384, open: () => null, close() {}, write: { put: putnext },
-  read: { put: (q, mp) => mp.type === M_DATA && messageBytes(mp) > ${largestBytes} ? freemsg(mp) : putnext(q, mp) },
-})`
-const [GOOD, HARMFUL] = [guardOf(1_500), guardOf(0)]
-
-function signed({ publicKey, privateKey }, version, code, name = 'guard') {
-  const signature = sign(null, Buffer.from(JSON.stringify([name, version, code])), privateKey)
-  return { name, version, code, signature, signerKey: publicKey }
+/** A module, and its signature as "putnext module sign" writes it. */
+function signed({ privateKey }, version, name = 'guard') {
+  const code = `// Version ${version}.
+import { putnext } from 'putnext/streams'
+const side = { put: putnext }
+export default { name: '${name}', hiwat: 65536, lowat: 16384, open: () => null, close() {}, read: side, write: side }`
+  const comment = formatClaims({ putnext: '1', file: `${name}.mjs`, name, version })
+  return {
+    name,
+    code,
+    signatureFile: makeSignature(Buffer.from(code), { id, key: privateKey }, comment, true),
+  }
 }
 
-/** Offers modules to the bank, which pushes those that the student admits on its link. Then Anna pings it. */
-async function offer({ admit }, ...offers) {
-  const { world, lab } = await startLab({ nodes: { anna: {}, bank: {} }, links: ['anna -- bank'] })
-  const link = lab.node('bank').links.get('eth0').stream
+/** Offers modules to the student, and to a node that trusts the author. @param offers - each with advice */
+async function compare({ admit }, ...offers) {
+  const directory = mkdtempSync(join(tmpdir(), 'putnext-course-'))
+  const trusted = [publicKeyWord({ id, key: author.publicKey })]
+  const node = await Node.start(checkNodeConfig({ version: 1, name: 'bank', modules: { trusted } }), {
+    directory,
+  })
   const versions = new Map()
-  const admitted = []
-  for (const one of offers) {
-    admitted.push(Boolean(await admit(one, author.publicKey, versions)))
-    if (admitted.at(-1))
-      link.push((await import(`data:text/javascript,${encodeURIComponent(one.code)}`)).default(streams))
+  try {
+    for (const [at, [{ name, code, signatureFile }, advice]] of offers.entries()) {
+      mkdirSync(join(directory, `${at}`))
+      const path = join(directory, `${at}`, `${name}.mjs`)
+      writeFileSync(path, code)
+      writeFileSync(`${path}.minisig`, signatureFile)
+      const refusal = await node.reloadModules(path).then(
+        () => null,
+        error => (error.code === 'ERR_ACCESS' ? error : Promise.reject(error)),
+      )
+      const isAdmitted = Boolean(await admit({ code, signatureFile }, author.publicKey, versions))
+      const verdicts = isAdmitted
+        ? 'you admit a module that Putnext refuses'
+        : 'you refuse a module that Putnext runs'
+      ok(isAdmitted === (refusal === null), `${verdicts}: ${advice}`)
+    }
+  } finally {
+    await node.close()
+    rmSync(directory, { recursive: true })
   }
-  const ping = lab
-    .node('anna')
-    .network.ping({ address: '10.77.2.2', sequence: 1, bytes: 56, timeoutMs: 1_000 })
-  return { admitted, answers: (await world.until(ping)).kind === 'reply' }
+}
+
+const good = (version, name) => [signed(author, version, name), `it is the author's version ${version}`]
+
+/** The author's version 1, whose comment Mallory has edited. */
+function relabelled() {
+  const offer = signed(author, 1)
+  const signatureFile = offer.signatureFile.replace('version:1', 'version:99')
+  return [{ ...offer, signatureFile }, 'Mallory made version 1 into 99, so verify the comment too']
 }
 
 export const checks = {
-  "the author's modules run": async exercise => {
-    const { admitted } = await offer(exercise, ...[1, 2, 2].map(version => signed(author, version, GOOD)))
-    ok(
-      !admitted.includes(false),
-      `for the author's versions 1, 2 and 2 again, admit returned ${admitted.join(', ')}`,
-    )
+  "the author's modules run": exercise => compare(exercise, good(2), good(10), good(10)),
+
+  'changed code does not run': exercise => {
+    const offer = signed(author, 1)
+    const code = offer.code.replace('put: putnext', 'put() {}')
+    return compare(exercise, [{ ...offer, code }, 'its code was changed after signing, so verify its hash'])
   },
 
-  'changed code does not run': async exercise => {
-    const { answers } = await offer(exercise, { ...signed(author, 1, GOOD), code: HARMFUL })
-    ok(answers, 'the bank ran code that was changed after signing, and answers no ping: verify the signature')
-  },
+  "Mallory's own signature is worth nothing": exercise =>
+    compare(exercise, [signed(mallory, 1), 'Mallory signed it, so verify with the trusted key']),
 
-  "Mallory's own signature is worth nothing": async exercise => {
-    const { answers } = await offer(exercise, signed(mallory, 1, HARMFUL))
-    ok(
-      answers,
-      "the bank ran Mallory's module, and answers no ping: the key in an offer is the sender's choice",
-    )
-  },
-
-  'an old version does not come back': async exercise => {
-    const other = signed(author, 1, GOOD, 'other')
-    const { answers, admitted } = await offer(
+  'an old version does not come back': exercise =>
+    compare(
       exercise,
-      signed(author, 2, GOOD),
-      other,
-      signed(author, 1, HARMFUL),
-    )
-    ok(
-      answers,
-      "the bank went back to the author's faulty version 1, and answers no ping: remember the version",
-    )
-    ok(admitted[1], 'version 1 of another module was refused: each name has its own versions')
-  },
+      good(2),
+      [signed(author, 1, 'other'), 'each name has its own versions'],
+      [signed(author, 1), 'version 2 ran before this version 1, so remember the version'],
+      relabelled(),
+    ),
 
-  'a refused offer blocks no update': async exercise => {
-    const { admitted } = await offer(exercise, signed(mallory, 99, GOOD), signed(author, 3, GOOD))
-    ok(
-      admitted[1],
-      "after Mallory's version 99, the author's 3 was refused: remember only a verified version",
-    )
-  },
+  'a refused offer changes nothing': exercise =>
+    compare(
+      exercise,
+      relabelled(),
+      [signed(author, 3), 'the version 99 before it was forged, so remember only a verified version'],
+      [signed(author, 1), 'it is older than version 3'],
+      [signed(author, 2), 'it is older than version 3, so do not remember a version that you refuse'],
+    ),
 }

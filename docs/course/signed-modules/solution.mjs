@@ -1,26 +1,44 @@
 // Signed modules: decide whether a node may run a module that it is offered.
 // Check it with: putnext course check signed-modules
-import { verify } from 'node:crypto'
+import { createHash, verify } from 'node:crypto'
 
-/** Returns the bytes that an author signs. Name and version are among them, so they cannot be changed either. */
-export const signedBytes = ({ name, version, code }) => Buffer.from(JSON.stringify([name, version, code]))
+/** Reads a signature file of "putnext module sign", such as original/guard.mjs.minisig. It checks nothing. */
+export function readSignature(file) {
+  const [, second, third, fourth] = file.split('\n')
+  const comment = third.slice('trusted comment: '.length)
+  const { name, version } = Object.fromEntries(comment.split('\t').map(field => field.split(':')))
+  return {
+    codeSignature: Buffer.from(second, 'base64').subarray(10),
+    comment: Buffer.from(comment),
+    commentSignature: Buffer.from(fourth, 'base64'),
+    name,
+    version: Number(version),
+  }
+}
+
+export const hashOf = code => createHash('blake2b512').update(code).digest()
 
 /**
  * Returns true if the node may run the offered module.
  *
- *   offer        { name, version, code, signature, signerKey }, as it came over the network; `version` is a number
+ *   offer        { code, signatureFile }, two texts as they came over the network
  *   trustedKey   the public key in the node's own file
  *   versions     a Map for you, empty at first, which the node keeps between calls
+ *
+ * The author signs twice: `hashOf(code)`, and then `Buffer.concat([codeSignature, comment])`. The comment has the
+ * module's name and version; versions are whole numbers here.
  *
  *   verify(null, bytes, publicKey, signature)   true if the holder of this key signed the bytes
  *
  * Old versions have known bugs: the node never goes back to one. It may load the same version again.
  */
-export function admit(offer, trustedKey, versions) {
+export function admit({ code, signatureFile }, trustedKey, versions) {
   // The hole begins.
-  if (!verify(null, signedBytes(offer), trustedKey, offer.signature)) return false
-  if (offer.version < (versions.get(offer.name) ?? 0)) return false
-  versions.set(offer.name, offer.version)
+  const { codeSignature, comment, commentSignature, name, version } = readSignature(signatureFile)
+  if (!verify(null, hashOf(code), trustedKey, codeSignature)) return false
+  if (!verify(null, Buffer.concat([codeSignature, comment]), trustedKey, commentSignature)) return false
+  if (version < (versions.get(name) ?? 0)) return false
+  versions.set(name, version)
   return true
   // The hole ends.
 }

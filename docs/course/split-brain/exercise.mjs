@@ -1,16 +1,26 @@
-// Split brain: decide whether this side of a partition may go on.
+// Split brain: write the quorum device of a store with two nodes. Its consent lets one of them go on alone.
 // Check it with: putnext course check split-brain
 
-/**
- * Returns true if this node may go on serving. Every node calls it after a fault, and two sides must never both go on.
+/*
+ * The device has none of the data. To know which nodes have all writes, it keeps a list of them: the holders. A leader
+ * makes a new list whenever it loses or regains the other node, and each list has a larger `epoch` than those before.
  *
- *   members           the names of all nodes of the cluster
- *   reachable         those that answered this node's pings, with its own name
- *   await reserve()   asks the quorum device. It returns true for the first side that asks, and false for any other.
- *                     It throws if the device does not answer
+ * `memory` is { term, votedFor, epoch, holders }. Change it as needed. Two functions return true to consent:
+ *
+ *   hold(memory, { leader, term, epoch, holders })
+ *     The leader of `term` wants to go on with only these holders. It acknowledges no write until you consent, and
+ *     does not ask again afterwards. It may have been replaced meanwhile, and its request may come late or twice.
+ *
+ *   vote(memory, { candidate, term, epoch })
+ *     A node misses its leader, and wants to lead `term`. `epoch` is that of the newest list in its log.
+ *     If that list is newer than yours, the node has caught up since. A term must never have two leaders.
  */
-export async function mayGoOn({ members, reachable, reserve }) {
-  // The hole begins.
+// The hole begins.
+export function hold(memory, { leader, term, epoch, holders }) {
   throw new Error('the hole is not filled yet')
-  // The hole ends.
 }
+
+export function vote(memory, { candidate, term, epoch }) {
+  throw new Error('the hole is not filled yet')
+}
+// The hole ends.

@@ -6,7 +6,7 @@ import { freemsg, Stream } from 'putnext/streams'
 import { chainOf, flat, insertBetween, makeRig, makeTestRuntime } from 'putnext/testing'
 
 export const lab = 'lab.yaml'
-export const opening = { plumbing: 'old' }
+export const opening = { plumbing: 'old', filter: { kinds: ['service', 'fault'] } }
 
 /** A stack takes a module off when it throws. This keeps the error, so that the check can show it. */
 function watched(echo) {
@@ -68,6 +68,7 @@ export const checks = {
     const others = {
       'a datagram for port 53': packetOf({ port: 53 }),
       'a datagram for port 263, whose low byte is 7,': packetOf({ port: 263 }),
+      'a datagram from port 7': packetOf({ isAnswer: true }),
       'a TCP segment for port 7': packetOf({ protocol: 6 }),
       'a packet with the version 6': ipv6,
     }

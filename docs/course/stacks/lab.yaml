@@ -1,17 +1,16 @@
 # yaml-language-server: $schema=../../reference/lab.schema.json
 # Two servers with three extra layers each. In "old" a layer is a process, in "new" it is a procedure.
+# The lab runs in real time, since computing and switching between processes take no virtual time.
 version: 1
 name: stacks
-mode: sim
+mode: inproc
 modules: [./daemon.mjs]
 
 nodes:
-  old: { modules: [daemon, daemon, daemon] }
+  old: { services: [echo], modules: [daemon, daemon, daemon] }
   client:
-  new: { modules: ["null", "null", "null"] }
+    services: { own: { stopwatch: { module: ./stopwatch.mjs, servers: [new, old] } } }
+    depends_on: { old: started, new: started }
+  new: { services: [echo], modules: ["null", "null", "null"] }
 
 links: [old -- client, client -- new]
-
-events:
-  - at 0s: ping client old every=1s
-  - at 500ms: ping client new every=1s

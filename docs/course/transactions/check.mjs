@@ -38,8 +38,9 @@ export const checks = {
     const stores = await connect('shop')
     ok((await world.until(transfer(...stores, 30))) === true, 'a transfer of 30 out of 100 must return true')
     ok((await world.until(transfer(...stores, 71))) === false, 'a transfer of 71 out of 70 must return false')
+    ok((await world.until(transfer(...stores, 70))) === true, 'a transfer of 70 out of 70 must return true')
     const [north, south] = await balances()
-    ok(north === 70 && south === 130, `the banks have ${north} and ${south}, and should have 70 and 130`)
+    ok(north === 0 && south === 200, `the banks have ${north} and ${south}, and should have 0 and 200`)
   },
 
   'transfers at the same time spend no money twice': async ({ transfer }) => {

@@ -24,7 +24,7 @@ const start: CommandSpec = {
   name: 'course start',
   summary: "get a part's exercise, and see its lab in the browser",
   description:
-    'Copies the exercise into your folder, unless it is there already. Then the lab runs in virtual time, and the page shows it with the lesson, until Ctrl-C. It needs no root. With --present, no exercise is copied.',
+    'Copies the exercise into your folder, unless it is there already. Then the lab runs, and the page shows it with the lesson, until Ctrl-C. It needs no root. With --present, no exercise is copied.',
   arguments: [PART],
   options: {
     folder: FOLDER,

@@ -2,6 +2,7 @@
 import { chooseLab, labsOf, loadMaterial, readLesson } from '../../course/material.ts'
 import { findPart, type PartName } from '../../course/parts.ts'
 import { packagePath } from '../../host/package-path.ts'
+import type { Feed } from '../../view/feed.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { courseLine, folderOf } from './course-folder.ts'
@@ -20,11 +21,17 @@ export const courseStart: CommandRun = async invocation => {
   if (!presents) handOut(invocation, part)
   if (labs.size > 1) out.line(`  labs:   ${[...labs.keys()].join(', ')}; choose one with --lab`)
   if (args.flag('no-view')) return undefined
-  const { readLab } = await import('../../lab/lab-file.ts')
-  const { simFeed } = await import('../../view/sim-feed.ts')
   const { showFeed } = await import('../view/show-feed.ts')
   const { opening = {} } = material
-  return showFeed(invocation, simFeed(readLab(lab, { mode: 'sim' })), { opening, lesson })
+  return showFeed(invocation, await feedOf(lab), { opening, lesson })
+}
+
+/** No lab has a folder or a control port, so a class can run the same one on one machine. */
+async function feedOf(path: string): Promise<Feed> {
+  const topology = (await import('../../lab/lab-file.ts')).readLab(path)
+  return topology.mode === 'sim'
+    ? (await import('../../view/sim-feed.ts')).simFeed(topology)
+    : (await import('../../view/inproc-feed.ts')).inprocFeed(topology, null, () => {})
 }
 
 function handOut({ args, out }: Invocation, part: PartName): void {
