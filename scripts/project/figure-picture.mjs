@@ -3,45 +3,36 @@
 
 import { writeFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
-import { Browser, findChromium } from './browser.mjs'
+import { startBrowser } from './browsers.mjs'
 import { isMain } from './source-text.mjs'
 
 const WIDTH = 960
 const PADDING = 14
 
-/**
- * @param {import('./browser.mjs').Browser} browser with a report open
- * @returns {Promise<Buffer>} PNG
- */
-export async function figurePicture(browser) {
-  await browser.show({ width: WIDTH, height: 1_000, scale: 2 })
-  const box = await browser.evaluate(
-    `(() => { const { x, y, width, height } = document.querySelector('svg.plot').getBoundingClientRect();
-      return { x: x + scrollX, y: y + scrollY, width, height } })()`,
-  )
-  return browser.picture({
-    x: box.x - PADDING,
-    y: box.y - PADDING,
-    width: box.width + 2 * PADDING,
-    height: box.height + 2 * PADDING,
-  })
+/** @param {import('puppeteer-core').Page} page with a report, not scrolled @returns {Promise<Buffer>} PNG */
+export async function figurePicture(page) {
+  await page.setViewport({ width: WIDTH, height: 1_000, deviceScaleFactor: 2 })
+  await page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value: 'light' }])
+  const box = await (await page.$('svg.plot'))?.boundingBox()
+  if (!box) throw new Error('the report has no figure')
+  const clip = {
+    ...{ x: box.x - PADDING, y: box.y - PADDING },
+    ...{ width: box.width + 2 * PADDING, height: box.height + 2 * PADDING },
+  }
+  return Buffer.from(await page.screenshot({ clip }))
 }
 
 if (isMain(import.meta.url)) {
-  const [page, picture] = process.argv.slice(2)
-  const chromium = findChromium()
-  if (page === undefined || picture === undefined || chromium === null) {
-    console.error(
-      chromium === null
-        ? 'figure-picture: there is no chromium here'
-        : 'figure-picture: REPORT.html PICTURE.png',
-    )
+  const [report, picture] = process.argv.slice(2)
+  if (report === undefined || picture === undefined) {
+    console.error('figure-picture: REPORT.html PICTURE.png')
     process.exit(1)
   }
-  const browser = await Browser.start(chromium)
+  const browser = await startBrowser()
   try {
-    await browser.open(pathToFileURL(page).href)
-    writeFileSync(picture, await figurePicture(browser))
+    const page = await browser.newPage()
+    await page.goto(pathToFileURL(report).href)
+    writeFileSync(picture, await figurePicture(page))
   } finally {
     await browser.close()
   }

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { existsSync, statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { findChromium } from './browser.mjs'
+import { findBrowser } from './browsers.mjs'
 
 /** @typedef {import('./figure-marks.mjs').Bench} Bench */
 
@@ -48,7 +48,7 @@ const NEEDS = {
   cubic: bench => refusalOf(bench.requireCubic),
   disk: () =>
     statfsSync(tmpdir()).type === TMPFS ? 'TMPDIR is in memory: set it to a folder on a disk' : null,
-  chromium: () => unless(findChromium() !== null, 'chromium'),
+  chromium: () => unless(findBrowser('chrome') !== null, 'chromium'),
   express: () => unless(existsSync('node_modules/express'), 'express', 'run npm ci'),
   grpc: () => unless(existsSync('node_modules/@grpc/grpc-js'), '@grpc/grpc-js', 'run npm ci'),
   libtirpc: () => unless(existsSync('build/peers-bin/rpc-load'), 'libtirpc-dev'),

@@ -3,15 +3,16 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import type { Browser, CDPSession, Page, Viewport } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { Browser, findChromium } from '../../scripts/project/browser.mjs'
+import { findBrowser, startBrowser } from '../../scripts/project/browsers.mjs'
 import { figurePicture } from '../../scripts/project/figure-picture.mjs'
 import type { CopiesResult } from '../../src/bench/copies-result.ts'
 import { copiesPage } from '../../src/bench/report/copies-page.ts'
 import { type Summary, summarizeSamples } from '../../src/bench/statistics.ts'
 import * as inPage from './report-in-page.mjs'
 
-const CHROMIUM = findChromium()
+const CHROMIUM = findBrowser('chrome')
 const COMMITTED = 'docs/benchmarks/copies.json'
 const PICTURES = 'build/report'
 const WINDOW = { width: 1_000, height: 1_200 }
@@ -80,10 +81,17 @@ const title =
 
 describe.skipIf(CHROMIUM === null)(title, () => {
   let browser: Browser
+  let page: Page
+  let session: CDPSession
+  /** Addresses that the open report has asked for, with its own. */
+  let requests: string[] = []
   const folder = mkdtempSync(join(tmpdir(), 'putnext-report-'))
 
   beforeAll(async () => {
-    browser = await Browser.start(CHROMIUM!)
+    browser = await startBrowser()
+    page = await browser.newPage()
+    session = await page.createCDPSession()
+    page.on('request', request => requests.push(request.url()))
     mkdirSync(PICTURES, { recursive: true })
   })
 
@@ -95,15 +103,24 @@ describe.skipIf(CHROMIUM === null)(title, () => {
   const open = async (result: CopiesResult): Promise<void> => {
     const path = join(folder, 'report.html')
     writeFileSync(path, copiesPage(result))
-    await browser.open(pathToFileURL(path).href)
+    requests = []
+    await page.goto(pathToFileURL(path).href)
   }
-  const ask = (what: () => unknown) => browser.evaluate(`(${what})()`)
+  const show = async (size: Viewport, { dark = false, print = false } = {}): Promise<void> => {
+    await page.setViewport(size)
+    // Puppeteer sets the medium and its features in two calls, and each undoes the other.
+    await session.send('Emulation.setEmulatedMedia', {
+      media: print ? 'print' : 'screen',
+      features: [{ name: 'prefers-color-scheme', value: dark ? 'dark' : 'light' }],
+    })
+  }
+  const ask = <Answer>(what: () => Answer) => page.evaluate(what)
 
   describe.each(RESULTS)('%s', (_, result) => {
     it('asks nobody for anything', async () => {
       await open(result)
-      expect(browser.requests.filter(url => !url.startsWith('file:'))).toEqual([])
-      expect(browser.requests).toHaveLength(1)
+      expect(requests.filter(url => !url.startsWith('file:'))).toEqual([])
+      expect(requests).toHaveLength(1)
     })
 
     it.each([
@@ -112,8 +129,8 @@ describe.skipIf(CHROMIUM === null)(title, () => {
       ['on paper', PAPER, ''],
     ])('%s every plot has marks inside of it, and texts that stand alone', async (where, size, font) => {
       await open(result)
-      await browser.show(size, { print: where === 'on paper' })
-      if (font !== '') await browser.evaluate(inPage.withFont(font))
+      await show(size, { print: where === 'on paper' })
+      if (font !== '') await page.evaluate(inPage.withFont(font))
       const plots = await ask(inPage.plots)
       expect(plots.length).toBeGreaterThan(5)
       for (const { id, marks, outside, overlapping } of plots) {
@@ -124,7 +141,7 @@ describe.skipIf(CHROMIUM === null)(title, () => {
 
     it.each(['light', 'dark', 'print'] as const)('%s: every text and every mark stands out', async how => {
       await open(result)
-      await browser.show(how === 'print' ? PAPER : WINDOW, { dark: how === 'dark', print: how === 'print' })
+      await show(how === 'print' ? PAPER : WINDOW, { dark: how === 'dark', print: how === 'print' })
       const { texts, marks, faint } = await ask(inPage.contrasts)
       expect(texts).toBeGreaterThan(300)
       expect(marks).toBeGreaterThan(50)
@@ -134,7 +151,7 @@ describe.skipIf(CHROMIUM === null)(title, () => {
     it('dark is dark, light is light, and paper is white whatever the screen is', async () => {
       await open(result)
       const ground = async (how: object): Promise<number> => {
-        await browser.show(WINDOW, how)
+        await show(WINDOW, how)
         return ask(inPage.groundBrightness)
       }
       expect(await ground({ dark: true })).toBeLessThan(0.15)
@@ -147,16 +164,16 @@ describe.skipIf(CHROMIUM === null)(title, () => {
       ['paper', PAPER, true],
     ])('nothing is wider than %s', async (_where, size, print) => {
       await open(result)
-      await browser.show(size, { print })
+      await show(size, { print })
       expect(await ask(inPage.tooWide)).toEqual([])
     })
 
     it('on paper a figure fits on a page, and prints', async () => {
       await open(result)
-      await browser.show(PAPER, { print: true })
+      await show(PAPER, { print: true })
       const heights: number[] = await ask(inPage.figureHeights)
       expect(Math.max(...heights)).toBeLessThan(PAPER.height)
-      const pdf = await browser.print()
+      const pdf = Buffer.from(await page.pdf({ format: 'A4', preferCSSPageSize: true }))
       expect(pdf.subarray(0, 5).toString()).toBe('%PDF-')
       writeFileSync(join(PICTURES, 'report.pdf'), pdf)
     })
@@ -164,7 +181,8 @@ describe.skipIf(CHROMIUM === null)(title, () => {
 
   it('takes the picture of the README', async () => {
     await open(existsSync(COMMITTED) ? read(COMMITTED) : sample)
-    const png = await figurePicture(browser)
+    await show(WINDOW)
+    const png = await figurePicture(page)
     expect(png.subarray(1, 4).toString()).toBe('PNG')
     expect(png.length).toBeGreaterThan(10_000)
     expect(png.length).toBeLessThan(200_000)

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { findChromium } from '../../scripts/project/browser.mjs'
+import { findBrowser } from '../../scripts/project/browsers.mjs'
 import { findProgram } from '../../src/host/privilege.ts'
 import { missing, titled } from '../../src/host/testing/requirements.ts'
 import { ControlClient } from '../../src/node/control-client.ts'
@@ -56,7 +56,7 @@ async function runAlone(...words: string[]): Promise<Said> {
 const runPlainly = (program: string): Promise<Said> => (ownNetwork ? runAlone : run)(program)
 
 const CONFIG = { version: 1, name: 'n1', hosts: { several: ['192.0.2.1', '127.0.0.1', '::1'] } }
-const CHROMIUM = findChromium()
+const CHROMIUM = findBrowser('chrome')
 const PAGE = '<p>not yet</p><script>document.querySelector("p").textContent = "at " + location.host</script>'
 
 describe.skipIf(reason !== '')(titled('putnext run', reason), () => {

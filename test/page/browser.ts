@@ -1,29 +1,20 @@
 /** Opens the page in a real browser, and compares pictures of it. The page has to be built. */
-import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import pixelmatch from 'pixelmatch'
 import { PNG } from 'pngjs'
-import { type Browser, launch, type Page } from 'puppeteer-core'
+import type { Browser, Page } from 'puppeteer-core'
 import { expect, onTestFinished } from 'vitest'
 import type { Shown } from '../../src/service/view/shown.ts'
 import { openPage } from '../../src/view/page-node.ts'
 
+export { findBrowser, startBrowser } from '../../scripts/project/browsers.mjs'
+
 const PICTURES = 'test/page/pictures'
 const DIFFERENCES = 'build/page'
-/** Share of the pixels that may differ, as they do between two versions of Chromium. */
-const DIFFERING_MAX = 0.002
-
-const PROGRAMS = { chrome: 'chromium', firefox: 'firefox-esr' } as const
-export type BrowserName = keyof typeof PROGRAMS
-
-/** @returns null if the browser is not installed */
-export const findBrowser = (name: BrowserName): string | null =>
-  execFileSync('sh', ['-c', `command -v ${PROGRAMS[name]} || true`], { encoding: 'utf8' }).trim() || null
-
-export function startBrowser(browser: BrowserName = 'chrome'): Promise<Browser> {
-  const args = browser === 'chrome' ? ['--no-sandbox', '--font-render-hinting=none', '--disable-gpu'] : []
-  return launch({ browser, executablePath: findBrowser(browser)!, args, timeout: 120_000 })
-}
+/** Pixels that may differ, beside those of smoothed edges. A changed word has more. */
+const DIFFERING_MAX = 20
+const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 
 export interface Visit {
   readonly width?: number
@@ -58,6 +49,13 @@ export async function visit(browser: Browser, target: string | Shown, how: Visit
   return page
 }
 
+/** Checks the page against the rules of axe. */
+export async function expectAccessible(page: Page): Promise<void> {
+  await page.evaluate(`globalThis.axe ?? (() => {${AXE}})(), 0`)
+  const faults = 'axe.run().then(({ violations }) => violations.map(one => one.id + one.nodes[0].html))'
+  expect(await page.evaluate(faults)).toEqual([])
+}
+
 /**
  * Compares the page, or one element, with a stored picture. `PUTNEXT_PICTURES=keep` stores the picture instead.
  * After a failure, build/page has the new picture and the difference.
@@ -77,7 +75,5 @@ export async function expectPicture(page: Page, name: string, selector = 'body')
   const difference = new PNG({ width, height })
   const differing = pixelmatch(stored.data, taken.data, difference.data, width, height)
   writeFileSync(`${DIFFERENCES}/${name}.difference.png`, PNG.sync.write(difference))
-  expect(differing / (width * height), `see ${DIFFERENCES}/${name}.difference.png`).toBeLessThan(
-    DIFFERING_MAX,
-  )
+  expect(differing, `see ${DIFFERENCES}/${name}.difference.png`).toBeLessThan(DIFFERING_MAX)
 }
