@@ -1,8 +1,8 @@
 /** The page's top row: the lab, its time, and the switches that concern the whole page. */
 import { effect, signal } from '@preact/signals'
 import type { VNode } from 'preact'
-import { countText, secondsText } from './format.ts'
-import { act, isConnected, problem } from './server.ts'
+import { secondsText } from './format.ts'
+import { act, isConnected } from './server.ts'
 import { isPresenting, lab, now, selected } from './state.ts'
 
 const PACES = [0.01, 0.1, 0.25, 1, 4, 10]
@@ -88,42 +88,5 @@ export function Header(): VNode {
         </select>
       </span>
     </header>
-  )
-}
-
-/** Failed actions, a lost connection, events that were left out, and the findings of checkers. */
-export function Notices(): VNode {
-  const leftOut = now.value?.extent.leftOut ?? 0
-  const findings = now.value?.findings ?? []
-  const problems = findings.filter(({ isProblem }) => isProblem)
-  return (
-    <aside class="notices" aria-label="Notices">
-      <div role="alert">
-        {!isConnected.value && (
-          <p class="bad">The server does not answer. Start the command again, and load its page.</p>
-        )}
-        {problem.value !== null && (
-          <p class="bad">
-            {problem.value}{' '}
-            <button type="button" onClick={() => (problem.value = null)}>
-              Dismiss
-            </button>
-          </p>
-        )}
-      </div>
-      {leftOut > 0 && (
-        <p class="warn" id="left-out">
-          {countText(leftOut)} events were left out, because they came too fast. The rates count them.
-        </p>
-      )}
-      {(problems.length > 0 ? problems.slice(0, 3) : findings.slice(-1)).map(({ id, text, isProblem }) => (
-        <p key={id} class={isProblem ? 'bad' : 'good'}>
-          {text}{' '}
-          <button type="button" onClick={() => (selected.value = id)}>
-            Show
-          </button>
-        </p>
-      ))}
-    </aside>
   )
 }

@@ -5,9 +5,12 @@ import type { Lesson } from '../timeline/answers.ts'
 import { lab } from './state.ts'
 
 const step = signal(0)
+/** True while the text leaves its room to the timeline. */
+const isFolded = signal(false)
 
 /** Moves by a number of steps. Presenters' remote controls send Page Down and Page Up. */
 export function turnLesson(by: number): void {
+  isFolded.value = false
   step.value = Math.max(0, Math.min((lab.lesson?.steps.length ?? 1) - 1, step.value + by))
 }
 
@@ -28,17 +31,20 @@ export function LessonPanel({ lesson: { title, steps } }: { readonly lesson: Les
           {title}: {heading}
         </h2>
         <span class="group last">
-          <button type="button" disabled={step.value === 0} onClick={() => turnLesson(-1)}>
+          <button type="button" id="fold" onClick={() => (isFolded.value = !isFolded.value)}>
+            {isFolded.value ? 'Show' : 'Hide'}
+          </button>
+          <button type="button" aria-disabled={step.value === 0} onClick={() => turnLesson(-1)}>
             Back
           </button>
           {step.value + 1} of {steps.length}
-          <button type="button" disabled={step.value === steps.length - 1} onClick={() => turnLesson(1)}>
+          <button type="button" aria-disabled={step.value === steps.length - 1} onClick={() => turnLesson(1)}>
             Next
           </button>
         </span>
       </div>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard has to scroll it */}
-      <div class="text" aria-live="polite" tabIndex={0}>
+      <div class="text" aria-live="polite" tabIndex={0} hidden={isFolded}>
         {paragraphs(text)}
         {answer !== undefined && (
           <details key={step.value}>

@@ -1,9 +1,10 @@
 /** The page of `putnext view`. */
 import { effect } from '@preact/signals'
 import { render, type VNode } from 'preact'
-import { Header, Notices } from './header.tsx'
+import { Header } from './header.tsx'
 import { LessonPanel, turnLesson } from './lesson.tsx'
 import { LabMap } from './map/map.tsx'
+import { Notices } from './notices.tsx'
 import { Plumbing } from './plumbing/plumbing.tsx'
 import { isPresenting, lab, now, plumbed } from './state.ts'
 import { TimelinePanel } from './timeline/panel.tsx'
@@ -13,7 +14,7 @@ function Page(): VNode {
   return (
     <>
       <Header />
-      <main>
+      <main class={plumbed.value === null ? '' : 'plumbed'}>
         {lab.lesson !== null && <LessonPanel lesson={lab.lesson} />}
         <div class="stage">{plumbed.value === null ? <LabMap /> : <Plumbing node={plumbed.value} />}</div>
         <TimelinePanel />

@@ -1,27 +1,31 @@
 /** Requests to the node that serves the page. */
-import { batch, effect, type ReadonlySignal, signal } from '@preact/signals'
+import { batch, computed, effect, type ReadonlySignal, signal } from '@preact/signals'
 
-/** Time between two questions about a lab that runs, in ms. */
-const POLL_MS = 100
+/** Time until a server that did not answer is asked again, in ms. */
+const RETRY_MS = 1_000
 
 /** The reason why the last action failed; null if it did not. */
 export const problem = signal<string | null>(null)
 export const isConnected = signal(true)
+/** Number of actions that were done. After each, all questions are asked again at once. */
+const actionCount = signal(0)
 
-async function request<Answer>(path: string, init: RequestInit): Promise<Answer> {
+/** @throws Error with the server's refusal, in words for the user */
+export async function request(path: string, init: RequestInit = {}): Promise<Response> {
   const response = await fetch(`api/${path}`, init)
-  const answer = await response.json()
-  if (response.ok) return answer
-  throw new Error([answer.error.message, answer.error.hint].filter(Boolean).join(': '))
+  if (response.ok) return response
+  const { message, hint } = (await response.json()).error
+  throw new Error([message, hint].filter(Boolean).join(': '))
 }
 
-export function ask<Answer>(
-  path: string,
-  question: object = {},
-  signal: AbortSignal | null = null,
-): Promise<Answer> {
-  return request(`${path}?q=${encodeURIComponent(JSON.stringify(question))}`, { signal })
-}
+export const withQuestion = (path: string, question: object): string =>
+  `${path}?q=${encodeURIComponent(JSON.stringify(question))}`
+
+const askForText = async (path: string, question: object): Promise<string> =>
+  (await request(withQuestion(path, question))).text()
+
+export const ask = async <Answer>(path: string, question: object = {}): Promise<Answer> =>
+  JSON.parse(await askForText(path, question))
 
 /** Asks for an action. A refusal goes to {@link problem}. @returns true if it was done */
 export async function act(path: 'happen' | 'pace' | 'plumb', body: object): Promise<boolean> {
@@ -32,6 +36,7 @@ export async function act(path: 'happen' | 'pace' | 'plumb', body: object): Prom
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(body),
     })
+    actionCount.value++
     return true
   } catch (error) {
     problem.value = (error as Error).message
@@ -56,37 +61,37 @@ function showTogether(asked: Promise<() => void>): void {
 }
 
 /**
- * The latest answer to a question. It is asked again when a signal changes that one of the functions reads.
+ * The latest answer to a question. It is asked again when a signal changes that `question` reads.
  * @param question - returns null if there is nothing to ask
- * @param repeats - returns true while the answer changes by itself
+ * @param repeatMs - returns the time from an answer to the next question; null if the answer stays true
  */
 export function answerTo<Answer>(
   path: string,
   question: () => object | null,
-  repeats: () => boolean = () => false,
+  repeatMs: () => number | null = () => null,
 ): ReadonlySignal<Answer | null> {
-  const answer = signal<Answer | null>(null)
+  // As text, an equal answer wakes no reader.
+  const text = signal('null')
   effect(() => {
-    const [asked, isRepeated] = [question(), repeats()]
-    if (asked === null) return void (answer.value = null)
+    const [asked] = [question(), actionCount.value]
+    if (asked === null) return void (text.value = 'null')
     let isCurrent = true
     const poll = (): void =>
       showTogether(
-        ask<Answer>(path, asked).then(
+        askForText(path, asked).then(
           got => () => show(got),
           () => show,
         ),
       )
-    const show = (got?: Answer): void => {
+    const show = (got?: string): void => {
       if (!isCurrent) return
       isConnected.value = got !== undefined
-      // An equal answer would make the page draw itself again.
-      if (got !== undefined && JSON.stringify(got) !== JSON.stringify(answer.peek())) answer.value = got
-      if (isRepeated || got === undefined)
-        setTimeout(() => isCurrent && poll(), got === undefined ? 1_000 : POLL_MS)
+      if (got !== undefined) text.value = got
+      const waitMs = got === undefined ? RETRY_MS : repeatMs()
+      if (waitMs !== null) setTimeout(() => isCurrent && poll(), waitMs)
     }
     poll()
     return () => void (isCurrent = false)
   })
-  return answer
+  return computed(() => JSON.parse(text.value))
 }

@@ -1,7 +1,7 @@
 /** Every kind of action of the map and the plumbing, on a lab that runs. */
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { findBrowser, startBrowser, visit } from './browser.ts'
-import { expectAccessible, open, press, runningLab, spot, textOf } from './map-user.ts'
+import { expectAccessible, findBrowser, startBrowser, visit } from './browser.ts'
+import { open, press, runningLab, spot, textOf } from './map-user.ts'
 
 it.skipIf(findBrowser('chrome') === null)(
   'breaks and mends a lab that runs, pushes a module and captures',

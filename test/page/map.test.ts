@@ -1,9 +1,9 @@
 /** The map and the plumbing, used with mouse and keyboard. */
 import type { Browser, Page } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
+import { expectAccessible, expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
 import { ODD_NAME, recordedLab } from './map-lab.ts'
-import { expectAccessible, focused, open, press, runningLab, spot, textOf } from './map-user.ts'
+import { focused, open, press, runningLab, spot, textOf } from './map-user.ts'
 
 const NEXT_FRAMES = 'new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))'
 
@@ -90,7 +90,7 @@ describe.skipIf(findBrowser('chrome') === null)('the map and the plumbing in Chr
 
   it('shows the moment of the selected event, and returns to the present when a link is cut', async () => {
     const lab = runningLab()
-    await expect.poll(() => lab.timeline.extent.last, { timeout: 120_000 }).toBeGreaterThan(0)
+    await expect.poll(() => lab.timeline.extent.seconds, { timeout: 120_000 }).toBeGreaterThan(0)
     await lab.controls!.happen('kill c')
     const page = await visit(browser, { ...lab, opening: { selected: 0 } })
     await page.waitForSelector(spot('node c, runs'))

@@ -1,6 +1,4 @@
 /** The timeline and the panel of causes, as a person uses them. */
-import { readFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import type { Browser, Page } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Mark } from '../../src/base/mark.ts'
@@ -8,7 +6,7 @@ import type { LabControls, Shown } from '../../src/service/view/shown.ts'
 import type { MarkEntry, PacketEntry, TimelineEntry } from '../../src/timeline/entries.ts'
 import { Timeline } from '../../src/timeline/timeline.ts'
 import { nightly } from '../support/nightly.ts'
-import { expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
+import { expectAccessible, expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
 
 const HOSTILE = '<img src=x onerror=document.title=1>'
 
@@ -134,9 +132,7 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
     await press(page, '#why-back')
     await eventually(page, SELECTED).toEqual(['votes for n2'])
 
-    await page.evaluate(readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'))
-    const faults = `axe.run('.timeline, .why').then(({ violations }) => violations.map(one => one.id + one.nodes[0].html))`
-    expect(await page.evaluate(faults)).toEqual([])
+    await expectAccessible(page)
   })
 
   atNight('steps, scrubs and plays from the keyboard, with the clock following', async () => {
@@ -196,7 +192,7 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
     await eventually(page, '.offer .question').toEqual(['Why did n2 become the leader?'])
   })
 
-  it('draws only the lines of many lanes that are in view, and the ends of arrows that cross them', async () => {
+  it('draws only the lines of many lanes that are in view, with their lanes and the ends of arrows that cross them', async () => {
     const [sent, received] = datagram(0, 20, 50)
     const lanes = Array.from({ length: 10 }, (_, at) => mark(0, at + 1, 'job', 'begins'))
     const shown = shownOf([sent, ...lanes, ...jobs(1, 80), { ...received, us: 90_000 }], 50)
@@ -204,10 +200,18 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
     const drawn = (text: string) => eventually(page, `.event[title="${text}"]`)
     await drawn('job 80').toHaveLength(1)
     await drawn('job 30').toHaveLength(0)
+    await eventually(page, '.timeline .head b').toEqual(['n20', 'n50'])
     await page.$eval('.lanes', lanes => lanes.scrollTo(0, 500))
     await drawn('job 30').toHaveLength(1)
     await drawn('job 80').toHaveLength(0)
     await eventually(page, '.event[data-kind="packet"]').toHaveLength(2)
+  })
+
+  it('fits eight lanes on a projector', async () => {
+    const shown = { ...shownOf(ELECTION, 8), opening: { presents: true } }
+    const page = await visit(browser, shown, { width: 1_024, height: 768 })
+    await page.waitForSelector('.event')
+    expect(await page.$eval('.lanes', lanes => lanes.scrollWidth - lanes.clientWidth)).toBe(0)
   })
 
   it('shows packets at once in a lab that has nothing else', async () => {

@@ -1,14 +1,12 @@
-/** The page as a whole: its themes, a narrow window, a presentation, and a ticket. */
-import { readFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
+/** The page as a whole: its themes, a narrow window, a presentation, a ticket, and a screen reader. */
 import type { Browser, Page } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import type { Lesson } from '../../src/timeline/answers.ts'
 import { openPage } from '../../src/view/page-node.ts'
-import { expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
+import { expectAccessible, expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
 import { recordedLab } from './map-lab.ts'
-
-const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
+import { runningLab } from './map-user.ts'
+import { ScreenReader } from './screen-reader.ts'
 
 const LESSON: Lesson = {
   title: 'Leases',
@@ -16,12 +14,6 @@ const LESSON: Lesson = {
     { heading: 'The claim', text: ['A `lease` ends <b>by itself</b>.'] },
     { heading: 'Question', text: ['Why?'], answer: ['Its holder may be dead.'] },
   ],
-}
-
-async function expectAccessible(page: Page): Promise<void> {
-  await page.evaluate(AXE)
-  const faults = 'axe.run().then(({ violations }) => violations.map(one => one.id + one.nodes[0].html))'
-  expect(await page.evaluate(faults)).toEqual([])
 }
 
 const eventually = (page: Page, expression: string) =>
@@ -59,7 +51,7 @@ describe.skipIf(findBrowser('chrome') === null)('page/whole in Chromium', () => 
   it('presents a lesson, step by step', async () => {
     const page = await visit(browser, { ...recordedLab(), lesson: LESSON, opening: { presents: true } })
     await eventually(page, LESSON_TEXT).toBe('A lease ends <b>by itself</b>.')
-    await eventually(page, 'getComputedStyle(document.body).fontSize').toBe('18px')
+    await eventually(page, 'getComputedStyle(document.body).fontSize').toBe('16px')
     expect(await page.$('.filters')).toBeNull()
     await page.click('#unfold')
     await page.waitForSelector('.filters')
@@ -68,5 +60,60 @@ describe.skipIf(findBrowser('chrome') === null)('page/whole in Chromium', () => 
     await page.click('.lesson summary')
     await eventually(page, LESSON_TEXT).toContain('Its holder may be dead.')
     await expectAccessible(page)
+    await page.click('#fold')
+    await page.waitForSelector('.lesson .text', { hidden: true })
+  })
+
+  it('dismisses a finding, and shows the next one', async () => {
+    const shown = recordedLab()
+    const find = (text: string) => shown.timeline.add([{ type: 'finding', us: 9e6, text, isProblem: false }])
+    const notices = '[...document.querySelectorAll(".notices p span")].map(one => one.textContent)'
+    find('first')
+    find('second')
+    const page = await visit(browser, shown)
+    await eventually(page, notices).toEqual(['second'])
+    await page.click('.dismiss')
+    await eventually(page, notices).toEqual([])
+    find('third')
+    await eventually(page, notices).toEqual(['third'])
+  })
+
+  it('leads a screen reader from a cut to its effect and back, by the keyboard alone and without chatter', async () => {
+    const lab = runningLab('docs/examples/labs/leader.yaml')
+    lab.controls!.setPace(4)
+    // By then all three nodes vote.
+    await expect.poll(() => lab.timeline.extent.seconds, { timeout: 120_000 }).toBeGreaterThan(3.5)
+    const page = await visit(browser, lab)
+    await eventually(page, 'document.querySelector(".notices [role=status]").textContent').toMatch(
+      /^n1 leads/,
+    )
+    const reader = await ScreenReader.start(page)
+
+    await reader.pressUntil('Tab', /^button node n1, runs, leader/)
+    await reader.pressUntil('Shift+ArrowRight', /^button link n1--switch, works$/)
+    await reader.pressUntil('Enter', /^dialog n1--switch$/)
+    await reader.pressUntil('Tab', /^button Cut$/)
+    await page.keyboard.press('Enter')
+    await expect.poll(() => reader.focused(), { timeout: 60_000 }).toBe('button link n1--switch, cut')
+    await expect.poll(() => reader.announced(), { timeout: 120_000 }).not.toEqual([])
+    lab.controls!.setPace(0)
+    await eventually(page, 'document.querySelector(".state").textContent').toBe('stopped')
+    expect(await reader.announced()).toEqual([expect.stringMatching(/^n[23] leads in term/), 'stopped'])
+
+    await reader.pressUntil('Tab', /^button Why did n[23] become the leader\?/)
+    await page.keyboard.press('Enter')
+    await page.waitForSelector('.causes')
+    await reader.pressUntil('Tab', /^button level \d+: .*cut n1--switch/)
+    await page.keyboard.press('Enter')
+    await eventually(page, 'document.querySelector(".subject").textContent').toContain('cut n1--switch')
+    expect((await reader.announced()).at(-1)).toContain('cut n1--switch')
+
+    // In the lanes the active event is read, and must not be announced as well.
+    await reader.pressUntil('Shift+Tab', /^listbox Events/)
+    const before = await reader.announced()
+    await page.keyboard.press('ArrowDown')
+    await eventually(page, 'document.querySelector(".subject").textContent').not.toContain('cut n1--switch')
+    expect(await reader.announced()).toEqual(before)
+    expect(await reader.namesIn('.canvas')).not.toContainEqual(expect.stringMatching(/bit\/s|^n1$/))
   })
 })

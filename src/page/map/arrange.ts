@@ -156,6 +156,23 @@ function separated(places: Movable[], sizes: readonly CanvasSize[]): CanvasPoint
 }
 
 /**
+ * Places three or four racks in two rows, and up to two other boxes in the aisle between them. All links then run in
+ * the aisle, whose middle is at the height 0.
+ * @returns null for other boxes
+ */
+export function alongAisle(sizes: readonly CanvasSize[]): CanvasPoint[] | null {
+  const [racks, others] = [sizes.filter(isRack), sizes.filter(one => !isRack(one))]
+  if (racks.length < 3 || racks.length > 4 || others.length > 2) return null
+  const width = Math.max(...racks.map(one => one.width))
+  return sizes.map(size => {
+    const at = racks.indexOf(size)
+    if (at < 0) return { x: (others.indexOf(size) - (others.length - 1) / 2) * 2, y: 0 }
+    const x = at === 2 && racks.length === 3 ? 0 : ((at % 2) - 0.5) * width
+    return { x, y: ((at < 2 ? -1 : 1) * (size.height + Math.min(1, others.length))) / 2 }
+  })
+}
+
+/**
  * @param sizes - of the boxes with the room around them, in cells; a node takes one cell
  * @param aspect - width of the frame in cells, if its height is one cell
  * @returns the middles of the boxes, in cells

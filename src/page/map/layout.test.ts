@@ -13,6 +13,8 @@ const chain = (count: number): OutlineLink[] => names(count - 1).map((name, i) =
 const ring = (count: number): OutlineLink[] => [...chain(count), pair(`n${count - 1}`, 'n0')]
 const star = (hub: string, leaves: string[]): OutlineLink[] => leaves.map(name => pair(name, hub))
 const mesh = (count: number): OutlineLink[] => names(count).flatMap((name, i) => star(name, names(i)))
+const racks = (count: number): OutlineLink[] =>
+  names(count, 's').flatMap(hub => star(hub, names(25, `${hub}n`)))
 
 function outlineOf(links: OutlineLink[], alone: string[] = []): Outline {
   const nodes = [...new Set([...links.flatMap(({ ends }) => ends.map(({ node }) => node)), ...alone])]
@@ -35,6 +37,8 @@ const LABS: Readonly<Record<string, Outline>> = {
   'a segment of 3': outlineOf([link('segment', 'lan', names(3))]),
   'a segment of 100': outlineOf([link('segment', 'lan', names(100))]),
   'a tree of 100': outlineOf(names(99).map((_, i) => pair(`n${i + 1}`, `n${Math.floor(i / 3)}`))),
+  'four switches with 25 nodes each': outlineOf([...racks(4), ...star('s0', ['s1', 's2', 's3'])]),
+  'three such switches and a router': outlineOf([...racks(3), ...star('router', names(3, 's'))]),
   'a router between a switch and a segment': outlineOf([
     ...star('s', [...names(20), 'router']),
     link('segment', 'lan', [...names(30, 'm'), 'router']),
@@ -65,6 +69,19 @@ describe('the layout of the map', () => {
         const { width, height } = layOutMap(LABS[name]!, aspect)
         expect(Math.abs(Math.log(width / height / aspect))).toBeLessThan(0.3)
       }
+    },
+  )
+
+  it.each(['four switches with 25 nodes each', 'three such switches and a router'])(
+    'keeps the links between racks in the aisle: %s',
+    name => {
+      const { places, cables } = layOutMap(LABS[name]!, 1.5)
+      const isLeaf = (id: string): boolean => /s\dn/.test(id)
+      const ys = cables.filter(({ id }) => !isLeaf(id)).flatMap(({ from, to }) => [from.y, to.y])
+      const inAisle = [...places].filter(
+        ([id, { y }]) => isLeaf(id) && y > Math.min(...ys) && y < Math.max(...ys),
+      )
+      expect(inAisle).toEqual([])
     },
   )
 

@@ -1,12 +1,14 @@
 /** The places of a lab's nodes, segments and cables. A hub with many leaves becomes a rack: rows of nodes along bars. */
 import type { Outline, OutlineLink } from '../../timeline/entries.ts'
 import type { CanvasPoint, CanvasSize } from '../canvas/geometry.ts'
-import { arrange, bestFit, boundsOf, type GraphEdge } from './arrange.ts'
+import { alongAisle, arrange, bestFit, boundsOf, type GraphEdge } from './arrange.ts'
 
 /** Most nodes of a lab that are drawn with their details. */
 const ROOMY_MAX = 12
 /** Fewest leaves of a rack, unless one segment is the whole lab. */
 const RACK_MIN = 9
+/** Further shapes that are tried for several racks: width over height. */
+const RACK_ASPECTS = [0.7, 1.2, 2.5]
 const MARGIN = 20
 /** Distance between links that join the same two nodes. */
 const PARALLEL_GAP = 22
@@ -179,6 +181,13 @@ function leavesByHub(ids: readonly string[], wires: readonly Wire[]): Map<string
 
 /** @param aspect - width of the frame, if its height is 1 */
 export function layOutMap(outline: Outline, aspect: number): MapLayout {
+  const first = layOutWith(outline, aspect, aspect)
+  // The best shape of a rack depends on the places that the others get.
+  const others = first.trunks.size > 1 ? RACK_ASPECTS.map(shape => layOutWith(outline, aspect, shape)) : []
+  return bestFit([first, ...others], aspect, layout => layout)
+}
+
+function layOutWith(outline: Outline, aspect: number, rackAspect: number): MapLayout {
   const isCompact = outline.nodes.length > ROOMY_MAX
   const measures = isCompact ? compactMeasures(outline) : ROOMY
   const { tile, cell, segment } = measures
@@ -192,10 +201,7 @@ export function layOutMap(outline: Outline, aspect: number): MapLayout {
   const core = ids.filter(id => !racked.has(id))
   const racks = core.map(id => {
     const count = leaves.get(id)?.length
-    return (
-      count &&
-      bestRack(count, core.length > 1 || !segments.has(id), measures, aspect / Math.sqrt(leaves.size))
-    )
+    return count && bestRack(count, core.length > 1 || !segments.has(id), measures, rackAspect)
   })
   const cells = core.map((id, i) => {
     const { width, height } = racks[i] || sizeOf(id)
@@ -204,17 +210,19 @@ export function layOutMap(outline: Outline, aspect: number): MapLayout {
   const edges = wires
     .map(({ ids }): GraphEdge => [core.indexOf(ids[0]), core.indexOf(ids[1])])
     .filter(edge => !edge.includes(-1))
-  const middles = core.length === 0 ? [] : arrange(cells, edges, (aspect * cell.height) / cell.width)
+  const aisle = alongAisle(cells)
+  const middles =
+    aisle ?? (core.length === 0 ? [] : arrange(cells, edges, (aspect * cell.height) / cell.width))
 
   const found = new Map<string, CanvasPoint & { readonly barY?: number }>()
   for (const [i, id] of core.entries()) {
     const [x, y, rack] = [middles[i]!.x * cell.width, middles[i]!.y * cell.height, racks[i]]
-    // A rack's hub faces its neighbours.
+    // A rack's hub faces the aisle, or else its neighbours.
     const pull = edges.reduce(
       (sum, [a, b]) => sum + (a === i || b === i ? middles[a + b - i]!.y - middles[i]!.y : 0),
       0,
     )
-    const flip = pull > 0.5 ? -1 : 1
+    const flip = (aisle === null ? pull > 0.5 : y < 0) ? -1 : 1
     found.set(id, { x, y: y + (rack ? flip * rack.hub.y : 0) })
     for (const [at, leaf] of (rack ? rack.leaves : []).entries())
       found.set(leaves.get(id)![at]!, { x: x + leaf.x, y: y + flip * leaf.y, barY: y + flip * leaf.barY })
@@ -237,7 +245,10 @@ export function layOutMap(outline: Outline, aspect: number): MapLayout {
     const { link, nodes, ids } = wire
     const id = nodes[1] === null ? `cable ${nodes[0]} ${link.name}` : linkId(link.name)
     const leaf = ids.find(one => racked.has(one))
-    const twins = wires.filter(other => other.ids.includes(ids[0]) && other.ids.includes(ids[1]))
+    const twins =
+      leaf !== undefined
+        ? [wire]
+        : wires.filter(other => other.ids.includes(ids[0]) && other.ids.includes(ids[1]))
     const [a, b] = ids.map(one => (leaf === undefined || one === leaf ? places.get(one)! : footOf(leaf))) as [
       CanvasPoint,
       CanvasPoint,

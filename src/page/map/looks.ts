@@ -2,7 +2,7 @@
 import type { LinkState, Moment, NodeState, Rates } from '../../timeline/answers.ts'
 import type { OutlineLink, OutlineNode } from '../../timeline/entries.ts'
 import { flowLevel } from '../canvas/flow.ts'
-import { bitsText, bytesText, countText } from '../format.ts'
+import { bitsText, bytesText, counted, countText } from '../format.ts'
 import type { Cable } from './layout.ts'
 
 /** Roles that stand out. */
@@ -65,7 +65,7 @@ function troubleText({ lostPerSecond, queuedBytes }: Pick<Rates, 'lostPerSecond'
 }
 
 export const ratesText = (rates: Rates | undefined): string =>
-  `${bitsText(rates?.bitsPerSecond ?? 0)}, ${countText(rates?.packetsPerSecond ?? 0)} packets/s`
+  `${bitsText(rates?.bitsPerSecond ?? 0)}, ${counted(rates?.packetsPerSecond ?? 0, 'packet')}/s`
 
 export function lossText(ends: readonly (Rates | undefined)[]): string {
   const sum = (key: keyof Rates): number => ends.reduce((total, end) => total + (end?.[key] ?? 0), 0)

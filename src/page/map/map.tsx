@@ -4,12 +4,12 @@ import type { VNode } from 'preact'
 import type { Moment } from '../../timeline/answers.ts'
 import { Canvas, frame } from '../canvas/canvas.tsx'
 import type { Spot } from '../canvas/geometry.ts'
-import { isMoving } from '../canvas/motion.ts'
 import { openedSpot } from '../canvas/spots.ts'
+import { counted } from '../format.ts'
 import { CaptureBar } from '../plumbing/capture.tsx'
-import { lab, now } from '../state.ts'
+import { isMoving, lab, now } from '../state.ts'
 import { LinkCard, NodeCard } from './cards.tsx'
-import { layOutMap, linkId, nodeId } from './layout.ts'
+import { layOutMap, linkId, type MapLayout, nodeId } from './layout.ts'
 import { cableLook, faultOf, impairText, linkStateText, nodeLook } from './looks.ts'
 import { CableLabel, CableLine, NodeTile, SegmentPill, Traffic } from './shapes.tsx'
 
@@ -23,7 +23,11 @@ const aspect = computed(() => {
   const exact = frame.value.width / frame.value.height
   return exact < 1.15 ? 1 : exact < 2 ? 1.5 : 2.5
 })
-const layout = computed(() => layOutMap(outline, aspect.value))
+const layouts = new Map<number, MapLayout>()
+const layout = computed(() => {
+  if (!layouts.has(aspect.value)) layouts.set(aspect.value, layOutMap(outline, aspect.value))
+  return layouts.get(aspect.value)!
+})
 const spots = computed((): Spot[] => [
   ...[...layout.value.places].map(([id, place]) => ({ id, ...place })),
   ...layout.value.cables.map(cable => ({ id: cable.id, ...cable.middle })),
@@ -98,7 +102,7 @@ function summaryOf({ nodes }: Moment): string {
   const count = (wanted: string): number =>
     Object.values(nodes).filter(({ state }) => state === wanted).length
   const faults = ['paused', 'dead'].flatMap(state => (count(state) > 0 ? `${count(state)} ${state}` : []))
-  return [`${outline.nodes.length} ${outline.nodes.length === 1 ? 'node' : 'nodes'}`, ...faults].join(', ')
+  return [counted(outline.nodes.length, 'node'), ...faults].join(', ')
 }
 
 export function LabMap(): VNode {

@@ -3,6 +3,7 @@ import type { VNode } from 'preact'
 import type { OutlineNode } from '../../timeline/entries.ts'
 import { flowClass } from '../canvas/flow.ts'
 import { type CanvasPoint, type CanvasSize, clipped } from '../canvas/geometry.ts'
+import { Label } from '../canvas/label.tsx'
 import { useSpot } from '../canvas/spots.ts'
 import { type Cable, linkId, type MapLayout, nodeId } from './layout.ts'
 import { type CableLook, KIND_TEXTS, type LinkFault, type NodeLook } from './looks.ts'
@@ -44,9 +45,9 @@ function Badge(props: { text: string; kind: string; y: number; hasCrown?: boolea
     <g class={`badge ${kind}`} transform={moveTo({ x: 0, y })}>
       <rect {...around({ width, height: 17 })} rx="8.5" />
       {hasCrown && <path d={ICONS.crown} transform={`translate(${13 - width / 2} 0.5) scale(0.85)`} />}
-      <text x={hasCrown ? 8 : 0} y="3.8">
+      <Label x={hasCrown ? 8 : 0} y="3.8">
         {text}
-      </text>
+      </Label>
     </g>
   )
 }
@@ -74,20 +75,20 @@ export function NodeTile(
         transform={`translate(${left + (isCompact ? 12 : 20)}) scale(${isCompact ? 0.65 : 1.1})`}
       />
       {isCompact ? (
-        <text class="name" x={left + 22} y="4.5">
+        <Label class="name" x={left + 22} y="4.5">
           {clipped(node.name, 15)}
-        </text>
+        </Label>
       ) : (
         <>
-          <text class={node.name.length > 9 ? 'name long' : 'name'} x={left + 38} y="-6">
+          <Label class={node.name.length > 9 ? 'name long' : 'name'} x={left + 38} y="-6">
             {clipped(node.name, 14)}
-          </text>
-          <text x={left + 38} y="7">
+          </Label>
+          <Label x={left + 38} y="7">
             {clipped(services ?? '', 15)}
-          </text>
-          <text class="status" x={left + 38} y="20">
+          </Label>
+          <Label class="status" x={left + 38} y="20">
             {status}
-          </text>
+          </Label>
           {role !== '' && (
             <Badge text={role} kind={leads ? 'leading' : ''} y={-tile.height / 2 - 1} hasCrown={leads} />
           )}
@@ -142,7 +143,10 @@ export function CableLine(
   )
 }
 
-/** The traffic of all cables, each direction on its right. One path for each level keeps the animation cheap. */
+/**
+ * The traffic of all cables, each direction on its right; a compact map has room only for the busier one.
+ * One path for each level keeps the animation cheap.
+ */
 export function Traffic(props: {
   readonly looks: readonly (CableLook & { readonly cable: Cable })[]
   readonly isCompact: boolean
@@ -151,12 +155,12 @@ export function Traffic(props: {
   const add = (level: number, from: CanvasPoint, to: CanvasPoint): void => {
     if (level === 0) return
     const [dx, dy] = [to.x - from.x, to.y - from.y]
-    const aside = (props.isCompact ? 2.5 : 4) / Math.hypot(dx, dy)
+    const aside = (props.isCompact ? 0 : 4) / Math.hypot(dx, dy)
     paths.set(level, `${paths.get(level) ?? ''}M${from.x - dy * aside} ${from.y + dx * aside}l${dx} ${dy}`)
   }
   for (const { cable, forth, back } of props.looks) {
-    add(forth, cable.from, cable.to)
-    add(back, cable.to, cable.from)
+    if (!props.isCompact || forth >= back) add(forth, cable.from, cable.to)
+    if (!props.isCompact || forth < back) add(back, cable.to, cable.from)
   }
   return (
     <>
@@ -206,9 +210,9 @@ export function CableLabel({
       transform={moveTo(cable.middle)}
     >
       {lines.map(({ text, kind }, i) => (
-        <text key={yOf(i)} class={`haloed ${kind}`} x={isLevel ? 0 : 14 * side} y={yOf(i)}>
+        <Label key={yOf(i)} class={`haloed ${kind}`} x={isLevel ? 0 : 14 * side} y={yOf(i)}>
           {clipped(text, 20)}
-        </text>
+        </Label>
       ))}
     </g>
   )
@@ -228,13 +232,13 @@ export function SegmentPill({ name, layout, fault, note, spoken }: SegmentProps)
     <g class={`segment ${fault}`} transform={moveTo(places.get(linkId(name))!)}>
       <rect {...useSpot(linkId(name), spoken)} {...around(segment, 5)} rx="18" />
       <rect class="body" {...around(segment)} rx={segment.height / 2} />
-      <text class="name" y="4.5">
+      <Label class="name" y="4.5">
         {clipped(name, layout.isCompact ? 15 : 10)}
-      </text>
+      </Label>
       {note !== '' && (
-        <text class="haloed note" y={segment.height / 2 + 14}>
+        <Label class="haloed note" y={segment.height / 2 + 14}>
           {clipped(note, 28)}
-        </text>
+        </Label>
       )}
     </g>
   )

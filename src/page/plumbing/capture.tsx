@@ -1,8 +1,8 @@
 /** A capture at a joint. One runs at a time, and stays in the browser's memory until it is saved or discarded. */
 import { computed, signal } from '@preact/signals'
 import type { VNode } from 'preact'
-import { bytesText, countText } from '../format.ts'
-import { problem } from '../server.ts'
+import { bytesText, counted } from '../format.ts'
+import { problem, request, withQuestion } from '../server.ts'
 import { wholeBlocks } from './pcapng.ts'
 
 /** Size at which a capture stops by itself. */
@@ -40,14 +40,10 @@ export async function captureJoint(at: JointName): Promise<void> {
   problem.value = null
   capture.value = { at, bytes, stop, file: null }
   try {
-    const response = await fetch(`api/capture?q=${encodeURIComponent(JSON.stringify(at))}`, {
-      signal: stop.signal,
+    const response = await request(withQuestion('capture', at), { signal: stop.signal }).catch(error => {
+      if (!stop.signal.aborted) problem.value = error.message
     })
-    if (!response.ok) {
-      const { message, hint } = (await response.json()).error
-      problem.value = [message, hint].filter(Boolean).join(': ')
-      return discard()
-    }
+    if (!response) return discard()
     const reader = response.body!.getReader()
     for (let got = await reader.read(); !got.done; got = await reader.read()) {
       chunks.push(got.value)
@@ -74,7 +70,7 @@ export function CaptureBar(): VNode | null {
       <span role="status">
         {file === null
           ? `Capturing on ${place}`
-          : `Captured ${countText(file.packets)} ${file.packets === 1 ? 'packet' : 'packets'} on ${place}. ${file.ending}`}
+          : `Captured ${counted(file.packets, 'packet')} on ${place}. ${file.ending}`}
       </span>
       <span class="aside">{bytesText(bytes)}</span>
       <span class="group last">

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact'
 import { Card, CardForm, type Fact, Facts, perform } from '../canvas/card.tsx'
 import { closeCard } from '../canvas/spots.ts'
-import { bytesText, countText } from '../format.ts'
+import { bytesText, counted, countText } from '../format.ts'
 import { lab, selected } from '../state.ts'
 import { captureJoint, isCapturing } from './capture.tsx'
 import type { KeyedStream, PlumbingBox, PlumbingJoint } from './layout.ts'
@@ -58,7 +58,7 @@ export function BoxCard(
   const own = kind === 'more' ? undefined : kind === 'multiplexor' ? stream?.instances.at(-1) : instances[0]
   const queueText = (side: QueueSide): string => {
     const { bytes, full } = queueOf(instances, side)
-    return `${countText(meter.messages(instances, side))} messages/s, ${bytesText(bytes)} wait${full ? ', full' : ''}`
+    return `${counted(meter.messages(instances, side), 'message')}/s, ${bytesText(bytes)} queued${full ? ', full' : ''}`
   }
   const facts: Fact[] = [
     ['Error', kind === 'more' ? '' : (stream?.error ?? '')],
@@ -114,8 +114,8 @@ export function JointCard(
     <Card title={titled(jointName(joint))} note={note}>
       <Facts
         facts={[
-          ['Down', `${countText(rates.write)} messages/s`],
-          ['Up', `${countText(rates.read)} messages/s`],
+          ['Down', `${counted(rates.write, 'message')}/s`],
+          ['Up', `${counted(rates.read, 'message')}/s`],
         ]}
       />
       {canAct && (

@@ -5,12 +5,11 @@ import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { PlumbingAnswer } from '../../timeline/answers.ts'
 import { Canvas } from '../canvas/canvas.tsx'
 import type { Spot } from '../canvas/geometry.ts'
-import { isMoving } from '../canvas/motion.ts'
 import { closeCard, elementOf, focusedSpot, openedSpot } from '../canvas/spots.ts'
-import { countText } from '../format.ts'
+import { counted } from '../format.ts'
 import { nodeId } from '../map/layout.ts'
 import { answerTo } from '../server.ts'
-import { isRunning, lab, now, plumbed, selected } from '../state.ts'
+import { isMoving, isRunning, lab, now, POLL_MS, plumbed, selected } from '../state.ts'
 import { CaptureBar } from './capture.tsx'
 import { BoxCard, JointCard } from './cards.tsx'
 import { layOutPlumbing } from './layout.ts'
@@ -20,7 +19,7 @@ import { Box, JointKnob, Pipes } from './shapes.tsx'
 const answer = answerTo<PlumbingAnswer>(
   'plumbing',
   () => (plumbed.value === null ? null : { node: plumbed.value, at: selected.value ?? undefined }),
-  () => isRunning.value && selected.value === null,
+  () => (selected.value === null ? POLL_MS : null),
 )
 
 /** Key of the stream that the user chose last. It is not collapsed. */
@@ -94,7 +93,7 @@ function Drawing({
           Copied since its start: <b>{copiesText(entry.copied) || 'nothing'}</b>
         </span>
         {entry.isEstimate && <span>The node is busy, so the figures of boxes and joints are estimates.</span>}
-        {entry.more > 0 && <span>{countText(entry.more)} further streams are not listed.</span>}
+        {entry.more > 0 && <span>Not listed: {counted(entry.more, 'further stream')}</span>}
       </p>
     </>
   )

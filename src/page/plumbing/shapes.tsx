@@ -2,6 +2,7 @@
 import type { VNode } from 'preact'
 import { flowClass, flowLevel } from '../canvas/flow.ts'
 import { clipped } from '../canvas/geometry.ts'
+import { Label } from '../canvas/label.tsx'
 import { useSpot } from '../canvas/spots.ts'
 import { bytesText } from '../format.ts'
 import { lab } from '../state.ts'
@@ -73,16 +74,16 @@ export function Box({ box }: { readonly box: PlumbingBox }): VNode {
       {SIDES.map(side => (
         <Gauge key={side} box={box} side={side} />
       ))}
-      <text class={name.length > 10 ? 'name long' : 'name'} y={-2 - lift}>
+      <Label class={name.length > 10 ? 'name long' : 'name'} y={-2 - lift}>
         {clipped(name, 15)}
-      </text>
-      <text class={alarm === '' ? '' : 'alarm'} y={12 - lift * 1.3}>
+      </Label>
+      <Label class={alarm === '' ? '' : 'alarm'} y={12 - lift * 1.3}>
         {clipped(alarm || (queued > 0 ? `${bytesText(queued)} wait` : what), 16)}
-      </text>
+      </Label>
       {copied > 0 && (
-        <text class="copies" y="16.5">
+        <Label class="copies" y="16.5">
           {`copied ${bytesText(copied)}`}
-        </text>
+        </Label>
       )}
     </g>
   )
@@ -118,9 +119,9 @@ export function Pipes({
           <g key={side} class={`pipe ${side}`}>
             <path d={`${path}m-3.5 ${sign * 6}l3.5 ${-sign * 5}l3.5 ${sign * 5}`} />
             {rates[side] > 0 && <path class={flowClass(flowLevel(rates[side]))} d={path} />}
-            <text x={x + sign * (PIPE + 6)} y={y + 4}>
+            <Label x={x + sign * (PIPE + 6)} y={y + 4}>
               {rates[side] > 0 ? rateText(rates[side]) : ''}
-            </text>
+            </Label>
           </g>
         )
       })}

@@ -2,48 +2,60 @@
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { PlacedEvent } from '../../timeline/answers.ts'
-import { elementIdOf } from './card.tsx'
+import { type ArrowPoint, type CardBox, routeOf } from './route.ts'
 
-type Point = readonly [x: number, y: number]
-
-/** The line and the head of an arrow, as paths. */
-function arrow([fromX, fromY]: Point, [x, y]: Point, size: number): [line: string, head: string] {
+/** The line and the head of an arrow, as paths. The line's corners are round. */
+function arrow(way: readonly ArrowPoint[], size: number): [line: string, head: string] {
+  const toward = ([x, y]: ArrowPoint, [toX, toY]: ArrowPoint): string => {
+    const share = Math.min(0.5, size / (Math.hypot(toX - x, toY - y) || 1))
+    return `${x + (toX - x) * share} ${y + (toY - y) * share}`
+  }
+  const corners = way
+    .slice(1, -1)
+    .map((point, at) => `L${toward(point, way[at]!)}Q${point} ${toward(point, way[at + 2]!)}`)
+  const [[fromX, fromY], [x, y]] = [way.at(-2)!, way.at(-1)!]
   const angle = Math.atan2(y - fromY, x - fromX)
   const barb = (turn: number): string =>
     `${x - size * Math.cos(angle + turn)} ${y - size * Math.sin(angle + turn)}`
-  return [`M${fromX} ${fromY}L${barb(0)}`, `M${x} ${y}L${barb(0.4)}L${barb(-0.4)}z`]
+  return [`M${way[0]}${corners.join('')}L${barb(0)}`, `M${x} ${y}L${barb(0.4)}L${barb(-0.4)}z`]
 }
 
-const middleOf = (element: HTMLElement): number => element.offsetLeft + element.offsetWidth / 2
+function boxOf({ offsetLeft: left, offsetTop: top, offsetWidth, offsetHeight }: HTMLElement): CardBox {
+  return { left, top, right: left + offsetWidth, bottom: top + offsetHeight }
+}
 
 interface ArrowsProps {
   readonly events: readonly PlacedEvent[]
   readonly lanes: readonly string[]
   /** Where packets are shown, the arrows between steps of protocols would draw each message twice. */
   readonly hasPackets: boolean
+  /** False where cards are small signs, which an arrow can pass without hiding a word. */
+  readonly avoidsCards: boolean
 }
 
-function draw(svg: SVGSVGElement, { events, lanes, hasPackets }: ArrowsProps): void {
-  const lifelines = svg.parentElement!.querySelectorAll<HTMLElement>('.lifeline')
+function draw(svg: SVGSVGElement, { events, lanes, hasPackets, avoidsCards }: ArrowsProps): void {
+  const diagram = svg.parentElement!
+  const start = diagram.querySelector<HTMLElement>('.gutter')!.offsetWidth
+  const laneWidth = (diagram.offsetWidth - start) / lanes.length
+  const middleOf = (lane: string): number => start + (lanes.indexOf(lane) + 0.5) * laneWidth
   const em = Number.parseFloat(getComputedStyle(svg).fontSize)
+  const cards = diagram.querySelectorAll<HTMLElement>('.event:not(.across)')
+  const boxes = new Map([...cards].map(card => [Number(card.dataset['id']), boxOf(card)]))
+  const obstacles = avoidsCards ? [...boxes.values()] : []
+  const selectedId = events.find(({ relation }) => relation === 'selected')?.id
   // The line and the heads of plain arrows, then those of the selected event.
   const paths = ['', '', '', '']
-  for (const { id, kind, from, relation } of events) {
-    if (from === undefined || (hasPackets && kind !== 'packet')) continue
-    const card = document.getElementById(elementIdOf(id))!
-    const sender = document.getElementById(elementIdOf(from.id))
-    const source = sender ?? lifelines[lanes.indexOf(from.lane)]
-    if (source === undefined) continue
+  for (const { id, lane, kind, from } of events) {
+    const top = boxes.get(id)?.top
+    if (top === undefined || from === undefined || !lanes.includes(from.lane)) continue
+    if (hasPackets && kind !== 'packet') continue
     // The arrow of a sender that is not shown starts at its lane, just above the receiver.
-    const y = sender === null ? card.offsetTop - 0.8 * em : sender.offsetTop + sender.offsetHeight + 1
-    const [line, head] = arrow(
-      [middleOf(source), y],
-      [middleOf(card), card.offsetTop - (relation === 'selected' ? 0.5 : 0.25) * em],
-      0.6 * em,
-    )
-    const at = relation === 'selected' || sender?.dataset['relation'] === 'selected' ? 2 : 0
+    const [x, y] = [middleOf(from.lane), (boxes.get(from.id)?.bottom ?? top - 0.9 * em) + 1]
+    const end: ArrowPoint = [middleOf(lane), top - (id === selectedId ? 0.5 : 0.25) * em]
+    const [line, head] = arrow(routeOf([x, y], end, obstacles), 0.6 * em)
+    const at = id === selectedId || from.id === selectedId ? 2 : 0
     paths[at] += line
-    paths[at + 1] += `${head}M${middleOf(source) - 2} ${y}a2 2 0 1 0 0-.1z`
+    paths[at + 1] += `${head}M${x - 2} ${y}a2 2 0 1 0 0-.1z`
   }
   for (const [at, path] of paths.entries()) svg.children[at]!.setAttribute('d', path)
 }

@@ -2,6 +2,7 @@
 import { Component, type VNode } from 'preact'
 import { LAB_LANE, type PlacedEvent, type ShownEvent } from '../../timeline/answers.ts'
 import { secondsText } from '../format.ts'
+import type { CardRoom } from './grid.ts'
 import { KINDS, Sign } from './kinds.tsx'
 
 const RELATION_TEXTS = {
@@ -42,17 +43,24 @@ interface CardProps {
   /** Line and column of the grid. Column 0 reaches across all lanes. */
   readonly line: number
   readonly column: number
+  readonly room: CardRoom
 }
 
 export class Card extends Component<CardProps> {
   /** Each answer brings new objects for events that are drawn already. */
-  override shouldComponentUpdate({ event, line, column }: CardProps): boolean {
+  override shouldComponentUpdate({ event, line, column, room }: CardProps): boolean {
     const { props } = this
     const isSame = event.relation === props.event.relation && event.isLost === props.event.isLost
-    return !isSame || event.text !== props.event.text || line !== props.line || column !== props.column
+    return (
+      !isSame ||
+      event.text !== props.event.text ||
+      line !== props.line ||
+      column !== props.column ||
+      room !== props.room
+    )
   }
 
-  override render({ event, line, column }: CardProps): VNode {
+  override render({ event, line, column, room }: CardProps): VNode {
     const { id, lane, kind, text, seconds, relation, from, isLost } = event
     const spoken = [
       `${laneText(lane)}, ${secondsText(seconds)}, ${kind}: ${text}`,
@@ -71,6 +79,7 @@ export class Card extends Component<CardProps> {
         aria-label={spoken.filter(Boolean).join(', ')}
         aria-selected={relation === 'selected'}
         data-id={id}
+        data-room={room}
         data-kind={kind}
         data-tone={toneOf(event)}
         data-role={event.role}

@@ -31,3 +31,13 @@ export function linesOf(events: readonly PlacedEvent[]): PlacedEvent[][] {
   }
   return lines
 }
+
+export type CardRoom = 'left' | 'right' | 'both' | undefined
+
+/** The sides of a lane on which the next one has no event in a line. @param lane - -1 for none */
+export function roomOf(lane: number, lanes: readonly string[], line: readonly PlacedEvent[]): CardRoom {
+  const [left, right] = [lane - 1, lane + 1].map(
+    at => lane >= 0 && at in lanes && !line.some(one => one.lane === lanes[at]),
+  )
+  return left && right ? 'both' : left ? 'left' : right ? 'right' : undefined
+}

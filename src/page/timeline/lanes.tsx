@@ -1,29 +1,43 @@
 /** The space-time diagram: a lane for each node, in which time runs down. */
+import { computed, useSignal } from '@preact/signals'
 import type { VNode } from 'preact'
-import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
+import { useLayoutEffect, useMemo } from 'preact/hooks'
 import type { PlacedEvent, RowsAnswer } from '../../timeline/answers.ts'
 import { filter, lab, now } from '../state.ts'
 import { Arrows } from './arrows.tsx'
 import { Card, elementIdOf, laneText } from './card.tsx'
-import { lanesOf, linesOf } from './grid.ts'
+import { lanesOf, linesOf, roomOf } from './grid.ts'
 import { idsInLines, SPARE_LINES } from './in-view.ts'
 import { isPointedAt, isScrolledAway, loadAround } from './position.ts'
 import { Scrolling } from './scrolling.ts'
 import { choose } from './steps.ts'
 
-/** Most lanes that are squeezed into the panel. More are wider, and scroll. */
-const SQUEEZED_MAX = 5
-/** Most lanes in which events show their words. More are narrow, and each line has a caption. */
+/** Most lanes whose cards stay within them. */
+const ROOMY_MAX = 4
+/** Most lanes in which events show their words. With more, each line has a caption, and only the lines in view have lanes. */
 const WORDY_MAX = 8
+/** Most lanes whose names are not turned on their side. */
+const UPRIGHT_MAX = 12
 
-const formOf = (laneCount: number): 'squeezed' | 'wide' | 'crowded' =>
-  laneCount > WORDY_MAX ? 'crowded' : laneCount > SQUEEZED_MAX ? 'wide' : 'squeezed'
+const formOf = (laneCount: number): 'roomy' | 'narrow' | 'crowded' =>
+  laneCount > WORDY_MAX ? 'crowded' : laneCount > ROOMY_MAX ? 'narrow' : 'roomy'
+
+/** As a custom property, the number of lanes would make the browser compute the style of each card again. */
+const columnsOf = ({ length }: readonly string[]): { readonly gridTemplateColumns: string } => ({
+  gridTemplateColumns: `var(--gutter) repeat(${Math.max(1, length)}, minmax(0, 1fr))`,
+})
+
+const chosenNodes = computed(() => filter.value.nodes)
 
 /** The lanes' names, with each node's state at the selected event. */
 function Heads({ lanes }: { readonly lanes: readonly string[] }): VNode {
   const nodes = now.value?.moment.nodes ?? {}
   return (
-    <div class="heads" aria-hidden="true">
+    <div
+      class={lanes.length > UPRIGHT_MAX ? 'heads turned' : 'heads'}
+      aria-hidden="true"
+      style={columnsOf(lanes)}
+    >
       <span class="corner">seconds</span>
       {lanes.map(name => {
         const { state = 'runs', roles = {} } = nodes[name] ?? {}
@@ -39,34 +53,35 @@ function Heads({ lanes }: { readonly lanes: readonly string[] }): VNode {
   )
 }
 
-/** The words of a line's most notable event. */
-function Caption({ events }: { readonly events: readonly PlacedEvent[] }): VNode {
-  const { id, lane, text, relation } =
+interface TimeProps {
+  readonly events: readonly PlacedEvent[]
+  readonly line: number
+}
+
+/** The time and the words of a line's most notable event. */
+function Caption({ events, line }: TimeProps): VNode {
+  const { id, lane, text, seconds, relation } =
     events.find(one => one.relation === 'selected') ?? events.find(one => one.kind !== 'packet') ?? events[0]!
   return (
-    <span class={relation === 'selected' ? 'caption chosen' : 'caption'} data-id={id} title={text}>
-      <span>
-        <b>{laneText(lane)}</b> {text}
+    <span class="time" aria-hidden="true" style={{ gridRow: `${line}` }}>
+      {seconds.toFixed(3).padStart(6, '\u2007')}
+      <span class={relation === 'selected' ? 'caption chosen' : 'caption'} data-id={id} title={text}>
+        <span>
+          <b>{laneText(lane)}</b> {text}
+        </span>
+        {events.length > 1 && <small>+{events.length - 1}</small>}
       </span>
-      {events.length > 1 && <small>+{events.length - 1}</small>}
     </span>
   )
 }
 
-interface TimeProps {
-  readonly events: readonly PlacedEvent[]
-  readonly line: number
-  readonly hasCaption: boolean
-}
-
-/** The time of a line: that of its earliest event, and that of its latest if they differ and there is room. */
-function Time({ events, line, hasCaption }: TimeProps): VNode {
+/** The time of a line: that of its earliest event, and that of its latest if they differ. */
+function Time({ events, line }: TimeProps): VNode {
   const times = events.map(({ seconds }) => seconds)
   const [from, to] = [Math.min(...times).toFixed(3), Math.max(...times).toFixed(3)]
   return (
     <span class="time" aria-hidden="true" style={{ gridRow: `${line}` }}>
-      {from === to || hasCaption ? from : `${from}\nto ${to}`}
-      {hasCaption && <Caption events={events} />}
+      {from === to ? from : `${from}\nto ${to}`}
     </span>
   )
 }
@@ -91,24 +106,27 @@ function chooseClicked({ target }: MouseEvent): void {
 /** @param answer - with at least one event */
 export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
   const { events, hasEarlier, hasLater } = answer
-  const lanes = lanesOf(lab.outline.nodes, filter.value.nodes, events)
-  const lines = linesOf(events)
-  const form = formOf(lanes.length)
+  const chosen = chosenNodes.value
+  const lines = useMemo(() => linesOf(events), [events])
+  const form = formOf(lanesOf(lab.outline.nodes, chosen, events).length)
+  const Margin = form === 'crowded' ? Caption : Time
   const active = events.find(({ relation }) => relation === 'selected')
   const hasPackets = events.some(({ kind, relation }) => kind === 'packet' && relation !== 'selected')
   const scrolling = useMemo(() => new Scrolling(), [])
-  const [inView, setInView] = useState<ReadonlySet<number>>(new Set())
+  const inView = useSignal<ReadonlySet<number>>(new Set())
   const isDrawn = (event: PlacedEvent): boolean =>
-    form !== 'crowded' || event === active || inView.has(event.id)
+    form !== 'crowded' || event === active || inView.value.has(event.id)
+  const drawn = events.filter(isDrawn)
+  const lanes = lanesOf(lab.outline.nodes, chosen, drawn)
   scrolling.onMoved = () => {
     if (form !== 'crowded') return
     const [first, last] = scrolling.linesInView()
-    if ([...idsInLines(lines, first - 1, last + 1)].some(id => !inView.has(id)))
-      setInView(idsInLines(lines, first - SPARE_LINES, last + SPARE_LINES))
+    if ([...idsInLines(lines, first - 1, last + 1)].some(id => !inView.value.has(id)))
+      inView.value = idsInLines(lines, first - SPARE_LINES, last + SPARE_LINES)
   }
   // Drawing the lines that came into view moves nothing.
-  useMemo(() => scrolling.remember(), [answer, filter.value])
-  useLayoutEffect(() => scrolling.restore(), [answer, filter.value])
+  useMemo(() => scrolling.remember(), [answer, chosen])
+  useLayoutEffect(() => scrolling.restore(), [answer, chosen])
   useLayoutEffect(() => {
     const observer = new ResizeObserver(() => scrolling.resized())
     observer.observe(scrolling.box!)
@@ -125,7 +143,10 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
       onPointerMove={() => (isPointedAt.value = true)}
       onPointerLeave={() => (isPointedAt.value = false)}
     >
-      <div class={`sheet ${form}`} style={{ '--lanes': `${Math.max(1, lanes.length)}` }}>
+      <div
+        class={`sheet ${form}`}
+        style={{ minWidth: `calc(var(--gutter) + ${lanes.length} * var(--lane))` }}
+      >
         <Heads lanes={lanes} />
         {hasEarlier && <More label="Earlier events" around={events[0]!.id} />}
         {/* biome-ignore lint/a11y/useKeyWithClickEvents: `stepByKey` has the keys */}
@@ -135,26 +156,32 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
           tabIndex={0}
           aria-label="Events, oldest first"
           aria-activedescendant={active && elementIdOf(active.id)}
-          style={{ gridTemplateRows: `repeat(${lines.length}, var(--row, auto)) 1fr` }}
+          style={{ ...columnsOf(lanes), gridTemplateRows: `repeat(${lines.length}, var(--row, auto)) 1fr` }}
           onClick={chooseClicked}
         >
           <span class="gutter" aria-hidden="true" />
-          {lanes.map((name, at) => (
-            <span key={name} class="lifeline" aria-hidden="true" style={{ gridColumn: `${at + 2}` }} />
-          ))}
-          <Arrows events={events.filter(isDrawn)} hasPackets={hasPackets} lanes={lanes} />
+          <svg
+            class="lifelines"
+            aria-hidden="true"
+            viewBox={`0 0 ${lanes.length} 1`}
+            preserveAspectRatio="none"
+          >
+            <path d={lanes.map((_, at) => `M${at + 0.5} 0v1`).join('')} />
+          </svg>
+          <Arrows events={drawn} hasPackets={hasPackets} avoidsCards={form !== 'crowded'} lanes={lanes} />
           {lines.flatMap((inLine, at) => [
-            inLine.some(isDrawn) && (
-              <Time
-                key={`time ${inLine[0]!.id}`}
-                events={inLine}
-                line={at + 1}
-                hasCaption={form === 'crowded'}
-              />
-            ),
+            inLine.some(isDrawn) && <Margin key={`time ${inLine[0]!.id}`} events={inLine} line={at + 1} />,
             ...inLine.filter(isDrawn).map(event => {
               const lane = lanes.indexOf(event.lane)
-              return <Card key={event.id} event={event} line={at + 1} column={lane < 0 ? 0 : lane + 2} />
+              return (
+                <Card
+                  key={event.id}
+                  event={event}
+                  line={at + 1}
+                  column={lane < 0 ? 0 : lane + 2}
+                  room={form === 'narrow' ? roomOf(lane, lanes, inLine) : undefined}
+                />
+              )
             }),
           ])}
         </div>

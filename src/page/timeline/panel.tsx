@@ -66,13 +66,16 @@ function Legend(): VNode {
     return (
       <p class="legend">
         <span data-relation="before">
-          <b>Before:</b> may have led to it
+          <b>Before</b>
+          <i>: may have led to it</i>
         </span>
         <span data-relation="after">
-          <b>After:</b> may follow from it
+          <b>After</b>
+          <i>: may follow from it</i>
         </span>
         <span data-relation="beside">
-          <b>Beside:</b> no message orders the two
+          <b>Beside</b>
+          <i>: no message orders the two</i>
         </span>
       </p>
     )
@@ -84,7 +87,13 @@ function Legend(): VNode {
           : 'Holding still while you point here. The lab goes on.'}
       </p>
     )
-  return <p class="legend">Time runs down. Arrows are messages. Click an event to see why it happened.</p>
+  return (
+    <p class="legend">
+      <span>
+        Time runs down. Arrows are messages. <i>Click an event to see why it happened.</i>
+      </span>
+    </p>
+  )
 }
 
 export function TimelinePanel(): VNode {

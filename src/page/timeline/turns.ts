@@ -13,8 +13,8 @@ export const TURNS: EventFilter = { kinds: ['fault', 'election'] }
 /** The newest events of a filter, asked for again with each second of the lab. */
 const newest = (filter: EventFilter): ReadonlySignal<RowsAnswer | null> =>
   answerTo<RowsAnswer>('rows', () => {
-    void [labSeconds.value, presentKinds.value, isRunning.value]
-    return filter
+    void [labSeconds.value, isRunning.value]
+    return presentKinds.value.length === 0 ? null : filter
   })
 
 export const turns = newest(TURNS)

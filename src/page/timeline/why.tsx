@@ -143,6 +143,8 @@ export function WhyPanel(): VNode {
   const answer = why.value
   const body = useRef<HTMLDivElement>(null)
   const hadFocus = body.current?.parentElement?.contains(document.activeElement) ?? false
+  // A screen reader reads the active event of the lanes by itself.
+  const isQuiet = isPlaying.value || document.activeElement?.matches('.diagram')
   const shownId = answer?.event.id
   useLayoutEffect(() => {
     const panel = body.current!.parentElement!
@@ -151,10 +153,10 @@ export function WhyPanel(): VNode {
     if (hadFocus && !panel.contains(document.activeElement)) body.current!.focus({ preventScroll: true })
   }, [shownId])
   return (
-    <section class="panel why" aria-label="Why">
+    <section class={answer === null ? 'panel why idle' : 'panel why'} aria-label="Why">
       <div class="bar">
         <h2>Why</h2>
-        <div class="subject" aria-live={isPlaying.value ? 'off' : 'polite'}>
+        <div class="subject" aria-live={isQuiet ? 'off' : 'polite'}>
           {answer !== null && <Line event={answer.event} />}
         </div>
         {trail.value.length > 1 && (

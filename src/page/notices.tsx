@@ -1,0 +1,68 @@
+/** Failed actions, a lost connection, events that were left out, and the findings of checkers. */
+import { signal } from '@preact/signals'
+import type { VNode } from 'preact'
+import type { ShownEvent } from '../timeline/answers.ts'
+import { counted } from './format.ts'
+import { isConnected, problem } from './server.ts'
+import { now, selected } from './state.ts'
+import { latestLeader } from './timeline/turns.ts'
+
+/** Most problems that are shown at a time. */
+const PROBLEMS_MAX = 3
+
+/** Ids of the newest problem and the newest good finding that the user has dismissed. Older ones go with them. */
+const dismissed = { bad: signal(-1), good: signal(-1) }
+const kindOf = ({ isProblem }: ShownEvent): 'bad' | 'good' => (isProblem ? 'bad' : 'good')
+
+const Dismiss = ({ run }: { readonly run: () => void }): VNode => (
+  <button type="button" class="dismiss" aria-label="Dismiss" title="Dismiss" onClick={run}>
+    ×
+  </button>
+)
+
+function Finding({ finding }: { readonly finding: ShownEvent }): VNode {
+  const kind = kindOf(finding)
+  return (
+    <p class={kind}>
+      <span>{finding.text}</span>
+      <button type="button" onClick={() => (selected.value = finding.id)}>
+        Show
+      </button>
+      <Dismiss run={() => (dismissed[kind].value = finding.id)} />
+    </p>
+  )
+}
+
+export function Notices(): VNode {
+  const leftOut = now.value?.extent.leftOut ?? 0
+  const findings = (now.value?.findings ?? []).filter(one => one.id > dismissed[kindOf(one)].value)
+  const problems = findings.filter(({ isProblem }) => isProblem)
+  const leader = latestLeader.value
+  return (
+    <aside class="notices" aria-label="Notices">
+      <div role="alert">
+        {!isConnected.value && (
+          <p class="bad">The server does not answer. Start the command again, and load its page.</p>
+        )}
+        {problem.value !== null && (
+          <p class="bad">
+            <span>{problem.value}</span>
+            <Dismiss run={() => (problem.value = null)} />
+          </p>
+        )}
+      </div>
+      {leftOut > 0 && (
+        <p class="warn" id="left-out">
+          {counted(leftOut, 'event')} {leftOut === 1 ? 'was' : 'were'} left out, because events came too fast.
+          The rates count all.
+        </p>
+      )}
+      {(problems.length > 0 ? problems.slice(0, PROBLEMS_MAX) : findings.slice(-1)).map(finding => (
+        <Finding key={finding.id} finding={finding} />
+      ))}
+      <span class="spoken" role="status">
+        {leader && `${leader.lane} ${leader.text}`}
+      </span>
+    </aside>
+  )
+}
