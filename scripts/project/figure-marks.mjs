@@ -4,11 +4,12 @@
 //
 // names a kind, a scenario, an arm and a figure, and is followed by the median; with one more arm behind, by the ratio to that arm.
 // A mark alone on its line is followed by whole lines: `limits` (what each run had to show), `commands`, `runs` (when and where),
-// the name of a kind (all its tables), or a kind and one of its tables: `modules calls`, and `copies throughput` of the report of bench copies.
+// `page` (the times of scripts/time-page), the name of a kind (all its tables), or a kind and one of its tables: `modules calls`, and `copies throughput` of the report of bench copies.
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PLAN } from './figures-plan.mjs'
+import { pageTable } from './page-times.mjs'
 
 /**
  * @typedef {typeof import('../../src/bench/documents.ts')} Bench
@@ -113,6 +114,7 @@ function figureOf(bench, saved, path) {
 function blockOf(bench, saved, name) {
   if (name === 'limits') return bench.markdownTable(limitsTable(bench, saved))
   if (name === 'runs') return bench.markdownTable(runsTable(saved))
+  if (name === 'page') return pageTable(bench)
   if (name === 'commands')
     return [
       '```sh',
