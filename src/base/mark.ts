@@ -3,6 +3,7 @@
 export const MARK_KINDS = [
   'election',
   'vote',
+  'member',
   'entry',
   'lease',
   'transaction',
@@ -10,10 +11,14 @@ export const MARK_KINDS = [
   'call',
   'trust',
   'service',
+  'link',
   'log',
 ] as const
 
 export type MarkKind = (typeof MARK_KINDS)[number]
+
+/** First word of the name of a mark with which a link holds back the packet that its node has just sent. */
+export const HELD_NAME = 'held'
 
 export interface Mark {
   readonly kind: MarkKind
@@ -24,7 +29,8 @@ export interface Mark {
   /** A name by which later marks, on any node, refer to this one. */
   readonly name?: string
   /**
-   * Names of the marks that caused this one. Each means the latest mark of that name. At most one is of another node,
+   * Names of the marks that caused this one. Each means the latest mark of that name whose news can have
+   * arrived. At most one is of another node,
    * and only if a message brought its news.
    */
   readonly because?: readonly string[]
@@ -32,6 +38,8 @@ export interface Mark {
   readonly misses?: string
   /** The node's role from now on, as the map shows it: `['store', 'leader']`. Null ends the role. */
   readonly role?: readonly [part: string, role: string | null]
+  /** The term for which the node has that role. Of two leaders, the one with the lower term is outdated. */
+  readonly term?: number
 }
 
 export interface MarkWatcher {

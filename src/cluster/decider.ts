@@ -127,7 +127,8 @@ export class Decider {
       this.resignedAt = viewRevision
     const { watcher } = this.place.time
     if (next !== null) watcher?.mark(proposalMark(cluster, next, incarnation))
-    if (watcher != null) for (const change of changes) watcher.mark(assignmentMark(change, (next ?? view)!))
+    if (watcher != null)
+      for (const change of changes) watcher.mark(assignmentMark(cluster, change, (next ?? view)!))
     const { result } = await doIf(this.seat.store, [unchanged(keys.view, viewRevision)], operations)
     return result.succeeded
   }

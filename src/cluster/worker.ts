@@ -5,6 +5,7 @@ import type { LeaseTime } from '../store/lease/lease.ts'
 import type { Operation } from '../store/protocol/store-types.ts'
 import { Again } from './again.ts'
 import type { Cluster, KnownPiece } from './cluster.ts'
+import { startMark } from './marks.ts'
 import { pieceXdr } from './member-types.ts'
 import { Piece } from './piece.ts'
 import type { MemberSeat } from './seat.ts'
@@ -91,7 +92,7 @@ export class PieceWorker {
     }
     running.set(key, run)
     const { time } = this.place
-    time.watcher?.mark({ kind: 'job', text: `starts the piece ${key}`, key })
+    time.watcher?.mark(startMark(key, number))
     void this.run(run, program).then(() => {
       time.watcher?.mark({
         kind: 'job',

@@ -97,6 +97,8 @@ export interface NodeState extends Rates {
   readonly state: 'runs' | 'paused' | 'dead'
   /** Roles by part: `{store: 'leader'}`. */
   readonly roles: Readonly<Record<string, string>>
+  /** The term in which the node leads, if it reports one. */
+  readonly term?: number
   /** The nodes that it pings because of an event; absent for none. */
   readonly pings?: readonly string[]
 }

@@ -24,6 +24,7 @@ interface RoleCondition extends Period {
   readonly kind: 'role'
   readonly part: string
   readonly role: string
+  readonly term: number | undefined
 }
 
 interface PingCondition extends Period {
@@ -86,11 +87,19 @@ export class Conditions {
     if (ended !== undefined || isMended) this.end(id, key)
   }
 
-  addRole(id: number, node: string, [part, role]: NonNullable<MarkEntry['role']>): void {
+  addRole(id: number, node: string, [part, role]: NonNullable<MarkEntry['role']>, term?: number): void {
     const key = keyOf('role', node, part)
     if (role === null) this.end(id, key)
     else
-      this.begin(key, { kind: 'role', target: node, part, role, from: id, until: Number.POSITIVE_INFINITY })
+      this.begin(key, {
+        kind: 'role',
+        target: node,
+        part,
+        role,
+        term,
+        from: id,
+        until: Number.POSITIVE_INFINITY,
+      })
   }
 
   /** The conditions that are in force right after an event, by their beginnings. */

@@ -11,7 +11,9 @@ import {
   SENT,
 } from './event-table.ts'
 import type { Lanes } from './lanes.ts'
+import { isArpReply } from './packet/arp.ts'
 import { dissect } from './packet/dissect.ts'
+import { ARP } from './packet/head.ts'
 import type { PacketFieldList, PayloadWords } from './packet/words.ts'
 import type { PacketLog } from './packet-log.ts'
 
@@ -87,6 +89,11 @@ export class Describer {
     const head = table.headAt(place)
     const [from, to] = [lanes.nameOf(head.source), lanes.nameOf(head.destination)]
     const { summary } = this.dissectAt(place)
+    // A request is for all on the link, and one that probes has no source.
+    if (head.protocol === ARP && !isArpReply(head)) {
+      const sender = table.senderOf(place)
+      return table.has(place, SENT) ? summary : `from ${sender < 0 ? from : this.laneAt(sender)}: ${summary}`
+    }
     if (table.has(place, PASSED_ON)) return `to ${to}, from ${from}: ${summary}`
     if (table.has(place, SENT)) return `to ${to}${table.has(place, REPEATED) ? ' again' : ''}: ${summary}`
     return `from ${from}${to === this.laneAt(place) ? '' : `, for ${to}`}: ${summary}`

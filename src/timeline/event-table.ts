@@ -9,6 +9,9 @@ import { PacketHead } from './packet/head.ts'
 import { TextNumbers } from './text-numbers.ts'
 
 export const EVENT_KINDS: readonly EventKind[] = [...MARK_KINDS, 'packet', 'fault', 'finding', 'gap']
+export const CALL = EVENT_KINDS.indexOf('call')
+export const LINK = EVENT_KINDS.indexOf('link')
+/** The kinds before this one are those of marks. */
 export const PACKET = EVENT_KINDS.indexOf('packet')
 export const FAULT = EVENT_KINDS.indexOf('fault')
 export const GAP = EVENT_KINDS.indexOf('gap')
@@ -38,6 +41,7 @@ export const HAS_PAYLOAD = 64
 
 /** An event other than a packet. `causes` has the ids of the marks that its `because` names. */
 export type KeptEntry = Exclude<EventEntry, PacketEntry> & { readonly causes?: readonly number[] }
+export type KeptMark = Extract<KeptEntry, { readonly type: 'mark' }>
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
@@ -65,6 +69,8 @@ const makeColumns = (room: number) => ({
   peer: new Uint16Array(room),
   /** Distance from a reply to its remote procedure call. */
   call: new Int32Array(room),
+  /** Distance from a packet that is passed on to a sending of the node that made it: its own, or a later one. */
+  origin: new Int32Array(room),
   /** Distances to the previous sending with the same hash, and to that with sequence numbers of the same flow. */
   sameHash: new Int32Array(room),
   sameFlow: new Int32Array(room),
@@ -137,6 +143,11 @@ export class EventTable {
   /** @returns null for a packet */
   entryAt(place: number): KeptEntry | null {
     return this.columns.kind[place] === PACKET ? null : JSON.parse(decoder.decode(this.bodyAt(place)))
+  }
+
+  /** @returns null for another event, and for the place -1 */
+  markAt(place: number): KeptMark | null {
+    return this.columns.kind[place]! < PACKET ? (this.entryAt(place) as KeptMark) : null
   }
 
   private noteKind(place: number): void {

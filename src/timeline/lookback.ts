@@ -1,4 +1,4 @@
-/** Searches among the events before one. All searches for one question share a bound. */
+/** Searches among the events around one. All searches for one question share a bound. */
 import { type EventTable, HAS_PAYLOAD, PACKET, SENT } from './event-table.ts'
 import { isSamePacket } from './sendings.ts'
 
@@ -34,10 +34,27 @@ export class Lookback {
     return place >= 0 && us[place]! >= sinceUs ? place : -1
   }
 
+  /** As {@link latest}, with a dear test, which at most `count` candidates take. */
+  read(before: number, after: number, isCandidate: PlaceTest, test: PlaceTest, count: number): number {
+    let left = count
+    const place = this.latest(before, after, at => isCandidate(at) && (--left < 0 || test(at)))
+    return left < 0 ? -1 : place
+  }
+
+  /** The first place after one that passes a test, up to a time; -1 for none. */
+  next(after: number, untilUs: number, test: PlaceTest): number {
+    const { columns, length } = this.table
+    const end = Math.min(length, after + 1 + Math.min(SEARCH_STEPS_MAX, this.stepsLeft))
+    let place = after + 1
+    while (place < end && columns.us[place]! <= untilUs && !test(place)) place++
+    this.stepsLeft -= place - after - 1
+    return place < end && columns.us[place]! <= untilUs ? place : -1
+  }
+
   /** All places between two others that pass a test, the latest first. */
-  all(before: number, after: number, test: PlaceTest): number[] {
+  all(before: number, after: number, test: PlaceTest, most = FOUND_MAX): number[] {
     const places: number[] = []
-    this.latest(before, after, place => test(place) && places.push(place) === FOUND_MAX)
+    this.latest(before, after, place => test(place) && places.push(place) === most)
     return places
   }
 

@@ -28,14 +28,16 @@ export function momentOf(
     return pings.length === 0 ? {} : { pings }
   }
 
-  const nodeState = (name: string): NodeState => ({
-    ...ratesOf(name),
-    ...pingsOf(name),
-    state: faultOf('dead', name) ? 'dead' : faultOf('paused', name) ? 'paused' : 'runs',
-    roles: Object.fromEntries(
-      (byTarget.get(name) ?? []).flatMap(one => (one.kind === 'role' ? [[one.part, one.role]] : [])),
-    ),
-  })
+  const nodeState = (name: string): NodeState => {
+    const roles = (byTarget.get(name) ?? []).filter(one => one.kind === 'role')
+    const term = roles.find(one => one.term !== undefined)?.term
+    return {
+      ...ratesOf(name),
+      state: faultOf('dead', name) ? 'dead' : faultOf('paused', name) ? 'paused' : 'runs',
+      roles: Object.fromEntries(roles.map(({ part, role }) => [part, role])),
+      ...(term !== undefined && { term }),
+    }
+  }
 
   const linkState = ({ name, kind, ends }: OutlineLink): LinkState => {
     const [cut, impairing] = [faultOf('cut', name), faultOf('impair', name)]

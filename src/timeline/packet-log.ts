@@ -4,6 +4,7 @@ import type { Outline, PacketEntry } from './entries.ts'
 import {
   BARE_ACK,
   type EventTable,
+  follow,
   HAS_PAYLOAD,
   MAY_HAVE_ARRIVED,
   PACKET,
@@ -13,7 +14,7 @@ import {
 } from './event-table.ts'
 import type { Lanes } from './lanes.ts'
 import { protocolOf } from './packet/dissect.ts'
-import { PacketHead } from './packet/head.ts'
+import { ARP, PacketHead } from './packet/head.ts'
 import { rpcStartOf } from './packet/rpc.ts'
 import { RecentMap } from './recent-map.ts'
 import { type FoundSending, Sendings } from './sendings.ts'
@@ -37,11 +38,14 @@ export class PacketLog {
   private readonly calls = new RecentMap<string, number>(CALLS_KEPT)
   /** By lane. */
   private readonly blind: readonly BlindTimes[]
+  /** For each pair of lanes, the id of the second's latest sending that the first has received. */
+  private readonly heard: Float64Array
 
   constructor({ mode }: Outline, table: EventTable, lanes: Lanes) {
     this.table = table
     this.lanes = lanes
     this.sendings = new Sendings(table)
+    this.heard = new Float64Array(lanes.names.length ** 2)
     this.blind = lanes.names.map(() => new BlindTimes())
     // Nodes that are processes are watched one after the other, and kernel hosts never.
     if (mode === 'netns')
@@ -61,6 +65,11 @@ export class PacketLog {
     this.blind[lane]!.leaveOut(us, LOST_US)
   }
 
+  /** @returns 0 if the node has received nothing from the other */
+  heardOf(lane: number, other: number): number {
+    return this.heard[lane * this.blind.length + other]!
+  }
+
   add(entry: PacketEntry, lane: number): void {
     const { table, lanes } = this
     const head = headOf(entry)
@@ -69,15 +78,17 @@ export class PacketLog {
     const connection = `${protocolOf(head)} ${ends[0] < ends[1] ? `${ends[0]} ${ends[1]}` : `${ends[1]} ${ends[0]}`}`
     const place = table.add(entry.us, lane, PACKET, connection, head.bytes)
     const { columns } = table
-    columns.size[place] = entry.bytes
+    columns.size[place] = head.size
     columns.link[place] = table.texts.numberOf(entry.link)
     columns.peer[place] = lanes.ofAddress(entry.isSent ? destination : source)
     if (head.isBareAck) table.setFlag(place, BARE_ACK)
-    if (head.payloadBytes > 0) table.setFlag(place, HAS_PAYLOAD)
+    if (head.payloadBytes > 0 && !head.isIcmp) table.setFlag(place, HAS_PAYLOAD)
     this.tieToCall(place, head, connection)
     if (!entry.isSent) return this.tieToSending(place, head)
     const owner = lanes.ofAddress(source)
-    table.setFlag(place, owner === lane || owner === 0 ? SENT : SENT | PASSED_ON)
+    table.setFlag(place, owner === lane || owner === 0 || head.protocol === ARP ? SENT : SENT | PASSED_ON)
+    const origin = table.has(place, PASSED_ON) ? this.heardOf(lane, owner) : 0
+    if (origin > table.first) columns.origin[place] = table.first + place - origin
     this.sendings.add(place, head)
   }
 
@@ -110,11 +121,20 @@ export class PacketLog {
     const found = this.sendings.withBytesOf(head, lane, us) ?? this.bySequence(head, lane, us)
     if (found !== null) {
       columns.from[place] = place - found.place
+      this.noteHeard(lane, found.place)
+      this.noteHeard(lane, follow(columns.origin, found.place))
       if (found.hasCopies) this.table.setFlag(place, SENT_REPEATEDLY)
     } else if (peer !== 0 && peer !== lane && !this.blind[peer]!.overlaps(us, us)) {
       // The packet changed on its way, or its sending is reported late. That sending must not count as lost.
       this.blind[lane]!.add(us, us + LOST_US)
     }
+  }
+
+  private noteHeard(lane: number, sending: number): void {
+    if (sending < 0) return
+    const { first, columns } = this.table
+    const at = lane * this.blind.length + columns.lane[sending]!
+    this.heard[at] = Math.max(this.heard[at]!, first + sending)
   }
 
   private bySequence(head: PacketHead, lane: number, us: number): FoundSending | null {

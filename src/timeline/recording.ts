@@ -83,7 +83,7 @@ const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new 
     },
     mark: {
       ...{ ...ofNode, kind: oneOf(...MARK_KINDS), text, key: optional(text), name: optional(text) },
-      ...{ because: optional(texts), misses: optional(text) },
+      ...{ because: optional(texts), misses: optional(text), term: optional(count) },
       role: optional(
         value => Array.isArray(value) && value.length === 2 && text(value[0]) && orNull(text)(value[1]),
       ),

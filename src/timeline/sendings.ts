@@ -3,7 +3,7 @@
  * way has split or merged TCP segments, the one that first carried its last sequence number. If the same bytes were
  * sent several times, only the first sending is certain to precede the receipt.
  */
-import { TCP_CSUM_OFFSET, UDP_CSUM_OFFSET } from '../base/wire.ts'
+import { SYN, TCP_CSUM_OFFSET, UDP_CSUM_OFFSET } from '../base/wire.ts'
 import { type EventTable, follow, MAY_HAVE_ARRIVED, PASSED_ON, REPEATED } from './event-table.ts'
 import { NO_PROTOCOL, type PacketHead } from './packet/head.ts'
 import { RecentMap } from './recent-map.ts'
@@ -24,6 +24,8 @@ const SEQUENCE_SPAN = 2 ** 26
 interface SentFlow {
   /** The sequence number after the highest one that was sent. */
   end: number
+  /** The sequence number of its SYN; null if that was not seen. */
+  readonly start: number | null
   lastId: number
 }
 
@@ -43,12 +45,12 @@ function mayChange(head: PacketHead, offset: number): boolean {
 }
 
 function hashOf(head: PacketHead): number {
-  const { bytes, transportAt, addressAt } = head
+  const { bytes, transportAt, sourceAt } = head
   let hash = Math.imul(head.size, 65_599) ^ head.identification ^ (head.fragmentOffset << 16)
   const mix = (byte: number): void => {
     hash = Math.imul(hash ^ byte, 0x0100_0193)
   }
-  if (!head.isTcp) for (let at = 0; at < head.addressBytes * 2; at++) mix(bytes[addressAt + at]!)
+  if (!head.isTcp) for (let at = 0; at < head.addressBytes * 2; at++) mix(bytes[sourceAt + at]!)
   for (let at = 0; at < HASHED_BYTES; at++) if (!mayChange(head, at)) mix(bytes[transportAt + at]!)
   return Math.imul(hash, 0x9e37_79b1) >>> (32 - HASH_BITS)
 }
@@ -58,7 +60,7 @@ export function isSamePacket(a: PacketHead, b: PacketHead): boolean {
   if (a.size !== b.size || a.identification !== b.identification || a.protocol !== b.protocol) return false
   if (a.transportAt !== b.transportAt || a.fragmentOffset !== b.fragmentOffset) return false
   const hasSameEnd = (end: 0 | 1): boolean => {
-    const start = a.addressAt + end * a.addressBytes
+    const start = end === 0 ? a.sourceAt : a.destinationAt
     for (let at = start; at < start + a.addressBytes; at++) if (a.bytes[at] !== b.bytes[at]) return false
     return end === 0 ? a.sourcePort === b.sourcePort : a.destinationPort === b.destinationPort
   }
@@ -93,7 +95,13 @@ export class Sendings {
     const name = flowOf(head)
     const end = (head.sequence + head.sequenceCount) | 0
     let flow = this.flows.get(name)
-    if (flow === undefined || Math.abs((end - flow.end) | 0) > SEQUENCE_SPAN) flow = { end, lastId: -1 }
+    const start = head.flags & SYN ? head.sequence : null
+    if (
+      flow === undefined ||
+      (start !== null && start !== flow.start) ||
+      Math.abs((end - flow.end) | 0) > SEQUENCE_SPAN
+    )
+      flow = { end, start, lastId: -1 }
     else if (((end - flow.end) | 0) > 0) flow.end = end
     else table.setFlag(place, REPEATED)
     table.columns.sameFlow[place] = distanceTo(flow.lastId)

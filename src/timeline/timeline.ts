@@ -13,9 +13,9 @@ import { Describer } from './describe.ts'
 import type { FaultEntry, FindingEntry, MarkEntry, Outline, TimelineEntry } from './entries.ts'
 import { BODY_BYTES_MAX, bodyOfEntry, EVENT_KINDS, EventTable, type KeptEntry } from './event-table.ts'
 import { Lanes } from './lanes.ts'
+import { MarkNames } from './mark-names.ts'
 import { momentOf } from './moments.ts'
 import { PacketLog } from './packet-log.ts'
-import { RecentMap } from './recent-map.ts'
 import { collect, matcherOf, relationsOf, rowsOf } from './rows.ts'
 import { Samples } from './samples.ts'
 import { explain } from './why.ts'
@@ -23,8 +23,6 @@ import { explain } from './why.ts'
 /** Events of an answer on each side of the one that is asked for. */
 const SHOWN_AROUND = 100
 const FINDINGS_SHOWN = 20
-/** Names of marks to which later marks can still refer. */
-const NAMES_KEPT = 65_536
 /** Longest text and key of an event, in characters. The rest is cut off. */
 const TEXT_MAX = 2_000
 const KEY_MAX = 256
@@ -37,8 +35,7 @@ export class Timeline {
   private readonly describer: Describer
   private readonly conditions = new Conditions()
   private readonly samples = new Samples()
-  /** Ids of marks by their name. */
-  private readonly named = new RecentMap<string, number>(NAMES_KEPT)
+  private readonly named: MarkNames
   private readonly findings: number[] = []
   private leftOut = 0
 
@@ -48,6 +45,7 @@ export class Timeline {
     this.table = new EventTable(capacity)
     this.lanes = new Lanes(outline)
     this.packets = new PacketLog(outline, this.table, this.lanes)
+    this.named = new MarkNames(this.table, (lane, other) => this.packets.heardOf(lane, other))
     this.describer = new Describer(this.table, this.lanes, this.packets)
     // A link's own impairment is in force before the first event.
     for (const { name, impair: options } of outline.links)
@@ -143,16 +141,16 @@ export class Timeline {
     }
   }
 
-  private addMark({ name, because = [], key, ...mark }: MarkEntry, lane: number): void {
+  private addMark({ because = [], key, ...mark }: MarkEntry, lane: number): void {
     const { table } = this
-    const causes = because.flatMap(one => this.named.get(one) ?? [])
+    const causes = because.flatMap(one => this.named.find(one, lane))
     const id = this.keep({ ...mark, text: mark.text.slice(0, TEXT_MAX), causes }, lane, key)
     if (id < 0) return
     const { first, columns } = table
     const from = causes.find(cause => cause >= first && columns.lane[cause - first] !== lane)
     if (from !== undefined) columns.from[id - first] = id - from
-    if (name !== undefined) this.named.set(name, id)
-    if (mark.role !== undefined) this.conditions.addRole(id, mark.node, mark.role)
+    if (mark.name !== undefined) this.named.add(mark.name, id)
+    if (mark.role !== undefined) this.conditions.addRole(id, mark.node, mark.role, mark.term)
   }
 
   private addFault(entry: FaultEntry): void {

@@ -29,6 +29,7 @@ export function arpInput(ether: Ether, mp: Mblk, toUs: boolean): void {
   const { bytes, rptr } = whole
   if (!isArp(bytes, rptr, whole.wptr - rptr) || isGroupMac(arpSenderHigh(bytes, rptr)))
     return ether.drop(whole, 'arp-malformed')
+  ether.showOwn(whole, false)
   handle(ether, whole, toUs)
   freemsg(whole)
 }

@@ -16,7 +16,7 @@ export function sendArpRequest(link: FrameLink, sender: number, target: number, 
   emitArp(mp.dblk.bytes, mp.rptr, ARP_REQUEST, link.mac.high, link.mac.low, sender, 0, 0, target)
   mp.wptr += ARP_SIZE
   link.counters['arp-requests-out']++
-  link.send(mp, to.high, to.low, ETHERTYPE_ARP)
+  link.sendOwn(mp, to.high, to.low, ETHERTYPE_ARP)
 }
 
 /**
@@ -35,5 +35,5 @@ export function sendArpReply(
   emitArp(mp.dblk.bytes, mp.rptr, ARP_REPLY, link.mac.high, link.mac.low, sender, high, low, target)
   mp.wptr += ARP_SIZE
   link.counters['arp-replies-out']++
-  link.send(mp, high, low, ETHERTYPE_ARP)
+  link.sendOwn(mp, high, low, ETHERTYPE_ARP)
 }

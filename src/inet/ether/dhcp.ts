@@ -181,7 +181,8 @@ export class Dhcp implements DhcpHost, AddressGiver {
     const whole = IPV4_HEADER_SIZE + size
     emitIpv4(bytes, mp.rptr, 0, whole, 0, IPV4_DF, HOP_LIMIT, IPPROTO_UDP, request.client, destination)
     ether.counters['dhcp-out']++
-    if (to === 0) return ether.send(mp, MAC_BROADCAST.high, MAC_BROADCAST.low, ETHERTYPE_IPV4)
+    if (to === 0) return ether.sendOwn(mp, MAC_BROADCAST.high, MAC_BROADCAST.low, ETHERTYPE_IPV4)
+    ether.showOwn(mp, true)
     const { destinations } = ether.ip
     mp.nextHop = nextHopOf(destinations.table, destinations.find4(to))
     packetOutput(ether, mp)

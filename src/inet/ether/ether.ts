@@ -34,6 +34,7 @@ import { FrameLink } from './frame-link.ts'
 import { LinkGroups } from './groups.ts'
 import { interfaceIdentifier } from './interface-identifier.ts'
 import type { AddressGiver, NameServers, RouterListener } from './link-configurer.ts'
+import { markReleased } from './marks.ts'
 import { sendAdvertisement, sendSolicitation } from './ndp-send.ts'
 import { NEIGHBOURS_MAX, type NeighbourHost, Neighbours } from './neighbours.ts'
 import { WaitingPackets } from './waiting-packets.ts'
@@ -139,6 +140,10 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     return { servers: all.flatMap(each => each.servers), search: all.flatMap(each => each.search) }
   }
 
+  showOwn(mp: Mblk, isSent: boolean): void {
+    if (this.link !== null) this.ip.runtime.watcher?.packet(this.link.name, mp, isSent)
+  }
+
   // ---- IP reports the link's addresses
 
   addressAdded(address: IpAddress, isTaken: boolean): void {
@@ -204,6 +209,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   resolved(entry: number): void {
     const { neighbours, waiting } = this
     const type = isV4Neighbour(neighbours, entry) ? ETHERTYPE_IPV4 : ETHERTYPE_IPV6
+    markReleased(this, entry, 'resolved')
     for (let mp = waiting.shift(entry); mp !== null; mp = waiting.shift(entry))
       this.send(mp, neighbours.macHigh(entry), neighbours.macLow(entry), type)
   }
@@ -223,6 +229,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
 
   unresolved(entry: number): void {
     this.counters['neighbours-unanswered']++
+    markReleased(this, entry, 'unresolved')
     const isAvoided = this.deadGateways.failed(this.neighbours.address(entry), this.ip.now())
     for (let mp = this.waiting.takeAll(entry); mp !== null; ) {
       const { next } = mp

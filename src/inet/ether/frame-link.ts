@@ -10,7 +10,7 @@ import { putnext } from '../../streams/putnext.ts'
 import { emitEthernet } from '../wire/ethernet.ts'
 import { type EtherCounter, type EtherCounters, makeEtherCounters } from './counters.ts'
 
-export class FrameLink {
+export abstract class FrameLink {
   /** Write queue of the module. */
   readonly out: AnyQueue
   readonly mac: MacAddress
@@ -43,6 +43,15 @@ export class FrameLink {
     this.counters['frames-out']++
     putnext(this.out, frame)
   }
+
+  /** As {@link send}, for a message of the link itself, which has not passed IP. */
+  sendOwn(mp: Mblk, high: number, low: number, type: number): void {
+    this.showOwn(mp, true)
+    this.send(mp, high, low, type)
+  }
+
+  /** Shows a watcher a message that IP does not see. @param mp - borrowed, without the Ethernet header */
+  abstract showOwn(mp: Mblk, isSent: boolean): void
 
   /** Counts the drop reason and frees the message. @param mp - consumed */
   drop(mp: Mblk, reason: EtherCounter): void {

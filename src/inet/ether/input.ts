@@ -98,7 +98,10 @@ function unknownType(type: number): EtherCounter {
 function packet4(ether: Ether, up: AnyQueue, mp: Mblk, isToGroup: boolean): void {
   const { bytes, rptr } = mp
   if (mp.wptr - rptr < IPV4_HEADER_SIZE || bytes[rptr]! >> 4 !== 4) return ether.drop(mp, 'frame-version')
-  if (ether.dhcp !== null && isDhcpReply(mp)) return ether.dhcp.input(mp)
+  if (ether.dhcp !== null && isDhcpReply(mp)) {
+    ether.showOwn(mp, false)
+    return ether.dhcp.input(mp)
+  }
   if (isToGroup && isIgmp(mp)) return igmpInput(ether, up, mp)
   if (isToGroup) {
     // RFC 1122 §3.3.6: drop unicast packets in group frames, or every forwarding host would resend them.
@@ -116,6 +119,8 @@ function packet6(ether: Ether, up: AnyQueue, mp: Mblk, isToGroup: boolean, high:
   if (isToGroup && ipv6DestinationWord(bytes, rptr, 0) >>> 24 !== 0xff)
     return ether.drop(mp, 'frame-group-to-host')
   if (isToGroup && isMld(mp)) mldInput(ether, mp)
-  else if (isNdp(mp)) ndpInput(ether, mp, high, low)
-  else putnext(up, mp)
+  else if (isNdp(mp)) {
+    ether.showOwn(mp, false)
+    ndpInput(ether, mp, high, low)
+  } else putnext(up, mp)
 }

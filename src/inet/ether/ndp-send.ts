@@ -122,5 +122,5 @@ function sendIcmp6(
   putIpv6Destination(bytes, at, ...destination)
   const pseudo = fold(addressSum6(bytes, at) + IPPROTO_ICMPV6 + length)
   setIcmpChecksum(bytes, at + IPV6_HEADER_SIZE, ~fold(sumMessage(mp, IPV6_HEADER_SIZE, length, pseudo)))
-  link.send(mp, mac.high, mac.low, ETHERTYPE_IPV6)
+  link.sendOwn(mp, mac.high, mac.low, ETHERTYPE_IPV6)
 }

@@ -14,6 +14,7 @@ import { GROUP4_HIGH, GROUP6_HIGH, group4Low } from '../wire/ethernet.ts'
 import { ipv4Destination } from '../wire/ipv4.ts'
 import { ipv6DestinationWord } from '../wire/ipv6.ts'
 import type { Ether } from './ether.ts'
+import { markHeld } from './marks.ts'
 
 /** @param mp - consumed: an IP packet, perhaps a super-packet */
 export function packetOutput(ether: Ether, mp: Mblk): void {
@@ -89,6 +90,7 @@ function sendTo(ether: Ether, mp: Mblk, w0: number, w1: number, w2: number, w3: 
     return ether.send(mp, neighbours.macHigh(entry), neighbours.macLow(entry), type)
   const isNew = entry < 0
   if (isNew) entry = neighbours.add(w0, w1, w2, w3, ether.now)
+  markHeld(ether, entry)
   ether.counters['waiting-dropped'] += ether.waiting.add(entry, mp)
   // Solicit last, because this module may be removed while the solicitation is sent.
   if (isNew) neighbours.ask(entry)

@@ -3,7 +3,7 @@ import type { EventFilter, EventKind } from '../../timeline/answers.ts'
 import { ALL_KINDS } from './kinds.tsx'
 
 /** Kinds that come by the hundred, and would drown a story. */
-const DETAILS: readonly EventKind[] = ['log', 'entry', 'call', 'packet']
+const DETAILS: readonly EventKind[] = ['log', 'entry', 'call', 'link', 'packet']
 /** Kinds that are a story by themselves. */
 const PLOTS: readonly EventKind[] = ['election', 'vote', 'lease', 'transaction', 'job', 'trust']
 

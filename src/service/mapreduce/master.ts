@@ -207,9 +207,10 @@ class JobMaster {
         if (error instanceof RpcError && error.outcome === 'answered') this.fail(attempt, message)
         else {
           this.tally.problem(`${worker.name} does not answer: ${message}`)
-          this.watcher?.mark(
-            attemptMark(order, `gives TASK up: ${worker.name} does not answer`, { after: 'placed' }),
-          )
+          this.watcher?.mark({
+            ...attemptMark(order, `gives TASK up: ${worker.name} does not answer`, { after: 'placed' }),
+            misses: worker.name,
+          })
           plan.lost(attempt)
         }
         break

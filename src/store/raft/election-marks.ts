@@ -1,5 +1,5 @@
 /** Marks of a member's elections. Both sides of a message can compute the name of the mark that sent it. */
-import type { MarkTarget } from '../../base/mark.ts'
+import type { MarkKind, MarkTarget } from '../../base/mark.ts'
 import type { Duration } from '../../base/time.ts'
 import { candidacyName, deviceVoteName, verdictText } from '../device/marks.ts'
 import { type Answer, type Question, QuestionKind, Verdict } from '../device/witness-types.ts'
@@ -8,6 +8,8 @@ import type { Ballot, ElectionObserver, Role } from './core-types.ts'
 import { mayVote } from './members.ts'
 
 const PART = 'store'
+/** Most pre-votes that are kept to recognize their repeats. */
+const PRE_VOTES_MAX = 64
 
 export interface MemberMarksOptions {
   readonly target: MarkTarget
@@ -34,6 +36,10 @@ export class ElectionMarks implements ElectionObserver {
   private hasRole = false
   /** Name of the request for pre-votes, if that was the member's latest step. */
   private asked: string | null = null
+  /** The latest words about the pre-vote of each other member: this one's answer to it, or its answer. */
+  private readonly preVotes = new Map<string, string>()
+  /** True until the member takes part in an election, or follows a leader. */
+  private isNew = true
 
   constructor(core: Raft, { target, addressOf }: MemberMarksOptions) {
     this.core = core
@@ -43,7 +49,12 @@ export class ElectionMarks implements ElectionObserver {
     core.observe(this)
     if (core.role === 'leader') this.leads()
     else if (core.members.all.length > 0)
-      this.becomes('follower', `opens its log in term ${core.term}, and knows no leader`, this.leaderless)
+      this.takes(
+        'member',
+        'follower',
+        `opens its log in term ${core.term}, and knows no leader`,
+        this.leaderless,
+      )
   }
 
   private nameOf(member: bigint): string {
@@ -51,9 +62,31 @@ export class ElectionMarks implements ElectionObserver {
   }
 
   private becomes(role: Role, text: string, name: string, because: readonly string[] = []): void {
+    this.isNew = false
+    this.takes('election', role, text, name, because)
+  }
+
+  private takes(
+    kind: MarkKind,
+    role: Role,
+    text: string,
+    name: string,
+    because: readonly string[] = [],
+  ): void {
     this.hasRole = true
     this.asked = null
-    this.target.markRole({ kind: 'election', text, name, because, role: [PART, role] })
+    this.preVotes.clear()
+    const term = role === 'leader' && { term: this.core.term }
+    this.target.markRole({ kind, text, name, because, role: [PART, role], ...term })
+  }
+
+  /** A pre-vote that goes as the last one did is a mere call, as is the repeated request for it. */
+  private kindOf(isReal: boolean, exchange: string, text: string): MarkKind {
+    if (isReal) return 'vote'
+    const isRepeat = this.preVotes.get(exchange) === text
+    if (this.preVotes.size >= PRE_VOTES_MAX) this.preVotes.clear()
+    this.preVotes.set(exchange, text)
+    return isRepeat ? 'call' : 'vote'
   }
 
   missesLeader(leader: bigint, silence: Duration, isGone: boolean): void {
@@ -96,13 +129,15 @@ export class ElectionMarks implements ElectionObserver {
 
   answers(candidate: bigint, term: number, isReal: boolean, ballot: Ballot): void {
     const { watcher } = this.target
+    if (isReal) this.isNew = false
     if (watcher === null) return
     const whom = `${this.nameOf(candidate)} in term ${term}`
     const yes = isReal ? `votes for ${whom}` : `would vote for ${whom} (pre-vote)`
+    const text =
+      ballot === 'yes' ? yes : `refuses its ${voteOf(isReal)} to ${whom}: ${this.reasonOf(ballot, isReal)}`
     watcher.mark({
-      kind: 'vote',
-      text:
-        ballot === 'yes' ? yes : `refuses its ${voteOf(isReal)} to ${whom}: ${this.reasonOf(ballot, isReal)}`,
+      kind: this.kindOf(isReal, `to ${candidate}`, text),
+      text,
       name: answerName(this.core.id, candidate, isReal, ballot === 'yes' ? term : null),
       because: [candidacyName(candidate, term, isReal)],
     })
@@ -122,24 +157,27 @@ export class ElectionMarks implements ElectionObserver {
   counts(voter: bigint, term: number, isReal: boolean, isYes: boolean): void {
     if (this.target.watcher === null) return
     const cause = answerName(voter, this.core.id, isReal, isYes ? term : null)
-    this.got(`${isYes ? 'has' : 'is refused'} the ${voteOf(isReal)} of ${this.nameOf(voter)}`, cause, isYes)
+    const text = `${isYes ? 'has' : 'is refused'} the ${voteOf(isReal)} of ${this.nameOf(voter)}`
+    this.got(this.kindOf(isReal, `from ${voter}`, text), text, cause, isYes)
   }
 
   deviceSaid(question: Question, answer: Answer | null): void {
     if (this.target.watcher === null || question.kind === QuestionKind.LOOK) return
     const isYes = answer?.verdict === Verdict.YES
-    const what = question.kind === QuestionKind.VOTE ? voteOf(!question.vote.isTrial) : 'consent'
+    const isReal = question.kind !== QuestionKind.VOTE || !question.vote.isTrial
+    const what = question.kind === QuestionKind.VOTE ? voteOf(isReal) : 'consent'
     const why = answer === null ? 'it does not answer' : verdictText(answer)
     const text = `${isYes ? 'has' : 'lacks'} the ${what} of the quorum device${isYes ? '' : `: ${why}`}`
     // A folder reports no marks.
     const isNode = answer !== null && this.core.members.witness?.place.startsWith('/') === false
-    this.got(text, isNode ? deviceVoteName(question) : null, isYes && this.core.role === 'candidate')
+    const kind = this.kindOf(isReal, 'from the device', text)
+    this.got(kind, text, isNode ? deviceVoteName(question) : null, isYes && this.core.role === 'candidate')
   }
 
-  private got(text: string, cause: string | null, isSupport: boolean): void {
+  private got(kind: MarkKind, text: string, cause: string | null, isSupport: boolean): void {
     const name = `${this.core.id} got ${cause ?? 'device'}`
     if (isSupport && !this.support.includes(name)) this.support.push(name)
-    this.target.watcher?.mark({ kind: 'vote', text, name, because: cause === null ? [] : [cause] })
+    this.target.watcher?.mark({ kind, text, name, because: cause === null ? [] : [cause] })
   }
 
   leads(): void {
@@ -155,11 +193,15 @@ export class ElectionMarks implements ElectionObserver {
     const first = core.role === 'leader' ? `steps down in term ${core.term}` : 'withdraws as a candidate'
     if (leader !== null) {
       const text = `${core.role === 'leader' ? 'steps down, and ' : ''}follows ${this.nameOf(leader)} in term ${term}`
-      this.becomes('follower', text, `${core.id} follows`, [leadName(leader, term)])
+      // A member that joins or returns finds a leader without an election.
+      this.takes(this.isNew ? 'member' : 'election', 'follower', text, `${core.id} follows`, [
+        leadName(leader, term),
+      ])
+      this.isNew = false
     } else if (term > core.term) {
       const source = sender === null ? 'the quorum device' : this.nameOf(sender)
       const text = `${core.role === 'follower' ? `leaves term ${core.term}` : first}: ${source} is in term ${term}`
-      this.becomes('follower', text, leaderless)
+      this.takes(this.isNew ? 'member' : 'election', 'follower', text, leaderless)
     } else if (sender !== null)
       this.becomes('follower', `${first}, in favour of ${this.nameOf(sender)}`, `${core.id} follows`)
     else if (core.role !== 'leader') return
@@ -177,6 +219,6 @@ export class ElectionMarks implements ElectionObserver {
   }
 
   closes(): void {
-    if (this.hasRole) this.target.markRole({ kind: 'election', text: 'closes its log', role: [PART, null] })
+    if (this.hasRole) this.target.markRole({ kind: 'member', text: 'closes its log', role: [PART, null] })
   }
 }

@@ -10,6 +10,8 @@ interface Entry {
   readonly timer: Timer
   readonly ttlMs: number
   deadline: Instant
+  /** Address and port of the client that last asked for the lease. */
+  holder: string | undefined
 }
 
 export class LeaseClock {
@@ -28,7 +30,7 @@ export class LeaseClock {
   /** Starts a lease's TTL now. After a restart, every lease gets its full TTL again. */
   start({ lease, ttlMs }: Grant): void {
     const deadline = after(this.clock.now(), milliseconds(ttlMs))
-    const entry = { deadline, ttlMs, timer: new Timer(now => this.look(lease, now)) }
+    const entry = { deadline, ttlMs, holder: undefined, timer: new Timer(now => this.look(lease, now)) }
     this.entries.set(lease, entry)
     this.timers.arm(entry.timer, deadline)
   }
@@ -64,6 +66,15 @@ export class LeaseClock {
     if (entry === undefined || entry.deadline <= now) return null
     entry.deadline = after(now, milliseconds(entry.ttlMs))
     return entry.ttlMs
+  }
+
+  noteHolder(lease: bigint, peer: string | undefined): void {
+    const entry = this.entries.get(lease)
+    if (entry !== undefined) entry.holder = peer
+  }
+
+  holderOf(lease: bigint): string | undefined {
+    return this.entries.get(lease)?.holder
   }
 
   stop(lease: bigint): void {

@@ -4,6 +4,7 @@
  */
 
 import type { Mark } from '../../base/mark.ts'
+import { peerAddress } from '../../rpc/peer-address.ts'
 import { endedMark } from '../lease/marks.ts'
 import type { LeaseSeen } from '../protocol/store-types.ts'
 import type { LeaseTable } from '../state/leases.ts'
@@ -54,7 +55,14 @@ export class LeasesById {
   /** The mark for a lease that ends now. */
   endMark(lease: bigint, isReleased: boolean): Mark {
     const how = isReleased ? 'released' : this.clock.isRunning(lease) ? 'broken' : 'expired'
-    return endedMark(lease, this.logged(lease), how)
+    const mark = endedMark(lease, this.logged(lease), how)
+    const holder = this.clock.holderOf(lease)
+    return how === 'expired' && holder?.includes(':') ? { ...mark, misses: peerAddress(holder) } : mark
+  }
+
+  /** Notes the client whose silence an expiry would mean. */
+  noteHolder(lease: bigint, peer: string | undefined): void {
+    this.clock.noteHolder(lease, peer)
   }
 
   /** Restarts a lease's TTL. @returns the TTL in ms; null if the lease has ended */

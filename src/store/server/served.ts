@@ -149,7 +149,7 @@ export class ServedStore extends StoreService {
   }
 
   override grant(request: GrantRequest, context?: RpcContext): Promise<GrantReply> {
-    return this.counted(context, () => super.grant(request))
+    return this.counted(context, () => super.grant(request, context))
   }
 
   override grantAs(grant: Grant, context?: RpcContext): Promise<GrantReply> {
@@ -200,7 +200,7 @@ export class ServedStore extends StoreService {
   }
 
   override async renew(holder: Holder, context?: RpcContext): Promise<number> {
-    const leftMs = await super.renew(holder)
+    const leftMs = await super.renew(holder, context)
     if (leftMs > 0 && !this.quotas.isHeld(holder.lease))
       this.quotas.adopt(this.clientOf(context), holder.lease)
     return leftMs

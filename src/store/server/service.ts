@@ -102,8 +102,8 @@ export class StoreService implements StoreV1Service {
     }
   }
 
-  grant(request: GrantRequest): Promise<GrantReply> {
-    return this.granted(store => store.grant(request))
+  grant(request: GrantRequest, context?: RpcContext): Promise<GrantReply> {
+    return this.granted(store => store.grant(request, undefined, context?.peer))
   }
 
   grantAs(grant: Grant): Promise<GrantReply> {
@@ -118,10 +118,11 @@ export class StoreService implements StoreV1Service {
   }
 
   /** @returns 0 if the lease has ended; -1 if another member is the leader */
-  async renew(holder: Holder): Promise<number> {
+  async renew(holder: Holder, context?: RpcContext): Promise<number> {
     try {
       const store = this.current()
       const leftMs = store.renew(holder) ?? 0
+      if (leftMs > 0) store.leasesById.noteHolder(holder.lease, context?.peer)
       if (store.isCertain) return leftMs
       await store.confirm()
       return store.renew(holder) ?? 0

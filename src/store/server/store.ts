@@ -329,20 +329,21 @@ export class Store {
   }
 
   /** @param id - chosen by the caller; by default one that was never used */
-  grant({ ttlMs, savepoint }: GrantRequest, id: bigint = this.newId()): Promise<Grant> {
+  grant({ ttlMs, savepoint }: GrantRequest, id: bigint = this.newId(), peer?: string): Promise<Grant> {
     const { random } = this.options
     const cookie = Uint8Array.from({ length: COOKIE_BYTES }, () => random.below(256))
-    return this.grantAs({ lease: id, ttlMs, cookie, savepoint })
+    return this.grantAs({ lease: id, ttlMs, cookie, savepoint }, peer)
   }
 
   /** Grants a lease whose number and cookie the client chose. Idempotent. */
-  async grantAs(grant: Grant): Promise<Grant> {
+  async grantAs(grant: Grant, peer?: string): Promise<Grant> {
     const { leases } = this.state
     if (leases.holds(grant)) return grant
     leases.checkNew(grant)
     await this.commands.propose({ kind: CommandKind.GRANT, grant }).catch(error => {
       if (!leases.holds(grant)) throw error
     })
+    this.clock.noteHolder(grant.lease, peer)
     this.options.marks?.watcher?.mark(grantedMark(grant))
     return grant
   }

@@ -1,11 +1,13 @@
 /** Describes a packet for people, from its first bytes. */
-import { i32, u16 } from '../../base/bytes.ts'
+import { u16 } from '../../base/bytes.ts'
 import * as wire from '../../base/wire.ts'
-import { NO_PROTOCOL, type PacketHead } from './head.ts'
+import { arpWords } from './arp.ts'
+import { ARP, NO_PROTOCOL, type PacketHead } from './head.ts'
 import { rpcWords } from './rpc.ts'
 import { dnsWords, httpWords, type PacketFieldList, type PayloadWords, printable, tlsWords } from './words.ts'
 
 const PROTOCOLS: Readonly<Record<number, string>> = {
+  [ARP]: 'arp',
   [wire.IPPROTO_ICMP]: 'icmp',
   [wire.IPPROTO_IGMP]: 'igmp',
   [wire.IPPROTO_TCP]: 'tcp',
@@ -17,7 +19,6 @@ const PROTOCOLS: Readonly<Record<number, string>> = {
 
 /** By bit, from the lowest. */
 const TCP_FLAG_NAMES = ['FIN', 'SYN', 'RST', 'PSH', 'ACK', 'URG', 'ECE', 'CWR']
-const TCP_ACKNOWLEDGMENT = 8
 const TCP_WINDOW = 14
 
 /** By type, or by type and code. */
@@ -42,7 +43,14 @@ const byteCount = (count: number): string => (count === 1 ? '1 byte' : `${count}
 
 const flagNames = (flags: number): string => TCP_FLAG_NAMES.filter((_, bit) => (flags >> bit) & 1).join(' ')
 
-function tcpWords({ bytes, transportAt, flags, sequence, payloadBytes }: PacketHead): PayloadWords {
+function tcpWords({
+  bytes,
+  transportAt,
+  flags,
+  sequence,
+  acknowledgment,
+  payloadBytes,
+}: PacketHead): PayloadWords {
   const window = u16(bytes, transportAt + TCP_WINDOW)
   const shown = flags & (wire.SYN | wire.FIN | wire.RST | (flags & wire.SYN ? wire.ACK : 0))
   const parts = [flagNames(shown), payloadBytes > 0 ? `TCP, ${byteCount(payloadBytes)}` : '']
@@ -51,7 +59,7 @@ function tcpWords({ bytes, transportAt, flags, sequence, payloadBytes }: PacketH
     fields: [
       ['flags', flagNames(flags)],
       ['sequence', String(sequence >>> 0)],
-      ['acknowledgment', String(i32(bytes, transportAt + TCP_ACKNOWLEDGMENT) >>> 0)],
+      ['acknowledgment', String(acknowledgment >>> 0)],
       ['window, unscaled', String(window)],
     ],
   }
@@ -69,7 +77,7 @@ function icmpWords({ bytes, transportAt, protocol }: PacketHead): PayloadWords {
 
 function transportWords(head: PacketHead): PayloadWords {
   if (head.isTcp) return tcpWords(head)
-  if (head.hasTransport && !head.hasPorts) return icmpWords(head)
+  if (head.isIcmp) return icmpWords(head)
   const name = PROTOCOLS[head.protocol]?.toUpperCase() ?? `protocol ${head.protocol}`
   return { summary: `${name}, ${byteCount(head.payloadBytes)}`, fields: [] }
 }
@@ -88,6 +96,7 @@ function ipFields(head: PacketHead): PacketFieldList {
 /** @param call - the packet with the remote procedure call that this one answers */
 export function dissect(head: PacketHead, call: PacketHead | null = null): PayloadWords {
   if (head.protocol === NO_PROTOCOL) return { summary: `no IP packet, ${byteCount(head.size)}`, fields: [] }
+  if (head.protocol === ARP) return arpWords(head)
   const transport = transportWords(head)
   const above = dnsWords(head) ?? rpcWords(head, call) ?? tlsWords(head) ?? httpWords(head)
   const fields = [...ipFields(head), ...transport.fields, ...(above?.fields ?? [])]
@@ -99,5 +108,5 @@ export function dissect(head: PacketHead, call: PacketHead | null = null): Paylo
   }
   const preview = printable(head.payload)
   if (READABLE.test(preview)) fields.push(['payload', preview + (head.bytes.length < head.size ? '…' : '')])
-  return { summary, fields }
+  return { summary, fields, step: above?.step }
 }

@@ -1,4 +1,4 @@
-/** The numbers in the first bytes of an IP packet. A byte that is missing reads as 0, so nothing here throws. */
+/** The numbers in the first bytes of an IP packet, or in an ARP message. A byte that is missing reads as 0, so nothing here throws. */
 import { formatV4Word } from '../../base/address.ts'
 import { addressText } from '../../base/address-bytes.ts'
 import { i32, u16 } from '../../base/bytes.ts'
@@ -7,8 +7,17 @@ import { RecentMap } from '../recent-map.ts'
 
 /** `protocol` of bytes that are no IP packet. */
 export const NO_PROTOCOL = -1
+/** `protocol` of an ARP message, whose two IP addresses count as its source and destination. */
+export const ARP = -2
+
+/** An ARP message between Ethernet and IPv4 (RFC 826): its first word, which begins no IP packet, and its offsets. */
+const ARP_START = 0x0001_0800
+const ARP_SENDER = 14
+const ARP_TARGET = 24
+const ARP_SIZE = 28
 
 const IPV4_TTL = 8
+const TCP_ACKNOWLEDGMENT = 8
 const IPV6_HOP_LIMIT = 7
 const EXTENSIONS: readonly number[] = [wire.NH_HOP_BY_HOP, wire.NH_ROUTING, wire.NH_DESTINATION]
 const TRANSPORT_HEADER_SIZES: ReadonlyMap<number, number> = new Map([
@@ -41,6 +50,14 @@ export class PacketHead {
     this.bytes = bytes
     this.size = size
     this.version = bytes[0]! >> 4
+    if (this.version === 0 && bytes.length >= ARP_SIZE && i32(bytes, 0) === ARP_START) {
+      // The rest is padding, which may be added on the way.
+      this.bytes = bytes.subarray(0, ARP_SIZE)
+      this.size = this.payloadAt = ARP_SIZE
+      this.version = 4
+      this.protocol = ARP
+      return
+    }
     let at = this.version === 4 ? (bytes[0]! & 15) * 4 : this.version === 6 ? wire.IPV6_HEADER_SIZE : 0
     if (at < wire.IPV4_HEADER_SIZE || at > bytes.length) return
     if (this.version === 4) {
@@ -79,9 +96,16 @@ export class PacketHead {
     return this.hasTransport && (this.protocol === wire.IPPROTO_TCP || this.protocol === wire.IPPROTO_UDP)
   }
 
-  /** Offset of the source address. The destination follows it. */
-  get addressAt(): number {
-    return this.version === 4 ? wire.IPV4_SOURCE : wire.IPV6_SOURCE
+  get sourceAt(): number {
+    return this.protocol === ARP ? ARP_SENDER : this.version === 4 ? wire.IPV4_SOURCE : wire.IPV6_SOURCE
+  }
+
+  get destinationAt(): number {
+    return this.protocol === ARP ? ARP_TARGET : this.sourceAt + this.addressBytes
+  }
+
+  get isIcmp(): boolean {
+    return this.hasTransport && !this.hasPorts
   }
 
   get addressBytes(): number {
@@ -89,11 +113,11 @@ export class PacketHead {
   }
 
   get source(): string {
-    return this.addressFrom(this.addressAt)
+    return this.addressFrom(this.sourceAt)
   }
 
   get destination(): string {
-    return this.addressFrom(this.addressAt + this.addressBytes)
+    return this.addressFrom(this.destinationAt)
   }
 
   /** 0 if the protocol has no ports. */
@@ -122,6 +146,10 @@ export class PacketHead {
   /** TCP's sequence number, as a signed word. */
   get sequence(): number {
     return i32(this.bytes, this.transportAt + wire.TCP_SEQUENCE)
+  }
+
+  get acknowledgment(): number {
+    return i32(this.bytes, this.transportAt + TCP_ACKNOWLEDGMENT)
   }
 
   /** Sequence numbers that a TCP segment takes; 0 for other protocols. */

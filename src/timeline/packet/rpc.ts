@@ -62,37 +62,43 @@ export function rpcStartOf(head: PacketHead): RpcStart | null {
   return isCall || (type === 1 && third <= 1) ? { xid, isCall } : null
 }
 
-function raftMessage(words: Words): string {
+/** The words for a message, and a pattern for the name of the mark that sent it. */
+type Message = readonly [text: string, step?: string]
+
+/** The names are those of `store/raft/election-marks.ts` and `entry-marks.ts`. */
+function raftMessage(words: Words): Message {
   const term = words.skip(4).hyper()
   switch (words.word()) {
     case 0:
-      return `pre-vote request for term ${term}`
+      return [`pre-vote request for term ${term}`, `\\d+ tries ${term}`]
     case 1:
-      return `pre-vote ${verdict(words, 'granted')}`
+      return [`pre-vote ${verdict(words, 'granted')}`, '\\d+ answers \\d+ tries \\d+']
     case 2:
-      return `vote request for term ${term}`
+      return [`vote request for term ${term}`, `\\d+ stands ${term}`]
     case 3:
-      return `vote ${verdict(words, 'granted')} in term ${term}`
+      return [`vote ${verdict(words, 'granted')} in term ${term}`, '\\d+ answers \\d+ stands \\d+']
     case 4: {
       const previous = words.hyper()
       const count = words.skip(6).word()
-      if (count === 0) return `heartbeat in term ${term}`
-      if (Number.isNaN(count)) return `append or heartbeat in term ${term}`
-      return count === 1
-        ? `append entry ${previous + 1}`
-        : `append entries ${previous + 1} to ${previous + count}`
+      if (count === 0) return [`heartbeat in term ${term}`, `\\d+ leads ${term}`]
+      if (Number.isNaN(count)) return [`append or heartbeat in term ${term}`]
+      const last = previous + count
+      const entries = count === 1 ? `entry ${last}` : `entries ${previous + 1} to ${last}`
+      return [`append ${entries}`, `\\d+ has \\d+ ${last}`]
     }
     case 5: {
       const text = verdict(words, 'accepted')
       const index = words.hyper()
-      return text === 'accepted' && index >= 0 ? `has the log up to entry ${index}` : `append ${text}`
+      return text === 'accepted' && index >= 0
+        ? [`has the log up to entry ${index}`, `\\d+ has \\d+ ${index}`]
+        : [`append ${text}`]
     }
     case 6:
-      return 'request to take over'
+      return ['request to take over', `\\d+ gets ${term}`]
     case 7:
-      return 'the log is whole again'
+      return ['the log is whole again']
     default:
-      return 'message'
+      return ['message']
   }
 }
 
@@ -100,9 +106,11 @@ function verdict(words: Words, yes: string): string {
   return ['refused', yes][words.word()] ?? 'answered'
 }
 
-function raftMessages(words: Words, none: string): string {
+function raftMessages(words: Words, none: string): Message {
   const count = words.word()
-  return count === 0 ? none : raftMessage(words) + (count > 1 ? `, and ${count - 1} more` : '')
+  if (count === 0) return [none]
+  const [text, ...step] = raftMessage(words)
+  return [text + (count > 1 ? `, and ${count - 1} more` : ''), ...step]
 }
 
 /**
@@ -118,10 +126,14 @@ export function rpcWords(head: PacketHead, call: PacketHead | null): PayloadWord
   if (Number.isNaN(procedure)) return null
   const names = procedureNames(program, version, procedure)
   const isSay = program === RAFT_PROGRAM && procedure === RAFT_SAY
-  const describe = (text: string): PayloadWords => ({
+  const xid = start.xid.toString(16).padStart(8, '0')
+  // The names of `rpc/marks.ts`.
+  const ofCall = `${start.isCall ? 'call' : 'answer'} ${program} ${xid}`
+  const describe = (...[text, step = ofCall]: Message): PayloadWords => ({
+    step: new RegExp(`^${step}$`),
     summary: `${names.program}: ${text}`,
     fields: [
-      ['RPC', `${start.isCall ? 'call' : 'reply'} 0x${start.xid.toString(16).padStart(8, '0')}`],
+      ['RPC', `${start.isCall ? 'call' : 'reply'} 0x${xid}`],
       ['program', `${names.program} (${program}), version ${version}`],
       ['procedure', `${names.procedure} (${procedure})`],
     ],
@@ -130,10 +142,12 @@ export function rpcWords(head: PacketHead, call: PacketHead | null): PayloadWord
     if (!isSay) return describe(`${names.procedure} call`)
     // Credentials and verifier; then the cluster, and the sender's id, name, address and port.
     asked.skip(1).skipOpaque().skip(1).skipOpaque().skip(4).skipOpaque().skipOpaque().skip(1)
-    return describe(raftMessages(asked, 'greeting'))
+    return describe(...raftMessages(asked, 'greeting'))
   }
   const reply = wordsOf(head).skip(2)
   const refusal = reply.word() === 1 ? 'denied' : REFUSALS[reply.skip(1).skipOpaque().word()]
   if (refusal) return describe(`${names.procedure} refused: ${refusal}`)
-  return describe(isSay ? raftMessages(reply.skip(1), 'empty reply') : `${names.procedure} reply`)
+  return isSay
+    ? describe(...raftMessages(reply.skip(1), 'empty reply'))
+    : describe(`${names.procedure} reply`)
 }

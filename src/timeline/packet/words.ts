@@ -8,6 +8,8 @@ export interface PayloadWords {
   /** A few words: "SYN", "Raft: vote request for term 3". */
   readonly summary: string
   readonly fields: PacketFieldList
+  /** Matches the name of the sender's mark that this message brings the news of. */
+  readonly step?: RegExp | undefined
 }
 
 const TLS_RECORDS: Readonly<Record<number, string>> = {
@@ -23,7 +25,7 @@ const HTTP_REQUEST = /^(?:GET|HEAD|POST|PUT|DELETE|PATCH|OPTIONS|CONNECT) [!-~]+
 const HTTP_RESPONSE = /(?<=^HTTP\/1\.[01] )\d{3}[ -~]*/
 const HTTP_LINE_MAX = 60
 
-const DNS_PORT = 53
+export const DNS_PORT = 53
 const DNS_HEADER_SIZE = 12
 const DNS_LABEL_MAX = 63
 const DNS_TYPES: Readonly<Record<number, string>> = {
