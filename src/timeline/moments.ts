@@ -33,6 +33,7 @@ export function momentOf(
     const term = roles.find(one => one.term !== undefined)?.term
     return {
       ...ratesOf(name),
+      ...pingsOf(name),
       state: faultOf('dead', name) ? 'dead' : faultOf('paused', name) ? 'paused' : 'runs',
       roles: Object.fromEntries(roles.map(({ part, role }) => [part, role])),
       ...(term !== undefined && { term }),

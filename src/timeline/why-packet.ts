@@ -14,7 +14,7 @@ import {
   SENT_REPEATEDLY,
 } from './event-table.ts'
 import type { PacketHead } from './packet/head.ts'
-import { findsNeighbours, replyOf } from './packet/replies.ts'
+import { findsNeighbours, isPing, replyOf } from './packet/replies.ts'
 import { isSamePacket } from './sendings.ts'
 
 /** Most marks and packets that one search reads. */
@@ -177,22 +177,13 @@ export class PacketCauses {
 
   /** The event of the lab that started a ping. */
   private programOf(place: number, head: PacketHead): number {
-    const { table } = this
-    const { lane, kind } = table.columns
-    const { lanes } = this.list.known
-    if (!this.list.known.describer.dissectAt(place).summary.startsWith('ping') || !head.isIcmp) return -1
-    const targets = [head.destination, lanes.nameOf(head.destination)]
-    const isPing = (at: number): boolean => {
-      const entry = table.entryAt(at)
-      return entry?.type === 'fault' && entry.action === 'ping' && targets.includes(entry.targets[1] ?? '')
-    }
-    return this.list.back.read(
-      place,
-      -1,
-      at => lane[at] === lane[place] && kind[at] === FAULT,
-      isPing,
-      READ_MAX,
-    )
+    const { conditions, describer, lanes, table } = this.list.known
+    if (!isPing(head)) return -1
+    const [node, peers] = [describer.laneAt(place), [head.destination, lanes.nameOf(head.destination)]]
+    const ping = conditions
+      .at(table.first + place)
+      .find(one => one.kind === 'ping' && one.target === node && peers.includes(one.peer))
+    return ping === undefined ? -1 : ping.from - table.first
   }
 
   private ofRepeat(place: number, head: PacketHead, depth: number): void {

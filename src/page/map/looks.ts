@@ -83,14 +83,22 @@ export interface NodeLook {
 }
 
 export function nodeLook({ name, kind }: OutlineNode, moment: Moment): NodeLook {
-  const { state = 'runs', roles = {}, bitsPerSecond = 0 } = moment.nodes[name] ?? {}
+  const { state = 'runs', roles = {}, term, bitsPerSecond = 0 } = moment.nodes[name] ?? {}
   const all = Object.values(roles)
   const leading = all.find(role => LEADING.test(role))
   const group = groupText(moment, name)
+  const ofTerm = term !== undefined && `term ${term}`
   return {
-    ...{ state, group, role: leading ?? all[0] ?? '', leads: leading !== undefined },
+    ...{
+      state,
+      group,
+      role: [leading ?? all[0], ofTerm].filter(Boolean).join(', '),
+      leads: leading !== undefined,
+    },
     status: state !== 'runs' ? state : bitsPerSecond > 0 ? bitsText(bitsPerSecond) : 'idle',
-    spoken: [`${KIND_TEXTS[kind]} ${name}`, state, rolesText(roles), group].filter(Boolean).join(', '),
+    spoken: [`${KIND_TEXTS[kind]} ${name}`, state, rolesText(roles), ofTerm, group]
+      .filter(Boolean)
+      .join(', '),
   }
 }
 

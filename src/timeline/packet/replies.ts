@@ -22,6 +22,10 @@ export interface Reply {
 
 const icmpType = (head: PacketHead): number => (head.isIcmp ? head.bytes[head.transportAt]! : -1)
 
+const typesOf = (head: PacketHead): typeof ICMP => (head.protocol === wire.IPPROTO_ICMP ? ICMP : ICMPV6)
+
+export const isPing = (head: PacketHead): boolean => icmpType(head) === typesOf(head).echo
+
 /** True for ARP and neighbour discovery. */
 export const findsNeighbours = (head: PacketHead): boolean =>
   head.protocol === ARP ||
@@ -51,15 +55,12 @@ function tcpReply(head: PacketHead): Reply | null {
 }
 
 function icmpReply(head: PacketHead): Reply | null {
-  const { echo, echoReply, errors } = head.protocol === wire.IPPROTO_ICMP ? ICMP : ICMPV6
+  const { echoReply, errors } = typesOf(head)
   const type = icmpType(head)
   const numberOf = (one: PacketHead): number => i32(one.bytes, one.transportAt + 4)
   if (type === echoReply)
     return answering(
-      packet =>
-        icmpType(packet) === echo &&
-        packet.source === head.destination &&
-        numberOf(packet) === numberOf(head),
+      packet => isPing(packet) && packet.source === head.destination && numberOf(packet) === numberOf(head),
       false,
     )
   if (findsNeighbours(head) && type === wire.NDP_ADVERTISEMENT)
