@@ -40,7 +40,7 @@ export class JournalFaults {
   private readonly seen = new Map<string, NodeLife>()
   /** Faults that were shown when they began. */
   private readonly applying = new Set<string>()
-  private readonly hangupsUs = new Map<string, number>()
+  private readonly hangups = new Map<string, { readonly action: string; readonly us: number }>()
 
   constructor(path: string, topology: Topology) {
     this.path = path
@@ -51,9 +51,9 @@ export class JournalFaults {
     return this.shown.get(node) === 'dead'
   }
 
-  /** Notes that a node's control port has closed, which dates its death better than the next look. */
-  hungUp(node: string, us: number): void {
-    this.hangupsUs.set(node, us)
+  /** Notes that a node's control port has closed, which shows when and how it has ended. */
+  hungUp(node: string, action: 'stop' | 'kill', us: number): void {
+    this.hangups.set(node, { action, us })
   }
 
   /** @returns the faults that last at this time. Call it first. */
@@ -128,8 +128,9 @@ export class JournalFaults {
       this.seen.set(node, life)
       if (life === before) return []
       if (life !== 'dead') return this.ofNode(life === 'paused' ? 'pause' : 'continue', node, nowUs)
-      const hangupUs = this.hangupsUs.get(node) ?? 0
-      return this.ofNode('kill', node, nowUs - hangupUs < DYING_US ? hangupUs : nowUs)
+      const hangup = this.hangups.get(node)
+      const isRecent = hangup !== undefined && nowUs - hangup.us < DYING_US
+      return isRecent ? this.ofNode(hangup.action, node, hangup.us) : this.ofNode('kill', node, nowUs)
     })
   }
 

@@ -121,7 +121,7 @@ export class NamespaceFeed implements Feed {
     return new WatchFollower(this.clientOf(node), {
       take: entries => take(entries.map(countedOnce)),
       shouldRun: () => !faults.isDead(node),
-      onLost: () => faults.hungUp(node, hostNowUs()),
+      onLost: isOrderly => faults.hungUp(node, isOrderly ? 'stop' : 'kill', hostNowUs()),
       onUnreachable: ({ message }) => take(finding(`${node} cannot be watched: ${message}`, true)),
     })
   }

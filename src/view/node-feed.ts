@@ -41,14 +41,14 @@ export async function nodeFeed(client: ControlClient): Promise<Feed> {
     async run(sink, signal) {
       let isLost = false
       const show = (action: string): void => {
-        isLost = action === 'stop'
+        isLost = action !== 'start'
         sink([{ type: 'fault', us: hostNowUs(), action, targets: [name], options: {} }])
       }
       follower = new WatchFollower(client, {
         take: sink,
         shouldRun: () => true,
         onConnected: () => void (isLost && show('start')),
-        onLost: () => show('stop'),
+        onLost: isOrderly => show(isOrderly ? 'stop' : 'kill'),
         onUnreachable: ({ message }) =>
           sink([{ type: 'finding', us: hostNowUs(), text: message, isProblem: true }]),
       })

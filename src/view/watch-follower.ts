@@ -15,7 +15,8 @@ export interface FollowerEvents {
   /** False while the node is known to be dead. */
   shouldRun(): boolean
   onConnected?(): void
-  onLost(): void
+  /** @param isOrderly - false if the connection broke */
+  onLost(isOrderly: boolean): void
   onUnreachable(error: Error): void
 }
 
@@ -44,7 +45,7 @@ export class WatchFollower {
         this.watch = null
         this.hasReported = false
         failures = 0
-        events.onLost()
+        events.onLost(error === undefined)
       } else if (error !== undefined && ++failures === FAILURES_REPORTED) events.onUnreachable(error)
     }
     this.request(false)

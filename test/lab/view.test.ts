@@ -103,6 +103,9 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
     expect(feed.outlines.map(({ links }) => links.at(-1)!.name)).toEqual(['host--h2'])
     await feed.controls.happen('cut host--h2')
 
+    process.kill(lab.process('n2')!.pid, 'SIGTERM')
+    await feed.one('fault', ({ action }) => action === 'stop')
+
     await removeLab(lab.directory, shim!, () => {})
     await feed.ended
     expect(feed.all('finding').map(({ text }) => text)).toEqual([

@@ -14,6 +14,7 @@ import { collectLessOften } from '../../node/collect-less.ts'
 import { compileSooner } from '../../node/compile-sooner.ts'
 import type { NodeConfig } from '../../node/config.ts'
 import { ownFileOf, validNodeConfig, withOwnFile } from '../../node/config-meaning.ts'
+import { withoutSecrets } from '../../node/config-services.ts'
 import { checkNodeFiles } from '../../node/dry-run.ts'
 import { EventLog, type NodeEvent } from '../../node/event-log.ts'
 import {
@@ -43,7 +44,7 @@ export const nodeRun: CommandRun = async invocation => {
   if (args.flag('dry-run')) {
     for (const warning of await checkNodeFiles(config, dirname(file))) out.warn(warning)
     out.report(
-      { file, config },
+      { file, config: { ...config, services: withoutSecrets(config.services) } },
       `${file}: node ${config.name}, ${counted(config.links.length, 'link')}: nothing wrong`,
     )
     return EXIT_DONE
