@@ -13,6 +13,9 @@ import type { RunningLab } from '../lab/running-lab.ts'
 import { hostNowUs } from '../node/watch/host-clock.ts'
 import type { EntrySink, TimelineEntry } from '../timeline/entries.ts'
 
+/** Longest wait for the program's last entries, in ms. */
+const END_MS = 10_000
+
 /** Resolves when the signal has aborted and the program has ended. Its failure becomes a finding. */
 export async function followKernels(lab: RunningLab, take: EntrySink, signal: AbortSignal): Promise<void> {
   try {
@@ -28,7 +31,11 @@ async function runProbe(lab: RunningLab, take: EntrySink, signal: AbortSignal): 
   const [program, ...args] = [...enterCommand(lab.name, lab.summary().holder), process.execPath, ...probe]
   // Detached, so that Ctrl-C reaches only this process.
   const child = spawn(program!, args, { detached: true })
-  signal.addEventListener('abort', () => child.kill(), { once: true })
+  const end = (): void => {
+    child.stdin.destroy()
+    setTimeout(() => child.kill('SIGKILL'), END_MS).unref()
+  }
+  signal.addEventListener('abort', end, { once: true })
   createInterface(child.stdout).on('line', line => {
     // The program may end in the middle of a line.
     if (line.endsWith('}]')) take(JSON.parse(line) as TimelineEntry[])

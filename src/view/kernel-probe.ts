@@ -20,13 +20,12 @@ const { nodes } = lab.topology
 const view = nodes.map(({ services }) => services['view']).find(Boolean) as { port?: number } | undefined
 const hiddenPort = view === undefined ? -1 : (view.port ?? VIEW_PORT)
 
-/** Calls `read` now and at each interval, unless the reader is behind. */
+/** Calls `read` now, at each interval, and at the end. Writing blocks while the reader is behind. */
 function report(ms: number, read: () => readonly TimelineEntry[]): void {
-  const send = (): void => {
-    if (!process.stdout.writableNeedDrain) write(read())
-  }
+  const send = (): void => write(read())
   send()
   setInterval(send, ms)
+  process.stdin.prependListener('end', send)
 }
 
 function write(entries: readonly TimelineEntry[]): void {

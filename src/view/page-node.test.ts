@@ -119,6 +119,14 @@ describe('the server of the page', () => {
     await until(() => running === 0)
   })
 
+  it('gives each timeline an id, by which an open page notices another one', async () => {
+    const idsOf = async ({ ask }: Awaited<ReturnType<typeof open>>): Promise<string[]> =>
+      Promise.all(['lab', 'now'].map(async path => JSON.parse((await ask(`/api/${path}`)).text).timelineId))
+    const [one, other] = [await idsOf(await open({}, null)), await idsOf(await open({}, null))]
+    expect(one[0]).toBe(one[1])
+    expect(other[1]).not.toBe(one[0])
+  })
+
   it('says that a port is in use', async () => {
     const { port } = await open()
     await expect(open({ port: Number(port) })).rejects.toMatchObject({ code: 'ERR_ADDR_IN_USE' })

@@ -37,6 +37,9 @@ it.skipIf(findBrowser('chrome') === null)(
     await page.waitForSelector('[name=connection].set')
     await page.waitForSelector('.event[title^="from a: ping reply"]')
     await page.waitForSelector('.card', { hidden: true })
+    await open(page, 'node c')
+    await press(page, 'Stop pinging a')
+    await page.waitForSelector('.card', { hidden: true })
 
     await open(page, 'link b--c')
     await page.locator('[name=loss]').fill('much')

@@ -108,6 +108,15 @@ function faultsOf(
   return faults.filter((_, at) => numbers.includes(at + 1))
 }
 
+/** A run cannot be stopped, but it has nothing outside this process. So Ctrl-C need not wait for it. */
+function unlessAborted<T>(run: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    run.then(resolve, reject)
+    signal.throwIfAborted()
+    signal.addEventListener('abort', () => reject(signal.reason), { once: true })
+  })
+}
+
 async function showReplay(
   invocation: Invocation,
   { topology, seconds }: Campaign,
@@ -116,10 +125,9 @@ async function showReplay(
   const { args, out, signal } = invocation
   const { replayWatched } = await import('../../view/replay-timeline.ts')
   const { showPage } = await import('../view/show-feed.ts')
-  signal.throwIfAborted()
   const { timeline, opening, trace } = await out.waitFor(
     'running it again for the page',
-    replayWatched(topology, result, seconds),
+    unlessAborted(replayWatched(topology, result, seconds), signal),
   )
   if (trace !== result.trace)
     out.note(`the run on the page has the trace ${trace}: with "trust", each run has keys of its own`)
@@ -145,7 +153,7 @@ export const simReplay: CommandRun = async invocation => {
   const say = (text: string): void => (args.flag('view') ? out.detail(text) : out.note(text))
   const result = await out.waitFor(
     `running seed ${seed}`,
-    runCampaign(topology, seed, { seconds, faults, say }),
+    unlessAborted(runCampaign(topology, seed, { seconds, faults, say }), invocation.signal),
   )
   if (path !== undefined) await writePage(path, formatHistory(result.history))
   printResult(out, result)

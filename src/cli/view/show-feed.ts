@@ -34,6 +34,7 @@ export async function showPage(
   shown: Shown,
   meanwhile: () => Promise<void> = async () => {},
 ): Promise<number> {
+  signal.throwIfAborted()
   const place = {
     address: args.string('address'),
     port: args.number('port'),

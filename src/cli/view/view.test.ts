@@ -8,7 +8,7 @@ import { runLine } from '../../../test/support/cli/run-line.ts'
 import { freePort } from '../../../test/support/free-port.ts'
 import { until } from '../../../test/support/until.ts'
 import { readJournal, summarize } from '../../lab/journal.ts'
-import type { LabAnswer, NowAnswer } from '../../timeline/answers.ts'
+import type { LabAnswer, NowAnswer, WhyAnswer } from '../../timeline/answers.ts'
 import type { CommandHost } from '../command-host.ts'
 import { COMMANDS, GROUPS } from '../commands.ts'
 import { openerOf } from './open-browser.ts'
@@ -18,6 +18,12 @@ const folder = mkdtempSync(join(tmpdir(), 'pn-view-'))
 const env = { PUTNEXT_STATE_DIR: join(folder, 's') }
 const lab = join(folder, 'lab.yaml')
 writeFileSync(lab, 'version: 1\nname: x\nnodes: {a: , b: }\nlinks: [a -- b]\nevents: [at 1s: cut a--b]\n')
+const LOST = `version: 1
+name: lost
+mode: sim
+nodes: {s: {services: {store: {directory: /s}}}, c: }
+links: [{endpoints: [c, s], impair: {delay: 10ms}}]
+events: [at 0s: backup s, at 1s: restore s for=100ms]`
 afterAll(() => rmSync(folder, { recursive: true }))
 
 /** Runs a command that serves the page. */
@@ -58,6 +64,24 @@ describe('view', () => {
     const page = await show(`view ${lab} --mode sim --pace 10 --seed 9`)
     await page.when(now => isCut(now) && now.abilities?.pace === 10)
     expect((await page.ask<LabAnswer>('lab')).origin).toBe('virtual time, seed 9')
+  })
+
+  it('opens no page after Ctrl-C', async () => {
+    const said = await runLine(PROGRAM, `view ${lab}`, { env, signal: AbortSignal.abort() })
+    expect(said).toMatchObject({ code: 130, stdout: '' })
+  })
+
+  it('shows the seed of a campaign that has lost data, at the first wrong answer', async () => {
+    const file = join(folder, 'lost.yaml')
+    writeFileSync(file, LOST)
+    expect((await runLine(PROGRAM, `sim run ${file} --seeds 1 --seconds 0.3`, { env })).code).toBe(3)
+    const page = await show('sim replay 1 --view')
+    await page.when(({ findings }) => findings.length > 0)
+    const { opening } = await page.ask<LabAnswer>('lab')
+    const why = await page.ask<WhyAnswer>(`why?q={"id":${opening.selected}}`)
+    expect(why.event).toMatchObject({ isProblem: true, key: opening.filter!.key })
+    expect(JSON.stringify(why)).toContain('restore s')
+    expect((await page.stop()).code).toBe(3)
   })
 
   it.each([

@@ -2,10 +2,12 @@ import { once } from 'node:events'
 import { get } from 'node:http'
 import { type AddressInfo, createServer } from 'node:net'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { nullModule } from '../../driver/null.ts'
 import { checkNodeConfig } from '../../node/config.ts'
 import { Node } from '../../node/node.ts'
 import { Wires } from '../../node/wires.ts'
 import { connect } from '../../socket/net.ts'
+import { type AnyQueue, M_DATA, type Mblk, putnext } from '../../streams/index.ts'
 
 const TICKET = 'sixteen-letters-or-more'
 
@@ -66,6 +68,41 @@ it('pushes a module if its file allows it', async () => {
   const [n1] = await start({ port, plumb: true })
   await fetch(`http://127.0.0.1:${port}/api/plumb`, { method: 'POST', body: PUSH })
   expect(n1.status().links[0]!.modules).toEqual(['impair'])
+})
+
+it('goes on when a module throws while the plumbing is open, and shows that', async () => {
+  const port = await freePort()
+  const [n1, n2] = await start({ port, plumb: true })
+  const put = (q: AnyQueue, mp: Mblk): void => {
+    if (mp.type === M_DATA) throw new Error('a slip')
+    putnext(q, mp)
+  }
+  n1.runtime.registry.register({ ...nullModule, name: 'faulty', read: { put } })
+  const url = `http://127.0.0.1:${port}/api`
+  const textOf = async (path: string): Promise<string> => (await fetch(`${url}/${path}`)).text()
+  await fetch(`${url}/plumb`, { method: 'POST', body: PUSH.replace('impair', 'faulty') })
+  expect(await textOf('plumbing?q={"node":"n1"}')).toContain('"label":"faulty"')
+  const ping = (timeoutMs: number) =>
+    n2.network.ping({ address: '10.0.0.1', sequence: 1, bytes: 56, timeoutMs })
+  await ping(1)
+  await vi.waitFor(async () => expect(await textOf('rows')).toContain('a slip'), 60_000)
+  expect((await ping(60_000)).kind).toBe('reply')
+  expect(JSON.parse(await textOf('plumbing?q={"node":"n1"}')).now.streams).not.toContainEqual(
+    expect.objectContaining({
+      instances: expect.arrayContaining([expect.objectContaining({ label: 'faulty' })]),
+    }),
+  )
+  expect((await n1.close()).arenaWhole).toBe(true)
+})
+
+it('says that its port of the machine is in use, and leaves that to its owner', async () => {
+  const port = await freePort()
+  await start({ port })
+  await expect(start({ port })).rejects.toMatchObject({
+    code: 'ERR_ADDR_IN_USE',
+    message: expect.stringContaining(`the page cannot have port ${port} of 127.0.0.1`),
+  })
+  expect((await fetch(`http://127.0.0.1:${port}/api/lab`)).status).toBe(200)
 })
 
 it('needs a ticket on an address of the node, and keeps it secret', async () => {
