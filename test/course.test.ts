@@ -4,8 +4,9 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { MARK_KINDS } from '../src/base/mark.ts'
+import { checkExercise } from '../src/course/check-exercise.ts'
 import { labsOf, loadMaterial, readLesson } from '../src/course/material.ts'
 import { PARTS, type PartName, partFile } from '../src/course/parts.ts'
 import { failureOf } from '../src/course/verdict.ts'
@@ -247,6 +248,24 @@ describe.skipIf(!compiled)(`the course${why}`, () => {
       ].map(([, quote]) => quote!)
       expect(quotes).not.toEqual([])
       expect(quotes.filter(quote => !shown.includes(quote))).toEqual([])
+    },
+  )
+
+  // These checks use threads, the host's files or TLS. Outside Linux there is no native shim.
+  it.each(nightly('mapreduce', 'conversations', 'certificates', 'signed-modules'))(
+    '%s passes on a system other than Linux',
+    async part => {
+      const pretend = "Object.defineProperty(process,'platform',{value:'darwin'})"
+      vi.stubEnv('NODE_OPTIONS', `--import=data:text/javascript,${pretend}`)
+      onTestFinished(() => void vi.unstubAllEnvs())
+      const verdicts = await checkExercise(part, partFile(part, 'solution.mjs'), {
+        timeoutMs: 300_000,
+        signal: new AbortController().signal,
+        onVerdict: () => {},
+        onOutput: () => {},
+      })
+      expect(verdicts.length).toBeGreaterThan(1)
+      expect(verdicts.filter(({ failure }) => failure !== null)).toEqual([])
     },
   )
 

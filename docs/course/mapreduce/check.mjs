@@ -1,10 +1,9 @@
 import { ok } from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { jobSpec, submitJob, watchJob } from 'putnext/mapreduce'
-import { checkNodeConfig, Node } from 'putnext/node'
 import { connectStore } from 'putnext/store'
+import { withScratchNode } from '../../../dist/course/scratch-node.js'
 
 export const lab = 'lab.yaml'
 export const opening = { filter: { kinds: ['job', 'fault', 'finding'] } }
@@ -19,11 +18,12 @@ const READINGS = Array.from({ length: 2_000 }, (_, at) => [
 async function runJobs({ url, map, combine, reduce }) {
   for (const [name, step] of Object.entries({ map, combine, reduce }))
     ok(typeof step === 'function', `the file exports no function ${name}`)
-  const directory = mkdtempSync(join(tmpdir(), 'putnext-course-'))
-  const services = { store: { directory: 'store' }, member: { cluster: 'school' }, mapreduce: { tasks: 1 } }
-  const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1', services }), { directory })
-  node.loop.hold()
-  try {
+  const services = {
+    store: { directory: 'store', segmentBytes: '1MiB' },
+    member: { cluster: 'school' },
+    mapreduce: { tasks: 1 },
+  }
+  return withScratchNode({ services }, async (node, directory) => {
     const [file, input] = [join(directory, 'steps.mjs'), join(directory, 'readings')]
     writeFileSync(file, `export * from ${JSON.stringify(url)}`)
     writeFileSync(input, READINGS.map(reading => `${reading}\n`).join(''))
@@ -39,10 +39,7 @@ async function runJobs({ url, map, combine, reduce }) {
       return { lines: lines.map(line => line.split('\t')), sentBytes: last.progress.shuffledBytes }
     }
     return { plain: await run('plain'), combined: await run('combined', { combine: file }) }
-  } finally {
-    await node.close()
-    rmSync(directory, { recursive: true })
-  }
+  })
 }
 
 const results = new WeakMap()

@@ -1,9 +1,8 @@
 import { ok } from 'node:assert/strict'
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { checkNodeConfig, Node } from 'putnext/node'
+import { withScratchNode } from '../../../dist/course/scratch-node.js'
 import { formatClaims } from '../../../dist/trust/signatures/claims.js'
 import { makeSignature, publicKeyWord } from '../../../dist/trust/signatures/minisign.js'
 
@@ -32,14 +31,10 @@ export default { name: '${name}', hiwat: 65536, lowat: 16384, open: () => null, 
 }
 
 /** Offers modules to the student, and to a node that trusts the author. @param offers - each with advice */
-async function compare({ admit }, ...offers) {
-  const directory = mkdtempSync(join(tmpdir(), 'putnext-course-'))
+function compare({ admit }, ...offers) {
   const trusted = [publicKeyWord({ id, key: author.publicKey })]
-  const node = await Node.start(checkNodeConfig({ version: 1, name: 'bank', modules: { trusted } }), {
-    directory,
-  })
   const versions = new Map()
-  try {
+  return withScratchNode({ modules: { trusted } }, async (node, directory) => {
     for (const [at, [{ name, code, signatureFile }, advice]] of offers.entries()) {
       mkdirSync(join(directory, `${at}`))
       const path = join(directory, `${at}`, `${name}.mjs`)
@@ -55,10 +50,7 @@ async function compare({ admit }, ...offers) {
         : 'you refuse a module that Putnext runs'
       ok(isAdmitted === (refusal === null), `${verdicts}: ${advice}`)
     }
-  } finally {
-    await node.close()
-    rmSync(directory, { recursive: true })
-  }
+  })
 }
 
 const good = (version, name) => [signed(author, version, name), `it is the author's version ${version}`]

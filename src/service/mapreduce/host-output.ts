@@ -65,8 +65,9 @@ const ignoreMissing = (error: NodeJS.ErrnoException): void => {
   if (error.code !== 'ENOENT') throw error
 }
 
-/** Syncs a folder, so that its entries survive a power loss. */
+/** Syncs a folder, so that its entries survive a power loss. Windows refuses that. */
 async function syncFolder(path: string): Promise<void> {
+  if (process.platform === 'win32') return
   const folder = await open(path, 'r').catch(() => null)
   await folder?.sync().finally(() => folder.close())
 }
