@@ -212,7 +212,7 @@ export class World {
 
   /** Resolves after `ms` of virtual time. */
   delay(ms: number): Promise<void> {
-    return new Promise(resolve => this.at(this.nowMs + ms, resolve))
+    return new Promise(resolve => this.at(this.nowMs + ms, () => resolve()))
   }
 
   /** Calls `callback` at a virtual time. @param ms - time since the world's start */

@@ -38,7 +38,7 @@ function managedNode(world, { runtime }) {
 }
 
 /** Starts Putnext's centre, and a node that served on port 7 before it was switched off. */
-async function openSite({ follow }) {
+async function openSite({ follow }, centrePort = CENTRE_PORT) {
   const { world, lab } = await startLab({
     nodes: { hub: { services: { store: { directory: 'data' }, centre: true } }, web: {} },
     links: [{ endpoints: ['hub', 'web'], impair: { delay: '50ms' } }],
@@ -56,7 +56,7 @@ async function openSite({ follow }) {
   await node.apply({ services: { echo: { port: 7 } } })
 
   const thrown = []
-  const link = openCentreLink(lab.node('web'), [HUB])
+  const link = openCentreLink(lab.node('web'), [`${HUB}:${centrePort}`])
   const askedMs = []
   const ask = ({ seen = null, applied = null, refused = null }) => {
     askedMs.push(world.nowMs)
@@ -119,6 +119,12 @@ export const checks = {
     await expect(7, null, 'change nothing while the centre is away', 20_000)
     lab.setLink('hub--web', 'up')
     await expect(7_001, 'healthy', 'after an error, sleep for a second or two and ask again', 20_000)
+  },
+
+  'a node does not flood a machine whose centre has stopped': async exercise => {
+    const { begin, expect } = await openSite(exercise, CENTRE_PORT + 1)
+    begin()
+    await expect(7, null, 'change nothing while the centre is away')
   },
 
   'a centre that has lost its disk takes nothing away': async exercise => {
