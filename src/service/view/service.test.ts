@@ -2,7 +2,6 @@ import { once } from 'node:events'
 import { get } from 'node:http'
 import { type AddressInfo, createServer } from 'node:net'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { nullModule } from '../../driver/null.ts'
 import { checkNodeConfig } from '../../node/config.ts'
 import { Node } from '../../node/node.ts'
 import { Wires } from '../../node/wires.ts'
@@ -77,7 +76,7 @@ it('goes on when a module throws while the plumbing is open, and shows that', as
     if (mp.type === M_DATA) throw new Error('a slip')
     putnext(q, mp)
   }
-  n1.runtime.registry.register({ ...nullModule, name: 'faulty', read: { put } })
+  n1.runtime.registry.register({ ...n1.runtime.registry.find('null'), name: 'faulty', read: { put } })
   const url = `http://127.0.0.1:${port}/api`
   const textOf = async (path: string): Promise<string> => (await fetch(`${url}/${path}`)).text()
   await fetch(`${url}/plumb`, { method: 'POST', body: PUSH.replace('impair', 'faulty') })
