@@ -251,6 +251,12 @@ describe('lab/lab-file: what is refused, with line and column', () => {
     ])
   })
 
+  it('a key of a segment in a link', () => {
+    expect(complaints(`${HEAD}nodes: {a: , b: }\nlinks: [{endpoints: [a, b], segment: lan}]\n`)).toEqual([
+      'lab.yaml:4:29: links[0].segment: the key segment does not go with the other keys here: leave out one of them',
+    ])
+  })
+
   it('text that is no YAML, and keys given twice', () => {
     expect(complaints('version: 1\nname: [x\n')[0]).toMatch(/^lab\.yaml:\d+:\d+: /)
     expect(complaints(`${HEAD}name: y\nnodes: {a: }`)[0]).toMatch(/^lab\.yaml:3:1: .*unique/)

@@ -229,8 +229,11 @@ export function messageOf(issue: v.BaseIssue<unknown>, path: ConfigPath, schema:
   if (issue.kind === 'schema' && isAtKey(issue)) {
     const key = String(path.at(-1))
     if (issue.expected !== 'never') return `the key ${key} is missing`
-    const guess = slipIn(key) ?? didYouMean(key, knownKeys(schema, path.slice(0, -1)))
-    return `unknown key ${JSON.stringify(key)}; ${guess}`
+    const known = knownKeys(schema, path.slice(0, -1))
+    // The keys of all forms are known, as those of a link and of a segment.
+    if (known.includes(key))
+      return `the key ${key} does not go with the other keys here: leave out one of them`
+    return `unknown key ${JSON.stringify(key)}; ${slipIn(key) ?? didYouMean(key, known)}`
   }
   if (issue.kind === 'schema' && issue.received === 'undefined') return `the key ${path.at(-1)} is missing`
   if (issue.received === 'null' && (issue.expected === 'Object' || issue.expected === 'Array'))
