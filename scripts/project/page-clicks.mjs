@@ -59,6 +59,8 @@ const click =
   }
 
 export const clickEvent = click('.event[aria-selected=false]')
+/** The link that a round cuts. @param {number} round */
+export const linkOf = round => `n${60 + round}--s3`
 export const clickLive = click('#live')
 /** @param {number} round */
 export const clickNode = round => click(`[data-spot="node n${30 + round}"]`)
@@ -86,7 +88,7 @@ export const stepsOf = round => [
   ['the card of a node', clickNode(round)],
   ['to the plumbing or back', click('.card button', 'Show plumbing')],
   ['to the plumbing or back', click('.plumbing button', '← Map')],
-  ['the card of a link', click(`[data-spot="link n${60 + round}--s3"]`)],
+  ['the card of a link', click(`[data-spot="link ${linkOf(round)}"]`)],
   ['cutting a link', click('.card button', 'Cut')],
 ]
 

@@ -9,7 +9,16 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { startBrowser } from './browsers.mjs'
 import { BUSY_LAB } from './busy-lab.mjs'
 import { loadBench } from './figures-machine.mjs'
-import { clickEvent, clickLive, clickNode, STOPWATCH, settle, stepsOf, timeStep } from './page-clicks.mjs'
+import {
+  clickEvent,
+  clickLive,
+  clickNode,
+  linkOf,
+  STOPWATCH,
+  settle,
+  stepsOf,
+  timeStep,
+} from './page-clicks.mjs'
 import { PAGE_TIMES, timesTable } from './page-times.mjs'
 
 /** @import { Page } from 'puppeteer-core' */
@@ -125,6 +134,8 @@ async function timeBusyLab(page) {
     for (let round = 0; round < ROUNDS; round++)
       for (const [name, step] of stepsOf(round))
         note(`a click: ${name}`, CLICK_LIMIT_MS, await timeStep(page, step))
+    // Notices of lost pings would move the map under the pointer.
+    for (let round = 0; round < ROUNDS; round++) await controls?.happen(`join ${linkOf(round)}`)
     controls?.setPace(1)
     await timeRunningClicks(page)
     return recorded

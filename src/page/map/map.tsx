@@ -15,6 +15,8 @@ import { CableLabel, CableLine, NodeTile, SegmentPill, Traffic } from './shapes.
 
 /** Most cables of a map that writes rates beside them, and whose traffic moves smoothly. */
 const LABELLED_MAX = 24
+/** Speed of the dots on a crowded map, in pixels per second, and the distance after which they repeat. */
+const [CROWDED_SPEED, FLOW_PERIOD] = [10, 32]
 
 const { outline } = lab
 
@@ -107,8 +109,10 @@ function summaryOf({ nodes }: Moment): string {
 
 export function LabMap(): VNode {
   const [moment, opened] = [now.value?.moment, openedSpot.value]
+  // An animation would paint all dots again and again, so those of a crowded map step with the lab's time.
+  const flown = { '--flown': `${-(((moment?.seconds ?? 0) * CROWDED_SPEED) % FLOW_PERIOD)}` }
   const traffic = (
-    <g class={`${isMoving.value ? 'moves' : ''} ${isCrowded.value ? 'crowded' : ''}`}>
+    <g {...(isCrowded.value ? { class: 'crowded', style: flown } : { class: isMoving.value ? 'moves' : '' })}>
       <Traffic looks={looks.value} isCompact={layout.value.isCompact} />
     </g>
   )

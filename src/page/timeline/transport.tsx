@@ -1,6 +1,7 @@
 /** The buttons, keys and scrubber that move through the history. */
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren, VNode } from 'preact'
+import type { ShownEvent } from '../../timeline/answers.ts'
 import { secondsText } from '../format.ts'
 import { isRunning, now, selected } from '../state.ts'
 import { toneOf } from './card.tsx'
@@ -8,6 +9,9 @@ import { Sign } from './kinds.tsx'
 import { isScrolledAway } from './position.ts'
 import { canPlay, isPlaying, seek, step, stepToEnd, stepToFirst, stepToTurn, togglePlay } from './steps.ts'
 import { faults, turns } from './turns.ts'
+
+/** Places on the scrubber that a tick can have. */
+const TRACK = 1_000
 
 const KEYS = new Map<string, () => void>([
   ['Home', stepToFirst],
@@ -51,33 +55,32 @@ const Step = ({ label, keys, sign, run, isOff = false }: StepProps): VNode => (
   </button>
 )
 
+/** Faults stand above the track and elections below it, since one follows closely on the other. */
+function Ticks({ first, last }: { readonly first: number; readonly last: number }): VNode {
+  const elections = turns.value?.events.filter(({ kind }) => kind === 'election') ?? []
+  const [harmful, calm] = [undefined, 'calm'].map(
+    tone => faults.value?.events.filter(one => toneOf(one) === tone) ?? [],
+  )
+  const pathOf = (events: readonly ShownEvent[], length: number): string => {
+    const xs = events.map(({ id }) => Math.round((TRACK * (id - first)) / Math.max(1, last - first)))
+    return [...new Set(xs)].map(x => (x < 0 ? '' : `M${x} 50v${length}`)).join('')
+  }
+  return (
+    <svg aria-hidden="true" viewBox={`0 0 ${TRACK} 100`} preserveAspectRatio="none">
+      <path data-kind="election" d={pathOf(elections, 38)} />
+      <path data-tone="calm" d={pathOf(calm!, -38)} />
+      <path data-kind="fault" d={pathOf(harmful!, -38)} />
+    </svg>
+  )
+}
+
 function Scrubber(): VNode {
   const dragged = useSignal<number | null>(null)
   const { first = 0, last = 0 } = now.value?.extent ?? {}
-  const shareOf = (id: number): string => `${(100 * (id - first)) / Math.max(1, last - first)}%`
-  const elections = turns.value?.events.filter(({ kind }) => kind === 'election') ?? []
-  const ticks = [...elections, ...(faults.value?.events ?? [])].filter(({ id }) => id >= first)
   const release = (): void => void (dragged.value = null)
   return (
     <span class="scrubber">
-      <svg aria-hidden="true">
-        {ticks.map(event => {
-          const x = shareOf(event.id)
-          // Faults stand above the track and elections below it, since one follows closely on the other.
-          const y = event.kind === 'fault' ? '12%' : '88%'
-          return (
-            <line
-              key={event.id}
-              data-kind={event.kind}
-              data-tone={toneOf(event)}
-              x1={x}
-              x2={x}
-              y1="50%"
-              y2={y}
-            />
-          )
-        })}
-      </svg>
+      <Ticks first={first} last={last} />
       <input
         type="range"
         aria-label="Place in the history"
