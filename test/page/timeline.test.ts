@@ -207,10 +207,11 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
     await eventually(page, '.event[data-kind="packet"]').toHaveLength(2)
   })
 
-  it('fits eight lanes on a projector', async () => {
-    const shown = { ...shownOf(ELECTION, 8), opening: { presents: true } }
+  it.each([8, 100])('fits %i lanes on a projector', async count => {
+    const begins = Array.from({ length: count }, (_, at) => mark(0, at + 1, 'job', 'begins'))
+    const shown = { ...shownOf(begins, count), opening: { presents: true } }
     const page = await visit(browser, shown, { width: 1_024, height: 768 })
-    await page.waitForSelector('.event')
+    await eventually(page, '.event').toHaveLength(count)
     expect(await page.$eval('.lanes', lanes => lanes.scrollWidth - lanes.clientWidth)).toBe(0)
   })
 

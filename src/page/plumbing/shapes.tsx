@@ -119,9 +119,11 @@ export function Pipes({
           <g key={side} class={`pipe ${side}`}>
             <path d={`${path}m-3.5 ${sign * 6}l3.5 ${-sign * 5}l3.5 ${sign * 5}`} />
             {rates[side] > 0 && <path class={flowClass(flowLevel(rates[side]))} d={path} />}
-            <Label x={x + sign * (PIPE + 6)} y={y + 4}>
-              {rates[side] > 0 ? rateText(rates[side]) : ''}
-            </Label>
+            {rates[side] > 0 && (
+              <Label x={x + sign * (PIPE + 6)} y={y + 4}>
+                {rateText(rates[side])}
+              </Label>
+            )}
           </g>
         )
       })}

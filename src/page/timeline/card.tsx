@@ -44,23 +44,20 @@ interface CardProps {
   readonly line: number
   readonly column: number
   readonly room: CardRoom
+  readonly isDot: boolean
 }
 
 export class Card extends Component<CardProps> {
   /** Each answer brings new objects for events that are drawn already. */
-  override shouldComponentUpdate({ event, line, column, room }: CardProps): boolean {
+  override shouldComponentUpdate({ event, ...place }: CardProps): boolean {
     const { props } = this
-    const isSame = event.relation === props.event.relation && event.isLost === props.event.isLost
     return (
-      !isSame ||
-      event.text !== props.event.text ||
-      line !== props.line ||
-      column !== props.column ||
-      room !== props.room
+      (['relation', 'isLost', 'text'] as const).some(key => event[key] !== props.event[key]) ||
+      Object.entries(place).some(([key, value]) => value !== props[key as keyof CardProps])
     )
   }
 
-  override render({ event, line, column, room }: CardProps): VNode {
+  override render({ event, line, column, room, isDot }: CardProps): VNode {
     const { id, lane, kind, text, seconds, relation, from, isLost } = event
     const spoken = [
       `${laneText(lane)}, ${secondsText(seconds)}, ${kind}: ${text}`,
@@ -73,7 +70,7 @@ export class Card extends Component<CardProps> {
       <div
         role="option"
         id={elementIdOf(id)}
-        class={column === 0 ? 'event across' : 'event'}
+        class={column === 0 ? 'event across' : isDot ? 'event dot' : 'event'}
         style={{ gridRow: `${line}`, gridColumn: column === 0 ? '2 / -1' : `${column}` }}
         title={text}
         aria-label={spoken.filter(Boolean).join(', ')}
@@ -85,7 +82,7 @@ export class Card extends Component<CardProps> {
         data-role={event.role}
         data-relation={relation}
       >
-        <Wording event={event} />
+        {!isDot && <Wording event={event} />}
       </div>
     )
   }

@@ -1,5 +1,5 @@
 /** The space-time diagram: a lane for each node, in which time runs down. */
-import { computed, useSignal } from '@preact/signals'
+import { computed } from '@preact/signals'
 import type { VNode } from 'preact'
 import { useLayoutEffect, useMemo } from 'preact/hooks'
 import type { PlacedEvent, RowsAnswer } from '../../timeline/answers.ts'
@@ -7,7 +7,7 @@ import { filter, lab, now } from '../state.ts'
 import { Arrows } from './arrows.tsx'
 import { Card, elementIdOf, laneText } from './card.tsx'
 import { lanesOf, linesOf, roomOf } from './grid.ts'
-import { idsInLines, SPARE_LINES } from './in-view.ts'
+import { useInView } from './in-view.ts'
 import { isPointedAt, isScrolledAway, loadAround } from './position.ts'
 import { Scrolling } from './scrolling.ts'
 import { choose } from './steps.ts'
@@ -18,6 +18,8 @@ const ROOMY_MAX = 4
 const WORDY_MAX = 8
 /** Most lanes whose names are not turned on their side. */
 const UPRIGHT_MAX = 12
+/** Most lanes in which events show their signs. With more they are dots, and only some lanes have a name. */
+const SIGNED_MAX = 32
 
 const formOf = (laneCount: number): 'roomy' | 'narrow' | 'crowded' =>
   laneCount > WORDY_MAX ? 'crowded' : laneCount > ROOMY_MAX ? 'narrow' : 'roomy'
@@ -27,10 +29,12 @@ const columnsOf = ({ length }: readonly string[]): { readonly gridTemplateColumn
   gridTemplateColumns: `var(--gutter) repeat(${Math.max(1, length)}, minmax(0, 1fr))`,
 })
 
+const isNamed = (lane: number, step: number): boolean => lane % step === step >> 1
+
 const chosenNodes = computed(() => filter.value.nodes)
 
-/** The lanes' names, with each node's state at the selected event. */
-function Heads({ lanes }: { readonly lanes: readonly string[] }): VNode {
+/** The names of the lanes, or of every `step`th one, with each node's state at the selected event. */
+function Heads({ lanes, step }: { readonly lanes: readonly string[]; readonly step: number }): VNode {
   const nodes = now.value?.moment.nodes ?? {}
   return (
     <div
@@ -39,11 +43,12 @@ function Heads({ lanes }: { readonly lanes: readonly string[] }): VNode {
       style={columnsOf(lanes)}
     >
       <span class="corner">seconds</span>
-      {lanes.map(name => {
+      {lanes.map((name, at) => {
+        if (!isNamed(at, step)) return null
         const { state = 'runs', roles = {} } = nodes[name] ?? {}
         const note = state === 'runs' ? Object.values(roles).find(role => role === 'leader') : state
         return (
-          <span key={name} class="head" data-note={note}>
+          <span key={name} class="head" data-note={note} style={{ gridColumn: `${at + 2}` }}>
             <b>{name}</b>
             {note !== undefined && <small>{note}</small>}
           </span>
@@ -113,17 +118,11 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
   const active = events.find(({ relation }) => relation === 'selected')
   const hasPackets = events.some(({ kind, relation }) => kind === 'packet' && relation !== 'selected')
   const scrolling = useMemo(() => new Scrolling(), [])
-  const inView = useSignal<ReadonlySet<number>>(new Set())
-  const isDrawn = (event: PlacedEvent): boolean =>
-    form !== 'crowded' || event === active || inView.value.has(event.id)
+  const inView = useInView(lines, form === 'crowded', scrolling)
+  const isDrawn = (event: PlacedEvent): boolean => event === active || (inView?.has(event.id) ?? true)
   const drawn = events.filter(isDrawn)
   const lanes = lanesOf(lab.outline.nodes, chosen, drawn)
-  scrolling.onMoved = () => {
-    if (form !== 'crowded') return
-    const [first, last] = scrolling.linesInView()
-    if ([...idsInLines(lines, first - 1, last + 1)].some(id => !inView.value.has(id)))
-      inView.value = idsInLines(lines, first - SPARE_LINES, last + SPARE_LINES)
-  }
+  const step = lanes.length > SIGNED_MAX ? Math.ceil(lanes.length / UPRIGHT_MAX) : 1
   // Drawing the lines that came into view moves nothing.
   useMemo(() => scrolling.remember(), [answer, chosen])
   useLayoutEffect(() => scrolling.restore(), [answer, chosen])
@@ -145,9 +144,9 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
     >
       <div
         class={`sheet ${form}`}
-        style={{ minWidth: `calc(var(--gutter) + ${lanes.length} * var(--lane))` }}
+        style={{ minWidth: `calc(var(--gutter) + ${step > 1 ? 0 : lanes.length} * var(--lane))` }}
       >
-        <Heads lanes={lanes} />
+        <Heads lanes={lanes} step={step} />
         {hasEarlier && <More label="Earlier events" around={events[0]!.id} />}
         {/* biome-ignore lint/a11y/useKeyWithClickEvents: `stepByKey` has the keys */}
         <div
@@ -166,7 +165,7 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
             viewBox={`0 0 ${lanes.length} 1`}
             preserveAspectRatio="none"
           >
-            <path d={lanes.map((_, at) => `M${at + 0.5} 0v1`).join('')} />
+            <path d={lanes.map((_, at) => (isNamed(at, step) ? `M${at + 0.5} 0v1` : '')).join('')} />
           </svg>
           <Arrows events={drawn} hasPackets={hasPackets} avoidsCards={form !== 'crowded'} lanes={lanes} />
           {lines.flatMap((inLine, at) => [
@@ -179,6 +178,7 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
                   event={event}
                   line={at + 1}
                   column={lane < 0 ? 0 : lane + 2}
+                  isDot={step > 1 && lane >= 0}
                   room={form === 'narrow' ? roomOf(lane, lanes, inLine) : undefined}
                 />
               )
