@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest'
 import { foundGroup, Group } from '../../src/store/client/group.ts'
 import { STORE_PORT } from '../../src/store/protocol/port.ts'
+import { marksOf } from '../support/lab/marked-lab.ts'
 import { Caller, ECHO, FarmWorld, serverAddress, VIRTUAL } from './farm-world.ts'
 import { ok, WEB, WebClient, WebServer } from './http-servers.ts'
 
@@ -56,6 +57,7 @@ it('a balancer of requests whose lease ended says nothing of connections that it
     ...{ store: '10.0.0.210', takeOverMs: 5_000, backends: [serverAddress(1)] },
   }
   const front = await farm.add('front', '10.0.0.201', { forwarding: true, services: { balancer } })
+  const marks = marksOf(front)
   const client = await farm.add('client', '10.0.0.202')
   await world.run(1_000)
   const one = new WebClient(client, WEB)
@@ -67,6 +69,11 @@ it('a balancer of requests whose lease ended says nothing of connections that it
   const said = front.events.since().map(({ text }) => text)
   expect(said).toContain(`answers no longer for ${VIRTUAL}: its lease has ended`)
   expect(said.filter(text => text.startsWith(`${VIRTUAL}:`))).toEqual([])
+  const held = marks.find(({ text }) => text.startsWith('holds lease'))!
+  expect(marks.filter(({ role }) => role !== undefined)).toMatchObject([
+    { role: ['balancer', 'active'], because: [held.name] },
+    { role: ['balancer', null], text: `no longer answers for ${VIRTUAL}` },
+  ])
   one.connection.close()
   await world.end()
 })

@@ -15,6 +15,7 @@ import { connectStore } from '../../src/store/client/remote.ts'
 import { publicKeyWord, type SigningKey } from '../../src/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/trust/signatures/secret-key.ts'
 import { CentreSite } from '../support/centre.ts'
+import { marksOf } from '../support/lab/marked-lab.ts'
 import { nightly } from '../support/nightly.ts'
 
 const key = newSigningKey()
@@ -74,12 +75,16 @@ describe('upgrades', { timeout: 120_000 }, () => {
     'a bad upgrade that shows in the second stage reaches three of %i nodes, and is taken back',
     async count => {
       const { site, send, ended, allOn, get, restarts } = await openShops(count)
+      const marks = marksOf(site.world.node('c1'))
       await send(await shop('1.2.0'))
       expect(await ended()).toMatchObject({
         ...{ state: 'taken-back', stage: 2, reached: 3, expected: count },
         reason: expect.stringMatching(/^n1\d+ fails its checks: .*the shop has no till/),
       })
       await allOn('1.0.0')
+      const steps = marks.filter(({ key }) => key === 'shop').map(({ text }) => text)
+      expect(steps[0]).toMatch(/^gives shop 1.2.0 to n\d+, in stage 1$/)
+      expect(steps.at(-1)).toMatch(/^takes shop 1.2.0 back from n\d+.*no till/)
       expect(restarts().sort()).toEqual(
         site.names
           .toSorted()

@@ -35,6 +35,13 @@ export async function runMarkedLab(topology: Topology, ms: number, isWatched = t
   return { marks, trace, names }
 }
 
+/** The marks of one node from now on. The list grows. */
+export function marksOf({ runtime }: Node): readonly Mark[] {
+  const marks: Mark[] = []
+  runtime.watcher = { mark: mark => void marks.push(mark), packet() {}, frame() {}, refused() {}, copied() {} }
+  return marks
+}
+
 /** The first mark that matches, its first cause, the first cause of that, and so on. */
 export function chainOf(marks: readonly SeenMark[], pattern: RegExp): SeenMark[] {
   const chain: SeenMark[] = []
