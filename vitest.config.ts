@@ -16,6 +16,8 @@ const MISTAKES = ['test/{campaigns,store/raft}/*mistakes.test.ts']
 
 /** Files that run only at night, since a run has no time for them. Other files test the same parts on every run. */
 const REPEATS = [
+  // The causes of events in ten more labs; why-leader.test.ts and why-packet.test.ts have the same searches.
+  'test/lecture/why-services.test.ts',
   // A centre's death at many moments of a change; centre-config.test.ts opens the next centre after each step.
   'test/centre/config-takeover.test.ts',
   // Fairness at 1 Gbit/s; src/inet/tcp/transfer.test.ts shows it on a slower link.

@@ -2,9 +2,9 @@
  * The events of a timeline, in an order that no message contradicts. They are kept in typed columns, which scans read
  * and the garbage collector does not. A column is indexed by place, which is an event's id minus `first`.
  */
-import { MARK_KINDS } from '../base/mark.ts'
+import { MARK_KINDS, type Mark } from '../base/mark.ts'
 import type { EventKind } from './answers.ts'
-import type { EventEntry, PacketEntry } from './entries.ts'
+import type { EventEntry, MarkEntry, PacketEntry } from './entries.ts'
 import { PacketHead } from './packet/head.ts'
 import { TextNumbers } from './text-numbers.ts'
 
@@ -21,7 +21,9 @@ export const EVENTS_MAX = 1_500_000
 /** Most bytes of heads and texts that are kept for each event, on average. */
 const BODY_BYTES_MEAN = 256
 /** Size of the blocks in which heads and texts lie, and so the most that one event may have. */
-export const BODY_BYTES_MAX = 65_535
+const BODY_BYTES_MAX = 65_535
+/** Most bytes that are kept of a packet. */
+export const HEAD_BYTES_MAX = 2_048
 const FIRST_ROOM = 256
 /** Places that a search skips at once if they have no event of a kind that it seeks. */
 export const STRETCH = 256
@@ -39,14 +41,25 @@ export const PASSED_ON = 16
 export const SENT_REPEATEDLY = 32
 export const HAS_PAYLOAD = 64
 
-/** An event other than a packet. `causes` has the ids of the marks that its `because` names. */
-export type KeptEntry = Exclude<EventEntry, PacketEntry> & { readonly causes?: readonly number[] }
-export type KeptMark = Extract<KeptEntry, { readonly type: 'mark' }>
+/** A mark without the fields that the columns have. `causes` has the ids of the marks that its `because` names. */
+export interface KeptMark {
+  readonly type: 'mark'
+  readonly text: string
+  readonly name: Mark['name']
+  readonly causes: readonly number[]
+  readonly misses: Mark['misses']
+  readonly role: Mark['role']
+  readonly term: Mark['term']
+}
 
-const encoder = new TextEncoder()
+/** An event other than a packet. */
+export type KeptEntry = Exclude<EventEntry, PacketEntry | MarkEntry> | KeptMark
+
 const decoder = new TextDecoder()
 
-export const bodyOfEntry = (entry: KeptEntry): Uint8Array => encoder.encode(JSON.stringify(entry))
+/** True if the JSON of an event fits into a block. A character takes three bytes at most. */
+export const fitsBlock = (json: string): boolean =>
+  json.length * 3 < BODY_BYTES_MAX || Buffer.byteLength(json) < BODY_BYTES_MAX
 
 /** A distance leads back to an earlier event; 0 is none. */
 const makeColumns = (room: number) => ({
@@ -94,7 +107,9 @@ export class EventTable {
   kindBits = 0
   /** The same for each {@link STRETCH} of places. */
   readonly stretchKinds: Int32Array
-  private readonly blocks: Uint8Array[] = []
+  private readonly blocks: ArrayBuffer[] = []
+  /** The last of the blocks, for writing. */
+  private writer = Buffer.alloc(0)
   private firstBlock = 0
   private bodyEnd = 0
   private readonly capacity: number
@@ -104,8 +119,23 @@ export class EventTable {
     this.stretchKinds = new Int32Array(Math.ceil(capacity / STRETCH))
   }
 
-  /** @param body - up to {@link BODY_BYTES_MAX} bytes, which are copied @returns the place; its other columns are 0 */
-  add(us: number, lane: number, kind: number, subject: string, body: Uint8Array): number {
+  /** @returns the place; its other columns are 0 */
+  addPacket(us: number, lane: number, { head, bytes }: PacketEntry): number {
+    const place = this.add(us, lane, PACKET)
+    this.keep(place, head, 'base64', Math.min(head.length, HEAD_BYTES_MAX))
+    this.columns.size[place] = bytes
+    return place
+  }
+
+  /** @param json - of a {@link KeptEntry}; it must pass {@link fitsBlock} @returns the place */
+  addEntry(us: number, lane: number, kind: number, key: string, json: string): number {
+    const place = this.add(us, lane, kind)
+    this.keep(place, json, 'utf8', Math.min(json.length * 3, BODY_BYTES_MAX - 1))
+    if (key !== '') this.columns.subject[place] = this.texts.numberOf(key)
+    return place
+  }
+
+  private add(us: number, lane: number, kind: number): number {
     const keptBytes = this.length === 0 ? 0 : this.bodyEnd - this.columns.body[0]!
     if (this.length >= this.capacity || keptBytes > this.capacity * BODY_BYTES_MEAN)
       this.forget(Math.ceil(this.length / 4))
@@ -116,9 +146,6 @@ export class EventTable {
     columns.lane[place] = lane
     columns.kind[place] = kind
     this.noteKind(place)
-    columns.subject[place] = this.texts.numberOf(subject)
-    columns.body[place] = this.keep(body)
-    columns.bodyBytes[place] = body.length
     return place
   }
 
@@ -158,21 +185,24 @@ export class EventTable {
 
   private bodyAt(place: number): Uint8Array {
     const position = this.columns.body[place]!
-    const at = position % BODY_BYTES_MAX
-    const block = this.blocks[Math.floor(position / BODY_BYTES_MAX) - this.firstBlock]!
-    return block.subarray(at, at + this.columns.bodyBytes[place]!)
+    const number = Math.floor(position / BODY_BYTES_MAX)
+    const at = position - number * BODY_BYTES_MAX
+    return new Uint8Array(this.blocks[number - this.firstBlock]!, at, this.columns.bodyBytes[place]!)
   }
 
-  private keep(body: Uint8Array): number {
-    const blocksEnd = (this.firstBlock + this.blocks.length) * BODY_BYTES_MAX
-    if (this.bodyEnd + body.length >= blocksEnd) {
-      this.blocks.push(new Uint8Array(BODY_BYTES_MAX))
+  private keep(place: number, body: string, encoding: 'base64' | 'utf8', bytesMax: number): void {
+    let blocksEnd = (this.firstBlock + this.blocks.length) * BODY_BYTES_MAX
+    if (this.bodyEnd + bytesMax >= blocksEnd) {
+      const buffer = new ArrayBuffer(BODY_BYTES_MAX)
+      this.blocks.push(buffer)
+      this.writer = Buffer.from(buffer)
       this.bodyEnd = blocksEnd
+      blocksEnd += BODY_BYTES_MAX
     }
-    const position = this.bodyEnd
-    this.blocks.at(-1)!.set(body, position % BODY_BYTES_MAX)
-    this.bodyEnd += body.length
-    return position
+    const bytes = this.writer.write(body, BODY_BYTES_MAX - (blocksEnd - this.bodyEnd), bytesMax, encoding)
+    this.columns.body[place] = this.bodyEnd
+    this.columns.bodyBytes[place] = bytes
+    this.bodyEnd += bytes
   }
 
   private moveColumns(room: number, start: number): void {

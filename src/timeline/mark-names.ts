@@ -19,7 +19,8 @@ export class MarkNames {
   }
 
   add(name: string, id: number): void {
-    const ids = this.ids.get(name) ?? []
+    const ids = this.ids.get(name)
+    if (ids === undefined) return this.ids.set(name, [id])
     if (ids.push(id) > NAMESAKES_MAX) ids.splice(1, 1)
     this.ids.set(name, ids)
   }
@@ -27,18 +28,18 @@ export class MarkNames {
   /**
    * A step that is repeated has the same name again, while the message of the earlier one may be on its way. So a name
    * means the latest mark whose news can have arrived. If no packet shows that, only the first is certain to be earlier.
-   * @returns an id; none if no mark that is kept has the name
+   * @returns an id; -1 if no mark that is kept has the name
    */
-  find(name: string, lane: number): number[] {
+  find(name: string, lane: number): number {
     const { first, columns } = this.table
-    const ids = this.ids.get(name)?.filter(id => id >= first) ?? []
-    const hasArrived = (id: number): boolean => {
-      const other = columns.lane[id - first]!
-      return other === lane || id < this.heardOf(lane, other)
-    }
-    const latestLane = columns.lane[ids.at(-1)! - first]
-    const firstOfLane = ids.find(id => columns.lane[id - first] === latestLane)
-    const found = ids.findLast(id => id === firstOfLane || hasArrived(id))
-    return found === undefined ? [] : [found]
+    const all = this.ids.get(name)
+    if (all === undefined || all.at(-1)! < first) return -1
+    if (all.length === 1) return all[0]!
+    const ids = all.filter(id => id >= first)
+    const laneOf = (id: number): number => columns.lane[id - first]!
+    const firstOfLane = ids.find(id => laneOf(id) === laneOf(ids.at(-1)!))
+    return ids.findLast(
+      id => id === firstOfLane || laneOf(id) === lane || id < this.heardOf(lane, laneOf(id)),
+    )!
   }
 }

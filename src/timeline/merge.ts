@@ -1,8 +1,7 @@
 /** Merges the entries of several nodes, which arrive in batches and with delays, into one order. */
-import type { EntrySink, TimelineEntry } from './entries.ts'
-import { BODY_BYTES_MAX, EventTable, PACKET } from './event-table.ts'
-import type { PacketHead } from './packet/head.ts'
-import { headOf } from './packet-log.ts'
+import type { EntrySink, PacketEntry, TimelineEntry } from './entries.ts'
+import { EventTable, HEAD_BYTES_MAX } from './event-table.ts'
+import { PacketHead } from './packet/head.ts'
 import { RecentMap } from './recent-map.ts'
 import { Sendings } from './sendings.ts'
 import { TextNumbers } from './text-numbers.ts'
@@ -35,6 +34,11 @@ interface Waiting {
   readonly id: number
   next: Waiting | null
   isPassed: boolean
+}
+
+function headOf({ head, bytes }: PacketEntry): PacketHead {
+  const { buffer, byteOffset, length } = Buffer.from(head, 'base64')
+  return new PacketHead(new Uint8Array(buffer, byteOffset, Math.min(length, HEAD_BYTES_MAX)), bytes)
 }
 
 /**
@@ -83,15 +87,14 @@ export class EntryMerger {
     const reporter = this.reporters[lane]
     // Faults, findings and counts have several sources, so only their stamps order them.
     const us = lane === 0 ? entry.us : Math.max(entry.us, reporter.latestUs)
-    const head = entry.type === 'packet' ? headOf(entry) : null
     const isSent = entry.type === 'packet' && entry.isSent
-    const id = isSent && head!.bytes.length <= BODY_BYTES_MAX ? this.addSending(head!, reporter, us) : -1
+    const id = isSent ? this.addSending(entry, reporter, us) : -1
     const one: Waiting = {
       entry,
       reporter,
       us,
       id,
-      received: isSent ? null : head,
+      received: entry.type === 'packet' && !isSent ? headOf(entry) : null,
       next: null,
       isPassed: false,
     }
@@ -104,8 +107,9 @@ export class EntryMerger {
     reporter.latestUs = us
   }
 
-  private addSending(head: PacketHead, reporter: Reporter, us: number): number {
-    const place = this.sent.add(us, reporter.lane, PACKET, '', head.bytes)
+  private addSending(entry: PacketEntry, reporter: Reporter, us: number): number {
+    const place = this.sent.addPacket(us, reporter.lane, entry)
+    const head = this.sent.headAt(place)
     this.sent.columns.size[place] = head.size
     this.sendings.add(place, head)
     const { source } = head

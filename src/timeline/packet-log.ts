@@ -7,35 +7,27 @@ import {
   follow,
   HAS_PAYLOAD,
   MAY_HAVE_ARRIVED,
-  PACKET,
   PASSED_ON,
   SENT,
   SENT_REPEATEDLY,
 } from './event-table.ts'
 import type { Lanes } from './lanes.ts'
-import { protocolOf } from './packet/dissect.ts'
-import { ARP, PacketHead } from './packet/head.ts'
+import { ARP, type PacketHead } from './packet/head.ts'
 import { rpcStartOf } from './packet/rpc.ts'
+import { PacketEnds } from './packet-ends.ts'
 import { RecentMap } from './recent-map.ts'
 import { type FoundSending, Sendings } from './sendings.ts'
 
 /** Time after which a packet that has not arrived counts as lost, in µs. */
 const LOST_US = 1_000_000
 const CALLS_KEPT = 16_384
-const HEAD_BYTES_MAX = 2_048
-
-export function headOf({ head, bytes }: PacketEntry): PacketHead {
-  const decoded = Buffer.from(head, 'base64')
-  const length = Math.min(decoded.length, HEAD_BYTES_MAX)
-  return new PacketHead(new Uint8Array(decoded.buffer, decoded.byteOffset, length), bytes)
-}
 
 export class PacketLog {
   private readonly table: EventTable
-  private readonly lanes: Lanes
+  private readonly ends: PacketEnds
   private readonly sendings: Sendings
-  /** Ids of calls that may wait for a reply, by lane, connection and transaction id. */
-  private readonly calls = new RecentMap<string, number>(CALLS_KEPT)
+  /** Ids of calls that may wait for a reply, by a hash of lane, ports and transaction id. */
+  private readonly calls = new RecentMap<number, number>(CALLS_KEPT)
   /** By lane. */
   private readonly blind: readonly BlindTimes[]
   /** For each pair of lanes, the id of the second's latest sending that the first has received. */
@@ -43,7 +35,7 @@ export class PacketLog {
 
   constructor({ mode }: Outline, table: EventTable, lanes: Lanes) {
     this.table = table
-    this.lanes = lanes
+    this.ends = new PacketEnds(table, lanes)
     this.sendings = new Sendings(table)
     this.heard = new Float64Array(lanes.names.length ** 2)
     this.blind = lanes.names.map(() => new BlindTimes())
@@ -71,21 +63,20 @@ export class PacketLog {
   }
 
   add(entry: PacketEntry, lane: number): void {
-    const { table, lanes } = this
-    const head = headOf(entry)
-    const { source, destination } = head
-    const ends = [this.endOf(source, head.sourcePort), this.endOf(destination, head.destinationPort)] as const
-    const connection = `${protocolOf(head)} ${ends[0] < ends[1] ? `${ends[0]} ${ends[1]}` : `${ends[1]} ${ends[0]}`}`
-    const place = table.add(entry.us, lane, PACKET, connection, head.bytes)
+    const { table, ends } = this
+    const place = table.addPacket(entry.us, lane, entry)
+    const head = table.headAt(place)
     const { columns } = table
+    ends.find(head)
+    columns.subject[place] = ends.connection
     columns.size[place] = head.size
     columns.link[place] = table.texts.numberOf(entry.link)
-    columns.peer[place] = lanes.ofAddress(entry.isSent ? destination : source)
+    columns.peer[place] = entry.isSent ? ends.destinationLane : ends.sourceLane
     if (head.isBareAck) table.setFlag(place, BARE_ACK)
     if (head.payloadBytes > 0 && !head.isIcmp) table.setFlag(place, HAS_PAYLOAD)
-    this.tieToCall(place, head, connection)
+    this.tieToCall(place, head)
     if (!entry.isSent) return this.tieToSending(place, head)
-    const owner = lanes.ofAddress(source)
+    const owner = ends.sourceLane
     table.setFlag(place, owner === lane || owner === 0 || head.protocol === ARP ? SENT : SENT | PASSED_ON)
     const origin = table.has(place, PASSED_ON) ? this.heardOf(lane, owner) : 0
     if (origin > table.first) columns.origin[place] = table.first + place - origin
@@ -101,23 +92,26 @@ export class PacketLog {
     return dueUs < nowUs && !this.blind[peer[place]!]!.overlaps(us[place]!, dueUs)
   }
 
-  private endOf(address: string, port: number): string {
-    return port === 0 ? this.lanes.nameOf(address) : `${this.lanes.nameOf(address)}:${port}`
-  }
-
-  private tieToCall(place: number, head: PacketHead, connection: string): void {
+  private tieToCall(place: number, head: PacketHead): void {
     const start = rpcStartOf(head)
     if (start === null) return
     const { first, columns } = this.table
-    const key = `${start.xid} ${columns.lane[place]} ${connection}`
+    const { lane, subject } = columns
+    const key =
+      start.xid ^
+      Math.imul(lane[place]!, 0x9e37_79b1) ^
+      Math.imul(columns.peer[place]! + ((head.sourcePort + head.destinationPort) << 10), 0x2c1b_3c6d)
     if (start.isCall) return this.calls.set(key, first + place)
     const call = (this.calls.get(key) ?? -1) - first
-    if (call >= 0) columns.call[place] = place - call
+    if (call >= 0 && lane[call] === lane[place] && subject[call] === subject[place])
+      columns.call[place] = place - call
   }
 
   private tieToSending(place: number, head: PacketHead): void {
     const { columns } = this.table
-    const [lane, peer, us] = [columns.lane[place]!, columns.peer[place]!, columns.us[place]!]
+    const lane = columns.lane[place]!
+    const peer = columns.peer[place]!
+    const us = columns.us[place]!
     const found = this.sendings.withBytesOf(head, lane, us) ?? this.bySequence(head, lane, us)
     if (found !== null) {
       columns.from[place] = place - found.place

@@ -1,66 +1,6 @@
-/** Chooses the events that the page shows, and puts those side by side that no message orders. */
-import type { EventFilter, Relation } from './answers.ts'
-import { BARE_ACK, EVENT_KINDS, type EventTable, FAULT, GAP, PACKET, STRETCH } from './event-table.ts'
-
-interface Matcher {
-  matches(place: number): boolean
-  /** False if no event of a stretch matches. */
-  mayMatch(stretch: number): boolean
-}
-
-/**
- * @param lanes - their names by number
- * @param selected - a place that passes in any case
- */
-export function matcherOf(
-  table: EventTable,
-  lanes: readonly string[],
-  { kinds, nodes, connection, key, acks = true }: EventFilter,
-  selected: number,
-): Matcher {
-  const hasKind = Uint8Array.from(EVENT_KINDS, name => Number(kinds?.includes(name) ?? true))
-  const hasLane = Uint8Array.from(lanes, (name, lane) =>
-    Number(lane === 0 || (nodes?.includes(name) ?? true)),
-  )
-  const hidden = acks ? 0 : BARE_ACK
-  const hasAnySubject = connection === undefined && key === undefined
-  const wanted = connection === undefined ? -1 : table.texts.find(connection)
-  const hasKey = key === undefined ? () => false : table.texts.containing(key)
-  const { kind, lane, subject, flags } = table.columns
-  // Only packets have a connection, and they have no key.
-  const isSought = (its: number): boolean =>
-    hasAnySubject || its === FAULT || its === GAP || (its === PACKET ? connection : key) !== undefined
-  const kindBits = hasKind.reduce((bits, has, its) => (has && isSought(its) ? bits | (1 << its) : bits), 0)
-  const mayMatch = (stretch: number): boolean =>
-    (table.stretchKinds[stretch]! & kindBits) !== 0 || stretch === Math.floor(selected / STRETCH)
-  const matches = (place: number): boolean => {
-    if (place === selected) return true
-    const its = kind[place]!
-    if (hasKind[its] === 0 || hasLane[lane[place]!] === 0 || (flags[place]! & hidden) !== 0) return false
-    if (hasAnySubject || its === FAULT || its === GAP) return true
-    return its === PACKET ? subject[place] === wanted : hasKey(subject[place]!)
-  }
-  return { matches, mayMatch }
-}
-
-/** Up to `count` matching places, from `start` on in the direction `step`. */
-export function collect(
-  table: EventTable,
-  { matches, mayMatch }: Matcher,
-  start: number,
-  step: 1 | -1,
-  count: number,
-): number[] {
-  const places: number[] = []
-  const { length } = table
-  for (let place = start; place >= 0 && place < length && places.length < count; ) {
-    const stretch = Math.floor(place / STRETCH)
-    const end = step === 1 ? Math.min(length, (stretch + 1) * STRETCH) : stretch * STRETCH - 1
-    if (!mayMatch(stretch)) place = end
-    for (; place !== end && places.length < count; place += step) if (matches(place)) places.push(place)
-  }
-  return places
-}
+/** Puts the events side by side that no message orders. */
+import type { Relation } from './answers.ts'
+import type { EventTable } from './event-table.ts'
 
 /**
  * The row of each shown event. An event joins the latest row unless it follows from an event of that row, also by way

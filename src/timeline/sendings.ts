@@ -3,6 +3,7 @@
  * way has split or merged TCP segments, the one that first carried its last sequence number. If the same bytes were
  * sent several times, only the first sending is certain to precede the receipt.
  */
+import { u16 } from '../base/bytes.ts'
 import { SYN, TCP_CSUM_OFFSET, UDP_CSUM_OFFSET } from '../base/wire.ts'
 import { type EventTable, follow, MAY_HAVE_ARRIVED, PASSED_ON, REPEATED } from './event-table.ts'
 import { NO_PROTOCOL, type PacketHead } from './packet/head.ts'
@@ -11,6 +12,7 @@ import { RecentMap } from './recent-map.ts'
 /** Longest life of a packet, in µs: the maximum segment lifetime of RFC 9293. */
 const LIFETIME_US = 120_000_000
 const HASH_BITS = 19
+const HASH_PRIME = 0x0100_0193
 /** Bytes of the transport header and payload that go into a hash. */
 const HASHED_BYTES = 32
 /** Most sendings that one search compares. With more of them it finds nothing. */
@@ -35,39 +37,56 @@ export interface FoundSending {
   readonly hasCopies: boolean
 }
 
-const flowOf = (head: PacketHead): string =>
-  `${head.source} ${head.sourcePort} ${head.destination} ${head.destinationPort}`
-
-/** True for a byte after the IP header that may change on the way: checksums, and the ports of TCP. */
-function mayChange(head: PacketHead, offset: number): boolean {
-  const word = offset & ~1
-  return head.isTcp ? offset < 4 || word === TCP_CSUM_OFFSET : head.hasPorts && word === UDP_CSUM_OFFSET
+function flowOf(head: PacketHead): string {
+  const { bytes, sourceAt: at, sourcePort, destinationPort } = head
+  if (head.version === 6) return `${head.source} ${sourcePort} ${head.destination} ${destinationPort}`
+  // A short string in one piece is found much faster.
+  return String.fromCharCode(
+    u16(bytes, at),
+    u16(bytes, at + 2),
+    u16(bytes, at + 4),
+    u16(bytes, at + 6),
+    sourcePort,
+    destinationPort,
+  )
 }
+
+/** One bit for each byte after the IP header that may change on the way: checksums, and the ports of TCP. */
+const changingBits = (head: PacketHead): number =>
+  head.isTcp ? 0b1111 | (0b11 << TCP_CSUM_OFFSET) : head.hasPorts ? 0b11 << UDP_CSUM_OFFSET : 0
 
 function hashOf(head: PacketHead): number {
   const { bytes, transportAt, sourceAt } = head
+  const changing = changingBits(head)
   let hash = Math.imul(head.size, 65_599) ^ head.identification ^ (head.fragmentOffset << 16)
-  const mix = (byte: number): void => {
-    hash = Math.imul(hash ^ byte, 0x0100_0193)
-  }
-  if (!head.isTcp) for (let at = 0; at < head.addressBytes * 2; at++) mix(bytes[sourceAt + at]!)
-  for (let at = 0; at < HASHED_BYTES; at++) if (!mayChange(head, at)) mix(bytes[transportAt + at]!)
+  const addressesEnd = head.isTcp ? sourceAt : sourceAt + head.addressBytes * 2
+  for (let at = sourceAt; at < addressesEnd; at++) hash = Math.imul(hash ^ bytes[at]!, HASH_PRIME)
+  const count = Math.min(HASHED_BYTES, bytes.length - transportAt)
+  for (let at = 0; at < count; at++)
+    if (((changing >>> at) & 1) === 0) hash = Math.imul(hash ^ bytes[transportAt + at]!, HASH_PRIME)
   return Math.imul(hash, 0x9e37_79b1) >>> (32 - HASH_BITS)
+}
+
+function hasSameAddress(a: PacketHead, b: PacketHead, start: number): boolean {
+  for (let at = start + a.addressBytes - 1; at >= start; at--) if (a.bytes[at] !== b.bytes[at]) return false
+  return true
 }
 
 /** Address translation changes one end of a TCP segment. Its two sequence numbers identify it all the same. */
 export function isSamePacket(a: PacketHead, b: PacketHead): boolean {
   if (a.size !== b.size || a.identification !== b.identification || a.protocol !== b.protocol) return false
   if (a.transportAt !== b.transportAt || a.fragmentOffset !== b.fragmentOffset) return false
-  const hasSameEnd = (end: 0 | 1): boolean => {
-    const start = end === 0 ? a.sourceAt : a.destinationAt
-    for (let at = start; at < start + a.addressBytes; at++) if (a.bytes[at] !== b.bytes[at]) return false
-    return end === 0 ? a.sourcePort === b.sourcePort : a.destinationPort === b.destinationPort
+  const hasSameSource = a.sourcePort === b.sourcePort && hasSameAddress(a, b, a.sourceAt)
+  const hasSameDestination = a.destinationPort === b.destinationPort && hasSameAddress(a, b, a.destinationAt)
+  if (!(a.isTcp ? hasSameSource || hasSameDestination : hasSameSource && hasSameDestination)) return false
+  const { bytes, transportAt } = a
+  const others = b.bytes
+  const changing = changingBits(a)
+  for (let at = Math.min(bytes.length, others.length) - 1; at >= transportAt; at--) {
+    const offset = at - transportAt
+    if (bytes[at] !== others[at] && (offset >= HASHED_BYTES || ((changing >>> offset) & 1) === 0))
+      return false
   }
-  if (!(a.isTcp ? hasSameEnd(0) || hasSameEnd(1) : hasSameEnd(0) && hasSameEnd(1))) return false
-  const length = Math.min(a.bytes.length, b.bytes.length)
-  for (let at = a.transportAt; at < length; at++)
-    if (a.bytes[at] !== b.bytes[at] && !mayChange(a, at - a.transportAt)) return false
   return true
 }
 
@@ -86,10 +105,9 @@ export class Sendings {
     if (head.protocol === NO_PROTOCOL) return
     const { table } = this
     const id = table.first + place
-    const distanceTo = (earlier: number): number => (earlier < table.first ? 0 : id - earlier)
     const hash = hashOf(head)
     this.latest ??= new Float64Array(2 ** HASH_BITS)
-    table.columns.sameHash[place] = distanceTo(this.latest[hash]! - 1)
+    table.columns.sameHash[place] = this.distanceTo(id, this.latest[hash]! - 1)
     this.latest[hash] = id + 1
     if (head.sequenceCount === 0 || table.has(place, PASSED_ON)) return
     const name = flowOf(head)
@@ -104,9 +122,13 @@ export class Sendings {
       flow = { end, start, lastId: -1 }
     else if (((end - flow.end) | 0) > 0) flow.end = end
     else table.setFlag(place, REPEATED)
-    table.columns.sameFlow[place] = distanceTo(flow.lastId)
+    table.columns.sameFlow[place] = this.distanceTo(id, flow.lastId)
     flow.lastId = id
     this.flows.set(name, flow)
+  }
+
+  private distanceTo(id: number, earlier: number): number {
+    return earlier < this.table.first ? 0 : id - earlier
   }
 
   /** Finds the sending with the same bytes, at the nearest node on the way. Flags all that may have arrived. */
@@ -114,7 +136,10 @@ export class Sendings {
     if (this.latest === null || head.protocol === NO_PROTOCOL) return null
     const { table } = this
     const { columns } = table
-    let [found, hops, count, isOfOneLane] = [-1, Number.POSITIVE_INFINITY, 0, true]
+    let found = -1
+    let hops = 256
+    let count = 0
+    let isOfOneLane = true
     let place = this.latest[hashOf(head)]! - 1 - table.first
     for (let steps = 0; place >= 0 && columns.us[place]! > us - LIFETIME_US; steps++) {
       if (steps === SAME_HASH_MAX) return null

@@ -1,20 +1,38 @@
 /** Numbers for texts that many events share. 0 is the empty text. */
 
-/** Texts that are also kept as one string. A search through that is many times faster than one through each. */
+/** Texts that share a Bloom filter of their pieces, so that a search for a rare part skips nearly all of them. */
 const RUN = 64
+const FILTER_BITS = 12
+/** Characters of the longest piece. */
+const PIECE_MAX = 3
+
+/** Calls `visit` with a bit number for each piece of a text. */
+function eachPiece(text: string, visit: (bit: number) => unknown): void {
+  for (let start = 0; start < text.length; start++)
+    for (let at = start, hash = 0; at < start + PIECE_MAX && at < text.length; at++) {
+      hash = Math.imul((hash >>> 7) + text.charCodeAt(at) + 1, 0x9e37_79b1)
+      visit(hash >>> (32 - FILTER_BITS))
+    }
+}
 
 export class TextNumbers {
-  readonly texts: string[] = ['']
-  private readonly numbers = new Map<string, number>([['', 0]])
-  private readonly runs: string[] = []
+  readonly texts: string[] = []
+  private readonly numbers = new Map<string, number>()
+  private readonly filters: Uint8Array[] = []
+
+  constructor() {
+    this.numberOf('')
+  }
 
   numberOf(text: string): number {
     const known = this.numbers.get(text)
     if (known !== undefined) return known
-    const count = this.texts.push(text)
-    this.numbers.set(text, count - 1)
-    if (count % RUN === 0) this.runs.push(this.texts.slice(-RUN).join('\n'))
-    return count - 1
+    const number = this.texts.push(text) - 1
+    this.numbers.set(text, number)
+    if (number % RUN === 0) this.filters.push(new Uint8Array(2 ** FILTER_BITS / 8))
+    const filter = this.filters.at(-1)!
+    eachPiece(text, bit => (filter[bit >> 3]! |= 1 << (bit & 7)))
+    return number
   }
 
   /** @returns -1 for a text that no event has */
@@ -22,19 +40,18 @@ export class TextNumbers {
     return this.numbers.get(text) ?? -1
   }
 
-  /** Returns a test for the texts that contain a part. It searches each text once at most. */
-  containing(part: string): (number: number) => boolean {
-    const { texts, runs } = this
-    // 1 for a match, -1 for none, 0 before the search.
-    const found = new Int8Array(texts.length)
+  /** Returns a function that searches a text and those near it for a part, and writes `yes` or `no` for each. */
+  searcher(part: string, found: Uint8Array, yes: number, no: number): (number: number) => void {
+    const { texts, filters } = this
+    const bits: number[] = []
+    eachPiece(part, bit => bits.push(bit))
     return number => {
-      if (found[number] === 0) {
-        const start = number - (number % RUN)
-        const end = Math.min(start + RUN, texts.length)
-        if (runs[start / RUN]?.includes(part) === false) found.fill(-1, start, end)
-        else for (let at = start; at < end; at++) found[at] = texts[at]!.includes(part) ? 1 : -1
-      }
-      return found[number] === 1
+      const start = number - (number % RUN)
+      const end = Math.min(start + RUN, texts.length)
+      const filter = filters[start / RUN]!
+      if (bits.every(bit => (filter[bit >> 3]! >> (bit & 7)) & 1))
+        for (let at = start; at < end; at++) found[at] = texts[at]!.includes(part) ? yes : no
+      else found.fill(no, start, end)
     }
   }
 }

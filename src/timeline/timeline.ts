@@ -1,5 +1,6 @@
 /** All events of a lab on one axis. It takes entries, and answers the page's questions. */
 import type {
+  EventKind,
   Extent,
   Moment,
   PlumbingAnswer,
@@ -11,13 +12,14 @@ import type {
 import { Conditions } from './conditions.ts'
 import { Describer } from './describe.ts'
 import type { FaultEntry, FindingEntry, MarkEntry, Outline, TimelineEntry } from './entries.ts'
-import { BODY_BYTES_MAX, bodyOfEntry, EVENT_KINDS, EventTable, type KeptEntry } from './event-table.ts'
+import { EVENT_KINDS, EventTable, fitsBlock, type KeptEntry, type KeptMark } from './event-table.ts'
 import { Lanes } from './lanes.ts'
 import { MarkNames } from './mark-names.ts'
 import { momentOf } from './moments.ts'
 import { PacketLog } from './packet-log.ts'
-import { collect, matcherOf, relationsOf, rowsOf } from './rows.ts'
+import { relationsOf, rowsOf } from './rows.ts'
 import { Samples } from './samples.ts'
+import { Selection } from './selection.ts'
 import { explain } from './why.ts'
 
 /** Events of an answer on each side of the one that is asked for. */
@@ -84,10 +86,10 @@ export class Timeline {
     const { table } = this
     const { names } = this.lanes
     const chosen = this.keptPlaceOf(selected)
-    const matcher = matcherOf(table, names, filter, chosen ?? -1)
+    const selection = new Selection(table, names, filter, chosen ?? -1)
     const middle = this.placeOf(around) ?? table.length - 1
-    const earlier = collect(table, matcher, middle, -1, SHOWN_AROUND + 1)
-    const later = collect(table, matcher, middle + 1, 1, SHOWN_AROUND + 1)
+    const earlier = selection.collect(middle, -1, SHOWN_AROUND + 1)
+    const later = selection.collect(middle + 1, 1, SHOWN_AROUND + 1)
     const shown = [...earlier.slice(0, SHOWN_AROUND).reverse(), ...later.slice(0, SHOWN_AROUND)]
     const rows = rowsOf(table, names.length, shown)
     const relations = chosen === null ? null : relationsOf(table, names.length, shown, chosen)
@@ -133,7 +135,7 @@ export class Timeline {
         return this.addMark(entry, lane)
       case 'gap':
         this.leftOut += entry.count
-        return void this.keep(entry, lane)
+        return void this.keep(entry.us, lane, 'gap', entry)
       case 'counts':
         return this.samples.addCounts(entry)
       case 'plumbing':
@@ -141,40 +143,53 @@ export class Timeline {
     }
   }
 
-  private addMark({ because = [], key, ...mark }: MarkEntry, lane: number): void {
+  private addMark(mark: MarkEntry, lane: number): void {
     const { table } = this
-    const causes = because.flatMap(one => this.named.find(one, lane))
-    const id = this.keep({ ...mark, text: mark.text.slice(0, TEXT_MAX), causes }, lane, key)
+    const { name, misses, role, term } = mark
+    const causes: number[] = []
+    for (const one of mark.because ?? []) {
+      const cause = this.named.find(one, lane)
+      if (cause >= 0) causes.push(cause)
+    }
+    const kept: KeptMark = {
+      type: 'mark',
+      text: mark.text.slice(0, TEXT_MAX),
+      name,
+      causes,
+      misses,
+      role,
+      term,
+    }
+    const id = this.keep(mark.us, lane, mark.kind, kept, mark.key)
     if (id < 0) return
     const { first, columns } = table
     const from = causes.find(cause => cause >= first && columns.lane[cause - first] !== lane)
     if (from !== undefined) columns.from[id - first] = id - from
-    if (mark.name !== undefined) this.named.add(mark.name, id)
-    if (mark.role !== undefined) this.conditions.addRole(id, mark.node, mark.role, mark.term)
+    if (name !== undefined) this.named.add(name, id)
+    if (role !== undefined) this.conditions.addRole(id, mark.node, role, term)
   }
 
   private addFault(entry: FaultEntry): void {
     const lane = entry.action === 'partition' ? 0 : this.lanes.ofNode(entry.targets[0] ?? '')
-    const id = this.keep(entry, lane)
+    const id = this.keep(entry.us, lane, 'fault', entry)
     if (id < 0) return
     this.conditions.addFault(id, entry)
     if (entry.action === 'start' || entry.action === 'restart') this.packets.noteStart(lane, entry.us)
   }
 
   private addFinding({ key, ...finding }: FindingEntry): void {
-    const id = this.keep({ ...finding, text: finding.text.slice(0, TEXT_MAX) }, 0, key)
+    const id = this.keep(finding.us, 0, 'finding', { ...finding, text: finding.text.slice(0, TEXT_MAX) }, key)
     if (this.findings.push(id) > FINDINGS_SHOWN) this.findings.shift()
   }
 
   /** @returns the id; -1 for an event that is too large, and is left out */
-  private keep(entry: KeptEntry, lane: number, key = ''): number {
-    const body = bodyOfEntry(entry)
-    if (body.length > BODY_BYTES_MAX) {
+  private keep(us: number, lane: number, kind: EventKind, entry: KeptEntry, key = ''): number {
+    const json = JSON.stringify(entry)
+    if (!fitsBlock(json)) {
       this.leftOut++
       return -1
     }
-    const kind = EVENT_KINDS.indexOf(entry.type === 'mark' ? entry.kind : entry.type)
-    const place = this.table.add(entry.us, lane, kind, key.slice(0, KEY_MAX), body)
+    const place = this.table.addEntry(us, lane, EVENT_KINDS.indexOf(kind), key.slice(0, KEY_MAX), json)
     return this.table.first + place
   }
 

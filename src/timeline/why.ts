@@ -77,7 +77,7 @@ class CauseFinder {
     else this.root = 'The node had more events than it may report.'
   }
 
-  private ofMark(place: number, { causes = [], misses, name }: KeptMark, depth: number): void {
+  private ofMark(place: number, { causes, misses, name }: KeptMark, depth: number): void {
     const { list } = this
     const { first, columns } = this.table
     const { lane, kind } = columns
@@ -120,7 +120,7 @@ class CauseFinder {
     for (let left = SERIES_MAX; left > 0; left--) {
       const mark = table.markAt(trigger)
       const isOfSeries =
-        kind[trigger] === kind[place] && mark?.causes?.length === 0 && mark.misses === undefined
+        kind[trigger] === kind[place] && mark?.causes.length === 0 && mark.misses === undefined
       if (!isOfSeries && !mark?.name?.startsWith('call ')) break
       trigger = list.triggerOf(trigger)
     }
@@ -133,7 +133,7 @@ class CauseFinder {
     const { lane, kind, us } = table.columns
     const next = this.list.back.next(place, us[place]! + ANSWER_US, at => lane[at] === lane[place])
     const answer = kind[next] === CALL ? table.markAt(next) : null
-    const start = answer?.name?.startsWith('answer ') ? (answer.causes?.[0] ?? -1) - table.first : -1
+    const start = answer?.name?.startsWith('answer ') ? (answer.causes[0] ?? -1) - table.first : -1
     return start < place ? start : -1
   }
 

@@ -75,7 +75,10 @@ async function run(seed: number) {
         identify(blocks[0]!, sendings.push({ id: entries.length, identification: seen.readUInt16BE(4) }) - 1)
       const head = seen.toString('base64', 0, 240)
       const us = runtime.clock.now()
-      add({ type: 'packet', node, us, link, isSent, bytes: seen.length, head }, isSent ? undefined : stamp!.id)
+      add(
+        { type: 'packet', node, us, link, isSent, bytes: seen.length, head },
+        isSent ? undefined : stamp!.id,
+      )
     }
     const mark = (given: Mark): void => add({ type: 'mark', node, us: runtime.clock.now(), ...given })
     runtime.watcher = { mark, packet, frame() {}, refused() {}, copied() {} }
@@ -101,7 +104,8 @@ it.each(seedsOf(4))(
       const selected = Math.min(truths.length - 1, Math.max(0, around + ((around * 7) % 500) - 250))
       const shown = timeline.rows({ around, selected }).events
       const isFalse = ({ id, relation }: PlacedEvent): boolean =>
-        (relation === 'before' && !precedes(id, selected)) || (relation === 'after' && !precedes(selected, id))
+        (relation === 'before' && !precedes(id, selected)) ||
+        (relation === 'after' && !precedes(selected, id))
       expect(shown.filter(isFalse)).toEqual([])
       events.push(...shown.filter(({ id }) => id >= events.length))
     }

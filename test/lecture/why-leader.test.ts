@@ -11,7 +11,9 @@ describe('the timeline of dying-leader.yaml', () => {
 
   it('explains the new leader, with the packets of Raft by name', () => {
     const [summary, ...causes] = lab.why(/leads in term 2/)
-    expect(summary).toBe('n2 leads in term 2. The reason: n2 had no message from n1 for N s, after "kill n1".')
+    expect(summary).toBe(
+      'n2 leads in term 2. The reason: n2 had no message from n1 for N s, after "kill n1".',
+    )
     expect(causes.filter(line => line.includes('?'))).toEqual([])
     expect(causes.flatMap(line => /from n\d: Raft.*/.exec(line) ?? [])).toEqual([
       'from n3: Raft: vote granted in term 2',
@@ -35,7 +37,12 @@ describe('the timeline of dying-leader.yaml', () => {
       [
         ...[/to n3: Raft: pre-vote request/, /to n2: Raft: pre-vote granted/, /to n2: Raft: vote granted/],
         ...[/to n3: Raft: heartbeat in term 2/, /to n3: Raft: append entry 9/, /n3 to n1: .* up to entry 9/],
-        ...[/^anna to n1: store: txn call/, /to anna: store: txn reply/, /to anna: SYN ACK/, /^anna to n1: ACK/],
+        ...[
+          /^anna to n1: store: txn call/,
+          /to anna: store: txn reply/,
+          /to anna: SYN ACK/,
+          /^anna to n1: ACK/,
+        ],
       ].map(causeOf),
     ).toMatchInlineSnapshot(`
       [
@@ -80,6 +87,13 @@ it('shows the pre-votes of a member that misses only the leader once, however of
     ),
     5,
   )
-  expect(lab.lines('vote')).toMatchInlineSnapshot()
-  expect(lab.lines('call').filter(line => line.startsWith('n2 refuses its pre-vote')).length).toBeGreaterThan(1)
+  expect(lab.lines('vote')).toMatchInlineSnapshot(`
+    [
+      "n2 refuses its pre-vote to n3 in term 2: it still hears from n1",
+      "n3 is refused the pre-vote of n2",
+    ]
+  `)
+  expect(lab.lines('call').filter(line => line.startsWith('n2 refuses its pre-vote')).length).toBeGreaterThan(
+    1,
+  )
 })

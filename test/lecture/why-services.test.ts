@@ -42,7 +42,9 @@ it('leads from a piece of work that moves to the death of its owner, and knows o
 
 it('leads from a commit that is half done to the partition', async () => {
   const lab = await run('examples/labs/three-phase', 14)
-  expect(lab.why(/^n3 aborts/)[0]).toMatchInlineSnapshot(`"n3 aborts (X). The reason: n3 had no message from n1 for N s, after "partition n1,n2 n3"."`)
+  expect(lab.why(/^n3 aborts/)[0]).toMatchInlineSnapshot(
+    `"n3 aborts (X). The reason: n3 had no message from n1 for N s, after "partition n1,n2 n3"."`,
+  )
   expect(lab.why(/half done/)[0]).toContain('"partition n1,n2 n3"')
 })
 
@@ -58,13 +60,17 @@ it('follows a task of MapReduce to its worker and back, and one that is given up
       "4 in a packet to: n3 from n1: MapReduce: run call",
     ]
   `)
-  expect(lab.why(/gives map \d+ up/)[0]).toMatchInlineSnapshot(`"n1 gives map 10 up: n2 does not answer. The reason: n1 had no message from n2 for N s, after "kill n2"."`)
+  expect(lab.why(/gives map \d+ up/)[0]).toMatchInlineSnapshot(
+    `"n1 gives map 10 up: n2 does not answer. The reason: n1 had no message from n2 for N s, after "kill n2"."`,
+  )
   expect(lab.lines('job')).toContain('n1 ends the job words: it is done')
 })
 
 it("leads from a balancer's verdict to the death of the backend", async () => {
   const lab = await run('course/farms/lab', 14)
-  expect(lab.why(/backend s2 does not answer/)[0]).toMatchInlineSnapshot(`"front finds that the backend s2 does not answer; 1 of 3 serve. The reason: front had no message from s2 for N s, after "kill s2"."`)
+  expect(lab.why(/backend s2 does not answer/)[0]).toMatchInlineSnapshot(
+    `"front finds that the backend s2 does not answer; 1 of 3 serve. The reason: front had no message from s2 for N s, after "kill s2"."`,
+  )
   expect(lab.find(/backend s2 answers again/).kind).toBe('service')
 })
 

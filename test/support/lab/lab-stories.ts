@@ -8,7 +8,8 @@ import { fastSimFeed } from '../../../src/view/sim-feed.ts'
 const plain = (text: string): string =>
   text.replace(/(?:[\da-f]{2}:){5}[\da-f]{2}|\b[\da-f]{6,8}\b/g, 'X').replace(/[\d.]+ (m?s)\b/g, 'N $1')
 
-const lineOf = ({ lane, kind, text }: ShownEvent): string => plain(kind === 'fault' ? text : `${lane} ${text}`)
+const lineOf = ({ lane, kind, text }: ShownEvent): string =>
+  plain(kind === 'fault' ? text : `${lane} ${text}`)
 
 export async function storiesOf(topology: Topology, seconds: number) {
   const feed = fastSimFeed(topology, seconds)
@@ -33,7 +34,9 @@ export async function storiesOf(topology: Topology, seconds: number) {
         plain(summary),
         ...causes
           .filter(({ depth }) => depth <= depthMax)
-          .map(({ depth, link, isProved, event }) => `${depth} ${link}${isProved ? ':' : '?'} ${lineOf(event)}`),
+          .map(
+            ({ depth, link, isProved, event }) => `${depth} ${link}${isProved ? ':' : '?'} ${lineOf(event)}`,
+          ),
       ]
     },
   }

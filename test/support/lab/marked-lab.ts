@@ -38,7 +38,13 @@ export async function runMarkedLab(topology: Topology, ms: number, isWatched = t
 /** The marks of one node from now on. The list grows. */
 export function marksOf({ runtime }: Node): readonly Mark[] {
   const marks: Mark[] = []
-  runtime.watcher = { mark: mark => void marks.push(mark), packet() {}, frame() {}, refused() {}, copied() {} }
+  runtime.watcher = {
+    mark: mark => void marks.push(mark),
+    packet() {},
+    frame() {},
+    refused() {},
+    copied() {},
+  }
   return marks
 }
 
