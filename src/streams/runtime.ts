@@ -55,7 +55,7 @@ export interface SiblingStacks {
 
 /** Sees the packets and marks of a stack, for the timeline of `putnext view`. */
 export interface StackWatcher {
-  /** @param mp - borrowed: a packet that IP takes from the link, or gives to it */
+  /** @param mp - borrowed: a packet that IP takes from the link or gives to it, or one of ARP, NDP or DHCP */
   packet(link: string, mp: Mblk, isSent: boolean): void
   /** @param mp - borrowed: a frame that a switch gives to the link */
   frame(link: string, mp: Mblk): void

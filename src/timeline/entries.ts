@@ -35,13 +35,13 @@ interface NodeEntry {
   readonly us: number
 }
 
-/** A packet that a node's IP took from a link, or gave to it. */
+/** A packet that a node's IP took from a link or gave to it, or a message of the link itself, such as ARP. */
 export interface PacketEntry extends NodeEntry {
   readonly type: 'packet'
   readonly link: string
   readonly isSent: boolean
   readonly bytes: number
-  /** Its first bytes from the IP header on, in Base64. */
+  /** Its first bytes from the IP header on, or the ARP message, in Base64. */
   readonly head: string
 }
 

@@ -7,7 +7,7 @@ import {
   sent,
   shownLater,
 } from '../../test/support/timeline-entries.ts'
-import type { Outline, TimelineEntry } from './entries.ts'
+import type { Outline, PacketEntry, TimelineEntry } from './entries.ts'
 
 /** For each event: the id of its sending, "lost", or a dot. */
 const fates = (entries: readonly TimelineEntry[], outline?: Outline): string =>
@@ -56,6 +56,19 @@ describe('timeline/packet-log', () => {
   it('finds a segment of which one end was translated, but not both', () => {
     expect(fates([sent(0, { from: 1, to: 9 }), received(1, one)])).toBe('. 0')
     expect(fates([sent(0, { from: 1, to: 9 }), received(1, { from: 3, to: 2 })])).toBe('. .')
+  })
+
+  it('ties an ARP request to its receivers, also if it was padded on the way', () => {
+    const request = Buffer.from('0001080006040001020000000001' + '0a0000010000000000000a000002', 'hex')
+    const padded = Buffer.concat([request, Buffer.alloc(18)])
+    const as = (entry: PacketEntry, bytes: Buffer) => ({
+      ...entry,
+      bytes: bytes.length,
+      head: bytes.toString('base64'),
+    })
+    expect(
+      fates([as(sent(0, one), request), as(received(1, one, 3), request), as(received(1, one), padded)]),
+    ).toBe('. 0 0')
   })
 
   it('calls no packet lost that its destination may have failed to report', () => {

@@ -110,7 +110,7 @@ export class PacketCauses {
     const [cause, link, isProved] = this.reasonToSend(place, head)
     if (this.own.has(place)) this.origin = cause
     if (this.own.has(place) && cause < 0 && findsNeighbours(head))
-      this.fate.push('A link sends that by itself, to check an address or to announce its own.')
+      this.fate.push('A link sends that by itself, to find or check an address, or to announce its own.')
     // A chain of guesses from packet to packet explains nothing, and an election is no news at each heartbeat.
     const isEnd = isProved
       ? link === 'in its role'

@@ -79,6 +79,21 @@ describe('timeline/why', () => {
     ])
   })
 
+  it('takes a repeated step for the cause only if its news can have arrived, also behind a router', () => {
+    const asks = (ms: number): TimelineEntry => marked(ms, 1, 'asks', { name: 'question' })
+    const viaRouter = (ms: number, id: number): TimelineEntry[] => [
+      sent(ms, { from: 1, to: 2, id }),
+      received(ms, { from: 1, to: 2, id }, 3),
+      sent(ms, { from: 1, to: 2, id, hops: 63 }, 3),
+    ]
+    const entries = [asks(0), asks(1), ...viaRouter(1, 1), asks(2), ...viaRouter(2, 2)]
+    const answers = marked(4, 2, 'answers', { because: ['question'] })
+    const arrives = (id: number): TimelineEntry => received(3, { from: 1, to: 2, id, hops: 63 })
+    expect([[], [arrives(1)], [arrives(2)]].map(news => why([...entries, ...news, answers])[1])).toEqual(
+      [0, 1, 5].map(id => `1 because ${id}`),
+    )
+  })
+
   it('offers guesses as such: for a mark without causes, and for a finding', () => {
     const step = marked(1, 2, 'writes', { key: 'a' })
     expect(why([...passed(0, 1, 2, 1), step]).slice(1)).toEqual(['1 right after 1?', '2 sent by 0'])

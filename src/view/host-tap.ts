@@ -12,7 +12,8 @@ import { HEAD_BYTES } from '../node/watch/packet-ring.ts'
 import type { EventEntry } from '../timeline/entries.ts'
 
 const ETHER_BYTES = 14
-const [ETHER_IPV4, ETHER_IPV6] = [0x0800, 0x86dd]
+const [ETHER_IPV4, ETHER_ARP, ETHER_IPV6] = [0x0800, 0x0806, 0x86dd]
+const ARP_BYTES = 28
 /** Most frames that are read between two calls of `take`. The kernel keeps the next ones, and drops the rest. */
 const FRAMES_MAX = 2_000
 const BUFFER_BYTES = 1024 * 1024
@@ -113,16 +114,17 @@ export class HostTap {
   }
 }
 
-/** @returns the size of the frame's IP packet; 0 if it has none */
+/** @returns the size of the frame's IP packet or ARP message; 0 if it has none */
 function packetBytesOf(frame: Buffer): number {
   const type = frame.readUInt16BE(12)
+  if (type === ETHER_ARP) return ARP_BYTES
   if (type === ETHER_IPV4) return frame.readUInt16BE(ETHER_BYTES + 2)
   return type === ETHER_IPV6 ? 40 + frame.readUInt16BE(ETHER_BYTES + 4) : 0
 }
 
-/** True for IPv6 to a group, and for the messages of neighbour discovery (RFC 4861). */
+/** True for ARP, for IPv6 to a group, and for the messages of neighbour discovery (RFC 4861). */
 function isForNeighbours(frame: Buffer): boolean {
-  if (frame.readUInt16BE(12) !== ETHER_IPV6) return false
+  if (frame.readUInt16BE(12) !== ETHER_IPV6) return frame.readUInt16BE(12) === ETHER_ARP
   const type = frame[ETHER_BYTES + 6] === 58 ? frame[ETHER_BYTES + 40]! : 0
   return frame[0] === 0x33 || (type >= 133 && type <= 137)
 }

@@ -66,7 +66,7 @@ async function run(seed: number) {
       if (link === 'lo') return
       const blocks: Buffer[] = []
       for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont)
-        blocks.push(Buffer.from(bp.bytes.buffer, bp.bytes.byteOffset + bp.rptr, bp.wptr - bp.rptr))
+        blocks.push(Buffer.from(bp.dblk.bytes.buffer, bp.dblk.bytes.byteOffset + bp.rptr, bp.wptr - bp.rptr))
       const seen = Buffer.concat(blocks)
       const isOwn = outline.nodes[lane]!.addresses.includes(seen.subarray(12, 16).join('.'))
       const stamp = isSent && isOwn ? undefined : sendings[seen.readUInt16BE(4)]!
