@@ -77,7 +77,7 @@ const typeKey = key => async page => {
  * @returns {[name: string, step: (page: Page) => Promise<void>][]}
  */
 export const stepsOf = round => [
-  ['the previous election', click('[aria-label="Previous fault or election"]')],
+  ['the previous fault or election', click('[aria-label="Previous fault or election"]')],
   ['packets on or off', click('.kinds [data-kind=packet]')],
   ['an event', clickEvent],
   ['a step back', click('[aria-label="Step back"]')],
