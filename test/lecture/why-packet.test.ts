@@ -42,6 +42,13 @@ describe('the timeline of an Ethernet', () => {
     `)
   })
 
+  it('shows the claim to an address only at the receivers that know it', () => {
+    const lines = lab
+      .lines('packet')
+      .filter(line => / from \S+ ARP: (is )?10.78.1.1 (is mine|free)/.test(line))
+    expect(new Set(lines.map(line => line[0]))).toEqual(new Set(['b']))
+  })
+
   it('says how long a packet waited for ARP, and that another did so in vain', () => {
     expect(lab.why(/^b from a: ping 1$/)).toMatchInlineSnapshot(`
       [

@@ -29,9 +29,16 @@ export function arpInput(ether: Ether, mp: Mblk, toUs: boolean): void {
   const { bytes, rptr } = whole
   if (!isArp(bytes, rptr, whole.wptr - rptr) || isGroupMac(arpSenderHigh(bytes, rptr)))
     return ether.drop(whole, 'arp-malformed')
-  ether.showOwn(whole, false)
+  if (ether.ip.runtime.watcher !== null) show(ether, whole)
   handle(ether, whole, toUs)
   freemsg(whole)
+}
+
+function show(ether: Ether, mp: Mblk): void {
+  const sender = arpSender(mp.bytes, mp.rptr)
+  const target = arpTarget(mp.bytes, mp.rptr)
+  const isClaim = sender === 0 || sender === target
+  if (!isClaim || ether.caresFor(0, 0, MAPPED_WORD, target)) ether.showOwn(mp, false)
 }
 
 function handle(ether: Ether, { bytes, rptr }: Mblk, toUs: boolean): void {

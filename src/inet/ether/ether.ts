@@ -144,6 +144,14 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     if (this.link !== null) this.ip.runtime.watcher?.packet(this.link.name, mp, isSent)
   }
 
+  /**
+   * True for an address of the link's own or of a known neighbour. A watcher is not shown the claims to others: a
+   * hundred nodes receive 140,000 of them when they start.
+   */
+  caresFor(w0: number, w1: number, w2: number, w3: number): boolean {
+    return this.claims.find(w0, w1, w2, w3) !== null || this.neighbours.find(w0, w1, w2, w3) >= 0
+  }
+
   // ---- IP reports the link's addresses
 
   addressAdded(address: IpAddress, isTaken: boolean): void {

@@ -119,8 +119,6 @@ function packet6(ether: Ether, up: AnyQueue, mp: Mblk, isToGroup: boolean, high:
   if (isToGroup && ipv6DestinationWord(bytes, rptr, 0) >>> 24 !== 0xff)
     return ether.drop(mp, 'frame-group-to-host')
   if (isToGroup && isMld(mp)) mldInput(ether, mp)
-  else if (isNdp(mp)) {
-    ether.showOwn(mp, false)
-    ndpInput(ether, mp, high, low)
-  } else putnext(up, mp)
+  else if (isNdp(mp)) ndpInput(ether, mp, high, low)
+  else putnext(up, mp)
 }

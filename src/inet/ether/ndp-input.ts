@@ -53,11 +53,24 @@ export function ndpInput(ether: Ether, mp: Mblk, high: number, low: number): voi
   const type = icmpType(bytes, rptr + IPV6_HEADER_SIZE)
   const end = checkNdp(whole, type === ROUTER_ADVERTISEMENT ? ADVERTISEMENT_SIZE : NDP_SIZE)
   if (end < 0) return ether.drop(whole, 'ndp-malformed')
+  if (ether.ip.runtime.watcher !== null) show(ether, whole, type)
   if (type === ROUTER_ADVERTISEMENT) routerAdvertised(ether, whole, end, high, low)
   else if (ndpTargetWord(bytes, rptr + IPV6_HEADER_SIZE, 0) >>> 24 === 0xff) ether.counters['ndp-malformed']++
   else if (type === NDP_SOLICITATION) solicited(ether, whole, end, high, low)
   else advertised(ether, whole, end, high, low)
   freemsg(whole)
+}
+
+function show(ether: Ether, mp: Mblk, type: number): void {
+  const { bytes, rptr } = mp
+  const target = (word: 0 | 1 | 2 | 3): number => ndpTargetWord(bytes, rptr + IPV6_HEADER_SIZE, word)
+  const isToGroup = ipv6DestinationWord(bytes, rptr, 0) >>> 24 === 0xff
+  if (
+    type === ROUTER_ADVERTISEMENT ||
+    !isToGroup ||
+    ether.caresFor(target(0), target(1), target(2), target(3))
+  )
+    ether.showOwn(mp, false)
 }
 
 /** Handles a router advertisement (RFC 4861 §6.1.2 and §6.3.4). */
