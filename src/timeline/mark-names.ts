@@ -10,12 +10,12 @@ const NAMESAKES_MAX = 16
 export class MarkNames {
   private readonly table: EventTable
   private readonly ids = new RecentMap<string, number[]>(NAMES_KEPT)
-  private readonly heardOf: (lane: number, other: number) => number
+  private readonly latestFrom: (lane: number, other: number) => number
 
-  /** @param heardOf - gives the id of another node's latest sending that a node is known to have received */
-  constructor(table: EventTable, heardOf: (lane: number, other: number) => number) {
+  /** @param latestFrom - gives the id of another node's latest sending that a node is known to have received */
+  constructor(table: EventTable, latestFrom: (lane: number, other: number) => number) {
     this.table = table
-    this.heardOf = heardOf
+    this.latestFrom = latestFrom
   }
 
   add(name: string, id: number): void {
@@ -39,7 +39,7 @@ export class MarkNames {
     const laneOf = (id: number): number => columns.lane[id - first]!
     const firstOfLane = ids.find(id => laneOf(id) === laneOf(ids.at(-1)!))
     return ids.findLast(
-      id => id === firstOfLane || laneOf(id) === lane || id < this.heardOf(lane, laneOf(id)),
+      id => id === firstOfLane || laneOf(id) === lane || id < this.latestFrom(lane, laneOf(id)),
     )!
   }
 }

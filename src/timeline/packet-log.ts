@@ -31,13 +31,13 @@ export class PacketLog {
   /** By lane. */
   private readonly blind: readonly BlindTimes[]
   /** For each pair of lanes, the id of the second's latest sending that the first has received. */
-  private readonly heard: Float64Array
+  private readonly arrived: Float64Array
 
   constructor({ mode }: Outline, table: EventTable, lanes: Lanes) {
     this.table = table
     this.ends = new PacketEnds(table, lanes)
     this.sendings = new Sendings(table)
-    this.heard = new Float64Array(lanes.names.length ** 2)
+    this.arrived = new Float64Array(lanes.names.length ** 2)
     this.blind = lanes.names.map(() => new BlindTimes())
     // Nodes that are processes are watched one after the other, and kernel hosts never.
     if (mode === 'netns')
@@ -58,8 +58,8 @@ export class PacketLog {
   }
 
   /** @returns 0 if the node has received nothing from the other */
-  heardOf(lane: number, other: number): number {
-    return this.heard[lane * this.blind.length + other]!
+  latestFrom(lane: number, other: number): number {
+    return this.arrived[lane * this.blind.length + other]!
   }
 
   add(entry: PacketEntry, lane: number): void {
@@ -78,7 +78,7 @@ export class PacketLog {
     if (!entry.isSent) return this.tieToSending(place, head)
     const owner = ends.sourceLane
     table.setFlag(place, owner === lane || owner === 0 || head.protocol === ARP ? SENT : SENT | PASSED_ON)
-    const origin = table.has(place, PASSED_ON) ? this.heardOf(lane, owner) : 0
+    const origin = table.has(place, PASSED_ON) ? this.latestFrom(lane, owner) : 0
     if (origin > table.first) columns.origin[place] = table.first + place - origin
     this.sendings.add(place, head)
   }
@@ -115,8 +115,8 @@ export class PacketLog {
     const found = this.sendings.withBytesOf(head, lane, us) ?? this.bySequence(head, lane, us)
     if (found !== null) {
       columns.from[place] = place - found.place
-      this.noteHeard(lane, found.place)
-      this.noteHeard(lane, follow(columns.origin, found.place))
+      this.noteArrival(lane, found.place)
+      this.noteArrival(lane, follow(columns.origin, found.place))
       if (found.hasCopies) this.table.setFlag(place, SENT_REPEATEDLY)
     } else if (peer !== 0 && peer !== lane && !this.blind[peer]!.overlaps(us, us)) {
       // The packet changed on its way, or its sending is reported late. That sending must not count as lost.
@@ -124,11 +124,11 @@ export class PacketLog {
     }
   }
 
-  private noteHeard(lane: number, sending: number): void {
+  private noteArrival(lane: number, sending: number): void {
     if (sending < 0) return
     const { first, columns } = this.table
     const at = lane * this.blind.length + columns.lane[sending]!
-    this.heard[at] = Math.max(this.heard[at]!, first + sending)
+    this.arrived[at] = Math.max(this.arrived[at]!, first + sending)
   }
 
   private bySequence(head: PacketHead, lane: number, us: number): FoundSending | null {

@@ -47,7 +47,7 @@ export class Timeline {
     this.table = new EventTable(capacity)
     this.lanes = new Lanes(outline)
     this.packets = new PacketLog(outline, this.table, this.lanes)
-    this.named = new MarkNames(this.table, (lane, other) => this.packets.heardOf(lane, other))
+    this.named = new MarkNames(this.table, (lane, other) => this.packets.latestFrom(lane, other))
     this.describer = new Describer(this.table, this.lanes, this.packets)
     // A link's own impairment is in force before the first event.
     for (const { name, impair: options } of outline.links)
