@@ -1,7 +1,12 @@
 /** "Why" leads from the steps of services to the faults behind them, in the labs of the course. */
 import { expect, it } from 'vitest'
 import { readLab } from '../../src/lab/lab-file.ts'
+import { World } from '../../src/sim/world.ts'
+import { foundGroup } from '../../src/store/client/group.ts'
+import { connectStore } from '../../src/store/client/remote.ts'
+import { memberConfig, place, routerConfig } from '../store/site.ts'
 import { storiesOf } from '../support/lab/lab-stories.ts'
+import { marksOf } from '../support/lab/marked-lab.ts'
 
 const run = (path: string, seconds: number) => storiesOf(readLab(`docs/${path}.yaml`), seconds)
 
@@ -106,4 +111,29 @@ it('leads from a refused handshake to its alert, and from a member to its quorum
   expect(attack.why(/^mallory breaks off the handshake/)[1]).toMatch(/mallory from bob.*TLS: alert/)
   const device = await run('examples/labs/dying-device', 2)
   expect(device.why(/has the consent of the quorum device/)[1]).toMatch(/^1 because: device notes/)
+})
+
+it('leads from the master of a reservation to the expiry of the former one', async () => {
+  const lab = await run('examples/labs/reservation', 30)
+  expect(lab.why(/^n2 is the master/, 2).join('\n')).toMatch(
+    /n2 holds lease .*\n2 because: device lets lease X on reservation expire/,
+  )
+})
+
+it("leads from a member's new log to the snapshot that its leader sent", async () => {
+  const world = new World({ seed: 1 })
+  const config = (member: number) => memberConfig(member, { snapshotBytes: 65_536, segmentBytes: 65_536 })
+  for (const member of [1, 2, 3]) await world.start(config(member))
+  const router = await world.start(routerConfig(3))
+  await world.until(foundGroup(router, [place(1), place(2), place(3)]))
+  const store = await world.until(connectStore(router, place(1)))
+  await world.kill('n3')
+  await world.run(15_000)
+  for (let count = 0; count < 100; count++) await world.until(store.put('k', 'x'.repeat(20_000)))
+  const [leader, late] = [marksOf(world.node('n1')), marksOf(await world.start(config(3)))]
+  await world.run(3_000)
+  const sent = leader.find(({ text }) => text.includes('its snapshot'))!
+  expect(late.find(({ text }) => text.startsWith('replaces its log'))?.because).toEqual([sent.name])
+  await world.until(store.close())
+  await world.end()
 })
