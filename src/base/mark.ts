@@ -38,7 +38,7 @@ export interface Mark {
   readonly misses?: string
   /** The node's role from now on, as the map shows it: `['store', 'leader']`. Null ends the role. */
   readonly role?: readonly [part: string, role: string | null]
-  /** The term for which the node has that role. Of two leaders, the one with the lower term is outdated. */
+  /** The term for which the node has that role. If two nodes lead, the one with the lower term is outdated. */
   readonly term?: number
 }
 
