@@ -2,6 +2,7 @@
 import { u16 } from '../../base/bytes.ts'
 import * as wire from '../../base/wire.ts'
 import { arpWords } from './arp.ts'
+import { dhcpWords } from './dhcp.ts'
 import { ARP, NO_PROTOCOL, type PacketHead } from './head.ts'
 import { rpcWords } from './rpc.ts'
 import { dnsWords, httpWords, type PacketFieldList, type PayloadWords, printable, tlsWords } from './words.ts'
@@ -98,7 +99,7 @@ export function dissect(head: PacketHead, call: PacketHead | null = null): Paylo
   if (head.protocol === NO_PROTOCOL) return { summary: `no IP packet, ${byteCount(head.size)}`, fields: [] }
   if (head.protocol === ARP) return arpWords(head)
   const transport = transportWords(head)
-  const above = dnsWords(head) ?? rpcWords(head, call) ?? tlsWords(head) ?? httpWords(head)
+  const above = dnsWords(head) ?? dhcpWords(head) ?? rpcWords(head, call) ?? tlsWords(head) ?? httpWords(head)
   const fields = [...ipFields(head), ...transport.fields, ...(above?.fields ?? [])]
   let { summary } = above ?? transport
   if (head.fragmentOffset > 0 || head.hasMoreFragments) {

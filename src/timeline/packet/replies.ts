@@ -2,6 +2,7 @@
 import { i32, u16 } from '../../base/bytes.ts'
 import * as wire from '../../base/wire.ts'
 import { isArpReply } from './arp.ts'
+import { dhcpIdOf, isDhcpReply, isDhcpRequest } from './dhcp.ts'
 import { ARP, PacketHead } from './head.ts'
 import { DNS_PORT } from './words.ts'
 
@@ -82,11 +83,13 @@ function icmpReply(head: PacketHead): Reply | null {
   return { link: 'reports', hasSameEnds: false, answers }
 }
 
-/** @returns null unless the packet is a reply of ARP, ICMP, TCP or DNS */
+/** @returns null unless the packet is a reply of ARP, ICMP, TCP, DHCP or DNS */
 export function replyOf(head: PacketHead): Reply | null {
   if (head.isTcp) return tcpReply(head)
   if (head.isIcmp) return icmpReply(head)
   if (head.protocol === ARP) return isArpReply(head) ? answering(packet => !isArpReply(packet)) : null
+  if (isDhcpReply(head))
+    return answering(packet => isDhcpRequest(packet) && dhcpIdOf(packet) === dhcpIdOf(head), false)
   if (head.sourcePort !== DNS_PORT) return null
   return answering(packet => u16(packet.payload, 0) === u16(head.payload, 0))
 }

@@ -15,6 +15,10 @@ export async function storiesOf(topology: Topology, seconds: number) {
   const feed = fastSimFeed(topology, seconds)
   const timeline = new Timeline(feed.outline)
   await feed.run(entries => timeline.add(entries), new AbortController().signal)
+  return storiesIn(timeline)
+}
+
+export function storiesIn(timeline: Timeline) {
   const events: ShownEvent[] = []
   for (let around = 0; around <= timeline.extent.last; around += 100)
     events.push(...timeline.rows({ around }).events.filter(({ id }) => id >= events.length))
