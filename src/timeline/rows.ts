@@ -44,31 +44,59 @@ export function relationsOf(
   const isTied = new Uint8Array(Math.max(selected, shown.at(-1) ?? selected) - start + 1)
   const isLaneTied = new Uint8Array(laneCount)
   const relations = shown.map((): Relation => 'selected')
-  /** Walks away from the selected event. All further events of a tied lane are tied, so they need no walk. */
-  const walk = (step: 1 | -1, relation: Relation, visit: (place: number) => void): void => {
+  const ties = { lanes, from, start, selected, isTied, isLaneTied }
+  // The walks lead away from the selected event. All further events of a tied lane are tied, so they need no walk.
+  for (const step of [-1, 1]) {
     isLaneTied.fill(0)[lanes[selected]!] = 1
     let place = selected
     for (let at = step === 1 ? 0 : shown.length - 1; at >= 0 && at < shown.length; at += step) {
       const next = shown[at]!
       if ((next - selected) * step <= 0) continue
-      const lane = lanes[next]!
-      for (; place !== next + step && isLaneTied[lane] === 0; place += step) visit(place)
-      relations[at] = isLaneTied[lane] === 1 ? relation : 'beside'
+      place = step === 1 ? tieLater(ties, place, next) : tieEarlier(ties, place, next)
+      relations[at] = isLaneTied[lanes[next]!] === 0 ? 'beside' : step === 1 ? 'after' : 'before'
     }
   }
-  // An event without a sender has the distance 0. It stands in for its sender, which changes nothing.
-  walk(-1, 'before', place => {
+  return relations
+}
+
+/** The events and lanes that messages tie to the selected event. `isTied` begins at the place `start`. */
+interface Ties {
+  readonly lanes: ArrayLike<number>
+  readonly from: ArrayLike<number>
+  readonly start: number
+  readonly selected: number
+  readonly isTied: Uint8Array
+  readonly isLaneTied: Uint8Array
+}
+
+/** Walks down to `end`, or until its lane is tied. It may pass a million events for one click. @returns the next place */
+function tieEarlier({ lanes, from, start, isTied, isLaneTied }: Ties, place: number, end: number): number {
+  if (isLaneTied[lanes[end]!] === 1) return place
+  for (const wanted = lanes[end]!; place >= end; place--) {
     const lane = lanes[place]!
-    if ((isTied[place - start]! | isLaneTied[lane]!) === 0) return
+    if ((isTied[place - start]! | isLaneTied[lane]!) === 0) continue
     isLaneTied[lane] = 1
+    // An event without a sender has the distance 0. It stands in for its sender, which changes nothing.
     const sender = place - from[place]!
     if (sender >= start) isTied[sender - start] = 1
-  })
-  walk(1, 'after', place => {
+    if (lane === wanted) return place - 1
+  }
+  return place
+}
+
+/** The same upwards. */
+function tieLater(
+  { lanes, from, start, selected, isTied, isLaneTied }: Ties,
+  place: number,
+  end: number,
+): number {
+  if (isLaneTied[lanes[end]!] === 1) return place
+  for (const wanted = lanes[end]!; place <= end; place++) {
     const lane = lanes[place]!
     const sender = place - from[place]!
-    if (isLaneTied[lane] === 1 || (sender >= selected && isTied[sender - start] === 1))
-      isTied[place - start] = isLaneTied[lane] = 1
-  })
-  return relations
+    if (isLaneTied[lane] === 0 && (sender < selected || isTied[sender - start] === 0)) continue
+    isTied[place - start] = isLaneTied[lane] = 1
+    if (lane === wanted) return place + 1
+  }
+  return place
 }
