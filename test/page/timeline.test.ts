@@ -259,7 +259,7 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
       shown.timeline.add(Array.from({ length: 20 }, (_, at) => mark(400, at + 1, 'job', `job of n${at + 1}`)))
       await eventually(page, '.timeline .head b').toHaveLength(21)
       await press(page, '.event[title="job of n7"]')
-      await eventually(page, '.caption.chosen span').toEqual(['n7 job of n7'])
+      await eventually(page, '.caption.chosen').toEqual([expect.stringMatching(/0\.400 +n7 job of n7$/)])
     },
   )
 })

@@ -48,6 +48,8 @@ export function Canvas({ label, size, spots, hint, backdrop, children }: CanvasP
   const press = useRef<{ at: CanvasPoint; camera: Camera; isDrag: boolean } | null>(null)
   /** Null while the whole drawing is shown. */
   const chosen = useSignal<Camera | null>(null)
+  /** The drawing waits for its scale, since another one would lay out all of its texts again. */
+  const isMeasured = useSignal(false)
   const lens = new Lens(size, frame.value, frame.value.type)
   const camera = lens.bounded(chosen.value ?? lens.whole)
   const look = (to: Camera): void => void (chosen.value = to.scale > lens.whole.scale * 1.001 ? to : null)
@@ -58,6 +60,7 @@ export function Canvas({ label, size, spots, hint, backdrop, children }: CanvasP
     const observer = new ResizeObserver(() => measure(element))
     observer.observe(element)
     measure(element)
+    isMeasured.value = true
     return () => {
       observer.disconnect()
       openedSpot.value = null
@@ -143,7 +146,7 @@ export function Canvas({ label, size, spots, hint, backdrop, children }: CanvasP
           }
           {...{ onKeyDown, onWheel, onPointerMove, onClick }}
         >
-          {children}
+          {isMeasured.value && children}
         </svg>
       </div>
       <div class="canvas-foot">

@@ -11,7 +11,7 @@ import { isMoving, lab, now } from '../state.ts'
 import { LinkCard, NodeCard } from './cards.tsx'
 import { layOutMap, linkId, type MapLayout, nodeId } from './layout.ts'
 import { cableLook, faultOf, impairText, linkStateText, nodeLook } from './looks.ts'
-import { CableLabel, CableLine, NodeTile, SegmentPill, Traffic } from './shapes.tsx'
+import { CableLabel, CableLine, NodeTile, SegmentPill, SoundWires, Traffic } from './shapes.tsx'
 
 /** Most cables of a map that writes rates beside them, and whose traffic moves smoothly. */
 const LABELLED_MAX = 24
@@ -57,6 +57,7 @@ function Drawing({ moment }: { readonly moment: Moment }): VNode {
           <path class="wire" d={path} />
         </g>
       ))}
+      <SoundWires looks={looks.value} />
       {looks.value.map(({ cable, fault, isCutBack, spoken }) => (
         <CableLine key={cable.id} {...{ cable, fault, isCutBack, spoken, isCompact }} />
       ))}

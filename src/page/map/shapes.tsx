@@ -59,6 +59,7 @@ export function NodeTile(
   const { tile, isCompact } = layout
   const [id, left] = [nodeId(node.name), -tile.width / 2]
   const icon = state !== 'runs' ? ICONS[state] : isCompact && leads ? ICONS.crown : ICONS[node.kind]
+  const isPlain = isCompact && icon === ICONS.stack
   const corner = node.kind === 'linux' ? 2 : isCompact ? 6 : 10
   const services =
     node.services.join(', ') || (node.kind === 'stack' ? node.addresses[0] : KIND_TEXTS[node.kind])
@@ -69,13 +70,15 @@ export function NodeTile(
     >
       <rect {...useSpot(id, spoken)} {...around(tile, 5)} rx={corner + 4} />
       <rect class="body" {...around(tile)} rx={corner} />
-      <path
-        class="icon"
-        d={icon}
-        transform={`translate(${left + (isCompact ? 12 : 20)}) scale(${isCompact ? 0.65 : 1.1})`}
-      />
+      {!isPlain && (
+        <path
+          class="icon"
+          d={icon}
+          transform={`translate(${left + (isCompact ? 12 : 20)}) scale(${isCompact ? 0.65 : 1.1})`}
+        />
+      )}
       {isCompact ? (
-        <Label class="name" x={left + 22} y="4.5">
+        <Label class="name" x={isPlain ? 0 : 8} y="4.5">
           {clipped(node.name, 15)}
         </Label>
       ) : (
@@ -128,8 +131,7 @@ export function CableLine(
         height={2 * reach}
         rx="6"
       />
-      <path class="wire" d={`M${start} 0H${end}`} />
-
+      {fault !== 'none' && <path class="wire" d={`M${start} 0H${end}`} />}
       {icon !== null && (
         <g
           class="sign"
@@ -141,6 +143,18 @@ export function CableLine(
       )}
     </g>
   )
+}
+
+/** The cables without a fault, as one path. */
+export function SoundWires({
+  looks,
+}: {
+  readonly looks: readonly (CableLook & { readonly cable: Cable })[]
+}): VNode {
+  const paths = looks.map(({ fault, cable: { from, to } }) =>
+    fault === 'none' ? `M${from.x} ${from.y}L${to.x} ${to.y}` : '',
+  )
+  return <path class="cable wire" d={paths.join('')} />
 }
 
 /**

@@ -6,7 +6,7 @@ import { follows } from './position.ts'
 import type { Scrolling } from './scrolling.ts'
 
 /** Lines that are drawn beyond each edge of the view, so that a short scroll finds them. */
-const SPARE_LINES = 4
+const SPARE_LINES = 3
 
 type Lines = readonly (readonly PlacedEvent[])[]
 

@@ -1,5 +1,5 @@
 /** The space-time diagram: a lane for each node, in which time runs down. */
-import { computed } from '@preact/signals'
+import { computed, useSignal } from '@preact/signals'
 import type { VNode } from 'preact'
 import { useLayoutEffect, useMemo } from 'preact/hooks'
 import type { PlacedEvent, RowsAnswer } from '../../timeline/answers.ts'
@@ -18,8 +18,8 @@ const ROOMY_MAX = 4
 const WORDY_MAX = 8
 /** Most lanes whose names are not turned on their side. */
 const UPRIGHT_MAX = 12
-/** Most lanes in which events show their signs. With more they are dots, and only some lanes have a name. */
-const SIGNED_MAX = 32
+/** Width of the panel that a crowded lane needs for signs, in pixels. With less, events are dots and few lanes have a name. */
+const SIGNED_PX = 26
 
 const formOf = (laneCount: number): 'roomy' | 'narrow' | 'crowded' =>
   laneCount > WORDY_MAX ? 'crowded' : laneCount > ROOMY_MAX ? 'narrow' : 'roomy'
@@ -68,14 +68,16 @@ function Caption({ events, line }: TimeProps): VNode {
   const { id, lane, text, seconds, relation } =
     events.find(one => one.relation === 'selected') ?? events.find(one => one.kind !== 'packet') ?? events[0]!
   return (
-    <span class="time" aria-hidden="true" style={{ gridRow: `${line}` }}>
-      {seconds.toFixed(3).padStart(6, '\u2007')}
-      <span class={relation === 'selected' ? 'caption chosen' : 'caption'} data-id={id} title={text}>
-        <span>
-          <b>{laneText(lane)}</b> {text}
-        </span>
-        {events.length > 1 && <small>+{events.length - 1}</small>}
-      </span>
+    <span
+      class={relation === 'selected' ? 'caption chosen' : 'caption'}
+      aria-hidden="true"
+      style={{ gridRow: `${line}` }}
+      data-id={id}
+      title={events.length > 1 ? `${text}, and ${events.length - 1} more` : text}
+    >
+      {`${seconds.toFixed(3).padStart(6, '\u2007')}  `}
+      <b>{laneText(lane)}</b>
+      {` ${text}`}
     </span>
   )
 }
@@ -118,16 +120,21 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
   const active = events.find(({ relation }) => relation === 'selected')
   const hasPackets = events.some(({ kind, relation }) => kind === 'packet' && relation !== 'selected')
   const scrolling = useMemo(() => new Scrolling(), [])
+  const width = useSignal(innerWidth / 2)
   const inView = useInView(lines, form === 'crowded', scrolling)
   const isDrawn = (event: PlacedEvent): boolean => event === active || (inView?.has(event.id) ?? true)
   const drawn = events.filter(isDrawn)
   const lanes = lanesOf(lab.outline.nodes, chosen, drawn)
-  const step = lanes.length > SIGNED_MAX ? Math.ceil(lanes.length / UPRIGHT_MAX) : 1
+  const step =
+    form === 'crowded' && lanes.length * SIGNED_PX > width.value ? Math.ceil(lanes.length / UPRIGHT_MAX) : 1
   // Drawing the lines that came into view moves nothing.
   useMemo(() => scrolling.remember(), [answer, chosen])
   useLayoutEffect(() => scrolling.restore(), [answer, chosen])
   useLayoutEffect(() => {
-    const observer = new ResizeObserver(() => scrolling.resized())
+    const observer = new ResizeObserver(([entry]) => {
+      width.value = entry!.contentRect.width
+      scrolling.resized()
+    })
     observer.observe(scrolling.box!)
     return () => {
       observer.disconnect()
@@ -144,7 +151,7 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
     >
       <div
         class={`sheet ${form}`}
-        style={{ minWidth: `calc(var(--gutter) + ${step > 1 ? 0 : lanes.length} * var(--lane))` }}
+        style={{ minWidth: `calc(var(--gutter) + ${lanes.length} * var(--lane))` }}
       >
         <Heads lanes={lanes} step={step} />
         {hasEarlier && <More label="Earlier events" around={events[0]!.id} />}
@@ -178,7 +185,11 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
                   event={event}
                   line={at + 1}
                   column={lane < 0 ? 0 : lane + 2}
-                  isDot={step > 1 && lane >= 0}
+                  isDot={
+                    form === 'crowded' &&
+                    lane >= 0 &&
+                    (step > 1 || (event.kind === 'packet' && !event.isLost))
+                  }
                   room={form === 'narrow' ? roomOf(lane, lanes, inLine) : undefined}
                 />
               )
