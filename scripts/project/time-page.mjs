@@ -166,7 +166,9 @@ try {
     null,
     await timeView(page, recording, isWhole),
   )
-  const run = { machine, events, times }
+  await page.goto('about:blank')
+  await sleep(1_000)
+  const run = { machine: { ...machine, busy: machine.busy || bench.describeMachine().busy }, events, times }
   console.log(bench.textTable(timesTable(bench, run)))
   if (eventCount === EVENTS) {
     mkdirSync(dirname(PAGE_TIMES), { recursive: true })

@@ -45,6 +45,8 @@ export interface EventFilter {
 export interface RowsQuestion extends EventFilter {
   /** The event around which the rows lie; without it, the newest rows. */
   readonly around?: number
+  /** Events on each side of it; 100 by default, and at most. */
+  readonly count?: number
   /** The event to which each other one is related. Among the rows around it, it is shown whatever the filter says. */
   readonly selected?: number
 }

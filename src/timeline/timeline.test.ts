@@ -86,6 +86,7 @@ describe('timeline/timeline', () => {
     }
     const { first, last } = timeline.extent
     expect([first, last]).toEqual([8_100, 9_000])
+    expect([2, 1_000].map(count => timeline.rows({ count }).events.length)).toEqual([2, 100])
     expect(timeline.rows({ around: 0 }).events.slice(0, 3)).toMatchObject([
       { id: 8_100, key: 'k2700' },
       { text: 'to n2: TCP, 10 bytes', connection: 'tcp n1:1 n2:2' },

@@ -82,15 +82,16 @@ export class Timeline {
     return this.findings.flatMap(id => (id < first ? [] : this.describer.show(id - first)))
   }
 
-  rows({ around, selected, ...filter }: RowsQuestion): RowsAnswer {
+  rows({ around, selected, count = SHOWN_AROUND, ...filter }: RowsQuestion): RowsAnswer {
     const { table } = this
+    const most = Math.min(count, SHOWN_AROUND)
     const { names } = this.lanes
     const chosen = this.keptPlaceOf(selected)
     const selection = new Selection(table, names, filter, chosen ?? -1)
     const middle = this.placeOf(around) ?? table.length - 1
-    const earlier = selection.collect(middle, -1, SHOWN_AROUND + 1)
-    const later = selection.collect(middle + 1, 1, SHOWN_AROUND + 1)
-    const shown = [...earlier.slice(0, SHOWN_AROUND).reverse(), ...later.slice(0, SHOWN_AROUND)]
+    const earlier = selection.collect(middle, -1, most + 1)
+    const later = selection.collect(middle + 1, 1, most + 1)
+    const shown = [...earlier.slice(0, most).reverse(), ...later.slice(0, most)]
     const rows = rowsOf(table, names.length, shown)
     const relations = chosen === null ? null : relationsOf(table, names.length, shown, chosen)
     return {
@@ -99,8 +100,8 @@ export class Timeline {
         row: rows[at]!,
         ...(relations !== null && { relation: relations[at]! }),
       })),
-      hasEarlier: earlier.length > SHOWN_AROUND,
-      hasLater: later.length > SHOWN_AROUND,
+      hasEarlier: earlier.length > most,
+      hasLater: later.length > most,
     }
   }
 

@@ -2,8 +2,11 @@
 import { LAB_LANE, type PlacedEvent } from '../../timeline/answers.ts'
 import type { OutlineNode } from '../../timeline/entries.ts'
 
-/** Most nodes that keep their lane while they have no events. */
-const STEADY_LANES_MAX = 8
+/**
+ * Most lanes in which events show their words, and which stay while they have no events. With more, each line has a
+ * caption, and only the lines in view have lanes.
+ */
+export const WORDY_MAX = 8
 
 /** Names of the lanes, in the order of the lab's nodes. */
 export function lanesOf(
@@ -13,7 +16,7 @@ export function lanesOf(
 ): string[] {
   const busy = new Set(events.map(({ lane }) => lane))
   const wanted = chosen ?? nodes.filter(({ kind }) => kind === 'stack').map(({ name }) => name)
-  const steady = wanted.length <= STEADY_LANES_MAX ? wanted : []
+  const steady = wanted.length <= WORDY_MAX ? wanted : []
   const known = nodes.map(({ name }) => name).filter(name => busy.has(name) || steady.includes(name))
   return [...new Set([...known, ...busy])].filter(name => name !== LAB_LANE)
 }

@@ -6,7 +6,7 @@ import type { PlacedEvent, RowsAnswer } from '../../timeline/answers.ts'
 import { filter, lab, now } from '../state.ts'
 import { Arrows } from './arrows.tsx'
 import { Card, elementIdOf, laneText } from './card.tsx'
-import { lanesOf, linesOf, roomOf } from './grid.ts'
+import { lanesOf, linesOf, roomOf, WORDY_MAX } from './grid.ts'
 import { useInView } from './in-view.ts'
 import { isPointedAt, isScrolledAway, loadAround } from './position.ts'
 import { Scrolling } from './scrolling.ts'
@@ -14,8 +14,6 @@ import { choose } from './steps.ts'
 
 /** Most lanes whose cards stay within them. */
 const ROOMY_MAX = 4
-/** Most lanes in which events show their words. With more, each line has a caption, and only the lines in view have lanes. */
-const WORDY_MAX = 8
 /** Most lanes whose names are not turned on their side. */
 const UPRIGHT_MAX = 12
 /** Width of the panel that a crowded lane needs for signs, in pixels. With less, events are dots and few lanes have a name. */

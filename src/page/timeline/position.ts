@@ -3,11 +3,14 @@ import { batch, computed, effect, signal } from '@preact/signals'
 import type { EventKind, RowsAnswer, RowsQuestion } from '../../timeline/answers.ts'
 import { answerTo } from '../server.ts'
 import { filter, now, selected } from '../state.ts'
+import { WORDY_MAX } from './grid.ts'
 import { ALL_KINDS } from './kinds.tsx'
 import { withStory } from './story.ts'
 
 /** Fewest events that are loaded on each side of the selected one. */
-const MARGIN_EVENTS = 20
+const MARGIN_EVENTS = 12
+/** Least height that an event adds to the lanes, on average, in pixels. */
+const EVENT_PX = 22
 
 /** True while the user points at the lanes. */
 export const isPointedAt = signal(false)
@@ -32,9 +35,28 @@ export const appliedFilter = computed(() => withStory(filter.value, presentKinds
 /** Each new object asks again. */
 const place = signal<Pick<RowsQuestion, 'around' | 'selected'> | null>(null)
 
+/** The filter, as text, whose events have turned out to crowd the lanes. */
+const crowdedFilter = signal('')
+
+/** Cards with words take long to lay out, so few are loaded. Packets and crowded lanes have many events in a line. */
+const count = computed(() => {
+  const applied = appliedFilter.value
+  const isDense =
+    (applied.kinds?.includes('packet') ?? true) || crowdedFilter.value === JSON.stringify(applied)
+  return isDense ? undefined : Math.max(2 * MARGIN_EVENTS, Math.ceil(innerHeight / EVENT_PX))
+})
+
 export const rows = answerTo<RowsAnswer>('rows', () =>
-  kindsText.value === null || place.value === null ? null : { ...appliedFilter.value, ...place.value },
+  kindsText.value === null || place.value === null
+    ? null
+    : { ...appliedFilter.value, ...place.value, count: count.value },
 )
+
+effect(() => {
+  const laneCount = new Set(rows.value?.events.map(({ lane }) => lane)).size
+  if (laneCount > WORDY_MAX && count.peek() !== undefined)
+    crowdedFilter.value = JSON.stringify(appliedFilter.peek())
+})
 
 /** Loads the events on both sides of one. */
 export function loadAround(around: number): void {

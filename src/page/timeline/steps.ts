@@ -20,7 +20,9 @@ const nearest = (events: readonly ShownEvent[], id: number, by: Direction): Show
 
 /** The nearest matching event beyond an id. A server that does not answer is reported by the lanes. */
 async function beyond(id: number, by: Direction, filter: EventFilter): Promise<ShownEvent | undefined> {
-  const answer = await ask<RowsAnswer>('rows', { ...filter, around: Math.max(0, id) }).catch(() => null)
+  const answer = await ask<RowsAnswer>('rows', { ...filter, around: Math.max(0, id), count: 2 }).catch(
+    () => null,
+  )
   return nearest(answer?.events ?? [], id, by)
 }
 

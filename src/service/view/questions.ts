@@ -63,6 +63,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
       key: v.exactOptional(text),
       acks: v.exactOptional(v.boolean()),
       around: v.exactOptional(id),
+      count: v.exactOptional(v.pipe(id, v.minValue(1))),
       selected: v.exactOptional(id),
     }),
     ({ timeline }, question: RowsQuestion) => timeline.rows(question),
