@@ -4,7 +4,7 @@ import { cidrAddress } from '../lab/addressing.ts'
 import { readTimeMs } from '../lab/events.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import { asRouted } from '../lab/switched.ts'
-import { nodeOf } from '../lab/topology.ts'
+import { type LabEvent, nodeOf } from '../lab/topology.ts'
 import type { Node } from '../node/node.ts'
 import { RpcClient } from '../rpc/client.ts'
 import { nullProcedure } from '../rpc/client-call.ts'
@@ -37,6 +37,8 @@ class Flow {
   /** Called for the first result, and for each that differs from the one before. */
   onChange: ((isAnswered: boolean) => void) | null = null
   isStopped = false
+  /** The time at which its `for=` ends, in ms; null without one, and after it. */
+  endsMs: number | null = null
   private readonly world: World
   private readonly lab: InprocLab
   private readonly address: string
@@ -139,12 +141,10 @@ export class LabTraffic {
     return flows.filter(({ report }) => report.answered === 0).map(({ from, to }) => `${from} to ${to}`)
   }
 
-  /**
-   * @param every - interval such as `200ms`; one second by default
-   * @param at - an address in place of the node's own, such as that of its farm
-   */
-  begin(kind: 'ping' | 'call', from: string, to: string, every = EVERY, at?: string): void {
-    const flow = new Flow(this.world, this.lab, kind, from, to, at)
+  /** Begins the pings or calls of an event. Its `at=` is an address in place of the node's own, as that of a farm. */
+  begin(kind: 'ping' | 'call', { targets: [from = '', to = ''], options, atMs, forMs }: LabEvent): void {
+    const flow = new Flow(this.world, this.lab, kind, from, to, options['at'])
+    if (forMs !== undefined) flow.endsMs = atMs + forMs
     // Each call has marks of its own.
     if (kind === 'ping')
       flow.onChange = isAnswered =>
@@ -153,14 +153,18 @@ export class LabTraffic {
           isProblem: !isAnswered,
         })
     this.ordered.push(flow)
-    this.repeat(flow, every)
+    this.repeat(flow, options['every'] ?? EVERY)
   }
 
-  /** Ends all pings, or all calls, from one node to another. @throws StackError `ERR_NOT_FOUND` if there are none */
-  stop(kind: 'ping' | 'call', from: string, to: string): void {
-    const flows = this.flows.filter(
-      flow => !flow.isStopped && flow.kind === kind && flow.from === from && flow.to === to,
-    )
+  /**
+   * Ends all pings, or all calls, from one node to another. The end of a `for=` ends only those of its own event.
+   * @throws StackError `ERR_NOT_FOUND` if there are none
+   */
+  stop(kind: 'ping' | 'call', { targets: [from, to], atMs }: LabEvent): void {
+    const all = this.flows.filter(flow => flow.kind === kind && flow.from === from && flow.to === to)
+    const due = all.find(({ endsMs }) => endsMs === atMs)
+    if (due !== undefined) due.endsMs = null
+    const flows = due === undefined ? all.filter(({ isStopped }) => !isStopped) : [due]
     if (flows.length === 0) throw new StackError('ERR_NOT_FOUND', `${from} does not ${kind} ${to}`)
     for (const flow of flows) flow.isStopped = true
   }

@@ -324,11 +324,10 @@ export class Simulation implements LiveLab {
 
   /** Handlers for actions that exist only in a simulation, or do more in one. The lab plays all other actions. */
   private readonly players: Partial<Record<LabAction, (first: string, event: LabEvent) => unknown>> = {
-    ping: (from, { targets, options }) => this.traffic.begin('ping', from, targets[1]!, options['every']),
-    call: (from, { targets, options }) =>
-      this.traffic.begin('call', from, targets[1]!, options['every'], options['at']),
-    'stop-ping': (from, { targets }) => this.traffic.stop('ping', from, targets[1]!),
-    'stop-call': (from, { targets }) => this.traffic.stop('call', from, targets[1]!),
+    ping: (_, event) => this.traffic.begin('ping', event),
+    call: (_, event) => this.traffic.begin('call', event),
+    'stop-ping': (_, event) => this.traffic.stop('ping', event),
+    'stop-call': (_, event) => this.traffic.stop('call', event),
     hold: (from, { targets, options }) =>
       this.traffic.hold(from, targets[1]!, options['as'] === 'master', this.say),
     iperf: (from, { targets, forMs }) => this.iperf.begin(from, targets[1]!, forMs),

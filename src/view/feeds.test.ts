@@ -113,6 +113,22 @@ it('pings and calls end when they are stopped, and the map knows which pings run
   expect(timeline.moment().nodes['a']!.pings).toEqual(['c'])
 })
 
+it('the end of "for=" stops only its own pings, and is no error if they were stopped before', async () => {
+  const events = [
+    '0s: ping a b for=500ms',
+    '0s: ping a b for=2500ms',
+    '0s: ping a c for=2s',
+    '500ms: stop-ping a c',
+  ]
+  const feed = fastSimFeed(chain('sim', `[${events.map(one => `at ${one}`)}]`), 3.5)
+  const timeline = new Timeline(feed.outline)
+  await feed.run(entries => timeline.add(entries), new AbortController().signal)
+  const findings = timeline.latestFindings()
+  const sums = findings.flatMap(({ text }) => text.match(/.*: \d+ of/) ?? [])
+  expect(sums).toEqual(['ping a -> b: 1 of', 'ping a -> b: 3 of', 'ping a -> c: 1 of'])
+  expect(findings.filter(({ text }) => text.includes('does not'))).toEqual([])
+})
+
 describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode => {
   it('obeys its own page and other commands, and errors reach the page', async () => {
     const { own, directory } = await up(mode)
