@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import * as nodeModule from 'node:module'
 import { pathToFileURL } from 'node:url'
+import { Worker } from 'node:worker_threads'
 import { readTextFile } from '../host/text-file.ts'
 import * as hooks from './exercise-hooks.ts'
 import { loadMaterial } from './material.ts'
@@ -10,6 +11,12 @@ import { type CheckFailure, type CheckReport, EXERCISE_QUERY, failureOf, LOADS }
 
 const [partName = '', file = ''] = process.argv.slice(2)
 const part = findPart(partName)
+
+// The command may be killed while the student's code loops. Only another thread can notice that.
+const END_WITH_COMMAND = `setInterval(() => {
+  try { process.kill(${process.ppid}, 0) } catch { process.kill(process.pid, 'SIGKILL') }
+}, 200)`
+new Worker(END_WITH_COMMAND, { eval: true }).unref()
 
 /** Fails the check that runs. */
 let interrupt: (error: unknown) => void = () => {}

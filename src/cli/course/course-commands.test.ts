@@ -1,9 +1,14 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { runLine, type Said } from '../../../test/support/cli/run-line.ts'
+import { until } from '../../../test/support/until.ts'
 import { partFile } from '../../course/parts.ts'
+import { packagePath } from '../../host/package-path.ts'
+import { sendSignal, statFields } from '../../host/processes.ts'
 import { COMMANDS, GROUPS } from '../commands.ts'
 
 // A student's code runs in a process of the compiled package.
@@ -82,6 +87,21 @@ describe.skipIf(!compiled)(`cli/course${why}`, () => {
     expect(code).toBe(3)
     expect(stdout).toContain('no end after 0.1 s')
   })
+
+  it.runIf(process.platform === 'linux')(
+    'leaves no endless loop behind when the command is killed',
+    async () => {
+      writeFileSync(file, 'console.log(String(process.pid)); for (;;);')
+      const words = ['course', 'check', 'copies', '--timeout', '10m', '--folder', folder]
+      const command = spawn(process.execPath, [packagePath('dist/cli/main.js'), ...words])
+      const pid = Number(await once(command.stderr, 'data'))
+      command.kill('SIGKILL')
+      const hasEnded = (): boolean => (statFields(pid)?.[0] ?? 'Z') === 'Z'
+      onTestFinished(() => void (hasEnded() || sendSignal(pid, 'SIGKILL')))
+      expect(pid).toBeGreaterThan(0)
+      await until(hasEnded, 'the end of the loop')
+    },
+  )
 
   it('does not take process.exit(0) for a pass, and bounds the output', async () => {
     const said = await check(
