@@ -43,6 +43,8 @@ import type { ShimNamespaces, ShimPorts } from './shim.ts'
 const REPLY_BYTES = 65_536
 /** Maximum attempts to read a list, which may change meanwhile on a busy machine. More would indicate a fault. */
 const LIST_TRIES = 20
+/** A kernel's answers if a link has another queueing discipline, or none, or if it is built without them. */
+const HAS_NO_BLACKHOLE: readonly string[] = ['ERR_BAD_ARGUMENT', 'ERR_NOT_FOUND', 'ERR_NOT_SUPPORTED']
 const NOTHING = new Uint8Array(0)
 /** Reply buffer shared by all instances. That is safe because a reply is copied out before the next request. */
 const REPLY = new Uint8Array(REPLY_BYTES)
@@ -205,12 +207,22 @@ export class LinkControl {
     })
   }
 
-  /** Makes a link drop all that is sent into it, or ends that. @throws {@link StackError} `ERR_NOT_FOUND` */
-  setBlackhole(name: string, isOn: boolean): void {
+  /**
+   * Makes a link drop all that is sent into it, or ends that.
+   * @returns false if there was nothing to end
+   * @throws {@link StackError} `ERR_NOT_FOUND`
+   */
+  setBlackhole(name: string, isOn: boolean): boolean {
     const { index } = this.get(name)
-    this.#talk(`${isOn ? 'add' : 'remove'} the queueing discipline "blackhole" of ${name}`, sequence =>
-      encodeBlackhole(sequence, index, isOn),
-    )
+    try {
+      this.#talk(`${isOn ? 'add' : 'remove'} the queueing discipline "blackhole" of ${name}`, sequence =>
+        encodeBlackhole(sequence, index, isOn),
+      )
+      return true
+    } catch (error) {
+      if (isOn || !HAS_NO_BLACKHOLE.includes((error as StackError).code)) throw error
+      return false
+    }
   }
 
   setNeighbour(name: string, neighbour: KernelNeighbour): void {

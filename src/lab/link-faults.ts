@@ -54,18 +54,21 @@ export function setLink(lab: RunningLab, name: string, state: 'up' | 'down', fro
       hint: 'only a link between two nodes can be cut one way',
     })
   const us = hostNowUs()
-  const [before, sender] = [oneWaySender(lab.summary(), link), state === 'down' ? from : undefined]
-  if (before !== undefined) setOneWay(lab, link, before, false)
+  const sender = state === 'down' ? from : undefined
   // A kernel may refuse this, and then the journal must not have it.
-  if (sender !== undefined) setOneWay(lab, link, sender, true)
+  if (link.kind === 'pair') setOneWay(lab, link, sender)
   const value = sender === undefined ? state : { from: sender }
   lab.record(journal => journal.write({ kind: 'fault', what: `${LINK_FAULT}${link.name}`, value, us }))
   applyLinkFaults(lab)
 }
 
-function setOneWay(lab: RunningLab, link: LabLink, from: string, isCut: boolean): void {
-  lab.links(from, control => control.setBlackhole(link.ends.find(end => end.node === from)!.interface, isCut))
-  pinNeighbours(lab, link, isCut)
+/** Sets both ends, whatever the journal has: a command may have been killed between the kernel and the journal. */
+function setOneWay(lab: RunningLab, link: LabLink, sender: string | undefined): void {
+  const hasChanged = link.ends.map(end =>
+    lab.links(end.node, control => control.setBlackhole(end.interface, end.node === sender)),
+  )
+  if (sender === undefined && (hasChanged.includes(true) || oneWaySender(lab.summary(), link) !== undefined))
+    pinNeighbours(lab, link, false)
 }
 
 /**
@@ -104,7 +107,7 @@ export function applyLinkFaults(lab: RunningLab): void {
     const up = !isDown(link, faults)
     if (link.kind === 'segment') splitSegment(lab, link, faults.partition)
     for (const end of link.ends) lab.links(end.node, control => control.setUp(end.interface, up))
-    // Neighbours disappear while a partition has their link down.
+    // Neighbours disappear whenever their link is down.
     if (up && oneWaySender(summary, link) !== undefined) pinNeighbours(lab, link, true)
   }
   // A route disappears with its link, and has to be added again.
