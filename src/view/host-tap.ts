@@ -1,4 +1,5 @@
 /** Reads the IP packets of a kernel host from a packet socket. @see packet(7) */
+import { statSync } from 'node:fs'
 import { orThrow } from '../host/host-error.ts'
 import { widenReceiveBuffer } from '../host/packet.ts'
 import { DESC_WORDS, POLL_READABLE, type PortId, type Shim } from '../host/shim.ts'
@@ -20,9 +21,13 @@ const BUFFER_BYTES = 1024 * 1024
 /** Frames by which the kernel's counters may be ahead of the socket although it has dropped none. */
 const FRAMES_UNDER_WAY = 16
 
+const inodeOf = (path: string): number | undefined => statSync(path, { throwIfNoEntry: false })?.ino
+
 export class HostTap {
   private readonly node: string
   private readonly shim: Shim
+  private readonly namespace: { readonly path: string; readonly inode: number | undefined }
+  private readonly arena: number
   private readonly port: PortId
   private readonly frame = Buffer.alloc(ETHER_BYTES + HEAD_BYTES)
   /** The names of the host's interfaces on the lab's links, by their MAC addresses. */
@@ -39,9 +44,11 @@ export class HostTap {
   private leftOut = 0
   private counted: number | null = null
 
-  /** The socket stays open until the process ends. @throws StackError */
+  /** @throws StackError */
   constructor(lab: RunningLab, node: string, hiddenPort: number) {
     const { shim } = lab.site
+    const path = lab.namespacePath(node)
+    this.namespace = { path, inode: inodeOf(path) }
     const ends = linksOf(lab.topology, node).flatMap(link => link.ends.filter(end => end.node === node))
     const links = lab.links(node, control => ends.map(end => control.get(end.interface)))
     this.node = node
@@ -52,13 +59,16 @@ export class HostTap {
       links.map(link => [Buffer.from(link.hardwareAddress).readUIntBE(0, 6), link.name]),
     )
     const doing = `capture the packets of ${node}`
-    const fd = orThrow(shim.packetOpen(lab.namespacePath(node)), doing)
+    const fd = orThrow(shim.packetOpen(path), doing)
     widenReceiveBuffer(shim, fd, BUFFER_BYTES)
     // One socket for all interfaces keeps the order of a packet that the host forwards.
     orThrow(shim.packetBind(fd, 0), doing)
     const fragment = Int32Array.from([...Array<number>(DESC_WORDS).fill(0), 0, 0, this.frame.length])
-    const arena = orThrow(shim.bindArena(this.frame), doing)
-    this.port = orThrow(shim.attach(fd, arena, fragment, new Float64Array(1), this.read), doing) as PortId
+    this.arena = orThrow(shim.bindArena(this.frame), doing)
+    this.port = orThrow(
+      shim.attach(fd, this.arena, fragment, new Float64Array(1), this.read),
+      doing,
+    ) as PortId
     shim.pollStart(this.port, POLL_READABLE)
     // Until a node's first event, no packet to it counts as lost.
     this.entries = [{ type: 'mark', node, us: hostNowUs(), kind: 'log', text: 'its packets are captured' }]
@@ -82,6 +92,16 @@ export class HostTap {
     this.budget.refill(us)
     this.shim.pollStart(this.port, POLL_READABLE)
     return entries
+  }
+
+  /** True once a change of the lab has removed the host's namespace, or has given it another. */
+  get isOutdated(): boolean {
+    return inodeOf(this.namespace.path) !== this.namespace.inode
+  }
+
+  close(): void {
+    this.shim.detach(this.port)
+    this.shim.releaseArena(this.arena)
   }
 
   private readonly read = (): void => {

@@ -32,28 +32,41 @@ function write(entries: readonly TimelineEntry[]): void {
   if (entries.length > 0) process.stdout.write(`${JSON.stringify(entries)}\n`)
 }
 
-function tapHost(node: string): void {
-  const tap = new HostTap(lab, node, hiddenPort)
-  report(PACKETS_MS, () =>
-    tap.take(names =>
-      [...devicesOf(lab, node)].reduce(
-        (sum, [name, { sent, received }]) =>
-          sum + (names.includes(name) ? sent.packets + received.packets : 0),
-        0,
-      ),
-    ),
+/** @returns the refusal if there is no tap */
+function openTap(node: string): HostTap | StackError {
+  try {
+    return new HostTap(lab, node, hiddenPort)
+  } catch (error) {
+    if (error instanceof StackError) return error
+    throw error
+  }
+}
+
+const framesOf = (node: string, names: readonly string[]): number =>
+  [...devicesOf(lab, node)].reduce(
+    (sum, [name, { sent, received }]) => sum + (names.includes(name) ? sent.packets + received.packets : 0),
+    0,
   )
+
+/** Follows a host also into a new namespace, which lacks its links at first. */
+function tapHost(node: string): void {
+  let tap = openTap(node)
+  if (tap instanceof StackError)
+    return write([{ type: 'finding', us: hostNowUs(), text: tap.message, isProblem: true }])
+  report(PACKETS_MS, () => {
+    if (tap instanceof StackError) tap = openTap(node)
+    if (tap instanceof StackError) return []
+    const entries = tap.take(names => framesOf(node, names))
+    if (tap.isOutdated) {
+      tap.close()
+      tap = openTap(node)
+    }
+    return entries
+  })
 }
 
 process.stdin.on('end', () => process.exit()).resume()
 process.stdout.on('error', () => process.exit())
 const counts = new KernelCounts(lab)
 report(COUNTS_MS, () => counts.read(hostNowUs()))
-for (const { name, kind } of nodes) {
-  try {
-    if (kind === 'linux') tapHost(name)
-  } catch (error) {
-    if (!(error instanceof StackError)) throw error
-    write([{ type: 'finding', us: hostNowUs(), text: error.message, isProblem: true }])
-  }
-}
+for (const { name, kind } of nodes) if (kind === 'linux') tapHost(name)

@@ -64,6 +64,14 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
     expect(await n1.reach([HOST], 100)).toEqual([null])
     await feed.one('packet', ({ node, isSent, us }) => node === 'host' && !isSent && us > cutUs)
     await feed.controls.happen('join n1--host')
+    // A command that is killed leaves the kernel with another state than the journal has.
+    const setBlackhole = (isOn: boolean) => lab.links('host', control => control.setBlackhole('eth0', isOn))
+    setLink(lab, 'n1--host', 'down', 'host')
+    setBlackhole(false)
+    setLink(lab, 'n1--host', 'up')
+    setBlackhole(true)
+    setLink(lab, 'n1--host', 'up')
+    expect(run('ip', ['-n', 'pnview-host', 'neigh']).text).not.toContain('PERMANENT')
     expect(await n1.reach([HOST], 10_000)).not.toEqual([null])
     const timeline = new Timeline(outlineOf(lab.topology))
     timeline.add(feed.entries)
@@ -92,7 +100,8 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
       { node: 'n1' },
     ])
     expect(feed.faults).toEqual([
-      ...['cut n1--n2', 'pause n2', 'cut n1--host from=host', 'join n1--host', 'continue n2', 'join n1--n2'],
+      ...['cut n1--n2', 'pause n2', 'cut n1--host from=host', 'join n1--host'],
+      ...['cut n1--host from=host', 'join n1--host', 'join n1--host', 'continue n2', 'join n1--n2'],
       ...['impair n1--n2 delay=2ms', 'kill n1', 'start n1'],
     ])
 
@@ -102,6 +111,14 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
     await feed.one('mark', ({ node }) => node === 'h2')
     expect(feed.outlines.map(({ links }) => links.at(-1)!.name)).toEqual(['host--h2'])
     await feed.controls.happen('cut host--h2')
+
+    // The host gets a new namespace, and the map stays.
+    const remadeUs = hostNowUs()
+    writeFileSync(join(folder.path, 'lab.yaml'), changed.replace('host: {', 'host: { exec: ["true"],'))
+    expect(putnext('lab', 'up', '--reconfigure', join(folder.path, 'lab.yaml'))).toMatchObject({ code: 0 })
+    const { us: tappedUs } = await feed.one('mark', ({ node, us }) => node === 'host' && us > remadeUs)
+    await n1.reach([HOST], 10_000)
+    await feed.one('packet', ({ node, us }) => node === 'host' && us > tappedUs)
 
     process.kill(lab.process('n2')!.pid, 'SIGTERM')
     await feed.one('fault', ({ action }) => action === 'stop')
