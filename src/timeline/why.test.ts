@@ -94,6 +94,18 @@ describe('timeline/why', () => {
     )
   })
 
+  it('leads from a step to the call that is answered right after it, also in real time', () => {
+    const timeline = timelineOf(
+      [
+        marked(0, 2, 'takes the call', { kind: 'call', name: 'run 1' }),
+        marked(150, 2, 'grants'),
+        marked(150.3, 2, 'answers', { kind: 'call', name: 'answer 1', because: ['run 1'] }),
+      ],
+      outline,
+    )
+    expect(timeline.why(1)!.causes).toMatchObject([{ link: 'in the call', event: { id: 0 } }])
+  })
+
   it('offers guesses as such: for a mark without causes, and for a finding', () => {
     const step = marked(1, 2, 'writes', { key: 'a' })
     expect(why([...passed(0, 1, 2, 1), step]).slice(1)).toEqual(['1 right after 1?', '2 sent by 0'])

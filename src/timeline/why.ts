@@ -8,8 +8,8 @@ import { PacketCauses } from './why-packet.ts'
 
 /** Time before a silence in which a fault that has ended may still be its cause, in µs. */
 const AFTERMATH_US = 3_000_000
-/** Longest time from a step of a procedure to its answer, in µs. */
-const ANSWER_US = 100
+/** Longest time from a step of a procedure to its answer, in µs. Code that runs for the first time is slow. */
+const ANSWER_US = 2_000
 /** Most steps of a series that the search for its trigger passes. */
 const SERIES_MAX = 64
 /** Shortest silence that is a reason by itself, in µs. */
