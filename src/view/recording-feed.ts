@@ -5,6 +5,7 @@ import { pipeline, type Readable } from 'node:stream'
 import { constants, createGunzip } from 'node:zlib'
 import { counted } from '../base/counted.ts'
 import { StackError } from '../base/errors.ts'
+import type { TimelineEntry } from '../timeline/entries.ts'
 import { readEntry, readHeader } from '../timeline/recording.ts'
 import type { Feed } from './feed.ts'
 import { linesOf } from './lines.ts'
@@ -53,14 +54,18 @@ export async function recordingFeed(path: string, listener: RecordingListener): 
   const first = await chunks.next().catch((error: Error) => refuse(error.message))
   const [header, ...early] = first.value ?? refuse('it has no whole line')
   const fileBytes = statSync(path).size
+  const outline = readHeader(header!)
+  const nodes = new Set(outline.nodes.map(({ name }) => name))
+  const isOfLab = (entry: TimelineEntry | null): entry is TimelineEntry =>
+    entry !== null && (!('node' in entry) || nodes.has(entry.node))
   return {
-    outline: readHeader(header!),
+    outline,
     origin: `recording ${basename(path)}`,
     controls: null,
     async run(sink, signal) {
       let bad = 0
       for (let lines: readonly string[] | undefined = early; lines !== undefined && !signal.aborted; ) {
-        const entries = lines.map(readEntry).filter(entry => entry !== null)
+        const entries = lines.map(readEntry).filter(isOfLab)
         bad += lines.length - entries.length
         sink(entries)
         listener.onProgress(file.bytesRead / fileBytes)
@@ -70,7 +75,7 @@ export async function recordingFeed(path: string, listener: RecordingListener): 
         )
       }
       await chunks.return()
-      if (bad > 0) listener.warn(`${path}: left out ${counted(bad, 'line')} without an entry`)
+      if (bad > 0) listener.warn(`${path}: left out ${counted(bad, 'line')} without an entry of this lab`)
     },
   }
 }

@@ -81,6 +81,8 @@ describe('view', () => {
     const why = await page.ask<WhyAnswer>(`why?q={"id":${opening.selected}}`)
     expect(why.event).toMatchObject({ isProblem: true, key: opening.filter!.key })
     expect(JSON.stringify(why)).toContain('restore s')
+    expect(why.event.text).not.toContain('undefined')
+    expect(why.causes[0]!.event.text).toMatch(/has done: read \S+ → null$/)
     expect((await page.stop()).code).toBe(3)
   })
 
@@ -128,6 +130,16 @@ describe('lab record', () => {
       await page.when(now => isCut(now) && now.abilities === null)
       expect((await page.stop()).stderr).not.toContain('warning')
     }
+  })
+
+  it('reports the lines that view skips, and does not take them for events that came too fast', async () => {
+    const file = join(folder, 'bad.jsonl')
+    await runLine(PROGRAM, `lab record ${lab} --mode sim --seconds 1.1 -o ${file}`, { env })
+    writeFileSync(file, 'no entry\n{"type":"gap","node":"stranger","us":0,"count":1}\n', { flag: 'a' })
+    const page = await show(`view ${file}`)
+    await page.when(isCut)
+    expect((await page.ask<NowAnswer>('now')).extent.leftOut).toBe(0)
+    expect((await page.stop()).stderr).toContain('left out 2 lines')
   })
 
   it('ends a lab that runs after its seconds', async () => {

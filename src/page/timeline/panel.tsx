@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals'
 import type { VNode } from 'preact'
 import { useEffect } from 'preact/hooks'
-import { filter, isPresenting, isRunning, selected } from '../state.ts'
+import { filter, isPresenting, isRunning, now, selected } from '../state.ts'
 import { Filters, isFiltered } from './filters.tsx'
 import { ALL_KINDS, KINDS } from './kinds.tsx'
 import { Lanes } from './lanes.tsx'
@@ -29,7 +29,10 @@ function Empty(): VNode {
       <div class="empty">
         <p>{isRunning.value ? 'Nothing has happened yet.' : 'Nothing happened in this lab.'}</p>
         {isRunning.value && (
-          <p>Events appear as soon as a node sends a packet, or you cut a link on the map.</p>
+          <p>
+            Events appear as soon as a node sends a packet
+            {now.value?.abilities?.actions.includes('cut') && ', or you cut a link on the map'}.
+          </p>
         )}
       </div>
     )

@@ -12,8 +12,11 @@ const MODELS: Readonly<Record<string, SequentialModel<never>>> = {
   use: GUARDED as SequentialModel<never>,
 }
 
-const describe = ({ process, f, argument, result }: Operation): string =>
-  `client ${process} ${f} ${JSON.stringify(argument)} gave ${result === undefined ? 'no answer' : JSON.stringify(result.value)}`
+function describe({ process, f, argument, result }: Operation): string {
+  const operation = `client ${process} ${f}${f === 'read' ? '' : ` ${JSON.stringify(argument)}`}`
+  if (result === undefined) return `${operation} gave no answer`
+  return `${operation} ${result.value === undefined ? 'was done' : `gave ${JSON.stringify(result.value)}`}`
+}
 
 export interface HistoryProblem {
   readonly text: string

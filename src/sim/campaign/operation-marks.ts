@@ -21,7 +21,7 @@ const stepText = ([f, key, value]: Step): string =>
   `${f === 'r' ? 'read' : f} ${key} ${jsonOf(value)}`.trimEnd()
 
 export function operationMark({ type, process, f, key, value }: Omit<HistoryEvent, 'time'>): Mark {
-  const given = `${type === 'ok' && value != null ? '→ ' : ''}${jsonOf(value)}`
+  const given = type === 'ok' && value !== undefined ? `→ ${JSON.stringify(value)}` : jsonOf(value)
   const whole =
     key === undefined ? (value as readonly Step[]).map(stepText).join(', ') : `${f} ${key} ${given}`
   const operation = whole.length > CHARACTERS_MAX ? `${whole.slice(0, CHARACTERS_MAX)}…` : whole.trimEnd()
