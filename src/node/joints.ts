@@ -1,11 +1,12 @@
 /** Changes and captures at the joints of a node's plumbing, on all its processors. */
+import { IMPAIRED_ROLE } from '../base/mark.ts'
 import type { CaptureSink } from '../module/capture/capture-options.ts'
 import type { Runtime } from '../streams/index.ts'
 import { type CapturePoint, captureAt } from './capture-point.ts'
 import type { CaptureRequest } from './control-requests.ts'
 import type { EventLog } from './event-log.ts'
 import { findStream, type StreamView } from './plumbing.ts'
-import { prepareStreamChange, type StreamChange } from './stream-change.ts'
+import { IMPAIR, prepareStreamChange, type StreamChange } from './stream-change.ts'
 
 type StreamCapture = CaptureRequest & { stream: string }
 
@@ -25,6 +26,7 @@ export async function changeStream(
   change: StreamChange,
 ): Promise<StreamView> {
   const stream = await (whole?.changeStream(change) ?? (await prepareStreamChange(runtime, change)).commit())
+  markImpairment(runtime, change, stream)
   if (change.op === 'faults') {
     const { impair } = change
     events.add(
@@ -41,6 +43,22 @@ export async function changeStream(
       : labels.join(', ') || 'no module'
   events.add('info', 'plumbing.changed', `${change.op} on ${stream.name}: ${what}`)
   return stream
+}
+
+/** The faults of a lab are on the timeline by themselves. An `impair` that is pushed by hand needs a mark. */
+function markImpairment(
+  runtime: Runtime,
+  change: StreamChange,
+  { name, under, instances }: StreamView,
+): void {
+  if (under === null) return
+  if ((change.op === 'push' || change.op === 'insert') && change.module === IMPAIR)
+    runtime.markRole({ kind: 'service', text: `impairs ${name}`, role: [name, IMPAIRED_ROLE] })
+  else if (
+    runtime.roles.get(name)?.role?.[1] === IMPAIRED_ROLE &&
+    !instances.some(one => one.module === IMPAIR)
+  )
+    runtime.markRole({ kind: 'service', text: `no longer impairs ${name}`, role: [name, null] })
 }
 
 export const startCapture = (

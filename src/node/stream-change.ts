@@ -24,7 +24,7 @@ export type StreamChange =
   | { readonly op: 'faults'; readonly stream: string; readonly impair: FaultRequest['impair'] }
 
 /** Name of the module that impairs links. */
-const IMPAIR = 'impair'
+export const IMPAIR = 'impair'
 
 /** @throws StackError; nothing has changed then */
 export async function prepareStreamChange(

@@ -1,11 +1,12 @@
 /** The faults and roles of a lab, each with the events between which it is in force. */
+import { IMPAIRED_ROLE } from '../base/mark.ts'
 import type { FaultEntry, MarkEntry } from './entries.ts'
 
 /** Most conditions that have ended, and most that are in force. With more, the oldest ones go. */
 const ENDED_MAX = 50_000
 const IN_FORCE_MAX = 20_000
 
-export type FaultKind = 'dead' | 'paused' | 'cut' | 'impair' | 'partition' | 'clock' | 'disk'
+export type FaultKind = 'dead' | 'paused' | 'cut' | 'impair' | 'partition' | 'clock' | 'disk' | 'module'
 
 interface Period {
   /** The node or link; empty for a partition. */
@@ -15,9 +16,11 @@ interface Period {
   until: number
 }
 
+export type FaultWords = Pick<FaultEntry, 'action' | 'targets' | 'options'>
+
 export interface FaultCondition extends Period {
   readonly kind: FaultKind
-  readonly fault: FaultEntry
+  readonly fault: FaultWords
 }
 
 interface RoleCondition extends Period {
@@ -50,7 +53,7 @@ const ENDINGS: ReadonlyMap<string, FaultKind> = new Map([
 ])
 
 /** The number of a node's group. Nodes that no group names form one more. */
-export const groupOf = ({ targets }: FaultEntry, node: string): number =>
+export const groupOf = ({ targets }: FaultWords, node: string): number =>
   targets.findIndex(group => group.split(',').includes(node))
 
 const keyOf = (kind: string, target: string, part = ''): string => `${kind}\n${target}\n${part}`
@@ -89,6 +92,17 @@ export class Conditions {
 
   addRole(id: number, node: string, [part, role]: NonNullable<MarkEntry['role']>, term?: number): void {
     const key = keyOf('role', node, part)
+    const moduleKey = keyOf('module', node, part)
+    if (role === IMPAIRED_ROLE) {
+      const fault = { action: 'plumb', targets: [node, 'push', part, 'impair'], options: {} }
+      this.begin(moduleKey, {
+        kind: 'module',
+        target: node,
+        fault,
+        from: id,
+        until: Number.POSITIVE_INFINITY,
+      })
+    } else this.end(id, moduleKey)
     if (role === null) this.end(id, key)
     else
       this.begin(key, {
@@ -122,7 +136,7 @@ export class Conditions {
 
   private endProcess(id: number, node: string): void {
     for (const [key, { kind, target }] of this.inForce)
-      if (target === node && (kind === 'role' || kind === 'paused')) this.end(id, key)
+      if (target === node && (kind === 'role' || kind === 'paused' || kind === 'module')) this.end(id, key)
   }
 
   private begin(key: string, condition: LabCondition): void {

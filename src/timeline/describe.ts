@@ -1,6 +1,6 @@
 /** The words with which the page shows an event. */
 import type { ShownEvent } from './answers.ts'
-import type { FaultEntry } from './entries.ts'
+import type { FaultWords } from './conditions.ts'
 import {
   EVENT_KINDS,
   type EventTable,
@@ -19,7 +19,7 @@ import type { PacketLog } from './packet-log.ts'
 
 const ADDRESS = /\b\d{1,3}(?:\.\d{1,3}){3}\b|\b[\da-f]{1,4}(?::[\da-f]{0,4}){1,6}:[\da-f]{1,4}\b/g
 
-export const faultText = ({ action, targets, options }: FaultEntry): string =>
+export const faultText = ({ action, targets, options }: FaultWords): string =>
   [action, ...targets, ...Object.entries(options).map(one => one.join('='))].join(' ')
 
 export class Describer {

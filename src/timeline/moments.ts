@@ -1,7 +1,7 @@
 /** The state of a lab's nodes and links at one moment, from the conditions in force and the counts. */
 import type { LinkState, Moment, NodeState, Rates } from './answers.ts'
-import { type FaultKind, groupOf, type LabCondition } from './conditions.ts'
-import type { FaultEntry, Outline, OutlineLink } from './entries.ts'
+import { type FaultKind, type FaultWords, groupOf, type LabCondition } from './conditions.ts'
+import type { Outline, OutlineLink } from './entries.ts'
 import type { Samples } from './samples.ts'
 
 export function momentOf(
@@ -12,7 +12,7 @@ export function momentOf(
 ): Omit<Moment, 'seconds'> {
   const byTarget = new Map<string, LabCondition[]>()
   for (const one of conditions) if (!byTarget.get(one.target)?.push(one)) byTarget.set(one.target, [one])
-  const faultOf = (kind: FaultKind, target: string): FaultEntry | undefined => {
+  const faultOf = (kind: FaultKind, target: string): FaultWords | undefined => {
     const found = byTarget.get(target)?.find(one => one.kind === kind)
     return found !== undefined && 'fault' in found ? found.fault : undefined
   }

@@ -46,6 +46,8 @@ export function effectsBetween(
       case 'clock':
       case 'disk':
         return target === from || target === to ? 'hinders' : null
+      case 'module':
+        return nodes.includes(target) ? 'hinders' : null
       case 'partition':
         return nodes.some(node => groupOf(fault, node) !== groupOf(fault, from)) ? 'stops' : null
       case 'impair':

@@ -79,6 +79,17 @@ describe('timeline/why', () => {
     ])
   })
 
+  it('suspects an impair that was pushed, until it is removed or its node dies', () => {
+    const pushed = marked(0, 2, 'impairs eth0', { role: ['eth0', 'impaired'] })
+    const lost = sent(90, { from: 1, to: 2 })
+    expect(why([pushed, lost])).toEqual([
+      'n1 sends a packet to n2: TCP, 10 bytes. It did not reach n2, after "plumb n2 push eth0 impair".',
+      '1 after the fault 0?',
+    ])
+    const ends = [marked(1, 2, 'no longer impairs eth0', { role: ['eth0', null] }), played(1, 'restart n2')]
+    for (const end of ends) expect(why([pushed, end, lost])[0]).not.toContain('impair')
+  })
+
   it('takes a repeated step for the cause only if its news can have arrived, also behind a router', () => {
     const asks = (ms: number): TimelineEntry => marked(ms, 1, 'asks', { name: 'question' })
     const viaRouter = (ms: number, id: number): TimelineEntry[] => [

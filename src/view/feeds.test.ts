@@ -145,6 +145,16 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
     else await expect(own.controls.happen('ping a b')).rejects.toThrow('needs virtual time')
   })
 
+  it('marks an impair that is pushed, until it is removed', async () => {
+    const { own } = await up(mode)
+    const at = { node: 'a', stream: 'eth0', module: 'impair' }
+    await own.push('a', 'eth0', 'impair')
+    await own.push('a', 'eth0', 'null')
+    await own.controls.plumb({ op: 'remove', at })
+    await own.one('mark', ({ text }) => text === 'no longer impairs eth0')
+    expect(own.all('mark').flatMap(({ role }) => role ?? [])).toEqual(['eth0', 'impaired', 'eth0', null])
+  })
+
   it('lets no page load or write a file', async () => {
     const { own, directory, topology } = await up(mode)
     const file = join(directory.path, 'notes')
