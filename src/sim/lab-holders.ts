@@ -68,9 +68,20 @@ export class LeaseHolder implements SimProgram {
     const { from, say } = this.place
     await new Leases(store, node.runtime).hold(NAME, async lease => {
       say(`${from} has the ${NAME}: number ${lease.number}`)
-      for (let i = 0; i < CHANGES && !this.isOver; i++) {
-        await lease.store.put(NAME, `${from} ${i}`)
-        await delay(node.runtime, EVERY_MS)
+      node.runtime.markRole({
+        kind: 'service',
+        text: 'begins to print',
+        key: NAME,
+        because: [leaseMarkName(lease.holder.lease, 'held')],
+        role: [NAME, `holder, number ${lease.number}`],
+      })
+      try {
+        for (let i = 0; i < CHANGES && !this.isOver; i++) {
+          await lease.store.put(NAME, `${from} ${i}`)
+          await delay(node.runtime, EVERY_MS)
+        }
+      } finally {
+        node.runtime.markRole({ kind: 'service', text: 'stops printing', role: [NAME, null] })
       }
     })
   }

@@ -53,8 +53,13 @@ export class PacketCauses {
     const { table, list } = this
     const { back, known } = list
     const { lane } = table.columns
+    // A router learns nothing from the packets that it passes on.
+    const isForIt = (at: number): boolean =>
+      [0, lane[effect]].includes(known.lanes.ofAddress(table.headAt(at).destination))
     const isCarrier = (at: number): boolean =>
-      back.isData(at, lane[effect]!, lane[cause]!, 0) && back.originOf(at, lane[cause]!) > cause
+      back.isData(at, lane[effect]!, lane[cause]!, 0) &&
+      back.originOf(at, lane[cause]!) > cause &&
+      isForIt(at)
     const all = back.all(effect, cause, isCarrier, READ_MAX)
     const name = table.markAt(cause)?.name ?? ''
     const named = all.find(at => known.describer.dissectAt(at).step?.test(name))

@@ -20,6 +20,32 @@ it('leads from a lease that expires to the pause of its holder', async () => {
       "1 because of the fault: pause anna",
     ]
   `)
+  const rolesAt = (id: number): string[] => {
+    const { nodes } = lab.timeline.moment(id)
+    return ['anna', 'ben'].map(name => nodes[name]!.roles['printer'] ?? 'none')
+  }
+  expect(rolesAt(lab.find(/pause anna/).id)).toEqual(['holder, number 16', 'none'])
+  const around = lab.find(/fencing number 28/).id
+  const prints = lab.timeline.rows({ around, kinds: ['service'] }).events.find(({ id }) => id > around)!
+  expect(rolesAt(prints.id)).toEqual(['holder, number 16', 'holder, number 28'])
+})
+
+it('names the packet behind each step of an election by nomination', async () => {
+  const lab = await run('examples/labs/election', 3)
+  expect(
+    lab
+      .why(/^n2 learns/)
+      .filter(line => line.includes('packet'))
+      .slice(0, 5),
+  ).toMatchInlineSnapshot(`
+    [
+      "2 in a packet to: n2 from n3: election: the result",
+      "4 in a packet to: n3 from n1: election: agreement in round 1",
+      "5 in a packet to: n1 from n3: election: announcement in round 1",
+      "8 in a packet to: n3 from n1: election: acknowledgment in round 1",
+      "9 in a packet to: n1 from n3: election: nomination in round 1",
+    ]
+  `)
 })
 
 it('leads from a piece of work that moves to the death of its owner, and knows one election for each master', async () => {

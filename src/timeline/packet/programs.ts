@@ -13,6 +13,7 @@ const program = (name: string, procedures: string): ProgramNames => ({
 })
 
 export const RAFT_PROGRAM = 0x2070_6e02
+export const ELECTION_PROGRAM = 0x2070_6e03
 const RPCBIND_PROGRAM = 100_000
 
 const PORTMAP = program('rpcbind', 'set unset getport dump callit')
@@ -44,7 +45,7 @@ const PROGRAMS: ReadonlyMap<number, ProgramNames> = new Map([
     ),
   ],
   [RAFT_PROGRAM, program('Raft', 'say piece level')],
-  [0x2070_6e03, program('election', 'say call progress')],
+  [ELECTION_PROGRAM, program('election', 'say call progress')],
   [0x2070_6e04, program('witness', 'ask')],
   [
     0x2070_6e05,

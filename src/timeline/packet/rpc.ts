@@ -1,10 +1,11 @@
-/** ONC RPC (RFC 5531) at the beginning of a packet's payload, and the messages of `store/raft/raft.x` in it. */
+/** ONC RPC (RFC 5531) at the beginning of a packet's payload, and the messages of `raft.x` and `election.x` in it. */
 import { i32 } from '../../base/bytes.ts'
 import type { PacketHead } from './head.ts'
-import { procedureNames, RAFT_PROGRAM } from './programs.ts'
+import { ELECTION_PROGRAM, procedureNames, RAFT_PROGRAM } from './programs.ts'
 import type { PayloadWords } from './words.ts'
 
-const RAFT_SAY = 1
+/** The procedure that carries the messages, in both programs. */
+const SAY = 1
 const REFUSALS = [
   '',
   'no such program',
@@ -113,6 +114,21 @@ function raftMessages(words: Words, none: string): Message {
   return [text + (count > 1 ? `, and ${count - 1} more` : ''), ...step]
 }
 
+/** The names are those of `lecture/election/marks.ts`. */
+function electionMessage(words: Words): Message {
+  const election = `election ${words.word()} ${words.word()}`
+  const from = words.word()
+  const [kind, round] = [words.skip(3).word(), words.word()]
+  const messages: readonly Message[] = [
+    [`nomination in round ${round}`, `${election} 1 ${round} ${from}`],
+    [`acknowledgment in round ${round}`, `${election} 2 ${round} ${from}`],
+    [`announcement in round ${round}`, `${election} 4 ${round} `],
+    [`agreement in round ${round}`, `${election} 5 ${round} ${from}`],
+    ['the result', `${election} 6  `],
+  ]
+  return messages[kind] ?? ['message']
+}
+
 /**
  * A reply does not name its program, and few of its bytes are fixed. So it is one only if its call was seen.
  * @param call - the packet with the call that `head` answers
@@ -125,7 +141,8 @@ export function rpcWords(head: PacketHead, call: PacketHead | null): PayloadWord
   const [program, version, procedure] = [asked.word(), asked.word(), asked.word()]
   if (Number.isNaN(procedure)) return null
   const names = procedureNames(program, version, procedure)
-  const isSay = program === RAFT_PROGRAM && procedure === RAFT_SAY
+  const isSay = program === RAFT_PROGRAM && procedure === SAY
+  const isOfElection = program === ELECTION_PROGRAM && procedure === SAY
   const xid = start.xid.toString(16).padStart(8, '0')
   // The names of `rpc/marks.ts`.
   const ofCall = `${start.isCall ? 'call' : 'answer'} ${program} ${xid}`
@@ -139,14 +156,18 @@ export function rpcWords(head: PacketHead, call: PacketHead | null): PayloadWord
     ],
   })
   if (start.isCall) {
+    // Credentials and verifier.
+    asked.skip(1).skipOpaque().skip(1).skipOpaque()
+    if (isOfElection) return describe(...electionMessage(asked))
     if (!isSay) return describe(`${names.procedure} call`)
-    // Credentials and verifier; then the cluster, and the sender's id, name, address and port.
-    asked.skip(1).skipOpaque().skip(1).skipOpaque().skip(4).skipOpaque().skipOpaque().skip(1)
+    // The cluster, and the sender's id, name, address and port.
+    asked.skip(4).skipOpaque().skipOpaque().skip(1)
     return describe(...raftMessages(asked, 'greeting'))
   }
   const reply = wordsOf(head).skip(2)
   const refusal = reply.word() === 1 ? 'denied' : REFUSALS[reply.skip(1).skipOpaque().word()]
   if (refusal) return describe(`${names.procedure} refused: ${refusal}`)
+  if (isOfElection) return describe('receipt')
   return isSay
     ? describe(...raftMessages(reply.skip(1), 'empty reply'))
     : describe(`${names.procedure} reply`)
