@@ -127,6 +127,8 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
       expect.stringMatching(/^n3, 0.902 s, packet: from n2/),
     ])
     await eventually(page, '.causes .likely .words').toContain('asks for votes')
+    // The packet's arrow stands for the request, so only the vote has a plain one.
+    await eventually(page, '.arrows .shaft:not(.chosen)', 'd').toEqual([expect.stringMatching(/^M[^M]+$/)])
     await press(page, '.why summary')
     await page.waitForSelector('.why .details', { visible: true })
     await press(page, '#why-back')

@@ -33,6 +33,15 @@ interface ArrowsProps {
   readonly avoidsCards: boolean
 }
 
+/** True if a packet came between the two steps of an arrow and went the same way, so that its own arrow will do. */
+const carries = (packet: PlacedEvent | undefined, { id, lane, from }: PlacedEvent): boolean =>
+  packet?.kind === 'packet' &&
+  packet.lane === lane &&
+  packet.id < id &&
+  packet.from !== undefined &&
+  packet.from.lane === from?.lane &&
+  packet.from.id > from.id
+
 function draw(svg: SVGSVGElement, { events, lanes, hasPackets, avoidsCards }: ArrowsProps): void {
   const diagram = svg.parentElement!
   const start = diagram.querySelector<HTMLElement>('.gutter')!.offsetWidth
@@ -42,13 +51,15 @@ function draw(svg: SVGSVGElement, { events, lanes, hasPackets, avoidsCards }: Ar
   const cards = diagram.querySelectorAll<HTMLElement>('.event:not(.across)')
   const boxes = new Map([...cards].map(card => [Number(card.dataset['id']), boxOf(card)]))
   const obstacles = avoidsCards ? [...boxes.values()] : []
-  const selectedId = events.find(({ relation }) => relation === 'selected')?.id
+  const selected = events.find(({ relation }) => relation === 'selected')
+  const selectedId = selected?.id
   // The line and the heads of plain arrows, then those of the selected event.
   const paths = ['', '', '', '']
-  for (const { id, lane, kind, from } of events) {
+  for (const event of events) {
+    const { id, lane, kind, from } = event
     const top = boxes.get(id)?.top
     if (top === undefined || from === undefined || !lanes.includes(from.lane)) continue
-    if (hasPackets && kind !== 'packet') continue
+    if (kind !== 'packet' && (hasPackets || carries(selected, event))) continue
     // The arrow of a sender that is not shown starts at its lane, just above the receiver.
     const [x, y] = [middleOf(from.lane), (boxes.get(from.id)?.bottom ?? top - 0.9 * em) + 1]
     const end: ArrowPoint = [middleOf(lane), top - (id === selectedId ? 0.5 : 0.25) * em]

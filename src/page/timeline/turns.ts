@@ -26,7 +26,7 @@ export const latestLeader = signal<ShownEvent | null>(null)
 /** Searches back from the newest turns, down to the id up to which the search before it went. */
 async function findLeader(answer: RowsAnswer | null, searchedId: number): Promise<void> {
   for (let count = 0; answer !== null && count < SEARCHED_MAX; count++) {
-    const leader = answer.events.findLast(({ role }) => role === 'leader')
+    const leader = answer.events.findLast(({ role }) => role === 'leader' || role === 'elected')
     if (leader !== undefined && leader.id > (latestLeader.peek()?.id ?? -1)) latestLeader.value = leader
     const around = answer.events[0]?.id ?? -1
     if (leader !== undefined || !answer.hasEarlier || around <= searchedId) return

@@ -5,7 +5,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { Cause, ShownEvent, WhyAnswer } from '../../timeline/answers.ts'
 import { secondsText } from '../format.ts'
 import { answerTo } from '../server.ts'
-import { filter, isRunning, selected } from '../state.ts'
+import { filter, isRunning, plumbed, selected } from '../state.ts'
 import { laneText, toneOf, Wording } from './card.tsx'
 import { choose, isPlaying } from './steps.ts'
 import { latestLeader, turns } from './turns.ts'
@@ -47,8 +47,9 @@ function Start(): VNode {
     <>
       <p class="hint">
         {isRunning.value &&
+          plumbed.value === null &&
           'Click a link on the map to cut it, or a node to kill it, and watch the timeline. '}
-        Click any event in the timeline: the map goes back to that moment, and its causes appear here.
+        Click any event in the timeline: the page goes back to that moment, and its causes appear here.
       </p>
       {offered !== undefined && (
         <button type="button" class="offer" onClick={() => choose(offered.id)}>
