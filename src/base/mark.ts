@@ -20,7 +20,7 @@ export type MarkKind = (typeof MARK_KINDS)[number]
 /** First word of the name of a mark with which a link holds back the packet that its node has just sent. */
 export const HELD_NAME = 'held'
 
-/** Role of a node while a link of it has an `impair` that somebody has pushed. The role's part is the link's name. */
+/** Role of a node while a link of it has an `impair` that was pushed by hand. The role's part is the link's name. */
 export const IMPAIRED_ROLE = 'impaired'
 
 export interface Mark {

@@ -53,7 +53,7 @@ export class PacketCauses {
     const { table, list } = this
     const { back, known } = list
     const { lane } = table.columns
-    // A router learns nothing from the packets that it passes on.
+    // A packet that a router passes on causes none of its steps.
     const isForIt = (at: number): boolean =>
       [0, lane[effect]].includes(known.lanes.ofAddress(table.headAt(at).destination))
     const isCarrier = (at: number): boolean =>
