@@ -13,6 +13,7 @@ describe('lab/ranges', () => {
       '{ endpoints: [hub, "n2:up"], mtu: 1400 }\n  - { endpoints: [hub, "n3:up"], mtu: 1400 }',
     ],
     ['{ segment: lan, members: [hub, n1..3] }', '{ segment: lan, members: [hub, n1, n2, n3] }'],
+    ['{ segment: lan, members: [n1..3] }', '{ segment: lan, members: [n1, n2, n3] }'],
   ])('%s gives the same lab as its long form', (short, long) => {
     const each = ['n1', 'n2', 'n3'].map(name => `${name}: { services: [echo] }`).join('\n  ')
     expect(lab('n1..3: { services: [echo] }', short)).toEqual(lab(each, long))
@@ -24,6 +25,7 @@ describe('lab/ranges', () => {
   })
 
   it.each([
+    ['n1..3:', '{ segment: lan, members: [n1] }', /lab.yaml:7:.*a segment needs two members or more/],
     ['n3..1:', 'n1 -- hub', /lab.yaml:5:.*counts upwards/],
     ['n1..999999999:', 'n1 -- hub', /lab.yaml:5:.*at most 256/],
     ['n1..256:', 'n1 -- hub', /at most 256 nodes, not 257/],

@@ -17,8 +17,12 @@ function each(text: string, complain: (message: string) => void): string[] {
 }
 
 function linksOf(link: LinkInput, complain: (message: string) => void): LinkInput[] {
-  if (typeof link !== 'string' && 'segment' in link)
-    return [{ ...link, members: link.members.flatMap(member => each(member, complain)) }]
+  if (typeof link !== 'string' && 'segment' in link) {
+    const members = link.members.flatMap(member => each(member, complain))
+    if (members.length >= 2) return [{ ...link, members }]
+    complain('a segment needs two members or more')
+    return []
+  }
   const ends = typeof link === 'string' ? link.split('--') : link.endpoints
   if (ends.filter(end => NAME_RANGE.test(end)).length > 1) {
     complain('only one end of a link may be a range')

@@ -235,7 +235,7 @@ const longLink = v.strictObject({
 
 const segment = v.strictObject({
   segment: v.pipe(name, v.description('A shared medium: a bridge in the namespace LAB-fabric')),
-  members: v.pipe(v.array(v.string()), v.minLength(2)),
+  members: v.pipe(v.array(v.string()), v.description('Two nodes or more; a range such as n1..25 will do')),
   mtu: v.optional(mtu),
   impair: v.optional(impairSchema),
   modules: linkModules,
