@@ -7,8 +7,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { counted } from '../base/counted.ts'
 import { StackError } from '../base/errors.ts'
-import { HostMachine } from '../machine/host.ts'
-import { turnOf } from '../machine/machine.ts'
+import { letRequestsPass } from '../machine/host.ts'
 import { checkNodeConfig, type NodeConfig } from '../node/config.ts'
 import type { ControlPort } from '../node/control.ts'
 import type { LifeListener } from '../node/managed/kept-node.ts'
@@ -26,9 +25,6 @@ import type { Partition } from './partition.ts'
 import type { ImpairInput } from './schema.ts'
 import { type LabEvent, type LabNode, nodeOf, type Topology } from './topology.ts'
 import { WireFaults, type WireStatus } from './wire-faults.ts'
-
-/** Turns of the event loop between the starts of two watched nodes. A request of the page takes several. */
-const PAGE_TURNS = 32
 
 export interface InprocOptions {
   /** Receives progress messages, one line each. */
@@ -88,7 +84,9 @@ export class InprocLab implements LiveLab {
         if (node.exec.length > 0)
           say(`${node.name}: its commands are not run, there is no namespace for them`)
         await lab.run(node)
-        if (lab.watch.isFollowed) await lab.showProgress()
+        // The page of a large lab loads and moves while its nodes start.
+        lab.watch.report()
+        if (lab.watch.isFollowed) await letRequestsPass()
       }
       // In a simulation, catching up is a part of the run.
       if (lab.place.virtualMs === undefined)
@@ -99,13 +97,6 @@ export class InprocLab implements LiveLab {
       await lab.close()
       throw error
     }
-  }
-
-  /** Lets the page of a large lab load and move while its nodes start. */
-  private async showProgress(): Promise<void> {
-    this.watch.report()
-    const host = new HostMachine(null)
-    for (let turn = 0; turn < PAGE_TURNS; turn++) await turnOf(host)
   }
 
   /** Place for the state of `services.authority`, or the images of a node. It ends with the lab. */

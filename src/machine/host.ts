@@ -13,6 +13,14 @@ const ALARM_MS_MAX = 60_000
 const FOREVER_MS = 2 ** 31 - 1
 const LIFE_BITS_LOW = 2 ** 21
 
+/** Turns of the event loop in which a request passes a stack of this process, and its answer returns. */
+const REQUEST_TURNS = 32
+
+/** Interrupts long work, so that the page and the control ports of this process can answer. */
+export async function letRequestsPass(): Promise<void> {
+  for (let turn = 0; turn < REQUEST_TURNS; turn++) await new Promise(resolve => setImmediate(resolve))
+}
+
 export class HostMachine implements Machine {
   readonly clock: Clock
   readonly shim: Shim | null

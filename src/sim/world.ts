@@ -7,6 +7,7 @@ import { StackError } from '../base/errors.ts'
 import { type Clock, type Instant, instant } from '../base/time.ts'
 import type { WireOptions } from '../driver/wire.ts'
 import type { Disk } from '../machine/disk.ts'
+import { letRequestsPass } from '../machine/host.ts'
 import type { NodeConfig } from '../node/config.ts'
 import { EventLog, type NodeEvent } from '../node/event-log.ts'
 import type { KeptNode, LifeListener } from '../node/managed/kept-node.ts'
@@ -274,9 +275,7 @@ export class World {
         continue
       }
       if (left-- === 0) throw new Error(`the world does not come to rest at ${this.nowMs} ms`)
-      await (++this.steps % this.stepsPerTurn === 0
-        ? new Promise(resolve => setImmediate(resolve))
-        : settled())
+      await (++this.steps % this.stepsPerTurn === 0 ? letRequestsPass() : settled())
     }
   }
 
