@@ -32,9 +32,8 @@ export interface Mark {
   /** A name by which later marks, on any node, refer to this one. */
   readonly name?: string
   /**
-   * Names of the marks that caused this one. Each means the latest mark of that name whose news can have
-   * arrived. At most one is of another node,
-   * and only if a message brought its news.
+   * Names of the marks that caused this one. Each means the latest mark of that name whose news can have arrived.
+   * At most one is of another node, and only if a message brought its news.
    */
   readonly because?: readonly string[]
   /** Address of the peer whose silence caused this step. */
@@ -44,6 +43,15 @@ export interface Mark {
   /** The term for which the node has that role. If two nodes lead, the one with the lower term is outdated. */
   readonly term?: number
 }
+
+/** The end of the text of a mark that is repeated for a new watcher. */
+export const BEFORE_WATCH = ' (before the watch began)'
+
+/** Repeats the mark of a present role. Its causes are not on the timeline, and a later mark of the same name is none. */
+export const earlierMark = ({ because: _, misses: __, ...mark }: Mark): Mark => ({
+  ...mark,
+  text: mark.text + BEFORE_WATCH,
+})
 
 export interface MarkWatcher {
   mark(mark: Mark): void

@@ -1,5 +1,6 @@
 /** Makes the timeline's entries of a lab in one process. Its nodes share one thread, so the entries need no merging. */
 import { StackError } from '../base/errors.ts'
+import { earlierMark } from '../base/mark.ts'
 import type { Node } from '../node/node.ts'
 import { hostNowUs } from '../node/watch/host-clock.ts'
 import { NodeWatch } from '../node/watch/node-watch.ts'
@@ -160,4 +161,4 @@ export class LabWatch {
 }
 
 const rolesOf = ({ name, runtime }: Node, us: number): TimelineEntry[] =>
-  [...runtime.roles.values()].map(mark => ({ type: 'mark', node: name, us, ...mark }))
+  [...runtime.roles.values()].map(mark => ({ type: 'mark', node: name, us, ...earlierMark(mark) }))

@@ -1,7 +1,7 @@
 /** The timeline and the panel of causes, as a person uses them. */
 import type { Browser, Page } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { Mark } from '../../src/base/mark.ts'
+import { BEFORE_WATCH, type Mark } from '../../src/base/mark.ts'
 import type { LabControls, Shown } from '../../src/service/view/shown.ts'
 import type { MarkEntry, PacketEntry, TimelineEntry } from '../../src/timeline/entries.ts'
 import { Timeline } from '../../src/timeline/timeline.ts'
@@ -186,6 +186,13 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
     await eventually(page, '.why .only code').toEqual([HOSTILE])
     await eventually(page, SELECTED).toEqual([`grants ${HOSTILE}`])
     expect(await page.$('img')).toBeNull()
+  })
+
+  it('does not offer a leader whose election it has not seen', async () => {
+    const earlier = mark(5_000, 3, 'election', `leads${BEFORE_WATCH}`, { role: ['store', 'leader'] })
+    const page = await visit(browser, shownOf([...ELECTION, earlier]))
+    await eventually(page, '.offer .question').toHaveLength(1)
+    expect(await page.$eval('.offer .question', one => one.textContent)).toBe('Why did n2 become the leader?')
   })
 
   atNight('offers the latest leader also after hundreds of vain requests for votes', async () => {

@@ -1,6 +1,6 @@
 /** The hooks of one stack, which all its watches share. A node has one stack for each processor. */
 import { StackError } from '../../base/errors.ts'
-import type { Mark } from '../../base/mark.ts'
+import { earlierMark, type Mark } from '../../base/mark.ts'
 import { type Mblk, messageBytes, type Runtime, type StackWatcher, type Stream } from '../../streams/index.ts'
 import type { EventEntry } from '../../timeline/entries.ts'
 import { EventTap, type TapOptions } from './event-tap.ts'
@@ -61,9 +61,7 @@ export class StackProbe implements StackWatcher {
     const tap = new EventTap(runtime, options)
     this.taps = [...this.taps, tap]
     runtime.watcher = this
-    // Their causes are not on the timeline, and a later mark of the same name is none.
-    for (const { because: _, misses: __, ...mark } of runtime.roles.values())
-      tap.mark({ ...mark, text: `${mark.text} (before the watch began)` })
+    for (const mark of runtime.roles.values()) tap.mark(earlierMark(mark))
     return tap
   }
 

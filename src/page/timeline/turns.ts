@@ -1,5 +1,6 @@
 /** The turns of a lab's story: its faults, its elections, and its latest new leader. */
 import { effect, type ReadonlySignal, signal } from '@preact/signals'
+import { BEFORE_WATCH } from '../../base/mark.ts'
 import type { EventFilter, RowsAnswer, ShownEvent } from '../../timeline/answers.ts'
 import { answerTo, ask } from '../server.ts'
 import { isRunning } from '../state.ts'
@@ -21,12 +22,17 @@ export const turns = newest(TURNS)
 /** A node that is cut off asks for votes again and again, which soon pushes the fault out of `turns`. */
 export const faults = newest({ kinds: ['fault'] })
 
+/** False for a role that a node had already when the watch began. The page knows no causes of it. */
+export const isRecent = ({ text }: ShownEvent): boolean => !text.endsWith(BEFORE_WATCH)
+
 export const latestLeader = signal<ShownEvent | null>(null)
 
 /** Searches back from the newest turns, down to the id up to which the search before it went. */
 async function findLeader(answer: RowsAnswer | null, searchedId: number): Promise<void> {
   for (let count = 0; answer !== null && count < SEARCHED_MAX; count++) {
-    const leader = answer.events.findLast(({ role }) => role === 'leader' || role === 'elected')
+    const leader = answer.events.findLast(
+      one => isRecent(one) && (one.role === 'leader' || one.role === 'elected'),
+    )
     if (leader !== undefined && leader.id > (latestLeader.peek()?.id ?? -1)) latestLeader.value = leader
     const around = answer.events[0]?.id ?? -1
     if (leader !== undefined || !answer.hasEarlier || around <= searchedId) return

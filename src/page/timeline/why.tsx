@@ -8,7 +8,7 @@ import { answerTo } from '../server.ts'
 import { filter, isRunning, plumbed, selected } from '../state.ts'
 import { laneText, toneOf, Wording } from './card.tsx'
 import { choose, isPlaying } from './steps.ts'
-import { latestLeader, turns } from './turns.ts'
+import { isRecent, latestLeader, turns } from './turns.ts'
 
 /** Most events that "Back" returns through. */
 const TRAIL_MAX = 100
@@ -42,7 +42,7 @@ function Line({ event }: { readonly event: ShownEvent }): VNode {
 
 function Start(): VNode {
   const leader = latestLeader.value
-  const offered = leader ?? turns.value?.events.findLast(({ kind }) => kind === 'election')
+  const offered = leader ?? turns.value?.events.findLast(one => one.kind === 'election' && isRecent(one))
   return (
     <>
       <p class="hint">
