@@ -16,19 +16,15 @@ import { type BenchSite, requirePrivileges } from './site.ts'
 const TIMES = { rounds: 5, seconds: 2, warmupSeconds: 0.3 }
 const RATE = 'datagrams/s of processor time'
 const SHARE = '% of its twin'
-
-/** With the interval in which `putnext view` asks for the plumbing, doubled for a node that has half a processor. */
-const ARMS: readonly (readonly [name: string, title: string, lookMs: number])[] = [
-  ['watched', 'watched', 2_000],
-  ['plumbing', 'watched, with its plumbing open', 1_000],
-]
+/** `putnext view` asks a busy node for its plumbing once a second, and this one has half a processor. */
+const LOOK_MS = 2_000
 
 const SCENARIO: BenchScenario = {
   name: 'echo',
   title: 'UDP echo of 64 bytes over a TUN device, beside a twin that is not watched',
   keep: true,
-  demands: ARMS.map(([arm]) => ({ figure: SHARE, arm, limit: { atLeast: 95 } })),
-  arms: site => ARMS.map(([name, title, lookMs]) => warmed(twinArm(site, name, title, lookMs), 1)),
+  demands: [{ figure: SHARE, arm: 'watched', limit: { atLeast: 95 } }],
+  arms: site => [warmed(twinArm(site), 1)],
 }
 
 /** @throws StackError as {@link runScenarios} */
@@ -66,24 +62,24 @@ function twinOf(site: BenchSite, name: string): Twin {
   return { node, load }
 }
 
-function twinArm(site: BenchSite, name: string, title: string, lookMs: number): Arm {
-  const [one, other] = [twinOf(site, `${name}-a`), twinOf(site, `${name}-b`)]
+function twinArm(site: BenchSite): Arm {
+  const [one, other] = [twinOf(site, 'one'), twinOf(site, 'other')]
   const turn = (watched: Twin, twin: Twin, times: LoadTimes): Promise<[number, number]> => {
     const both = (seconds: number) =>
       Promise.all([watched.load(seconds, times.signal), twin.load(seconds, times.signal)])
     const load = () => both(times.warmupSeconds).then(() => both(times.seconds))
-    return whileWatched(watched.node.control, lookMs, load)
+    return whileWatched(watched.node.control, load)
   }
   const run = async (times: LoadTimes): Promise<Record<string, number>> => {
     const [first, second] = [await turn(one, other, times), await turn(other, one, times)]
     const mean = (role: 0 | 1): number => Math.sqrt(first[role] * second[role])
     return { [SHARE]: (100 * mean(0)) / mean(1), [RATE]: mean(0) }
   }
-  return { name, title, parts: [one.node, other.node], run }
+  return { name: 'watched', title: 'watched', parts: [one.node, other.node], run }
 }
 
 /** Reads and parses all entries during a load. @throws StackError if the expected ones did not come */
-async function whileWatched<T>(client: ControlClient, lookMs: number, load: () => Promise<T>): Promise<T> {
+async function whileWatched<T>(client: ControlClient, load: () => Promise<T>): Promise<T> {
   const stop = new AbortController()
   const { signal } = stop
   const watch = await client.watch(signal)
@@ -92,7 +88,7 @@ async function whileWatched<T>(client: ControlClient, lookMs: number, load: () =
     for await (const { type } of watch.entries) missing.delete(type)
   }
   const ask = async (): Promise<void> => {
-    for await (const _ of setInterval(lookMs, null, { signal })) await watch.askPlumbing()
+    for await (const _ of setInterval(LOOK_MS, null, { signal })) await watch.askPlumbing()
   }
   const ended = Promise.allSettled([read(), ask()])
   try {

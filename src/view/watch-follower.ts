@@ -7,6 +7,8 @@ import type { EntrySink } from '../timeline/entries.ts'
 const RETRY_MS = 50
 /** Shortest time between two requests for the plumbing, in ms. Each takes time from the node's packets. */
 const LOOK_PAUSE_MS = 500
+/** The same for a busy node. It is then asked once a second, whether a page shows its plumbing or not. */
+const BUSY_LOOK_PAUSE_MS = 900
 /** Failed attempts in a row after which a node that should run is reported. */
 const FAILURES_REPORTED = 200
 
@@ -27,6 +29,7 @@ export class WatchFollower {
   private readonly events: FollowerEvents
   private watch: RemoteWatch | null = null
   private isLooking = false
+  private isBusy = false
   private hasRequested = false
 
   constructor(client: ControlClient, events: FollowerEvents) {
@@ -57,6 +60,7 @@ export class WatchFollower {
     this.events.onConnected?.()
     for await (const entry of this.watch.entries) {
       this.hasReported = true
+      if (entry.type === 'plumbing') this.isBusy = entry.isEstimate === true
       this.events.take([entry])
     }
   }
@@ -76,7 +80,7 @@ export class WatchFollower {
     const done = (): void => {
       this.isLooking = false
     }
-    const pause = (): void => void setTimeout(done, LOOK_PAUSE_MS).unref()
+    const pause = (): void => void setTimeout(done, this.isBusy ? BUSY_LOOK_PAUSE_MS : LOOK_PAUSE_MS).unref()
     this.watch.askPlumbing().then(pause, pause)
   }
 }

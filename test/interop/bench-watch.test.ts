@@ -11,7 +11,6 @@ it.skipIf(reason !== '')(
     const { requirements } = await run({ rounds: 1, seconds: 0.2, warmupSeconds: 0.5 })
     expect(requirements.map(({ limit, measured }) => [limit, measured > 0])).toEqual([
       [{ atLeast: 95 }, true],
-      [{ atLeast: 95 }, true],
     ])
   },
   180_000,
