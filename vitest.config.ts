@@ -24,8 +24,8 @@ const REPEATS = [
   'src/sim/share/share.test.ts',
   // Faults of real processes; test/campaigns has the same faults, and store-kill.test.ts real processes.
   'test/interop/cluster-faults.test.ts',
-  // More loads in the frame that the benchmarks of TCP and copies use.
-  'test/interop/bench-{http,names,processors,rpc,store,udp,watch,wireguard}.test.ts',
+  // More loads in the frame that the benchmark of copies uses.
+  'test/interop/bench-{http,names,processors,rpc,store,tcp,udp,watch,wireguard}.test.ts',
   // Large programs of others on interfaces that smaller peers test on every run.
   'test/interop/{kubernetes,mapreduce-engines,unchanged-programs}.test.ts',
   // A browser draws the report; src/bench/report tests its content.
@@ -53,6 +53,10 @@ const REPEATS = [
   'test/interop/{etcd-members,patroni}.test.ts',
   // A module on both ends of a link; test/lab/switch.test.ts has one too.
   'test/lab/cipher.test.ts',
+  // Guides whose parts test/examples, test/interop/{nfs,rpc} and test/store run on every run.
+  'test/interop/guide-{files,leases,rpc}.test.ts',
+  // Labs with frames; test/lab/switch.test.ts and test/interop/ethernet.test.ts run on every run.
+  'test/lab/ethernet.test.ts',
   // Faults of a watched lab in namespaces; test/lab/rootless.test.ts records such a lab.
   'test/lab/view.test.ts',
 ]
@@ -69,7 +73,7 @@ const INSTALL = ['test/interop/install.test.ts']
 /** These bring up labs of the same names, so without networks of their own they run one by one. */
 const LABS = [
   'test/lab/**/*.test.ts',
-  'test/interop/{guide,guide-cluster,guide-files,guide-leases,guide-rpc}.test.ts',
+  'test/interop/{guide,guide-cluster}.test.ts',
 ]
 
 const APART = { ...apartWorkers, ...LIMITS }
