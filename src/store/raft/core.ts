@@ -114,6 +114,11 @@ export class Raft {
     return this.part.role === 'leader' && this.part.isDeviceSilent
   }
 
+  /** True while this member leads, and its quorum device cannot vote yet. */
+  get awaitsDevice(): boolean {
+    return this.part.role === 'leader' && !this.part.isDeviceReady
+  }
+
   /** The members to record in a snapshot that ends with this entry. */
   membersAsOf(index: number): Members {
     return this.self.membership.asOf(index)

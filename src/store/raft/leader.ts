@@ -336,6 +336,10 @@ export class Leader {
     return this.witness.isSilent
   }
 
+  get isDeviceReady(): boolean {
+    return this.witness.isReady
+  }
+
   loaded(member: bigint, first: number, entries: readonly Entry[]): void {
     this.replication.loaded(member, first, entries)
   }

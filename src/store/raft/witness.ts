@@ -34,6 +34,8 @@ export class WitnessTalk {
   private number: number | null = null
   /** The number of a device that did not answer. */
   private silent: number | null = null
+  /** The number of a device that has shown that it knows the members. */
+  private ready: number | null = null
 
   constructor(self: Standing, replication: Replication, firstIndex: number) {
     this.self = self
@@ -44,6 +46,11 @@ export class WitnessTalk {
   get isSilent(): boolean {
     const { witness } = this.members
     return witness !== null && witness.number === this.silent
+  }
+
+  /** False while a new device is empty, and so cannot vote. */
+  get isReady(): boolean {
+    return this.members.witness?.number === this.ready
   }
 
   private get members(): Members {
@@ -123,6 +130,7 @@ export class WitnessTalk {
     this.asked = null
     this.silent = answer === null ? (this.members.witness?.number ?? null) : null
     if (answer?.verdict === Verdict.EMPTY) this.emptyAt ??= this.self.log.lastIndex
+    if (answer?.verdict === Verdict.YES) this.ready = this.number
     if (question.kind !== QuestionKind.HOLD) return
     const { isWhole, last, holders } = question.hold
     if (answer?.verdict !== Verdict.YES) this.restUntil = now + this.self.settings.heartbeat

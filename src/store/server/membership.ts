@@ -1,5 +1,6 @@
 /** The members of a store: queries about them, and changes to them. */
 
+import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { LeaderLost } from '../journal/command-log.ts'
@@ -19,6 +20,9 @@ import type { Replica } from './replica.ts'
 
 /** Timeout for contacting a node that is being added, in ms. */
 const ASK_MS = 3_000
+/** Longest wait for a new quorum device to learn the members, and the time between two looks, in ms. */
+const DEVICE_MS = 2_000
+const LOOK_MS = 10
 
 export interface MembershipService {
   leader(): LeaderTold
@@ -142,6 +146,9 @@ export class ReplicaMembership implements MembershipService {
     const trouble = await replica.tryDevice(place)
     if (trouble !== null) refuse(trouble)
     await this.enter(replica, { witness: place })
+    // A leader that died before this would leave the others without the device's vote.
+    for (let ms = 0; ms < DEVICE_MS && replica.log.core.awaitsDevice; ms += LOOK_MS)
+      await delay(this.host.runtime, LOOK_MS)
   }
 
   private async add(replica: Replica, { address, port }: MemberRequest): Promise<void> {

@@ -16,12 +16,11 @@ it('who is left has all that was acknowledged, and writes; who missed that waits
   const group = await world.until(Group.at(router, place(1)))
   const store = await world.until(connectStore(router, place(1)))
   await world.until(store.put('k', 'a'))
-  await world.until(group.setWitness('10.0.3.2'))
-  // Until the leader has found the device empty, and told it who is there.
-  await world.run(2_000)
-
   const leader = (await world.until(group.members())).members.find(({ leads }) => leads)!.name
   const other = leader === 'n1' ? 'n2' : 'n1'
+
+  // The device can vote as soon as this has ended.
+  await world.until(group.setWitness('10.0.3.2'))
   await world.kill(leader)
   await world.until(store.put('k', 'b'))
   expect(text((await world.until(store.get('k')))!.value)).toBe('b')
