@@ -7,7 +7,7 @@ const CAMPAIGNS = [
   'src/inet/tcp/transfer.test.ts',
   'src/inet/{ip/reassembly-limits,tcp/hostile,tcp/receive/reassembly,tcp/recover/sack}.test.ts',
   'test/{campaigns,conformance,hostile}/*.test.ts',
-  'test/rpc/{at-most-once,hostile,overload}.test.ts',
+  'test/rpc/{at-most-once,hostile}.test.ts',
   'test/store/raft/*.test.ts',
 ]
 
@@ -57,6 +57,11 @@ const REPEATS = [
   'test/interop/guide-{files,leases,rpc}.test.ts',
   // Labs with frames; test/lab/switch.test.ts and test/interop/ethernet.test.ts run on every run.
   'test/lab/ethernet.test.ts',
+  // Floods of calls and drawn faults of upgrades; test/rpc/hostile.test.ts and test/centre run on every run.
+  'test/rpc/overload.test.ts',
+  'test/campaigns/upgrades.test.ts',
+  // A farm of real processes; test/balancer has farms in virtual time.
+  'test/lab/farm.test.ts',
   // Faults of a watched lab in namespaces; test/lab/rootless.test.ts records such a lab.
   'test/lab/view.test.ts',
 ]
@@ -71,10 +76,7 @@ const LIMITS = { testTimeout: 300_000, hookTimeout: 300_000 }
 const INSTALL = ['test/interop/install.test.ts']
 
 /** These bring up labs of the same names, so without networks of their own they run one by one. */
-const LABS = [
-  'test/lab/**/*.test.ts',
-  'test/interop/{guide,guide-cluster}.test.ts',
-]
+const LABS = ['test/lab/**/*.test.ts', 'test/interop/{guide,guide-cluster}.test.ts']
 
 const APART = { ...apartWorkers, ...LIMITS }
 const ONE_BY_ONE = { fileParallelism: false, ...LIMITS }
