@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import { DOCUMENTS, filled, runsBefore, SAVED, savedScenarios } from './figure-marks.mjs'
 import { findMissing, interruption, loadBench, runBench, waitForQuiet } from './figures-machine.mjs'
 import { inOneRound, PLAN } from './figures-plan.mjs'
-import { LAST_RELEASE } from './releases.mjs'
+import { FIGURES_SINCE, LAST_RELEASE } from './releases.mjs'
 
 /** @typedef {import('./figures-plan.mjs').Measurement} Measurement */
 
@@ -120,9 +120,9 @@ async function take({ save, minutes }, command, signal) {
   }
 }
 
-/** Removes the runs that the plan no longer makes, and the extra ones that were not taken since the release. */
+/** Removes the runs that the plan no longer makes, and the extra ones that were not taken for the last release or since. */
 function removeUnplanned() {
-  const old = runsBefore(savedScenarios(bench, folder), LAST_RELEASE.date)
+  const old = runsBefore(savedScenarios(bench, folder), FIGURES_SINCE)
   for (const name of runsIn(folder)) {
     const planned = PLAN.find(({ save }) => `${save}.json` === name)
     if (planned !== undefined && !(planned.extra && old.includes(name))) continue
@@ -143,8 +143,8 @@ function writeDocuments() {
     writeFileSync(placed(path), filled(bench, saved, readFileSync(path, 'utf8'), lacking))
     say(`wrote ${placed(path)}`)
   }
-  const old = runsBefore(saved, LAST_RELEASE.date)
-  if (old.length > 0) say(`older than release ${LAST_RELEASE.version}: ${old.join(' ')}`)
+  const old = runsBefore(saved, FIGURES_SINCE)
+  if (old.length > 0) say(`too old for release ${LAST_RELEASE.version}: ${old.join(' ')}`)
 }
 
 /** Draws the picture of the run of `bench copies`, with chromium. */

@@ -17,6 +17,18 @@ const RELEASES = [
     date: '2026-12-22T21:05:07Z',
     mayFall: {},
   },
+  {
+    version: '0.3.0',
+    commit: 'e2d512d9adb25c29f6e03ef5415052de7e9aa3cc',
+    date: '2026-12-26T18:03:30Z',
+    mayFall: {},
+  },
 ]
 
 export const LAST_RELEASE = /** @type {Release} */ (RELEASES.at(-1))
+
+/**
+ * Earliest date of a published figure. The figures of a release are taken before its last commit, so they are current
+ * if they are newer than the release before it.
+ */
+export const FIGURES_SINCE = /** @type {Release} */ (RELEASES.at(-2)).date

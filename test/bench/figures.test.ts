@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { DOCUMENTS, filled, runsBefore, savedScenarios } from '../../scripts/project/figure-marks.mjs'
 import { PLAN } from '../../scripts/project/figures-plan.mjs'
-import { LAST_RELEASE } from '../../scripts/project/releases.mjs'
+import { FIGURES_SINCE } from '../../scripts/project/releases.mjs'
 import * as bench from '../../src/bench/documents.ts'
 
 const saved = savedScenarios(bench)
@@ -17,8 +17,8 @@ it.each(DOCUMENTS)('%s is what scripts/figures --saved writes', path => {
   expect(filled(bench, saved, text, () => '?')).toBe(text)
 })
 
-it('the page has only runs of the plan, none older than the last release: "sudo scripts/figures" takes them', () => {
-  expect(runsBefore(saved, LAST_RELEASE.date)).toEqual([])
+it('the page has only runs of the plan, taken for the last release or since: "sudo scripts/figures" takes them', () => {
+  expect(runsBefore(saved, FIGURES_SINCE)).toEqual([])
   const planned = PLAN.map(({ save }) => `${save}.json`)
   expect(saved.map(({ file }) => file).filter(file => !planned.includes(file))).toEqual([])
   for (const path of DOCUMENTS) expect(() => fill(readFileSync(path, 'utf8'))).not.toThrow()
