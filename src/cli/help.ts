@@ -2,6 +2,7 @@
 import { withPackagePaths } from '../host/package-path.ts'
 import { type CommandSpec, GLOBAL_OPTIONS, type GroupSpec, type OptionSpec } from './command.ts'
 import { EXIT_CODES } from './exit-codes.ts'
+import { commandsOf, TOPICS, type Topic } from './topics.ts'
 
 const GAP = 3
 
@@ -61,7 +62,7 @@ export function commandHelp(command: CommandSpec): string {
 
 /** Help for a command group, listing its commands. */
 export function groupHelp(group: GroupSpec, commands: readonly CommandSpec[]): string {
-  const own = commands.filter(({ name }) => name.startsWith(`${group.name} `))
+  const own = commandsOf(group.name, commands)
   const examples = own.flatMap(({ examples: list }) => list.slice(0, 1))
   return [
     group.summary,
@@ -71,18 +72,47 @@ export function groupHelp(group: GroupSpec, commands: readonly CommandSpec[]): s
   ].join('\n\n')
 }
 
-/** Top-level help. */
-export function programHelp(commands: readonly CommandSpec[], version: string): string {
-  const examples: [string, string][] = [
-    ['putnext doctor', 'check what this machine supports, and how to fix what is missing'],
-    ['putnext lab up docs/examples/labs/inetd.yaml', 'a node with its own stack in a namespace'],
-    ['putnext plumb inetd/n1', 'the modules of a live node, with their counters'],
-  ]
+/** Options of a command line without a command, besides the global ones. */
+export const PROGRAM_OPTIONS: Readonly<Record<string, OptionSpec>> = {
+  all: { type: 'flag', summary: 'with --help and no command: list every command' },
+  version: { type: 'flag', summary: 'version' },
+}
+
+const title = (version: string): string =>
+  `putnext ${version}: a userspace network stack plumbed like System V STREAMS`
+
+/** Top-level help. It fits a terminal of 24 lines and 80 columns. */
+export function shortHelp(version: string): string {
+  const width = Math.max(...TOPICS.map(topic => topic.title.length)) + GAP
+  const row = (topic: Topic): string => `${`${topic.title}:`.padEnd(width)}${topic.words.join(', ')}`
+  const uses = TOPICS.filter(({ start }) => start !== undefined)
   return [
-    `putnext ${version}: a userspace network stack plumbed like System V STREAMS`,
-    `Examples:\n${columns(examples)}`,
-    `Commands:\n${columns(commands.map(({ name, summary }) => [name, summary] as const))}`,
-    `Options:\n${optionRows({ ...GLOBAL_OPTIONS, version: { type: 'flag', summary: 'version' } })}`,
+    title(version),
+    uses.map(topic => `${row(topic)}\n  $ ${topic.start}`).join('\n'),
+    TOPICS.filter(topic => !uses.includes(topic))
+      .map(row)
+      .join('\n'),
+    columns([
+      ['putnext COMMAND --help', 'examples and options of a command'],
+      ['putnext --help --all', 'every command, the global options, and exit codes'],
+    ]),
+  ].join('\n\n')
+}
+
+/** Top-level help with `--all`. */
+export function fullHelp(commands: readonly CommandSpec[], version: string): string {
+  const listed = TOPICS.map(topic => ({
+    topic,
+    own: topic.words.flatMap(word => commandsOf(word, commands)),
+  }))
+  const sections = listed.map(
+    ({ topic, own }) =>
+      `${topic.title}:\n${columns(own.map(({ name, summary }) => [name, summary] as const))}`,
+  )
+  return [
+    title(version),
+    ...sections,
+    `Options:\n${optionRows({ ...GLOBAL_OPTIONS, ...PROGRAM_OPTIONS })}`,
     `Exit codes:\n${columns(EXIT_CODES.map(([code, text]) => [String(code), text] as const))}`,
     '"putnext COMMAND --help" shows more.',
   ].join('\n\n')

@@ -16,6 +16,9 @@ type Resolved =
   | { readonly kind: 'group'; readonly group: GroupSpec; readonly args: readonly string[] }
   | { readonly kind: 'none'; readonly args: readonly string[] }
 
+/** The part of a command that the parser needs. */
+type Syntax = Pick<CommandSpec, 'name' | 'arguments' | 'options' | 'passThrough'>
+
 /**
  * Finds the command that a command line names.
  * @throws UsageError for an unknown command
@@ -57,7 +60,7 @@ const OTHER_WORDS: Readonly<Record<string, string>> = {
 }
 
 /** A command's own options plus the global ones. */
-export function allOptions(command: CommandSpec | null): Readonly<Record<string, OptionSpec>> {
+export function allOptions(command: Syntax | null): Readonly<Record<string, OptionSpec>> {
   return { ...command?.options, ...GLOBAL_OPTIONS }
 }
 
@@ -66,7 +69,7 @@ export function allOptions(command: CommandSpec | null): Readonly<Record<string,
  * @param command - null to accept only global options
  * @throws UsageError, with a suggested correction
  */
-export function parseArguments(args: readonly string[], command: CommandSpec | null): Arguments {
+export function parseArguments(args: readonly string[], command: Syntax | null): Arguments {
   const specs = allOptions(command)
   const config: NonNullable<ParseArgsConfig['options']> = {}
   for (const [name, spec] of Object.entries(specs)) {
@@ -107,7 +110,7 @@ function negativeNumbers(
   args: readonly string[],
   tokens: readonly { readonly kind: string; readonly index: number }[],
   specs: Readonly<Record<string, OptionSpec>>,
-  command: CommandSpec | null,
+  command: Syntax | null,
 ): ReadonlySet<number> {
   const isNumber = (word: string): boolean =>
     /^-\d*\.?\d+$/.test(word) && !Object.values(specs).some(({ short }) => short === word[1])
@@ -231,7 +234,7 @@ function missing(command: CommandSpec, name: string, summary: string, given: rea
 }
 
 function namePositionals(
-  command: CommandSpec | null,
+  command: Syntax | null,
   given: readonly string[],
 ): Map<string, string | readonly string[]> {
   const named = new Map<string, string | readonly string[]>()

@@ -262,7 +262,7 @@ describe('cli/exit codes', () => {
   })
 
   it('help names every exit code', async () => {
-    const { stdout } = await run('--help')
+    const { stdout } = await runLine({ commands: COMMANDS, groups: GROUPS }, '--help --all')
     for (const [code, text] of EXIT_CODES) expect(stdout).toMatch(new RegExp(`^  ${code} +${text}$`, 'm'))
   })
 })

@@ -6,7 +6,7 @@ import { withPackagePaths } from '../host/package-path.ts'
 import type { CommandSpec, GroupSpec } from './command.ts'
 import type { CommandHost } from './command-host.ts'
 import { EXIT_DONE, EXIT_INTERRUPTED, EXIT_USAGE, exitCodeOfError, UsageError } from './exit-codes.ts'
-import { commandHelp, groupHelp, programHelp } from './help.ts'
+import { commandHelp, fullHelp, groupHelp, PROGRAM_OPTIONS, shortHelp } from './help.ts'
 import { type ErrorDocument, Output } from './output.ts'
 import { parseArguments, resolveCommand } from './parse.ts'
 
@@ -113,13 +113,16 @@ function overview(
     out.finish('', EXIT_DONE, false)
     return EXIT_DONE
   }
-  const asked = parseArguments(resolved.args, null).flag('help')
-  const text = withPackagePaths(
-    resolved.kind === 'none'
-      ? programHelp(program.commands, version)
-      : groupHelp(resolved.group, program.commands),
+  const args = parseArguments(
+    resolved.args,
+    resolved.kind === 'none' ? { name: '', options: PROGRAM_OPTIONS } : null,
   )
-  if (asked) {
+  const programHelp = (): string =>
+    args.flag('all') ? fullHelp(program.commands, version) : shortHelp(version)
+  const text = withPackagePaths(
+    resolved.kind === 'none' ? programHelp() : groupHelp(resolved.group, program.commands),
+  )
+  if (args.flag('help')) {
     out.line(text)
     return EXIT_DONE
   }

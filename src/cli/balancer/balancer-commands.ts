@@ -3,7 +3,7 @@ import { type CommandSpec, NODE } from '../command.ts'
 
 const farm: CommandSpec = {
   name: 'farm',
-  summary: 'show and change the backends behind a virtual address',
+  summary: 'show and change the backends of a load balancer',
   description:
     'Actions: status; drain BACKEND, which finishes what it has and gets nothing new; undrain BACKEND; add BACKEND; remove BACKEND, whose connections end. ' +
     'BACKEND is an address, or a name that the node knows, optionally with a port: 10.0.0.3, w3, 10.0.0.3:8080 or [fd00::3]:8080. ' +

@@ -63,7 +63,7 @@ const caList: CommandSpec = {
 
 const caRevoke: CommandSpec = {
   name: 'ca revoke',
-  summary: 'withdraw certificates before they expire',
+  summary: 'revoke certificates before they expire',
   description:
     'A node loses all its certificates and codes together, and can no longer renew. Nodes that reach the authority apply it within a minute, also to open connections.',
   arguments: [

@@ -16,7 +16,7 @@ const lifetime = (summary: string, fallback: string): OptionSpec => ({
 const caInit: CommandSpec = {
   name: 'ca init',
   groupSummary: 'Certificates, and the authority that issues them.',
-  summary: 'make a root, and an authority below it',
+  summary: 'make a root certificate and an intermediate certificate authority',
   description:
     "Writes root.crt, root.key, authority.crt and authority.key, and prints the root's fingerprint. The root lasts 20 years. " +
     'Its key is needed only for --renew: move it off this machine.',

@@ -6,7 +6,7 @@ import { CENTRE_OPTIONS } from './centre-options.ts'
 const status: CommandSpec = {
   name: 'centre status',
   groupSummary: 'The nodes that follow a centre.',
-  summary: 'show on one screen what is not as it should be',
+  summary: 'show unhealthy and outdated nodes on one screen',
   description:
     'Shows absent nodes, refused changes, failed checks, pending restarts, differing versions, waiting approvals and upgrades. ' +
     'Nodes with the same trouble share a line. Exit code 3 if there is any.',

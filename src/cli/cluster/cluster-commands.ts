@@ -5,10 +5,10 @@ const options = { port: portOption("the stores' port", '7379') }
 
 const found: CommandSpec = {
   name: 'cluster found',
-  groupSummary: 'Stores and work that several nodes share.',
-  summary: 'form one replicated store from waiting nodes',
+  groupSummary: 'Stores replicated by Raft, and work that the members of a cluster share.',
+  summary: 'bootstrap a replicated store (Raft) from waiting nodes',
   description:
-    'Their configurations have services: {store: {directory: DIRECTORY, replicated: true}}. The first node founds the store, the others get its log and a vote, one by one. From then on a majority decides: three nodes go on without one of them, five without two.',
+    'Their configurations have services: {store: {directory: DIRECTORY, replicated: true}}. The first node founds the store, the others get its log and a vote, one by one. From then on a majority decides: three nodes tolerate the failure of one, five of two.',
   arguments: [
     {
       name: 'NODE',
@@ -27,7 +27,7 @@ const found: CommandSpec = {
 
 const add: CommandSpec = {
   name: 'cluster add',
-  summary: 'take a node into the store that others have',
+  summary: 'add a member to a replicated store',
   description:
     'It gets the whole store, then a vote. If its disk is new, it takes the place of the former member of its name.',
   arguments: [
@@ -41,7 +41,7 @@ const add: CommandSpec = {
 
 const remove: CommandSpec = {
   name: 'cluster remove',
-  summary: 'take a node out of the store that it has with others',
+  summary: 'remove a member from a replicated store',
   description: 'This also works for a node that is down or gone for good.',
   arguments: [NODE, { name: 'MEMBER', summary: 'the name of its store, as "cluster members" shows it' }],
   options,
@@ -51,7 +51,7 @@ const remove: CommandSpec = {
 
 const transfer: CommandSpec = {
   name: 'cluster transfer',
-  summary: 'let another node lead, before the one that does is stopped',
+  summary: 'transfer Raft leadership to another member, as before a shutdown',
   arguments: [NODE, { name: 'MEMBER', summary: 'the member that should lead' }],
   options,
   examples: [{ command: 'cluster transfer n1 n2', text: 'clients wait some milliseconds' }],
@@ -60,18 +60,18 @@ const transfer: CommandSpec = {
 
 const witness: CommandSpec = {
   name: 'cluster witness',
-  summary: 'give two nodes, or four, a quorum device: half of them go on with its vote',
+  summary: 'give a store of two or four members a quorum device, whose vote breaks a tie',
   description:
     'PLACE is a node with services: {witness: {directory: DIRECTORY}}, by name or by address, as 10.0.0.3 or 10.0.0.3:7382; or the path of a folder on storage that all nodes reach; or "none".',
   arguments: [NODE, { name: 'PLACE', summary: 'a node, an address, a folder, or none' }],
   options,
-  examples: [{ command: 'cluster witness n1 n3', text: 'n1 and n2 go on without each other' }],
+  examples: [{ command: 'cluster witness n1 n3', text: 'the store survives the loss of n1 or n2' }],
   load: async () => (await import('./cluster-store.ts')).clusterWitness,
 }
 
 const members: CommandSpec = {
   name: 'cluster members',
-  summary: 'show which nodes have a store, which one leads, and which ones are behind',
+  summary: 'show the members of a replicated store, its Raft leader, and which followers lag',
   arguments: [NODE],
   options,
   examples: [{ command: 'cluster members n1', text: 'as the leader sees them, if there is one' }],

@@ -112,7 +112,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
   },
   {
     name: 'config undo',
-    summary: 'take a change back',
+    summary: 'revert a change',
     description:
       'Takes the whole of the latest change back that concerns the target and the key. ' +
       'Repeating it goes further back. It is refused if a later change has set the same key.',

@@ -3,7 +3,7 @@ import { type CommandSpec, portOption } from '../command.ts'
 
 const election: CommandSpec = {
   name: 'election',
-  summary: 'elect one of several nodes by nomination, and watch each step',
+  summary: 'elect a leader among several nodes by nomination, and watch each step',
   description:
     'Members nominate themselves, judge all nominations by one rule, and acknowledge the best. With the acknowledgments of a majority the winner is announced, and when a majority agrees to that, the election is over. ' +
     'You see what each member did, in an order in which causes come first. Nodes are members if their files have services: {election: {members: {n1: ADDRESS, n2: ADDRESS}}}.\n\n' +

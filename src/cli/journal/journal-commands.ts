@@ -5,8 +5,8 @@ const FOLDER: ArgumentSpec = { name: 'FOLDER', summary: 'the folder of a store o
 
 const verify: CommandSpec = {
   name: 'journal verify',
-  groupSummary: 'The files that stores write.',
-  summary: 'check everything that a store has written',
+  groupSummary: 'The write-ahead logs and snapshots of stores.',
+  summary: 'verify the log and the snapshots of a store',
   description:
     'Reads all records and the snapshot, changes nothing, and says what opening it would find. Exit code 3 if data is damaged or missing. ' +
     'While a program uses the folder, its last records may look incomplete.',

@@ -13,7 +13,7 @@ const options = STORE_OPTIONS
 
 const get: CommandSpec = {
   name: 'kv get',
-  groupSummary: 'The store of a node.',
+  groupSummary: 'The key-value store of a node, single or replicated.',
   summary: "print a value of a node's store",
   description:
     'Exit code 1 if the key does not exist. With --json, and in lists, a value that is not text is "base64:...".',
@@ -80,7 +80,7 @@ const watch: CommandSpec = {
 
 const txn: CommandSpec = {
   name: 'kv txn',
-  summary: "compare and change keys of a node's store in one step",
+  summary: "compare and change keys of a node's store in one atomic transaction",
   description:
     'If all conditions hold, the steps of --do are done, else those of --else, as one atomic change. Conditions: "KEY = VALUE", also !=, > and <; "create(KEY) = 0" for a key that does not exist; mod(KEY) and changes(KEY) too. Steps: "put KEY VALUE", "get KEY", "remove KEY". A key with spaces is a JSON string. Exit code 3 if a condition does not hold.',
   arguments: [STORE],
@@ -115,7 +115,7 @@ const lock: CommandSpec = {
 
 const save: CommandSpec = {
   name: 'kv save',
-  summary: "copy a node's store into a new folder",
+  summary: "back up a node's store into a new folder",
   description:
     'The copy has the keys of one moment, their values, and the users and groups with their password hashes. It leaves out revisions, leases, and keys that end with a lease.',
   arguments: [STORE, { name: 'FOLDER', summary: 'to be made' }],
@@ -126,7 +126,7 @@ const save: CommandSpec = {
 
 const load: CommandSpec = {
   name: 'kv load',
-  summary: 'fill a store from a copy',
+  summary: 'restore a store from a backup',
   description:
     'Keys that end with a lease are left out. Users and groups are loaded if the store has none, or with --replace. The store goes on far above every revision that a client may know, and compacts all before, so that watching programs read it again. The keys come in several transactions: if it is interrupted, run it again with --replace.',
   arguments: [
@@ -149,7 +149,7 @@ const load: CommandSpec = {
 
 const init: CommandSpec = {
   name: 'kv init',
-  summary: 'let a new store begin in a folder that exists, such as a mount point',
+  summary: 'initialize a store in an existing folder, such as a mount point',
   description:
     'A node does not begin a store in a folder that exists, since its disk may not be mounted. Run this once while it is; the next node that starts with this directory begins the store. The same holds for the directory of services.election.',
   arguments: [{ name: 'DIRECTORY', summary: 'as in services.store' }],

@@ -181,7 +181,7 @@ const logs: CommandSpec = {
 
 const fault: CommandSpec = {
   name: 'lab fault',
-  summary: 'cut links, kill nodes, and undo it',
+  summary: 'inject faults: cut links, kill nodes, and undo it',
   description:
     'Actions on a link: down, up, impair (with options), clear. Between groups of nodes: partition, heal. ' +
     'On a node: kill (as kill -9), power-off (peers are not notified), stop (in order), start, restart, pause, continue.',

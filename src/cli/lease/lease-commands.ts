@@ -5,7 +5,7 @@ const options = STORE_OPTIONS
 
 const list: CommandSpec = {
   name: 'lease list',
-  groupSummary: 'Exclusive rights for a limited time.',
+  groupSummary: 'Leases: distributed locks that expire.',
   summary: "list leases of a node's store, with their holders and waiters",
   description: 'Leases without keys are only counted: clients have them to repeat changes safely.',
   arguments: [STORE],
@@ -16,9 +16,9 @@ const list: CommandSpec = {
 
 const revoke: CommandSpec = {
   name: 'lease revoke',
-  summary: 'end a lease: its keys are removed, and the next in line gets what it had',
+  summary: 'revoke a lease: its keys are removed, and its locks pass to the next waiters',
   description:
-    'Its holder finds out at its next renewal. Until then it may go on: only a resource that checks can refuse it. One "lease run" waits until the program of another has ended.',
+    'Its holder finds out at its next renewal. Until then it may keep working: only a resource that checks fencing tokens can refuse it. One "lease run" waits until the program of another has ended.',
   arguments: [STORE, { name: 'ID', summary: 'an id from "lease list"; a prefix is enough' }],
   options,
   examples: [{ command: 'lease revoke n1 4be2', text: 'of a program that hangs' }],

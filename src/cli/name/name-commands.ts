@@ -6,7 +6,7 @@ const options = { port: portOption("the store's port", '7379') }
 
 const list: CommandSpec = {
   name: 'name list',
-  groupSummary: 'Services by name.',
+  groupSummary: 'Service discovery by name.',
   summary: 'list all services and their instances',
   description: 'Asks the store that the node uses for names, or its own.',
   arguments: [NODE],

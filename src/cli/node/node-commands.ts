@@ -55,7 +55,7 @@ const nodeRun: CommandSpec = {
 
 const nodeStop: CommandSpec = {
   name: 'node stop',
-  summary: 'end a running node in order',
+  summary: 'shut a running node down gracefully',
   arguments: [NODE],
   examples: [{ command: 'node stop n1', text: 'as SIGTERM does' }],
   load: async () => (await import('./node-status.ts')).nodeStop,
@@ -80,7 +80,7 @@ const plumb: CommandSpec = {
     'Actions: show [LINK]; push LINK MODULE [KEY=VALUE...]; insert LINK MODULE [KEY=VALUE...] --below LABEL; ' +
     'set LINK [LABEL] KEY=VALUE...; set tcp (alone: shows all settings of TCP, see docs/reference/tcp-settings.md); remove LINK LABEL; pop LINK; ioctl LINK COMMAND [JSON]; reload FILE; modules. ' +
     'MODULE is a name, or the path of a module file, which is loaded first. LABEL is a name as "show" has it. ' +
-    'After a change of FILE, "reload" puts its modules in the place of all instances that run; if they do not load or open, the old ones go on.',
+    'After a change of FILE, "reload" puts its modules in the place of all instances that run; if they do not load or open, the old ones keep running.',
   arguments: [
     NODE,
     {

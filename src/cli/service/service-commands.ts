@@ -16,9 +16,9 @@ const list: CommandSpec = {
 
 const move: CommandSpec = {
   name: 'service move',
-  summary: 'move a running service to another node, with its state',
+  summary: 'migrate a running service to another node, with its state',
   description:
-    'Ends when the service runs there. Its clients follow its name. If it cannot start there, another node goes on with it, and the exit code is 1.',
+    'Ends when the service runs there. Its clients follow its name. If it cannot start there, another node takes it over, and the exit code is 1.',
   arguments: [
     { name: 'SERVICE', summary: 'its name' },
     { ...NODE, summary: 'where it is to run' },

@@ -16,15 +16,15 @@ const FORMAT = 'see docs/reference/histories.md'
 
 const simRun: CommandSpec = {
   name: 'sim run',
-  groupSummary: 'Simulations that a seed repeats.',
+  groupSummary: 'Deterministic simulations with injected faults.',
   summary: 'run simulations, each from a seed',
   description:
     'SCENARIO is the path of a lab file, tcp, bad-upgrade or good-upgrade. The same seed gives the same run. Exit code 3 if a run failed.\n\n' +
-    'On a lab, each seed stands for faults: links that lose, delay and double packets or are cut, one way too; nodes that are killed, lose their power or stand still; ' +
+    'On a lab, each seed stands for faults: links that lose, delay and double packets or are cut, one way too; nodes that are killed, lose their power or are paused; ' +
     'bad clocks and disks. Clients use the stores of the lab meanwhile. After the faults everything has to work again, and checkers look at the replies that the clients got: ' +
     'keys are linearizable, transactions over one or two stores serializable, changes happen once, and a lease has one holder.\n\n' +
     'tcp is two stacks over a link that loses, delays, doubles, reorders and corrupts, with programs that send both ways and pause. ' +
-    'It fails if bytes differ, nothing goes on, a connection does not end, or memory is not freed.\n\n' +
+    'It fails if bytes differ, there is no progress, a connection does not end, or memory is not freed.\n\n' +
     'bad-upgrade rolls out a broken service under the same kinds of faults. It fails unless the upgrade is taken back in its first stage, and all nodes end with the old version. ' +
     'good-upgrade must reach all nodes while the centres die. --verbose shows each event.',
   arguments: [{ name: 'SCENARIO', summary: 'path of a lab file, tcp, bad-upgrade or good-upgrade' }],

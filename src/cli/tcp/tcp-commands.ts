@@ -3,7 +3,7 @@ import type { CommandSpec } from '../command.ts'
 
 const tcpScript: CommandSpec = {
   name: 'tcp script',
-  groupSummary: 'The reliable transport by hand.',
+  groupSummary: 'TCP, driven by a script.',
   summary: 'drive the TCP of this stack by a script, in virtual time',
   description:
     'Reads commands on stdin, one JSON object a line, and answers each with one line of JSON on stdout: socket calls, packets injected and expected, time ' +

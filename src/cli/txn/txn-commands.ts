@@ -5,8 +5,8 @@ const options = STORE_OPTIONS
 
 const list: CommandSpec = {
   name: 'txn list',
-  groupSummary: 'Transactions over several stores.',
-  summary: "list transactions over several stores that are not over, as a node's store sees them",
+  groupSummary: 'Distributed transactions over several stores.',
+  summary: "list the unfinished distributed transactions that a node's store knows of",
   description:
     'For each: its age, its coordinator, which keys it locks here, and what the coordinator said when this store asked last. A store in doubt has said yes and does not know the decision. It asks every second, and needs no help if the coordinator comes back.',
   arguments: [STORE],
@@ -20,7 +20,7 @@ const list: CommandSpec = {
 
 const resolve: CommandSpec = {
   name: 'txn resolve',
-  summary: 'decide a transaction by hand, because its coordinator does not come back',
+  summary: 'commit or abort an in-doubt transaction whose coordinator is gone',
   description:
     'First find out what the other stores did, and decide the same: Putnext cannot do that for you. The log keeps that a person decided. If the coordinator comes back and says otherwise, "txn list" shows the contradiction.',
   arguments: [

@@ -4,7 +4,7 @@ import { SIGNING_OPTIONS } from '../module/module-commands.ts'
 
 export const UPGRADE_PACK: CommandSpec = {
   name: 'upgrade pack',
-  groupSummary: 'Signed packages, and their way to the nodes.',
+  groupSummary: 'Rolling upgrades from signed packages.',
   summary: 'pack and sign a service, a module or Putnext itself',
   description:
     'Writes NAME-VERSION.tgz and its .minisig, with the code of PATH and of its dependencies. The package is first loaded as a node loads it, ' +

@@ -55,7 +55,7 @@ const status: CommandSpec = {
 
 const stop: CommandSpec = {
   name: 'upgrade stop',
-  summary: 'stop the upgrade that runs, and take it back',
+  summary: 'stop the running upgrade, and roll it back',
   options: WAITING,
   examples: [{ command: 'upgrade stop', text: 'returns when its nodes run the old version again' }],
   load: async () => (await import('./rollout.ts')).upgradeStop,
@@ -63,7 +63,7 @@ const stop: CommandSpec = {
 
 const undo: CommandSpec = {
   name: 'upgrade undo',
-  summary: 'return to the version before the last upgrade, in stages',
+  summary: 'roll back to the version before the last upgrade, in stages',
   description: `This is an upgrade too, so a second undo leads forward again. ${EXIT_CODES}`,
   arguments: [{ name: 'NAME', summary: 'the package; the one that changed last by default', optional: true }],
   options: STAGES,

@@ -6,8 +6,9 @@ import {
   type OptionSpec,
 } from '../../../src/cli/command.ts'
 import { EXIT_CODES } from '../../../src/cli/exit-codes.ts'
-import { optionForm, optionText, usageLine } from '../../../src/cli/help.ts'
+import { optionForm, optionText, PROGRAM_OPTIONS, usageLine } from '../../../src/cli/help.ts'
 import { amountText, settingRangeText } from '../../../src/cli/plumb/plumb-settings.ts'
+import { commandsOf, TOPICS } from '../../../src/cli/topics.ts'
 import { TCP_SETTING_RANGES } from '../../../src/transport/setting-ranges.ts'
 import { TCP_SETTINGS, type TcpSettings } from '../../../src/transport/settings.ts'
 
@@ -23,7 +24,7 @@ With \`--json\`, stdout is one JSON document, also when the command fails:
 If \`ok\` is false, there is an \`error\`; [errors](errors.md) explains the codes. A check that fails, or \`curl -f\`, also has a \`result\`.
 \`sim run\` and \`tcp script\` print one JSON object per line as they go. The last line of \`sim run\` is a document as above, and so is the last line after an error.
 
-SIGINT or SIGTERM ends a command in order, a second one at once.
+SIGINT or SIGTERM shuts a command down gracefully; a second one ends it at once.
 
 NODE is a node's name, \`LAB/NODE\`, or the path of its control socket. Commands look for sockets in \`PUTNEXT_STATE_DIR\`; without it root uses \`/run/putnext\`,
 and others \`putnext\` in \`XDG_RUNTIME_DIR\` or \`putnext-UID\` in the directory for temporary files. So every user, root too, sees only their own nodes.`
@@ -37,13 +38,13 @@ function optionTable(options: Readonly<Record<string, OptionSpec>>): string {
   return ['| option | |', '| --- | --- |', ...rows].join('\n')
 }
 
-function section(command: CommandSpec): string {
+function section(level: string, command: CommandSpec): string {
   const { name, summary, description, examples, options } = command
   const args = command.arguments ?? []
   const width = Math.max(...examples.map(example => example.command.length))
   const shown = examples.map(example => `putnext ${example.command.padEnd(width)}   # ${example.text}`)
   return [
-    `### putnext ${name}`,
+    `${level} putnext ${name}`,
     `${summary[0]!.toUpperCase()}${summary.slice(1)}. ${description ?? ''}`.trim(),
     `\`\`\`sh\n${shown.join('\n')}\n\`\`\``,
     `Usage: \`${usageLine(command)}\``,
@@ -62,18 +63,23 @@ function section(command: CommandSpec): string {
 
 /** The whole manual, as Markdown. */
 export function reference(commands: readonly CommandSpec[], groups: readonly GroupSpec[]): string {
-  const firsts = [...new Set(commands.map(({ name }) => name.split(' ')[0]!))]
-  const parts = firsts.map(first => {
-    const own = commands.filter(({ name }) => name.split(' ')[0] === first)
-    const title = groups.find(({ name }) => name === first)?.summary ?? `${own[0]!.summary}.`
-    return [`## ${first}`, `${title[0]!.toUpperCase()}${title.slice(1)}`, ...own.map(section)].join('\n\n')
+  const part = (word: string): string[] => {
+    const group = groups.find(({ name }) => name === word)
+    const own = commandsOf(word, commands)
+    if (group === undefined) return own.map(command => section('###', command))
+    return [`### putnext ${word}`, group.summary, ...own.map(command => section('####', command))]
+  }
+  const index = TOPICS.map(({ title, words }) => {
+    const links = words.map(word => `[${word}](#putnext-${word})`)
+    return `| ${title} | ${links.join(', ')} |`
   })
   return `${[
     '# The putnext command',
+    ['| topic | commands |', '| --- | --- |', ...index].join('\n'),
     INTRODUCTION,
-    `## Options of every command\n\n${optionTable({ ...GLOBAL_OPTIONS, version: { type: 'flag', summary: 'version' } })}`,
+    `## Options of every command\n\n${optionTable({ ...GLOBAL_OPTIONS, ...PROGRAM_OPTIONS })}`,
     `## Exit codes\n\n| code | |\n| --- | --- |\n${EXIT_CODES.map(([code, text]) => `| ${code} | ${text} |`).join('\n')}`,
-    ...parts,
+    ...TOPICS.flatMap(({ title, words }) => [`## ${title}`, ...words.flatMap(part)]),
   ].join('\n\n')}\n`
 }
 
