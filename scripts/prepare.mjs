@@ -55,5 +55,9 @@ async function provideShim() {
   )
 }
 
+// "npm ci" in a clone removes them.
+if (!existsSync(`${root}node_modules/vitest`))
+  console.error('prepare: tests, lint and the check of types need more packages: run scripts/setup --tests')
+
 if (installPackages() && compile() && chooseTypes()) await provideShim()
 else process.exitCode = 1

@@ -24,6 +24,11 @@ export function tell(text) {
   for (const line of text.split('\n')) console.log(`   ${line}`)
 }
 
+/** Shows a putnext command as the reader would type it. @param {readonly string[]} args */
+export function show(args) {
+  tell(paint('cyan', `$ putnext ${args.join(' ')}`))
+}
+
 /** A claim that did not hold: the demo fails, saying which. */
 export class NotSo extends Error {}
 
@@ -97,7 +102,7 @@ export async function saying(command, words) {
  * @returns {Promise<Ended>}
  */
 export async function putnext(args, options = {}) {
-  if (!options.quiet) tell(paint('cyan', `$ putnext ${args.join(' ')}`))
+  if (!options.quiet) show(args)
   const ended = await begin(args).end
   if (ended.code !== 0 && !options.mayFail) {
     throw new NotSo(`putnext ${args.join(' ')} ended with ${ended.code}:\n${ended.stdout}${ended.stderr}`)
@@ -112,7 +117,7 @@ export async function putnext(args, options = {}) {
  * @returns {Promise<any>}
  */
 export async function putnextJson(args, options = {}) {
-  if (!options.quiet) tell(paint('cyan', `$ putnext ${args.join(' ')}`))
+  if (!options.quiet) show(args)
   const dashes = args.indexOf('--')
   const at = dashes < 0 ? args.length : dashes
   const { stdout } = await putnext([...args.slice(0, at), '--json', ...args.slice(at)], {

@@ -15,8 +15,10 @@ import {
   putnext,
   putnextJson,
   saying,
+  show,
   tell,
 } from './demo-story.mjs'
+import { restoreRunAtExit } from './run-folders.mjs'
 
 const HELP = `usage: scripts/demo [--inproc]
 
@@ -102,7 +104,7 @@ async function proveStackPing(node, address, count) {
 
 async function oneNode() {
   chapter('One node with its own network stack, in the namespace inetd-n1')
-  await putnext(['lab', 'up', INETD])
+  show(['lab', 'up', INETD])
   tell(
     'A process of Node.js opened a TUN device there. The kernel is 10.77.1.1, the stack in JavaScript 10.77.1.2.',
   )
@@ -277,13 +279,26 @@ async function cleanUp() {
 /** @type {Set<string>} */
 const ours = new Set()
 
-/** @returns {Promise<string>} why there is only the one process, '' if namespaces are to be had */
-async function whyNoNamespaces() {
-  const { stdout } = await putnext(['lab', 'up', INETD, '--json'], { mayFail: true, quiet: true })
-  const answer = JSON.parse(stdout.trim().split('\n').at(-1) || '{}')
-  if (answer.exitCode === NOT_PERMITTED) return `${answer.error.message}\nremedy: ${answer.error.hint}`
-  if (answer.result?.result === 'up') await putnext(['lab', 'down', 'inetd'], { quiet: true })
-  return ''
+/**
+ * Brings up the first lab.
+ * @returns {Promise<string>} why there is only the one process, '' if the lab is up in its namespace
+ */
+async function tryNamespaces() {
+  const { code, stdout, stderr } = await putnext(['lab', 'up', INETD, '--json'], {
+    mayFail: true,
+    quiet: true,
+  })
+  if (code === 0) return ''
+  if (code !== NOT_PERMITTED)
+    throw new NotSo(`putnext lab up ${INETD} ended with ${code}:\n${stdout}${stderr}`)
+  const { error } = JSON.parse(stdout.trim().split('\n').at(-1) ?? '')
+  return `${error.message}\nremedy: ${error.hint}`
+}
+
+/** @returns {Promise<string | undefined>} a lab that has the name of one of the demo's */
+async function labInTheWay() {
+  const { labs } = await putnextJson(['lab', 'status'], { mayFail: true, quiet: true })
+  return labs.map((/** @type {{ name: string }} */ lab) => lab.name).find(nameOfDemo)
 }
 
 async function main() {
@@ -298,15 +313,16 @@ async function main() {
     process.exitCode = 2
     return
   }
-  // What an earlier run left that was killed.
-  await putnext(['lab', 'prune'], { mayFail: true, quiet: true })
-  const { labs } = await putnextJson(['lab', 'status'], { mayFail: true, quiet: true })
-  const busy = labs.map((/** @type {{ name: string }} */ lab) => lab.name).filter(nameOfDemo)
-  if (busy.length > 0)
-    throw new NotSo(`a lab ${busy[0]} is up; take it down first: putnext lab down ${busy[0]}`)
+  if ((await labInTheWay()) !== undefined) {
+    // An earlier run may have been killed.
+    await putnext(['lab', 'prune'], { mayFail: true, quiet: true })
+    const busy = await labInTheWay()
+    if (busy !== undefined)
+      throw new NotSo(`a lab ${busy} is up; take it down first: putnext lab down ${busy}`)
+  }
   ours.add('inetd').add('pair')
   console.log('Putnext: a network stack in JavaScript, and the kernel as its neighbour')
-  const why = args.includes('--inproc') ? 'in one process, as you asked' : await whyNoNamespaces()
+  const why = args.includes('--inproc') ? 'in one process, as you asked' : await tryNamespaces()
   if (why !== '') await inOneProcess(why)
   else {
     await oneNode()
@@ -320,6 +336,7 @@ function nameOfDemo(name) {
   return name === 'inetd' || name === 'pair'
 }
 
+restoreRunAtExit()
 let interrupted = false
 for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM'])) {
   process.on(signal, () => {

@@ -49,8 +49,8 @@ const NEEDS = {
   disk: () =>
     statfsSync(tmpdir()).type === TMPFS ? 'TMPDIR is in memory: set it to a folder on a disk' : null,
   chromium: () => unless(findBrowser('chrome') !== null, 'chromium'),
-  express: () => unless(existsSync('node_modules/express'), 'express', 'run npm ci'),
-  grpc: () => unless(existsSync('node_modules/@grpc/grpc-js'), '@grpc/grpc-js', 'run npm ci'),
+  express: () => unless(existsSync('node_modules/express'), 'express', 'run scripts/setup --tests'),
+  grpc: () => unless(existsSync('node_modules/@grpc/grpc-js'), '@grpc/grpc-js', 'run scripts/setup --tests'),
   libtirpc: () => unless(existsSync('build/peers-bin/rpc-load'), 'libtirpc-dev'),
   sqlite: () => unless(existsSync('build/peers-bin/sqlite-load'), 'libsqlite3-dev'),
 }

@@ -84,6 +84,7 @@ describe('the repository', () => {
     const versions = Object.entries({
       ...manifest.dependencies,
       ...manifest.devDependencies,
+      ...JSON.parse(readFileSync(join(ROOT, 'test/packages/package.json'), 'utf8')).devDependencies,
       ...manifest.peerDependencies,
     })
     expect(versions.filter(([, version]) => !/^\d+\.\d+\.\d+$/.test(String(version)))).toEqual([])
