@@ -1,17 +1,31 @@
 /** The package as a user gets it: installed outside of any clone, from git and from a tarball, without a compiler. */
 import { spawnSync } from 'node:child_process'
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { missing, titled } from '../../src/host/testing/requirements.ts'
-import { nightly } from '../support/nightly.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const INSTALL_LIMIT_MS = 600_000
 const OLD_NODE = join(ROOT, 'build/peers/node_modules/node-18/bin/node')
-const NPM_OPTIONS = ['--no-audit', '--no-fund', '--loglevel=error']
+const NPM_OPTIONS = ['--no-audit', '--no-fund', '--prefer-offline', '--loglevel=error']
+const TEST_PACKAGES = Object.keys(
+  JSON.parse(readFileSync(join(ROOT, 'test/packages/package.json'), 'utf8')).devDependencies,
+)
+const PING = `npx putnext lab up node_modules/putnext/docs/examples/labs/inetd.yaml
+  trap 'node_modules/.bin/putnext lab down inetd' EXIT
+  node_modules/.bin/putnext lab exec inetd/n1 -- ping -c1 10.77.1.2`
 
 const installed = (command: string): string =>
   spawnSync('sh', ['-c', `command -v ${command}`], { encoding: 'utf8' }).stdout.trim()
@@ -23,13 +37,25 @@ let directory = ''
 const environment = (): NodeJS.ProcessEnv => {
   const env: NodeJS.ProcessEnv = { ...process.env, PUTNEXT_STATE_DIR: join(directory, 'state'), CC: 'none' }
   for (const name of Object.keys(env)) if (/^(VITEST|NODE_|npm_)/.test(name)) delete env[name]
-  return env
+  return { ...env, npm_config_cache: join(directory, 'cache') }
 }
 
 function run(cwd: string, program: string, ...args: string[]): string {
   const { status, stdout, stderr } = spawnSync(program, args, { cwd, env: environment(), encoding: 'utf8' })
   expect(status, `${program} ${args.join(' ')}\n${stdout}${stderr}`).toBe(0)
   return stdout
+}
+
+/** The packages that npm has downloaded, by the index of its cache, which was empty. */
+function fetched(): string[] {
+  const index = readdirSync(join(directory, 'cache/_cacache/index-v5'), {
+    recursive: true,
+    withFileTypes: true,
+  })
+  return index
+    .filter(entry => entry.isFile())
+    .map(entry => readFileSync(join(entry.parentPath, entry.name), 'utf8'))
+    .flatMap(text => /"key":"[^"]*?\/((?:@[^/"]+\/)?[^/"]+)\/-\/[^"]*\.tgz"/.exec(text)?.[1] ?? [])
 }
 
 describe.skipIf(reason !== '')(titled('an installed package', reason), () => {
@@ -43,14 +69,22 @@ describe.skipIf(reason !== '')(titled('an installed package', reason), () => {
   const sources = {
     git: () => `git+file://${ROOT.replace(/\/$/, '')}`,
     tarball: () => {
-      run(ROOT, 'npm', 'pack', '--pack-destination', join(directory, 'packed'), ...NPM_OPTIONS)
+      // dist/ is built, and other tests use it. The case of git runs "prepare".
+      run(
+        ROOT,
+        'npm',
+        'pack',
+        '--ignore-scripts',
+        '--pack-destination',
+        join(directory, 'packed'),
+        ...NPM_OPTIONS,
+      )
       return join(directory, 'packed', readdirSync(join(directory, 'packed'))[0]!)
     },
   }
 
-  // npm packs a tarball from git, too, after minutes of installing and compiling.
-  it.each(['tarball', ...nightly('git')] as const)(
-    'from %s: the command, a node that the kernel pings, and a program work',
+  it.each(['tarball', 'git'] as const)(
+    'from %s: no package of the tests is fetched; the command, a node that the kernel pings, and a program work',
     way => {
       const project = join(directory, way)
       mkdirSync(project)
@@ -59,25 +93,11 @@ describe.skipIf(reason !== '')(titled('an installed package', reason), () => {
       const own = join(project, 'node_modules/putnext')
       expect(existsSync(join(own, 'build')), 'the binary that a clone has built').toBe(false)
 
-      const lab = join(own, 'docs/examples/labs/inetd.yaml')
-      run(project, 'npx', 'putnext', 'lab', 'up', lab)
-      try {
-        const said = run(
-          project,
-          'npx',
-          'putnext',
-          'lab',
-          'exec',
-          'inetd/n1',
-          '--',
-          'ping',
-          '-c1',
-          '10.77.1.2',
-        )
-        expect(said).toContain('1 received')
-      } finally {
-        run(project, 'npx', 'putnext', 'lab', 'down', 'inetd')
-      }
+      expect(fetched()).toContain(way === 'git' ? 'rolldown' : 'yaml')
+      expect(fetched().filter(name => TEST_PACKAGES.includes(name))).toEqual([])
+
+      // Only npm needs the machine's network.
+      expect(run(project, join(ROOT, 'scripts/project/apart'), 'sh', '-ec', PING)).toContain('1 received')
 
       copyFileSync(join(own, 'docs/examples/programs/two-nodes.mjs'), join(project, 'program.mjs'))
       expect(run(project, process.execPath, 'program.mjs')).toContain('hello, stack (from 10.0.0.1:7')
