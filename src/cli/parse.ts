@@ -223,7 +223,7 @@ function boundsText(spec: OptionSpec, unit: string): string {
   return `from ${spec.min} to ${spec.max}${unit}`
 }
 
-function missing(command: CommandSpec, name: string, summary: string, given: readonly string[]): UsageError {
+function missing(command: Syntax, name: string, summary: string, given: readonly string[]): UsageError {
   // Users of curl write the URL first.
   if (name === 'URL' && given[0]?.includes('://') === true)
     return new UsageError(
