@@ -3,7 +3,7 @@
 //     carries <!--= rpc / flight / stack / calls/s -->638,000<!--/--> calls a second
 //
 // names a kind, a scenario, an arm and a figure, and is followed by the median; with one more arm behind, by the ratio to that arm.
-// A mark alone on its line is followed by whole lines: `limits` (what each run had to show), `commands`, `runs` (when and where),
+// A mark alone on its line is followed by whole lines: `limits` (the missed ones), `machine`, `runs` (their commands and files),
 // `page` (the times of scripts/time-page), the name of a kind (all its tables), or a kind and one of its tables: `modules calls`, and `copies throughput` of the report of bench copies.
 
 import { readdirSync, readFileSync } from 'node:fs'
@@ -20,14 +20,11 @@ import { pageTable } from './page-times.mjs'
  */
 
 export const SAVED = 'docs/benchmarks'
-export const DOCUMENTS = [
-  'README.md',
-  'docs/benchmarks.md',
-  'docs/benchmarks/scenarios.md',
-  'docs/guides/copy-avoidance.md',
-]
+export const DOCUMENTS = ['docs/benchmarks.md', 'docs/guides/copy-avoidance.md']
 
 const MARK = /<!--= (.+?) -->([\s\S]*?)<!--\/-->/g
+/** Runs up to release 0.3.0 label the programs in C so, although Putnext beats them in some figures. */
+const OLD_LABEL = ' (ceiling)'
 /** In the order of the documents. */
 const TITLES = {
   udp: 'UDP',
@@ -48,20 +45,24 @@ const TITLES = {
   copies: 'Copies',
 }
 
-/**
- * Every scenario once: of several runs of it the latest counts.
- * @param {Bench} bench @param {string} folder @returns {Told[]}
- */
-export function savedScenarios(bench, folder = SAVED) {
-  const all = readdirSync(folder)
+/** @param {Bench} bench @param {string} folder @returns {Omit<Told, 'scenario'>[]} oldest first */
+export function savedRuns(bench, folder) {
+  return readdirSync(folder)
     .filter(name => name.endsWith('.json'))
     .map(name => {
       const report = bench.reportIn(JSON.parse(readFileSync(join(folder, name), 'utf8')), name)
       return { file: name, report, run: bench.runOf(report) }
     })
     .sort((a, b) => a.run.machine.startedAt.localeCompare(b.run.machine.startedAt))
+}
+
+/**
+ * Every scenario once: of several runs of it the latest counts.
+ * @param {Bench} bench @param {string} folder @returns {Told[]}
+ */
+export function savedScenarios(bench, folder = SAVED) {
   const latest = new Map(
-    all.flatMap(one =>
+    savedRuns(bench, folder).flatMap(one =>
       one.run.scenarios.map(scenario => [`${one.run.kind}/${scenario.name}`, { ...one, scenario }]),
     ),
   )
@@ -73,7 +74,7 @@ export function savedScenarios(bench, folder = SAVED) {
   )
 }
 
-/** @param {readonly Told[]} saved @param {string} date in ISO 8601 format @returns {string[]} files of the runs that began earlier */
+/** @param {readonly Omit<Told, 'scenario'>[]} saved @param {string} date in ISO 8601 format @returns {string[]} files of the runs that began earlier */
 export function runsBefore(saved, date) {
   const old = saved.filter(({ run }) => Date.parse(run.machine.startedAt) < Date.parse(date))
   return [...new Set(old.map(({ file }) => file))]
@@ -94,7 +95,7 @@ export function filled(bench, saved, text, lacking = refuse) {
     const written = old.startsWith('\n')
       ? `\n${blockOf(bench, saved, name) ?? lacking(name)}\n`
       : (figureOf(bench, saved, name) ?? lacking(name))
-    return `<!--= ${name} -->${written}<!--/-->`
+    return `<!--= ${name} -->${written.replaceAll(OLD_LABEL, '')}<!--/-->`
   })
 }
 
@@ -112,18 +113,10 @@ function figureOf(bench, saved, path) {
 
 /** @param {Bench} bench @param {readonly Told[]} saved @param {string} name @returns {string | null} */
 function blockOf(bench, saved, name) {
-  if (name === 'limits') return bench.markdownTable(limitsTable(bench, saved))
-  if (name === 'runs') return bench.markdownTable(runsTable(saved))
+  if (name === 'limits') return limitsText(bench, saved)
+  if (name === 'machine') return `Measured on ${machineText(saved.map(({ run }) => run))}.`
+  if (name === 'runs') return runsList(saved)
   if (name === 'page') return pageTable(bench)
-  if (name === 'commands')
-    return [
-      '```sh',
-      ...PLAN.map(
-        ({ save, command, extra }) =>
-          `putnext bench ${command} --json > ${save}.json${extra ? '   # extra' : ''}`,
-      ),
-      '```',
-    ].join('\n')
   const [kind, id] = name.split(' ')
   const own = saved.filter(({ run }) => run.kind === kind)
   const { report } = own[0] ?? {}
@@ -139,52 +132,64 @@ function blockOf(bench, saved, name) {
     .join('\n\n')
 }
 
-/** @param {readonly Told[]} saved */
-function runsTable(saved) {
-  const runs = new Map(saved.map(one => [one.file, one]))
-  return {
-    head: ['run', 'began', 'rounds', 'load when it began'],
-    rows: [...runs.values()].map(({ file, run: { machine, rounds } }) => [
-      `[${file}](benchmarks/${file})`,
-      machine.startedAt.slice(0, 10),
-      String(rounds),
-      `${machine.load.toFixed(1)}${machine.busy ? ': busy' : ''}`,
-    ]),
-  }
+/** @param {readonly Run[]} runs @returns {string} each machine that they ran on, once */
+export function machineText(runs) {
+  const texts = runs.map(({ machine: { processors, processor, kernel, node } }) => {
+    const linux = /^\d+\.\d+/.exec(kernel)?.[0] ?? kernel
+    return `${processors} processors (${processor}) with Linux ${linux} and Node.js ${node}`
+  })
+  return [...new Set(texts)].join(', and on ')
 }
 
-/** What each scenario had to show: a missed limit is bold, one that could not be decided has a question mark. @param {Bench} bench @param {readonly Told[]} saved */
-function limitsTable(bench, saved) {
-  const { digits, exact, roundsOf, median, figureName } = bench
-  /** @param {Told} told @param {Requirement} requirement @returns {string[]} */
-  const row = ({ run, scenario }, { name, measured, unit, limit, verdict }) => {
-    const ratio = run.ratios.find(one => one.name === name)
-    const [, arm, figure] = /^\w+: (\w+), (.+)$/.exec(name) ?? []
-    const value = (/** @type {string} */ one, /** @type {string} */ what) =>
-      digits(median(roundsOf(run.figures, scenario.name, one, what) ?? []))
-    const title = scenario.arms.find(one => one.name === ratio?.against)?.title
-    const bound = 'atLeast' in limit ? `≥ ${exact(limit.atLeast)}` : `≤ ${exact(limit.atMost)}`
-    return [
-      ratio === undefined
-        ? `${TITLES[run.kind]} ${arm === undefined ? name : `${scenario.name}, ${arm}: ${figure}`}`
-        : `${TITLES[run.kind]} ${scenario.name === run.kind ? '' : `${scenario.name}, `}${ratio.arm}: ${figureName(ratio.figure)}`,
-      ratio === undefined
-        ? `${digits(measured)} ${arm === undefined ? unit : ''}`.trim()
-        : value(ratio.arm, ratio.figure),
-      ratio === undefined ? '' : `${title}: ${value(ratio.against, ratio.figure)}`,
-      ratio === undefined ? '' : digits(measured),
-      verdict === 'missed' ? `**${bound}**` : verdict === 'unclear' ? `${bound} ?` : bound,
-    ]
-  }
-  const rows = saved.flatMap(told => {
-    const { run, scenario } = told
-    const isFirst = run.scenarios[0] === scenario
-    const own = run.requirements.filter(({ name }) =>
-      run.scenarios.some(one => name.startsWith(`${one.name}: `))
-        ? name.startsWith(`${scenario.name}: `)
-        : isFirst,
-    )
-    return own.map(requirement => row(told, requirement))
+/** The command of each run, as a link to its file. @param {readonly Told[]} saved */
+function runsList(saved) {
+  const runs = new Map(saved.map(({ file, run }) => [file, run]))
+  const lines = [...runs].map(([file, { machine }]) => {
+    const command = PLAN.find(({ save }) => `${save}.json` === file)?.command ?? file
+    return `- [\`${command}\`](benchmarks/${file})${machine.busy ? ', on a busy machine' : ''}`
   })
-  return { head: ['what', 'Putnext', 'compared with', 'ratio', 'limit'], rows }
+  return lines.join('\n')
+}
+
+/** How many limits were held, and a table of the missed ones. @param {Bench} bench @param {readonly Told[]} saved */
+function limitsText(bench, saved) {
+  const all = saved.flatMap(told => requirementsOf(told).map(requirement => ({ told, requirement })))
+  const judged = (/** @type {Requirement['verdict']} */ verdict) =>
+    all.filter(({ requirement }) => requirement.verdict === verdict)
+  const rows = judged('missed').map(({ told, requirement }) => limitRow(bench, told, requirement))
+  const counts = `${judged('held').length} limits are held, ${judged('unclear').length} are undecided`
+  const table = bench.markdownTable({ head: ['what', 'limit', 'ratio'], rows })
+  return `${counts}, and these ${rows.length} are missed:\n\n${table}`
+}
+
+/** Those of a whole run count with its first scenario. @param {Told} told @returns {Requirement[]} */
+function requirementsOf({ run, scenario }) {
+  return run.requirements.filter(({ name }) =>
+    run.scenarios.some(one => name.startsWith(`${one.name}: `))
+      ? name.startsWith(`${scenario.name}: `)
+      : run.scenarios[0] === scenario,
+  )
+}
+
+/**
+ * An absolute figure is left out, since the table of its scenario has it.
+ * @param {Bench} bench @param {Told} told @param {Requirement} requirement @returns {string[]}
+ */
+function limitRow(bench, { run, scenario }, { name, measured, unit, limit }) {
+  const title = TITLES[run.kind]
+  const bound = 'atLeast' in limit ? `≥ ${bench.exact(limit.atLeast)}` : `≤ ${bench.exact(limit.atMost)}`
+  const ratio = run.ratios.find(one => one.name === name)
+  if (ratio === undefined) {
+    const [, arm, figure] = /^\w+: (\w+), (.+)$/.exec(name) ?? []
+    return arm === undefined
+      ? [`${title}: ${name}`, `${bound} ${unit}`, '']
+      : [`${title} ${scenario.name}, ${arm}: ${figure}`, bound, '']
+  }
+  const peer = scenario.arms.find(one => one.name === ratio.against)?.title
+  const where = scenario.name === run.kind ? title : `${title} ${scenario.name},`
+  return [
+    `${where} ${ratio.arm}: ${bench.figureName(ratio.figure)}`,
+    `${bound} × ${peer}`,
+    bench.digits(measured),
+  ]
 }

@@ -76,6 +76,13 @@ export const PLAN = [
   ].map(one => ({ ...one, extra: true, unguarded: true })),
 ]
 
+/** The commands of `scripts/figures --repeat`: the scenarios of the README's table. @type {readonly Measurement[]} */
+export const REPEAT_PLAN = [
+  { save: 'tcp', command: 'tcp bulk --rounds 5 --seconds 0.8', minutes: 1.4 },
+  { save: 'http', command: 'http http1 --rounds 5 --seconds 1', minutes: 0.9, needs: ['wrk'] },
+  { save: 'rpc', command: 'rpc flight blobs --rounds 5 --seconds 0.5', minutes: 1.9, needs: ['libtirpc'] },
+]
+
 /** @param {string} command @returns {string} the same with one round */
 export const inOneRound = command => command.replace(/--rounds \d+/, '--rounds 1')
 

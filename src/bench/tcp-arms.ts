@@ -60,7 +60,7 @@ export function ceilingArm(site: BenchSite, offload: boolean): Arm {
   const place = devicePlace(site, offload ? 'ceiling' : 'plainceiling')
   return {
     name: 'ceiling',
-    title: 'C on a TUN device (ceiling)',
+    title: 'C on a TUN device',
     parts: [tunTcp(site, place, ...(offload ? [] : ['--no-offload']))],
     run: times => bulkLoads(place, FAR, times),
   }
@@ -161,7 +161,7 @@ export function ceilingPairArm(site: BenchSite): Arm {
   )
   return {
     name: 'ceiling',
-    title: 'C to C over two TUN devices (ceiling)',
+    title: 'C to C over two TUN devices',
     parts: [far, near],
     // The peer reports its rate since it connected, and only when it ends. So each round starts the two again.
     run: async ({ seconds, warmupSeconds }, round) => {

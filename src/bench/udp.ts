@@ -159,7 +159,7 @@ function othersOf(site: BenchSite, plan: UdpPlan): Arm[] {
   const address = plan.family === 4 ? FAR : FAR_V6
   const echo = new PeerProcess(far, 'udp-load', ['echo', address, String(PORT), '--seconds=3600'])
   return [
-    onDevice('ceiling', 'C on a TUN device (ceiling)', 0),
+    onDevice('ceiling', 'C on a TUN device', 0),
     onDevice('lingering', 'C that lingers as the node does', LINGER_US),
     echoArm('kernel', 'kernel sockets over veth', near, [echo], plan),
   ]

@@ -1,8 +1,17 @@
 /** The documents have the figures of the saved runs, as scripts/figures writes them. */
-import { readFileSync } from 'node:fs'
-import { describe, expect, it } from 'vitest'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { DOCUMENTS, filled, runsBefore, savedScenarios } from '../../scripts/project/figure-marks.mjs'
-import { PLAN } from '../../scripts/project/figures-plan.mjs'
+import {
+  allRuns,
+  README,
+  REPEATS,
+  secondMachineRatios,
+  withSpeeds,
+} from '../../scripts/project/figure-readme.mjs'
+import { PLAN, REPEAT_PLAN } from '../../scripts/project/figures-plan.mjs'
 import { FIGURES_SINCE } from '../../scripts/project/releases.mjs'
 import * as bench from '../../src/bench/documents.ts'
 
@@ -46,12 +55,10 @@ describe('figures between marks', () => {
     )
     expect(of('rpc', '\n')).toMatch(/\n\| Putnext RPC on its own stack \| 639,000 \(/)
     const limits = of('limits', '\n')
-    expect(limits).toMatch(
-      /\| TCP bulk, node: send Gbit\/s \| 98\.2 \| C on a TUN device \(ceiling\): 139 \| 0\.748 \| \*\*≥ 0\.9\*\* \|/,
-    )
-    expect(limits).toMatch(
-      /UDP node: echoes in a window, datagrams\/s \| 406,000 \| C on a TUN device \(ceiling\): 511,000 \| 0\.785 \| ≥ 0\.6 \|/,
-    )
+    expect(limits).toContain('| TCP bulk, node: send Gbit/s | ≥ 0.9 × C on a TUN device | 0.748 |')
+    // A limit that is held is counted, not listed.
+    expect(limits).toMatch(/^\n[1-9]\d* limits are held, \d+ are undecided, and these [1-9]\d* are missed/)
+    expect(limits).not.toContain('UDP node: echoes in a window')
     // Each requirement once, that of a scenario with its latest run only.
     expect(limits.match(/bulk, node: send/g)).toHaveLength(1)
   })
@@ -63,4 +70,51 @@ describe('figures between marks', () => {
         expect(() => fill(`<!--= ${mark} -->${old}<!--/-->`)).toThrow(`no saved run has ${mark}`)
     },
   )
+})
+
+describe('the speeds of the README', () => {
+  const readme = readFileSync(README, 'utf8')
+  const runs = allRuns(bench)
+  const rowOf = (text: string, title: string): string[] =>
+    text
+      .split('\n')
+      .find(line => line.startsWith(`| ${title} |`))!
+      .split(/ ?\| ?/)
+      .slice(2, -1)
+
+  it('are what scripts/figures --saved writes, without marks', () => {
+    expect(withSpeeds(bench, runs, secondMachineRatios(), readme)).toBe(readme)
+    expect(readme).not.toContain('<!--')
+  })
+
+  it('have a row that reaches below its peer', () => {
+    expect(readme).toMatch(/\| 0\.\d+ to [\d.]+ \|$/m)
+  })
+
+  it('span the rounds of a repeat, and name its machine', () => {
+    const folder = mkdtempSync(join(tmpdir(), 'putnext-figures-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    for (const { save } of REPEAT_PLAN) cpSync(`docs/benchmarks/${save}.json`, join(folder, `${save}.json`))
+    const before = withSpeeds(bench, allRuns(bench, folder), {}, readme)
+    // This run of an old release has a median of 108 Gbit/s.
+    const old = readFileSync('test/released/0.1.0/results/2026-11-21-tcp-bulk-churn.json', 'utf8')
+    mkdirSync(join(folder, REPEATS))
+    writeFileSync(join(folder, REPEATS, 'tcp.json'), old.replace('AMD EPYC', 'Other'))
+    const after = withSpeeds(bench, allRuns(bench, folder), {}, readme)
+    const title = 'TCP with offload, receiving'
+    const [lowest] = rowOf(before, title)[0]!.split(' ')
+    expect(rowOf(after, title)[0]).toMatch(new RegExp(`^${lowest} to 1\\d0 Gbit/s$`))
+    expect(after).toMatch(/^Measured on .*, and on \d+ processors \(Other\).* 1 to 2 runs\.$/m)
+  })
+
+  it('span the ratios of a second machine', () => {
+    const elsewhere = { 'tcp / bulk / node / send Gbit/s / kernel': [0.011, 99] }
+    const text = withSpeeds(bench, runs, elsewhere, readme)
+    expect(rowOf(text, 'TCP with offload, sending')[2]).toBe('0.011 to 99')
+  })
+
+  it('are refused without a run or a table', () => {
+    expect(() => withSpeeds(bench, [], {}, readme)).toThrow('no saved run has tcp / bulk')
+    expect(() => withSpeeds(bench, runs, {}, '# Putnext')).toThrow('no table of speeds')
+  })
 })

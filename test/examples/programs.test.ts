@@ -66,10 +66,8 @@ describe('docs/examples/programs', () => {
   )
 
   it.skipIf(tryShim() === null)(
-    'guard-file.mjs: programs that run at once add a line each; the README shows this program',
+    'guard-file.mjs: programs that run at once add a line each',
     async () => {
-      const program = readFileSync(join(root, 'docs/examples/programs/guard-file.mjs'), 'utf8')
-      expect(readFileSync(join(root, 'README.md'), 'utf8')).toContain(program)
       const folder = mkdtempSync(join(tmpdir(), 'putnext-lease-'))
       const env = { ...process.env, PUTNEXT_STATE_DIR: join(folder, 'state') }
       const file = join(folder, 'store.yaml')

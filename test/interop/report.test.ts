@@ -179,7 +179,7 @@ describe.skipIf(CHROMIUM === null)(title, () => {
     })
   })
 
-  it('takes the picture of the README', async () => {
+  it('takes the picture of the guide to copies', async () => {
     await open(existsSync(COMMITTED) ? read(COMMITTED) : sample)
     await show(WINDOW)
     const png = await figurePicture(page)

@@ -1,0 +1,30 @@
+/** docs/README.md is the one index of the manual. */
+import { readFileSync } from 'node:fs'
+import { posix } from 'node:path'
+import { expect, it } from 'vitest'
+import { namedIn } from '../../scripts/check-docs.mjs'
+import { filesUnder } from '../../scripts/project/source-text.mjs'
+import { ROOT } from './tree.ts'
+
+const INDEX = 'docs/README.md'
+/** The pages of one lesson, attack or fallacy, which the page of their series lists. */
+const IN_A_SERIES = /^docs\/(?:course|guides)\/[^/]+\//
+
+function linksOf(page: string): string[] {
+  const { links } = namedIn(readFileSync(posix.join(ROOT, page), 'utf8'))
+  return links.map(link => posix.join(posix.dirname(page), link.replace(/#.*/, '')))
+}
+
+it('the index lists every page, or the series that lists it', () => {
+  const pages = filesUnder(ROOT, 'docs', /\.md$/).filter(page => page !== INDEX)
+  const listed = linksOf(INDEX).filter(page => pages.includes(page))
+  const inSeries = listed.flatMap(linksOf).filter(page => IN_A_SERIES.test(page))
+  expect(pages.filter(page => !listed.includes(page) && !inSeries.includes(page))).toEqual([])
+  expect(pages.length).toBeGreaterThan(40)
+})
+
+it('the README leads to the index, and has at most 120 lines', () => {
+  expect(linksOf('README.md')).toContain(INDEX)
+  const lines = readFileSync(posix.join(ROOT, 'README.md'), 'utf8').trimEnd().split('\n')
+  expect(lines.length).toBeLessThanOrEqual(120)
+})
