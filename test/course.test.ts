@@ -13,7 +13,6 @@ import { failureOf } from '../src/course/verdict.ts'
 import { PACKAGE_ROOT } from '../src/host/package-path.ts'
 import type { Topology } from '../src/lab/topology.ts'
 import { Timeline } from '../src/timeline/timeline.ts'
-import { nightly } from './support/nightly.ts'
 
 // The course's files import the package as it is installed, so these tests need the compiled one.
 const compiled = existsSync(join(PACKAGE_ROOT, 'dist/cli/main.js'))
@@ -104,59 +103,57 @@ const MISTAKES: readonly (readonly [PartName, string, string, string])[] = [
   ],
   ['elections', 'request.last.term - memory.last.term || ', '', 'a long log of term 1'],
   ['elections', '    memory.votedFor = null', '', 'a new term brings a new vote'],
-  ...nightly<readonly [PartName, string, string, string]>(
-    [
-      'transactions',
-      'numberOf(await debit.get(KEY))',
-      'numberOf((await payer.get(KEY)).value)',
-      'wrote over a deposit at north',
-    ],
-    ['transactions', 'if (balance < amount) return false', '', 'must return false'],
-    ['transactions', 'balance < amount', 'balance <= amount', '70 out of 70'],
-    ['split-brain', 'if (!isFree || !hasAll)', 'if (!isFree)', 'n1 and n2 both write'],
-    ['split-brain', 'term < memory.term || ', '', "Putnext's device false"],
-    ['split-brain', 'term < memory.term || epoch < memory.epoch', 'false', 'n1 woke up and writes too'],
-    ['split-brain', 'epoch > memory.epoch || ', '', 'its epoch is newer'],
-    ['split-brain', ' && memory.holders.includes(candidate)', '', 'vote('],
-    ['farms', '{click}', '{item}', 'put in bread twice'],
-    ['farms', '{click}', '{Math.random()}', 'use the click'],
-    ['mapreduce', '{sum} $', '{sum / count} 1 $', 'a mean of means'],
-    ['mapreduce', '.map(Number)', '', 'which are texts'],
-    [
-      'mapreduce',
-      'const { sum, count } = total(values)',
-      'const all = [...values], count = all.length, { sum } = total(all)',
-      'values that it emits',
-    ],
-    ['conversations', '      decipher.final()', '', 'only the tag shows a change'],
-    ['conversations', 'number++', 'number', 'the next number'],
-    ['conversations', 'isBroken = true', 'number--', 'accept nothing after'],
-    ['certificates', 'issuers[at].ca &&', '', 'her own good certificate'],
-    ['certificates', 'verify(issuers[at].publicKey)', 'checkIssued(issuers[at])', 'Mallory signed it'],
-    ['certificates', 'slice(1), root]', 'slice(1), chain.length > 2 ? chain[2] : root]', 'a root of her own'],
-    ['certificates', 'one.validTo', 'chain[0].validTo', 'the whole chain'],
-    ['certificates', 'checkHost(name) !== undefined', 'subject.includes(name)', 'check the name'],
-    ['signed-modules', 'versions.set(name, version)', '', 'remember the version'],
-    [
-      'signed-modules',
-      'trustedKey, commentSignature))',
-      'trustedKey, commentSignature) && false)',
-      'the comment too',
-    ],
-    [
-      'signed-modules',
-      'trustedKey, codeSignature))',
-      'trustedKey, codeSignature) && false)',
-      'verify its hash',
-    ],
-    ['signed-modules', 'version < (', 'version <= (', "the author's version 10"],
-    ['management', 'state.seen = assignment.id', '', 'without a pause'],
-    ['management', '() => node.sleep(1_000)', 'error => Promise.reject(error)', 'must catch this'],
-    ['management', 'node.sleep(1_000)', 'null', 'without a pause'],
-    ['management', 'state.refused = null', '', 'forget a refusal'],
-    ['management', 'state.refused = error.message', '', 'the reason as refused'],
-    ['management', 'assignment.isBlank && node.hasValues', 'false', 'refuse a blank assignment'],
-  ),
+  [
+    'transactions',
+    'numberOf(await debit.get(KEY))',
+    'numberOf((await payer.get(KEY)).value)',
+    'wrote over a deposit at north',
+  ],
+  ['transactions', 'if (balance < amount) return false', '', 'must return false'],
+  ['transactions', 'balance < amount', 'balance <= amount', '70 out of 70'],
+  ['split-brain', 'if (!isFree || !hasAll)', 'if (!isFree)', 'n1 and n2 both write'],
+  ['split-brain', 'term < memory.term || ', '', "Putnext's device false"],
+  ['split-brain', 'term < memory.term || epoch < memory.epoch', 'false', 'n1 woke up and writes too'],
+  ['split-brain', 'epoch > memory.epoch || ', '', 'its epoch is newer'],
+  ['split-brain', ' && memory.holders.includes(candidate)', '', 'vote('],
+  ['farms', '{click}', '{item}', 'put in bread twice'],
+  ['farms', '{click}', '{Math.random()}', 'use the click'],
+  ['mapreduce', '{sum} $', '{sum / count} 1 $', 'a mean of means'],
+  ['mapreduce', '.map(Number)', '', 'which are texts'],
+  [
+    'mapreduce',
+    'const { sum, count } = total(values)',
+    'const all = [...values], count = all.length, { sum } = total(all)',
+    'values that it emits',
+  ],
+  ['conversations', '      decipher.final()', '', 'only the tag shows a change'],
+  ['conversations', 'number++', 'number', 'the next number'],
+  ['conversations', 'isBroken = true', 'number--', 'accept nothing after'],
+  ['certificates', 'issuers[at].ca &&', '', 'her own good certificate'],
+  ['certificates', 'verify(issuers[at].publicKey)', 'checkIssued(issuers[at])', 'Mallory signed it'],
+  ['certificates', 'slice(1), root]', 'slice(1), chain.length > 2 ? chain[2] : root]', 'a root of her own'],
+  ['certificates', 'one.validTo', 'chain[0].validTo', 'the whole chain'],
+  ['certificates', 'checkHost(name) !== undefined', 'subject.includes(name)', 'check the name'],
+  ['signed-modules', 'versions.set(name, version)', '', 'remember the version'],
+  [
+    'signed-modules',
+    'trustedKey, commentSignature))',
+    'trustedKey, commentSignature) && false)',
+    'the comment too',
+  ],
+  [
+    'signed-modules',
+    'trustedKey, codeSignature))',
+    'trustedKey, codeSignature) && false)',
+    'verify its hash',
+  ],
+  ['signed-modules', 'version < (', 'version <= (', "the author's version 10"],
+  ['management', 'state.seen = assignment.id', '', 'without a pause'],
+  ['management', '() => node.sleep(1_000)', 'error => Promise.reject(error)', 'must catch this'],
+  ['management', 'node.sleep(1_000)', 'null', 'without a pause'],
+  ['management', 'state.refused = null', '', 'forget a refusal'],
+  ['management', 'state.refused = error.message', '', 'the reason as refused'],
+  ['management', 'assignment.isBlank && node.hasValues', 'false', 'refuse a blank assignment'],
 ]
 
 describe.skipIf(!compiled)(`the course${why}`, () => {
@@ -239,22 +236,19 @@ describe.skipIf(!compiled)(`the course${why}`, () => {
     await simulation.end()
   })
 
-  it.each(['rpc', ...nightly(...PARTS.slice(5))] as const)(
-    '%s quotes only words that its labs show',
-    async part => {
-      const shown = await timelineText(part)
-      const quotes = [
-        ...readLesson(part)
-          .steps[2]!.text.join()
-          .matchAll(/"(.*?)"/g),
-      ].map(([, quote]) => quote!)
-      expect(quotes).not.toEqual([])
-      expect(quotes.filter(quote => !shown.includes(quote))).toEqual([])
-    },
-  )
+  it.each(['rpc', ...PARTS.slice(5)] as const)('%s quotes only words that its labs show', async part => {
+    const shown = await timelineText(part)
+    const quotes = [
+      ...readLesson(part)
+        .steps[2]!.text.join()
+        .matchAll(/"(.*?)"/g),
+    ].map(([, quote]) => quote!)
+    expect(quotes).not.toEqual([])
+    expect(quotes.filter(quote => !shown.includes(quote))).toEqual([])
+  })
 
   // These checks use threads, the host's files or TLS. Outside Linux there is no native shim.
-  it.each(nightly('mapreduce', 'conversations', 'certificates', 'signed-modules'))(
+  it.each(['mapreduce', 'conversations', 'certificates', 'signed-modules'] as const)(
     '%s passes on a system other than Linux',
     async part => {
       const pretend = "Object.defineProperty(process,'platform',{value:'darwin'})"

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { readEvent } from '../../src/lab/events.ts'
 import { runCampaign } from '../../src/sim/campaign/run.ts'
-import { seedsOf } from '../support/nightly.ts'
+import { seedsOf } from '../support/run-size.ts'
 import { LAB } from './stores.ts'
 
 it.each(seedsOf(3))(

@@ -1,7 +1,7 @@
 /** Clusters of members under faults, in virtual time: runs with all kinds of faults, and the promises about time by themselves. */
 import { expect, it } from 'vitest'
 import { runDeath, runFlapping, runMembers } from '../cluster/member-faults.ts'
-import { seedsOf } from '../support/nightly.ts'
+import { seedsOf } from '../support/run-size.ts'
 
 const SECONDS = 120
 

@@ -1,6 +1,6 @@
 /** Three nodes that have one store together, and one that has a store alone. */
 import { it } from 'vitest'
-import { seedsOf } from '../support/nightly.ts'
+import { seedsOf } from '../support/run-size.ts'
 import { expectWell } from './stores.ts'
 
 /** The members have found each other by then, so that two of them can mend what the third one lost. */

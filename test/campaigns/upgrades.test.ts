@@ -1,7 +1,7 @@
-/** Upgrades under faults, with whole nodes: a few small runs, and at night a hundred seeds with a hundred nodes. */
+/** Upgrades under faults, with whole nodes: a few small runs, and before a release a hundred seeds with a hundred nodes. */
 import { expect, it } from 'vitest'
 import { runUpgrade } from '../../src/sim/upgrade/run.ts'
-import { nightly } from '../support/nightly.ts'
+import { sized } from '../support/run-size.ts'
 
 type Run = [kind: 'bad' | 'good', seed: number, nodes: number]
 const runs = (kind: Run[0], count: number, nodes: number): Run[] =>
@@ -10,7 +10,8 @@ const runs = (kind: Run[0], count: number, nodes: number): Run[] =>
 it.each([
   ...runs('bad', 2, 7),
   ...runs('good', 1, 7),
-  ...nightly(...runs('bad', 100, 100), ...runs('good', 10, 100)),
+  ...runs('bad', sized(0, 100), 100),
+  ...runs('good', sized(0, 10), 100),
 ])('a %s upgrade: seed %i, %i nodes', { timeout: 300_000 }, async (kind, seed, nodes) => {
   const { problems } = await runUpgrade(kind, seed, { nodes })
   expect(problems, `again: putnext sim run ${kind}-upgrade --seeds ${seed} --nodes ${nodes} -v`).toEqual([])

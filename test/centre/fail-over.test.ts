@@ -3,10 +3,10 @@ import { expect, it } from 'vitest'
 import { measureCentre } from '../../src/bench/centre.ts'
 import type { CentreOverview } from '../../src/service/centre/protocol/overview.ts'
 import { CentreSite } from '../support/centre.ts'
-import { nightly } from '../support/nightly.ts'
+import { sized } from '../support/run-size.ts'
 
 /** The test stops the centre after one in so many packets of a change. */
-const STRIDE = nightly(1)[0] ?? 40
+const STRIDE = sized(40, 1)
 
 it('leaves a change on all nodes or on none, and then it can still be approved', async () => {
   const site = await CentreSite.open({ nodes: 3, centres: 2 })
@@ -60,7 +60,7 @@ it('leaves a change on all nodes or on none, and then it can still be approved',
 
 it('the benchmark brings a change to all nodes', async () => {
   const { signal } = new AbortController()
-  const { rounds } = await measureCentre({ nodes: nightly(130)[0] ?? 24, rounds: 1, signal, onProgress() {} })
+  const { rounds } = await measureCentre({ nodes: sized(24, 130), rounds: 1, signal, onProgress() {} })
   // No node has it before the delay of its link has passed, and the centre has paid for its work.
   expect(rounds[0]!.firstMs).toBeGreaterThan(5)
   expect(rounds[0]!.processorMs).toBeGreaterThan(0)

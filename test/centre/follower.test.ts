@@ -22,9 +22,6 @@ import { freemsg } from '../../src/streams/mblk/alloc.ts'
 import { publicKeyWord } from '../../src/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/trust/signatures/secret-key.ts'
 import { CentreSite, type SiteOptions } from '../support/centre.ts'
-import { nightly } from '../support/nightly.ts'
-
-const atNight = (name: string, test: () => Promise<void>) => nightly(name).map(each => it(each, test))
 
 let site: CentreSite
 const open = async (options?: SiteOptions) => {
@@ -136,7 +133,7 @@ describe('a change of values', () => {
     expect(serviceLog()).toEqual(['start: a1', 'start: b1', 'close: a1', 'start: a2', 'close: b1'])
   })
 
-  atNight('stops and starts each built-in service, and restarts those that use it', async () => {
+  it('stops and starts each built-in service, and restarts those that use it', async () => {
     await open({ own: () => ({ arena: { size: '16MiB' }, cluster: { name: 'c' } }) })
     const { life } = node()
     const streams = () => [...node().runtime.streams].filter(({ name }) => /listen|udp/.test(name)).length
@@ -202,27 +199,24 @@ it("a lab's new links, routes and hosts go below the centre's values, and outlas
   expect(state()).toEqual(expected)
 })
 
-atNight(
-  'goes on reporting and serving during a slow download, and then restarts with the package',
-  async () => {
-    const key = newSigningKey()
-    const centre = { trusted: [publicKeyWord(key)] }
-    await open({ centre, own: () => ({ centre }) })
-    await site.set('n1', { 'links.eth0.modules': [{ impair: { rate: '40kbit' } }] })
-    const files = { 'main.mjs': 'export default { start() {} }', ballast: randomBytes(200_000) }
-    const signed = await makePackage({ kind: 'service', name: 'big', version: '1.0.0', files }, key)
-    await sendPackage((name, request) => site.command(name, request), signed, {})
-    await site.command('config.set', { target: 'n1', values: [['services.own.big', 'package:big']] })
-    await site.world.run(33_000)
-    expect([knownNode().isPresent, knownNode().report.serving, site.status('n1')!.packages]).toEqual([
-      true,
-      true,
-      {},
-    ])
-    await site.until(() => site.status('n1')?.packages['big'] === '1.0.0' && site.isSettled('n1'))
-    expect(logged(/centre.away|centre.refused/)).toEqual([])
-  },
-)
+it('goes on reporting and serving during a slow download, and then restarts with the package', async () => {
+  const key = newSigningKey()
+  const centre = { trusted: [publicKeyWord(key)] }
+  await open({ centre, own: () => ({ centre }) })
+  await site.set('n1', { 'links.eth0.modules': [{ impair: { rate: '40kbit' } }] })
+  const files = { 'main.mjs': 'export default { start() {} }', ballast: randomBytes(200_000) }
+  const signed = await makePackage({ kind: 'service', name: 'big', version: '1.0.0', files }, key)
+  await sendPackage((name, request) => site.command(name, request), signed, {})
+  await site.command('config.set', { target: 'n1', values: [['services.own.big', 'package:big']] })
+  await site.world.run(33_000)
+  expect([knownNode().isPresent, knownNode().report.serving, site.status('n1')!.packages]).toEqual([
+    true,
+    true,
+    {},
+  ])
+  await site.until(() => site.status('n1')?.packages['big'] === '1.0.0' && site.isSettled('n1'))
+  expect(logged(/centre.away|centre.refused/)).toEqual([])
+})
 
 describe('a bad change', () => {
   it('is refused with the reason of a dry run', async () => {
@@ -259,10 +253,8 @@ describe('a bad change', () => {
 
   it.each<[string, NodeFile]>([
     ['a filter that lets the open connection through', { filter: DROP_NEW }],
-    ...nightly<[string, NodeFile]>(
-      ['a route', { routes: [] }],
-      ['an address', { 'links.eth0.addresses': ['10.0.1.3/24'] }],
-    ),
+    ['a route', { routes: [] }],
+    ['an address', { 'links.eth0.addresses': ['10.0.1.3/24'] }],
   ])('is taken back if it cuts the node off: %s', async (_, values) => {
     await open()
     const { life, config } = node()
@@ -274,7 +266,7 @@ describe('a bad change', () => {
     expect([node().life, node().config, site.isSettled('n1')]).toEqual([life, config, true])
   })
 
-  it.each(['config restart', ...nightly('a power loss')])(
+  it.each(['config restart', 'a power loss'])(
     'is taken back if it cuts the node off only after %s',
     async cause => {
       await open()

@@ -8,7 +8,7 @@ import type { Assignment } from '../../src/service/centre/protocol/messages.ts'
 import { VirtualDisk } from '../../src/sim/disk.ts'
 import { VirtualTime } from '../../src/sim/machine.ts'
 import { newSigningKey } from '../../src/trust/signatures/secret-key.ts'
-import { nightly, seedsOf } from '../support/nightly.ts'
+import { seedsOf } from '../support/run-size.ts'
 
 const key = newSigningKey()
 const pack = (version: string, files: Record<string, string>): Promise<SignedPackage> =>
@@ -85,27 +85,23 @@ async function runUntilFault(disk: VirtualDisk, kind: string, at: number): Promi
 }
 
 describe('the images of a node', () => {
-  it.each([
-    ['full', 1],
-    ...nightly(['kill', 1], ['error', 1]),
-    ...seedsOf(4).map(seed => ['power', seed]),
-  ] as [string, number][])(
-    'are whole after the fault "%s" at any operation (seed %i)',
-    async (kind, seed) => {
-      for (let at = 0; ; at++) {
-        const disk = makeDisk(seed * 1_000 + at)
-        const allowed = await runUntilFault(disk, kind, at)
-        if (allowed === null) return expect(at).toBeGreaterThan(100)
-        const images = await open(disk)
-        expect(allowed, `operation ${at}`).toContain(stateOf(images))
-        expect(images.problems).toEqual([])
-        // The next upgrade works, and leaves nothing of the interrupted one.
-        await install(images, 'y', one)
-        await install(images, 'z', two)
-        expect(pathsOf(disk)).toHaveLength(4)
-      }
-    },
-  )
+  it.each([['full', 1], ['kill', 1], ['error', 1], ...seedsOf(4).map(seed => ['power', seed])] as [
+    string,
+    number,
+  ][])('are whole after the fault "%s" at any operation (seed %i)', async (kind, seed) => {
+    for (let at = 0; ; at++) {
+      const disk = makeDisk(seed * 1_000 + at)
+      const allowed = await runUntilFault(disk, kind, at)
+      if (allowed === null) return expect(at).toBeGreaterThan(100)
+      const images = await open(disk)
+      expect(allowed, `operation ${at}`).toContain(stateOf(images))
+      expect(images.problems).toEqual([])
+      // The next upgrade works, and leaves nothing of the interrupted one.
+      await install(images, 'y', one)
+      await install(images, 'z', two)
+      expect(pathsOf(disk)).toHaveLength(4)
+    }
+  })
 
   it('refuse a package on a full disk, and still go back with the reason', async () => {
     const disk = makeDisk()

@@ -12,7 +12,6 @@ import { DiskImages } from '../../src/node/managed/disk-images.ts'
 import { publicKeyWord } from '../../src/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/trust/signatures/secret-key.ts'
 import { answerAt, ask, isRunning, KeptProcess, MAIN, webPackage } from '../support/kept-process.ts'
-import { nightly } from '../support/nightly.ts'
 import { until } from '../support/until.ts'
 
 const why = existsSync(MAIN) && tryShim() !== null ? '' : ' (skipped: dist or the shim is not built)'
@@ -63,7 +62,7 @@ describe.skipIf(why !== '')(`a keeper's child${why}`, () => {
     process.execPath,
     ...[22, 26].map(v => `${PACKAGE_ROOT}build/peers/node_modules/node-${v}/bin/node`),
   ]
-  for (const [at, node] of nightly(...nodes).entries())
+  for (const [at, node] of nodes.entries())
     it.skipIf(!existsSync(node))(
       `is restarted after a kill, and ends in order with its keeper (Node ${at})`,
       async () => {

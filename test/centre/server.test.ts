@@ -13,7 +13,6 @@ import type { StoreClient } from '../../src/store/client/client.ts'
 import { connectStore } from '../../src/store/client/remote.ts'
 import { enableTrust } from '../../src/trust/tls/enable.ts'
 import { routerConfig } from '../store/site.ts'
-import { nightly } from '../support/nightly.ts'
 import { TestAuthority } from '../support/trust.ts'
 
 const [C1, C2, STORE] = ['10.0.1.2', '10.0.2.2', '10.0.3.2']
@@ -219,20 +218,17 @@ describe('without trust', () => {
     expect(await status(C2)).toMatchObject({ nodes: 0 })
   })
 
-  it.each(nightly(300))(
-    'answers the reports that have waited while a change went to %i nodes',
-    async count => {
-      await twoCentres()
-      for (let n = 0; n < count; n++) follow(`n${n}`)
-      await world.run(1_000)
-      const change = { target: 'all', values: [['limits.ttl', 9]] }
-      const { proposal } = await command<{ proposal: string }>(C1, 'config.set', change, 'alice')
-      await command(C1, 'config.approve', { id: proposal }, 'bob')
-      await world.run(100)
-      expect(await status()).toMatchObject({ healthy: count })
-      expect(world.node('c1').counters()['centre']).toMatchObject({ assignments: 2 * count })
-    },
-  )
+  it.each([300])('answers the reports that have waited while a change went to %i nodes', async count => {
+    await twoCentres()
+    for (let n = 0; n < count; n++) follow(`n${n}`)
+    await world.run(1_000)
+    const change = { target: 'all', values: [['limits.ttl', 9]] }
+    const { proposal } = await command<{ proposal: string }>(C1, 'config.set', change, 'alice')
+    await command(C1, 'config.approve', { id: proposal }, 'bob')
+    await world.run(100)
+    expect(await status()).toMatchObject({ healthy: count })
+    expect(world.node('c1').counters()['centre']).toMatchObject({ assignments: 2 * count })
+  })
 
   it('refuses a malformed report and an unknown command', async () => {
     await twoCentres()

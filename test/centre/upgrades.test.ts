@@ -16,7 +16,7 @@ import { publicKeyWord, type SigningKey } from '../../src/trust/signatures/minis
 import { newSigningKey } from '../../src/trust/signatures/secret-key.ts'
 import { CentreSite } from '../support/centre.ts'
 import { marksOf } from '../support/lab/marked-lab.ts'
-import { nightly } from '../support/nightly.ts'
+import { sized } from '../support/run-size.ts'
 
 const key = newSigningKey()
 const STAGES = { watchMs: 2_000, timeoutMs: 30_000 }
@@ -71,7 +71,7 @@ async function openShops(nodes: number, centres = 1) {
 }
 
 describe('upgrades', { timeout: 120_000 }, () => {
-  it.each([11, ...nightly(100)])(
+  it.each([sized(11, 100)])(
     'a bad upgrade that shows in the second stage reaches three of %i nodes, and is taken back',
     async count => {
       const { site, send, ended, allOn, get, restarts } = await openShops(count)
@@ -198,7 +198,7 @@ describe('upgrades', { timeout: 120_000 }, () => {
     await site.end()
   })
 
-  it.each(nightly(2))('replaces a first version that no node could start', async count => {
+  it.each([2])('replaces a first version that no node could start', async count => {
     const { site, command, send, ended } = await openShops(count)
     const till = (version: string, start: string) => {
       const files = { 'till.mjs': `export default { start() { ${start} } }` }

@@ -18,8 +18,8 @@ describe(PAGE, () => {
     expect(sections.map(({ name }) => name).sort()).toEqual(names.sort())
   })
 
-  it.each(sections)('$name', async ({ name, program, output }) => {
-    if (name === 'putnext/ipc' && tryShim() === null) return
+  it.for(sections)('$name', async ({ name, program, output }, { skip }) => {
+    skip(name === 'putnext/ipc' && tryShim() === null, 'no native shim')
     expect(program).toContain(`from '${name}'`)
     // In the package's folder, where its own name leads to what it exports.
     const run = promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], { cwd: ROOT })

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { repeats } from '../support/nightly.ts'
+import { repeats } from '../support/run-size.ts'
 import { HostileTcpNode } from './tcp-node.ts'
 
 const MIB = 1024 * 1024

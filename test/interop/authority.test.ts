@@ -13,7 +13,6 @@ import { findTexts } from '../../src/service/naming/dns/resolver.ts'
 import { writeAuthority } from '../../src/trust/certificates/authority-files.ts'
 import { identityOf, parseCertificates } from '../../src/trust/certificates/certificate.ts'
 import { freePort } from '../support/free-port.ts'
-import { nightly } from '../support/nightly.ts'
 import { TestAuthority } from '../support/trust.ts'
 import { until } from '../support/until.ts'
 
@@ -89,7 +88,7 @@ describe.skipIf(lacks !== '')(titled('services.authority', lacks), { timeout: 18
     expect((await run(verify)).text).toContain('certificate revoked')
   })
 
-  it.each(nightly('dns-01'))('certbot gets a wildcard by %s', async () => {
+  it('certbot gets a wildcard by dns-01', async () => {
     // The hook hands the text to this test, and waits until a name server has it.
     const hook =
       'echo $CERTBOT_VALIDATION > new && mv new text && timeout 60 sh -c "until test -e served; do sleep 0.1; done"'

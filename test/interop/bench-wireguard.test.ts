@@ -3,16 +3,9 @@ import { expect, it } from 'vitest'
 import { run } from '../../src/bench/wireguard.ts'
 import { findProgram } from '../../src/host/privilege.ts'
 import { missing, titled } from '../../src/host/testing/requirements.ts'
-import { nightly } from '../support/nightly.ts'
 
 const tools = ['wireguard-go', 'wg'].filter(name => findProgram([name]) === null).map(name => `no ${name}`)
-const reason = [
-  nightly(true).length === 0 ? 'only at night' : '',
-  missing('shim', 'namespaces', 'tun'),
-  ...tools,
-]
-  .filter(Boolean)
-  .join(', ')
+const reason = [missing('shim', 'namespaces', 'tun'), ...tools].filter(Boolean).join(', ')
 
 it.skipIf(reason !== '')(
   titled('bench wireguard measures both directions of both arms', reason),

@@ -11,7 +11,6 @@ import type { Shim } from '../../src/host/shim.ts'
 import { shim as loaded, missing, titled } from '../../src/host/testing/requirements.ts'
 import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config.ts'
 import { Node } from '../../src/node/node.ts'
-import { nightly } from '../support/nightly.ts'
 import { until } from '../support/until.ts'
 
 const absent = ['udhcpc', 'dnsmasq', 'tftp', 'curl', 'tshark', 'tcpdump'].filter(
@@ -108,49 +107,46 @@ describe.skipIf(reason !== '')(titled('the boot service and other programs', rea
     await until(() => dnsmasq.text.includes('IP range'))
   }
 
-  it.each(nightly('tshark'))(
-    'udhcpc gets a lease and its boot file; %s finds the messages well-formed',
-    async () => {
-      await start({
-        dhcp: {
-          subnet: '10.77.1.0/24',
-          pool: '10.77.1.100-10.77.1.110',
-          router: '10.77.1.1',
-          dns: HEAD,
-          domain: 'lab',
-        },
-      })
-      // Offer, acknowledgment, and TFTP's confirmation of the options, with the request for it.
-      const capture = launch(
-        `tcpdump -i br0 -Z root --immediate-mode -c 4 -w boot.pcap udp and ( src ${HEAD} or dst port 69 )`,
-      )
-      await until(() => capture.text.includes('listening'))
-      expect((await inside(FIRMWARE)).split('\n')).toEqual(
-        expect.arrayContaining([
-          ...[
-            'ip=10.77.1.100',
-            'mask=24',
-            'router=10.77.1.1',
-            `dns=${HEAD}`,
-            'domain=lab',
-            'lease=43200',
-            'hostname=pc1',
-          ],
-          ...[
-            `siaddr=${HEAD}`,
-            'boot_file=ipxe.efi',
-            `opt231=${Buffer.from(`http://${HEAD}:6980`).toString('hex')}`,
-          ],
-        ]),
-      )
-      await inside(`curl -sS -o got tftp://${HEAD}/kernel`)
-      await capture.ended
-      const shown = await inside('tshark -r boot.pcap -T fields -e _ws.col.Info -e _ws.expert.message')
-      expect(shown).toMatch(
-        /DHCP Offer.*\t\nDHCP ACK.*\t\nRead Request.*\nOption Acknowledgement.*tsize=300000.*\t\n/,
-      )
-    },
-  )
+  it('udhcpc gets a lease and its boot file; tshark finds the messages well-formed', async () => {
+    await start({
+      dhcp: {
+        subnet: '10.77.1.0/24',
+        pool: '10.77.1.100-10.77.1.110',
+        router: '10.77.1.1',
+        dns: HEAD,
+        domain: 'lab',
+      },
+    })
+    // Offer, acknowledgment, and TFTP's confirmation of the options, with the request for it.
+    const capture = launch(
+      `tcpdump -i br0 -Z root --immediate-mode -c 4 -w boot.pcap udp and ( src ${HEAD} or dst port 69 )`,
+    )
+    await until(() => capture.text.includes('listening'))
+    expect((await inside(FIRMWARE)).split('\n')).toEqual(
+      expect.arrayContaining([
+        ...[
+          'ip=10.77.1.100',
+          'mask=24',
+          'router=10.77.1.1',
+          `dns=${HEAD}`,
+          'domain=lab',
+          'lease=43200',
+          'hostname=pc1',
+        ],
+        ...[
+          `siaddr=${HEAD}`,
+          'boot_file=ipxe.efi',
+          `opt231=${Buffer.from(`http://${HEAD}:6980`).toString('hex')}`,
+        ],
+      ]),
+    )
+    await inside(`curl -sS -o got tftp://${HEAD}/kernel`)
+    await capture.ended
+    const shown = await inside('tshark -r boot.pcap -T fields -e _ws.col.Info -e _ws.expert.message')
+    expect(shown).toMatch(
+      /DHCP Offer.*\t\nDHCP ACK.*\t\nRead Request.*\nOption Acknowledgement.*tsize=300000.*\t\n/,
+    )
+  })
 
   it('beside dnsmasq, the address comes from there, and the proxy names the boot file', async () => {
     await start({})

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { type DrawnPacket, drawFragments, drawPackets, drawRules } from '../support/inet/filter/drawn.ts'
 import { FilteringRouter, ROUTER_ADDRESSES } from '../support/inet/filter/router.ts'
-import { seedsOf } from '../support/nightly.ts'
+import { seedsOf } from '../support/run-size.ts'
 
 const PACKETS = 500
 const EXAMPLES = '/usr/share/doc/nftables/examples'

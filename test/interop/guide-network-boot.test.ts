@@ -1,6 +1,6 @@
-/** The commands of docs/guides/network-boot.md, at night. machine-boot.test.ts boots a process on every run. */
+/** The commands of docs/guides/network-boot.md. Its machine boots only before a release. */
 import { missing } from '../../src/host/testing/requirements.ts'
-import { KERNEL_ROOT, MACHINE_MS, noMachine, notAtNight } from '../support/machine.ts'
+import { KERNEL_ROOT, MACHINE_MS, noMachine } from '../support/machine.ts'
 import { testPage } from './guide-shell.ts'
 
 process.env['kernel'] = KERNEL_ROOT
@@ -8,8 +8,7 @@ process.env['kernel'] = KERNEL_ROOT
 testPage({
   path: 'docs/guides/network-boot.md',
   sections: ['A process', 'A machine'],
-  lacks: section =>
-    section === 'A machine' ? noMachine() : notAtNight() || missing('shim', 'namespaces', 'ip'),
+  lacks: section => (section === 'A machine' ? noMachine() : missing('shim', 'namespaces', 'ip')),
   lab: 'netboot',
   data: [],
   ...(noMachine() === '' ? { commandMs: MACHINE_MS } : {}),

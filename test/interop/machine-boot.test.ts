@@ -11,7 +11,6 @@ import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config.ts'
 import { Node } from '../../src/node/node.ts'
 import { runLine } from '../support/cli/run-line.ts'
 import { KERNEL_ROOT, MACHINE_MS, noIpxe, noMachine, noProgram } from '../support/machine.ts'
-import { nightly } from '../support/nightly.ts'
 import { until } from '../support/until.ts'
 import { GuideShell, readerEnvironment } from './guide-shell.ts'
 
@@ -119,7 +118,7 @@ it.skipIf(noDevices !== '')(
 
 const noDnsmasq = noIpxe() || noProgram('dnsmasq') || noProgram('radvd')
 
-for (const role of ['server', ...nightly('proxy')])
+for (const role of ['server', 'proxy'])
   it.skipIf(noDnsmasq !== '')(
     titled(`iPXE gets script, kernel and initrd from a DHCP ${role}`, noDnsmasq),
     async () => {

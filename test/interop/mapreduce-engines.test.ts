@@ -17,7 +17,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { titled } from '../../src/host/testing/requirements.ts'
 import { partitionOf } from '../../src/service/mapreduce/keys.ts'
 import { ROOT } from '../project/tree.ts'
-import { nightly } from '../support/nightly.ts'
 import { Slurm, withoutSlurm } from '../support/slurm.ts'
 import { until } from '../support/until.ts'
 import { MAIN, readerEnvironment } from './guide-shell.ts'
@@ -173,15 +172,9 @@ describe.skipIf(!existsSync(MAIN))('a word count on other engines', () => {
     const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`
     it.each([
       ['with --combine', `--map ${quoted(words)} --reduce ${quoted(sums)} --combine`, true],
-      ...nightly<[string, string, boolean]>(
-        ['with --combiner', `--map ${quoted(words)} --reduce ${quoted(sums)} --combiner sum`, true],
-        [
-          'a module and a program as combiner',
-          `--map ${LINES} --reduce sum --combiner ${quoted(sums)}`,
-          true,
-        ],
-        ['lines as they are', '--map cat', false],
-      ),
+      ['with --combiner', `--map ${quoted(words)} --reduce ${quoted(sums)} --combiner sum`, true],
+      ['a module and a program as combiner', `--map ${LINES} --reduce sum --combiner ${quoted(sums)}`, true],
+      ['lines as they are', '--map cat', false],
     ])(
       'gives what our nodes give, to the byte: %s',
       (name, steps, isCount) => {

@@ -7,11 +7,9 @@ import { expect, it, onTestFinished } from 'vitest'
 import { findProgram } from '../../src/host/privilege.ts'
 import { missing, titled } from '../../src/host/testing/requirements.ts'
 import { confText, peerSection, privateKeyOf } from '../support/driver/wireguard.ts'
-import { nightly } from '../support/nightly.ts'
 import { GuideShell, MAIN, readerEnvironment } from './guide-shell.ts'
 
 const reason = [
-  nightly(true).length === 0 ? 'only at night' : '',
   missing('shim', 'namespaces', 'tun', 'ip'),
   existsSync(MAIN) ? '' : 'dist is not built',
   ...['curl', 'wg', 'wireguard-go'].map(name => (findProgram([name]) === null ? `no ${name}` : '')),

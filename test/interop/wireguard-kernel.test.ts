@@ -1,4 +1,4 @@
-/** WireGuard links against the Linux kernel's own, in QEMU, at night. `scripts/install-peers --nightly` installs both. */
+/** WireGuard links against the Linux kernel's own, in QEMU, before a release. `scripts/install-peers --release` installs both. */
 import { execFile, execFileSync } from 'node:child_process'
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -12,7 +12,7 @@ import { missing, titled } from '../../src/host/testing/requirements.ts'
 import { checkNodeConfig } from '../../src/node/config.ts'
 import { Node } from '../../src/node/node.ts'
 import { confText, peerSection, privateKeyOf } from '../support/driver/wireguard.ts'
-import { nightly } from '../support/nightly.ts'
+import { releaseOnly } from '../support/run-size.ts'
 
 const LIMIT_MS = 600_000
 const PSK = `PresharedKey = ${privateKeyOf(7)}`
@@ -23,7 +23,7 @@ const tools = ['qemu-system-x86_64', 'busybox', 'cpio', 'modprobe', 'wg'].filter
   name => findProgram([name]) === null,
 )
 const reason = [
-  nightly(true).length === 0 ? 'only at night' : '',
+  releaseOnly(),
   missing('shim', 'namespaces', 'tun', 'ip'),
   ...tools.map(name => `no ${name}`),
   kernel === undefined || process.arch !== 'x64' ? `no kernel for x64 in ${boot}` : '',

@@ -13,7 +13,7 @@ import { isAlive } from '../../src/lab/marks.ts'
 import { pruneLabs } from '../../src/lab/prune.ts'
 import { RunningLab } from '../../src/lab/running-lab.ts'
 import { isHealthy, labStatus } from '../../src/lab/status.ts'
-import { repeats } from '../support/nightly.ts'
+import { repeats } from '../support/run-size.ts'
 import { hostState, temporaryState } from './host-state.ts'
 
 const CHILD = fileURLToPath(new URL('crash-child.mjs', import.meta.url))
@@ -23,7 +23,7 @@ const stackReason = reason || missing('tun')
 
 /** More entries than any lab of this test writes. */
 const ENTRIES_MAX = 100
-/** A nightly run kills the command behind every entry, any other run behind every fourth. */
+/** A release check kills the command behind every entry, any other run behind every fourth. */
 const STRIDE = 4 / repeats(4)
 const SEED = 20_261
 const RANDOM_KILLS = repeats(12)

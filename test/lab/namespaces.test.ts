@@ -25,7 +25,7 @@ import type { Topology } from '../../src/lab/topology.ts'
 import { bringUp } from '../../src/lab/up.ts'
 import { connectInside } from '../support/connect-inside.ts'
 import { freePort } from '../support/free-port.ts'
-import { repeats } from '../support/nightly.ts'
+import { repeats } from '../support/run-size.ts'
 import { until } from '../support/until.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 

@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest'
 import * as core from '../../src/lecture/election/election.ts'
 import { type Exploration, explore } from '../../src/sim/checkers/explore.ts'
 import { allOf, type SiteSet, setOf, siteCount, sitesOf } from '../../src/store/commit/sites.ts'
-import { nightly } from '../support/nightly.ts'
 import { type ElectionLimits, ElectionRuns, type Mistake, undecided } from './election-model.ts'
 
 /** Looks at every state, and from each lets every majority go on alone. */
@@ -32,7 +31,7 @@ describe('lecture/election: every run', () => {
   it.each([
     [2, { rounds: 3, crashes: allOf(3) }],
     [3, { rounds: 1, crashes: allOf(3) }],
-    ...nightly<[number, { rounds: number; crashes: number }]>([3, { rounds: 2, crashes: 0 }]),
+    [3, { rounds: 2, crashes: 0 }],
     [3, ALONE],
     [3, { rounds: 4, crashes: 0, isAlone: true }],
   ])('%i members never have two winners, and every connected majority can elect one: %j', (count, limits) => {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { restartMember } from '../../src/lecture/election/election.ts'
 import type { RuleName } from '../../src/lecture/election/rules.ts'
-import { repeats } from '../support/nightly.ts'
+import { repeats } from '../support/run-size.ts'
 import type { Mistake } from './election-model.ts'
 import { ElectionNetwork, type RunResult } from './election-network.ts'
 

@@ -12,7 +12,7 @@ import type { PlacedEvent } from '../../src/timeline/answers.ts'
 import type { MarkEntry, PacketEntry } from '../../src/timeline/entries.ts'
 import { Timeline } from '../../src/timeline/timeline.ts'
 import { outlineOf } from '../../src/view/outline.ts'
-import { seedsOf } from '../support/nightly.ts'
+import { seedsOf } from '../support/run-size.ts'
 
 const TROUBLE = 'loss=10% duplicate=10% delay=30ms jitter=25ms reorder=20%'
 const labOf = (seed: number): string => `

@@ -21,7 +21,7 @@ import { removeJob, submitJob, watchJob } from '../../src/service/mapreduce/subm
 import { type JobSteps, runMap, runReduce, stepsOf } from '../../src/service/mapreduce/task.ts'
 import { Simulation } from '../../src/sim/lab.ts'
 import { prefixEnd } from '../../src/store/protocol/bytes.ts'
-import { seedsOf } from '../support/nightly.ts'
+import { seedsOf } from '../support/run-size.ts'
 import { FaultyFolder, FaultyPlace } from './faulty-place.ts'
 
 const NODES = ['n1', 'n2', 'n3', 'n4']

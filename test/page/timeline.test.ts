@@ -5,7 +5,6 @@ import { BEFORE_WATCH, type Mark } from '../../src/base/mark.ts'
 import type { LabControls, Shown } from '../../src/service/view/shown.ts'
 import type { MarkEntry, PacketEntry, TimelineEntry } from '../../src/timeline/entries.ts'
 import { Timeline } from '../../src/timeline/timeline.ts'
-import { nightly } from '../support/nightly.ts'
 import { expectAccessible, expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
 
 const HOSTILE = '<img src=x onerror=document.title=1>'
@@ -93,11 +92,6 @@ async function press(page: Page, selector: string): Promise<void> {
   await (await page.waitForSelector(selector))!.click()
 }
 
-/** A test that takes too much processor time for every run. */
-function atNight(name: string, run: () => Promise<void>): void {
-  for (const one of nightly(name)) it(one, run)
-}
-
 describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () => {
   let browser: Browser
   beforeAll(async () => void (browser = await startBrowser()), 180_000)
@@ -137,7 +131,7 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
     await expectAccessible(page)
   })
 
-  atNight('steps, scrubs and plays from the keyboard, with the clock following', async () => {
+  it('steps, scrubs and plays from the keyboard, with the clock following', async () => {
     const page = await visit(browser, shownOf(ELECTION))
     await (await page.waitForSelector('[name="key"]'))!.focus()
     await page.waitForSelector('.event')
@@ -195,7 +189,7 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
     expect(await page.$eval('.offer .question', one => one.textContent)).toBe('Why did n2 become the leader?')
   })
 
-  atNight('offers the latest leader also after hundreds of vain requests for votes', async () => {
+  it('offers the latest leader also after hundreds of vain requests for votes', async () => {
     const requests = Array.from({ length: 250 }, (_, at) => mark(4_000 + at, 1, 'election', 'asks for votes'))
     const page = await visit(browser, shownOf([...ELECTION, ...requests]))
     await eventually(page, '.offer .question').toEqual(['Why did n2 become the leader?'])
@@ -230,45 +224,42 @@ describe.skipIf(findBrowser('chrome') === null)('page/timeline in Chromium', () 
     await eventually(page, '.arrows .shaft:not(.chosen)', 'd').toEqual([expect.stringMatching(/^M[^M]+$/)])
   })
 
-  atNight(
-    'follows a live lab, holds still under the pointer, and scrolls through the whole history',
-    async () => {
-      const abilities: LabControls['abilities'] = () => ({ actions: [], canPlumb: false, pace: null })
-      const shown = { ...shownOf(jobs(0, 300), 50), controls: { abilities } as LabControls }
-      const page = await visit(browser, shown)
-      await seen(page, 'job 299')
-      await eventually(page, '.timeline .head b').toEqual(['n50'])
-      shown.timeline.add(jobs(300, 30))
-      const place = await seen(page, 'job 329')
+  it('follows a live lab, holds still under the pointer, and scrolls through the whole history', async () => {
+    const abilities: LabControls['abilities'] = () => ({ actions: [], canPlumb: false, pace: null })
+    const shown = { ...shownOf(jobs(0, 300), 50), controls: { abilities } as LabControls }
+    const page = await visit(browser, shown)
+    await seen(page, 'job 299')
+    await eventually(page, '.timeline .head b').toEqual(['n50'])
+    shown.timeline.add(jobs(300, 30))
+    const place = await seen(page, 'job 329')
 
-      await page.mouse.move(place.x, place.y)
-      await page.waitForSelector('.legend.held')
-      for (const first of [330, 340]) {
-        shown.timeline.add(jobs(first, 10))
-        await eventually(page, '.clock').toEqual([`0.${first + 9} s`])
+    await page.mouse.move(place.x, place.y)
+    await page.waitForSelector('.legend.held')
+    for (const first of [330, 340]) {
+      shown.timeline.add(jobs(first, 10))
+      await eventually(page, '.clock').toEqual([`0.${first + 9} s`])
+    }
+    await page.mouse.click(place.x, place.y)
+    await eventually(page, SELECTED).toEqual(['job 329'])
+    expect(await seen(page, 'job 329')).toEqual(place)
+
+    for (const [deltaY, text] of [
+      [-5_000, 'job 0'],
+      [5_000, 'job 349'],
+    ] as const) {
+      const turnWheel = async (): Promise<boolean> => {
+        await page.mouse.wheel({ deltaY })
+        return (await page.$(`.event[title="${text}"]`)) !== null
       }
-      await page.mouse.click(place.x, place.y)
-      await eventually(page, SELECTED).toEqual(['job 329'])
-      expect(await seen(page, 'job 329')).toEqual(place)
+      await expect.poll(turnWheel, { timeout: 60_000 }).toBe(true)
+    }
+    await press(page, '#live')
+    shown.timeline.add(jobs(350, 30))
+    await seen(page, 'job 379')
 
-      for (const [deltaY, text] of [
-        [-5_000, 'job 0'],
-        [5_000, 'job 349'],
-      ] as const) {
-        const turnWheel = async (): Promise<boolean> => {
-          await page.mouse.wheel({ deltaY })
-          return (await page.$(`.event[title="${text}"]`)) !== null
-        }
-        await expect.poll(turnWheel, { timeout: 60_000 }).toBe(true)
-      }
-      await press(page, '#live')
-      shown.timeline.add(jobs(350, 30))
-      await seen(page, 'job 379')
-
-      shown.timeline.add(Array.from({ length: 20 }, (_, at) => mark(400, at + 1, 'job', `job of n${at + 1}`)))
-      await eventually(page, '.timeline .head b').toHaveLength(21)
-      await press(page, '.event[title="job of n7"]')
-      await eventually(page, '.caption.chosen').toEqual([expect.stringMatching(/0\.400 +n7 job of n7$/)])
-    },
-  )
+    shown.timeline.add(Array.from({ length: 20 }, (_, at) => mark(400, at + 1, 'job', `job of n${at + 1}`)))
+    await eventually(page, '.timeline .head b').toHaveLength(21)
+    await press(page, '.event[title="job of n7"]')
+    await eventually(page, '.caption.chosen').toEqual([expect.stringMatching(/0\.400 +n7 job of n7$/)])
+  })
 })

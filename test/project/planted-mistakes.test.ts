@@ -1,4 +1,4 @@
-/** The planted mistakes are pieces of source text, and their campaigns run only nightly. An edit must not lose one unnoticed. */
+/** The planted mistakes are pieces of source text, and only a release check runs the campaigns of all. An edit must not lose one unnoticed. */
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { MISTAKES as OF_MEMBERS } from '../campaigns/member-mistakes.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { repeats } from '../support/nightly.ts'
+import { repeats } from '../support/run-size.ts'
 import { heapBytes, MIB } from './heap.ts'
 import { HostileClientRun } from './hostile-client.ts'
 import { HostileServerRun } from './hostile-server.ts'

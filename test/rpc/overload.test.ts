@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { seedsOf } from '../support/nightly.ts'
+import { seedsOf } from '../support/run-size.ts'
 import { MIB } from './heap.ts'
 import { type OverloadOptions, type OverloadResult, overload, type PhaseResult } from './overload.ts'
 

@@ -14,7 +14,6 @@ import { makeWhole } from '../../src/store/journal/files.ts'
 import { trustOf } from '../../src/transport/trust.ts'
 import { certifiedKeyOf } from '../../src/trust/certificates/issue.ts'
 import { dhcpReply, dhcpRequest, pxe, tftpAck, tftpRequest } from '../support/boot.ts'
-import { nightly } from '../support/nightly.ts'
 import { TestAuthority } from '../support/trust.ts'
 
 const MAC = '02:00:00:00:00:02'
@@ -160,7 +159,7 @@ describe('boot: TFTP', () => {
     expect(counters()).toMatchObject({ 'tftp-given-up': 1, 'tftp-repeats': 5 })
   })
 
-  it.each(nightly('65,535'))('counts on from 0 after block %s, and ends with an empty block', async () => {
+  it('counts on from 0 after block 65,535, and ends with an empty block', async () => {
     await startPair()
     using talk = talker(5_000)
     await talk(tftpRequest(1, 'kernel', 'octet', 'blksize', 8, 'windowsize', 64), 69)

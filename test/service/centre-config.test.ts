@@ -9,7 +9,6 @@ import { World } from '../../src/sim/world.ts'
 import { StoreClient } from '../../src/store/client/client.ts'
 import { StoreV1Client } from '../../src/store/protocol/store-types.ts'
 import { place, routerConfig, storeConfig } from '../store/site.ts'
-import { nightly } from '../support/nightly.ts'
 
 let world: World
 let store: StoreClient
@@ -217,7 +216,7 @@ describe('history', () => {
     expect(valuesOf('n1')).toEqual({ limits: { icmpErrorsPerSecond: 5 } })
   })
 
-  it.each(nightly(14))('is bounded in bytes, after %i large changes', async rounds => {
+  it.each([14])('is bounded in bytes, after %i large changes', async rounds => {
     const text = (round: number) => ({ module: 'x.mjs', text: String(round % 10).repeat(700_000) })
     addNode('n1')
     for (let round = 1; round <= rounds; round++) await set('n1', { 'services.own.x': text(round) })

@@ -13,7 +13,7 @@ import type { ServiceModule } from '../../src/service/moving/service.ts'
 import { Simulation } from '../../src/sim/lab.ts'
 import type { StoreClient } from '../../src/store/client/client.ts'
 import { connectStore } from '../../src/store/client/remote.ts'
-import { seedsOf } from '../support/nightly.ts'
+import { seedsOf } from '../support/run-size.ts'
 
 const NODES = ['a', 'b', 'c'] as const
 type Name = (typeof NODES)[number]

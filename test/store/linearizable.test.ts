@@ -6,7 +6,7 @@ import { findNoOrder, REGISTER } from '../../src/sim/checkers/linearizable.ts'
 import { Recorder } from '../../src/sim/checkers/recorder.ts'
 import { World } from '../../src/sim/world.ts'
 import { connectStore } from '../../src/store/client/remote.ts'
-import { seedsOf } from '../support/nightly.ts'
+import { seedsOf } from '../support/run-size.ts'
 import { routerConfig, storeConfig, text } from './site.ts'
 
 const CLIENTS = 4

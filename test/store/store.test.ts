@@ -6,7 +6,7 @@ import type { StoreClient } from '../../src/store/client/client.ts'
 import { Journal } from '../../src/store/journal/journal.ts'
 import { openStore } from '../../src/store/server/open.ts'
 import { Scrubber } from '../../src/store/server/scrubber.ts'
-import { seedsOf } from '../support/nightly.ts'
+import { seedsOf } from '../support/run-size.ts'
 import { Site } from './site.ts'
 
 const text = (value: Uint8Array | null | undefined): string | null =>

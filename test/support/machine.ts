@@ -1,9 +1,9 @@
-/** Debian's kernel for virtual machines, which `scripts/install-peers --nightly` unpacks. */
+/** Debian's kernel for virtual machines, which `scripts/install-peers --release` unpacks. */
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { findProgram } from '../../src/host/privilege.ts'
 import { missing } from '../../src/host/testing/requirements.ts'
-import { nightly } from './nightly.ts'
+import { releaseOnly } from './run-size.ts'
 
 export const KERNEL_ROOT =
   process.env['PUTNEXT_KERNEL'] ?? fileURLToPath(new URL('../../build/peers/kernel', import.meta.url))
@@ -11,8 +11,6 @@ export const KERNEL_ROOT =
 export const MACHINE_MS = 900_000
 
 export const noProgram = (name: string): string => (findProgram([name]) === null ? `no ${name}` : '')
-
-export const notAtNight = (): string => (nightly(true).length === 0 ? 'only at night' : '')
 
 /** The reason why iPXE cannot run here; '' if it can. */
 export const noIpxe = (): string =>
@@ -22,7 +20,7 @@ export const noIpxe = (): string =>
 
 /** The reason why a whole machine cannot boot here; '' if it can. */
 export const noMachine = (): string =>
-  notAtNight() ||
+  releaseOnly() ||
   noIpxe() ||
   noProgram('busybox') ||
   (existsSync(KERNEL_ROOT) && process.arch === 'x64' ? '' : `no kernel for x64 in ${KERNEL_ROOT}`)

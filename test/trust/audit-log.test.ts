@@ -7,7 +7,7 @@ import { AuditSigner } from '../../src/trust/audit/signing.ts'
 import { parseCertificate } from '../../src/trust/certificates/certificate.ts'
 import { makeRevocationList, parseRevocationList } from '../../src/trust/certificates/revocation-list.ts'
 import { AuditCluster, AuditMachine } from '../support/audit-log.ts'
-import { seedsOf } from '../support/nightly.ts'
+import { seedsOf } from '../support/run-size.ts'
 import { TestAuthority } from '../support/trust.ts'
 
 const cluster = new AuditCluster()

@@ -19,7 +19,6 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { runLine, type Said } from '../../../test/support/cli/run-line.ts'
 import { Typist } from '../../../test/support/cli/typist.ts'
 import { freePort } from '../../../test/support/free-port.ts'
-import { nightly } from '../../../test/support/nightly.ts'
 import { TestAuthority } from '../../../test/support/trust.ts'
 import { until } from '../../../test/support/until.ts'
 import { statFields } from '../../host/processes.ts'
@@ -199,7 +198,7 @@ describe.skipIf(tryShim()?.terminalRaw === undefined)('with the native shim', ()
     expect(await later.exitCode).toBe(42)
   })
 
-  it.skipIf(!nightly(true)[0] || !has('asciinema'))('asciinema plays a transcript', async () => {
+  it.skipIf(!has('asciinema'))('asciinema plays a transcript', async () => {
     const folder = at('audit', 'consoles')
     const known = readdirSync(folder).map(name => name.replace('.open', ''))
     await as('alice', 'console n1 -t -- echo größe')
@@ -217,7 +216,7 @@ describe.skipIf(tryShim()?.terminalRaw === undefined)('with the native shim', ()
     expect(entries(CRASHED)).toMatchObject([{ detail: { incomplete: true, bytes: 4, sha256 } }])
   })
 
-  it.runIf(nightly(true)[0])('a viewer that stops reading holds up nobody', async () => {
+  it('a viewer that stops reading holds up nobody', async () => {
     const first = await joins('alice', 'n1 shell:flood')
     const slow = await joins('bob', 'n1 shell:flood --watch')
     slow.screen.pause()

@@ -6,7 +6,6 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest'
 import { runLine } from '../../../test/support/cli/run-line.ts'
 import { freePort } from '../../../test/support/free-port.ts'
-import { nightly } from '../../../test/support/nightly.ts'
 import { until } from '../../../test/support/until.ts'
 import { HostRandom } from '../../base/host-random.ts'
 import { readAuthority } from '../../trust/certificates/authority-files.ts'
@@ -64,7 +63,7 @@ async function start(line: string, question: string, answer: RegExp): Promise<vo
   await Promise.race([failed, until(isUp, question, 100_000)])
 }
 
-it.runIf(nightly(true)[0])('the centre finds a console by name, and runs only its own commands', async () => {
+it('the centre finds a console by name, and runs only its own commands', async () => {
   const [port, own] = [await freePort(), await freePort()]
   const write = (name: string, file: object): void =>
     writeFileSync(at(`${name}.yaml`), JSON.stringify({ version: 1, name, arena: { size: '8MiB' }, ...file }))
@@ -90,36 +89,33 @@ it.runIf(nightly(true)[0])('the centre finds a console by name, and runs only it
   })
 })
 
-it.runIf(nightly(true)[0])(
-  "in a lab, the way leads through the centre's node, and a dead node can be switched",
-  async () => {
-    const lab = {
-      ...{ version: 1, name: 'hall', mode: 'inproc', centre: 'c1', links: ['c1 -- web1', 'c1 -- web2'] },
-      trust: { allow: { console: ['person:alice'] } },
-      nodes: {
-        c1: { services: { store: { directory: 'data' }, centre: true } },
-        web1: { services: { console: true } },
-        web2: { labels: { rack: 'r2' }, power: socket('lab') },
-      },
-    }
-    writeFileSync(at('hall.yaml'), JSON.stringify(lab))
-    await start(`lab up ${at('hall.yaml')}`, 'centre nodes', /web1.*web2/s)
+it("in a lab, the way leads through the centre's node, and a dead node can be switched", async () => {
+  const lab = {
+    ...{ version: 1, name: 'hall', mode: 'inproc', centre: 'c1', links: ['c1 -- web1', 'c1 -- web2'] },
+    trust: { allow: { console: ['person:alice'] } },
+    nodes: {
+      c1: { services: { store: { directory: 'data' }, centre: true } },
+      web1: { services: { console: true } },
+      web2: { labels: { rack: 'r2' }, power: socket('lab') },
+    },
+  }
+  writeFileSync(at('hall.yaml'), JSON.stringify(lab))
+  await start(`lab up ${at('hall.yaml')}`, 'centre nodes', /web1.*web2/s)
 
-    expect((await run('console web1 log --centre c1')).stderr).toContain('does not admit the node c1')
-    mkdirSync(at('me'))
-    const { authority, roots } = readAuthority(at('run/hall/trust'))
-    const alice = { kind: 'person', name: 'alice', groups: ['root'], names: [] } as const
-    const { key, chain } = certifiedKeyOf(
-      issueKey(authority, alice, { nowMs: Date.now(), random: new HostRandom() }),
-    )
-    writeFileSync(at('me/ticket.pem'), key + chain, { mode: 0o600 })
-    writeFileSync(at('me/root.crt'), certificatesPem(roots))
-    expect((await run('console web1 log --centre c1')).stdout).toContain('node.started: web1')
-    expect((await run('console web1 plumbing --node c1')).stdout).toContain('└─ wire')
-    expect((await run('console web2 log --centre c1')).stderr).toContain('web2 has no console')
+  expect((await run('console web1 log --centre c1')).stderr).toContain('does not admit the node c1')
+  mkdirSync(at('me'))
+  const { authority, roots } = readAuthority(at('run/hall/trust'))
+  const alice = { kind: 'person', name: 'alice', groups: ['root'], names: [] } as const
+  const { key, chain } = certifiedKeyOf(
+    issueKey(authority, alice, { nowMs: Date.now(), random: new HostRandom() }),
+  )
+  writeFileSync(at('me/ticket.pem'), key + chain, { mode: 0o600 })
+  writeFileSync(at('me/root.crt'), certificatesPem(roots))
+  expect((await run('console web1 log --centre c1')).stdout).toContain('node.started: web1')
+  expect((await run('console web1 plumbing --node c1')).stdout).toContain('└─ wire')
+  expect((await run('console web2 log --centre c1')).stderr).toContain('web2 has no console')
 
-    expect((await run('lab fault kill hall/web2')).code).toBe(0)
-    expect((await run('node power hall/web2 off')).code).toBe(0)
-    expect(read('lab')).toBe('web2/r2 is off\n')
-  },
-)
+  expect((await run('lab fault kill hall/web2')).code).toBe(0)
+  expect((await run('node power hall/web2 off')).code).toBe(0)
+  expect(read('lab')).toBe('web2/r2 is off\n')
+})

@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { runLine } from '../../../test/support/cli/run-line.ts'
-import { nightly } from '../../../test/support/nightly.ts'
 import { until } from '../../../test/support/until.ts'
 import { PACKAGE_ROOT } from '../../host/package-path.ts'
 import { checkNodeConfig } from '../../node/config.ts'
@@ -81,12 +80,10 @@ describe('cli/module: keys and signatures', () => {
       write('locked.pub', formatPublicKey(key))
       expect(tool('minisign -G -W -s theirs.key -p theirs.pub').status).toBe(0)
       // Keys with the full cost of a password take seconds.
-      for (const _ of nightly(1)) {
-        expect(tool('minisign -G -s slow.key -p slow.pub', 'secret\nsecret\n').status).toBe(0)
-        expect((await run('module keygen --key @own.key', { stdin: 'secret\n' })).code).toBe(0)
-      }
+      expect(tool('minisign -G -s slow.key -p slow.pub', 'secret\nsecret\n').status).toBe(0)
+      expect((await run('module keygen --key @own.key', { stdin: 'secret\n' })).code).toBe(0)
       write('file.txt', 'text')
-      for (const name of ['minisign', 'locked', 'theirs', ...nightly('slow', 'own')])
+      for (const name of ['minisign', 'locked', 'theirs', 'slow', 'own'])
         for (const [ours, theirs] of [
           ['', ''],
           [' --legacy', ' -l'],

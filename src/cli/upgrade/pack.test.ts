@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { runLine } from '../../../test/support/cli/run-line.ts'
-import { nightly } from '../../../test/support/nightly.ts'
 import { PACKAGE_ROOT } from '../../host/package-path.ts'
 import { readArchive } from '../../service/centre/package/archive.ts'
 import { readRelease } from '../../service/centre/package/release.ts'
@@ -82,26 +81,21 @@ describe.skipIf(why !== '')(`upgrade pack${why}`, () => {
     if (lacksMinisign === '') expect(tool('minisign', '-V -p a.pub -m me-web-1.0.0.tgz').status).toBe(0)
   })
 
-  for (const _ of nightly(1)) {
-    it('packs a single file with its imports', async () => {
-      expect(pack('web/web.mjs --version 2').status).toBe(0)
-      expect(await read('web-2.tgz')).toMatchObject({ name: 'web', version: '2', files: FILES })
-    })
+  it('packs a single file with its imports', async () => {
+    expect(pack('web/web.mjs --version 2').status).toBe(0)
+    expect(await read('web-2.tgz')).toMatchObject({ name: 'web', version: '2', files: FILES })
+  })
 
-    it('packs a module only if it keeps the rules', async () => {
-      expect(tool(process.execPath, `${MAIN} module new hop`).status).toBe(0)
-      expect(pack('hop/hop.mjs --version 1').status).toBe(0)
-      expect((await read('hop-1.tgz')).kind).toBe('module')
-      const side = '{ put() {} }'
-      write({
-        'sink.mjs': `export const sink = { name: 'sink', hiwat: 2, lowat: 1, open: () => ({}), close() {}, read: ${side}, write: ${side} }`,
-      })
-      expect([pack('sink.mjs --version 1').status, existsSync(join(folder, 'sink-1.tgz'))]).toEqual([
-        3,
-        false,
-      ])
+  it('packs a module only if it keeps the rules', async () => {
+    expect(tool(process.execPath, `${MAIN} module new hop`).status).toBe(0)
+    expect(pack('hop/hop.mjs --version 1').status).toBe(0)
+    expect((await read('hop-1.tgz')).kind).toBe('module')
+    const side = '{ put() {} }'
+    write({
+      'sink.mjs': `export const sink = { name: 'sink', hiwat: 2, lowat: 1, open: () => ({}), close() {}, read: ${side}, write: ${side} }`,
     })
-  }
+    expect([pack('sink.mjs --version 1').status, existsSync(join(folder, 'sink-1.tgz'))]).toEqual([3, false])
+  })
 
   it.each([
     ['gone', 'there is no file or folder'],
@@ -117,19 +111,18 @@ describe.skipIf(why !== '')(`upgrade pack${why}`, () => {
   })
 })
 
-for (const _ of nightly(1))
-  it.skipIf(lacksMinisign !== '')(
-    `an archive of npm, signed by minisign, is a package${lacksMinisign}`,
-    async () => {
-      const long = `${'folder/'.repeat(20)}part.js`
-      write({
-        'plain/package.json': { name: 'plain', version: '3.0.0' },
-        'plain/index.js': '',
-        [`plain/${long}`]: '',
-      })
-      expect(tool('npm', 'pack ./plain --offline --ignore-scripts').status).toBe(0)
-      expect(tool('minisign', '-S -s a.key -m plain-3.0.0.tgz').status).toBe(0)
-      const files = [long, 'index.js', 'package.json']
-      expect(await read('plain-3.0.0.tgz')).toMatchObject({ kind: 'service', version: '3.0.0', files })
-    },
-  )
+it.skipIf(lacksMinisign !== '')(
+  `an archive of npm, signed by minisign, is a package${lacksMinisign}`,
+  async () => {
+    const long = `${'folder/'.repeat(20)}part.js`
+    write({
+      'plain/package.json': { name: 'plain', version: '3.0.0' },
+      'plain/index.js': '',
+      [`plain/${long}`]: '',
+    })
+    expect(tool('npm', 'pack ./plain --offline --ignore-scripts').status).toBe(0)
+    expect(tool('minisign', '-S -s a.key -m plain-3.0.0.tgz').status).toBe(0)
+    const files = [long, 'index.js', 'package.json']
+    expect(await read('plain-3.0.0.tgz')).toMatchObject({ kind: 'service', version: '3.0.0', files })
+  },
+)

@@ -1,7 +1,7 @@
 /** Two cores and a bad link: whatever it does, all bytes arrive once and in order, and both ends come to their end. */
 import { describe, expect, it } from 'vitest'
 import { type LinkOptions, Pair, Receiver, Sender } from '../../../test/support/inet/tcp/pair.ts'
-import { seedsOf } from '../../../test/support/nightly.ts'
+import { seedsOf } from '../../../test/support/run-size.ts'
 import { CLOSED } from '../../transport/states.ts'
 import { shutdown } from './close/close.ts'
 

@@ -9,7 +9,6 @@ import {
   Sender,
 } from '../../../test/support/inet/tcp/pair.ts'
 import { HERE, PORT } from '../../../test/support/inet/tcp/tcp-test.ts'
-import { nightly } from '../../../test/support/nightly.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings } from '../../transport/settings.ts'
 import { acceptNext } from './open/listen.ts'
 import { connect } from './open/open.ts'
@@ -70,7 +69,14 @@ describe('tcp/transfer: goodput at a round trip of 20 ms', () => {
     expect([full.retransmitted, full.timeouts]).toEqual([full.lost, 0])
   })
 
-  it.each([[0.001, 1], [0.01, 1], [0.03, 1], ...nightly<[number, number]>([0.001, 2], [0.01, 2], [0.03, 2])])(
+  it.each([
+    [0.001, 1],
+    [0.01, 1],
+    [0.03, 1],
+    [0.001, 2],
+    [0.01, 2],
+    [0.03, 2],
+  ])(
     'loses %d of the packets at random (seed %i): Reno’s share, nothing sent again in vain, no timeout',
     (loss, seed) => {
       const { megabits, lost, retransmitted, timeouts } = transfer(seed, { ...LINK, loss }, 30)

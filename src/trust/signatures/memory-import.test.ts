@@ -4,15 +4,11 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { nightly } from '../../../test/support/nightly.ts'
 import { PACKAGE_ROOT } from '../../host/package-path.ts'
 
 const NODES = [
   ['this Node', process.execPath],
-  ...[26, ...nightly(22, 24)].map(v => [
-    `Node ${v}`,
-    `${PACKAGE_ROOT}build/peers/node_modules/node-${v}/bin/node`,
-  ]),
+  ...[26, 22, 24].map(v => [`Node ${v}`, `${PACKAGE_ROOT}build/peers/node_modules/node-${v}/bin/node`]),
 ] as [string, string][]
 const WAYS = [
   'static',

@@ -2,7 +2,6 @@
 import { describe, expect, it } from 'vitest'
 import { type Exploration, explore } from '../../../src/sim/checkers/explore.ts'
 import { allOf, type SiteSet, siteCount, sitesOf } from '../../../src/store/commit/sites.ts'
-import { nightly } from '../../support/nightly.ts'
 import { type E3pcLimits, E3pcRuns, type Mistake, undecided } from './e3pc-model.ts'
 import { type Faults, isStuck, threePhaseModel } from './three-phase-model.ts'
 
@@ -66,7 +65,7 @@ describe('store/commit: E3PC', () => {
     [YES, { rounds: 4 }],
     [[true, true, false], { rounds: 5 }],
     [[...YES, true], { rounds: 2 }],
-    ...nightly<[boolean[], { rounds: number }]>([[...YES, true, true], { rounds: 1 }]),
+    [[...YES, true, true], { rounds: 1 }],
   ])('all agree, and every connected majority can decide: votes %j, %j', (votes, limits) => {
     expect(runs(votes, limits)).toMatchObject({ isComplete: true, problem: null })
   })

@@ -12,7 +12,7 @@ import {
   type Share,
   transactTogether,
 } from '../../../src/store/commit/together.ts'
-import { seedsOf } from '../../support/nightly.ts'
+import { seedsOf } from '../../support/run-size.ts'
 import { routerConfig, storeConfig, text } from '../site.ts'
 
 const ACCOUNTS = 4

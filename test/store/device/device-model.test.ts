@@ -4,7 +4,7 @@ import { Prng } from '../../../src/base/prng.ts'
 import { type Exploration, explore } from '../../../src/sim/checkers/explore.ts'
 import { type DeviceReading, decide } from '../../../src/store/device/rule.ts'
 import { type DeviceState, type Question, QuestionKind } from '../../../src/store/device/witness-types.ts'
-import { nightly, repeats } from '../../support/nightly.ts'
+import { repeats } from '../../support/run-size.ts'
 import { type Bounds, DeviceRuns, type Mistake } from './device-model.ts'
 import { bit, commonOf, type DeviceWorld, has, memberOf, setName, sizeOf } from './device-world.ts'
 
@@ -48,7 +48,7 @@ describe('store/device: a Raft that has one', () => {
   it.each([
     { members: 2, terms: 3, entries: 2 },
     { members: 2, terms: 2, entries: 3 },
-    ...nightly({ members: 2, terms: 2, entries: 3, losses: 1 }),
+    { members: 2, terms: 2, entries: 3, losses: 1 },
   ])(
     'one leader a term, who has all acknowledged entries; half goes on if it has them: %j',
     { timeout: 120_000 },

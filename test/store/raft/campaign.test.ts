@@ -1,17 +1,19 @@
 /** Groups of one to seven members under drawn faults: elections, logs, reads and changes of members keep what Raft promises, and recover. */
 import { describe, expect, it } from 'vitest'
-import { repeats } from '../../support/nightly.ts'
+import { seedsOf } from '../../support/run-size.ts'
 import { runCampaign } from './campaign.ts'
 
-const SEEDS = repeats(2_400)
-/** So that one that fails says at once which part it is. */
-const PARTS = 6
+const SEEDS = seedsOf(2_400, 100)
+/** Seeds in one case, so that a case that fails says at once which part it is. */
+const PART = 100
 
 describe('raft', () => {
-  it.each(Array.from({ length: PARTS }, (_, part) => part * (SEEDS / PARTS)))(
-    `keeps its promises in ${SEEDS / PARTS} campaigns from seed %i on`,
+  it.each(SEEDS.filter((_, at) => at % PART === 0))(
+    `keeps its promises in up to ${PART} campaigns from seed %i on`,
     first => {
-      const outcomes = Array.from({ length: SEEDS / PARTS }, (_, at) => runCampaign(first + at))
+      const outcomes = SEEDS.filter(seed => seed >= first && seed < first + PART).map(seed =>
+        runCampaign(seed),
+      )
       expect(outcomes.flatMap(({ problem }) => problem ?? [])).toEqual([])
       // Faults must not keep clients from everything.
       const sum = (of: 'reads' | 'writes' | 'terms'): number =>

@@ -1,22 +1,22 @@
 /** Groups of two and four voters with a quorum device. */
 import { describe, expect, it } from 'vitest'
 import { NOTHING } from '../../../src/store/device/rule.ts'
-import { repeats } from '../../support/nightly.ts'
+import { seedsOf } from '../../support/run-size.ts'
 import { withMistake } from '../../support/sim/mistaken.ts'
 import { runCampaign } from './campaign.ts'
 import { DEVICE } from './device.ts'
 import { DeviceGroup } from './device-group.ts'
 
-const SEEDS = repeats(1_200)
+const SEEDS = seedsOf(1_200, 100)
 
 describe('raft with a quorum device', () => {
-  it(`keeps its promises in ${SEEDS} campaigns`, { timeout: 120_000 }, () => {
-    const outcomes = Array.from({ length: SEEDS }, (_, seed) => runCampaign(seed, { hasDevice: true }))
+  it(`keeps its promises in ${SEEDS.length} campaigns`, { timeout: 120_000 }, () => {
+    const outcomes = SEEDS.map(seed => runCampaign(seed, { hasDevice: true }))
     expect(outcomes.flatMap(({ problem }) => problem ?? [])).toEqual([])
     const sum = (of: 'reads' | 'writes' | 'helped'): number =>
       outcomes.reduce((count, outcome) => count + outcome[of], 0)
-    expect(Math.min(sum('reads'), sum('writes')) / SEEDS).toBeGreaterThan(20)
-    expect(sum('helped') / SEEDS).toBeGreaterThan(1.5)
+    expect(Math.min(sum('reads'), sum('writes')) / SEEDS.length).toBeGreaterThan(20)
+    expect(sum('helped') / SEEDS.length).toBeGreaterThan(1.5)
   })
 
   it('does not need it as long as all are there: one word when it begins, and none if it fails', () => {

@@ -1,6 +1,5 @@
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
-import { nightly } from '../../../../test/support/nightly.ts'
 import { StackError } from '../../../base/errors.ts'
 import { Prng } from '../../../base/prng.ts'
 import { newSigningKey } from '../../../trust/signatures/secret-key.ts'
@@ -60,11 +59,10 @@ describe('a package', () => {
     expect(() => contentsOf(entries)).toThrow(message)
   })
 
-  for (const _ of nightly(1))
-    it('is refused if it unpacks to more than 256 MiB', async () => {
-      const bomb = Buffer.concat(Array<Buffer>(257).fill(gzipSync(Buffer.alloc(1024 * 1024))))
-      await expect(readArchive(bomb)).rejects.toThrow('more than 256 MiB')
-    })
+  it('is refused if it unpacks to more than 256 MiB', async () => {
+    const bomb = Buffer.concat(Array<Buffer>(257).fill(gzipSync(Buffer.alloc(1024 * 1024))))
+    await expect(readArchive(bomb)).rejects.toThrow('more than 256 MiB')
+  })
 
   it('is read or refused, whatever happened to its tar file', async () => {
     const random = new Prng(1)

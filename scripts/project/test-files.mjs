@@ -1,0 +1,26 @@
+// Which test files run how. `scripts/test --all` runs every file; these lists only say where and in which order.
+
+/** Files with a process of their own: V8 optimizes best for long campaigns there, and some measure its heap or count its steps. */
+export const CAMPAIGNS = [
+  'src/sim/{soak,script,share}/*.test.ts',
+  'src/inet/tcp/transfer.test.ts',
+  'src/inet/{ip/reassembly-limits,tcp/hostile,tcp/receive/reassembly,tcp/recover/sack}.test.ts',
+  'test/{campaigns,conformance,hostile}/*.test.ts',
+  'test/rpc/{at-most-once,hostile,overload}.test.ts',
+  'test/store/raft/*.test.ts',
+]
+
+/** Files that talk to the kernel or to other people's programs. Each gets a network of its own. */
+export const INTEROP = ['test/{interop,page,lab}/**/*.test.ts']
+
+/** tshark does not find every record where segments were sent again, as a busy machine makes both ends do. */
+export const CAPTURES = ['test/interop/{rpc,tcp}/capture.test.ts']
+
+/** It needs the package registry, which a network of its own does not reach. */
+export const INSTALL = ['test/interop/install.test.ts']
+
+/** Files that boot Linux in QEMU and do nothing else, so that only `--release` runs any of their cases. */
+export const BOOTS = ['test/interop/wireguard-kernel.test.ts']
+
+/** Files that plain `scripts/test` leaves to `--all`, because each needs more than a few seconds of a processor. */
+export const LONG = ['test/{campaigns,store/raft}/*mistakes.test.ts']
