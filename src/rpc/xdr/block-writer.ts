@@ -4,10 +4,14 @@ import { allocb, dupb, esballoc, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, SUPER_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
 import { copyBytes } from '../../streams/mblk/copy.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { blockCount } from '../../streams/mblk/message.ts'
 import { M_DATA } from '../../streams/mblk/types.ts'
 import { type OpaqueSource, XdrOpaque } from './opaque.ts'
 
-/** Lent memory and views smaller than this, in bytes, are copied: that is cheaper than a separate block. */
+/**
+ * Lent memory and views smaller than this, in bytes, are copied: that is cheaper than a separate block.
+ * So are the short pieces of a view whose pieces are smaller than this on average.
+ */
 export const LINK_BYTES = 1_024
 
 export abstract class BlockWriter {
@@ -101,8 +105,11 @@ export abstract class BlockWriter {
   }
 
   private putView(value: XdrOpaque): void {
-    for (let bp = value.message; bp !== null; bp = bp.cont) {
-      if (bp.wptr - bp.rptr < LINK_BYTES) {
+    const { message } = value
+    // Timing decides where the network cuts a value, so a few short pieces must not turn into copies.
+    const isFinelyCut = message !== null && value.length < LINK_BYTES * blockCount(message)
+    for (let bp = message; bp !== null; bp = bp.cont) {
+      if (isFinelyCut && bp.wptr - bp.rptr < LINK_BYTES) {
         this.copyIn(bp.dblk.bytes, bp.rptr, bp.wptr)
         continue
       }

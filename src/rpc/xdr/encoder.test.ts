@@ -11,7 +11,9 @@ import {
 import { patterned, toHex } from '../../../test/support/xdr/values.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { Arena } from '../../streams/mblk/arena.ts'
-import { blockCount } from '../../streams/mblk/message.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { blockCount, linkb } from '../../streams/mblk/message.ts'
+import { messageFrom } from '../../streams/mblk/pullup.ts'
 import { flat } from '../../streams/testing/messages.ts'
 import {
   encodeMessage,
@@ -216,6 +218,28 @@ describe('rpc/xdr/encoder: blocks', () => {
     )
     expect(released).toBe(2)
     xdr.abort()
+  })
+
+  it.each([
+    { sizes: [662, 65_000, 65_000], copied: 0 },
+    { sizes: [65_000, 1, 65_000, 662], copied: 0 },
+    { sizes: [2_000, 10, 10, 10], copied: 30 },
+    { sizes: [500, 500], copied: 1_000 },
+  ])('copies $copied bytes of a view that the network cut into $sizes', ({ sizes, copied }) => {
+    const data = patterned(sizes.reduce((sum, size) => sum + size))
+    const blocks: Mblk[] = []
+    for (let at = 0; at < data.length; at += sizes[blocks.length - 1]!)
+      blocks.push(messageFrom(arena, data, at, at + sizes[blocks.length]!, 'stack')!)
+    for (const block of blocks.slice(1)) linkb(blocks[0]!, block)
+    using view = XdrOpaque.fromMessage(blocks[0]!, data.length)
+    const before = arena.copies.edge.bytes
+    xdr.start()
+    xdr.putOpaque('', view)
+    const mp = xdr.finish()
+    const [counted, sent] = [arena.copies.edge.bytes - before, flat(mp).subarray(4, 4 + data.length)]
+    freemsg(mp)
+    expect(counted).toBe(copied)
+    expect(Buffer.compare(sent, data)).toBe(0)
   })
 
   it('copies a Uint8Array of any size at once, counted at the edge', () => {
