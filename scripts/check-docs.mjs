@@ -1,10 +1,12 @@
 // Checks that what the documents name is there: scripts and files, links between documents, and the putnext
-// commands of fenced examples. Needs dist/ for the commands. Usage: node scripts/check-docs.mjs
+// commands of fenced examples; and that CI runs the tests that they rest on.
+// Needs dist/ for the commands. Usage: node scripts/check-docs.mjs
 
 import { spawnSync } from 'node:child_process'
 import { accessSync, constants, existsSync } from 'node:fs'
 import { posix } from 'node:path'
 import { filesUnder, isMain, readSource, report } from './project/source-text.mjs'
+import { judgeClaims } from './project/test-claims.mjs'
 
 const NEEDED = [
   'README.md',
@@ -124,6 +126,7 @@ if (isMain(import.meta.url)) {
   const problems = [
     ...NEEDED.filter(path => !existsSync(path)).map(path => `missing: ${path}`),
     ...named.flatMap(one => judgeFiles(one.document, one)),
+    ...documents.flatMap(document => judgeClaims(document, readSource('.', document))),
     ...judgeCommands(commands),
   ]
   report('docs', problems, `${documents.length} documents, ${commands.length} commands`)

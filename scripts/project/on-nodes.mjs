@@ -5,16 +5,19 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { sumOf } from './test-verdict.mjs'
 
 const VERSIONS = [22, 24, 26]
 /** Versions that run the tests of the sockets. All other stages run on the oldest that is supported. */
-const WITH_TESTS = process.env['PUTNEXT_NIGHTLY'] === '1' ? VERSIONS : VERSIONS.slice(-1)
+const WITH_TESTS = process.env['PUTNEXT_TEST_SIZE'] === 'release' ? VERSIONS : VERSIONS.slice(-1)
 const TESTS = ['src/socket', 'src/kernel', ...(WITH_TESTS === VERSIONS ? ['src/trust/tls'] : [])]
 const VITEST = ['node_modules/vitest/vitest.mjs', 'run', '--project=unit']
 const REPORTERS = ['--reporter=default', '--reporter=./scripts/project/vitest-counts.mjs']
 const LAB = ['dist/cli/main.js', 'lab', 'up', '--mode', 'sim', 'docs/examples/labs/storm.yaml']
 
 /** @typedef {import('./vitest-counts.mjs').Counts} Counts */
+
+const NONE = sumOf([])
 
 /** @param {string} node @returns {string} what a simulated lab did, as one line with the hash of its packets */
 function simulate(node) {
@@ -27,20 +30,18 @@ function simulate(node) {
 function compareTrace(node, expected) {
   const trace = simulate(node)
   console.log(`${node} ${LAB.join(' ')}\n  ${trace}`)
-  if (trace === expected && !trace.startsWith('failed')) return { passed: 1, failures: [], skipped: [] }
+  if (trace === expected && !trace.startsWith('failed')) return { ...NONE, passed: 1 }
   const name = `${LAB.at(-1)} gives "${trace}", and on Node ${process.versions.node} "${expected}"`
-  return { passed: 0, failures: [{ name, again: `${node} ${LAB.join(' ')}` }], skipped: [] }
+  return { ...NONE, failures: [{ name, again: `${node} ${LAB.join(' ')}` }] }
 }
 
 /** @param {string} node @param {string} path of the counts @returns {Counts} */
 function runTests(node, path) {
   rmSync(path, { force: true })
-  const env = { ...process.env, PUTNEXT_TEST_COUNTS: path }
+  const env = { ...process.env, PUTNEXT_TEST_COUNTS: path, PUTNEXT_TEST_DONE: '[]' }
   const { status } = spawnSync(node, [...VITEST, ...REPORTERS, ...TESTS], { stdio: 'inherit', env })
   /** @type {Counts} */
-  const counts = existsSync(path)
-    ? JSON.parse(readFileSync(path, 'utf8'))
-    : { passed: 0, failures: [], skipped: [] }
+  const counts = existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : sumOf([])
   if (status !== 0 && counts.failures.length === 0)
     counts.failures.push({
       name: `vitest ended with ${status}`,
@@ -58,16 +59,10 @@ const all = VERSIONS.flatMap(version => {
       ...(WITH_TESTS.includes(version) ? [runTests(node, resolve(`build/test/node-${version}.json`))] : []),
     ]
   const name = `the tests of the sockets and a simulated lab on Node ${version}`
-  return [
-    { passed: 0, failures: [], skipped: [{ name, reason: 'scripts/install-peers could not bring it' }] },
-  ]
+  return [{ ...NONE, skipped: [{ name, reason: 'scripts/install-peers brings it' }] }]
 })
-/** @type {Counts} */
-const counts = {
-  passed: all.reduce((sum, one) => sum + one.passed, 0),
-  failures: all.flatMap(one => one.failures),
-  skipped: all.flatMap(one => one.skipped),
-}
+// The files are timed and counted where they run on this Node.
+const counts = { ...sumOf(all), files: [] }
 if (process.env['PUTNEXT_TEST_COUNTS'])
   writeFileSync(process.env['PUTNEXT_TEST_COUNTS'], JSON.stringify(counts, null, 2))
 if (counts.failures.length > 0) process.exitCode = 1

@@ -1,154 +1,104 @@
-// The stages of scripts/test. Several run at once, and start in this order: what others need and what fails often, then by
-// the time that they take, longest first.
+// The stages of scripts/test. Several run at once, and start in this order: the longest first, then what fails often.
 
 /**
+ * @typedef {'short' | 'all' | 'release'} Size plain scripts/test, --all, or --release
+ *
  * @typedef {object} Stage
  * @property {string} name what scripts/test NAME runs
  * @property {string} title
  * @property {readonly string[]} command
- * @property {readonly string[]} [after] stages that must have ended, beside setup
- * @property {boolean} [slow] left out by --quick
- * @property {boolean} [nightly] runs only with --nightly, or when it is named
- * @property {number} [minutes] after which it fails, if it needs longer than other stages may take
- * @property {boolean} [counts] a vitest run, whose tests are counted
+ * @property {Size} from the smallest run that has it
+ * @property {boolean} [isAlone] it runs after all others, with the machine to itself
+ * @property {boolean} [counts] it has tests, which are counted
  */
 
-const node = process.execPath
-const IS_NIGHTLY = process.argv.includes('--nightly')
+/** @type {readonly Size[]} */
+export const SIZES = ['short', 'all', 'release']
 
-/** @param {string} program @param {readonly string[]} args */
-const npx = (program, ...args) => ['npx', '--no-install', program, ...args]
+const node = process.execPath
 
 /** @param {string} project */
-const vitest = project =>
-  npx(
-    'vitest',
-    'run',
-    `--project=${project}`,
-    '--reporter=default',
-    '--reporter=./scripts/project/vitest-counts.mjs',
-  )
+const vitest = project => [
+  ...['npx', '--no-install', 'vitest', 'run', `--project=${project}`],
+  ...['--reporter=default', '--reporter=./scripts/project/vitest-counts.mjs'],
+]
 
-/** @type {readonly Stage[]} */
-const TESTS = [
-  { name: 'setup', title: 'dependencies, native shim, TypeScript', command: ['scripts/setup'] },
-  {
-    name: 'peers',
-    title: 'tools that the tests talk to',
-    command: ['scripts/install-peers', ...(IS_NIGHTLY ? ['--nightly'] : [])],
-    slow: true,
-  },
-  { name: 'lint', title: 'format and lint', command: npx('biome', 'check', '--error-on-warnings', '.') },
-  { name: 'types', title: 'type check', command: ['npm', 'run', '--silent', 'check'] },
-  {
-    name: 'layers',
-    title: 'folders import what their floor allows, files never in a circle',
-    command: [node, 'scripts/check-layers.mjs'],
-  },
-  {
-    name: 'purity',
-    title: 'cores touch no clock, timer or chance',
-    command: [node, 'scripts/check-purity.mjs'],
-  },
-  { name: 'size', title: 'files stay readable', command: [node, 'scripts/check-size.mjs'] },
-  { name: 'words', title: 'comments name their subject', command: [node, 'scripts/check-words.mjs'] },
-  { name: 'package', title: 'contents of the package', command: [node, 'scripts/check-package.mjs'] },
-  { name: 'docs', title: 'what the documents name is there', command: [node, 'scripts/check-docs.mjs'] },
-  {
-    name: 'unit',
-    title: 'unit and integration tests',
-    command: vitest('unit*'),
-    after: ['peers'],
-    counts: true,
-  },
+/** @param {string} name @param {string} title @returns {Stage} */
+const check = (name, title) => ({ name, title, command: [node, `scripts/check-${name}.mjs`], from: 'short' })
+
+/** @type {Stage} All others wait for it. */
+export const SETUP = {
+  name: 'setup',
+  title: 'npm packages, native part, build',
+  command: ['scripts/setup'],
+  from: 'short',
+}
+
+/** @param {Size} size @returns {Stage[]} the stages of all sizes, as a run of this size has them */
+export const stagesAt = size => [
   {
     name: 'interop',
-    title: 'tests with the kernel and real tools',
+    title: 'tests with the kernel and real tools; labs in namespaces; the guides',
     command: vitest('interop'),
-    after: ['peers'],
+    from: 'all',
     counts: true,
-    slow: true,
   },
   {
-    name: 'labs',
-    title: 'labs in namespaces, and the guides',
-    command: vitest('labs'),
-    after: ['peers'],
+    name: 'unit',
+    title: 'unit tests and campaigns',
+    command: vitest('unit*'),
+    from: 'short',
     counts: true,
-    slow: true,
   },
-  {
-    name: 'install',
-    title: 'the installed package',
-    command: vitest('install'),
-    after: ['peers'],
-    counts: true,
-    slow: true,
-  },
+  { name: 'lint', title: 'format and lint', command: ['npm', 'run', '--silent', 'lint'], from: 'short' },
+  { name: 'types', title: 'type check', command: ['npm', 'run', '--silent', 'check'], from: 'short' },
+  { name: 'demo', title: 'one real lab: scripts/demo', command: ['scripts/demo'], from: 'short' },
+  check('layers', 'folders import what their floor allows, files never in a circle'),
+  check('purity', 'cores touch no clock, timer or chance'),
+  check('size', 'files stay readable'),
+  check('words', 'comments name their subject'),
+  check('package', 'contents of the package'),
+  check('docs', 'what the documents name is there, and CI runs the tests that they cite'),
+  { name: 'install', title: 'the installed package', command: vitest('install'), from: 'all', counts: true },
   {
     name: 'fuzz',
-    title: 'fuzz: the kept inputs and one fixed seed; with --nightly a new seed, 10 s for each parser',
+    title: 'fuzzing: the kept inputs and one fixed seed; with --release a new seed, 10 s for each parser',
     // A new seed may find an old fault, which is no reason to refuse this commit.
-    command: ['scripts/fuzz', ...(IS_NIGHTLY ? ['--seconds=10'] : ['--seed=1', '--seconds=0.2'])],
-    // Others take longer, and wait for the same.
-    after: ['peers'],
-    slow: true,
+    command: ['scripts/fuzz', ...(size === 'release' ? ['--seconds=10'] : ['--seed=1', '--seconds=0.2'])],
+    from: 'all',
   },
   {
     name: 'nodes',
-    title: 'simulations on Node 22, 24 and 26; sockets on 26, with --nightly on all',
+    title: 'simulations on Node 22, 24 and 26; sockets on 26, with --release on all',
     command: [node, 'scripts/project/on-nodes.mjs'],
-    after: ['peers'],
+    from: 'all',
     counts: true,
-    slow: true,
   },
   {
-    name: 'demo',
-    title: 'the main job, as the README shows it',
-    command: ['scripts/demo'],
-    // It brings up a lab that they bring up, too.
-    after: ['peers', 'labs'],
-    slow: true,
-  },
-  { name: 'shim', title: 'native shim under the sanitizers', command: ['scripts/build-shim', '--sanitize'] },
-  {
-    name: 'mistakes',
-    title: 'campaigns find the mistakes that are put into the code; with --nightly',
-    command: vitest('mistakes'),
-    nightly: true,
-    counts: true,
-    slow: true,
-  },
-  {
-    name: 'repeats',
-    title: 'long repetitions of what other tests show; with --nightly',
-    command: vitest('repeats'),
-    after: ['unit', 'interop', 'labs', 'demo'],
-    nightly: true,
-    counts: true,
-    slow: true,
+    name: 'shim',
+    title: 'the native part under the sanitizers',
+    command: ['scripts/build-shim', '--sanitize'],
+    from: 'all',
   },
   {
     name: 'captures',
-    title: 'what tshark finds in captures, with the machine to itself',
+    title: 'what tshark finds in captures',
     command: vitest('captures'),
-    after: ['unit', 'interop', 'labs', 'install', 'fuzz', 'nodes', 'demo', 'shim', 'mistakes', 'repeats'],
+    from: 'all',
+    isAlone: true,
     counts: true,
-    slow: true,
   },
-]
-
-/** @type {readonly Stage[]} */
-export const STAGES = [
-  ...TESTS,
+  {
+    name: 'nfs-vm',
+    title: "Linux's own NFS client, in QEMU",
+    command: ['scripts/nfs-in-vm', 'build/peers/kernel'],
+    from: 'release',
+  },
   {
     name: 'speed',
-    title:
-      'no figure has fallen by a tenth since the last release, with the machine to itself; with --nightly',
+    title: 'no figure has fallen by a tenth since the last release',
     command: ['scripts/check-speed'],
-    after: TESTS.map(({ name }) => name),
-    minutes: 300,
-    nightly: true,
-    slow: true,
+    from: 'release',
+    isAlone: true,
   },
 ]

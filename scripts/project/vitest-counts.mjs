@@ -3,18 +3,45 @@
 
 import { writeFileSync } from 'node:fs'
 import { relative } from 'node:path'
+import { isTimeout, sumOf } from './test-verdict.mjs'
 
 /**
  * @typedef {object} Counts
  * @property {number} passed
- * @property {{ name: string, again: string }[]} failures each with the command that repeats it
+ * @property {{ name: string, again: string, isTimeout?: boolean }[]} failures each with the command that repeats it
  * @property {{ name: string, reason: string }[]} skipped
- * @property {{ name: string, seconds: number }[]} [files] how long each took
+ * @property {{ name: string, seconds: number, passed: number, isWhole: boolean }[]} files whole if every case passed
  */
 
 /** A Node that scripts/install-peers brought is named; any other is the one that everybody has. */
 const node = relative('', process.execPath)
 const VITEST = node.startsWith('..') ? 'npx vitest run' : `${node} node_modules/vitest/vitest.mjs run`
+
+/** @param {import('vitest/node').TestModule} module @returns {Counts} */
+function countFile(module) {
+  const file = module.relativeModuleId
+  const again = `${VITEST} ${file}`
+  /** @type {Counts} */
+  const counts = { passed: 0, failures: [], skipped: [], files: [] }
+  for (const test of module.children.allTests()) {
+    const name = `${file} > ${test.fullName}`
+    const result = test.result()
+    // A case that vitest had to try again has given a wrong value.
+    if (result.state === 'passed' && !test.diagnostic()?.retryCount) counts.passed++
+    else if (result.state === 'skipped') {
+      const reason = result.note ?? (test.options.mode === 'todo' ? 'to do' : 'as its name says')
+      counts.skipped.push({ name, reason })
+    } else counts.failures.push({ name, again, isTimeout: isTimeout(result.errors ?? []) })
+  }
+  // A file that fails to load, or whose hooks fail, has failed even if no test of it ran.
+  const errors = [module, ...module.children.allSuites()].flatMap(suite => suite.errors())
+  if (errors.length > 0 || (module.state() === 'failed' && counts.failures.length === 0))
+    counts.failures.push({ name: file, again, isTimeout: isTimeout(errors) })
+  const { duration, collectDuration } = module.diagnostic()
+  const isWhole = counts.failures.length + counts.skipped.length === 0
+  const seconds = (duration + collectDuration) / 1_000
+  return { ...counts, files: [{ name: file, seconds, passed: counts.passed, isWhole }] }
+}
 
 /** Shaped like a Reporter of vitest 4. */
 export default class CountsReporter {
@@ -28,28 +55,7 @@ export default class CountsReporter {
    * @param {ReadonlyArray<unknown>} errors
    */
   onTestRunEnd(modules, errors) {
-    /** @type {NonNullable<Counts['files']>} */
-    const files = []
-    /** @type {Counts} */
-    const counts = { passed: 0, failures: [], skipped: [], files }
-    for (const module of modules) {
-      const file = module.relativeModuleId
-      const before = counts.failures.length
-      const { duration, collectDuration } = module.diagnostic()
-      files.push({ name: file, seconds: (duration + collectDuration) / 1_000 })
-      for (const test of module.children.allTests()) {
-        const name = `${file} > ${test.fullName}`
-        const result = test.result()
-        if (result.state === 'passed') counts.passed++
-        else if (result.state === 'skipped') {
-          const reason = result.note ?? (test.options.mode === 'todo' ? 'to do' : 'as its name says')
-          counts.skipped.push({ name, reason })
-        } else counts.failures.push({ name, again: `${VITEST} ${file}` })
-      }
-      // A file that fails to load, or whose hooks fail, has failed even if no test of it ran.
-      if (module.state() === 'failed' && counts.failures.length === before)
-        counts.failures.push({ name: file, again: `${VITEST} ${file}` })
-    }
+    const counts = sumOf(modules.map(countFile))
     for (const error of errors) {
       const { message, VITEST_TEST_PATH: file } = /** @type {Error & { VITEST_TEST_PATH?: string }} */ (error)
       const again = file === undefined ? VITEST : `${VITEST} ${relative('', file)}`

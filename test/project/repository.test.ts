@@ -71,8 +71,12 @@ describe('the repository', () => {
     if (text.startsWith('#!/usr/bin/env bash')) expect(text).toMatch(/^set -e?uo pipefail$/m)
   })
 
-  it('runs in CI what a developer runs', () => {
-    expect(readFileSync(join(ROOT, '.ci/run'), 'utf8')).toMatch(/^exec scripts\/test$/m)
+  it('runs in CI what a developer runs, and then all the rest with the peers', () => {
+    expect(readFileSync(join(ROOT, '.ci/run'), 'utf8').match(/^(exec )?scripts\/.*/gm)).toEqual([
+      'scripts/test',
+      'scripts/install-peers --yes',
+      'exec scripts/test --rest',
+    ])
   })
 
   it('names no file utils, common or misc', () => {

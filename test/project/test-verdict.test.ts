@@ -1,0 +1,83 @@
+/** What scripts/test counts as green. The reporter is tried on a real run of vitest. */
+import { execFile } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { beforeAll, describe, expect, it } from 'vitest'
+import { SETUP } from '../../scripts/project/stages.mjs'
+import { closingLines, findLeftOut, secondTriesOf, sumOf } from '../../scripts/project/test-verdict.mjs'
+import type { Counts } from '../../scripts/project/vitest-counts.mjs'
+import { ROOT } from './tree.ts'
+
+const FILES = {
+  right: `it('right', () => expect(0).toBe(0))`,
+  wrong: `it('wrong', () => expect(662).toBe(0))`,
+  quoted: `it('quoted', () => expect.fail('Test timed out in 5ms'))`,
+  retried: `let n = 0; it('retried', { retry: 1 }, () => expect(n++).toBe(1))`,
+  hangs: `it('hangs', { timeout: 5 }, () => new Promise(() => {}))`,
+  waits: `it('waits', () => until(() => false, 'an answer', 5))`,
+  hook: `describe('hook', () => { beforeAll(() => { throw new Error('no lab') }); it('never', () => {}) })`,
+  held: `it.skip('held [skipped: only with --release]', () => {})`,
+  lacks: `it('lacks', ({ skip }) => skip('not root'))`,
+}
+
+async function runVitest(): Promise<Counts> {
+  mkdirSync(join(ROOT, 'build'), { recursive: true })
+  const cwd = mkdtempSync(join(ROOT, 'build/verdict-'))
+  try {
+    const imports = `import { until } from '../../test/support/until.ts'\n`
+    for (const [name, text] of Object.entries(FILES))
+      writeFileSync(join(cwd, `${name}.test.js`), imports + text)
+    writeFileSync(join(cwd, 'vitest.config.js'), 'export default { test: { globals: true, isolate: false } }')
+    const args = [
+      join(ROOT, 'node_modules/vitest/vitest.mjs'),
+      'run',
+      '--maxWorkers=1',
+      `--reporter=${join(ROOT, 'scripts/project/vitest-counts.mjs')}`,
+    ]
+    const env = { ...process.env, PUTNEXT_TEST_COUNTS: join(cwd, 'counts.json') }
+    await new Promise(settle => execFile(process.execPath, args, { cwd, env }, settle))
+    return JSON.parse(readFileSync(env.PUTNEXT_TEST_COUNTS, 'utf8'))
+  } finally {
+    rmSync(cwd, { recursive: true })
+  }
+}
+
+describe('a run of tests', () => {
+  let counts: Counts
+  const failuresOf = (...files: string[]): Counts => ({
+    ...counts,
+    failures: counts.failures.filter(({ name }) => files.includes(name.split('.')[0]!)),
+  })
+  beforeAll(async () => void (counts = await runVitest()))
+
+  it('counts as passed only what was right at once', () => {
+    const failed = counts.failures.map(({ name }) => name.split('.')[0]).sort()
+    expect(failed).toEqual(['hangs', 'hook', 'quoted', 'retried', 'waits', 'wrong'])
+    expect(counts.passed).toBe(1)
+    expect(counts.files.filter(file => file.isWhole).map(file => file.name)).toEqual(['right.test.js'])
+    expect(counts.skipped).toContainEqual({ name: 'lacks.test.js > lacks', reason: 'not root' })
+  })
+
+  it.each(['wrong', 'quoted', 'retried', 'hook'])('tries nothing again beside the failure "%s"', file => {
+    expect(secondTriesOf(failuresOf(file))).toEqual([])
+    expect(secondTriesOf(failuresOf(file, 'hangs'))).toEqual([])
+  })
+
+  it.each(['hangs', 'waits'])('gives the time-out "%s" a second try', file => {
+    expect(secondTriesOf(failuresOf(file))).toEqual([expect.stringMatching(` run ${file}.test.js$`)])
+  })
+
+  it('fails if a file did not run, or keeps all its cases for a release', () => {
+    const all = ['right', 'lacks', 'held', 'forgotten'].map(name => `${name}.test.js`)
+    expect(findLeftOut(all, counts).map(({ name }) => name.split('.')[0])).toEqual(['held', 'forgotten'])
+  })
+})
+
+it('the last lines name and count the second tries', () => {
+  const counts = { ...sumOf([]), passed: 7 }
+  expect(closingLines([{ stage: SETUP, seconds: 1, counts, secondTries: ['a > b'] }])).toEqual([
+    'timed out, and passed at its second try: a > b',
+    'second tries: 1',
+    '7 passed, 0 failed, 0 skipped',
+  ])
+})
