@@ -30,7 +30,7 @@ const check = (name, title) => ({ name, title, command: [node, `scripts/check-${
 export const SETUP = {
   name: 'setup',
   title: 'npm packages, native part, build',
-  command: ['scripts/setup'],
+  command: ['scripts/setup', '--tests'],
   from: 'short',
 }
 
