@@ -4,13 +4,21 @@ import { DECLARED } from '../node/config-services.ts'
 
 type Schema = ReturnType<typeof toJsonSchema>
 
-/** The options of all forms that a service's entry may have. */
-function optionsOf(schema: Schema): [name: string, text: string][] {
-  const own = Object.entries(schema.properties ?? {}).map(([name, inner]): [string, string] => [
-    name,
-    (inner as Schema).description ?? '',
+type Option = [name: string, text: string]
+
+/** The options of all forms that a service's entry may have, each followed by the described keys of its value. */
+function optionsOf(schema: Schema, prefix = ''): Option[] {
+  const own = Object.entries(schema.properties ?? {}).flatMap(([name, inner]): Option[] => [
+    [prefix + name, (inner as Schema).description ?? ''],
+    ...optionsOf(inner as Schema, `${prefix}${name}.`).filter(([, text]) => text !== ''),
   ])
-  return [...own, ...(schema.anyOf ?? []).flatMap(form => optionsOf(form as Schema))]
+  const forms = [...(schema.anyOf ?? []), schema.items ?? {}].filter(form => Object.keys(form).length > 0)
+  const named = prefix === '' ? undefined : schema.additionalProperties
+  return [
+    ...own,
+    ...forms.flatMap(form => optionsOf(form as Schema, prefix)),
+    ...(typeof named === 'object' ? optionsOf(named as Schema, `${prefix}NAME.`) : []),
+  ]
 }
 
 const asText = (text = ''): string => text.replace(/[|<*]/g, '\\$&')
@@ -36,7 +44,9 @@ it('the manual has each service and its options (-u writes it anew)', async () =
   // A description after a `v.transform` is lost.
   expect(sections.join('\n').match(/^.*\| {2}\|$/gm)).toBeNull()
   const head =
-    '# Services\n\nThe keys under `services` of a [node file](node-config.md), in the order in which a node starts them. This page is made from their declarations.'
+    '# Services\n\nThe keys under `services` of a [node file](node-config.md), in the order in which a ' +
+    'node starts them. Defaults are in parentheses. This page is generated from the declarations of the ' +
+    'services.'
   await expect(`${[head, ...sections].join('\n\n')}\n`).toMatchFileSnapshot(
     '../../docs/reference/services.md',
   )

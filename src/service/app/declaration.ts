@@ -36,7 +36,7 @@ const options = v.pipe(
               ),
               'all',
             ),
-            v.description("How many of the node's processors run it, at most"),
+            v.description("How many of the node's processors run it, at most (all)"),
           ),
         }),
       ],
@@ -49,7 +49,8 @@ const options = v.pipe(
     return typeof value === 'string' ? { module: value, args: [], processors: 'all' } : value
   }),
   v.description(
-    'An unchanged program for Node.js that runs on each processor of the node: MODULE, or {module: MODULE, processors: N}',
+    'An unchanged program for Node.js that runs on each processor of the node: MODULE, or {module: ' +
+      'MODULE, processors: N}',
   ),
 )
 

@@ -52,7 +52,8 @@ const options = v.pipe(
   ),
   v.transform((value): AuthorityConfig | null => (value === false ? null : value)),
   v.description(
-    `Certificate authority for nodes, and for ACME clients such as certbot: {directory: PATH, port: ${AUTHORITY_PORT}}`,
+    'Certificate authority for nodes, and for ACME clients such as certbot: {directory: PATH, port: ' +
+      `${AUTHORITY_PORT}}. Needs the key trust`,
   ),
 )
 

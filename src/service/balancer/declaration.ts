@@ -95,7 +95,10 @@ const check = v.pipe(
       'must be tcp, none, {http: PATH}, or {rpc: PROGRAM, version: N}',
     ),
   ),
-  v.description('Health check of backends: tcp, none, {http: /health}, or {rpc: PROGRAM, version: 1}'),
+  v.description(
+    'Health check of backends: tcp, none, {http: PATH}, which expects a status from 200 to 399, or ' +
+      '{rpc: PROGRAM, version: 1} (tcp; none for UDP)',
+  ),
 )
 
 const isByRequests = (protocol: BalancedProtocol | undefined): boolean =>
@@ -103,22 +106,26 @@ const isByRequests = (protocol: BalancedProtocol | undefined): boolean =>
 
 const farm = v.pipe(
   v.strictObject({
-    address: host('The virtual address, which clients ask'),
+    address: host('The virtual address; other nodes may have it only under the key silent of a link'),
     port: v.pipe(
       v.union(
         [port, v.pipe(v.array(port), v.minLength(1), v.maxLength(PORTS_MAX))],
         'must be a port, or a list',
       ),
-      v.description('One port, or several'),
+      v.description(`One port, or a list of up to ${PORTS_MAX}`),
     ),
     protocol: v.pipe(
       v.optional(v.picklist(['tcp', 'udp', 'http', 'rpc'], 'must be tcp, udp, http or rpc')),
-      v.description('tcp and udp: a connection has one backend. http and rpc: each request may have another'),
+      v.description(
+        'tcp and udp balance connections, and need forwarding: true on the node. http and rpc balance ' +
+          'requests (tcp; http with mode: requests)',
+      ),
     ),
     mode: v.pipe(
       v.optional(v.picklist(['direct', 'nat', 'requests'], 'must be direct, nat or requests')),
       v.description(
-        'nat: translates addresses. direct: backends on the same link answer clients by themselves. requests: with http and rpc',
+        'nat: translates addresses. direct: backends on the same link answer clients by themselves. ' +
+          'requests: with http and rpc (nat, or requests for those two)',
       ),
     ),
     answerMs: v.pipe(
@@ -128,20 +135,26 @@ const farm = v.pipe(
     idleMs: v.pipe(
       v.optional(wholeNumber(1_000, IDLE_MS_MAX), IDLE_MS),
       v.description(
-        `Milliseconds that a body, an upgraded connection or a half-closed connection may be idle (${IDLE_MS})`,
+        'Milliseconds that a body, an upgraded connection or a half-closed connection may be idle, up ' +
+          `to a week (${IDLE_MS})`,
       ),
     ),
     idempotent: v.pipe(
       v.optional(v.pipe(v.array(wholeNumber(0, 0xffff_ffff)), v.maxLength(IDEMPOTENT_MAX)), []),
-      v.description('With rpc: numbers of procedures that may run twice, so that another backend gets them'),
+      v.description(
+        'With rpc: numbers of procedures that may run twice, so that another backend gets them (only ' +
+          'the null procedure)',
+      ),
     ),
     backends: v.pipe(
       v.optional(v.pipe(v.array(backend), v.maxLength(BACKENDS_MAX))),
-      v.description('Backends: [10.0.0.1, {address: 10.0.0.2, port: 8080, weight: 2, spare: true}]'),
+      v.description(
+        `Up to ${BACKENDS_MAX} backends: [10.0.0.1, 10.0.0.2:8080, {address: 10.0.0.3, weight: 2, spare: true}]`,
+      ),
     ),
     service: v.pipe(
       v.optional(v.pipe(v.string(), v.nonEmpty('must be a name'))),
-      v.description('The name under which backends register, instead of a list'),
+      v.description('The name under which backends register, instead of a list; needs the service names'),
     ),
     check,
     checkMs: v.pipe(

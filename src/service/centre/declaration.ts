@@ -10,30 +10,33 @@ const number = (min: number, max: number, standard: number, text: string) =>
   v.pipe(v.optional(wholeNumber(min, max), standard), v.description(`${text} (${standard})`))
 
 export const centre = declareService({
-  options: serviceOptions('Configures and upgrades the nodes that follow it: true, or a map of options', {
-    port: portOption(CENTRE_PORT, `TCP port (${CENTRE_PORT})`),
-    leaseMs: number(500, 600_000, 5_000, 'Milliseconds after which another centre replaces a dead one'),
-    maxNodes: number(1, 100_000, 20_000, 'Most nodes that it knows; further ones are refused'),
-    downloads: number(1, 1_024, 32, 'Nodes that download a package at the same time'),
-    trusted: v.pipe(
-      v.optional(
-        v.pipe(
-          v.array(v.string(), 'must be a list of public keys, or of their files'),
-          v.maxLength(64, 'at most 64 keys'),
+  options: serviceOptions(
+    'Configures and upgrades the nodes that follow it: true, or a map of options. Needs store, or the key cluster',
+    {
+      port: portOption(CENTRE_PORT, `TCP port (${CENTRE_PORT})`),
+      leaseMs: number(500, 600_000, 5_000, 'Milliseconds after which another centre replaces a dead one'),
+      maxNodes: number(1, 100_000, 20_000, 'Most nodes that it knows; further ones are refused'),
+      downloads: number(1, 1_024, 32, 'Nodes that download a package at the same time'),
+      trusted: v.pipe(
+        v.optional(
+          v.pipe(
+            v.array(v.string(), 'must be a list of public keys, or of their files'),
+            v.maxLength(64, 'at most 64 keys'),
+          ),
+        ),
+        v.description(
+          "Public keys that sign packages, or their files; by default the node's centre.trusted or modules.trusted",
         ),
       ),
-      v.description(
-        "Public keys that sign packages, or their files; by default the node's centre.trusted or modules.trusted",
+      power: v.pipe(
+        v.optional(v.boolean('must be true or false')),
+        v.description(
+          'Run the power commands of its values; on by default, but off on a node with modules.trusted',
+        ),
       ),
-    ),
-    power: v.pipe(
-      v.optional(v.boolean('must be true or false')),
-      v.description(
-        'Run the power commands of its values; on by default, but off on a node with modules.trusted',
-      ),
-    ),
-    ...kernelKeys,
-  }),
+      ...kernelKeys,
+    },
+  ),
   usesClusterStore: true,
   precedesCentre: true,
   ports: onTcp,

@@ -22,7 +22,7 @@ const settings = v.pipe(
         members => Object.keys(members).length <= MEMBERS && Object.keys(members).length > 0,
         `must be 1 to ${MEMBERS} members`,
       ),
-      v.description('All members by name, with their addresses, in the same order on each node'),
+      v.description('Up to 30 members by name, with their addresses, in the same order on each node'),
     ),
     name: v.pipe(v.optional(v.string()), v.description("Which member this is; the node's name by default")),
     nominates: v.pipe(
@@ -32,7 +32,8 @@ const settings = v.pipe(
     rule: v.pipe(
       v.optional(v.picklist(RULES), RULES[0]),
       v.description(
-        'Rule for the winner: the largest number in the list of members, the smallest, or each in turn',
+        'Rule for the winner: largest, the last in the list of members; smallest, the first; or turn, ' +
+          'another one in each election (largest)',
       ),
     ),
     patienceMs: v.pipe(
@@ -54,7 +55,10 @@ export type ElectionConfig = v.InferOutput<typeof settings>
 const options = v.pipe(
   v.optional(v.union([v.literal(false), settings], 'must be {members: {NAME: ADDRESS}}, or false'), false),
   v.transform((value): ElectionConfig | null => (value === false ? null : value)),
-  v.description('Member of elections by nomination: {members: {n1: ADDRESS, n2: ADDRESS}}'),
+  v.description(
+    'Member of elections by nomination: {members: {n1: ADDRESS, n2: ADDRESS}}. All nodes need the same ' +
+      'members, rule, patienceMs and port',
+  ),
 )
 
 export const election = declareService({

@@ -28,12 +28,17 @@ const options = v.pipe(
           kernel,
           listings: v.pipe(
             v.optional(v.boolean(), true),
-            v.description('Show directories without an index page'),
+            v.description('List directories that have no index.html (true)'),
           ),
-          hidden: v.pipe(v.optional(v.boolean(), false), v.description('Serve names that begin with a dot')),
+          hidden: v.pipe(
+            v.optional(v.boolean(), false),
+            v.description('Serve names that begin with a dot (false); .well-known is always served'),
+          ),
           symlinks: v.pipe(
             v.optional(v.picklist(['none', 'inside', 'all']), 'inside'),
-            v.description('Which symbolic links are followed: those that stay inside the directory'),
+            v.description(
+              'Symbolic links to follow: none, all, or inside for those that stay in the directory (inside)',
+            ),
           ),
         }),
       ],

@@ -24,7 +24,7 @@ const options = v.pipe(
           memory: v.pipe(
             v.optional(size(0, 2 ** 50), 0),
             v.description(
-              'Memory for them, as 4GiB: counted, not enforced; jobs that ask for memory need it',
+              'Memory for them, as 4GiB (0): counted, not enforced; jobs that ask for memory need it',
             ),
           ),
           filesBytes: v.pipe(
@@ -37,7 +37,8 @@ const options = v.pipe(
               [],
             ),
             v.description(
-              'Clients that may run programs here besides the members of the cluster: addresses, or prefixes as 10.0.0.0/8; none by default',
+              'Clients that may run programs here besides the members of the cluster: addresses, or ' +
+                'prefixes as 10.0.0.0/8; none by default',
             ),
           ),
           port: portOption(JOBS_PORT, `TCP port (${JOBS_PORT})`),

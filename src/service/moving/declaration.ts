@@ -54,7 +54,10 @@ const options = v.pipe(
     false,
   ),
   v.transform((value): ProgramsConfig | null => (value === false ? null : value)),
-  v.description('Services of your own that this node can run, of which one node runs each: {NAME: MODULE}'),
+  v.description(
+    'Services of your own that this node can run, of which one node runs each: {NAME: MODULE}, or ' +
+      '{NAME: {module: MODULE, port: N}} for a fixed port',
+  ),
 )
 
 export const programs = declareService({

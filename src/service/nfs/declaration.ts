@@ -26,7 +26,7 @@ const interval = v.pipe(
 )
 
 const snapshots = v.strictObject({
-  every: v.pipe(v.optional(interval, '1h'), v.description('Time between two snapshots, as 30m or 1h (1h)')),
+  every: v.pipe(v.optional(interval, '1h'), v.description('Time between two snapshots, from 1s to 20d (1h)')),
   keep: v.pipe(
     v.optional(wholeNumber(1, SNAPSHOTS_MAX), 24),
     v.description('Number to keep; older ones are removed (24)'),
@@ -34,11 +34,15 @@ const snapshots = v.strictObject({
 })
 
 const exported = v.strictObject({
-  directory: directoryOption('Directory to serve; relative to this file'),
-  readOnly: v.pipe(v.optional(v.boolean(), false), v.description('Whether clients may only read')),
+  directory: directoryOption(
+    'Directory to serve; relative to this file. The server keeps the hidden file .putnext-nfs-key ' +
+      'there. In the first export, .putnext-nfs-key.clients and .putnext-nfs-key.locks list the clients ' +
+      'and lock holders to notify after a crash',
+  ),
+  readOnly: v.pipe(v.optional(v.boolean(), false), v.description('Whether clients may only read (false)')),
   squash: v.pipe(
     v.optional(v.picklist(['root', 'all', 'none']), 'root'),
-    v.description('Users who are mapped to the user nobody (65534): root, all, or none'),
+    v.description('Users who are mapped to `nobody` (user and group 65534): root, all, or none (root)'),
   ),
   hosts: v.pipe(
     v.optional(
@@ -53,7 +57,9 @@ const exported = v.strictObject({
   ),
   snapshots: v.pipe(
     v.optional(snapshots),
-    v.description('Copies of the directory at regular times, in .snapshots: {every: 1h, keep: 24}'),
+    v.description(
+      'Copies of the directory at regular times, in .snapshots, which listings omit: {every: 1h, keep: 24}',
+    ),
   ),
 })
 
@@ -61,9 +67,9 @@ const fields = v.strictObject({
   exports: v.pipe(
     v.record(name, exported),
     v.check(given => Object.keys(given).length > 0, 'must have an export: {NAME: {directory: PATH}}'),
-    v.description('Directories by name; clients mount /NAME'),
+    v.description('Directories by name, of up to 63 letters, digits, ".", "_" and "-"; clients mount /NAME'),
   ),
-  port: portOption(NFS_PORT, `Port on UDP and TCP (${NFS_PORT})`),
+  port: portOption(NFS_PORT, `UDP and TCP port of NFS, MOUNT and the lock manager (${NFS_PORT})`),
   address: addressOption,
   kernel,
   store: optionalStore('then files can be locked, and another node can take over'),
@@ -76,7 +82,9 @@ const fields = v.strictObject({
   ),
   virtualAddress: v.pipe(
     v.optional(ipAddress),
-    v.description('Where clients find the node that serves, whichever that is; needs a store'),
+    v.description(
+      'Where clients find the node that serves, whichever that is; needs a store and an Ethernet link',
+    ),
   ),
 })
 

@@ -20,7 +20,7 @@ const options = v.pipe(
           port: portOption(RPCBIND_PORT, `Port on UDP and TCP (${RPCBIND_PORT})`),
           changes: v.pipe(
             v.optional(v.picklist(['local', 'anyone']), 'local'),
-            v.description('Servers that may register: those of this node, or of any machine'),
+            v.description('Servers that may register: local for those of this node, or anyone (local)'),
           ),
         }),
       ],
@@ -33,7 +33,8 @@ const options = v.pipe(
     return value === true ? { port: RPCBIND_PORT, changes: 'local' } : value
   }),
   v.description(
-    `rpcbind and port mapper, which report the ports of RPC programs: true for port ${RPCBIND_PORT} on UDP and TCP, or {port: N}`,
+    `rpcbind and port mapper, which report the ports of RPC programs: true for port ${RPCBIND_PORT} on ` +
+      'UDP and TCP, or {port: N}',
   ),
 )
 

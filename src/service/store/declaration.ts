@@ -49,13 +49,25 @@ const clientLimit = (text: string) =>
 const clientLimits = v.pipe(
   v.optional(
     v.strictObject({
-      requests: clientLimit(`Transactions and reads that are not answered (${CLIENT_LIMITS.requests})`),
-      bytes: v.pipe(v.optional(size(1_024, 2 ** 40)), v.description('Bytes of these (16MiB)')),
-      transactions: clientLimit(
-        `Transactions over several stores that are not decided (${CLIENT_LIMITS.transactions})`,
+      requests: clientLimit(
+        `Unanswered transactions and reads (${CLIENT_LIMITS.requests}, as many as one connection sends ` +
+          'before it waits)',
       ),
-      watches: clientLimit(`Watches, and waiters for leases (${CLIENT_LIMITS.watches})`),
-      leases: clientLimit(`Leases at the same time (${CLIENT_LIMITS.leases})`),
+      bytes: v.pipe(
+        v.optional(size(1_024, 2 ** 40)),
+        v.description('Bytes of unanswered requests (16MiB, four of the largest)'),
+      ),
+      transactions: clientLimit(
+        `Undecided transactions over several stores, each of which locks keys (${CLIENT_LIMITS.transactions})`,
+      ),
+      watches: clientLimit(
+        `Watches and waiters for leases, about 1 KiB each (${CLIENT_LIMITS.watches}); all clients ` +
+          'together may have 100,000',
+      ),
+      leases: clientLimit(
+        `Leases, about 1 KB each (${CLIENT_LIMITS.leases}, a quarter of what a store holds); after a ` +
+          'restart, each counts from its next renewal',
+      ),
     }),
   ),
   v.description('Limits for each client address'),
@@ -77,7 +89,11 @@ const options = v.pipe(
         v.literal(false),
         etcdStore,
         v.strictObject({
-          directory: directoryOption('Where it is kept; relative to this file, made if it is not there'),
+          directory: directoryOption(
+            'Data directory, relative to this file; created if missing. If it exists without a store, ' +
+              'the node does not start, since its disk may not be mounted: for a mount point, run ' +
+              '"putnext kv init DIRECTORY" once while it is mounted',
+          ),
           port: portOption(STORE_PORT, `TCP port (${STORE_PORT})`),
           name: v.pipe(
             v.optional(
@@ -102,13 +118,15 @@ const options = v.pipe(
           replicated: v.pipe(
             v.optional(v.boolean()),
             v.description(
-              'Whether other nodes have it too: it waits until "putnext cluster" founds it, or adds this node to one',
+              'Replicate it with Raft: it waits until "putnext cluster" bootstraps it, or adds this node to one',
             ),
           ),
           electionMs: v.pipe(
             v.optional(wholeNumber(ELECTION_MS_MIN, ELECTION_MS_MAX, ELECTION)),
             v.description(
-              'Milliseconds without its leader, or up to twice as many, after which it elects another one (500)',
+              `Election timeout in milliseconds, ${ELECTION_MS_MIN} to ${ELECTION_MS_MAX} (500): ` +
+                'members wait up to twice as long for a silent leader, and less if its guard or a router ' +
+                'refuses their connections. Raise it for slow machines or links',
             ),
           ),
           limits: clientLimits,

@@ -31,7 +31,8 @@ const options = v.pipe(
   ),
   v.transform((value): WitnessConfig | null => (value === false ? null : value)),
   v.description(
-    `Third vote for replicated stores of other nodes, without their data: {directory: PATH, port: ${WITNESS_PORT}}`,
+    'Third vote for up to 1,000 replicated stores of other nodes, without their data: {directory: PATH, ' +
+      `port: ${WITNESS_PORT}}`,
   ),
 )
 

@@ -18,7 +18,7 @@ export interface ClientLimits {
   readonly leases: number
 }
 
-/** Default limits. The reasons are in docs/reference/node-config.md. */
+/** Default limits. The reasons are in docs/reference/services.md. */
 export const CLIENT_LIMITS: ClientLimits = {
   requests: 1_024,
   bytes: 16 * 1024 * 1024,
