@@ -1,5 +1,6 @@
-// Makes the tables of RFC 9293's requirements in docs/supported.md: the lists of scripts/project/rfc9293-musts.mjs and
-// rfc9293-shoulds.mjs, and the tests whose names begin with MUST-n or SHLD-n. Usage: node scripts/make-must-table.mjs [--check]
+// Makes the tables of test/conformance/rfc9293.md from the lists of scripts/project/rfc9293-musts.mjs and
+// rfc9293-shoulds.mjs, and the tests whose names begin with MUST-n or SHLD-n.
+// Usage: node scripts/make-must-table.mjs [--check]
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { posix } from 'node:path'
@@ -7,7 +8,7 @@ import { MUSTS } from './project/rfc9293-musts.mjs'
 import { SHOULDS } from './project/rfc9293-shoulds.mjs'
 import { filesUnder, isMain, readSource, report } from './project/source-text.mjs'
 
-const DOCUMENT = 'docs/supported.md'
+const DOCUMENT = 'test/conformance/rfc9293.md'
 const END = '<!-- end of that table -->'
 
 /** The two tables, and where they stand. */
@@ -82,7 +83,7 @@ const met = note => (note === undefined ? 'yes' : `yes: ${note}`)
 
 /** @param {readonly string[]} files */
 function links(files) {
-  return files.map(path => `[${posix.basename(path)}](../${path})`).join(', ')
+  return files.map(path => `[${posix.basename(path)}](../../${path})`).join(', ')
 }
 
 /**

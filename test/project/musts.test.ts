@@ -22,10 +22,19 @@ describe('the requirements of RFC 9293', () => {
     expect(ids.filter(id => !tests.has(id))).toEqual([])
   })
 
-  it('the tables of docs/supported.md are what node scripts/make-must-table.mjs makes', () => {
+  it('the tables of rfc9293.md are what node scripts/make-must-table.mjs makes', () => {
     const { text, problems } = makeDocument('.')
     expect(problems).toEqual([])
-    expect(readFileSync('docs/supported.md', 'utf8')).toBe(text)
+    expect(readFileSync('test/conformance/rfc9293.md', 'utf8')).toBe(text)
+  })
+
+  it.each(TABLES)('docs/supported.md counts the $kind rules that are met, and names the others', which => {
+    const page = readFileSync('docs/supported.md', 'utf8')
+    const missed = which.list
+      .filter(({ notMet }) => notMet !== undefined)
+      .map(({ id }) => `${which.kind}-${id}`)
+    expect(page).toContain(`${which.list.length - missed.length} of the ${which.list.length} `)
+    expect(page.match(new RegExp(`${which.kind}-\\d+`, 'g'))).toEqual(missed)
   })
 
   it.each([
@@ -56,6 +65,6 @@ describe('the requirements of RFC 9293', () => {
     expect(text).toContain('2 of 69 are met')
     expect(text).toMatch(/MUST-3 .*\*\*no test\*\*/)
     expect(text).toMatch(/MUST-51 .*\*\*not met\*\*/)
-    expect(text).toContain('[c.txt](../test/conformance/c.txt)')
+    expect(text).toContain('[c.txt](../../test/conformance/c.txt)')
   })
 })
