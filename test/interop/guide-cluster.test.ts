@@ -5,7 +5,7 @@ import { testPage } from './guide-shell.ts'
 testPage({
   path: 'docs/guides/cluster.md',
   sections: [
-    'Found a store',
+    'Bootstrap a replicated store',
     'Kill the leader',
     'Without a majority',
     'Replace a dead member',
