@@ -1,13 +1,14 @@
 /** Each lab of docs/examples/labs/fallacies: the program that believes the sentence breaks, ours does not, and the story has the figures. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { PAGES } from '../../test/support/fallacy-pages.ts'
+import { sectionsOf } from '../../test/support/handouts.ts'
 import { FALLACIES } from '../lab/fallacies.ts'
 import { parseLab, readLab } from '../lab/lab-file.ts'
 import { simulateLab } from './lab.ts'
 import type { BeliefReport } from './lab-fallacies.ts'
 
 const FOLDER = new URL('../../docs/examples/labs/fallacies/', import.meta.url).pathname
+const SECTIONS = sectionsOf('fallacies')
 
 async function story(name: string, seed?: number): Promise<BeliefReport & { said: string[] }> {
   const said: string[] = []
@@ -16,9 +17,9 @@ async function story(name: string, seed?: number): Promise<BeliefReport & { said
   const events = lab.events!.filter(({ action }) => action !== 'attack')
   const { beliefs } = await simulateLab({ ...lab, events }, { say: line => said.push(line) })
   expect(beliefs).toHaveLength(1)
-  // Its page for teachers has the story of the file as it is.
+  // The handout has the story of the file as it is.
   if (seed === undefined)
-    expect(PAGES.get(name)).toContain(`${name}.yaml\n...\n${said.slice(2).join('\n')}\n...`)
+    expect(SECTIONS.get(name)).toContain(`${name}.yaml\n...\n${said.slice(2).join('\n')}\n...`)
   return { ...beliefs[0]!, said }
 }
 
@@ -29,15 +30,15 @@ describe('the fallacies of distributed computing', () => {
   })
 
   it('shows teachers both programs as they are', () => {
-    expect(PAGES.size).toBe(8)
+    expect(SECTIONS.size).toBe(8)
     const unindented = (code: string): string => code.replace(/^ +/gm, '').trim()
-    for (const [name, page] of PAGES) {
+    for (const [name, section] of SECTIONS) {
       const file = name.replace(/^\d-(.*)$/, '$1.ts')
-      expect(page).toContain(`src/lecture/fallacies/${file})`)
+      expect(section).toContain(`src/lecture/fallacies/${file})`)
       const source = unindented(
         readFileSync(new URL(`../lecture/fallacies/${file}`, import.meta.url), 'utf8'),
       )
-      const programs = [...page.matchAll(/```ts\n([^`]*)```/g)].map(([, code]) => code!)
+      const programs = [...section.matchAll(/```ts\n([^`]*)```/g)].map(([, code]) => code!)
       expect(programs).toHaveLength(2)
       for (const part of programs.flatMap(code => code.split('\n\n')))
         expect(source).toContain(unindented(part))

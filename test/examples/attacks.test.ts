@@ -1,4 +1,4 @@
-/** The pages about attacks: each command prints what stands below it, and each change has the effect in its table. */
+/** The handout on attacks: each command prints what stands below it, and each change has the effect that it names. */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
@@ -6,9 +6,9 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { COMMANDS, GROUPS } from '../../src/cli/commands.ts'
 import { mismatch, stepsOf } from '../interop/guide-text.ts'
 import { runLine } from '../support/cli/run-line.ts'
-import { withWholeLines } from '../support/fallacy-pages.ts'
+import { sectionsOf } from '../support/handouts.ts'
 
-const PAGES = 'docs/guides/attacks'
+const SECTIONS = sectionsOf('attacks')
 const LABS = 'docs/examples/labs/attacks'
 
 async function outputOf(line: string): Promise<string> {
@@ -16,17 +16,22 @@ async function outputOf(line: string): Promise<string> {
   return (stderr + stdout).trimEnd()
 }
 
-describe.each(readdirSync(PAGES))('%s', file => {
-  const page = withWholeLines(readFileSync(join(PAGES, file), 'utf8'))
-  const steps = stepsOf(page)
+it('the handout runs every lab, in order', () => {
+  const labs = readdirSync(LABS).filter(file => file.endsWith('.yaml'))
+  const steps = [...SECTIONS.values()].flatMap(stepsOf)
+  expect(steps.map(({ command }) => basename(command))).toEqual(labs)
+})
+
+describe.each([...SECTIONS])('%s', (_, section) => {
+  const steps = stepsOf(section)
 
   it.each(steps)('$command', async ({ command, expected }) => {
     const output = await outputOf(command.replace('putnext ', ''))
     expect(mismatch(output.split('\n'), expected), output).toBe('')
   })
 
-  it('the change in its table turns the outcome round', async () => {
-    const [, old, replacement, seen] = /^\| replace `(.*?)` with `(.*?)`.* \| `(.*?)`/m.exec(page)!
+  it('its change turns the outcome round', async () => {
+    const [, old, replacement, seen] = /^Replace `(.*?)` with `(.*?)`.*: `(.*?)`/m.exec(section)!
     const folder = mkdtempSync(join(tmpdir(), 'attacks-'))
     onTestFinished(() => rmSync(folder, { recursive: true }))
     cpSync(LABS, folder, { recursive: true })

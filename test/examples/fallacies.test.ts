@@ -1,20 +1,20 @@
-/** The pages for teachers, as their readers follow them: each command prints what stands below it, and the changed labs have the figures of the tables. */
-import { readFileSync } from 'node:fs'
+/** The handout on the fallacies: each command prints what stands below it, and the changed labs have the figures that it names. */
+import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { COMMANDS, GROUPS } from '../../src/cli/commands.ts'
 import { parseLab } from '../../src/lab/lab-file.ts'
 import { simulateLab } from '../../src/sim/lab.ts'
 import { mismatch, type Step, stepsOf } from '../interop/guide-text.ts'
 import { runLine } from '../support/cli/run-line.ts'
-import { PAGES, PRINTED } from '../support/fallacy-pages.ts'
+import { printedSections, sectionsOf } from '../support/handouts.ts'
 
-const OVERVIEW = readFileSync(new URL('../../docs/guides/fallacies.md', import.meta.url), 'utf8')
+const SECTIONS = sectionsOf('fallacies')
 /** Characters of code that fit on a line of A4, as browsers print it. */
 const CODE_WIDTH = 84
 
-/** Of a table: what to change, and what to see then. */
-function changesOf(page: string): { readonly change: string; readonly see: string }[] {
-  return [...page.matchAll(/^\| (?!change|---|on paper)(.*?) \| (.*) \|$/gm)].map(([, change, see]) => ({
+/** The items of a section's list: a change of the lab, and its result. */
+function changesOf(section: string): { readonly change: string; readonly see: string }[] {
+  return [...section.matchAll(/^- With ((?:`[^`]*`|[^`:])*): (.*)$/gm)].map(([, change, see]) => ({
     change: change!,
     see: see!,
   }))
@@ -38,23 +38,27 @@ function changed(lab: string, change: string): { readonly text: string; readonly
   return { text }
 }
 
-describe('docs/guides/fallacies', () => {
-  it('the overview leads to each of the eight pages, in order and by its title', () => {
-    const links = [...OVERVIEW.matchAll(/^\| (\d)\. \[(.*)\]\(fallacies\/(.*)\.md\)/gm)]
-    expect(links.map(([, , , name]) => name)).toEqual([...PAGES.keys()])
-    expect(links).toHaveLength(8)
-    for (const [, number, title, name] of links)
-      expect(PAGES.get(name!)).toMatch(new RegExp(`^# Fallacy ${number}: ${title}\n`))
+describe('docs/guides/fallacies.md', () => {
+  it('has a section for each of the eight labs, under its number', () => {
+    const labs = readdirSync('docs/examples/labs/fallacies')
+    expect(labs).toHaveLength(8)
+    expect([...SECTIONS.keys()].map(name => `${name}.yaml`)).toEqual(labs)
+    for (const [name, section] of SECTIONS) expect(section).toMatch(new RegExp(`^## ${name[0]}\\. `))
   })
 
-  it.each([...PRINTED])('%s: no code is too wide for paper', (_, page) => {
-    const code = [...page.matchAll(/^```\w+\n([\s\S]*?)^```/gm)].flatMap(([, block]) => block!.split('\n'))
+  it('has changes to try in each lab but the last, whose exercise is on paper', () => {
+    const without = [...SECTIONS].filter(([, section]) => changesOf(section).length === 0)
+    expect(without.map(([name]) => name)).toEqual(['8-homogeneous'])
+  })
+
+  it.each([...printedSections('fallacies')])('%s: no code is too wide for paper', (_, section) => {
+    const code = [...section.matchAll(/^```\w+\n([\s\S]*?)^```/gm)].flatMap(([, block]) => block!.split('\n'))
     expect(code.length).toBeGreaterThan(10)
     expect(code.filter(line => line.length > CODE_WIDTH)).toEqual([])
   })
 
-  for (const [name, page] of PAGES) {
-    const [{ command, expected }, ...more] = stepsOf(page) as [Step, ...Step[]]
+  for (const [name, section] of SECTIONS) {
+    const [{ command, expected }, ...more] = stepsOf(section) as [Step, ...Step[]]
 
     it(`${name}: ${command}`, async () => {
       expect(more).toEqual([])
@@ -65,7 +69,7 @@ describe('docs/guides/fallacies', () => {
       expect(code).toBe(0)
     })
 
-    it.each(changesOf(page))(`${name}: $change`, async ({ change, see }) => {
+    it.each(changesOf(section))(`${name}: $change`, async ({ change, see }) => {
       const file = command.split(' ').at(-1)!
       const { text, ...options } = changed(readFileSync(file, 'utf8'), change)
       const said: string[] = []

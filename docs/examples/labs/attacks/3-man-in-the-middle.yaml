@@ -3,7 +3,7 @@
 #
 #   putnext lab up docs/examples/labs/attacks/3-man-in-the-middle.yaml
 #
-# docs/guides/attacks/3-man-in-the-middle.md has questions for a class, and what to change.
+# docs/guides/attacks.md has questions for a class, and what to change.
 version: 1
 name: middle
 mode: sim

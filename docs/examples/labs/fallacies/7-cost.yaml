@@ -3,7 +3,7 @@
 #
 #   putnext lab up docs/examples/labs/fallacies/7-cost.yaml
 #
-# docs/guides/fallacies/7-cost.md has questions for a class, and what to change.
+# docs/guides/fallacies.md has questions for a class, and what to change.
 version: 1
 name: cost
 mode: sim
