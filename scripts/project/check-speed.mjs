@@ -1,14 +1,13 @@
 // Builds the last release beside the checkout, and measures both in turn. See scripts/check-speed --help.
 
-import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
+import { buildCommit, folderOfCommit } from './built-commit.mjs'
 import { findMissing, interruption, loadBench, runBench, waitForQuiet } from './figures-machine.mjs'
 import { byScenario, inOneRound, PLAN } from './figures-plan.mjs'
 import { LAST_RELEASE } from './releases.mjs'
 import { judgeFigures } from './speed-falls.mjs'
 
 const { version, commit, mayFall } = LAST_RELEASE
-const RELEASE = `build/releases/${commit.slice(0, 8)}`
+const RELEASE = folderOfCommit(commit)
 const GUARDED = PLAN.filter(({ unguarded }) => !unguarded)
 /** Longest time for one round of one scenario, and longest wait for a quiet machine before a scenario, in ms. */
 const ROUND_MS = 600_000
@@ -56,7 +55,11 @@ if (chosen.length < Math.max(1, scenarios.length))
 const bench = await loadBench()
 const missing = findMissing(bench, chosen)
 if (missing.length > 0) stop(missing.map(({ text }) => text).join('\n'))
-buildRelease()
+try {
+  buildCommit(commit)
+} catch (error) {
+  stop(/** @type {Error} */ (error).message)
+}
 const signal = interruption()
 /** @type {string[]} */
 const faults = []
@@ -78,23 +81,6 @@ if (compared === 0 && faults.length === 0) faults.push(`no figure could be compa
 for (const fault of faults) say(`FAILED: ${fault}`)
 if (faults.length > 0) process.exitCode = 1
 else say(`figures compared with ${version}: ${compared}; none has fallen by a tenth`)
-
-function buildRelease() {
-  const works = (/** @type {string} */ program, /** @type {string[]} */ ...args) =>
-    spawnSync(program, args, { stdio: ['ignore', 2, 2], timeout: ROUND_MS }).status === 0
-  if (!existsSync(RELEASE)) {
-    // A shallow clone lacks the commit.
-    if (!works('git', 'cat-file', '-e', commit) && !works('git', 'fetch', 'origin', commit))
-      stop(`this clone lacks commit ${commit} of ${version}: run "git fetch --unshallow"`)
-    const place = `${RELEASE}.new`
-    rmSync(place, { recursive: true, force: true })
-    mkdirSync(place, { recursive: true })
-    if (!works('bash', '-o', 'pipefail', '-c', 'git archive "$0" | tar -x -C "$1"', commit, place))
-      stop(`${version} cannot be unpacked into ${place}`)
-    renameSync(place, RELEASE)
-  }
-  if (!works(`${RELEASE}/scripts/setup`)) stop(`${version} does not build: remove ${RELEASE} and try again`)
-}
 
 /** @param {string} command @param {number} count @returns {Promise<import('./speed-falls.mjs').RunPair[]>} */
 async function takePairs(command, count) {
