@@ -1,17 +1,20 @@
 // Checks what npm would publish: everything package.json points at is there, every script has its map, every
-// entry point all of its types, and no test travels along. Needs dist/ (scripts/setup). Usage: node scripts/check-package.mjs
+// entry point all of its types, no test travels along, and it stays small. Needs dist/ (scripts/setup). Usage: node scripts/check-package.mjs
 
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { posix } from 'node:path'
-import { isMain, report } from './project/source-text.mjs'
-import { typeEntries, typesReached } from './project/types-reached.mjs'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { dirname, join, posix, resolve } from 'node:path'
+import { typeEntries, typesReached } from './project/build-types.mjs'
+import { filesUnder, isMain, report } from './project/source-text.mjs'
 
 const PREBUILT = ['x64-glibc', 'x64-musl', 'arm64-glibc', 'arm64-musl'].map(
   system => `prebuilds/linux-${system}/putnext.node`,
 )
 const NEEDED = ['package.json', 'README.md', 'LICENSE', 'CHANGELOG.md', 'scripts/build-shim', ...PREBUILT]
+/** With the dependencies. */
+const INSTALLED_MAX = { files: 2_000, bytes: 25_000_000 }
 const UNWANTED =
   /\.test\.|(^|\/)(test|tests|fuzz|build|node_modules|\.ci)\/|\.(node|o|log|cpuprofile|tsbuildinfo)$/
 
@@ -42,29 +45,60 @@ export function promisedFiles(manifest) {
 /**
  * @param {readonly string[]} packed paths in the package
  * @param {Manifest} manifest
- * @param {ReadonlySet<string>} types the declarations that users may need
+ * @param {ReadonlySet<string>} companions the declarations that users may need, and the maps that scripts name
  * @returns {string[]}
  */
-export function judgeContents(packed, manifest, types) {
+export function judgeContents(packed, manifest, companions) {
   const there = new Set(packed)
   const lacks = (/** @type {string} */ path) => !there.has(path)
-  const scripts = packed.filter(path => /^dist\/(?!bundle\/).*\.js$/.test(path))
-  const companions = [...scripts.map(path => `${path}.map`), ...types]
-  // The maps point at the sources, so those are part of the package too.
-  const sources = scripts.map(path => path.replace(/^dist\/(.*)\.js$/, 'src/$1.ts'))
-  const problems = [...NEEDED, ...promisedFiles(manifest), ...companions, ...sources]
+  const scripts = packed.filter(path => /^dist\/.*\.js$/.test(path))
+  const problems = [...NEEDED, ...promisedFiles(manifest), ...companions]
     .filter(lacks)
     .map(path => `missing from the package: ${path}`)
   if (scripts.length === 0) problems.push('missing from the package: everything in dist/; run scripts/setup')
   if (!packed.some(path => /^native-shims\/.*\.c$/.test(path)))
     problems.push('missing: the sources of the native shim')
   const isUseless = (/** @type {string} */ path) =>
-    /^dist\/.*\.d\.ts(\.map)?$/.test(path) && !types.has(path.replace(/\.map$/, ''))
+    /^dist\/.*\.(d\.ts|map)$/.test(path) && !companions.has(path)
   const strangers = packed.filter(
     path => (UNWANTED.test(path) && !path.startsWith('prebuilds/')) || isUseless(path),
   )
   return [...problems, ...strangers.map(path => `does not belong in the package: ${path}`)]
 }
+
+/** @typedef {{ files: number, bytes: number }} Size */
+
+/** @param {Size} installed the package with its dependencies @returns {string[]} */
+export function judgeSize({ files, bytes }) {
+  return [
+    ...(files > INSTALLED_MAX.files
+      ? [`${files} files are installed, more than ${INSTALLED_MAX.files}`]
+      : []),
+    ...(bytes > INSTALLED_MAX.bytes
+      ? [`${bytes} bytes are installed, more than ${INSTALLED_MAX.bytes}`]
+      : []),
+  ]
+}
+
+/** @returns {number[]} the sizes of the files of all packages that are installed with this one */
+function sizesOfDependencies() {
+  const manifests = new Set([resolve('package.json')])
+  for (const manifest of manifests)
+    for (const name of Object.keys(JSON.parse(readFileSync(manifest, 'utf8')).dependencies ?? {})) {
+      const places = createRequire(manifest).resolve.paths(name) ?? []
+      const found = places.map(place => join(place, name, 'package.json')).find(existsSync)
+      if (found === undefined) throw new Error(`${name} is not installed: run scripts/setup`)
+      manifests.add(found)
+    }
+  return [...manifests]
+    .slice(1)
+    .map(dirname)
+    .flatMap(folder => filesUnder(folder, '.', /./).map(path => statSync(join(folder, path)).size))
+}
+
+/** @param {string} script @returns {string[]} its source map, if it has code of its own and so names one */
+const mapOf = script =>
+  readFileSync(script, 'utf8').includes('\n//# sourceMappingURL=') ? [`${script}.map`] : []
 
 /** @param {Manifest} manifest */
 function judgeCommands(manifest) {
@@ -99,10 +133,21 @@ if (isMain(import.meta.url)) {
   const packed = pack.files.map((/** @type {{ path: string }} */ file) => file.path)
   const manifest = JSON.parse(readFileSync('package.json', 'utf8'))
   const types = typesReached(typeEntries(manifest), path => readFileSync(path, 'utf8'))
+  const maps = packed.filter(path => /^dist\/.*\.js$/.test(path)).flatMap(mapOf)
+  const others = sizesOfDependencies()
+  const installed = {
+    files: packed.length + others.length,
+    bytes: others.reduce((sum, bytes) => sum + bytes, pack.unpackedSize),
+  }
   const problems = [
-    ...judgeContents(packed, manifest, types),
+    ...judgeContents(packed, manifest, new Set([...types, ...maps])),
+    ...judgeSize(installed),
     ...judgeCommands(manifest),
     ...judgePrebuilds(),
   ]
-  report('package', problems, `${packed.length} files, ${Math.round(pack.size / 1024)} KiB packed`)
+  report(
+    'package',
+    problems,
+    `${installed.files} files and ${(installed.bytes / 1e6).toFixed(1)} MB with its dependencies`,
+  )
 }

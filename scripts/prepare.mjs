@@ -2,8 +2,7 @@
 // shim where no committed binary serves this machine. Node alone runs it, so that an install works without a shell.
 
 import { spawnSync } from 'node:child_process'
-import { chmodSync, existsSync, readdirSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
 const root = fileURLToPath(new URL('../', import.meta.url))
@@ -24,27 +23,8 @@ function installPackages() {
   return npm ? run('npm ci', process.execPath, [npm, ...args]) : run('npm ci', 'npm', args)
 }
 
-/** npm prepares a package from git twice; the second time nothing is newer than what the first one made. */
-function isCompiled() {
-  const output = `${root}dist/index.js`
-  if (!existsSync(output)) return false
-  const made = statSync(output).mtimeMs
-  const sources = readdirSync(`${root}src`, { recursive: true, withFileTypes: true })
-  return sources.every(entry => statSync(join(entry.parentPath, entry.name)).mtimeMs <= made)
-}
-
-function compile() {
-  if (isCompiled()) return true
-  const compiler = `${root}node_modules/typescript/bin/tsc`
-  if (!run('compiling TypeScript', process.execPath, [compiler, '-p', 'tsconfig.build.json'])) return false
-  if (!run('folding constants', process.execPath, ['scripts/project/fold-constants.mjs'])) return false
-  chmodSync(`${root}dist/cli/main.js`, 0o755)
-  if (!run('bundling', process.execPath, ['scripts/project/bundle.mjs'])) return false
-  return run('binding names', process.execPath, ['scripts/project/bind-names.mjs'])
-}
-
-const chooseTypes = () =>
-  run('looking for the types of the package', process.execPath, ['scripts/project/types-reached.mjs'])
+/** npm prepares a package from git twice; the second time nothing has changed. */
+const compile = () => run('the build', process.execPath, ['scripts/build', '--if-changed'])
 
 async function provideShim() {
   if (process.platform !== 'linux') return
@@ -59,5 +39,5 @@ async function provideShim() {
 if (!existsSync(`${root}node_modules/vitest`))
   console.error('prepare: tests, lint and the check of types need more packages: run scripts/setup --tests')
 
-if (installPackages() && compile() && chooseTypes()) await provideShim()
+if (installPackages() && compile()) await provideShim()
 else process.exitCode = 1

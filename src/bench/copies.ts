@@ -8,8 +8,8 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { StackError } from '../base/errors.ts'
+import { PACKAGE_ROOT } from '../host/package-path.ts'
 import { tryShim } from '../host/shim.ts'
 import {
   type ArmTransfer,
@@ -222,12 +222,11 @@ async function freePorts(): Promise<Record<string, number>> {
 }
 
 function commitOfThis(): string | null {
-  const root = fileURLToPath(new URL('../../', import.meta.url))
   // If we are installed in another project, git would report that project's commit.
-  if (!existsSync(join(root, '.git'))) return null
+  if (!existsSync(join(PACKAGE_ROOT, '.git'))) return null
   try {
     const text = execFileSync('git', ['rev-parse', 'HEAD'], {
-      cwd: root,
+      cwd: PACKAGE_ROOT,
       stdio: ['ignore', 'pipe', 'ignore'],
     })
     return String(text).trim()

@@ -7,9 +7,9 @@ import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { StackError } from '../base/errors.ts'
 import { Prng } from '../base/prng.ts'
+import { PACKAGE_ROOT } from '../host/package-path.ts'
 import type { Arm, ArmProcess } from './harness.ts'
 import {
   type BenchScenario,
@@ -20,7 +20,6 @@ import {
 } from './scenario-run.ts'
 import type { BenchSite } from './site.ts'
 
-const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const TEXT_BYTES = 64 * 1_048_576
 const MIB = 1_048_576
 const WORDS = 60_000
@@ -100,14 +99,14 @@ function shellArm(
 /** The nodes, the command and the module of docs/guides/mapreduce.md. */
 function nodesArm(name: string, title: string, place: Place, check: (lines: string[]) => void): Arm {
   const cli = (args: readonly string[], signal?: AbortSignal): Promise<string> =>
-    command(place, process.execPath, [`${ROOT}dist/cli/main.js`, ...args], signal)
-  const lab = `${ROOT}docs/examples/labs/wordcount.yaml`
+    command(place, process.execPath, [`${PACKAGE_ROOT}dist/cli/main.js`, ...args], signal)
+  const lab = `${PACKAGE_ROOT}docs/examples/labs/wordcount.yaml`
   const output = join(place.folder, name)
   const job = async (signal?: AbortSignal): Promise<number> => {
     rmSync(output, { recursive: true, force: true })
     const what = [
       '--map',
-      `${ROOT}docs/examples/mapreduce/words.mjs`,
+      `${PACKAGE_ROOT}docs/examples/mapreduce/words.mjs`,
       '--reduce',
       'sum',
       '--maps',

@@ -2,10 +2,10 @@
 import { type ChildProcess, execFile, type SpawnOptions, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { StackError } from '../base/errors.ts'
 import { insideNamespace } from '../host/namespace.ts'
+import { PACKAGE_ROOT } from '../host/package-path.ts'
 import { findProgram } from '../host/privilege.ts'
 import type { Shim } from '../host/shim.ts'
 import { SPIN_US } from '../node/loop.ts'
@@ -18,7 +18,6 @@ export const TUN = 'tun0'
 export const NEAR = '10.77.1.1'
 export const FAR = '10.77.1.2'
 
-const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const BUILD_SCRIPT = 'scripts/build-peers'
 /** Time in microseconds that C peers busy-poll before they sleep. At least as long as a node's loop spins. */
 export const LINGER_US = 1.5 * SPIN_US
@@ -27,7 +26,7 @@ const PEERS = ['udp-load', 'tun-echo', 'tcp-load', 'tun-tcp', 'syn-flood'] as co
 /** `rpc-load` is built only with libtirpc and `sqlite-load` only with SQLite, so callers check that they exist. */
 export type PeerProgram = (typeof PEERS)[number] | 'rpc-load' | 'sqlite-load'
 
-export const peerPath = (name: PeerProgram): string => `${ROOT}build/peers-bin/${name}`
+export const peerPath = (name: PeerProgram): string => `${PACKAGE_ROOT}build/peers-bin/${name}`
 
 /**
  * Compiles the peers if a source is newer, and reports progress if that will be slow.
@@ -37,7 +36,7 @@ export async function buildPeers(onProgress?: OnProgress): Promise<void> {
   if (!PEERS.every(name => existsSync(peerPath(name))))
     onProgress?.('compiling the programs in C that take part: only this once')
   try {
-    await promisify(execFile)(`${ROOT}${BUILD_SCRIPT}`)
+    await promisify(execFile)(`${PACKAGE_ROOT}${BUILD_SCRIPT}`)
   } catch (cause) {
     const { stderr = '' } = cause as { stderr?: string }
     if (PEERS.every(name => existsSync(peerPath(name)))) return

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { StackError } from '../base/errors.ts'
-import { withPackagePaths } from '../host/package-path.ts'
+import { PACKAGE_ROOT, withPackagePaths } from '../host/package-path.ts'
 import type { CommandSpec, GroupSpec } from './command.ts'
 import type { CommandHost } from './command-host.ts'
 import { EXIT_DONE, EXIT_INTERRUPTED, EXIT_USAGE, exitCodeOfError, UsageError } from './exit-codes.ts'
@@ -19,7 +19,7 @@ export interface CliProgram {
 
 /** The package's version. */
 export function packageVersion(): string {
-  const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8')
+  const text = readFileSync(`${PACKAGE_ROOT}package.json`, 'utf8')
   return (JSON.parse(text) as { version: string }).version
 }
 

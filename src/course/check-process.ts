@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import * as nodeModule from 'node:module'
 import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
+import { PACKAGE_ROOT } from '../host/package-path.ts'
 import { readTextFile } from '../host/text-file.ts'
 import * as hooks from './exercise-hooks.ts'
 import { loadMaterial } from './material.ts'
@@ -59,7 +60,8 @@ const exported = Object.keys(await import(pathToFileURL(partFile(part, 'exercise
 
 // Node has `registerHooks` since 22.15.
 const { registerHooks } = nodeModule as { registerHooks?: (hooks: object) => void }
-if (registerHooks === undefined) nodeModule.register('./exercise-hooks.js', import.meta.url)
+if (registerHooks === undefined)
+  nodeModule.register(pathToFileURL(`${PACKAGE_ROOT}dist/course/exercise-hooks.js`))
 else registerHooks({ ...hooks })
 
 let exercise: object = {}

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import { pathToFileURL } from 'node:url'
 import { PACKAGE_ROOT, packagePath } from './package-path.ts'
 
 /** Optional native npm packages, used if they are installed; see docs/optional-packages.md. */
@@ -13,8 +14,8 @@ export type OptionalPackage =
 /** The install script. It exists only in a clone, not in the published package. */
 const INSTALLER = 'scripts/install-peers'
 
-/** Where `scripts/install-peers` puts the packages in a clone. The relative path works from src/host and dist/host. */
-const PEERS_URL = new URL('../../build/peers/package.json', import.meta.url)
+/** Where `scripts/install-peers` puts the packages in a clone. */
+const PEERS_URL = pathToFileURL(`${PACKAGE_ROOT}build/peers/package.json`)
 
 /**
  * Loads an optional native package: from the project that uses Putnext, or else from `build/peers` of a clone.

@@ -2,7 +2,10 @@
 import { isAbsolute, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-/** The package's directory, ending in a slash. The relative path works from src/host and dist/host. */
+/**
+ * The package's directory, ending in a slash. The relative path works from src/host and dist/chunks. Other modules find
+ * files from here, since the build moves their code.
+ */
 export const PACKAGE_ROOT = fileURLToPath(new URL('../../', import.meta.url))
 
 /**

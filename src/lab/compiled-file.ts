@@ -1,11 +1,10 @@
 import { existsSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
 import { StackError } from '../base/errors.ts'
 import { PACKAGE_ROOT } from '../host/package-path.ts'
 
 /** Path of a compiled file. A test runner may run this code as TypeScript, but a child process needs JavaScript. */
 export function compiledFile(path: string): string {
-  const file = fileURLToPath(new URL(`../../dist/${path}`, import.meta.url))
+  const file = `${PACKAGE_ROOT}dist/${path}`
   if (!existsSync(file)) {
     throw new StackError('ERR_NOT_FOUND', `${file} is not there`, {
       hint: `compile it with: ${PACKAGE_ROOT}scripts/setup`,

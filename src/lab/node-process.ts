@@ -19,8 +19,6 @@ import { MARK_VARIABLE, recordOf } from './marks.ts'
 import { withNodeView } from './namespace-view.ts'
 import type { NamespaceSite } from './namespaces.ts'
 import { nodeConfigOf } from './node-file.ts'
-import { nodeProgram } from './node-program.ts'
-import { serviceFiles } from './service-places.ts'
 import { type LabNode, namespaceName, type Topology } from './topology.ts'
 
 const EXEC_TIMEOUT_MS = 30_000
@@ -121,8 +119,7 @@ export function startNode(
   // A killed node leaves its socket files behind, with nothing listening.
   for (const path of Object.values(directory.sockets(node.name))) rmSync(path, { force: true })
   writeNodeFile(place, node)
-  // User services import the package, so the node must run unbundled to share the same copy.
-  const main = serviceFiles(node).length > 0 ? compiledFile('cli/main.js') : nodeProgram()
+  const main = compiledFile('cli/main.js')
   journal.write({ kind: 'process', node: node.name, us: hostNowUs() })
   withholdDescriptors()
   const log = openSync(directory.log(node.name), 'a', 0o600)

@@ -10,6 +10,7 @@ import { StackError } from '../base/errors.ts'
 import { Prng } from '../base/prng.ts'
 import type { Instant } from '../base/time.ts'
 import type { Member } from '../cluster/member.ts'
+import { PACKAGE_ROOT } from '../host/package-path.ts'
 import { makeSharedMemory, type SharedMemory } from '../host/shared-memory.ts'
 import { loadShim } from '../host/shim.ts'
 import type { IpcPort, IpcPortOptions } from '../ipc/node/port.ts'
@@ -69,7 +70,7 @@ export type { CloseReport, NodeOptions, NodeStatus }
 
 /** The version of this package. */
 export const VERSION = (
-  JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as { version: string }
+  JSON.parse(readFileSync(`${PACKAGE_ROOT}package.json`, 'utf8')) as { version: string }
 ).version
 
 export type CreationListener = (node: Node) => void

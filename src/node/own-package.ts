@@ -5,6 +5,8 @@
 import { existsSync } from 'node:fs'
 import * as nodeModule from 'node:module'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { PACKAGE_ROOT } from '../host/package-path.ts'
 import { isTypeScript } from './module-path.ts'
 
 /** Matches import specifiers of this package, such as `putnext/streams`. */
@@ -37,7 +39,8 @@ let isProvided = false
 export function providePutnext(file: string): void {
   // If this file runs as TypeScript, a test runner is loading the modules.
   if (isProvided || isTypeScript(import.meta.url) || findsPutnext(file)) return
-  if (registerHooks === undefined) nodeModule.register('./own-package.js', import.meta.url)
+  if (registerHooks === undefined)
+    nodeModule.register(pathToFileURL(`${PACKAGE_ROOT}dist/node/own-package.js`))
   else registerHooks({ resolve })
   isProvided = true
 }

@@ -3,6 +3,7 @@ import { createRequire, register } from 'node:module'
 import { join, sep } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { StackError } from '../base/errors.ts'
+import { PACKAGE_ROOT } from '../host/package-path.ts'
 import { isTypeScript } from './module-path.ts'
 import { type Transpiler, transpilers } from './transpilers.ts'
 
@@ -28,7 +29,7 @@ export function teachTypeScript(path: string): void {
   if (data === null) throw noTypeScript(path, 'npm install --save-dev amaro')
   // Node's own transpiler preserves line numbers; the others need source maps.
   if (data.name !== 'amaro') process.setSourceMapsEnabled(true)
-  register('./typescript-hooks.js', import.meta.url, { data })
+  register(pathToFileURL(`${PACKAGE_ROOT}dist/node/typescript-hooks.js`), { data })
   taught = true
 }
 

@@ -15,7 +15,7 @@ const MAIN = join(ROOT, 'dist/cli/main.js')
 const EXAMPLES = join(ROOT, 'docs/examples/rpc')
 /** Inside the clone, where `putnext/rpc` leads to dist/. */
 const BUILT = join(ROOT, 'build/tests/examples-rpc')
-const reason = existsSync(join(ROOT, 'dist/rpc/server.js')) ? '' : 'dist is not built'
+const reason = existsSync(join(ROOT, 'dist/rpc/index.js')) ? '' : 'dist is not built'
 
 const run = async (...args: string[]): Promise<string> => {
   const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { cwd: ROOT, timeout: 60_000 })

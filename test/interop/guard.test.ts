@@ -10,8 +10,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { createNamespace, deleteNamespace } from '../../src/host/namespace.ts'
 import { findProgram } from '../../src/host/privilege.ts'
 import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
+import { compiledFile } from '../../src/lab/compiled-file.ts'
 import { guardedBy, isAlive, markedProcesses } from '../../src/lab/marks.ts'
-import { nodeProgram } from '../../src/lab/node-program.ts'
 import { until } from '../support/until.ts'
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
@@ -73,7 +73,7 @@ describe.skipIf(reason !== '')(titled('the guard of a node', reason), () => {
   async function startNode(link: object, more?: object): Promise<Started> {
     const file = join(directory, 'n1.json')
     writeFileSync(file, `${JSON.stringify(configOf(link, more), null, 2)}\n`)
-    const node = start(process.execPath, nodeProgram(), 'node', 'run', file)
+    const node = start(process.execPath, compiledFile('cli/main.js'), 'node', 'run', file)
     await node.said('ready: n1')
     return node
   }

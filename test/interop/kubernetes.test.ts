@@ -13,7 +13,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { LinkControl } from '../../src/host/links.ts'
 import { createNamespace, deleteNamespace, netnsPath } from '../../src/host/namespace.ts'
 import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
-import { nodeProgram } from '../../src/lab/node-program.ts'
+import { compiledFile } from '../../src/lab/compiled-file.ts'
 import { MAIN } from './guide-shell.ts'
 import { ApiClient, controlPlaneArguments, kubeProgram } from './kubernetes/control-plane.ts'
 
@@ -98,7 +98,7 @@ describe.skipIf(reason !== '')(titled('Kubernetes on a store of three nodes', re
       services,
     }
     writeFileSync(join(directory, `${name}.json`), `${JSON.stringify(config, null, 2)}\n`)
-    start(name, process.execPath, nodeProgram(), 'node', 'run', join(directory, `${name}.json`))
+    start(name, process.execPath, compiledFile('cli/main.js'), 'node', 'run', join(directory, `${name}.json`))
     await waitFor(name, () => logOf(name).includes('ready: '))
   }
 

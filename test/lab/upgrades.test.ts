@@ -128,7 +128,9 @@ describe.skipIf(reason !== '')(titled('a managed node in a namespace', reason), 
         filter: path => !/\.(?:map|ts)$/.test(path),
       })
     symlinkSync(`${PACKAGE_ROOT}node_modules`, at('broken/node_modules'))
-    writeFileSync(at('broken/dist/cli/node/node-run.js'), 'process.abort()')
+    const main = at('broken/dist/cli/main.js')
+    const crash = `if (process.argv.includes('run')) process.abort()`
+    writeFileSync(main, readFileSync(main, 'utf8').replace('\n', `\n${crash}\n`))
     const pack = 'upgrade pack broken --version 100.0.0 --key a.key'
     expect((await run(pack)).text).toContain('the packed Putnext does not start')
     await done(`${pack} --no-check`)

@@ -2,17 +2,17 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { namedIn } from '../../scripts/check-docs.mjs'
-import { judgeContents, promisedFiles } from '../../scripts/check-package.mjs'
+import { judgeContents, judgeSize, promisedFiles } from '../../scripts/check-package.mjs'
 import { checkSize } from '../../scripts/check-size.mjs'
+import { typeEntries, typesReached } from '../../scripts/project/build-types.mjs'
 import { filesUnder } from '../../scripts/project/source-text.mjs'
-import { typeEntries, typesReached } from '../../scripts/project/types-reached.mjs'
 import { ROOT, Tree } from './tree.ts'
 
 const MANIFEST = {
   bin: { putnext: 'dist/cli/main.js' },
   exports: { '.': { types: './dist/index.d.ts', default: './dist/index.js' }, './internal/*': null },
 }
-const module = (name: string): string[] => [`dist/${name}.js`, `dist/${name}.js.map`, `src/${name}.ts`]
+const module = (name: string): string[] => [`dist/${name}.js`, `dist/${name}.js.map`]
 const PREBUILT = ['x64-glibc', 'x64-musl', 'arm64-glibc', 'arm64-musl']
 const WHOLE = [
   ...PREBUILT.map(system => `prebuilds/linux-${system}/putnext.node`),
@@ -20,10 +20,9 @@ const WHOLE = [
   ...module('index'),
   ...module('cli/main'),
   'dist/index.d.ts',
-  'dist/index.d.ts.map',
   'dist/base/time.d.ts',
 ]
-const TYPES = new Set(['dist/index.d.ts', 'dist/base/time.d.ts'])
+const COMPANIONS = new Set(WHOLE.filter(path => /\.(d\.ts|map)$/.test(path)))
 
 describe('scripts/check-package', () => {
   it('finds every file that package.json promises', () => {
@@ -31,7 +30,7 @@ describe('scripts/check-package', () => {
   })
 
   it('passes a whole package', () => {
-    expect(judgeContents(WHOLE, MANIFEST, TYPES)).toEqual([])
+    expect(judgeContents(WHOLE, MANIFEST, COMPANIONS)).toEqual([])
   })
 
   it.each([
@@ -40,12 +39,11 @@ describe('scripts/check-package', () => {
     'dist/index.js.map',
     'dist/base/time.d.ts',
     'dist/index.js',
-    'src/index.ts',
   ])('misses %s', path => {
     const problems = judgeContents(
       WHOLE.filter(one => one !== path),
       MANIFEST,
-      TYPES,
+      COMPANIONS,
     )
     expect(problems.join()).toContain(path)
   })
@@ -58,9 +56,15 @@ describe('scripts/check-package', () => {
     'test/fuzz/fuzz.ts',
     'native-shims/build/a.o',
   ])('refuses %s', path => {
-    expect(judgeContents([...WHOLE, path], MANIFEST, TYPES)).toEqual([
+    expect(judgeContents([...WHOLE, path], MANIFEST, COMPANIONS)).toEqual([
       `does not belong in the package: ${path}`,
     ])
+  })
+
+  it('allows 2,000 files and 25 MB', () => {
+    expect(judgeSize({ files: 2_000, bytes: 25e6 })).toEqual([])
+    expect(judgeSize({ files: 2_001, bytes: 25e6 })).toEqual(['2001 files are installed, more than 2000'])
+    expect(judgeSize({ files: 2_000, bytes: 25e6 + 1 })).toEqual([expect.stringContaining('bytes')])
   })
 
   it('knows the types that entry points lead to', () => {

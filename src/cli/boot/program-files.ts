@@ -28,7 +28,7 @@ function addProgram(files: ImageFiles, path: string, from: string): void {
 function addFolder(files: ImageFiles, path: string, from: string): void {
   for (const entry of readdirSync(from, { withFileTypes: true })) {
     const [inside, outside] = [join(path, entry.name), join(from, entry.name)]
-    if (entry.name === 'node_modules' || inside === `${HOME}/dist/bundle`) continue
+    if (entry.name === 'node_modules') continue
     if (entry.isDirectory()) addFolder(files, inside, outside)
     else if (RUNS.test(entry.name)) files.set(inside, { from: outside })
   }

@@ -2,9 +2,9 @@
 
 import { spawnSync } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
-import { fileURLToPath } from 'node:url'
 import { StackError } from '../../base/errors.ts'
 import { loadOptionalPackage } from '../../host/optional-package.ts'
+import { PACKAGE_ROOT } from '../../host/package-path.ts'
 import {
   explainTunNode,
   findProgram,
@@ -240,7 +240,7 @@ function toolChecks(): DoctorCheck[] {
 
 // ---- the probe, in a process and a namespace of its own
 
-const MAIN = fileURLToPath(new URL('../main.js', import.meta.url))
+const MAIN = `${PACKAGE_ROOT}dist/cli/main.js`
 
 /** Opens a device in isolation: as root in a new network namespace, else in a new user namespace. */
 function probeInNamespace(): ProbeResult {

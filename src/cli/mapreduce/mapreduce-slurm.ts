@@ -3,16 +3,16 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
+import { PACKAGE_ROOT } from '../../host/package-path.ts'
 import { spawnPiped, whenClosed } from '../../host/pipes.ts'
 import { FolderJob } from '../../service/mapreduce/folder-job.ts'
 import type { LeftOut } from '../../service/mapreduce/inputs.ts'
 import type { JobSpec } from '../../service/mapreduce/mapreduce-types.ts'
 import type { Invocation } from '../command.ts'
 
-const MAIN = fileURLToPath(new URL('../main.js', import.meta.url))
+const MAIN = `${PACKAGE_ROOT}dist/cli/main.js`
 const ERROR_SHOWN = 2_000
 
 const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`

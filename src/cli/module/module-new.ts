@@ -2,8 +2,8 @@
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, relative, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { StackError } from '../../base/errors.ts'
+import { PACKAGE_ROOT } from '../../host/package-path.ts'
 import { writeError } from '../../host/write-error.ts'
 import { findsPutnext } from '../../node/own-package.ts'
 import type { CommandRun } from '../command.ts'
@@ -13,7 +13,6 @@ import { moduleTemplate } from './module-template.ts'
 
 /** Valid module names, as the module registry requires. */
 const NAME = /^[a-z][a-z0-9-]{0,31}$/
-const PACKAGE_ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 
 export const moduleNew: CommandRun = async ({ args, out }) => {
   const name = args.required('NAME')

@@ -1,6 +1,7 @@
 /** Test-imports a module file in a worker thread, where an infinite loop during the import can be stopped. */
 import { Worker } from 'node:worker_threads'
 import { StackError } from '../../base/errors.ts'
+import { PACKAGE_ROOT } from '../../host/package-path.ts'
 
 /** Node's exit code for a top-level `await` that nothing can settle. */
 const UNSETTLED_AWAIT = 13
@@ -18,7 +19,7 @@ const POLL_MS = 100
 export async function trialImport(file: string, timeoutMs: number, signal: AbortSignal): Promise<void> {
   signal.throwIfAborted()
   const options = { workerData: file, execArgv: [], stdout: true, stderr: true }
-  const thread = new Worker(new URL('./trial-import-thread.js', import.meta.url), options)
+  const thread = new Worker(`${PACKAGE_ROOT}dist/cli/module/trial-import-thread.js`, options)
   // Discard the thread's output: the real import prints it again.
   thread.stdout.resume()
   thread.stderr.resume()

@@ -73,9 +73,9 @@ export class PackedFiles {
     this.addDependencies(folder)
   }
 
-  /** Adds a built Putnext, without the bundles, which a managed node does not load. */
+  /** Adds a built Putnext. */
   addPutnext(folder: string): void {
-    this.addFolder(join(folder, 'dist'), 'dist', path => !path.startsWith('dist/bundle/'))
+    this.addFolder(join(folder, 'dist'), 'dist', () => true)
     this.addFolder(join(folder, 'prebuilds'), 'prebuilds', () => true, SHIM)
     for (const path of ['LICENSE', 'build/putnext.node'])
       if (existsSync(join(folder, path))) this.add(path, readFileSync(join(folder, path)))

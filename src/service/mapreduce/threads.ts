@@ -2,6 +2,7 @@
 
 import { Worker } from 'node:worker_threads'
 import { StackError } from '../../base/errors.ts'
+import { PACKAGE_ROOT } from '../../host/package-path.ts'
 import { CurrentRecord } from './current-record.ts'
 import { endGroup } from './program.ts'
 import { RecordFailure } from './record-failure.ts'
@@ -9,7 +10,7 @@ import type { ThreadAnswer, ThreadTask } from './thread.ts'
 import type { Work } from './workplace.ts'
 
 /** Under a test runner this file is TypeScript, and a thread needs JavaScript. */
-const FILE = import.meta.url.endsWith('.ts') ? '../../../dist/service/mapreduce/thread.js' : './thread.js'
+const FILE = `${PACKAGE_ROOT}dist/service/mapreduce/thread.js`
 
 const END_MS = 1_000
 const LOOK_MS = 20
@@ -31,7 +32,7 @@ export class Threads {
   }
 
   private start(): Worker {
-    const worker = new Worker(new URL(FILE, import.meta.url), { execArgv: [], name: 'putnext mapreduce' })
+    const worker = new Worker(FILE, { execArgv: [], name: 'putnext mapreduce' })
     worker.unref()
     // Just drop a thread that exits while idle.
     const gone = (): void => {

@@ -1,0 +1,210 @@
+// Decides which modules share a file of dist/chunks. Node takes as long to load a file as to parse many kilobytes, so files should be
+// few; but a command should load little that it does not use. A bundler's own rule, one file for each set of users, gives a thousand.
+// This starts from those, and joins them as long as no user has to load much more than it needs.
+//
+// A user is an input of the build or the target of an `import()`. Users are numbered, and a set of them is an array of bits.
+
+/**
+ * @typedef {object} SourceModule
+ * @property {number} bytes
+ * @property {readonly string[]} imports modules that are loaded with it
+ * @property {readonly string[]} lazyImports
+ * @property {boolean} isCostly must not be loaded without need, whatever its size
+ * @property {boolean} isAlone shares no file
+ */
+/** @typedef {ReadonlyMap<string, SourceModule>} ModuleGraph */
+/** @typedef {Int32Array} Users */
+/**
+ * @typedef {object} Chunk
+ * @property {string[]} modules
+ * @property {number} bytes
+ * @property {Users} users that load it
+ * @property {Set<Chunk>} imports
+ * @property {Set<Chunk>} importers
+ * @property {boolean} isCostly
+ * @property {boolean} isAlone
+ */
+
+/** A user may load this share of its code without need, and so many bytes more. */
+const SPARE_SHARE = 0.02
+const SPARE_BYTES = 100_000
+/** Loading one more file takes about as long as so many bytes of code. */
+const FILE_BYTES = 24_000
+/** The most similar chunks are tried as partners, so many of them. */
+const PARTNERS = 60
+
+/** @param {Users} users @returns {number[]} */
+function membersOf(users) {
+  const members = []
+  for (const [at, word] of users.entries())
+    for (let left = word; left !== 0; left &= left - 1) members.push(at * 32 + 31 - Math.clz32(left & -left))
+  return members
+}
+
+/** @param {Users} a @param {Users} b */
+const either = (a, b) => a.map((word, at) => word | Number(b[at]))
+/** @param {Users} a @param {Users} b */
+const without = (a, b) => a.map((word, at) => word & ~Number(b[at]))
+/** @param {Users} all @param {Users} some */
+const includes = (all, some) => some.every((word, at) => (word & ~Number(all[at])) === 0)
+
+/** @param {Users} a @param {Users} b @returns {number} how many are in both */
+function countCommon(a, b) {
+  let count = 0
+  for (let at = 0; at < a.length; at++) {
+    const word = Number(a[at]) & Number(b[at])
+    const pairs = word - ((word >>> 1) & 0x55555555)
+    const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333)
+    count += Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24
+  }
+  return count
+}
+
+/** @param {ModuleGraph} graph @param {readonly string[]} inputs @returns {Set<string>[]} what is loaded when each user runs */
+function findLoads(graph, inputs) {
+  const starts = [...new Set([...inputs, ...[...graph.values()].flatMap(one => one.lazyImports)])]
+  const loads = starts.map(start => {
+    const loaded = new Set([start])
+    for (const id of loaded) for (const imported of graph.get(id)?.imports ?? []) loaded.add(imported)
+    return loaded
+  })
+  // What is loaded already wherever an `import()` can run costs its target nothing.
+  const lazyOf = loads.map(loaded => new Set([...loaded].flatMap(id => graph.get(id)?.lazyImports ?? [])))
+  for (const [user, start] of starts.entries()) {
+    const [first, ...others] = loads.filter((_, other) => lazyOf[other]?.has(start))
+    if (first === undefined || inputs.includes(start)) continue
+    for (const id of first) if (others.every(loaded => loaded.has(id))) loads[user]?.add(id)
+  }
+  return loads
+}
+
+/** @param {Chunk | undefined} importer @param {Chunk | undefined} imported */
+function link(importer, imported) {
+  if (importer === undefined || imported === undefined || importer === imported) return
+  importer.imports.add(imported)
+  imported.importers.add(importer)
+}
+
+/** @param {ModuleGraph} graph @param {readonly Set<string>[]} loads @returns {Set<Chunk>} one for each set of users */
+function exactChunks(graph, loads) {
+  /** @type {Map<string, Chunk>} */
+  const byUsers = new Map()
+  /** @type {Map<string, Chunk>} */
+  const byModule = new Map()
+  for (const [id, { bytes, isCostly, isAlone }] of graph) {
+    const users = new Int32Array(Math.ceil(loads.length / 32))
+    loads.forEach((loaded, user) => {
+      if (loaded.has(id)) users[user >> 5] = Number(users[user >> 5]) | (1 << user)
+    })
+    const key = isAlone ? id : users.join()
+    /** @type {Chunk} */
+    const empty = {
+      modules: [],
+      bytes: 0,
+      users,
+      imports: new Set(),
+      importers: new Set(),
+      isCostly,
+      isAlone,
+    }
+    const chunk = byUsers.get(key) ?? empty
+    chunk.modules.push(id)
+    chunk.bytes += bytes
+    chunk.isCostly ||= isCostly
+    byUsers.set(key, chunk)
+    byModule.set(id, chunk)
+  }
+  for (const [id, { imports }] of graph)
+    for (const imported of imports) link(byModule.get(id), byModule.get(imported))
+  return new Set(byUsers.values())
+}
+
+/** Whether `from` imports `to` through a third chunk. Joining them would then make a circle. @param {Chunk} from @param {Chunk} to */
+function reachesIndirectly(from, to) {
+  const reached = new Set(from.imports)
+  reached.delete(to)
+  for (const chunk of reached) {
+    if (chunk.imports.has(to)) return true
+    // Only a chunk whose users all load `to` can lead to it.
+    for (const next of chunk.imports) if (includes(to.users, next.users)) reached.add(next)
+  }
+  return false
+}
+
+/** @param {Chunk} kept @param {Chunk} joined */
+function absorb(kept, joined) {
+  kept.modules.push(...joined.modules)
+  kept.bytes += joined.bytes
+  kept.isCostly ||= joined.isCostly
+  for (const imported of joined.imports) {
+    imported.importers.delete(joined)
+    link(kept, imported)
+  }
+  for (const importer of joined.importers) {
+    importer.imports.delete(joined)
+    link(importer, kept)
+  }
+}
+
+/**
+ * Joins two chunks, unless a user cannot afford it.
+ * @param {Chunk} kept
+ * @param {Chunk} joined
+ * @param {Float64Array} spare the bytes that each user may still load without need
+ */
+function tryJoin(kept, joined, spare) {
+  const users = either(kept.users, joined.users)
+  const left = spare.slice()
+  /** @param {Users} some @param {number} bytes */
+  const charge = (some, bytes) => {
+    for (const user of membersOf(some)) left[user] = Number(left[user]) - bytes
+  }
+  // Who loaded both saves a file.
+  charge(without(kept.users, without(kept.users, joined.users)), -FILE_BYTES)
+  const growing = new Set([kept, joined])
+  for (const chunk of growing) {
+    if (!includes(chunk.users, users) && chunk.isCostly) return false
+    const isNewFile = chunk !== kept && chunk !== joined
+    charge(without(users, chunk.users), chunk.bytes + (isNewFile ? FILE_BYTES : 0))
+    if (left.some(bytes => bytes < 0)) return false
+    for (const next of chunk.imports) if (!includes(next.users, users)) growing.add(next)
+  }
+  if (reachesIndirectly(kept, joined) || reachesIndirectly(joined, kept)) return false
+  spare.set(left)
+  for (const chunk of growing) chunk.users = either(chunk.users, users)
+  absorb(kept, joined)
+  return true
+}
+
+/** @param {Chunk} chunk @param {Set<Chunk>} chunks @returns {Chunk[]} those with which the fewest bytes would be loaded in vain */
+function partnersOf(chunk, chunks) {
+  const own = countCommon(chunk.users, chunk.users)
+  const scored = []
+  for (const other of chunks) {
+    const common = other === chunk || other.isAlone ? 0 : countCommon(chunk.users, other.users)
+    if (common === 0) continue
+    const theirs = countCommon(other.users, other.users)
+    scored.push({ other, waste: ((own - common) * other.bytes + (theirs - common) * chunk.bytes) / common })
+  }
+  return scored
+    .sort((a, b) => a.waste - b.waste)
+    .slice(0, PARTNERS)
+    .map(({ other }) => other)
+}
+
+/**
+ * @param {ModuleGraph} graph without circles of imports
+ * @param {readonly string[]} inputs
+ * @returns {string[][]} the modules of each chunk, except for those that are alone. The chunks have no circles either.
+ */
+export function planChunks(graph, inputs) {
+  const loads = findLoads(graph, inputs)
+  const chunks = exactChunks(graph, loads)
+  const spare = Float64Array.from(loads, loaded =>
+    [...loaded].reduce((sum, id) => sum + SPARE_SHARE * Number(graph.get(id)?.bytes), SPARE_BYTES),
+  )
+  for (const chunk of [...chunks].sort((a, b) => a.bytes - b.bytes))
+    if (!chunk.isAlone && partnersOf(chunk, chunks).some(other => tryJoin(other, chunk, spare)))
+      chunks.delete(chunk)
+  return [...chunks].filter(({ isAlone }) => !isAlone).map(({ modules }) => modules)
+}

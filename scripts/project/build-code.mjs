@@ -1,0 +1,126 @@
+// Compiles src/ to dist/ in one run of the bundler. Every program, thread and user's module shares this one copy of the code.
+
+import { chmodSync } from 'node:fs'
+import { basename, isAbsolute, join, relative } from 'node:path'
+import { build } from 'rolldown'
+import { planChunks } from './build-chunks.mjs'
+import { buildInputs, PROGRAMS } from './build-inputs.mjs'
+
+/** @typedef {import('./build-chunks.mjs').SourceModule} SourceModule */
+
+/** Modules of Node that cost next to nothing to load. */
+const CHEAP = /^node:(buffer|events|fs|module|os|path|timers\/promises|url|util|util\/types)$/
+/** Any other module of Node takes about as long to load as so many bytes of our code. */
+const BUILTIN_BYTES = 40_000
+/** Loading these changes the process. Like packages and programs, they are never loaded without need. */
+const HAS_EFFECTS = /^node:(cluster|test)$|host.shared-clock\.ts$|host.testing.requirements\.ts$/
+/** A file that only passes on names of one chunk, unchanged. */
+const GO_BETWEEN = /^export \{ [\w$]+(?:, [\w$]+)* \} from "\.\/([^"]+)";\s*$/
+const LAZILY_IMPORTED = /(?<=import\("[./]+(?:chunks\/)?)[^"/]+(?="\))/g
+
+/**
+ * @param {import('rolldown').PluginContext} bundler
+ * @param {readonly string[]} inputs
+ * @param {readonly string[]} programs
+ */
+function readGraph(bundler, inputs, programs) {
+  /** @type {Map<string, SourceModule>} */
+  const graph = new Map()
+  const ids = new Set(inputs)
+  for (const id of ids) {
+    const own = isAbsolute(id) ? bundler.getModuleInfo(id) : null
+    const imports = (own?.importedIds ?? []).filter(one => !CHEAP.test(one))
+    const lazyImports = (own?.dynamicallyImportedIds ?? []).filter(isAbsolute)
+    const isProgram = programs.includes(id)
+    const isPackage = own === null && /^(?!node:|\0)/.test(id)
+    graph.set(id, {
+      bytes: own?.code?.length ?? BUILTIN_BYTES,
+      imports,
+      lazyImports,
+      isAlone: own === null || isProgram,
+      isCostly: isProgram || isPackage || HAS_EFFECTS.test(id),
+    })
+    for (const next of [...imports, ...lazyImports]) ids.add(next)
+  }
+  return graph
+}
+
+/**
+ * @param {ReadonlyMap<string, SourceModule>} graph
+ * @param {readonly string[]} inputs
+ * @param {string} sources the folder src/
+ * @returns {Map<string, string>} the chunk of each module, named after its largest one
+ */
+function nameChunks(graph, inputs, sources) {
+  const bytesOf = (/** @type {string} */ id) => graph.get(id)?.bytes ?? 0
+  return new Map(
+    planChunks(graph, inputs).flatMap(modules => {
+      const largest = modules.reduce((a, b) => (bytesOf(b) > bytesOf(a) ? b : a))
+      const name = relative(sources, largest).replace(/\.ts$/, '').replace(/[/\\]/g, '.')
+      return modules.map(id => [id, name])
+    }),
+  )
+}
+
+/**
+ * The bundler gives each target of an `import()` a file of its own, even if its code lies in a chunk. This imports the chunk instead.
+ * @param {import('rolldown').OutputBundle} files
+ */
+function dropGoBetweens(files) {
+  /** @type {Map<string, string>} */
+  const targets = new Map()
+  for (const [path, file] of Object.entries(files)) {
+    const target = file.type === 'chunk' && !file.isEntry && GO_BETWEEN.exec(file.code)?.[1]
+    if (!target) continue
+    targets.set(basename(path), target)
+    delete files[path]
+  }
+  for (const file of Object.values(files))
+    if (file.type === 'chunk' && file.dynamicImports.length > 0)
+      file.code = file.code.replace(LAZILY_IMPORTED, name => targets.get(name) ?? name)
+}
+
+/** @param {string} root of the package, ending in a slash */
+export async function buildCode(root) {
+  const sources = join(root, 'src')
+  const sourceOf = (/** @type {string} */ name) => join(sources, `${name}.ts`)
+  const input = Object.fromEntries(buildInputs(root).map(name => [name, sourceOf(name)]))
+  const inputs = Object.values(input)
+  /** @type {Map<string, string>} */
+  let chunkOf = new Map()
+  await build({
+    cwd: root,
+    input,
+    platform: 'node',
+    // Packages stay what they are, except for the bundler's own helper for `using`.
+    external: id => !isAbsolute(id) && !/^(\.|\0|@oxc-project\/)/.test(id),
+    preserveEntrySignatures: 'allow-extension',
+    transform: { target: 'es2023' },
+    // V8 loads and checks an imported constant at each use, and headers are read and written with hundreds of them.
+    optimization: { inlineConst: { mode: 'all', pass: 3 } },
+    checks: { ineffectiveDynamicImport: false, pluginTimings: false },
+    plugins: [
+      {
+        name: 'chunks',
+        buildEnd(error) {
+          if (!error) chunkOf = nameChunks(readGraph(this, inputs, PROGRAMS.map(sourceOf)), inputs, sources)
+        },
+        generateBundle: (_, files) => dropGoBetweens(files),
+      },
+    ],
+    output: {
+      dir: `${root}dist`,
+      chunkFileNames: 'chunks/[name]-[hash].js',
+      sourcemap: true,
+      sourcemapExcludeSources: true,
+      comments: false,
+      keepNames: true,
+      minifyInternalExports: false,
+      codeSplitting: {
+        includeDependenciesRecursively: false,
+        groups: [{ debugName: 'planned', name: id => chunkOf.get(id) ?? null }],
+      },
+    },
+  })
+  chmodSync(`${root}dist/cli/main.js`, 0o755)
+}
