@@ -35,7 +35,7 @@ type Done = (error?: Error | null) => void
 interface NodeSocket extends HandleSocket {
   get _handle(): NetSocketHandle | null
   set _handle(handle: NetSocketHandle | null)
-  server: unknown
+  server: net.Server | null
   /** The server that counts this socket. */
   _server: net.Server | null
   /** A write that waits for the connection. */

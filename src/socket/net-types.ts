@@ -2,7 +2,7 @@
 import {
   type AddressInfo,
   BlockList,
-  type ConnectOpts,
+  type OnReadOpts,
   type ServerOpts,
   type SocketConstructorOpts,
 } from 'node:net'
@@ -11,7 +11,8 @@ import type { SocketName } from '../transport/names.ts'
 import { argumentTypeError } from './errors.ts'
 
 /** Options of {@link Socket}, including the undocumented ones of node:net that programs use. */
-export interface SocketOptions extends Omit<SocketConstructorOpts, 'fd'>, ConnectOpts {
+export interface SocketOptions extends Omit<SocketConstructorOpts, 'fd'> {
+  onread?: OnReadOpts | undefined
   readonly noDelay?: boolean | undefined
   readonly keepAlive?: boolean | undefined
   /** Milliseconds. */

@@ -1,5 +1,5 @@
 /** Carries tasks and their results between two threads. */
-import type { MessagePort, TransferListItem, Worker } from 'node:worker_threads'
+import type { MessagePort, Transferable, Worker } from 'node:worker_threads'
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 
 export interface SentError {
@@ -46,7 +46,7 @@ export class TaskChannel {
     port.unref()
   }
 
-  call<Result>(task: string, argument: unknown, transfer?: readonly TransferListItem[]): Promise<Result> {
+  call<Result>(task: string, argument: unknown, transfer?: readonly Transferable[]): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (this.ended !== null) throw this.ended
       const id = this.nextId++

@@ -1,5 +1,5 @@
 /** {@link Processors} over the channels that one thread has to the others. */
-import type { MessagePort, TransferListItem, Worker } from 'node:worker_threads'
+import type { MessagePort, Transferable, Worker } from 'node:worker_threads'
 import { StackError } from '../../base/errors.ts'
 import { TaskChannel, type TaskHandlers } from './channel.ts'
 import type { Processors, ProcessorTask } from './tasks.ts'
@@ -25,7 +25,7 @@ export class ProcessorGroup implements Processors {
     index: number,
     { name }: ProcessorTask<Argument, Result>,
     argument: Argument,
-    transfer?: readonly TransferListItem[],
+    transfer?: readonly Transferable[],
   ): Promise<Result> {
     const channel = this.channels.get(index)
     if (channel === undefined)

@@ -1,5 +1,5 @@
 /** How the processors of a node ask each other to do something. This is no way for packets: each call is a message. */
-import type { TransferListItem } from 'node:worker_threads'
+import type { Transferable } from 'node:worker_threads'
 
 /** The name of a piece of work, with its types. Arguments and results are cloned, as by `postMessage`. */
 export interface ProcessorTask<Argument, Result> {
@@ -28,7 +28,7 @@ export interface Processors {
     index: number,
     task: ProcessorTask<Argument, Result>,
     argument: Argument,
-    transfer?: readonly TransferListItem[],
+    transfer?: readonly Transferable[],
   ): Promise<Result>
   /** On the first processor: runs a task on all others. @returns their results in order, once all have ended it */
   callOthers<Argument, Result>(task: ProcessorTask<Argument, Result>, argument: Argument): Promise<Result[]>

@@ -1,5 +1,4 @@
 /** The tables that an authority keeps on its disk: codes, accounts and certificates. Time comes in as a value. */
-import type { JsonWebKey } from 'node:crypto'
 import { isLoopback, parseAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import type { PeerIdentity } from '../../transport/trust.ts'
@@ -34,9 +33,12 @@ export interface CodeRecord {
   status: 'open' | 'used' | 'withdrawn'
 }
 
+/** A public key as a JSON Web Key (RFC 7517). */
+export type Jwk = Readonly<Record<string, unknown>>
+
 export interface AccountRecord {
   readonly id: string
-  jwk: JsonWebKey
+  jwk: Jwk
   thumbprint: string
   contact: readonly string[]
   status: 'valid' | 'deactivated' | 'revoked'

@@ -3,7 +3,6 @@ import {
   createHash,
   createHmac,
   createPublicKey,
-  type JsonWebKey,
   type KeyObject,
   sign,
   timingSafeEqual,
@@ -11,6 +10,7 @@ import {
 } from 'node:crypto'
 import * as v from 'valibot'
 import { jsonProblem, parseJson } from '../../../base/json.ts'
+import type { Jwk } from '../records.ts'
 import { AcmeProblem, shaped } from './problem.ts'
 
 /** The signature algorithms, each with its hash and the type of key that it takes. */
@@ -94,7 +94,7 @@ export function weaknessOf(key: KeyObject): string | null {
 export function keyOfJwk(jwk: unknown): KeyObject {
   let key: KeyObject
   try {
-    key = createPublicKey({ key: jwk as JsonWebKey, format: 'jwk' })
+    key = createPublicKey({ key: jwk as Jwk, format: 'jwk' })
   } catch {
     throw new AcmeProblem('badPublicKey', 'the JWK is not a public key')
   }
@@ -104,7 +104,7 @@ export function keyOfJwk(jwk: unknown): KeyObject {
 }
 
 /** The public part of a key as a JWK, with its members in the order of RFC 7638. */
-export function jwkOf(key: KeyObject): JsonWebKey {
+export function jwkOf(key: KeyObject): Jwk {
   const jwk = (key.type === 'private' ? createPublicKey(key) : key).export({ format: 'jwk' })
   return Object.fromEntries(Object.entries(jwk).sort(([a], [b]) => (a < b ? -1 : 1)))
 }
