@@ -3,9 +3,10 @@ import * as fs from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { StackError } from '../base/errors.ts'
-import { type Advice, hostError, orThrow } from '../host/host-error.ts'
+import { type Advice, hostError } from '../host/host-error.ts'
 import { type Shim, tryShim } from '../host/shim.ts'
 import type { Disk, DiskFile, DiskLock, OpenMode } from './disk.ts'
+import { lockFile } from './file-lock.ts'
 
 const { O_CREAT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR } = fs.constants
 const FLAGS: Readonly<Record<OpenMode, number>> = {
@@ -21,6 +22,9 @@ const FOLDER_MODE = 0o700
  * Slower ones use the pool, so that they do not block the event loop.
  */
 const SPOT_MS_MAX = 0.4
+
+/** Only Linux opens a file anew through one of its descriptors. */
+const CAN_REOPEN = process.platform === 'linux' && fs.existsSync('/proc/self/fd')
 
 const read = promisify(fs.read)
 const write = promisify(fs.write)
@@ -45,7 +49,7 @@ const ADVICE: Advice = {
 export class HostDisk implements Disk {
   private readonly shim: Shim | null
 
-  /** @param shim - null for a machine without devices; locks still need the shim */
+  /** @param shim - null for a machine without devices; a lock then uses this host's shim, if it has one */
   constructor(shim: Shim | null) {
     this.shim = shim
   }
@@ -98,24 +102,8 @@ export class HostDisk implements Disk {
   }
 
   lock(path: string): Promise<DiskLock> {
-    const shim = this.shim ?? tryShim()
-    if (shim === null)
-      return Promise.reject(
-        new StackError('ERR_SHIM_MISSING', `cannot lock ${path} without the native part`, {
-          hint: 'build it with "scripts/build-shim"',
-        }),
-      )
     return asked(`lock ${path}`, async () => {
-      const file = await fs.promises.open(path, O_RDWR | O_CREAT, FILE_MODE)
-      try {
-        orThrow(shim.fileLock(file.fd), `lock ${path}`, {
-          EAGAIN: { meaning: 'another process uses it', code: 'ERR_BUSY', hint: 'end that process first' },
-        })
-      } catch (error) {
-        await file.close()
-        throw error
-      }
-      // Closing the file releases the lock, as the end of the process does.
+      const file = await lockFile(path, FILE_MODE, this.shim ?? tryShim())
       return { release: () => file.close() }
     })
   }
@@ -160,6 +148,7 @@ class HostFile implements DiskFile {
 
   writeDurably(data: Uint8Array, position: number): Promise<void> {
     return this.use(`write ${this.path}`, async () => {
+      if (!CAN_REOPEN) return writeAll(this.fd, data, position).then(() => fdatasync(this.fd))
       // Reopen through the descriptor, because the path may now name another file.
       if (this.syncedFd === -1 && this.isWritable)
         this.syncedFd = fs.openSync(`/proc/self/fd/${this.fd}`, O_RDWR | O_DSYNC)

@@ -58,7 +58,7 @@ class ProcessKeeper {
     const machine = new HostMachine()
     const { disk } = machine.beginLife()
     await disk.makeFolder(this.folder)
-    const lock = machine.shim === null ? null : await disk.lock(join(this.folder, 'lock'))
+    const lock = await disk.lock(join(this.folder, 'lock'))
     // The keeper accepts, because a life that closed an inherited socket would close it for the next one too.
     const servers = published.map(([fd, port]) => {
       const server = createServer({ allowHalfOpen: true, pauseOnConnect: true }, socket =>
@@ -73,7 +73,7 @@ class ProcessKeeper {
       await new Keeper({ machine, disk, events, config, directory: dirname(file), live }, signal).run()
     } finally {
       for (const server of servers) server.close()
-      await lock?.release()
+      await lock.release()
     }
     this.fatal.signal.throwIfAborted()
     return this.outcome

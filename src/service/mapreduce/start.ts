@@ -31,7 +31,7 @@ export async function startMapReduce(
   mkdirSync(parent, { recursive: true })
   await removeDead(disk, parent)
   const own = mkdtempSync(join(parent, PREFIX))
-  // The lock is null without the native addon.
+  // The lock is null where no file can be locked.
   const lock = await disk.lock(join(own, 'lock')).catch(() => null)
   const place = new HostPlace(own, config.tasks ?? undefined, context.signedCode)
   const leavePlace = async (): Promise<void> => {

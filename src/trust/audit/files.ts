@@ -40,7 +40,7 @@ export class AuditFiles {
   async open(): Promise<{ last: { line: string; path: string } | null; droppedBytes: number }> {
     const { disk, firsts } = this
     await disk.makeFolder(this.folder)
-    this.lock = await disk.lock(`${this.folder}/lock`).catch(unless('ERR_SHIM_MISSING'))
+    this.lock = await disk.lock(`${this.folder}/lock`)
     firsts.push(...(await disk.list(this.folder)).flatMap(name => firstEntryOf(name) ?? []))
     let droppedBytes = 0
     for (let first = firsts.at(-1); first !== undefined; first = firsts.at(-1)) {
