@@ -72,7 +72,7 @@ export interface DuplexLink {
 /**
  * Creates a driver over a duplex. It can be opened once, and closing the stream destroys the duplex. The duplex's
  * events come from Node's event loop, so the runtime's `wake` must schedule a turn.
- * @throws StackError `ERR_BAD_CONFIG` if the MTU is out of range or the duplex is in object mode
+ * @throws StackError `ERR_BAD_CONFIG` if the MTU is out of range
  */
 export function makeDuplexDriver(duplex: Duplex, options: DuplexOptions = {}): AnyDriver {
   const { mtu = 1_500, protocolHeader = false } = options

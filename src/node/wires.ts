@@ -1,11 +1,14 @@
 /** Wires by name: the two links of one process that name the same wire are its ends. */
+import type { Duplex } from 'node:stream'
 import { StackError } from '../base/errors.ts'
+import { type DuplexOptions, makeDuplexDriver } from '../driver/duplex.ts'
 import { makeWire, type WireOptions } from '../driver/wire.ts'
 import type { AnyDriver, DriverInfo } from '../streams/module.ts'
 
 /** Shared by the nodes that are to be joined. */
 export class Wires {
   private readonly free = new Map<string, DriverInfo[]>()
+  private readonly plugged = new Map<string, { duplex: Duplex; options: DuplexOptions }>()
   private readonly defaults: WireOptions
 
   /** @param defaults - options for every wire, unless its first end overrides them */
@@ -14,15 +17,37 @@ export class Wires {
   }
 
   /**
+   * Makes a Duplex with one IP packet per chunk, such as a `Tun` of tuntap2, the far end of a wire. The link that names
+   * the wire sets the MTU, and destroys the Duplex when it closes.
+   * @throws StackError `ERR_BUSY` if the wire has an end already
+   */
+  plug(name: string, duplex: Duplex, options: Omit<DuplexOptions, 'mtu'> = {}): void {
+    if (this.free.has(name) || this.plugged.has(name))
+      throw new StackError('ERR_BUSY', `the wire ${name} has an end already`, {
+        hint: 'plug the Duplex in before a link names the wire',
+      })
+    this.plugged.set(name, { duplex, options })
+  }
+
+  /**
    * Returns a free end of a wire. The first request creates the wire, with its `options`.
-   * @throws StackError `ERR_BUSY` if both ends are taken
+   * @throws StackError `ERR_BUSY` if both ends are taken; `ERR_BAD_CONFIG` for frames on the wire of a Duplex
    */
   take(name: string, options: WireOptions): DriverInfo {
-    const ends = this.free.get(name) ?? [...this.make(options)]
+    const ends = this.free.get(name) ?? this.makeEnds(name, options)
     const end = ends.shift()
     if (end === undefined) throw new StackError('ERR_BUSY', `both ends of the wire ${name} are taken`)
     this.free.set(name, ends as DriverInfo[])
     return end as DriverInfo
+  }
+
+  private makeEnds(name: string, options: WireOptions): AnyDriver[] {
+    const far = this.plugged.get(name)
+    if (far === undefined) return [...this.make(options)]
+    const { mtu, frames } = options
+    if (frames === true)
+      throw new StackError('ERR_BAD_CONFIG', `the Duplex on the wire ${name} carries IP packets, not frames`)
+    return [makeDuplexDriver(far.duplex, { ...far.options, ...(mtu === undefined ? {} : { mtu }) })]
   }
 
   protected make(options: WireOptions): readonly AnyDriver[] {
@@ -39,6 +64,7 @@ export class Wires {
     const ends = this.free.get(name)
     if (ends === undefined) return
     ends.push(end)
-    if (ends.length === 2) this.free.delete(name)
+    // A Duplex serves once, so its wire is gone with the link.
+    if (this.plugged.delete(name) || ends.length === 2) this.free.delete(name)
   }
 }
