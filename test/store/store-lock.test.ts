@@ -16,7 +16,7 @@ import { createRequire } from 'node:module'
 import { openStore } from 'putnext/store'
 try {
   const store = await openStore(process.argv[2])
-  const holders = Number((await store.get('holders'))?.value ?? 0) + 1
+  const holders = Number(Buffer.from((await store.get('holders'))?.value ?? '0')) + 1
   await store.put('holders', String(holders))
   const native = Object.keys(createRequire(import.meta.url).cache).some(path => path.endsWith('putnext.node'))
   console.log(JSON.stringify({ holders, native }))
