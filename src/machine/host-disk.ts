@@ -3,10 +3,10 @@ import * as fs from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { StackError } from '../base/errors.ts'
+import { lockFile } from '../host/file-lock.ts'
 import { type Advice, hostError } from '../host/host-error.ts'
 import { type Shim, tryShim } from '../host/shim.ts'
 import type { Disk, DiskFile, DiskLock, OpenMode } from './disk.ts'
-import { lockFile } from './file-lock.ts'
 
 const { O_CREAT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR } = fs.constants
 const FLAGS: Readonly<Record<OpenMode, number>> = {

@@ -7,9 +7,9 @@ import { constants } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 import { delimiter } from 'node:path'
 import { StackError } from '../base/errors.ts'
-import { type Advice, ERRNO, hostError, orThrow } from '../host/host-error.ts'
-import { findProgram } from '../host/privilege.ts'
-import { type Shim, shimHint } from '../host/shim.ts'
+import { type Advice, ERRNO, hostError, orThrow } from './host-error.ts'
+import { findProgram } from './privilege.ts'
+import { type Shim, shimHint } from './shim.ts'
 
 const { O_CREAT, O_NONBLOCK, O_RDWR } = constants
 /** Makes open(2) take a flock(2) on these systems. Node has no name for it. */
