@@ -1,8 +1,8 @@
 /** Campaigns of members find mistakes: each of these is put into the code alone, and what has no problem without it has one. */
-import { describe, expect, it } from 'vitest'
+import { describe, expect } from 'vitest'
 import type * as Faults from '../cluster/member-faults.ts'
 import { runDeath, runFlapping, runMembers } from '../cluster/member-faults.ts'
-import { withMistake } from '../support/sim/mistaken.ts'
+import { itFindsEach, withMistake } from '../support/sim/mistaken.ts'
 import { MISTAKES } from './member-mistakes.ts'
 
 const RIGHT = { runDeath, runFlapping, runMembers }
@@ -10,7 +10,7 @@ const SECONDS = 60
 const SEEDS_MAX = 100
 
 describe('a campaign finds that', () => {
-  it.each(MISTAKES)('$name', async ({ run = 'runMembers', ...mistake }) => {
+  itFindsEach(MISTAKES, async ({ run = 'runMembers', ...mistake }) => {
     const mistaken = await withMistake<typeof Faults>(mistake, 'test/cluster/member-faults.ts')
     for (let seed = 1; seed <= SEEDS_MAX; seed++) {
       if ((await mistaken[run](seed, SECONDS)).problems.length === 0) continue

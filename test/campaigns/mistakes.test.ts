@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { readEvent } from '../../src/lab/events.ts'
 import type * as Campaign from '../../src/sim/campaign/run.ts'
 import { runCampaign } from '../../src/sim/campaign/run.ts'
-import { withMistake } from '../support/sim/mistaken.ts'
+import { itFindsEach, withMistake } from '../support/sim/mistaken.ts'
 import type * as Replay from '../support/sim/replayed.ts'
 import { MISTAKES } from './mistakes.ts'
 import { labOf } from './stores.ts'
@@ -13,7 +13,7 @@ const SECONDS = 3
 const SEEDS_MAX = 12
 
 describe('a campaign finds that', () => {
-  it.each(MISTAKES)('$name', async ({ seed = 1, lab = 'stores', faults, ...mistake }) => {
+  itFindsEach(MISTAKES, async ({ seed = 1, lab = 'stores', faults, ...mistake }) => {
     const topology = labOf(lab)
     const events = faults?.map(fault => {
       const [when = '', what = ''] = fault.split(/: (.*)/)

@@ -1,6 +1,6 @@
 /**
  * How much of its seeds and sizes a test takes. `scripts/test` says which run this is; vitest alone runs as `--all` does.
- * No function here takes a case away: every case runs in CI, and a release check only repeats it or makes it larger.
+ * Every case runs in CI. A release check only repeats it, makes it larger, plants more mistakes, or boots a machine.
  */
 const SIZE = process.env['PUTNEXT_TEST_SIZE'] ?? 'all'
 const IS_RELEASE = SIZE === 'release'

@@ -1,6 +1,6 @@
 /** Campaigns find mistakes: each of these is put into the core alone, and some seed shows it. */
-import { describe, expect, it } from 'vitest'
-import { withMistake } from '../../support/sim/mistaken.ts'
+import { describe, expect } from 'vitest'
+import { itFindsEach, withMistake } from '../../support/sim/mistaken.ts'
 import type * as Campaign from './campaign.ts'
 import { MISTAKES } from './mistakes.ts'
 
@@ -8,7 +8,7 @@ import { MISTAKES } from './mistakes.ts'
 const SEEDS_MAX = 10_000
 
 describe('a campaign of raft finds that', () => {
-  it.each(MISTAKES)('$name', async ({ faults, stoppedBy = '', ...mistake }) => {
+  itFindsEach(MISTAKES, async ({ faults, stoppedBy = '', ...mistake }) => {
     const file = `store/raft/${mistake.file}`
     const { runCampaign } = await withMistake<typeof Campaign>(
       { ...mistake, file },

@@ -3,6 +3,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { rolldown } from 'rolldown'
+import { it } from 'vitest'
+import { titled } from '../../../src/host/testing/requirements.ts'
+import { releaseOnly } from '../run-size.ts'
 
 export interface Mistake {
   /** What somebody might have forgotten, or thought. */
@@ -12,6 +15,17 @@ export interface Mistake {
   /** Stands there once. */
   readonly right: string
   readonly wrong: string
+}
+
+/** Registers a case for each mistake. A release check plants all of them, any other run every fourth. */
+export function itFindsEach<T extends Mistake>(
+  mistakes: readonly T[],
+  find: (mistake: T) => Promise<void>,
+): void {
+  for (const [at, mistake] of mistakes.entries()) {
+    const reason = at % 4 === 0 ? '' : releaseOnly()
+    it.skipIf(reason !== '')(titled(mistake.name, reason), () => find(mistake))
+  }
 }
 
 const ROOT = new URL('../../../', import.meta.url).pathname
