@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { begin, check, putnext, putnextJson, saying, tell } from './demo-story.mjs'
 
-const FILE_BYTES = 8 * 1024 * 1024
+const FILE_BYTES = 4 * 1024 * 1024
 const NAME = 'photo.raw'
 const hasCurl = spawnSync('curl', ['--version']).error === undefined
 

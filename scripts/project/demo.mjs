@@ -88,7 +88,7 @@ async function proveEcho(node, address, count) {
  * @param {string} node @param {string} address @param {number} count @param {string} [patience] for each answer
  */
 async function stackPing(node, address, count, patience = '500ms') {
-  const args = ['ping', node, address, '-c', String(count), '-i', '20ms', '-W', patience]
+  const args = ['ping', node, address, '-c', String(count), '-i', '5ms', '-W', patience]
   const { summary } = await putnextJson(args, { mayFail: true })
   return summary
 }
@@ -202,8 +202,8 @@ async function twoNodes() {
   const slow = await stackPing('pair/n1', '10.77.2.2', 10)
   check(slow.rtt?.min >= 19, `10 ms each way: a round trip takes ${slow.rtt?.avg.toFixed(1)} ms`)
   await putnext(['lab', 'fault', 'impair', 'n1--n2', '--loss', '40%'])
-  const lossy = await stackPing('pair/n1', '10.77.2.2', 60, '60ms')
-  check(lossy.received > 0 && lossy.received < 60, `40 % loss each way: ${lossy.received} of 60 come back`)
+  const lossy = await stackPing('pair/n1', '10.77.2.2', 40, '60ms')
+  check(lossy.received > 0 && lossy.received < 40, `40 % loss each way: ${lossy.received} of 40 come back`)
   await putnext(['lab', 'fault', 'clear', 'n1--n2'])
   await proveStackPing('pair/n1', '10.77.2.2', 20)
 
