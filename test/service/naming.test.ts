@@ -62,6 +62,33 @@ describe('naming', () => {
     await expect(made.update({ weight: 2 })).rejects.toThrow('the registration of web/p was closed')
   })
 
+  it('a name that is in the store but not confirmed yet is removed by close, too', async () => {
+    const store = await until(connectStore(lab.lab.node('p'), MEMBERS[0]))
+    const names = new Names(store, lab.lab.node('p').runtime, {
+      name: 'late',
+      addresses: () => ['10.77.4.2'],
+    })
+    let confirm = (): void => {}
+    const confirmation = new Promise<void>(resolve => {
+      confirm = resolve
+    })
+    const txn = store.txn.bind(store)
+    vi.spyOn(store, 'txn').mockImplementationOnce(async (...words) => {
+      const answer = await txn(...words)
+      await confirmation
+      return answer
+    })
+    const registering = names.register('web', { port: 80 })
+    await lab.world.run(100)
+    expect(await found(q)).toEqual(['late well'])
+    const closing = names.close()
+    confirm()
+    await until(Promise.all([registering, closing]))
+    await lab.world.run(100)
+    expect(await found(q)).toEqual([])
+    await until(store.close())
+  })
+
   it('who registers or changes something finds it at once', async () => {
     for (let port = 1; port <= 20; port++) {
       const made = await until(p.register('web', { port }))

@@ -35,6 +35,8 @@ export class Names {
   private readonly cache: NameCache
   /** This program's registrations, by store key. A key has two while one replaces the other. */
   private readonly own = new Map<string, readonly KeptRegistration[]>()
+  /** Registrations that the store may already show, although it has not confirmed them yet. */
+  private readonly unconfirmed = new Set<Promise<KeptRegistration>>()
 
   /** @param time - a node's `runtime` */
   constructor(store: StoreClient, time: NamesTime, options: NamesOptions = {}) {
@@ -89,8 +91,16 @@ export class Names {
     const { store, time } = this
     const onEvent = this.event.bind(this)
     const onAgain = this.compare.bind(this)
-    const place = { store, time, ttlMs: this.options.ttlMs ?? TTL_MS, onEvent, onAgain }
-    const made = await KeptRegistration.make(place, described)
+    let isMade = false
+    const onLease = (): void => {
+      if (!isMade) this.unconfirmed.add(making)
+    }
+    const place = { store, time, ttlMs: this.options.ttlMs ?? TTL_MS, onEvent, onLease, onAgain }
+    const making = KeptRegistration.make(place, described)
+    const made = await making.finally(() => {
+      isMade = true
+      this.unconfirmed.delete(making)
+    })
     this.own.set(made.key, [...(this.own.get(made.key) ?? []), made])
     made.signal.addEventListener('abort', () => this.forget(made))
     this.compare(made)
@@ -169,7 +179,8 @@ export class Names {
   async close(): Promise<void> {
     this.cache.end()
     // If the store is unreachable, the registrations expire by themselves.
-    const closed = Promise.all([...this.own.values()].flat().map(made => made.close().catch(() => {})))
-    await within(this.time, CLOSE_MS, closed)
+    const confirmed = [...this.own.values()].flat().map(made => made.close())
+    const unconfirmed = [...this.unconfirmed].map(making => making.then(made => made.close()))
+    await within(this.time, CLOSE_MS, Promise.allSettled([...confirmed, ...unconfirmed]))
   }
 }

@@ -31,6 +31,8 @@ export interface RegistrationPlace {
   readonly ttlMs: number
   /** Called with the reason when the registration is lost. */
   readonly onEvent: (level: 'info' | 'warn', event: string, text: string) => void
+  /** Called when the store has granted a lease, before the name is written under it. */
+  readonly onLease: () => void
   /** Called after registering again. By then another program may already have replaced the instance. */
   readonly onAgain: (made: KeptRegistration) => void
 }
@@ -102,6 +104,7 @@ export class KeptRegistration implements Registration {
       const askedAt = time.clock.now()
       const grant = await store.grant({ ttlMs, savepoint: false })
       const kept = new KeptLease(store, time, grant, askedAt)
+      this.place.onLease()
       try {
         this.number = this.revision = await this.take(grant.lease)
         this.signal.throwIfAborted()
