@@ -107,7 +107,8 @@ static int bulk(const struct options *o) {
       cpu = cpu_seconds();
       before = sending ? unsent(fd) : 0;
     }
-    if (start > 0 && t - start >= o->seconds) break;
+    // On a busy machine the time may be over before the peer has taken a byte.
+    if (start > 0 && t - start >= o->seconds && (!sending || bytes + before > unsent(fd))) break;
   }
   if (start == 0) {
     printf("{\"error\":\"the connection ended before the measurement began\"}\n");
@@ -138,7 +139,8 @@ static int pingpong(const struct options *o) {
   size_t count = 0;
   char byte = 'x';
   double begin = now_seconds() + o->warmup, end = begin + o->seconds, cpu = 0;
-  for (double t = 0; t < end && !stopped;) {
+  // On a busy machine one trip may outlast the warm-up and the measurement.
+  for (double t = 0; (t < end || count == 0) && !stopped;) {
     double sent = now_seconds();
     if (write(fd, &byte, 1) != 1 || read(fd, &byte, 1) != 1) break;
     t = now_seconds();
@@ -199,7 +201,7 @@ static int churn(const struct options *o) {
   uint64_t done = 0, failed = 0;
   double begin = now_seconds() + o->warmup, end = begin + o->seconds, cpu = cpu_seconds();
   struct epoll_event events[EVENTS];
-  for (double t = now_seconds(); t < end && !stopped; t = now_seconds()) {
+  for (double t = now_seconds(); (t < end || done + failed == 0) && !stopped; t = now_seconds()) {
     int ready = epoll_wait(poller, events, EVENTS, 100);
     for (int i = 0; i < ready; i++) {
       int fd = (int)(events[i].data.u64 >> 1);
@@ -219,7 +221,7 @@ static int churn(const struct options *o) {
     }
   }
   printf("{\"mode\":\"churn\",\"connections\":%llu,\"perSecond\":%.0f,\"failed\":%llu,\"cpu\":%.2f}\n", (unsigned long long)done,
-         (double)done / o->seconds, (unsigned long long)failed, (cpu_seconds() - cpu) / (o->seconds + o->warmup));
+         (double)done / (now_seconds() - begin), (unsigned long long)failed, (cpu_seconds() - cpu) / (o->seconds + o->warmup));
   return 0;
 }
 

@@ -161,7 +161,8 @@ static int run_window(int fd, const struct options *options) {
   }
   double now = now_seconds(), start = now + options->warmup, end = start + options->seconds, looked = now, cpu = cpu_seconds();
   bool warm = options->warmup == 0;
-  while (!stopped && now < end) {
+  // On a busy machine the time may be over before the first answer: wait for it, until the alarm.
+  while (!stopped && (now < end || load.tally.received == 0)) {
     fill_window(&load, now);
     int got = recvmmsg(fd, load.in, BATCH, MSG_DONTWAIT, NULL);
     if (got <= 0) {
@@ -228,7 +229,7 @@ static int run_pingpong(int fd, const struct options *options) {
   size_t count = 0;
   double now = now_seconds(), start = now + options->warmup, end = start + options->seconds, cpu = cpu_seconds();
   bool warm = options->warmup == 0;
-  for (uint32_t turn = 0; !stopped && now < end; turn++) {
+  for (uint32_t turn = 0; !stopped && (now < end || count == 0); turn++) {
     double sent = now_seconds();
     bool answered = one_trip(fd, bytes, answer, options->bytes, (struct stamp){.turn = turn}, &tally);
     // Nothing listens there yet: no need to ask a hundred thousand times a second.

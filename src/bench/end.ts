@@ -165,15 +165,19 @@ async function sent(by: MeasuredProgram, question: EndQuestion & { readonly ask:
   const { bytes, way = 'messages', connections = 1 } = question
   const sending = await by.send(bytes, way, connections)
   const looks: { packets: number | null; each: readonly number[] }[] = []
-  const used = await meter.window(question, () => {
-    const counters = stack?.tun?.counters
-    const packets = counters === undefined ? null : counters['tx-packets'] + counters['rx-packets']
-    const each = sending.bytes()
-    looks.push({ packets, each })
-    return each.reduce((sum, one) => sum + one, 0)
-  })
+  const used = await meter.window(
+    question,
+    () => {
+      const counters = stack?.tun?.counters
+      const packets = counters === undefined ? null : counters['tx-packets'] + counters['rx-packets']
+      const each = sending.bytes()
+      looks.push({ packets, each })
+      return each.reduce((sum, one) => sum + one, 0)
+    },
+    true,
+  )
   sending.stop()
-  const [from, to] = [looks[0]!, looks[1]!]
+  const [from, to] = [looks[0]!, looks.at(-1)!]
   const packets = from.packets === null || to.packets === null ? null : to.packets - from.packets
   return { ...used, packets, each: to.each.map((one, i) => one - from.each[i]!) }
 }

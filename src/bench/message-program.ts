@@ -226,7 +226,7 @@ export class MessageProgram implements MeasuredProgram {
         for (let mp = connection.getmsg(); mp !== null; mp = connection.getmsg()) freemsg(mp)
         const now = performance.now()
         if (sentAt >= begin && count < SAMPLES_MAX) samples[count++] = (now - sentAt) * MICROSECONDS
-        if (now < end) ask()
+        if (now < end || count === 0) ask()
         else resolve()
       }
       connection.onClosed = () => reject(new StackError('ERR_HOST', 'the echo connection ended'))

@@ -80,7 +80,7 @@ export class SocketProgram implements MeasuredProgram {
       socket.on('data', () => {
         const now = performance.now()
         if (sentAt >= begin && count < SAMPLES_MAX) samples[count++] = (now - sentAt) * MICROSECONDS
-        if (now < end) ask()
+        if (now < end || count === 0) ask()
         else resolve()
       })
       socket.on('error', reject)
