@@ -1,8 +1,9 @@
 """A host that exists only in packets: it shares the kernel's link under an address of its own, and TCP is what a test makes of it."""
-import queue
+import json
 import socket
 import struct
-import threading
+import sys
+from collections import deque
 
 from scapy.layers.inet import ICMP, IP, TCP
 from scapy.layers.inet6 import IPv6
@@ -10,8 +11,9 @@ from scapy.packet import Raw
 from scapy.utils import checksum
 
 ETH_P_ALL, ETH_P_IP, ETH_P_IPV6 = 3, 0x0800, 0x86DD
+SO_RCVBUFFORCE = 33
 MODULUS = 1 << 32
-# Long enough for the stack, on a busy machine; a silence has to last only for the shorter time.
+# In the stack's time, as all times here: see Wire.wait.
 PATIENCE_S = 2.0
 SILENCE_S = 0.15
 
@@ -44,9 +46,22 @@ class Wire:
         self.device, self.mac, self.check = device, mac, check
         self.socket = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(ETH_P_ALL))
         self.socket.bind((device, ETH_P_ALL))
+        self.socket.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 64 << 20)
         self.queues = {}
-        self.others = queue.Queue()
-        threading.Thread(target=self.listen, daemon=True).start()
+        self.now_us = 0
+
+    @property
+    def now(self):
+        """The stack's time in seconds."""
+        return self.now_us / 1e6
+
+    def wait(self, seconds, done=lambda: False):
+        """Lets the stack's time pass. The test holds that clock: it is asked on stdout, and says on stdin how far it went."""
+        end = self.now_us + round(seconds * 1e6)
+        while not done() and self.now_us < end:
+            print(json.dumps({"waitUs": end - self.now_us}), flush=True)
+            self.now_us += int(sys.stdin.readline())
+            self.collect()
 
     def send(self, packet):
         raw = bytes(packet)
@@ -55,19 +70,19 @@ class Wire:
         self.socket.sendto(raw, (self.device, protocol, 0, 0, mac))
 
     def wait_for(self, port):
-        self.queues[port] = queue.Queue()
+        self.queues[port] = deque()
         return self.queues[port]
 
-    def listen(self):
+    def collect(self):
         while True:
-            raw, (_, protocol, kind, *_) = self.socket.recvfrom(70_000)
+            try:
+                raw, (_, protocol, kind, *_) = self.socket.recvfrom(70_000, socket.MSG_DONTWAIT)
+            except BlockingIOError:
+                return
             if kind == socket.PACKET_OUTGOING or protocol not in (ETH_P_IP, ETH_P_IPV6):
                 continue
             packet = IP(raw) if protocol == ETH_P_IP else IPv6(raw)
-            if packet.dst not in (HOST4, HOST6):
-                continue
-            if TCP not in packet:
-                self.others.put(packet)
+            if packet.dst not in (HOST4, HOST6) or TCP not in packet:
                 continue
             wrong = self.wrong(packet, raw)
             if wrong:
@@ -75,8 +90,8 @@ class Wire:
                 port = struct.unpack_from("!H", raw, 22 if raw[0] >> 4 == 4 else 42)[0]
             else:
                 port = packet[TCP].dport
-            waiting = self.queues.get(port)
-            (waiting if waiting is not None else self.others).put(packet)
+            if port in self.queues:
+                self.queues[port].append(packet)
 
     def wrong(self, packet, raw):
         """What every packet of a stack must have right."""
@@ -97,12 +112,10 @@ class Host:
     """One end of one connection; sequence numbers are this host's own, absolute."""
 
     ports = iter(range(20_000, 60_000))
-    lock = threading.Lock()
 
     def __init__(self, wire, port, v6=False, source=None):
         self.wire, self.port = wire, port
-        with Host.lock:
-            self.own = next(Host.ports) if source is None else source
+        self.own = next(Host.ports) if source is None else source
         self.addresses = (HOST6, STACK6) if v6 else (HOST4, STACK4)
         self.v6 = v6
         self.next = 0xFFFFFF00 + self.own & 0xFFFFFFFF  # wraps soon
@@ -163,10 +176,10 @@ class Host:
 
     def receive(self, timeout=PATIENCE_S):
         """The next segment, or None."""
-        try:
-            packet = self.queue.get(timeout=timeout)
-        except queue.Empty:
+        self.wire.wait(timeout, lambda: self.queue)
+        if not self.queue:
             return None
+        packet = self.queue.popleft()
         if isinstance(packet, Failed):
             raise packet
         return packet
@@ -294,7 +307,7 @@ def cases():
     collected = []
 
     def case(name, alone=False):
-        """@param alone: it disturbs the others, so it runs when they are done"""
+        """@param alone: it disturbs the others, so it runs last"""
 
         def add(function):
             function.alone = alone

@@ -1,6 +1,4 @@
 """FIN in every shape, TIME-WAIT and what comes after it. RFC 9293 §3.6 and 3.10.7.4, RFC 1337, RFC 6191."""
-import time
-
 from scapy.layers.inet import TCP
 
 from raw_host import Failed, Host, cases, option
@@ -244,7 +242,7 @@ def data_for_nobody(wire):
     host.open()
     until_fin(host)
     host.ack()
-    time.sleep(0.6)
+    wire.wait(0.6)
     host.say(b"are you there?")
     packet = host.receive()
     while packet is not None and "R" not in str(packet[TCP].flags):

@@ -1,6 +1,4 @@
 """ESTABLISHED: acceptability, blind attacks, reassembly, windows, retransmission. RFC 9293 §3.10.7.4, 5961, 7323, 2018, 6298."""
-import time
-
 from scapy.layers.inet import TCP
 
 from raw_host import Failed, Host, PATIENCE_S, cases, icmp_error, option
@@ -209,12 +207,12 @@ def dsack(wire):
 @case("RFC 5681 §4.2: a segment out of order is acknowledged at once, and the one that fills the gap, too")
 def acks_at_once(wire):
     host = opened(wire, DEAF)
-    start = time.monotonic()
+    start = wire.now
     host.send("PA", b"x" * 100, seq=host.next + 100)
     host.expect("A", ack=host.next)
     host.send("PA", b"y" * 100)
     host.expect("A", ack=host.next + 200)
-    if time.monotonic() - start > 0.5:
+    if wire.now - start > 0.02:
         raise Failed("it took its time")
 
 
@@ -236,10 +234,10 @@ def overlaps(wire):
             raise Failed(f"{pieces[:3]}: other data came back")
 
 
-@case("two thousand gaps of one byte cost little, and the stream goes on")
+@case("two thousand gaps of one byte: the stream goes on")
 def many_gaps(wire):
     host = opened(wire, options=ALL)
-    base, start = host.next, time.monotonic()
+    base = host.next
     host.many("A", b"x", [base + 1 + 2 * i for i in range(2_000)])
     host.quiet(0.1)
     for at in (0, 1_000, 2_000, 3_000):
@@ -247,8 +245,6 @@ def many_gaps(wire):
     host.next = (base + 4_000) % MODULUS
     if len(host.take(4_000)) != 4_000:
         raise Failed("the stream is broken")
-    if time.monotonic() - start > 8:
-        raise Failed(f"it took {time.monotonic() - start:.1f} s")
 
 
 @case("RFC 7323 §5.3: PAWS drops an old timestamp, and acknowledges")
@@ -348,7 +344,7 @@ def retransmission(wire):
         first = packet[TCP].seq if first is None else first
         if packet[TCP].seq != first:
             raise Failed("something else came")
-        times.append(time.monotonic())
+        times.append(wire.now)
     gaps = [later - earlier for earlier, later in zip(times, times[1:])]
     # The first may be a tail loss probe (RFC 8985 §7).
     if not 1.5 < gaps[2] / gaps[1] < 2.6:
@@ -371,15 +367,15 @@ def fast_retransmit(wire):
     for packet in packets[1:]:
         end = packet[TCP].seq + len(packet[TCP].payload)
         host.send("A", options=[("NOP", None), ("NOP", None), ("SAck", (packets[1][TCP].seq, end % MODULUS))])
-    start = time.monotonic()
+    start = wire.now
     while True:
         packet = host.receive()
         if packet is None:
             raise Failed("it was not sent again")
         if packet[TCP].seq == base:
             break
-    if time.monotonic() - start > 0.15:
-        raise Failed(f"after {time.monotonic() - start:.3f} s, that is a timeout")
+    if wire.now - start > 0.15:
+        raise Failed(f"after {wire.now - start:.3f} s, that is a timeout")
     host.reset()
 
 
@@ -401,14 +397,14 @@ def zero_window(wire):
     host.absorb()
     host.window = 0
     host.ack()
-    probes, start = [], time.monotonic()
+    probes, start = [], wire.now
     while len(probes) < 3:
         packet = host.receive(3)
         if packet is None:
             raise Failed(f"only {len(probes)} probes came")
         if len(packet[TCP].payload) > 1:
             raise Failed(f"{len(packet[TCP].payload)} bytes were sent into a closed window")
-        probes.append(time.monotonic() - start)
+        probes.append(wire.now - start)
         host.ack()
     if not probes[0] < 1.5 or not probes[2] - probes[1] > 1.4 * (probes[1] - probes[0]):
         raise Failed(f"probes after {probes}")

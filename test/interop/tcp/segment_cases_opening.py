@@ -1,6 +1,5 @@
 """CLOSED, LISTEN, SYN-SENT, SYN-RECEIVED: RFC 9293 §3.10.7.1 to 4, and what tries to get around them."""
 import socket
-import time
 
 from scapy.layers.inet import TCP
 
@@ -8,6 +7,8 @@ from raw_host import HOST4, HOST6, PATIENCE_S, Failed, Host, cases, icmp_error, 
 
 case, CASES = cases()
 ECHO, NOBODY, DIAL = 7, 4_999, 5
+# For what hangs, in real time.
+HANG_S = 120
 
 
 # CLOSED
@@ -245,7 +246,7 @@ class Dialled(Host):
 
     def __init__(self, wire, v6=False):
         super().__init__(wire, 0, v6)
-        self.control = socket.create_connection(("10.77.1.2", DIAL), 5)
+        self.control = socket.create_connection(("10.77.1.2", DIAL), HANG_S)
         self.control.sendall(f"{HOST6 if v6 else HOST4} {self.own}\n".encode())
         self.syn = None
         self.syn = self.expect("S")
@@ -267,7 +268,6 @@ class Dialled(Host):
 
     def told(self):
         """What the stack's program was told in the end."""
-        self.control.settimeout(4)
         return self.control.recv(100).decode().strip()
 
 
@@ -358,11 +358,11 @@ def data_on_syn_ack(wire):
 @case("RFC 6298 §2: a SYN without an answer is sent again after a second")
 def syn_sent_again(wire):
     host = Dialled(wire)
-    start = time.monotonic()
+    start = wire.now
     if Host.receive(host) is None:
         raise Failed("it did not come")
-    if not 0.8 < time.monotonic() - start < 1.5:
-        raise Failed(f"after {time.monotonic() - start:.3f} s")
+    if not 0.8 < wire.now - start < 1.5:
+        raise Failed(f"after {wire.now - start:.3f} s")
     host.establish()
     host.alive()
 

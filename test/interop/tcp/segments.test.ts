@@ -1,14 +1,28 @@
 /** Odd segments, made with scapy by a host that exists only in packets; the cases are in segment_cases_*.py. */
-import { spawnSync } from 'node:child_process'
+import { readdirSync, readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { titled } from '../../../src/host/testing/requirements.ts'
+import { HeldMachine } from './held-machine.ts'
 import { lacking, ON_KERNEL, python, TcpSite } from './site.ts'
-import { listening, pause } from './traffic.ts'
+import { listening, pause as reallyPause } from './traffic.ts'
 
 const SCRIPT = fileURLToPath(new URL('./segments.py', import.meta.url))
 const reason = lacking('scapy')
+/** The cases move the clock of our stack, so what they wait for and measure does not depend on the load. Linux keeps its own time. */
+const machine = reason === '' && !ON_KERNEL ? new HeldMachine() : undefined
+const pause = (ms: number): Promise<void> => machine?.pause(ms) ?? reallyPause(ms)
+
+/** @returns the microseconds that have passed, which may be fewer than were asked for */
+async function pass(us: number): Promise<number> {
+  if (machine !== undefined) return machine.pass(us)
+  const begin = performance.now()
+  await reallyPause(2)
+  return Math.round((performance.now() - begin) * 1_000)
+}
 
 /** Port numbers as segments.py has them. */
 const services: Readonly<Record<number, (socket: Socket, site: TcpSite) => void>> = {
@@ -38,9 +52,9 @@ const LINUX_DIFFERS = ['RFC 6093: URG']
 
 /** The cases' names, as the files have them. */
 function names(): string[] {
-  const list = spawnSync(python, [SCRIPT, '--list'], { encoding: 'utf8' }).stdout
-  const all = list.split('\n').filter(line => line !== '')
-  return ON_KERNEL ? all.filter(name => !LINUX_DIFFERS.some(start => name.startsWith(start))) : all
+  const files = readdirSync(import.meta.dirname).filter(name => /^segment_cases_.*\.py$/.test(name))
+  const text = files.map(name => readFileSync(join(import.meta.dirname, name), 'utf8')).join('')
+  return [...text.matchAll(/^@case\("(.*)"/gm)].map(([, name]) => name!)
 }
 
 describe.skipIf(reason !== '')(titled('odd segments', reason), () => {
@@ -53,6 +67,7 @@ describe.skipIf(reason !== '')(titled('odd segments', reason), () => {
     site = await TcpSite.open({
       offload: 'off',
       txqueuelen: 5_000,
+      machine,
       ...(capture === undefined ? {} : { capture }),
     })
     for (const [port, handle] of Object.entries(services)) {
@@ -68,21 +83,24 @@ describe.skipIf(reason !== '')(titled('odd segments', reason), () => {
     const only = process.env['PUTNEXT_INTEROP_ONLY']
     const chosen = only === undefined ? [] : [`--only=${only}`]
     const program = site.run(python, [SCRIPT, 'tun0', ...site.linkLayer(), ...chosen])
-    const { stdout, stderr } = await program.ended
-    for (const line of stdout.split('\n').slice(0, -1)) {
-      const { name, wrong } = JSON.parse(line) as { name: string; wrong: string | null }
-      results.set(name, wrong)
+    for await (const line of createInterface(program.child.stdout!)) {
+      const said = JSON.parse(line) as { name: string; wrong: string | null } | { waitUs: number }
+      if ('waitUs' in said) program.write(`${await pass(said.waitUs)}\n`)
+      else results.set(said.name, said.wrong)
     }
-    if (results.size === 0) throw new Error(stderr)
+    await program.succeeds()
+    if (only === undefined) expect([...results.keys()].sort()).toEqual(names().sort())
   })
 
   afterAll(() => site?.close())
 
-  it.each(reason === '' ? names() : [])('%s', name => {
+  it.for(names())('%s', (name, { skip }) => {
+    skip(ON_KERNEL && LINUX_DIFFERS.some(start => name.startsWith(start)), 'Linux differs')
     expect(results.get(name)).toBe(null)
   })
 
-  it.runIf(!ON_KERNEL)('nothing of it stays', async () => {
+  it('nothing of it stays', ({ skip }) => {
+    skip(ON_KERNEL, 'the counters are of our stack')
     expect(site.counters()['segments-in']).toBeGreaterThan(1_000)
   })
 })

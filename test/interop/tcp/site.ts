@@ -14,6 +14,7 @@ import { setSysctl } from '../../../src/host/sysctl.ts'
 import { shim as loaded, missing } from '../../../src/host/testing/requirements.ts'
 import type { Node } from '../../../src/node/node.ts'
 import type { ModuleInfo } from '../../../src/streams/index.ts'
+import type { HeldMachine } from './held-machine.ts'
 import { Program, SEARCH_PATH } from './program.ts'
 import { openStackSide } from './stack-side.ts'
 
@@ -61,6 +62,8 @@ export interface SiteOptions {
   readonly capture?: string
   /** Settings of our TCP, as `putnext plumb NODE set tcp` has them. */
   readonly tcp?: Readonly<Record<string, number>>
+  /** For a stack whose time the test moves. */
+  readonly machine?: HeldMachine | undefined
   /** A host behind the kernel, which forwards. */
   readonly router?: RouterOptions
 }
@@ -177,6 +180,13 @@ export class TcpSite {
   sysctl(netns: string, name: string, value: string | number): void {
     const full = name.startsWith('net.') ? name : `net.ipv4.${name}`
     setSysctl(this.shim, netnsPath(netns), full, value)
+  }
+
+  /** Makes the kernel wait a minute for an acknowledgment before it sends again, however long the stack is kept from running. */
+  makeKernelPatient(): void {
+    this.sysctl(this.netns, 'tcp_early_retrans', 0)
+    for (const to of [STACK4, STACK6])
+      this.ip(this.netns, 'route', 'add', to, 'dev', 'tun0', 'rto_min', '60s')
   }
 
   /** What a program needs to make packets for the stack: nothing on a TUN link, an address on a veth. */

@@ -10,7 +10,11 @@ import { IPV6_MTU_MIN, KERNEL4, KERNEL6, type Side, type SiteOptions, STACK4, ST
 const LINK = 'tun0'
 
 export async function openStackSide(netns: string, options: SiteOptions): Promise<Side> {
-  const node = await Node.start(checkNodeConfig(configuration(netns, options)))
+  const { machine } = options
+  const node = await Node.start(
+    checkNodeConfig(configuration(netns, options)),
+    machine === undefined ? {} : { machine, onCreated: created => machine.adopt(created) },
+  )
   try {
     return sideOf(node, options)
   } catch (error) {
@@ -47,7 +51,7 @@ function configuration(netns: string, options: SiteOptions): NodeConfigInput {
   }
 }
 
-function sideOf(node: Node, { push = [], capture }: SiteOptions): Side {
+function sideOf(node: Node, { push = [], capture, machine }: SiteOptions): Side {
   for (const module of push) {
     node.runtime.registry.register(module)
     pushModule(node.runtime, LINK, module.name)
@@ -67,7 +71,8 @@ function sideOf(node: Node, { push = [], capture }: SiteOptions): Side {
     },
     close: async () => {
       const faults = node.events.since().filter(({ name }) => /fault|leak/.test(name))
-      const { arenaWhole, arena } = await node.close()
+      const closing = node.close()
+      const { arenaWhole, arena } = await (machine?.during(closing) ?? closing)
       assert.deepEqual(faults, [], 'a module failed')
       assert.equal(arenaWhole, true, `blocks were not freed: ${JSON.stringify(arena)}`)
     },
