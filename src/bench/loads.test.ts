@@ -1,14 +1,18 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { flight, localTurns, turns } from './loads.ts'
 
 const soon = (): Promise<void> => new Promise(resolve => setImmediate(resolve))
 
 describe('bench/loads', () => {
   it('counts calls that are too slow for the warm-up and the load to be told apart', async () => {
-    const slow = () => new Promise<void>(resolve => setTimeout(resolve, 30))
+    let nowMs = 0
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
+    onTestFinished(() => clock.mockRestore())
+    const slow = async (): Promise<void> => {
+      nowMs += 30
+    }
     const told = await flight(slow, 1, { seconds: 0.02, warmupSeconds: 0 })
-    expect(told.perSecond).toBeGreaterThan(0)
-    expect(told.perSecond).toBeLessThan(1_000 / 29)
+    expect(told.perSecond).toBeCloseTo(1_000 / 30)
   })
 
   it('one call at a time: at least one is timed, however short the time is', async () => {

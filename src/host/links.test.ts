@@ -12,7 +12,7 @@ import { openTun } from './tun.ts'
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 const packed = (text: string): string => text.replace(/\s/g, '')
 
-describe.runIf(LITTLE_ENDIAN)('host/rtnetlink bytes', () => {
+describe.runIf(LITTLE_ENDIAN)(titled('host/rtnetlink bytes', LITTLE_ENDIAN ? '' : 'big-endian'), () => {
   it('ifa: an IPv6 address without duplicate address detection', () => {
     const change = { address: addressBytes('fd77:1::2'), length: 64, link: 5, noDad: true }
     const address = 'fd770001 00000000 00000000 00000002'

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { until } from '../../test/support/until.ts'
 import {
   createNamespace,
   deleteNamespace,
@@ -103,11 +104,9 @@ describe.skipIf(reason !== '')(titled('host/namespace on this kernel', reason), 
   })
 
   it('knows the processes in it', async () => {
-    const child = spawn('ip', ['netns', 'exec', name, 'sleep', '30'])
+    const child = spawn('ip', ['netns', 'exec', name, 'sleep', '300'])
     try {
-      const deadline = Date.now() + 5_000
-      while (namespacePids(name).length === 0 && Date.now() < deadline)
-        await new Promise(r => setTimeout(r, 5))
+      await until(() => namespacePids(name).length > 0, 'the process')
       expect(namespacePids(name)).toEqual([child.pid])
     } finally {
       child.kill()

@@ -15,6 +15,7 @@ import {
   stringOf,
   u32Of,
 } from './netlink.ts'
+import { titled } from './testing/requirements.ts'
 
 /** An answer as the kernel writes it: header, errno, the request's header or all of it, attributes. */
 function answer(type: number, flags: number, errno: number, request: Uint8Array, reason: string): Uint8Array {
@@ -40,7 +41,10 @@ const first = (bytes: Uint8Array) => parseMessages(bytes)[0]!
 
 describe('host/netlink messages', () => {
   it.runIf(LITTLE_ENDIAN)(
-    'netlink(7): header, attributes padded to four bytes, length without the padding',
+    titled(
+      'netlink(7): header, attributes padded to four bytes, length without the padding',
+      LITTLE_ENDIAN ? '' : 'big-endian',
+    ),
     () => {
       const bytes = new NetlinkWriter(0x1234, NLM_F_ACK, 0x01020304)
         .string(3, 'lo')
@@ -56,12 +60,15 @@ describe('host/netlink messages', () => {
     },
   )
 
-  it.runIf(LITTLE_ENDIAN)('a nested attribute covers what is in it', () => {
-    const bytes = new NetlinkWriter(1, 0, 0).nested(18, info => info.string(1, 'veth')).finish()
-    expect(Buffer.from(bytes.subarray(16)).toString('hex')).toBe(
-      '1000 1280 0900 0100 7665746800 000000'.replace(/ /g, ''),
-    )
-  })
+  it.runIf(LITTLE_ENDIAN)(
+    titled('a nested attribute covers what is in it', LITTLE_ENDIAN ? '' : 'big-endian'),
+    () => {
+      const bytes = new NetlinkWriter(1, 0, 0).nested(18, info => info.string(1, 'veth')).finish()
+      expect(Buffer.from(bytes.subarray(16)).toString('hex')).toBe(
+        '1000 1280 0900 0100 7665746800 000000'.replace(/ /g, ''),
+      )
+    },
+  )
 
   it('attributes of any size come back, also those larger than the first buffer', () => {
     const list = fc.array(fc.uint8Array({ maxLength: 900 }), { maxLength: 8 })

@@ -11,6 +11,7 @@ import {
   readPrivileges,
   userNamespaceBar,
 } from './privilege.ts'
+import { titled } from './testing/requirements.ts'
 
 describe('host/privilege', () => {
   it('capabilities(7): reads the effective set, not the others', () => {
@@ -74,9 +75,12 @@ describe('host/privilege', () => {
     }
   })
 
-  it.runIf(process.platform === 'linux')('reads this machine', () => {
-    const facts = readPrivileges()
-    expect(facts.uid).toBe(process.geteuid?.())
-    expect(facts.kernelRelease).toMatch(/^\d+\.\d+/)
-  })
+  it.runIf(process.platform === 'linux')(
+    titled('reads this machine', process.platform === 'linux' ? '' : 'not Linux'),
+    () => {
+      const facts = readPrivileges()
+      expect(facts.uid).toBe(process.geteuid?.())
+      expect(facts.kernelRelease).toMatch(/^\d+\.\d+/)
+    },
+  )
 })

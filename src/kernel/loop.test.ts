@@ -60,9 +60,8 @@ it('ticks that bring about ticks leave the event loop its turn', async () => {
     restless(loop, () => ++runs < 100_000 && !stop),
   )
   qenable(stream.bottom.other)
-  await new Promise(resolve => setTimeout(resolve, 5))
+  await until(() => runs > 32)
   stop = true
-  expect(runs).toBeGreaterThan(32)
   expect(runs).toBeLessThan(100_000)
   await new Promise(resolve => setImmediate(resolve))
   stream.close()

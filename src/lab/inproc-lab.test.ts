@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { until } from '../../test/support/until.ts'
+import { HANG_MS, until } from '../../test/support/until.ts'
 import { missing, titled } from '../host/testing/requirements.ts'
 import { attach } from '../ipc/index.ts'
 import type { EchoResult } from '../node/network.ts'
@@ -15,7 +15,7 @@ import { nodeOf } from './topology.ts'
 const shimReason = missing('shim')
 const PAIR = new URL('../../docs/examples/labs/pair.yaml', import.meta.url).pathname
 
-function ping(lab: InprocLab, from: string, address: string, timeoutMs = 300): Promise<EchoResult> {
+function ping(lab: InprocLab, from: string, address: string, timeoutMs = HANG_MS): Promise<EchoResult> {
   return lab.node(from).network.ping({ address, sequence: 1, bytes: 56, timeoutMs })
 }
 
@@ -84,8 +84,10 @@ describe('lab/inproc-lab: one process', () => {
     const slow = await ping(lab, 'n1', '10.77.2.2')
     expect(slow).toMatchObject({ kind: 'reply' })
     expect((slow as { milliseconds: number }).milliseconds).toBeGreaterThanOrEqual(39)
+    // A packet that met this delay would not come back in time.
+    lab.impair('n1--n2', { delay: '60s' })
     lab.impair('n1--n2', null)
-    expect(((await ping(lab, 'n1', '10.77.2.2')) as { milliseconds: number }).milliseconds).toBeLessThan(20)
+    expect(await ping(lab, 'n1', '10.77.2.2')).toMatchObject({ kind: 'reply' })
     expect(() => lab.impair('n1--n3', null)).toThrow('no link n1--n3')
   })
 

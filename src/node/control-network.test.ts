@@ -162,7 +162,7 @@ describe('node/control udp', () => {
   it('a port where nothing listens is an event of the node', async () => {
     const { socket } = await client.datagrams({ to: '10.0.0.2', toPort: 4_000 })
     socket.write(frameDatagram(Buffer.from('anybody?')))
-    await new Promise(resolve => setTimeout(resolve, 30))
+    await until(() => nodes[0]!.events.since().some(({ name }) => name === 'udp.error'), 'the event')
     expect(nodes[0]!.events.since().find(({ name }) => name === 'udp.error')?.text).toContain(
       'nothing listens',
     )

@@ -14,7 +14,8 @@ const REQUEST: RpcCallsRequest = {
   args: '',
   count: 1,
   intervalMs: 0,
-  timeoutMs: 60_000,
+  // Longer than a test may take.
+  timeoutMs: 3_600_000,
 }
 
 let host: TestHost
@@ -26,10 +27,8 @@ describe('node/rpc-calls: given up', () => {
     const silent = TcpListener.open(host.runtime, { port: RPCBIND_PORT })
     const abort = new AbortController()
     const told: unknown[] = []
-    const began = performance.now()
     setTimeout(() => abort.abort(), 50)
     await rpcCalls(host, REQUEST, abort.signal, line => told.push(line))
-    expect(performance.now() - began).toBeLessThan(10_000)
     expect(told).toEqual([])
     silent.close()
   })

@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { intHandler, RawPeer, type SeenReply, serviceOf } from '../../test/support/rpc/server-harness.ts'
 import { makeNetHost, type TestHost } from '../../test/support/socket/host.ts'
+import { until } from '../../test/support/until.ts'
 import type { RpcChannel } from './channel.ts'
 import { DatagramChannel } from './datagram-channel.ts'
 import { RpcServer } from './server.ts'
@@ -22,14 +23,8 @@ const service = serviceOf([
 ])
 
 async function replies(peer: RawPeer<RpcChannel>, count: number): Promise<SeenReply[]> {
-  for (let i = 0; i < 500 && peer.replies.length < count; i++)
-    await new Promise(resolve => setTimeout(resolve, 2))
+  await until(() => peer.replies.length >= count, 'the replies')
   return peer.taken()
-}
-
-async function until(what: () => boolean): Promise<void> {
-  for (let i = 0; i < 500 && !what(); i++) await new Promise(resolve => setTimeout(resolve, 2))
-  expect(what()).toBe(true)
 }
 
 describe('rpc/server: reached by TCP and UDP', () => {

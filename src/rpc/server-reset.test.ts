@@ -1,6 +1,8 @@
 /** Connections that break while calls of theirs are not read yet. */
+
 import { afterEach, describe, expect, it } from 'vitest'
 import { makeNetHost, type TestHost } from '../../test/support/socket/host.ts'
+import { until } from '../../test/support/until.ts'
 import { TcpConnection } from '../socket/tcp-endpoint.ts'
 import { writeCall } from './message.ts'
 import { rpcmod } from './rpcmod.ts'
@@ -48,7 +50,10 @@ describe('rpc/server: a connection that was reset', () => {
       xdr.putInt('n', xid)
       connection.putmsg(xdr.finish())
     }
-    await new Promise(resolve => setTimeout(resolve, 50))
+    await until(
+      () => server.counters.calls > 1 && server.channelCount === 0 && host.runtime.streams.size <= before,
+      'the end of the channel',
+    )
     expect(server.counters.calls).toBeLessThan(64)
     expect([server.channelCount, host.runtime.streams.size]).toEqual([0, before])
     await server.close()

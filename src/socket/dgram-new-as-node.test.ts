@@ -2,6 +2,7 @@
  * What newer versions of node:dgram have, `bindSync`, `connectSync` and lists of blocked addresses: the same as on the kernel's sockets
  * where Node has it, and there on every version.
  */
+
 import dgram from 'node:dgram'
 import { BlockList } from 'node:net'
 import { describe, expect, it } from 'vitest'
@@ -16,6 +17,7 @@ import {
   thrown,
 } from '../../test/support/socket/compare.ts'
 import { makeTestHost } from '../../test/support/socket/host.ts'
+import { titled } from '../host/testing/requirements.ts'
 import { type DatagramSocket, dgramOn } from './dgram.ts'
 import type { SocketOptions } from './dgram-types.ts'
 
@@ -122,10 +124,14 @@ describe('socket/dgram: what newer versions of Node have', () => {
     expect(ours).toEqual(theirs)
     expect(theirs.length).toBeGreaterThan(0)
   }
-  it.runIf('bindSync' in dgram.Socket.prototype).each(Object.entries(synchronous))('%s', (_, scenario) =>
-    compare(scenario),
+  it.runIf('bindSync' in dgram.Socket.prototype).each(Object.entries(synchronous))(
+    titled('%s', 'bindSync' in dgram.Socket.prototype ? '' : 'this Node has no bindSync'),
+    (_, scenario) => compare(scenario),
   )
-  it.runIf(major! >= 22).each(Object.entries(blocked))('%s', (_, scenario) => compare(scenario))
+  it.runIf(major! >= 22).each(Object.entries(blocked))(
+    titled('%s', major! >= 22 ? '' : 'before Node 22'),
+    (_, scenario) => compare(scenario),
+  )
 
   it('bindSync and connectSync on any version', async () => {
     const host = makeTestHost()

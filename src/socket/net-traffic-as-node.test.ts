@@ -11,10 +11,11 @@ import {
   turn,
   watch,
 } from '../../test/support/socket/compare-net.ts'
+import { until } from '../../test/support/until.ts'
 
 /** Until the other end has had that many bytes. */
 async function received(socket: { bytesRead: number }, bytes: number): Promise<void> {
-  for (let i = 0; i < 500 && socket.bytesRead < bytes; i++) await turn(0)
+  await until(() => socket.bytesRead >= bytes, 'the bytes')
 }
 
 const scenarios: Scenarios = {

@@ -1,8 +1,10 @@
 /** What our stream sockets do that node:net has no like of, or that no scenario can compare. */
+
 import { once } from 'node:events'
 import { setTimeout as wait } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { makeNetHost, type TestHost } from '../../test/support/socket/host.ts'
+import { until } from '../../test/support/until.ts'
 import { StackError } from '../base/errors.ts'
 import { Listening } from '../inet/tcp/stream/listening.ts'
 import { dupmsg, freemsg } from '../streams/mblk/alloc.ts'
@@ -204,13 +206,14 @@ describe('socket/net: copies', () => {
       send()
     })
     send()
+    await until(() => sent > 60_000, 'the first bytes')
     await wait(30)
     const sentWhileHeld = sent
     expect(sentWhileHeld).toBeGreaterThan(60_000)
     expect(sentWhileHeld).toBeLessThan(12_000_000)
     held = false
     take()
-    for (let i = 0; i < 500 && received < 12_000_000; i++) await wait(2)
+    await until(() => received >= 12_000_000, 'all bytes')
     expect([received, sent]).toEqual([12_000_000, 12_000_000])
     expect(drains).toBeGreaterThan(0)
     freemsg(chunk)

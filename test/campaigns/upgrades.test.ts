@@ -12,7 +12,7 @@ it.each([
   ...runs('good', 1, 7),
   ...runs('bad', sized(0, 100), 100),
   ...runs('good', sized(0, 10), 100),
-])('a %s upgrade: seed %i, %i nodes', { timeout: 300_000 }, async (kind, seed, nodes) => {
+])('a %s upgrade: seed %i, %i nodes', async (kind, seed, nodes) => {
   const { problems } = await runUpgrade(kind, seed, { nodes })
   expect(problems, `again: putnext sim run ${kind}-upgrade --seeds ${seed} --nodes ${nodes} -v`).toEqual([])
 })

@@ -30,4 +30,4 @@ it('either all nodes get the change, once, or its proposal still waits', async (
   }
   expect([...outcomes].sort()).toEqual(['made', 'made without an answer', 'not made'])
   await site.end()
-}, 120_000)
+})

@@ -56,7 +56,7 @@ it('leaves a change on all nodes or on none, and then it can still be approved',
   }
   expect([...outcomes]).toEqual(expect.arrayContaining(['not made', 'answered']))
   await site.end()
-}, 300_000)
+})
 
 it('the benchmark brings a change to all nodes', async () => {
   const { signal } = new AbortController()
@@ -64,4 +64,4 @@ it('the benchmark brings a change to all nodes', async () => {
   // No node has it before the delay of its link has passed, and the centre has paid for its work.
   expect(rounds[0]!.firstMs).toBeGreaterThan(5)
   expect(rounds[0]!.processorMs).toBeGreaterThan(0)
-}, 300_000)
+})

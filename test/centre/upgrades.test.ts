@@ -70,7 +70,7 @@ async function openShops(nodes: number, centres = 1) {
   return { site, world, at, command, send, versions, allOn, last, ended, get, restarts }
 }
 
-describe('upgrades', { timeout: 120_000 }, () => {
+describe('upgrades', () => {
   it.each([sized(11, 100)])(
     'a bad upgrade that shows in the second stage reaches three of %i nodes, and is taken back',
     async count => {

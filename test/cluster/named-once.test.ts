@@ -1,4 +1,5 @@
 /** The key `cluster` of node files and lab files, and the one client that a node has of its store. */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,6 +10,7 @@ import { InprocLab } from '../../src/lab/inproc-lab.ts'
 import { parseLab } from '../../src/lab/lab-file.ts'
 import { parseNodeConfig } from '../../src/node/config.ts'
 import { connectStore } from '../../src/store/client/remote.ts'
+import { HANG_MS } from '../support/until.ts'
 
 const servicesOf = (text: string) => parseNodeConfig(`version: 1\nname: n1\n${text}`, 'n1.yaml').services
 const lab = (text: string) => parseLab('lab.yaml', `version: 1\nname: shop\nmode: inproc\n${text}`)
@@ -75,7 +77,7 @@ links: [keeper -- a]`)
     onTestFinished(async () => void (await running.close()))
     const a = running.node('a')
     await a.announced()
-    await expect.poll(() => a.member!.view?.members.length, { timeout: 30_000 }).toBe(1)
+    await expect.poll(() => a.member!.view?.members.length, { timeout: HANG_MS }).toBe(1)
     expect(a.config.services.member!.cluster).toBe('shop')
     const tcp = a.plumbing().find(({ name }) => name === 'tcp')!
     expect(tcp.instances.at(-1)!.counters).toMatchObject({ 'active-opens': 1 })

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
 import { tryShim } from '../../src/host/shim.ts'
-import { until } from '../support/until.ts'
+import { HANG_MS, until } from '../support/until.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
@@ -15,7 +15,7 @@ describe('docs/examples/programs', () => {
   it('two-nodes.mjs: a datagram socket talks to the echo service over a wire that loses packets', async () => {
     const { stdout } = await promisify(execFile)(process.execPath, ['docs/examples/programs/two-nodes.mjs'], {
       cwd: root,
-      timeout: 20_000,
+      timeout: HANG_MS,
     })
     expect(stdout).toMatch(/^hello, stack \(from 10\.0\.0\.1:7, try \d+\)\n$/)
   })
@@ -23,14 +23,14 @@ describe('docs/examples/programs', () => {
   it('web.mjs: the server and the client of node:http, on two stacks and a wire that loses packets', async () => {
     const { stdout } = await promisify(execFile)(process.execPath, ['docs/examples/programs/web.mjs'], {
       cwd: root,
-      timeout: 20_000,
+      timeout: HANG_MS,
     })
     expect(stdout).toBe('200: 2000000 bytes, the same\nsent again: yes\n')
   })
 
   it('echo-messages.mjs: an echo and its client copy nothing', async () => {
     const program = 'docs/examples/programs/echo-messages.mjs'
-    const { stdout } = await promisify(execFile)(process.execPath, [program], { cwd: root, timeout: 20_000 })
+    const { stdout } = await promisify(execFile)(process.execPath, [program], { cwd: root, timeout: HANG_MS })
     expect(stdout).toBe('1000000 bytes echoed, 0 copied\n')
   })
 
@@ -50,7 +50,7 @@ describe('docs/examples/programs', () => {
         await until(() => said.includes('ready'), 'the service')
         const call = (where: string, callers: string): Promise<{ stdout: string }> => {
           const words = ['docs/examples/programs/grpc-caller.mjs', where, '100', callers]
-          return promisify(execFile)(process.execPath, words, { cwd: root, timeout: 25_000 })
+          return promisify(execFile)(process.execPath, words, { cwd: root, timeout: HANG_MS })
         }
         const kernel = /127\.0\.0\.1:\d+/.exec(said)![0]
         const answers = await Promise.all([call(path, '1'), call(path, '20'), call(kernel, '20')])
@@ -81,7 +81,7 @@ describe('docs/examples/programs', () => {
         await until(() => said.includes('ready'), 'the node')
         const diary = join(folder, 'diary.txt')
         const words = ['docs/examples/programs/guard-file.mjs', diary]
-        const run = () => promisify(execFile)(process.execPath, words, { cwd: root, env, timeout: 60_000 })
+        const run = () => promisify(execFile)(process.execPath, words, { cwd: root, env, timeout: HANG_MS })
         await Promise.all([run(), run(), run(), run()])
         const lines = readFileSync(diary, 'utf8').trimEnd().split('\n')
         const numbers = lines.map(line => Number(/^holder (\d+): process \d+$/.exec(line)![1]))
@@ -115,7 +115,7 @@ describe('docs/examples/programs', () => {
       })
       try {
         await until(() => said.includes('ready'), 'the node')
-        const run = promisify(execFile)(process.execPath, [path, 'n2'], { cwd: root, env, timeout: 20_000 })
+        const run = promisify(execFile)(process.execPath, [path, 'n2'], { cwd: root, env, timeout: HANG_MS })
         expect((await run).stdout).toBe('color: blue\n')
       } finally {
         node.kill('SIGTERM')
@@ -128,7 +128,7 @@ describe('docs/examples/programs', () => {
 
   it('libraries.mjs: undici, ws and node:http2 on one stack', async () => {
     const program = 'docs/examples/programs/libraries.mjs'
-    const { stdout } = await promisify(execFile)(process.execPath, [program], { cwd: root, timeout: 20_000 })
+    const { stdout } = await promisify(execFile)(process.execPath, [program], { cwd: root, timeout: HANG_MS })
     expect(stdout).toBe('undici: from node:http\nws: echo, echo\nhttp2: over one connection\n')
   })
 })

@@ -1,4 +1,5 @@
 /** docs/examples/rpc as a user's project: generated, compiled against the package, run on the kernel's sockets. */
+
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -9,6 +10,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { titled } from '../../src/host/testing/requirements.ts'
 import { freePort } from '../support/free-port.ts'
+import { HANG_MS } from '../support/until.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const MAIN = join(ROOT, 'dist/cli/main.js')
@@ -18,7 +20,10 @@ const BUILT = join(ROOT, 'build/tests/examples-rpc')
 const reason = existsSync(join(ROOT, 'dist/rpc/index.js')) ? '' : 'dist is not built'
 
 const run = async (...args: string[]): Promise<string> => {
-  const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { cwd: ROOT, timeout: 60_000 })
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, args, {
+    cwd: ROOT,
+    timeout: HANG_MS,
+  })
   return stdout + stderr
 }
 

@@ -23,7 +23,7 @@ const lacks =
   absent !== undefined ? `${absent} is not installed` : process.geteuid?.() === 0 ? '' : 'port 53 needs root'
 const NAME_SERVER = '127.0.0.153'
 
-describe.skipIf(lacks !== '')(titled('services.authority', lacks), { timeout: 180_000 }, () => {
+describe.skipIf(lacks !== '')(titled('services.authority', lacks), () => {
   let directory: string
   let node: Node
   let url: string

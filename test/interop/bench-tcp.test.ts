@@ -45,5 +45,5 @@ describe.skipIf(reason !== '')(titled('bench tcp in namespaces', reason), () => 
       measured: 0,
       limit: { atMost: 0 },
     })
-  }, 180_000)
+  })
 })

@@ -14,6 +14,7 @@ import { type PcapngFile, readPcapng } from '../../src/module/capture/pcapng-rea
 import { NodeLoop } from '../../src/node/loop.ts'
 import { freemsg, Stream } from '../../src/streams/index.ts'
 import { flat, numberedPacket } from '../../src/streams/testing/index.ts'
+import { until } from '../support/until.ts'
 import { RawInjector, rawInjectMissing } from './raw-inject.ts'
 
 const cap = loadOptionalPackage('cap')
@@ -93,7 +94,7 @@ describe.skipIf(reason !== '')(titled('captures of both sides of a TUN link', re
       expect(stream.putmsg(back)).toBe(true)
     }
     const both = (): number => ofTest(theirs.file()).length
-    for (let i = 0; i < 200 && both() < 2 * COUNT; i++) await new Promise(resolve => setTimeout(resolve, 10))
+    await until(() => both() >= 2 * COUNT, "the kernel's capture")
     injector.close()
     kernel.stop()
     stream.pop()

@@ -61,7 +61,7 @@ describe.skipIf(reason !== '')(
     }
 
     const kernelPing = async (address: string): Promise<number> =>
-      (await inside('ping', '-c', '3', '-i', '0.05', '-W', '2', address)).code
+      (await inside('ping', '-c', '3', '-i', '0.05', '-W', '60', address)).code
 
     const ping = (node: Node, address: string, bytes = 56) =>
       node.network.ping({ address, sequence: 1, bytes, timeoutMs: 5_000 })
@@ -169,42 +169,51 @@ describe.skipIf(reason !== '')(
       ).rejects.toMatchObject({ code, message: expect.stringContaining(text) })
     })
 
-    it.skipIf(findProgram(['radvd']) === null)('RFC 4862: takes address and route from radvd', async () => {
-      const directory = mkdtempSync(join(tmpdir(), 'putnext-radvd-'))
-      const config = join(directory, 'radvd.conf')
-      const advertised = 'prefix fd77:5::/64 { AdvOnLink on; AdvAutonomous on; AdvRouterAddr off; };'
-      const names = 'RDNSS fd77:6::1 {}; DNSSL lab.example far.example {};'
-      writeFileSync(
-        config,
-        `interface tap2 { AdvSendAdvert on; MinRtrAdvInterval 3; MaxRtrAdvInterval 4; ${advertised} ${names} };`,
-      )
-      const kernel = { addresses: ['fd77:5::1/64', 'fd77:6::1/128'] }
-      const node = await start('n1', { links: [tap(2, { mac: MAC, slaac: true, addresses: [], kernel })] })
-      await inside('sysctl', '-w', 'net.ipv6.conf.all.forwarding=1')
-      const radvd = spawn('ip', [
-        'netns',
-        'exec',
-        netns,
-        'radvd',
-        '-n',
-        '-C',
-        config,
-        '-p',
-        join(directory, 'pid'),
-        '-m',
-        'stderr',
-      ])
-      try {
-        const addresses = (): string => JSON.stringify(node.status().network)
-        await until(() => addresses().includes('fd77:5::5eff:fe10:2/64'))
-        expect(node.status().dns).toEqual({ servers: ['fd77:6::1'], search: ['lab.example', 'far.example'] })
-        expect(await kernelPing('fd77:5::5eff:fe10:2')).toBe(0)
-        expect(await ping(node, 'fd77:6::1')).toMatchObject({ kind: 'reply' })
-      } finally {
-        radvd.kill()
-        rmSync(directory, { recursive: true })
-      }
-    })
+    it.skipIf(findProgram(['radvd']) === null)(
+      titled(
+        'RFC 4862: takes address and route from radvd',
+        findProgram(['radvd']) === null ? 'no radvd' : '',
+      ),
+      async () => {
+        const directory = mkdtempSync(join(tmpdir(), 'putnext-radvd-'))
+        const config = join(directory, 'radvd.conf')
+        const advertised = 'prefix fd77:5::/64 { AdvOnLink on; AdvAutonomous on; AdvRouterAddr off; };'
+        const names = 'RDNSS fd77:6::1 {}; DNSSL lab.example far.example {};'
+        writeFileSync(
+          config,
+          `interface tap2 { AdvSendAdvert on; MinRtrAdvInterval 3; MaxRtrAdvInterval 4; ${advertised} ${names} };`,
+        )
+        const kernel = { addresses: ['fd77:5::1/64', 'fd77:6::1/128'] }
+        const node = await start('n1', { links: [tap(2, { mac: MAC, slaac: true, addresses: [], kernel })] })
+        await inside('sysctl', '-w', 'net.ipv6.conf.all.forwarding=1')
+        const radvd = spawn('ip', [
+          'netns',
+          'exec',
+          netns,
+          'radvd',
+          '-n',
+          '-C',
+          config,
+          '-p',
+          join(directory, 'pid'),
+          '-m',
+          'stderr',
+        ])
+        try {
+          const addresses = (): string => JSON.stringify(node.status().network)
+          await until(() => addresses().includes('fd77:5::5eff:fe10:2/64'))
+          expect(node.status().dns).toEqual({
+            servers: ['fd77:6::1'],
+            search: ['lab.example', 'far.example'],
+          })
+          expect(await kernelPing('fd77:5::5eff:fe10:2')).toBe(0)
+          expect(await ping(node, 'fd77:6::1')).toMatchObject({ kind: 'reply' })
+        } finally {
+          radvd.kill()
+          rmSync(directory, { recursive: true })
+        }
+      },
+    )
 
     it.skipIf(findProgram(['dnsmasq']) === null)(
       'RFC 2131: takes address and routes from dnsmasq',

@@ -1,7 +1,9 @@
 /** The same rules and packets in our filter and in the nftables of the kernel. */
+
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
+import { titled } from '../../src/host/testing/requirements.ts'
 import { type DrawnPacket, drawFragments, drawPackets, drawRules } from '../support/inet/filter/drawn.ts'
 import { FilteringRouter, ROUTER_ADDRESSES } from '../support/inet/filter/router.ts'
 import { seedsOf } from '../support/run-size.ts'
@@ -66,37 +68,39 @@ function compare(
   return ours
 }
 
-describe.skipIf(!hasNftables)("the filter and the kernel's nftables", () => {
-  for (const seed of seedsOf(16)) {
-    const isStateful = seed % 4 !== 1
-    it(`seed ${seed}, ${isStateful ? 'stateful' : 'stateless'}: the same verdicts, answers and counters`, () => {
-      const drawn = drawRules(seed, isStateful)
-      // For one seed in four, both get the rules as nft lists them.
-      const rules = seed % 4 === 3 ? inKernel(drawn, []).listing : drawn
-      // For every other seed, the kernel gets the rules as we list them.
-      const { verdicts } = compare(
-        rules,
-        seed % 2 === 0 ? inOurs(rules, []).listing : rules,
-        drawPackets(seed, PACKETS),
-      )
-      expect(verdicts).toContain('accept')
-      expect(verdicts).toContain('drop')
-    })
-  }
+describe.skipIf(!hasNftables)(
+  titled("the filter and the kernel's nftables", !hasNftables ? 'no nftables' : ''),
+  () => {
+    for (const seed of seedsOf(16)) {
+      const isStateful = seed % 4 !== 1
+      it(`seed ${seed}, ${isStateful ? 'stateful' : 'stateless'}: the same verdicts, answers and counters`, () => {
+        const drawn = drawRules(seed, isStateful)
+        // For one seed in four, both get the rules as nft lists them.
+        const rules = seed % 4 === 3 ? inKernel(drawn, []).listing : drawn
+        // For every other seed, the kernel gets the rules as we list them.
+        const { verdicts } = compare(
+          rules,
+          seed % 2 === 0 ? inOurs(rules, []).listing : rules,
+          drawPackets(seed, PACKETS),
+        )
+        expect(verdicts).toContain('accept')
+        expect(verdicts).toContain('drop')
+      })
+    }
 
-  for (const seed of seedsOf(8))
-    it(`seed ${seed}, fragments: the same verdicts, answers and numbers of packets`, () => {
-      // Linux reassembles before its rules, while ours see the length and next header of a forwarded first fragment.
-      const rules = drawRules(seed, true).replace(/^.*(length|nexthdr).*$/gm, '')
-      const packets = drawFragments(seed, drawPackets(seed, PACKETS))
-      const { verdicts } = compare(rules, rules, packets, packetCountsOf)
-      const ofFragments = verdicts.filter((_, i) => (packets[i]!.fragments?.length ?? 1) > 1)
-      expect(ofFragments).toContain('accept')
-      expect(ofFragments.some(verdict => verdict !== 'accept')).toBe(true)
-    })
+    for (const seed of seedsOf(8))
+      it(`seed ${seed}, fragments: the same verdicts, answers and numbers of packets`, () => {
+        // Linux reassembles before its rules, while ours see the length and next header of a forwarded first fragment.
+        const rules = drawRules(seed, true).replace(/^.*(length|nexthdr).*$/gm, '')
+        const packets = drawFragments(seed, drawPackets(seed, PACKETS))
+        const { verdicts } = compare(rules, rules, packets, packetCountsOf)
+        const ofFragments = verdicts.filter((_, i) => (packets[i]!.fragments?.length ?? 1) > 1)
+        expect(ofFragments).toContain('accept')
+        expect(ofFragments.some(verdict => verdict !== 'accept')).toBe(true)
+      })
 
-  it('limits, meters and dynamic sets: the same verdicts', () => {
-    const rules = `table inet t {
+    it('limits, meters and dynamic sets: the same verdicts', () => {
+      const rules = `table inet t {
       set seen { type ipv4_addr . inet_service; flags dynamic; }
       set rates { type ipv6_addr; flags dynamic,timeout; timeout 1d; }
       limit shared { rate 1/day burst 20 packets; }
@@ -111,13 +115,20 @@ describe.skipIf(!hasNftables)("the filter and the kernel's nftables", () => {
       chain i { type filter hook input priority 0; jump limited; }
       chain f { type filter hook forward priority 0; jump limited; }
     }`
-    expect(countsOf(compare(rules, inOurs(rules, []).listing, drawPackets(0, PACKETS))).join()).not.toContain(
-      'packets 0 ',
-    )
-  })
+      expect(
+        countsOf(compare(rules, inOurs(rules, []).listing, drawPackets(0, PACKETS))).join(),
+      ).not.toContain('packets 0 ')
+    })
 
-  it.skipIf(!existsSync(EXAMPLES))("Debian's example for a workstation: the same verdicts", () => {
-    const rules = readFileSync(`${EXAMPLES}/workstation.nft`, 'utf8')
-    compare(rules, rules, drawPackets(0, PACKETS))
-  })
-})
+    it.skipIf(!existsSync(EXAMPLES))(
+      titled(
+        "Debian's example for a workstation: the same verdicts",
+        !existsSync(EXAMPLES) ? 'no examples of nftables' : '',
+      ),
+      () => {
+        const rules = readFileSync(`${EXAMPLES}/workstation.nft`, 'utf8')
+        compare(rules, rules, drawPackets(0, PACKETS))
+      },
+    )
+  },
+)

@@ -1,4 +1,5 @@
 /** One shell that a guide's commands are typed into, as its reader does: variables, functions and background jobs stay. */
+
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -6,6 +7,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { titled } from '../../src/host/testing/requirements.ts'
+import { HANG_MS } from '../support/until.ts'
 import { mismatch, stepsOf } from './guide-text.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
@@ -52,7 +54,7 @@ export class GuideShell {
   }
 
   /** @returns what it printed, on either output @throws if it does not end in time, or ends the shell */
-  async run(command: string, timeoutMs = 30_000): Promise<string> {
+  async run(command: string, timeoutMs = HANG_MS): Promise<string> {
     this.said = ''
     this.shell.stdin!.write(`{ ${command}\n} 2>&1 </dev/null\necho '${END}'\n`)
     const until = performance.now() + timeoutMs

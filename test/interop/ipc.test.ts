@@ -78,7 +78,7 @@ describe.skipIf(reason !== '').each(['plain', 'mapped'])(titled('ipc over a TUN 
   }
 
   const curl = (...args: string[]) =>
-    run('ip', ['netns', 'exec', netns, 'curl', '-sS', '--max-time', '20', ...args], {
+    run('ip', ['netns', 'exec', netns, 'curl', '-sS', '--max-time', '120', ...args], {
       encoding: 'buffer',
       maxBuffer: 1 << 26,
     })
@@ -111,11 +111,12 @@ describe.skipIf(reason !== '').each(['plain', 'mapped'])(titled('ipc over a TUN 
 
   it('a program killed in the middle: its connections are reset, the port is free for the next', async () => {
     const first = await program()
-    const slow = curl('--limit-rate', '8M', 'http://10.77.1.2:8080/large').then(
+    const file = join(directory, 'large')
+    const slow = curl('--limit-rate', '8M', '-o', file, 'http://10.77.1.2:8080/large').then(
       () => null,
       (error: Error & { code: number }) => error.code,
     )
-    await new Promise(resolve => setTimeout(resolve, 500))
+    await until(() => existsSync(file), 'the first bytes')
     first.child.kill('SIGKILL')
     await once(first.child, 'exit')
     // When the kernel's buffer is read. 56: the peer reset it; 18: it ended short.

@@ -123,6 +123,6 @@ describe.skipIf(reason !== '')(titled('multicast over a bridge with snooping', r
     await until(async () => (await members()).includes(solicited))
     const asked = counters()['group-queries-in']
     await until(() => counters()['group-queries-in'] >= asked + 4)
-    expect(await inside('ping', '-c', '1', '-W', '5', 'fd77:1::2')).toContain(' 0% packet loss')
+    expect(await inside('ping', '-c', '1', '-W', '60', 'fd77:1::2')).toContain(' 0% packet loss')
   })
 })

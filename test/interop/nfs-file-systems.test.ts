@@ -121,31 +121,37 @@ describe.skipIf(reason !== '')(titled('nfs on other file systems', reason), () =
     expect(await calls.handleOf('one/..')).toEqual(await calls.handleOf('.'))
   })
 
-  it.runIf(fs.existsSync(MAIN))('without root it says what differs, and all files are its own', async () => {
-    fs.chownSync(site.directory, 1_001, 1_001)
-    const server = spawn(
-      process.execPath,
-      [join(import.meta.dirname, 'nfs-without-root.mjs'), site.directory],
-      {
-        stdio: ['ignore', 'pipe', 'inherit'],
-      },
-    )
-    const host = kernelHost()
-    onTestFinished(() => host.close())
-    try {
-      const [line] = await once(createInterface(server.stdout), 'line')
-      const { port, events } = JSON.parse(line)
-      expect(events).toEqual(['nfs.one-user', 'nfs.no-kernel-handles'])
-      const files = await Files.connect(host, `nfs://127.0.0.1:${port}/data`, { uid: 1_000, gid: 1_000 })
-      await files.mkdir('d', 0o777)
-      await files.write('d/a', 'text', 0o444)
-      expect(Buffer.from(await files.read('d/a')).toString()).toBe('text')
-      files.close()
-      expect(fs.statSync(pathOf('d/a'))).toMatchObject({ uid: 1_001, mode: 0o100444 })
-      expect(fs.statSync(pathOf('d')).mode).toBe(0o40777)
-    } finally {
-      server.kill('SIGKILL')
-      await once(server, 'exit')
-    }
-  })
+  it.runIf(fs.existsSync(MAIN))(
+    titled(
+      'without root it says what differs, and all files are its own',
+      fs.existsSync(MAIN) ? '' : 'not built',
+    ),
+    async () => {
+      fs.chownSync(site.directory, 1_001, 1_001)
+      const server = spawn(
+        process.execPath,
+        [join(import.meta.dirname, 'nfs-without-root.mjs'), site.directory],
+        {
+          stdio: ['ignore', 'pipe', 'inherit'],
+        },
+      )
+      const host = kernelHost()
+      onTestFinished(() => host.close())
+      try {
+        const [line] = await once(createInterface(server.stdout), 'line')
+        const { port, events } = JSON.parse(line)
+        expect(events).toEqual(['nfs.one-user', 'nfs.no-kernel-handles'])
+        const files = await Files.connect(host, `nfs://127.0.0.1:${port}/data`, { uid: 1_000, gid: 1_000 })
+        await files.mkdir('d', 0o777)
+        await files.write('d/a', 'text', 0o444)
+        expect(Buffer.from(await files.read('d/a')).toString()).toBe('text')
+        files.close()
+        expect(fs.statSync(pathOf('d/a'))).toMatchObject({ uid: 1_001, mode: 0o100444 })
+        expect(fs.statSync(pathOf('d')).mode).toBe(0o40777)
+      } finally {
+        server.kill('SIGKILL')
+        await once(server, 'exit')
+      }
+    },
+  )
 })

@@ -83,31 +83,38 @@ describe.skipIf(reason !== '')(titled('nfs-cp, nfs-ls and nfs-cat', reason), () 
     expect(run('nfs-ls', URL_OF_DATA)).toMatch(/ 5242897 a$/m)
   })
 
-  it.skipIf(!hasTshark)('tshark knows every call and finds nothing malformed', async () => {
-    const file = path('calls.pcapng')
-    const capture = spawn(process.execPath, [MAIN, 'capture', 'nfspeers/n1', '-w', file, '--seconds', '6'], {
-      env,
-      stdio: ['ignore', 'ignore', 'pipe'],
-    })
-    const ended = once(capture, 'exit')
-    await until(() => existsSync(file), 'the capture')
-    writeFileSync(path('small'), 'x'.repeat(3_000))
-    run('nfs-cp', path('small'), `${URL_OF_DATA}/small`)
-    run('nfs-cat', `${URL_OF_DATA}/small`)
-    run('nfs-ls', '-R', URL_OF_DATA)
-    await ended
-    // The client has any port below 1024, and some belong to other protocols.
-    const options = ['-r', file, '-d', 'tcp.port==2049,rpc']
-    const tshark = (...words: readonly string[]): string =>
-      execFileSync('tshark', [...options, ...words], {
-        encoding: 'utf8',
-        stdio: ['ignore', 'pipe', 'ignore'],
-      })
-    expect(tshark('-Y', '_ws.malformed')).toBe('')
-    const procedures = tshark('-Y', 'nfs', '-T', 'fields', '-e', 'nfs.procedure_v3').split(/\s+/)
-    // LOOKUP, READ, WRITE, READDIRPLUS.
-    for (const number of ['3', '6', '7', '17']) expect(procedures).toContain(number)
-  })
+  it.skipIf(!hasTshark)(
+    titled('tshark knows every call and finds nothing malformed', !hasTshark ? 'no tshark' : ''),
+    async () => {
+      const file = path('calls.pcapng')
+      const capture = spawn(
+        process.execPath,
+        [MAIN, 'capture', 'nfspeers/n1', '-w', file, '--seconds', '6'],
+        {
+          env,
+          stdio: ['ignore', 'ignore', 'pipe'],
+        },
+      )
+      const ended = once(capture, 'exit')
+      await until(() => existsSync(file), 'the capture')
+      writeFileSync(path('small'), 'x'.repeat(3_000))
+      run('nfs-cp', path('small'), `${URL_OF_DATA}/small`)
+      run('nfs-cat', `${URL_OF_DATA}/small`)
+      run('nfs-ls', '-R', URL_OF_DATA)
+      await ended
+      // The client has any port below 1024, and some belong to other protocols.
+      const options = ['-r', file, '-d', 'tcp.port==2049,rpc']
+      const tshark = (...words: readonly string[]): string =>
+        execFileSync('tshark', [...options, ...words], {
+          encoding: 'utf8',
+          stdio: ['ignore', 'pipe', 'ignore'],
+        })
+      expect(tshark('-Y', '_ws.malformed')).toBe('')
+      const procedures = tshark('-Y', 'nfs', '-T', 'fields', '-e', 'nfs.procedure_v3').split(/\s+/)
+      // LOOKUP, READ, WRITE, READDIRPLUS.
+      for (const number of ['3', '6', '7', '17']) expect(procedures).toContain(number)
+    },
+  )
 
   it('the server is killed while a file is written: the client goes on, and the file is right', async () => {
     const bytes = randomBytes(200 * MIB)

@@ -8,7 +8,7 @@ import { Node } from '../../src/node/node.ts'
 import { pushModule } from '../../src/node/plumbing.ts'
 import { TcpConnection, TcpListener } from '../../src/socket/tcp-endpoint.ts'
 import { freemsg, M_DATA, type ModuleInfo, messageBytes, putnext } from '../../src/streams/index.ts'
-import { until } from '../support/until.ts'
+import { HANG_MS, until } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip')
 
@@ -59,15 +59,27 @@ describe.skipIf(reason !== '')(titled('a node on TUN devices', reason), () => {
   }
 
   /** The kernel's ping; asynchronous, since the node that answers lives in this process. */
-  async function kernelPing(address: string, count = 1): Promise<number> {
+  async function kernelPing(address: string, count = 1, seconds = 60): Promise<number> {
     const { spawn } = await import('node:child_process')
-    const args = ['netns', 'exec', netns, 'ping', '-c', String(count), '-i', '0.05', '-W', '2', address]
+    const args = [
+      'netns',
+      'exec',
+      netns,
+      'ping',
+      '-c',
+      String(count),
+      '-i',
+      '0.05',
+      '-W',
+      `${seconds}`,
+      address,
+    ]
     const child = spawn('ip', args, { stdio: 'ignore' })
     return new Promise(resolve => child.on('exit', code => resolve(code ?? -1)))
   }
 
   const ping = (address: string, bytes = 56) =>
-    node!.network.ping({ address, sequence: 1, bytes, timeoutMs: 2_000 })
+    node!.network.ping({ address, sequence: 1, bytes, timeoutMs: HANG_MS })
 
   it('RFC 792, RFC 4443: answers the kernel, and asks it, in both families, fragments included', async () => {
     await start({ links: [link('tun0', 1)] })
@@ -189,7 +201,7 @@ describe.skipIf(reason !== '')(titled('a node on TUN devices', reason), () => {
     await start({ links: [link('tun0', 1)] })
     node!.runtime.registry.register(brittle)
     pushModule(node!.runtime, 'tun0', 'brittle')
-    await kernelPing('10.77.1.2')
+    await kernelPing('10.77.1.2', 1, 2)
     expect(node!.links.get('tun0')!.stream.modules).toEqual([])
     expect(node!.events.since().map(({ name }) => name)).toContain('stream.module-fault')
     expect(await kernelPing('10.77.1.2')).toBe(0)
@@ -245,7 +257,7 @@ describe('nodes of one process, joined by a wire', () => {
     await until(() => nodes.every(up), 'the wire is up')
     for (const address of ['10.0.0.2', 'fd00::2'])
       expect(
-        await nodes[0]!.network.ping({ address, sequence: 7, bytes: 1_400, timeoutMs: 2_000 }),
+        await nodes[0]!.network.ping({ address, sequence: 7, bytes: 1_400, timeoutMs: HANG_MS }),
       ).toMatchObject({
         kind: 'reply',
         sequence: 7,

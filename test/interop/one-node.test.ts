@@ -20,7 +20,7 @@ import { TestAuthority } from '../support/trust.ts'
 import { until } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip')
-const withTshark = it.skipIf(findProgram(['tshark']) === null)
+const noTshark = findProgram(['tshark']) === null
 
 /** A module that counts what comes up. `fails` names the procedure that throws on processor 1; `stalls` stops that one. */
 const probeSource = (version: number, fails = ''): string => `
@@ -281,7 +281,8 @@ describe.skipIf(reason !== '')(titled('two processors are one node', reason), ()
     await client.configure(file, [])
   })
 
-  withTshark('a capture has the packets of both in the order of time, as tshark reads it', async () => {
+  it('a capture has the packets of both in the order of time, as tshark reads it', async ({ skip }) => {
+    skip(noTshark, 'no tshark')
     const { client, folder } = site
     const [whole, ring] = [join(folder, 'whole.pcapng'), join(folder, 'ring.pcapng')]
     const filter = 'udp dst port 9'

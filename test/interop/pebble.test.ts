@@ -20,7 +20,7 @@ const SECRET = randomBytes(32)
 const NAMES = ['n1.lab.test', '10.77.1.2']
 const PATIENTLY = { timeout: 60_000, interval: 20 }
 
-describe.skipIf(lacks !== '')(titled('the ACME client with Pebble', lacks), { timeout: 120_000 }, () => {
+describe.skipIf(lacks !== '')(titled('the ACME client with Pebble', lacks), () => {
   let directory: string
   let pebble: ChildProcess
   let host: ReturnType<typeof machineSockets>
@@ -55,7 +55,7 @@ describe.skipIf(lacks !== '')(titled('the ACME client with Pebble', lacks), { ti
       anonymousTrust(host, ca.credentials(null)),
     )
     await vi.waitFor(() => client.get('/dir'), PATIENTLY)
-  }, 120_000)
+  })
 
   afterAll(async () => {
     if (pebble.kill()) await once(pebble, 'exit')

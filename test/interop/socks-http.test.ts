@@ -72,16 +72,19 @@ describe.skipIf(reason !== '')(titled('putnext socks as an HTTP proxy', reason),
       '/usr/lib/apt/apt-helper -o Acquire::http::Proxy= -o Acquire::Retries=0 download-file http://127.0.0.1:81/a a && cat a',
     ],
   ] as const)
-    it.skipIf(findProgram([program]) === null)(program, async () => {
-      // No server listens there.
-      const other = 'http://127.0.0.1:1'
-      const env = {
-        ...process.env,
-        ...{ http_proxy: other, https_proxy: other, npm_config_proxy: other },
-        ...{ no_proxy: '127.0.0.1', NO_PROXY: '*', npm_config_noproxy: '127.0.0.1' },
-      }
-      const words = [COMMAND, 'socks', join(directory, 'n1.sock'), '--', 'sh', '-c', script]
-      const { stdout } = await promisify(execFile)(process.execPath, words, { env, cwd: directory })
-      expect(stdout).toContain('1.2.3')
-    })
+    it.skipIf(findProgram([program]) === null)(
+      titled(program, findProgram([program]) === null ? `no ${program}` : ''),
+      async () => {
+        // No server listens there.
+        const other = 'http://127.0.0.1:1'
+        const env = {
+          ...process.env,
+          ...{ http_proxy: other, https_proxy: other, npm_config_proxy: other },
+          ...{ no_proxy: '127.0.0.1', NO_PROXY: '*', npm_config_noproxy: '127.0.0.1' },
+        }
+        const words = [COMMAND, 'socks', join(directory, 'n1.sock'), '--', 'sh', '-c', script]
+        const { stdout } = await promisify(execFile)(process.execPath, words, { env, cwd: directory })
+        expect(stdout).toContain('1.2.3')
+      },
+    )
 })

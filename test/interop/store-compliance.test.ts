@@ -365,15 +365,18 @@ describe.each(SUBJECTS)('%s', (name, reason, begin) => {
       expect(keys).toBe(BigInt((await store.list('')).values.length))
     })
 
-    it.runIf(name !== 'a store of our own')('what etcd cannot do is refused by name', async () => {
-      await expect(store.grant({ ttlMs: 1_000, savepoint: true })).rejects.toMatchObject({
-        reason: 'etcd-savepoint',
-      })
-      const many = Array.from({ length: 200 }, (_, i) => put(`m/${i}`, ''))
-      const tooMany = store.txn({ compares: [], success: many, failure: [] })
-      await expect(tooMany).rejects.toMatchObject({ reason: 'etcd-operations' })
-      await expect(store.put('\xff\xffx', '')).resolves.toBeGreaterThan(0n)
-      await expect(store.put(Buffer.from([255, 255, 1]), '')).rejects.toMatchObject({ reason: 'etcd-key' })
-    })
+    it.runIf(name !== 'a store of our own')(
+      titled('what etcd cannot do is refused by name', name !== 'a store of our own' ? '' : 'only for etcd'),
+      async () => {
+        await expect(store.grant({ ttlMs: 1_000, savepoint: true })).rejects.toMatchObject({
+          reason: 'etcd-savepoint',
+        })
+        const many = Array.from({ length: 200 }, (_, i) => put(`m/${i}`, ''))
+        const tooMany = store.txn({ compares: [], success: many, failure: [] })
+        await expect(tooMany).rejects.toMatchObject({ reason: 'etcd-operations' })
+        await expect(store.put('\xff\xffx', '')).resolves.toBeGreaterThan(0n)
+        await expect(store.put(Buffer.from([255, 255, 1]), '')).rejects.toMatchObject({ reason: 'etcd-key' })
+      },
+    )
   })
 })

@@ -12,7 +12,7 @@ import { findProgram } from '../../src/host/privilege.ts'
 import type { Shim } from '../../src/host/shim.ts'
 import { shim as loaded, missing, titled } from '../../src/host/testing/requirements.ts'
 import { Etcd } from '../support/etcd.ts'
-import { until } from '../support/until.ts'
+import { HANG_MS, until } from '../support/until.ts'
 import { MAIN, readerEnvironment } from './guide-shell.ts'
 
 const reason =
@@ -36,7 +36,7 @@ describe.skipIf(reason !== '')(titled('a store that is kept in etcd', reason), (
     let etcd: Etcd[] = []
 
     const putnext = async (...words: string[]): Promise<string> =>
-      (await run(process.execPath, [MAIN, ...words], { env, timeout: 20_000 })).stdout
+      (await run(process.execPath, [MAIN, ...words], { env, timeout: HANG_MS })).stdout
 
     async function start(number: number): Promise<void> {
       const network = `10.77.${number}`
@@ -87,7 +87,7 @@ describe.skipIf(reason !== '')(titled('a store that is kept in etcd', reason), (
       execFileSync('ip', ['netns', 'exec', netns, 'sysctl', '-qw', 'net.ipv4.ip_forward=1'])
       etcd = await Etcd.startCluster(count, { address: ADDRESS, inside })
       for (const number of NODES) await start(number)
-    }, 60_000)
+    })
     afterAll(async () => {
       for (const number of [...nodes.keys()]) await kill(number)
       for (const member of etcd) await member.end()

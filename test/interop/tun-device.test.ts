@@ -9,6 +9,7 @@ import type { Shim } from '../../src/host/shim.ts'
 import { shim as loaded, missing, titled } from '../../src/host/testing/requirements.ts'
 import { NodeLoop } from '../../src/node/loop.ts'
 import { freemsg, type Mblk, messageBytes, Stream } from '../../src/streams/index.ts'
+import { until } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip')
 
@@ -60,11 +61,6 @@ describe.skipIf(reason !== '')(titled('tun on a device', reason), () => {
     return insideNamespaceSocket(shim, namespace)
   }
 
-  const until = async (condition: () => boolean): Promise<void> => {
-    for (let i = 0; i < 400 && !condition(); i++) await new Promise(resolve => setTimeout(resolve, 5))
-    expect(condition()).toBe(true)
-  }
-
   it('a datagram from the kernel comes up as an IPv4 packet with its checksum left open', async () => {
     const socket = await kernelSocket()
     const seen: Mblk[] = []
@@ -100,11 +96,10 @@ describe.skipIf(reason !== '')(titled('tun on a device', reason), () => {
     links.close()
     const socket = await kernelSocket()
     const before = tun.counters['rx-packets']
-    for (let i = 0; i < 40 && tun.counters['rx-packets'] === before; i++) {
+    await until(() => {
       socket.send('again', 7, '10.99.0.2')
-      await new Promise(resolve => setTimeout(resolve, 20))
-    }
-    expect(tun.counters['rx-packets']).toBeGreaterThan(before)
+      return tun.counters['rx-packets'] > before
+    })
     expect(tun.gone).toBe(false)
     socket.close()
   })

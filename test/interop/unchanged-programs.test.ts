@@ -1,7 +1,15 @@
 /** `putnext run`: programs that know nothing of us say the same on a node as on this host, while their bytes pass through the node. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { copyFileSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -12,7 +20,7 @@ import { findProgram } from '../../src/host/privilege.ts'
 import { missing, titled } from '../../src/host/testing/requirements.ts'
 import { ControlClient } from '../../src/node/control-client.ts'
 import { CERTIFICATE, KEY } from '../net/certificate.ts'
-import { until } from '../support/until.ts'
+import { HANG_MS, until } from '../support/until.ts'
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
 const COMMAND = here('../../dist/cli/main.js')
@@ -29,7 +37,7 @@ interface Said {
 const execute = (program: string, words: readonly string[]): Promise<Said & { readonly errors: string }> =>
   new Promise(resolve => {
     const env = { ...process.env, CERTIFICATE, KEY }
-    const options = { timeout: 60_000, killSignal: 'SIGKILL', env } as const
+    const options = { timeout: HANG_MS, killSignal: 'SIGKILL', env } as const
     execFile(program, words, options, (error, text, errors) =>
       resolve({ code: error?.code ?? 0, text, errors }),
     )
@@ -102,36 +110,46 @@ describe.skipIf(reason !== '')(titled('putnext run', reason), () => {
 
   for (const version of VERSIONS) {
     const node = nodeOf(version)
-    it.skipIf(!existsSync(node))(`web-client.mjs on Node ${version}`, async () => {
-      const program = join(PROGRAMS, 'web-client.mjs')
-      expect(await run(COMMAND, 'run', socket, '--', node, program)).toEqual(await runPlainly(program))
-    })
+    it.skipIf(!existsSync(node))(
+      titled(`web-client.mjs on Node ${version}`, !existsSync(node) ? 'this Node is not installed' : ''),
+      async () => {
+        const program = join(PROGRAMS, 'web-client.mjs')
+        expect(await run(COMMAND, 'run', socket, '--', node, program)).toEqual(await runPlainly(program))
+      },
+    )
   }
 
-  it.skipIf(findProgram(['curl']) === null)('programs of any kind connect by SOCKS', async () => {
-    const serving = spawn(process.execPath, [COMMAND, 'serve', socket, directory, '--port', '8088'])
-    await once(serving.stderr, 'data')
-    const url = 'http://localhost:8088/n1.json'
-    const got = await run(COMMAND, 'socks', socket, '--', 'curl', '-sS', url)
-    expect(got).toEqual({ code: 0, text: JSON.stringify(CONFIG) })
-    const refused = await run(COMMAND, 'socks', socket, '--', 'curl', '-s', 'http://localhost:9/')
-    expect(refused.code).toBe(97)
-    const many = ['--parallel', '--parallel-immediate', '--parallel-max', '40', '-sS', `${url}?[1-40]`]
-    const { text, errors } = await runAloud(COMMAND, 'socks', socket, '--', 'curl', ...many)
-    expect(text).toBe(got.text.repeat(40))
-    expect(errors).not.toMatch(/Warning/)
-    if (ownNetwork && CHROMIUM !== null) {
-      writeFileSync(join(directory, 'page.html'), PAGE)
-      const options = `--headless --no-sandbox --disable-gpu --disable-dev-shm-usage --user-data-dir=${directory}/profile`
-      // Browsers ask nobody for their own host, unless they are told to.
-      const proxy = '--proxy-server="socks5://$(basename "$ALL_PROXY")" --proxy-bypass-list="<-loopback>"'
-      const script = `exec ${CHROMIUM} ${options} ${proxy} --dump-dom http://localhost:8088/page.html`
-      const page = await runAlone(COMMAND, 'socks', socket, '--', 'sh', '-c', script)
-      expect(page.text).toContain('<p>at localhost:8088</p>')
-    }
-    serving.kill('SIGINT')
-    await once(serving, 'exit')
-  })
+  it.skipIf(findProgram(['curl']) === null)(
+    titled('programs of any kind connect by SOCKS', findProgram(['curl']) === null ? 'no curl' : ''),
+    async () => {
+      const serving = spawn(process.execPath, [COMMAND, 'serve', socket, directory, '--port', '8088'])
+      await once(serving.stderr, 'data')
+      const url = 'http://localhost:8088/n1.json'
+      const got = await run(COMMAND, 'socks', socket, '--', 'curl', '-sS', url)
+      expect(got).toEqual({ code: 0, text: JSON.stringify(CONFIG) })
+      const refused = await run(COMMAND, 'socks', socket, '--', 'curl', '-s', 'http://localhost:9/')
+      expect(refused.code).toBe(97)
+      const many = ['--parallel', '--parallel-immediate', '--parallel-max', '40', '-sS', `${url}?[1-40]`]
+      // A file for each: on one output, bodies that come in pieces are mixed.
+      const files = ['-o', join(directory, 'got#1')]
+      const { code, errors } = await runAloud(COMMAND, 'socks', socket, '--', 'curl', ...many, ...files)
+      expect(code, errors).toBe(0)
+      for (let i = 1; i <= 40; i++)
+        expect(readFileSync(join(directory, `got${i}`), 'utf8'), errors).toBe(got.text)
+      expect(errors).not.toMatch(/Warning/)
+      if (ownNetwork && CHROMIUM !== null) {
+        writeFileSync(join(directory, 'page.html'), PAGE)
+        const options = `--headless --no-sandbox --disable-gpu --disable-dev-shm-usage --user-data-dir=${directory}/profile`
+        // Browsers ask nobody for their own host, unless they are told to.
+        const proxy = '--proxy-server="socks5://$(basename "$ALL_PROXY")" --proxy-bypass-list="<-loopback>"'
+        const script = `exec ${CHROMIUM} ${options} ${proxy} --dump-dom http://localhost:8088/page.html`
+        const page = await runAlone(COMMAND, 'socks', socket, '--', 'sh', '-c', script)
+        expect(page.text).toContain('<p>at localhost:8088</p>')
+      }
+      serving.kill('SIGINT')
+      await once(serving, 'exit')
+    },
+  )
 
   it('the interfaces of this host are the links of the node', async () => {
     const text = 'process.stdout.write(Object.keys(os.networkInterfaces()).join())'

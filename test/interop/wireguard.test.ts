@@ -6,7 +6,7 @@ import { chmodSync, chownSync, existsSync, mkdtempSync, rmSync, writeFileSync } 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { seconds } from '../../src/base/time.ts'
 import { endChild } from '../../src/bench/processes.ts'
 import { parseConf } from '../../src/driver/wireguard/conf.ts'
@@ -121,7 +121,9 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
     rmSync(directory, { recursive: true, force: true })
   })
 
-  describe.each(['portable', ...(hasNativeWay(shim) ? ['native'] : [])])('the %s way', way => {
+  describe.each(['portable', 'native'])('the %s way', way => {
+    beforeEach(({ skip }) => skip(way === 'native' && !hasNativeWay(shim), 'the shim has no cipher'))
+
     it('initiates over IPv6 with a preshared key, and carries TCP in both families', async () => {
       await configure(PSK)
       await start(way, `Endpoint = [fd73::2]:${PORT}`, PSK)

@@ -117,12 +117,12 @@ describe.skipIf(absent)(`ipc: what one client can hold${absent ? ' (skipped: no 
     const nonsense = { command: 'x'.repeat(60), argument: 1 }
     const requests = Array.from({ length: 10_000 }, (_, i) => frame(1, P.REQUEST, i, nonsense))
     socket.write(Buffer.concat(requests))
+    await until(() => arena.state().blocksInUse > 400, 'the answers')
     let most = 0
     for (let i = 0; i < 50; i++) {
       await pause(10)
       most = Math.max(most, arena.state().blocksInUse)
     }
-    expect(most).toBeGreaterThan(400)
     expect(most).toBeLessThan(5_000)
     const frames = new Frames()
     socket.on('data', data => frames.take(data))
@@ -152,10 +152,10 @@ describe.skipIf(absent)(`ipc: what one client can hold${absent ? ' (skipped: no 
       for (const each of held) sent += each.write(one)
       if (k % 4 === 0) await new Promise(resolve => setImmediate(resolve))
     }
+    const { queue } = agents()[0]!.channel as unknown as { queue: { count: number } }
+    await until(() => queue.count > 1_000, 'the frames')
     await pause(200)
-    const waiting = (agents()[0]!.channel as unknown as { queue: { count: number } }).queue.count
-    expect(waiting).toBeGreaterThan(1_000)
-    expect(waiting).toBeLessThan(6_000)
+    expect(queue.count).toBeLessThan(6_000)
     const frames = new Frames()
     socket.on('data', data => frames.take(data))
     // It gives no credit back, and needs none for so few: their first.
@@ -208,8 +208,7 @@ describe.skipIf(absent)(`ipc: what one client can hold${absent ? ' (skipped: no 
     const before = pair.near.runtime.streams.size
     socket.write(frame(1, P.CONNECT, 0, { address: FAR, port: unread() }))
     await until(() => pair.near.ipc!.counters['ended-overrun'] === 1)
-    await pause(20)
-    expect(pair.near.runtime.streams.size).toBeLessThan(before)
+    await until(() => pair.near.runtime.streams.size < before, 'the end of its streams')
   })
 
   it('a program attaches while others hold all large blocks that programs may have', async () => {

@@ -1,8 +1,10 @@
 /** The examples as a user runs them: by the command, with the kernel's ping and UDP programs. */
+
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
+import { HANG_MS } from '../support/until.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
@@ -34,8 +36,14 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
     return (JSON.parse(text) as { received: number }).received
   }
   function pings(namespace: string, address: string, count: number): number {
-    const { text } = inNamespace(namespace, 'ping', '-q', '-f', '-W1', `-c${count}`, address)
-    return Number(/(\d+) received/.exec(text)?.[1] ?? -1)
+    // The kernel counts the replies: ping(8) does not wait long for the last one.
+    const counter = address.includes(':') ? 'Icmp6InEchoReps' : 'IcmpInEchoReps'
+    const replies = (): number =>
+      Number(/Reps +(\d+)/.exec(inNamespace(namespace, 'nstat', '-asz', counter).text)![1])
+    const before = replies()
+    inNamespace(namespace, 'ping', '-q', '-f', '-W1', `-c${count}`, address)
+    for (const end = performance.now() + HANG_MS; replies() - before < count && performance.now() < end; );
+    return replies() - before
   }
 
   describe('inetd.yaml', () => {
@@ -101,8 +109,8 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
       state.remove()
     })
 
-    const stackPing = (node: string, address: string): number => {
-      const { summary } = result('ping', node, address, '-c', '5', '-i', '10ms', '-W', '300ms')
+    const stackPing = (node: string, address: string, wait = '60s'): number => {
+      const { summary } = result('ping', node, address, '-c', '5', '-i', '10ms', '-W', wait)
       return (summary as { received: number }).received
     }
 
@@ -143,11 +151,11 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
 
     it('a cut link, a partition, and their end', () => {
       putnext('lab', 'fault', 'down', 'n1--n2')
-      expect(stackPing('pair/n1', '10.77.2.2')).toBe(0)
+      expect(stackPing('pair/n1', '10.77.2.2', '300ms')).toBe(0)
       putnext('lab', 'fault', 'up', 'n1--n2')
       expect(stackPing('pair/n1', '10.77.2.2')).toBe(5)
       putnext('lab', 'fault', 'partition', 'n1', 'n2,host')
-      expect(stackPing('pair/n1', '10.77.2.2')).toBe(0)
+      expect(stackPing('pair/n1', '10.77.2.2', '300ms')).toBe(0)
       expect(stackPing('pair/n2', '10.77.3.2')).toBe(5)
       putnext('lab', 'fault', 'heal')
       expect(stackPing('pair/n1', 'fd77:3::2')).toBe(5)
@@ -166,7 +174,7 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
       expect(stackPing('pair/n2', '10.77.1.2')).toBe(5)
       putnext('lab', 'fault', 'pause', 'pair/n1')
       expect(stateOf()).toBe('paused')
-      expect(stackPing('pair/n2', '10.77.1.2')).toBe(0)
+      expect(stackPing('pair/n2', '10.77.1.2', '300ms')).toBe(0)
       putnext('lab', 'fault', 'continue', 'pair/n1')
       expect(stackPing('pair/n2', '10.77.1.2')).toBe(5)
       expect(putnext('lab', 'fault', 'restart', 'pair/n2')).toMatchObject({ code: 0 })

@@ -63,11 +63,11 @@ describe.skipIf(reason !== '')(titled('lab in namespaces, kernel hosts only', re
     state.remove()
   })
 
-  const reaches = (from: string, to: string): boolean =>
-    run('ip', ['netns', 'exec', `pnt-${from}`, 'ping', '-c1', '-W1', to]).code === 0
+  const reaches = (from: string, to: string, seconds = 60): boolean =>
+    run('ip', ['netns', 'exec', `pnt-${from}`, 'ping', '-c1', `-W${seconds}`, to]).code === 0
   /** A kernel host whose link comes up looks for duplicates of its IPv6 addresses before it uses them. */
   const reachesSoon = (from: string, to: string): boolean =>
-    Array.from({ length: 10 }).some(() => reaches(from, to))
+    Array.from({ length: 60 }).some(() => reaches(from, to, 1))
 
   it('up is seen by ip netns, twice is a no-op that says so, down leaves nothing and may be repeated', async () => {
     expect(await bringUp(topology, options())).toBe('up')
@@ -243,15 +243,15 @@ links: [{ endpoints: [a, b], impair: { loss: 25% } }, b -- c]`
   it.skipIf(noPing !== '')(titled('links are cut and joined, groups parted and healed', noPing), async () => {
     await bringUp(topology, options())
     setLink(lab(), 'a--b', 'down')
-    expect(reaches('a', '10.77.2.2')).toBe(false)
+    expect(reaches('a', '10.77.2.2', 1)).toBe(false)
     expect((await labStatus(lab())).links[0]!.state).toBe('down')
     setLink(lab(), 'b--a', 'up')
     expect(reaches('a', '10.77.2.2')).toBe(true)
     expect(reachesSoon('a', 'fd77:2::2')).toBe(true)
     setPartition(lab(), [['a', 'b'], ['c']])
     expect(reaches('a', '10.77.2.2')).toBe(true)
-    expect(reaches('c', '10.77.4.2')).toBe(false)
-    expect(reaches('b', '10.77.3.2')).toBe(false)
+    expect(reaches('c', '10.77.4.2', 1)).toBe(false)
+    expect(reaches('b', '10.77.3.2', 1)).toBe(false)
     expect(() => setPartition(lab(), [['a'], ['a']])).toThrow('two groups')
     setPartition(lab(), null)
     for (const address of ['10.77.2.2', '10.77.3.2', 'fd77:4::2'])

@@ -1,4 +1,5 @@
 /** The file of a lab changes while it is up, and what did not change goes on: on a connection between two nodes, each change is followed by an echo. */
+
 import { readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
@@ -17,6 +18,7 @@ import { isHealthy, labStatus } from '../../src/lab/status.ts'
 import { nodeOf, type Topology } from '../../src/lab/topology.ts'
 import { bringUp, type UpOptions } from '../../src/lab/up.ts'
 import { ControlClient } from '../../src/node/control-client.ts'
+import { until } from '../support/until.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
 const reason = missing('shim', 'packet', 'namespaces', 'tun', 'ip')
@@ -121,7 +123,7 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
     const { ends } = lab().link('lan')
     const [address = ''] = ends.find(({ node }) => node === 'a')!.addresses
     run('ip', ['netns', 'exec', `${LAB}-c`, 'ping', '-c', '1', '-W', '1', cidrAddress(address)])
-    expect(await lostOnTheWayTo('a')).toBeGreaterThan(0)
+    await until(async () => (await lostOnTheWayTo('a')) > 0, 'the loss')
     await clearImpairment(lab(), 'lan')
     expect(await unreached()).toEqual([])
   })

@@ -121,7 +121,7 @@ describe('a service that is written once', () => {
   afterEach(() => state.remove())
 
   it.skipIf(shim === null)(
-    "runs on the kernel's sockets",
+    titled("runs on the kernel's sockets", shim === null ? 'no native shim' : ''),
     async () => {
       const keeper = kernelHost({})
       const directory = join(state.path, 'store')
@@ -163,13 +163,19 @@ describe('a service that is written once', () => {
     30_000,
   )
 
-  it.skipIf(shim === null)('runs within one process', async () => {
-    const lab = await InprocLab.start(parseLab('f', labOf(join(state.path, 'store')), { mode: 'inproc' }), {
-      sockets: node => ({ control: join(state.path, `${node}.sock`), ipc: join(state.path, `${node}.ipc`) }),
-    })
-    expect(await seen(lab.node('caller'), STORE)).toEqual(EXPECTED)
-    expect(await lab.close()).toBe(true)
-  })
+  it.skipIf(shim === null)(
+    titled('runs within one process', shim === null ? 'no native shim' : ''),
+    async () => {
+      const lab = await InprocLab.start(parseLab('f', labOf(join(state.path, 'store')), { mode: 'inproc' }), {
+        sockets: node => ({
+          control: join(state.path, `${node}.sock`),
+          ipc: join(state.path, `${node}.ipc`),
+        }),
+      })
+      expect(await seen(lab.node('caller'), STORE)).toEqual(EXPECTED)
+      expect(await lab.close()).toBe(true)
+    },
+  )
 
   it('runs in a simulation', async () => {
     const text = labOf('/store')

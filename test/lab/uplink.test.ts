@@ -88,7 +88,7 @@ describe.skipIf(reason !== '')(titled('a lab with an uplink', reason), () => {
       putnext('lab', 'up', file)
       for (const node of ['a', 'b'])
         expect(putnext('ping', node, '198.51.100.1', '-c', '2')).toContain('2 received')
-      expect(ip('netns exec pxu-c ping -c 1 -W 2 198.51.100.1')).toContain('1 received')
+      expect(ip('netns exec pxu-c ping -c 1 -W 60 198.51.100.1')).toContain('1 received')
       const server = spawn('nsenter', [`--net=/run/netns/${NET}`, process.execPath, '-e', SERVER])
       try {
         await once(server.stdout, 'data')

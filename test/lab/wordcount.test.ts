@@ -1,4 +1,5 @@
-/** docs/examples/labs/wordcount.yaml: 64 MiB of words are counted while a worker is killed. The counts are right, to the byte. */
+/** docs/examples/labs/wordcount.yaml: up to 64 MiB of words are counted while a worker is killed. The counts are right, to the byte. */
+
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -10,6 +11,8 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { Prng } from '../../src/base/prng.ts'
 import { missing, titled } from '../../src/host/testing/requirements.ts'
 import { partitionOf } from '../../src/service/mapreduce/keys.ts'
+import { sized } from '../support/run-size.ts'
+import { HANG_MS } from '../support/until.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
@@ -17,11 +20,11 @@ const CLI = `${ROOT}dist/cli/main.js`
 const LAB = `${ROOT}docs/examples/labs/wordcount.yaml`
 const WORDS_MODULE = `${ROOT}docs/examples/mapreduce/words.mjs`
 const GUIDE = `${ROOT}docs/guides/mapreduce.md`
-const TEXT_BYTES = 64 * 1_048_576
+const TEXT_BYTES = sized(16, 64) * 1_048_576
 const WORDS = 20_000
 const REDUCES = 2
 /** For what hangs. */
-const LIMIT = { timeout: 60_000, interval: 200 }
+const LIMIT = { timeout: HANG_MS, interval: 200 }
 const reason = missing('shim', 'namespaces', 'tun', 'ip') || (existsSync(CLI) ? '' : 'dist/ is not compiled')
 
 /** @returns how often each word is in the file */

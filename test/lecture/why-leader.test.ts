@@ -7,7 +7,7 @@ describe('the timeline of dying-leader.yaml', () => {
   let lab: Awaited<ReturnType<typeof storiesOf>>
   beforeAll(async () => {
     lab = await storiesOf(readLab('docs/examples/labs/dying-leader.yaml'), 7.5)
-  }, 60_000)
+  })
 
   it('explains the new leader, with the packets of Raft by name', () => {
     const [summary, ...causes] = lab.why(/leads in term 2/)

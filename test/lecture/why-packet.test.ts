@@ -23,7 +23,7 @@ describe('the timeline of an Ethernet', () => {
   let lab: Awaited<ReturnType<typeof storiesOf>>
   beforeAll(async () => {
     lab = await storiesOf(parseLab('waits.yaml', LAB), 6)
-  }, 60_000)
+  })
 
   it('ties an ARP request to each of its receivers, and the reply to the request', () => {
     const { id } = lab.find(/^a ARP: who has 10.78.1.2\?/)

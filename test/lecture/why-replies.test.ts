@@ -38,7 +38,7 @@ beforeAll(async () => {
   await world.run(100)
   await world.end()
   lab = storiesIn(timeline)
-}, 60_000)
+})
 
 it('leads from an address to the request of DHCP', () => {
   expect(lab.why(/^pc from head.*DHCP/)).toMatchInlineSnapshot(`

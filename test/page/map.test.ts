@@ -1,6 +1,8 @@
 /** The map and the plumbing, used with mouse and keyboard. */
+
 import type { Browser, Page } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { titled } from '../../src/host/testing/requirements.ts'
 import { expectAccessible, expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
 import { ODD_NAME, recordedLab } from './map-lab.ts'
 import { focused, open, press, runningLab, spot, textOf } from './map-user.ts'
@@ -19,84 +21,87 @@ async function expectDrawing(page: Page, name: string): Promise<void> {
   await page.evaluate(NEXT_FRAMES)
 }
 
-describe.skipIf(findBrowser('chrome') === null)('the map and the plumbing in Chromium', () => {
-  let browser: Browser
-  beforeAll(async () => {
-    browser = await startBrowser()
-  })
-  afterAll(() => browser.close())
+describe.skipIf(findBrowser('chrome') === null)(
+  titled('the map and the plumbing in Chromium', findBrowser('chrome') === null ? 'no Chromium' : ''),
+  () => {
+    let browser: Browser
+    beforeAll(async () => {
+      browser = await startBrowser()
+    })
+    afterAll(() => browser.close())
 
-  it('shows a recording, to the eye and to the keyboard, and offers no action', async () => {
-    const page = await visit(browser, recordedLab())
-    await page.waitForSelector(spot('node n1, runs, leader'))
-    await expectDrawing(page, 'map')
-    for (const name of [
-      'n2, dead',
-      'n3, paused',
-      'n1--s1, impaired: delay 20ms',
-      'n2--s1, cut',
-      'cut from n3',
-    ])
-      expect(await page.$(spot(name)), name).not.toBeNull()
+    it('shows a recording, to the eye and to the keyboard, and offers no action', async () => {
+      const page = await visit(browser, recordedLab())
+      await page.waitForSelector(spot('node n1, runs, leader'))
+      await expectDrawing(page, 'map')
+      for (const name of [
+        'n2, dead',
+        'n3, paused',
+        'n1--s1, impaired: delay 20ms',
+        'n2--s1, cut',
+        'cut from n3',
+      ])
+        expect(await page.$(spot(name)), name).not.toBeNull()
 
-    expect(await page.$$('.map svg [tabindex="0"]')).toHaveLength(1)
-    await page.focus('body > header select[aria-label=Colours]')
-    await page.keyboard.press('Tab')
-    expect(await focused(page)).toContain('node n1')
-    const reached = new Set<unknown>()
-    await page.keyboard.down('Shift')
-    for (let name = await focused(page); !reached.has(name); name = await focused(page)) {
-      reached.add(name)
+      expect(await page.$$('.map svg [tabindex="0"]')).toHaveLength(1)
+      await page.focus('body > header select[aria-label=Colours]')
+      await page.keyboard.press('Tab')
+      expect(await focused(page)).toContain('node n1')
+      const reached = new Set<unknown>()
+      await page.keyboard.down('Shift')
+      for (let name = await focused(page); !reached.has(name); name = await focused(page)) {
+        reached.add(name)
+        await page.keyboard.press('ArrowRight')
+      }
+      await page.keyboard.up('Shift')
+      expect(reached.size).toBe((await page.$$('[data-spot]')).length)
+
       await page.keyboard.press('ArrowRight')
-    }
-    await page.keyboard.up('Shift')
-    expect(reached.size).toBe((await page.$$('[data-spot]')).length)
+      expect(await focused(page)).toContain('link n1--s1')
+      await page.keyboard.press('Enter')
+      await page.waitForSelector('.card:focus')
+      expect(await textOf(page, '.card')).toContain('n1 sends80 kbit/s, 50 packets/s')
+      expect(await textOf(page, '.card')).toContain('Lost, queued2/s, 0 B')
+      expect(await page.$$('.card button, .card input')).toHaveLength(1)
+      await page.keyboard.press('Escape')
+      await page.waitForSelector('.card', { hidden: true })
+      expect(await focused(page)).toContain('link n1--s1')
 
-    await page.keyboard.press('ArrowRight')
-    expect(await focused(page)).toContain('link n1--s1')
-    await page.keyboard.press('Enter')
-    await page.waitForSelector('.card:focus')
-    expect(await textOf(page, '.card')).toContain('n1 sends80 kbit/s, 50 packets/s')
-    expect(await textOf(page, '.card')).toContain('Lost, queued2/s, 0 B')
-    expect(await page.$$('.card button, .card input')).toHaveLength(1)
-    await page.keyboard.press('Escape')
-    await page.waitForSelector('.card', { hidden: true })
-    expect(await focused(page)).toContain('link n1--s1')
+      const viewBox = (): Promise<unknown> =>
+        page.evaluate('document.querySelector("svg[role=group]").getAttribute("viewBox")')
+      const whole = await viewBox()
+      await page.keyboard.press('+')
+      await page.waitForSelector('svg.zoomed')
+      expect(await viewBox()).not.toBe(whole)
+      await press(page, 'Fit')
+      await page.waitForSelector('svg.zoomed', { hidden: true })
+      expect(await viewBox()).toBe(whole)
 
-    const viewBox = (): Promise<unknown> =>
-      page.evaluate('document.querySelector("svg[role=group]").getAttribute("viewBox")')
-    const whole = await viewBox()
-    await page.keyboard.press('+')
-    await page.waitForSelector('svg.zoomed')
-    expect(await viewBox()).not.toBe(whole)
-    await press(page, 'Fit')
-    await page.waitForSelector('svg.zoomed', { hidden: true })
-    expect(await viewBox()).toBe(whole)
+      await open(page, 'kernel host')
+      await page.waitForSelector('.card')
+      expect(await textOf(page, '.card h3')).toBe(ODD_NAME)
+      await open(page, 'node n1')
+      await press(page, 'Show plumbing')
+      await page.waitForSelector(spot('module impair of eth0, write full'))
+      await page.mouse.move(0, 0)
+      await expectDrawing(page, 'plumbing')
+      await open(page, 'module impair')
+      await page.waitForSelector('.card')
+      expect(await textOf(page, '.card')).toContain(`dropped7Settings and statenote${ODD_NAME}`)
+      expect(await page.$$('img, .card .harms')).toEqual([])
+      await expectAccessible(page)
+    })
 
-    await open(page, 'kernel host')
-    await page.waitForSelector('.card')
-    expect(await textOf(page, '.card h3')).toBe(ODD_NAME)
-    await open(page, 'node n1')
-    await press(page, 'Show plumbing')
-    await page.waitForSelector(spot('module impair of eth0, write full'))
-    await page.mouse.move(0, 0)
-    await expectDrawing(page, 'plumbing')
-    await open(page, 'module impair')
-    await page.waitForSelector('.card')
-    expect(await textOf(page, '.card')).toContain(`dropped7Settings and statenote${ODD_NAME}`)
-    expect(await page.$$('img, .card .harms')).toEqual([])
-    await expectAccessible(page)
-  })
-
-  it('shows the moment of the selected event, and returns to the present when a link is cut', async () => {
-    const lab = runningLab()
-    await expect.poll(() => lab.timeline.extent.seconds, { timeout: 120_000 }).toBeGreaterThan(0)
-    await lab.controls!.happen('kill c')
-    const page = await visit(browser, { ...lab, opening: { selected: 0 } })
-    await page.waitForSelector(spot('node c, runs'))
-    await open(page, 'link a--b')
-    await press(page, 'Cut a → b')
-    await page.waitForSelector(spot('link a--b, cut from a'))
-    expect(await page.$(spot('node c, dead'))).not.toBeNull()
-  })
-})
+    it('shows the moment of the selected event, and returns to the present when a link is cut', async () => {
+      const lab = runningLab()
+      await expect.poll(() => lab.timeline.extent.seconds, { timeout: 120_000 }).toBeGreaterThan(0)
+      await lab.controls!.happen('kill c')
+      const page = await visit(browser, { ...lab, opening: { selected: 0 } })
+      await page.waitForSelector(spot('node c, runs'))
+      await open(page, 'link a--b')
+      await press(page, 'Cut a → b')
+      await page.waitForSelector(spot('link a--b, cut from a'))
+      expect(await page.$(spot('node c, dead'))).not.toBeNull()
+    })
+  },
+)

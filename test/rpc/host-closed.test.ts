@@ -1,10 +1,12 @@
 /** A host of the kernel's sockets that is closed under clients and servers: everybody hears of it, nobody waits for ever. */
+
 import { describe, expect, it } from 'vitest'
 import { kernelHost } from '../../src/kernel/index.ts'
 import { RpcClient } from '../../src/rpc/client.ts'
 import { RpcServer } from '../../src/rpc/server.ts'
 import { type RpcProcedure, rpcHandler } from '../../src/rpc/stub-types.ts'
 import { xdrInt } from '../../src/rpc/xdr/index.ts'
+import { until } from '../support/until.ts'
 
 const STUCK: RpcProcedure<number, number> = {
   name: 'STUCK',
@@ -32,7 +34,7 @@ describe.each(['tcp', 'udp'] as const)('rpc over %s of the kernel: the host is c
     })
     const calls = [client.call(STUCK, 1), client.call({ ...STUCK, isIdempotent: true }, 2)]
     const ended = Promise.allSettled(calls)
-    await new Promise(resolve => setTimeout(resolve, 20))
+    await until(() => server.counters.calls >= 2, 'both calls')
     await host.close()
     expect(await ended).toMatchObject([
       { status: 'rejected', reason: { outcome: 'unknown' } },

@@ -1,6 +1,8 @@
 /** Who a client is: whoever starts again, or stands beside another of the same configuration, is somebody else. So a call at most once runs for each of them. */
+
 import { afterEach, describe, expect, it } from 'vitest'
 import { tryShim } from '../../src/host/shim.ts'
+import { titled } from '../../src/host/testing/requirements.ts'
 import { kernelHost } from '../../src/kernel/index.ts'
 import { checkNodeConfig, type NodeConfig } from '../../src/node/config.ts'
 import { Node } from '../../src/node/node.ts'
@@ -87,14 +89,20 @@ describe.each(['tcp', 'udp'] as const)('rpc: who a client is, over %s', transpor
     expect(totals).toEqual([5, 10, 15])
   })
 
-  it.skipIf(tryShim() === null)('programs that attach to one node are clients of their own', async () => {
-    const pair = await Pair.start()
-    closers.push(() => pair.finish())
-    const port = await adder(pair.near)
-    const totals: number[] = []
-    for (let i = 0; i < 3; i++) totals.push(await addFive(await pair.attach(), NEAR, port, transport))
-    expect(totals).toEqual([5, 10, 15])
-  })
+  it.skipIf(tryShim() === null)(
+    titled(
+      'programs that attach to one node are clients of their own',
+      tryShim() === null ? 'no native shim' : '',
+    ),
+    async () => {
+      const pair = await Pair.start()
+      closers.push(() => pair.finish())
+      const port = await adder(pair.near)
+      const totals: number[] = []
+      for (let i = 0; i < 3; i++) totals.push(await addFive(await pair.attach(), NEAR, port, transport))
+      expect(totals).toEqual([5, 10, 15])
+    },
+  )
 
   it("stacks above the kernel's sockets are clients of their own", async () => {
     const hosts = Array.from({ length: 3 }, () => kernelHost({}))

@@ -22,10 +22,10 @@ import { Pair } from '../ipc/programs.ts'
 import { Plain } from '../support/kernel/plain.ts'
 import { ENGINES, type Engine, RecordedEnd } from '../support/tls-pair.ts'
 import { TestAuthority } from '../support/trust.ts'
-import { until } from '../support/until.ts'
+import { HANG_MS, until } from '../support/until.ts'
 
 const LOCAL = { address: '127.0.0.1' }
-const PATIENCE = { timeout: 20_000, interval: 5 }
+const PATIENCE = { timeout: HANG_MS, interval: 5 }
 const PLACE = { program: 0x2000_0099, version: 1, isIdempotent: false }
 const WHO = { ...PLACE, name: 'WHO', procedure: 1, argument: xdrVoid, result: xdrString() }
 const MIRROR = { ...PLACE, name: 'MIRROR', procedure: 2, argument: xdrOpaqueView(), result: xdrOpaqueView() }

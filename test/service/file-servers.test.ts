@@ -1,4 +1,5 @@
 /** Two file servers behind one address, in virtual time. Their files are on the host's disk. */
+
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,6 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { checkNodeConfig } from '../../src/node/config.ts'
 import { World } from '../../src/sim/world.ts'
+import { HANG_MS } from '../support/until.ts'
 
 const VIRTUAL = [10, 0, 9, 100]
 const ARP = 0x0806
@@ -27,7 +29,7 @@ it('a file server that was paused for longer than its lease never says again tha
   })
   /** Files are read and written in the host's time. */
   const until = async (isSo: () => boolean): Promise<void> => {
-    for (let i = 0; i < 2_000 && !isSo(); i++) {
+    for (const end = performance.now() + HANG_MS; !isSo() && performance.now() < end; ) {
       await world.run(20)
       await pause(0)
     }

@@ -228,5 +228,5 @@ describe('service/jobs', () => {
       expect(w.members.problems, `seed ${seed}`).toEqual([])
       expect([...w.board.jobs.values()].filter(hasJobEnded), `seed ${seed}`).toHaveLength(count)
     }
-  }, 120_000)
+  })
 })

@@ -1,7 +1,9 @@
 /** A program answers and closes though it has not read all that came: the answer arrives, then the reset (RFC 9293 §3.6.1, RFC 2525 §2.17). */
+
 import { once } from 'node:events'
 import { describe, expect, it } from 'vitest'
 import { tryShim } from '../../src/host/shim.ts'
+import { titled } from '../../src/host/testing/requirements.ts'
 import { netOn, type Socket } from '../../src/socket/net.ts'
 import { NEAR, Pair } from '../ipc/programs.ts'
 import { TcpStacks } from './stacks.ts'
@@ -69,7 +71,7 @@ describe('last words', () => {
     t.finish()
   })
 
-  describe.skipIf(tryShim() === null)('node:net', () => {
+  describe.skipIf(tryShim() === null)(titled('node:net', tryShim() === null ? 'no native shim' : ''), () => {
     it.each(['node', 'plain', 'mapped'])(
       '%s: a server ends its answer and destroys the socket with data unread',
       async how => {

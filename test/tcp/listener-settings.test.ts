@@ -1,6 +1,8 @@
 /** Settings of a listener that changes them while it listens hold for the connections to come, on every kind of stack. */
+
 import { describe, expect, it } from 'vitest'
 import { tryShim } from '../../src/host/shim.ts'
+import { titled } from '../../src/host/testing/requirements.ts'
 import { TcpConnection, TcpListener } from '../../src/socket/tcp-endpoint.ts'
 import type { Runtime } from '../../src/streams/runtime.ts'
 import { FAR, NEAR, Pair } from '../ipc/programs.ts'
@@ -35,15 +37,18 @@ async function acceptedWith(listening: Runtime, connecting: Runtime): Promise<un
   return { ttl, noDelay, cork }
 }
 
-describe.skipIf(tryShim() === null)('tcp: settings of a listener', () => {
-  it.each(['node', 'plain', 'mapped'])('%s', async how => {
-    const pair = await Pair.start({ mapped: how === 'mapped' })
-    const listening = how === 'node' ? pair.near : await pair.attach({ mapped: how === 'mapped' })
-    expect(await acceptedWith(listening.runtime, pair.far.runtime)).toEqual({
-      ttl: 99,
-      noDelay: true,
-      cork: false,
+describe.skipIf(tryShim() === null)(
+  titled('tcp: settings of a listener', tryShim() === null ? 'no native shim' : ''),
+  () => {
+    it.each(['node', 'plain', 'mapped'])('%s', async how => {
+      const pair = await Pair.start({ mapped: how === 'mapped' })
+      const listening = how === 'node' ? pair.near : await pair.attach({ mapped: how === 'mapped' })
+      expect(await acceptedWith(listening.runtime, pair.far.runtime)).toEqual({
+        ttl: 99,
+        noDelay: true,
+        cork: false,
+      })
+      await pair.finish()
     })
-    await pair.finish()
-  })
-})
+  },
+)

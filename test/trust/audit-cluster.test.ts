@@ -74,7 +74,7 @@ beforeAll(async () => {
   })
   enableTrust(runtime, ca.credentials('person:alice', { groups: ['root'] }))
   await world.until(foundGroup(desk(), [placeOf(1), placeOf(2), placeOf(3)]))
-}, 120_000)
+})
 afterAll(() => world.end())
 
 it('has the signatures of people and of other nodes, in the log of the leader', async () => {

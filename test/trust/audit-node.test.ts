@@ -63,7 +63,7 @@ async function expectIntact(name: string): Promise<void> {
 
 afterAll(() => rmSync(folder, { recursive: true }))
 
-describe('audit log of a node', { timeout: 120_000 }, () => {
+describe('audit log of a node', () => {
   it('records changes with their askers and without secrets, and no reads', async () => {
     await start('all', '', ', member: {cluster: c}, jobs: {directory: jobs}')
     expect((await alice(`kv put n1 größe ${SECRET}`)).code).toBe(0)

@@ -46,7 +46,7 @@ const REPORT: Report = {
   health: { problems: ['the disk\n\u001b[2Jis full'], calls: 0, errors: 0 },
 }
 
-describe('putnext centre', { timeout: 120_000 }, () => {
+describe('putnext centre', () => {
   it('finds the centre, shows troubles with exit code 3, and forgets an absent node', async () => {
     const { run, start } = machine()
     expect((await run('centre status')).stderr).toContain('no centre runs on this machine')

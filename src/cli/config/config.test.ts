@@ -58,15 +58,15 @@ beforeAll(async () => {
   await start('n1', { centre: { address, labels: { role: 'web' } }, limits: { ttl: 9 } })
   await start('n2', { centre: address })
   await output('centre status --nodes 2 --wait 100s')
-}, 120_000)
+})
 
 afterAll(async () => {
   stop.abort()
   await Promise.all(running)
   rmSync(folder, { recursive: true })
-}, 120_000)
+})
 
-describe('putnext config', { timeout: 120_000 }, () => {
+describe('putnext config', () => {
   it('gives a node the values of a role only once the centre has given it that role', async () => {
     expect(await output('config set role=web services.echo=true limits.ttl=32')).toContain(
       'reaches 0 of 2 nodes',

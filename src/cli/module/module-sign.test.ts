@@ -128,7 +128,7 @@ describe('cli/module: keys and signatures', () => {
   })
 })
 
-describe.skipIf(why !== '')(`cli/module: nodes that run only signed code${why}`, { timeout: 120_000 }, () => {
+describe.skipIf(why !== '')(`cli/module: nodes that run only signed code${why}`, () => {
   it('sign: signs no module that breaks a rule, and lists the files that a service imports', async () => {
     write('broken.mjs', moduleText('loses every message'))
     expect(tool(`${process.execPath} ${MAIN} module sign broken.mjs`).status).toBe(3)

@@ -98,5 +98,5 @@ describe.skipIf(!compiled)(`cli: a module fails outside its procedures${why}`, (
     )
     expect(putnext('ping', 'two/a', 'b', '--count', '1').code).toBe(0)
     expect(await lab.end()).toBe(0)
-  }, 60_000)
+  })
 })

@@ -121,11 +121,17 @@ describe.skipIf(reason !== '')(titled('programs in the foreground', reason), () 
     expect(`${await once(child.stdout!, 'data')}`).toContain('"health":"well"')
   })
 
-  it.skipIf(findProgram(['script']) === null)('the program of lease run has the terminal', async () => {
-    const line = `'${process.execPath}' '${MAIN}' lease run n1 tty -- sh -c 'read word </dev/tty; echo "<$word>"'`
-    const { child, code } = start('script', '-qec', line, '/dev/null')
-    child.stdin!.write('typed\n')
-    expect(await text(child.stdout!)).toContain('<typed>')
-    expect(await code).toBe(0)
-  })
+  it.skipIf(findProgram(['script']) === null)(
+    titled(
+      'the program of lease run has the terminal',
+      findProgram(['script']) === null ? 'no script(1)' : '',
+    ),
+    async () => {
+      const line = `'${process.execPath}' '${MAIN}' lease run n1 tty -- sh -c 'read word </dev/tty; echo "<$word>"'`
+      const { child, code } = start('script', '-qec', line, '/dev/null')
+      child.stdin!.write('typed\n')
+      expect(await text(child.stdout!)).toContain('<typed>')
+      expect(await code).toBe(0)
+    },
+  )
 })

@@ -106,9 +106,10 @@ describe('cli/nc on TCP', () => {
       env: { PUTNEXT_STATE_DIR: directory },
     }
     const began = performance.now()
-    const words = 'nc n1 10.0.0.1 9 -w 200ms'.split(' ')
+    // It also limits the wait for the connection, which a busy machine makes long.
+    const words = 'nc n1 10.0.0.1 9 -w 3s'.split(' ')
     expect(await runCli(PROGRAM, words, host, new AbortController().signal)).toBe(0)
-    expect(performance.now() - began).toBeGreaterThan(150)
+    expect(performance.now() - began).toBeGreaterThan(2_900)
   })
 
   it.each([
@@ -292,8 +293,12 @@ describe('cli/iperf', () => {
       intervals: [{ sum: { sender: false } }],
       end: { streams: [{ sender: {}, receiver: {} }], sum_received: { sender: false } },
     })
-    const { end } = result as unknown as { end: { sum_received: { bits_per_second: number } } }
-    expect(end.sum_received.bits_per_second).toBeGreaterThan(1e8)
+    const { end } = result as unknown as {
+      end: { sum_received: Record<'bytes' | 'seconds' | 'bits_per_second', number> }
+    }
+    const { bytes, seconds, bits_per_second: rate } = end.sum_received
+    expect(bytes).toBeGreaterThan(0)
+    expect(rate / ((8 * bytes) / seconds)).toBeCloseTo(1, 2)
   })
 
   it('windows and segments beyond what a connection can have are brought to it, on both sides', async () => {

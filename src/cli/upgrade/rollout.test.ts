@@ -25,7 +25,7 @@ links: [c -- web1, c -- web2, c -- desk]
 const example = (file: string): Buffer =>
   readFileSync(new URL(`../../../docs/examples/upgrades/${file}`, import.meta.url))
 
-it('upgrade start, status, approve, undo, stop and history', { timeout: 240_000 }, async () => {
+it('upgrade start, status, approve, undo, stop and history', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'putnext-upgrade-'))
   const stop = new AbortController()
   const run = (line: string, user = 'alice', signal = new AbortController().signal) =>

@@ -7,6 +7,7 @@ import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { runLine } from '../../../test/support/cli/run-line.ts'
 import { freePort } from '../../../test/support/free-port.ts'
 import { until } from '../../../test/support/until.ts'
+import { titled } from '../../host/testing/requirements.ts'
 import { readJournal, summarize } from '../../lab/journal.ts'
 import type { LabAnswer, NowAnswer, WhyAnswer } from '../../timeline/answers.ts'
 import type { CommandHost } from '../command-host.ts'
@@ -150,8 +151,11 @@ describe('lab record', () => {
     expect(existsSync(join(env.PUTNEXT_STATE_DIR, 'x'))).toBe(false)
   })
 
-  it.skipIf(!existsSync('/dev/full'))('ends by itself when the disk is full', async () => {
-    const said = await runLine(PROGRAM, `lab record ${lab} -o /dev/full`, { env })
-    expect(said).toMatchObject({ code: 1, stderr: expect.stringContaining('ends early: the disk is full') })
-  })
+  it.skipIf(!existsSync('/dev/full'))(
+    titled('ends by itself when the disk is full', !existsSync('/dev/full') ? 'no /dev/full' : ''),
+    async () => {
+      const said = await runLine(PROGRAM, `lab record ${lab} -o /dev/full`, { env })
+      expect(said).toMatchObject({ code: 1, stderr: expect.stringContaining('ends early: the disk is full') })
+    },
+  )
 })

@@ -3,6 +3,7 @@ import { outerEndpoint } from '../../../test/support/driver/wireguard.ts'
 import { until } from '../../../test/support/until.ts'
 import { ERRNO } from '../../host/host-error.ts'
 import { tryShim } from '../../host/shim.ts'
+import { titled } from '../../host/testing/requirements.ts'
 import { type Carrier, JOB_LENGTH, TRAIN_WORDS } from './carrier.ts'
 import { ENDPOINT_WORDS, formatEndpoint } from './endpoint.ts'
 import { tunnelHost } from './host.ts'
@@ -67,7 +68,10 @@ describe('wireguard/carrier', () => {
   )
 
   it.skipIf(!hasNativeWay(shim))(
-    'the native way resumes a train in the middle after a full socket',
+    titled(
+      'the native way resumes a train in the middle after a full socket',
+      !hasNativeWay(shim) ? 'the shim has no cipher' : '',
+    ),
     async () => {
       const real = shim!
       const results = [-ERRNO.EIO, null, -ERRNO.EAGAIN, -ERRNO.EIO]
@@ -98,23 +102,29 @@ describe('wireguard/carrier', () => {
     },
   )
 
-  it.skipIf(!hasNativeWay(shim))("the shim's cipher agrees with Node's, and stays inside its memory", () => {
-    const key = BYTES.slice(0, 32)
-    const jobs = Int32Array.of(0, 0, 0, 0, 0, 7, 100, 1_421, -1, 0x1f_0001)
-    const [native, portable] = [new Uint8Array(2_000), new Uint8Array(2_000)]
-    nativeCipher(shim!).seal(key, BYTES, native, jobs, 2)
-    portableCipher.seal(key, BYTES, portable, jobs, 2)
-    expect(native).toEqual(portable)
-    for (const job of [
-      [-1, 0, 1],
-      [0, -1, 1],
-      [0, 0, -1],
-      [1_990, 1_990, 1],
-      [0, 0, 2 ** 31 - 1],
-    ])
-      for (const call of [shim!.aeadSeal, shim!.aeadOpen])
-        expect(call(key, native, native, Int32Array.of(...job, 0, 0), 1)).toBe(-ERRNO.EINVAL)
-    expect(shim!.aeadSeal(key, native, native, jobs, 3)).toBe(-ERRNO.EINVAL)
-    expect([shim!.aeadOpen(key, BYTES, native, jobs, 1), jobs[JOB_LENGTH]]).toEqual([0, -1])
-  })
+  it.skipIf(!hasNativeWay(shim))(
+    titled(
+      "the shim's cipher agrees with Node's, and stays inside its memory",
+      !hasNativeWay(shim) ? 'the shim has no cipher' : '',
+    ),
+    () => {
+      const key = BYTES.slice(0, 32)
+      const jobs = Int32Array.of(0, 0, 0, 0, 0, 7, 100, 1_421, -1, 0x1f_0001)
+      const [native, portable] = [new Uint8Array(2_000), new Uint8Array(2_000)]
+      nativeCipher(shim!).seal(key, BYTES, native, jobs, 2)
+      portableCipher.seal(key, BYTES, portable, jobs, 2)
+      expect(native).toEqual(portable)
+      for (const job of [
+        [-1, 0, 1],
+        [0, -1, 1],
+        [0, 0, -1],
+        [1_990, 1_990, 1],
+        [0, 0, 2 ** 31 - 1],
+      ])
+        for (const call of [shim!.aeadSeal, shim!.aeadOpen])
+          expect(call(key, native, native, Int32Array.of(...job, 0, 0), 1)).toBe(-ERRNO.EINVAL)
+      expect(shim!.aeadSeal(key, native, native, jobs, 3)).toBe(-ERRNO.EINVAL)
+      expect([shim!.aeadOpen(key, BYTES, native, jobs, 1), jobs[JOB_LENGTH]]).toEqual([0, -1])
+    },
+  )
 })

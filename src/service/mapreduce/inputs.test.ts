@@ -1,8 +1,10 @@
 /** Files as people save them, and functions that never return: whole jobs on threads of this host. */
+
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
+import { titled } from '../../host/testing/requirements.ts'
 import { FolderJob } from './folder-job.ts'
 import { type GivenJob, jobSpec } from './given-job.ts'
 import { kindOf, type LeftOut } from './inputs.ts'
@@ -60,7 +62,7 @@ describe('the files of an input', () => {
   })
 })
 
-describe.skipIf(!isBuilt)('jobs on threads', () => {
+describe.skipIf(!isBuilt)(titled('jobs on threads', !isBuilt ? 'not built' : ''), () => {
   it('UTF-16 in either byte order is read once, though each file is cut in two', async () => {
     const bytes = Buffer.from('\ufeffMüller\t1\r\n😀\t2\r\nMüller\t4', 'utf16le')
     const inputs = [write('le.txt', bytes), write('be.txt', Buffer.from(bytes).swap16())]

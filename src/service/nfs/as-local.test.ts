@@ -1,4 +1,5 @@
 /** Calls drawn by a seed give the same through the server as on the local file system, for two users and root. */
+
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import fs from 'node:fs'
@@ -9,6 +10,7 @@ import { setAcl } from '../../../test/support/nfs/acl.ts'
 import { FileSite } from '../../../test/support/nfs/file-site.ts'
 import { type PathCall, PathCalls } from '../../../test/support/nfs/path-calls.ts'
 import { Prng } from '../../base/prng.ts'
+import { titled } from '../../host/testing/requirements.ts'
 
 const SEED = Number(process.env['NFS_SEED'] ?? 1)
 const CALLS = 500
@@ -92,49 +94,55 @@ function draw(prng: Prng): PathCall {
   return { call, uid, gids: GROUPS.get(uid)!, path: place(), other: place(), a, b }
 }
 
-it.runIf(process.getuid?.() === 0)(`nfs/as-local: ${CALLS} calls of seed ${SEED} (NFS_SEED)`, async () => {
-  const site = new FileSite()
-  const local = fs.mkdtempSync(join(tmpdir(), 'putnext-local-'))
-  const child = fork(join(import.meta.dirname, '../../../test/support/nfs/local-user.mjs'), [local], {
-    execArgv: [],
-  })
-  onTestFinished(async () => {
-    child.kill()
-    fs.rmSync(local, { recursive: true })
-    await site.end()
-  })
-  for (const root of [local, site.directory]) {
-    prepare(root)
-    stateOf(root)
-  }
-  await site.start()
-  const users = new Map<number, PathCalls>()
-  for (const [uid, gids] of GROUPS) {
-    const client = await site.client(uid, uid, gids)
-    users.set(uid, new PathCalls(client.nfs, await site.root(client)))
-  }
-  const prng = new Prng(SEED)
-  const seen = new Set<string>()
-  for (let i = 0; i < CALLS; i++) {
-    const call = draw(prng)
-    child.send(call)
-    const [[wanted], result] = await Promise.all([once(child, 'message'), users.get(call.uid)!.make(call)])
-    const what = `call ${i}: ${JSON.stringify(call)}`
-    expect(result, what).toBe(wanted)
-    expect(stateOf(site.directory), what).toEqual(stateOf(local))
-    seen.add(/^E[A-Z]+$/.test(result) ? result : call.call)
-  }
-  // Each kind of call has succeeded, and each common error has occurred.
-  expect([...seen]).toEqual(
-    expect.arrayContaining([
-      ...KINDS.split(' '),
-      'EACCES',
-      'EPERM',
-      'EEXIST',
-      'ENOENT',
-      'ENOTDIR',
-      'EISDIR',
-      'ENOTEMPTY',
-    ]),
-  )
-})
+it.runIf(process.getuid?.() === 0)(
+  titled(
+    `nfs/as-local: ${CALLS} calls of seed ${SEED} (NFS_SEED)`,
+    process.getuid?.() === 0 ? '' : 'not root',
+  ),
+  async () => {
+    const site = new FileSite()
+    const local = fs.mkdtempSync(join(tmpdir(), 'putnext-local-'))
+    const child = fork(join(import.meta.dirname, '../../../test/support/nfs/local-user.mjs'), [local], {
+      execArgv: [],
+    })
+    onTestFinished(async () => {
+      child.kill()
+      fs.rmSync(local, { recursive: true })
+      await site.end()
+    })
+    for (const root of [local, site.directory]) {
+      prepare(root)
+      stateOf(root)
+    }
+    await site.start()
+    const users = new Map<number, PathCalls>()
+    for (const [uid, gids] of GROUPS) {
+      const client = await site.client(uid, uid, gids)
+      users.set(uid, new PathCalls(client.nfs, await site.root(client)))
+    }
+    const prng = new Prng(SEED)
+    const seen = new Set<string>()
+    for (let i = 0; i < CALLS; i++) {
+      const call = draw(prng)
+      child.send(call)
+      const [[wanted], result] = await Promise.all([once(child, 'message'), users.get(call.uid)!.make(call)])
+      const what = `call ${i}: ${JSON.stringify(call)}`
+      expect(result, what).toBe(wanted)
+      expect(stateOf(site.directory), what).toEqual(stateOf(local))
+      seen.add(/^E[A-Z]+$/.test(result) ? result : call.call)
+    }
+    // Each kind of call has succeeded, and each common error has occurred.
+    expect([...seen]).toEqual(
+      expect.arrayContaining([
+        ...KINDS.split(' '),
+        'EACCES',
+        'EPERM',
+        'EEXIST',
+        'ENOENT',
+        'ENOTDIR',
+        'EISDIR',
+        'ENOTEMPTY',
+      ]),
+    )
+  },
+)

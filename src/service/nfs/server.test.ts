@@ -13,6 +13,8 @@ import {
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { type FileClient, FileSite, NOTHING_SET } from '../../../test/support/nfs/file-site.ts'
+import { HANG_MS } from '../../../test/support/until.ts'
+import { titled } from '../../host/testing/requirements.ts'
 import { XdrOpaque } from '../../rpc/xdr/index.ts'
 import { Createmode3, type NfsFh3, Nfsstat3 as S, StableHow } from './protocol/nfs3-types.ts'
 
@@ -291,7 +293,7 @@ describe('nfs/server: files', () => {
       } catch {
         return false
       }
-    }, 10_000)
+    }, HANG_MS)
     expect((await client.nfs.getattr({ object: root })).status).toBe(S.NFS3ERR_STALE)
     expect((await client.mount.mnt('/data')).fhsStatus).not.toBe(S.NFS3_OK)
     mkdirSync(site.directory)
@@ -301,47 +303,55 @@ describe('nfs/server: files', () => {
 describe('nfs/server: who may do what', () => {
   afterEach(() => site.end())
 
-  it.runIf(isRoot)('looks at the mode bits of who calls, and root is nobody', async () => {
-    await begin({ squash: 'root' })
-    chmodSync(site.directory, 0o755)
-    const [owner, other] = [await site.client(1_000), await site.client(1_001)]
-    writeFileSync(pathOf('secret'), 'x', { mode: 0o600 })
-    chownSync(pathOf('secret'), 1_000, 1_000)
-    const file = await handleOf('secret')
-    const read = async ({ nfs }: FileClient): Promise<number> => {
-      const answer = await nfs.read({ file, offset: 0, count: 10 })
-      if (answer.status === S.NFS3_OK) answer.resok.data.free()
-      return answer.status
-    }
-    expect([await read(owner), await read(other), await read(client)]).toEqual([
-      S.NFS3_OK,
-      S.NFS3ERR_ACCES,
-      S.NFS3ERR_ACCES,
-    ])
-    const create = async ({ nfs }: FileClient): Promise<number> =>
-      (await nfs.create({ where: { dir: root, name: 'new' }, how: guarded })).status
-    expect(await create(owner)).toBe(S.NFS3ERR_ACCES)
-    chmodSync(site.directory, 0o777)
-    expect(await create(owner)).toBe(S.NFS3_OK)
-    expect(statSync(pathOf('new')).uid).toBe(1_000)
-    const away = { ...NOTHING_SET, uid: { setIt: true, uid: 0 } } as const
-    const setattr = { object: await handleOf('new'), newAttributes: away, guard: { check: false } } as const
-    expect((await owner.nfs.setattr(setattr)).status).toBe(S.NFS3ERR_PERM)
-  })
+  it.runIf(isRoot)(
+    titled('looks at the mode bits of who calls, and root is nobody', isRoot ? '' : 'not root'),
+    async () => {
+      await begin({ squash: 'root' })
+      chmodSync(site.directory, 0o755)
+      const [owner, other] = [await site.client(1_000), await site.client(1_001)]
+      writeFileSync(pathOf('secret'), 'x', { mode: 0o600 })
+      chownSync(pathOf('secret'), 1_000, 1_000)
+      const file = await handleOf('secret')
+      const read = async ({ nfs }: FileClient): Promise<number> => {
+        const answer = await nfs.read({ file, offset: 0, count: 10 })
+        if (answer.status === S.NFS3_OK) answer.resok.data.free()
+        return answer.status
+      }
+      expect([await read(owner), await read(other), await read(client)]).toEqual([
+        S.NFS3_OK,
+        S.NFS3ERR_ACCES,
+        S.NFS3ERR_ACCES,
+      ])
+      const create = async ({ nfs }: FileClient): Promise<number> =>
+        (await nfs.create({ where: { dir: root, name: 'new' }, how: guarded })).status
+      expect(await create(owner)).toBe(S.NFS3ERR_ACCES)
+      chmodSync(site.directory, 0o777)
+      expect(await create(owner)).toBe(S.NFS3_OK)
+      expect(statSync(pathOf('new')).uid).toBe(1_000)
+      const away = { ...NOTHING_SET, uid: { setIt: true, uid: 0 } } as const
+      const setattr = { object: await handleOf('new'), newAttributes: away, guard: { check: false } } as const
+      expect((await owner.nfs.setattr(setattr)).status).toBe(S.NFS3ERR_PERM)
+    },
+  )
 
-  it.runIf(isRoot)('everybody is nobody where all are squashed', async () => {
-    await begin({ squash: 'all' })
-    chmodSync(site.directory, 0o777)
-    const owner = await site.client(1_000)
-    writeFileSync(pathOf('secret'), 'x', { mode: 0o600 })
-    chownSync(pathOf('secret'), 1_000, 1_000)
-    const file = await handleOf('secret')
-    for (const [at, { nfs }] of [client, owner].entries()) {
-      expect((await nfs.read({ file, offset: 0, count: 10 })).status).toBe(S.NFS3ERR_ACCES)
-      expect((await nfs.create({ where: { dir: root, name: `${at}` }, how: guarded })).status).toBe(S.NFS3_OK)
-      expect(statSync(pathOf(`${at}`))).toMatchObject({ uid: 65_534, gid: 65_534 })
-    }
-  })
+  it.runIf(isRoot)(
+    titled('everybody is nobody where all are squashed', isRoot ? '' : 'not root'),
+    async () => {
+      await begin({ squash: 'all' })
+      chmodSync(site.directory, 0o777)
+      const owner = await site.client(1_000)
+      writeFileSync(pathOf('secret'), 'x', { mode: 0o600 })
+      chownSync(pathOf('secret'), 1_000, 1_000)
+      const file = await handleOf('secret')
+      for (const [at, { nfs }] of [client, owner].entries()) {
+        expect((await nfs.read({ file, offset: 0, count: 10 })).status).toBe(S.NFS3ERR_ACCES)
+        expect((await nfs.create({ where: { dir: root, name: `${at}` }, how: guarded })).status).toBe(
+          S.NFS3_OK,
+        )
+        expect(statSync(pathOf(`${at}`))).toMatchObject({ uid: 65_534, gid: 65_534 })
+      }
+    },
+  )
 
   it('what is read-only stays as it is', async () => {
     await begin({ readOnly: true })

@@ -6,6 +6,7 @@ import { PathCalls } from '../../../test/support/nfs/path-calls.ts'
 import { TestAuthority } from '../../../test/support/trust.ts'
 import { until } from '../../../test/support/until.ts'
 import { fileCalls } from '../../host/file-calls.ts'
+import { titled } from '../../host/testing/requirements.ts'
 import { RpcbindClient, RpcRegistration, RpcServer } from '../../rpc/index.ts'
 import { setPlainPeers } from '../../socket/trusted.ts'
 import { NfsServer } from '../nfs/server.ts'
@@ -184,10 +185,19 @@ describe('nlm/lock-manager', () => {
     expect(await lock(range(3), { reclaim: true })).toBe(S.DENIED_GRACE_PERIOD)
   })
 
-  it.runIf(process.getuid?.() === 0)('an exclusive lock takes the right to write, and a file', async () => {
-    nlm = new NlmV4Client((await site.client(1_000)).rpc)
-    expect([await lock(range(1)), await lock(range(1), { exclusive: false })]).toEqual([S.FAILED, S.GRANTED])
-    rmSync(path)
-    expect(await lock(range(2))).toBe(S.STALE_FH)
-  })
+  it.runIf(process.getuid?.() === 0)(
+    titled(
+      'an exclusive lock takes the right to write, and a file',
+      process.getuid?.() === 0 ? '' : 'not root',
+    ),
+    async () => {
+      nlm = new NlmV4Client((await site.client(1_000)).rpc)
+      expect([await lock(range(1)), await lock(range(1), { exclusive: false })]).toEqual([
+        S.FAILED,
+        S.GRANTED,
+      ])
+      rmSync(path)
+      expect(await lock(range(2))).toBe(S.STALE_FH)
+    },
+  )
 })

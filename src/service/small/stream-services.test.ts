@@ -153,8 +153,9 @@ describe('service/small/stream-services', () => {
     await until(() => second.closed !== null)
     expect(second.closed).toBe('reset')
     expect(services.counters['tcp-refused-full']).toBe(1)
+    const streams = runtime.streams.size
     first.conn.abort()
-    await new Promise(resolve => setTimeout(resolve, 20))
+    await until(() => runtime.streams.size <= streams - 2, 'the close of both ends')
     const third = new Client(7).read()
     third.send('x')
     await until(() => third.text === 'x')

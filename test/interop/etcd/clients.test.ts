@@ -1,4 +1,5 @@
 /** Other clients than etcdctl: the npm package etcd3, curl's way of asking, clients that make mistakes, and etcd itself, which takes over a snapshot. */
+
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -9,6 +10,7 @@ import { Etcd3 } from 'etcd3'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { openBackup } from '../../../src/cli/kv/kv-backup.ts'
 import { titled } from '../../../src/host/testing/requirements.ts'
+import { HANG_MS } from '../../support/until.ts'
 import { programPath } from '../tcp/site.ts'
 import { Loopback } from './loopback.ts'
 
@@ -61,7 +63,7 @@ describe.skipIf(reason !== '')(titled('interop/etcd/clients', reason), () => {
     expect(await election.leader()).toBe('me')
     await campaign.resign()
     await lease.revoke()
-    await expect.poll(() => seen).toEqual(['e/2=two', 'e/3=three', 'e/2 gone'])
+    await expect.poll(() => seen, { timeout: HANG_MS }).toEqual(['e/2=two', 'e/3=three', 'e/2 gone'])
     await watcher.cancel()
     client.close()
   })

@@ -89,7 +89,7 @@ class Peer:
         self.socket = self.make(address)
         self.socket.bind((address, port))
 
-    def connect(self, address, port, timeoutMs=20_000):
+    def connect(self, address, port, timeoutMs=100_000):
         self.socket = self.socket or self.make(address)
         self.socket.settimeout(timeoutMs / 1000)
         self.socket.connect((address, port))
@@ -159,7 +159,7 @@ class Peer:
         """Bytes of which the last is urgent."""
         self.socket.send(text.encode(), socket.MSG_OOB)
 
-    def receiveUrgent(self, timeoutMs=5_000):
+    def receiveUrgent(self, timeoutMs=100_000):
         """Waits for the announcement of urgent data and takes the byte."""
         poll = select.poll()
         poll.register(self.socket, select.POLLPRI)
@@ -180,7 +180,7 @@ class Peer:
         self.socket.close()
         say("closed")
 
-    def failure(self, timeoutMs=10_000):
+    def failure(self, timeoutMs=100_000):
         """Waits until the connection failed, and tells how."""
         poll = select.poll()
         poll.register(self.socket, select.POLLIN)

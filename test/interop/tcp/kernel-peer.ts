@@ -1,5 +1,7 @@
 /** The kernel's sockets, driven step by step; see kernel-peer.py for the steps. */
+
 import { fileURLToPath } from 'node:url'
+import { HANG_MS } from '../../support/until.ts'
 import type { Program } from './program.ts'
 import { python, type TcpSite } from './site.ts'
 
@@ -33,7 +35,7 @@ export class KernelPeer {
   }
 
   /** Waits for an event. @throws Error if the script ends before it */
-  async event(name: string, limitMs = 20_000): Promise<PeerEvent> {
+  async event(name: string, limitMs = HANG_MS): Promise<PeerEvent> {
     await this.program.said(new RegExp(`"event": "${name}"[^\\n]*\\n`), limitMs)
     return this.events.find(({ event }) => event === name)!
   }

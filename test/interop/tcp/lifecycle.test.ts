@@ -1,10 +1,12 @@
 /** How connections begin and end, with the kernel at the other side: half-close, reset, refusal, both at once. */
+
 import type { Server } from 'node:net'
 import { afterEach, describe, expect, it } from 'vitest'
 import { titled } from '../../../src/host/testing/requirements.ts'
 import { TcpConnection } from '../../../src/socket/tcp-endpoint.ts'
 import { until } from '../../support/until.ts'
 import { fromKernel, toKernel } from './connection.ts'
+import { HeldMachine } from './held-machine.ts'
 import { KernelPeer, type Step } from './kernel-peer.ts'
 import { KERNEL4, KERNEL6, lacking, ON_KERNEL, type SiteOptions, STACK4, STACK6, TcpSite } from './site.ts'
 import { closed, connected, drain, ended, listening, pause, pour } from './traffic.ts'
@@ -99,6 +101,7 @@ describe.skipIf(reason !== '')(titled('opening and closing with the kernel', rea
       const { socket, peer } = await start(site, [{ do: 'send', bytes: 200_000 }, { do: 'failure' }])
       socket.pause()
       await peer.event('sent')
+      await until(() => socket.readableLength > 0, 'unread data')
       await pause(50)
       socket.destroy()
       expect((await peer.end()).find(({ event }) => event === 'failure')).toMatchObject({
@@ -110,7 +113,8 @@ describe.skipIf(reason !== '')(titled('opening and closing with the kernel', rea
       await open()
       const { socket, peer } = await start(site, [{ do: 'wait' }, { do: 'close' }])
       socket.write(Buffer.alloc(50_000))
-      await pause(50)
+      const queued = async () => (await site.run('ss', ['-Htn', 'state', 'established']).succeeds()).stdout
+      await until(async () => Number.parseInt(await queued(), 10) === 50_000, 'unread data in the kernel')
       peer.go()
       expect(await closed(socket)).toBe('ECONNRESET')
       await peer.end()
@@ -145,28 +149,37 @@ describe.skipIf(reason !== '')(titled('opening and closing with the kernel', rea
     expect(await closed(socket)).toBe('ECONNREFUSED')
   })
 
-  it.skipIf(ON_KERNEL)('MUST-10: both connect at once', async () => {
-    await open({ modules: [{ impair: { delay: '300ms' } }] })
-    const [ours, theirs] = [7_001, 7_002]
-    const peer = new KernelPeer(site, [
-      { do: 'bind', address: KERNEL4, port: theirs },
-      { do: 'wait' },
-      { do: 'connect', address: STACK4, port: ours },
-      { do: 'exchange', bytes: MIB },
-    ])
-    peer.go()
-    // The kernel's SYN is on its way for a while.
-    await until(synSent, 'the kernel has sent its SYN')
-    const socket = site.net.connect({ host: KERNEL4, port: theirs, localPort: ours, allowHalfOpen: true })
-    await connected(socket)
-    const [sent, got] = await Promise.all([pour(socket, MIB), drain(socket)])
-    const events = await peer.end()
-    expect(events.find(({ event }) => event === 'received')).toMatchObject(sent)
-    expect(events.find(({ event }) => event === 'sent')).toMatchObject(got)
-  })
+  it.skipIf(ON_KERNEL)(
+    titled('MUST-10: both connect at once', ON_KERNEL ? 'needs our stack' : ''),
+    async () => {
+      const machine = new HeldMachine()
+      await open({ machine, modules: [{ impair: { delay: '20ms' } }] })
+      const [ours, theirs] = [7_001, 7_002]
+      const peer = new KernelPeer(site, [
+        { do: 'bind', address: KERNEL4, port: theirs },
+        { do: 'wait' },
+        { do: 'connect', address: STACK4, port: ours },
+        { do: 'exchange', bytes: MIB },
+      ])
+      peer.go()
+      // The kernel's SYN is on its way until our clock moves.
+      await until(synSent, 'the kernel has sent its SYN')
+      const socket = site.net.connect({ host: KERNEL4, port: theirs, localPort: ours, allowHalfOpen: true })
+      const exchange = async () => {
+        await connected(socket)
+        return Promise.all([pour(socket, MIB), drain(socket), peer.end()])
+      }
+      const [sent, got, events] = await machine.during(exchange(), 5_000)
+      expect(events.find(({ event }) => event === 'received')).toMatchObject(sent)
+      expect(events.find(({ event }) => event === 'sent')).toMatchObject(got)
+    },
+  )
 
   it.skipIf(ON_KERNEL)(
-    'RFC 5461 §4.1: an ICMP unreachable ends an opening at its first SYN, and the program hears why',
+    titled(
+      'RFC 5461 §4.1: an ICMP unreachable ends an opening at its first SYN, and the program hears why',
+      ON_KERNEL ? 'needs our stack' : '',
+    ),
     async () => {
       await open({ router: { mtu: 1_500 }, tcp: { rtoInitialMs: 300 } })
       site.ip(site.netns, 'route', 'add', 'unreachable', '10.99.0.0/16')

@@ -51,9 +51,12 @@ describe.skipIf(reason !== '')(titled('path MTU', reason), () => {
   )
 
   // The far end takes no more than its MTU, and nobody says so: a veth drops silently.
-  it.skipIf(ON_KERNEL)('RFC 4821, RFC 8899: a black hole is found', async () => {
-    const hole = { mtu: 1_500, farMtu: 1_200 }
-    const counters = await exchange({ router: hole, offload: 'off' }, FAR4, 300_000)
-    expect(counters['path-mtu-black-holes']).toBeGreaterThan(0)
-  })
+  it.skipIf(ON_KERNEL)(
+    titled('RFC 4821, RFC 8899: a black hole is found', ON_KERNEL ? 'needs our stack' : ''),
+    async () => {
+      const hole = { mtu: 1_500, farMtu: 1_200 }
+      const counters = await exchange({ router: hole, offload: 'off' }, FAR4, 300_000)
+      expect(counters['path-mtu-black-holes']).toBeGreaterThan(0)
+    },
+  )
 })

@@ -1,5 +1,7 @@
 /** A program in a network namespace: what it says, how it ends. */
+
 import { type ChildProcess, spawn } from 'node:child_process'
+import { HANG_MS } from '../../support/until.ts'
 
 /** Daemons are not in everybody's PATH. */
 export const SEARCH_PATH = `${process.env['PATH']}:/usr/sbin:/sbin`
@@ -48,7 +50,7 @@ export class Program {
   }
 
   /** Waits until it has said something. @throws Error if it ends, or time passes, before */
-  async said(pattern: RegExp, limitMs = 20_000): Promise<RegExpExecArray> {
+  async said(pattern: RegExp, limitMs = HANG_MS): Promise<RegExpExecArray> {
     const end = performance.now() + limitMs
     for (;;) {
       const found = pattern.exec(this.stdout) ?? pattern.exec(this.stderr)

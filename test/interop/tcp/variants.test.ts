@@ -84,7 +84,10 @@ describe.skipIf(reason !== '')(titled('variants of the kernel', reason), () => {
   })
 
   it.skipIf(ON_KERNEL)(
-    'the device goes away under a connection: nothing breaks, and it can be given up',
+    titled(
+      'the device goes away under a connection: nothing breaks, and it can be given up',
+      ON_KERNEL ? 'needs our stack' : '',
+    ),
     async () => {
       site = await TcpSite.open()
       const { socket } = await fromKernel(site, [{ do: 'receive' }])

@@ -1,8 +1,11 @@
 /** Windows that are small, closed, or never opened; keep-alive and urgent data, with the kernel's TCP at the other side. */
+
 import { afterEach, describe, expect, it } from 'vitest'
 import { titled } from '../../../src/host/testing/requirements.ts'
 import { TcpConnection } from '../../../src/socket/tcp-endpoint.ts'
+import { until } from '../../support/until.ts'
 import { fromKernel, toKernel } from './connection.ts'
+import { HeldMachine } from './held-machine.ts'
 import { KernelPeer, type Step } from './kernel-peer.ts'
 import { KERNEL4, lacking, ON_KERNEL, TcpSite } from './site.ts'
 import { closed, drain, pause, pour } from './traffic.ts'
@@ -95,30 +98,38 @@ describe.skipIf(reason !== '')(titled('windows with the kernel', reason), () => 
     expect((await peer.end()).find(({ event }) => event === 'info')).toMatchObject({ state: 1, probes: 0 })
   })
 
-  it.skipIf(ON_KERNEL)('MUST-24 to MUST-29: keep-alive finds out whether the kernel is there', async () => {
-    site = await TcpSite.open()
-    const peer = new KernelPeer(site, [
-      { do: 'listen', address: KERNEL4, port: 0 },
-      { do: 'accept' },
-      { do: 'wait' },
-    ])
-    // Linux answers such segments twice a second at the most.
-    const { port } = await peer.event('listening')
-    const connection = TcpConnection.connect(site.side.node!.runtime, {
-      address: KERNEL4,
-      port: port!,
-      settings: { keepAlive: true, keepIdleMs: 600, keepIntervalMs: 300, keepProbes: 2 },
-    })
-    await pause(1_500)
-    expect(site.counters()['keep-alives-out']).toBe(2)
-    expect(connection.state).toBe('ESTABLISHED')
-    const gone = new Promise(resolve => {
-      connection.onClosed = (reason, error) => resolve({ reason, code: error?.code })
-    })
-    site.ip(site.netns, 'address', 'del', `${KERNEL4}/24`, 'dev', 'tun0')
-    expect(await gone).toEqual({ reason: 'timed-out', code: 'ERR_TIMED_OUT' })
-    connection.close()
-  })
+  it.skipIf(ON_KERNEL)(
+    titled(
+      'MUST-24 to MUST-29: keep-alive finds out whether the kernel is there',
+      ON_KERNEL ? 'needs our stack' : '',
+    ),
+    async () => {
+      const machine = new HeldMachine()
+      // Else Linux answers such segments twice in a second of its own time at the most.
+      site = await TcpSite.open({ machine, sysctls: { tcp_invalid_ratelimit: 0 } })
+      const peer = new KernelPeer(site, [
+        { do: 'listen', address: KERNEL4, port: 0 },
+        { do: 'accept' },
+        { do: 'wait' },
+      ])
+      const { port } = await peer.event('listening')
+      const connection = TcpConnection.connect(site.side.node!.runtime, {
+        address: KERNEL4,
+        port: port!,
+        settings: { keepAlive: true, keepIdleMs: 600, keepIntervalMs: 300, keepProbes: 2 },
+      })
+      await until(() => connection.state === 'ESTABLISHED')
+      for (let leftUs = 1_500_000; leftUs > 0; ) leftUs -= await machine.pass(leftUs)
+      expect(site.counters()['keep-alives-out']).toBe(2)
+      expect(connection.state).toBe('ESTABLISHED')
+      const gone = new Promise(resolve => {
+        connection.onClosed = (reason, error) => resolve({ reason, code: error?.code })
+      })
+      site.ip(site.netns, 'address', 'del', `${KERNEL4}/24`, 'dev', 'tun0')
+      expect(await machine.during(gone)).toEqual({ reason: 'timed-out', code: 'ERR_TIMED_OUT' })
+      connection.close()
+    },
+  )
 
   it('RFC 6093 §6: urgent data of the kernel stays in the stream', async () => {
     site = await TcpSite.open()

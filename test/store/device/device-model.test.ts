@@ -49,15 +49,11 @@ describe('store/device: a Raft that has one', () => {
     { members: 2, terms: 3, entries: 2 },
     { members: 2, terms: 2, entries: 3 },
     { members: 2, terms: 2, entries: 3, losses: 1 },
-  ])(
-    'one leader a term, who has all acknowledged entries; half goes on if it has them: %j',
-    { timeout: 120_000 },
-    bounds => {
-      expect(exploreAll(bounds)).toMatchObject({ isComplete: true, problem: null })
-    },
-  )
+  ])('one leader a term, who has all acknowledged entries; half goes on if it has them: %j', bounds => {
+    expect(exploreAll(bounds)).toMatchObject({ isComplete: true, problem: null })
+  })
 
-  it('the same with four members, and longer: random runs', { timeout: 120_000 }, () => {
+  it('the same with four members, and longer: random runs', () => {
     let committed = 0
     for (let seed = 1; seed <= repeats(1_000); seed++) {
       const bounds = { members: seed % 2 === 0 ? 4 : 2, terms: 8, entries: 12, losses: 1 }
@@ -117,7 +113,7 @@ describe('store/device: a Raft that has one', () => {
     ['a leader names all of four members', four, { namesAll: true }],
     ['a candidate names only itself', four, { hidesVotes: true }],
     ['the device hears of holders before half of the members have all', four, { tellsEarly: true }],
-  ])('a mistake is found: %s', { timeout: 120_000 }, (_name, bounds, mistake) => {
+  ])('a mistake is found: %s', (_name, bounds, mistake) => {
     let found: string | null = null
     if (bounds.entries === two.entries) found = exploreAll({ ...bounds, mistake }).problem
     else

@@ -10,7 +10,7 @@ import { DeviceGroup } from './device-group.ts'
 const SEEDS = seedsOf(1_200, 100)
 
 describe('raft with a quorum device', () => {
-  it(`keeps its promises in ${SEEDS.length} campaigns`, { timeout: 120_000 }, () => {
+  it(`keeps its promises in ${SEEDS.length} campaigns`, () => {
     const outcomes = SEEDS.map(seed => runCampaign(seed, { hasDevice: true }))
     expect(outcomes.flatMap(({ problem }) => problem ?? [])).toEqual([])
     const sum = (of: 'reads' | 'writes' | 'helped'): number =>
@@ -142,7 +142,7 @@ describe('raft with a quorum device', () => {
       right: '(moved > 0 && (before.witness ?? witness) !== null)',
       wrong: 'false',
     },
-  ])('a mistake is found: $name', { timeout: 120_000 }, async mistake => {
+  ])('a mistake is found: $name', async mistake => {
     const mistaken = await withMistake<{ runCampaign: typeof runCampaign }>(
       mistake,
       'test/store/raft/campaign.ts',
