@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { freePort } from '../../test/support/free-port.ts'
 import { runInForeground } from './inproc-foreground.ts'
+import { askLab } from './lab-client.ts'
 import { LabDirectory } from './lab-directory.ts'
 import { parseLab } from './lab-file.ts'
-import { askLab } from './lab-port.ts'
 import { resolveLabLink } from './targets.ts'
 
 const state = mkdtempSync(join(tmpdir(), 'putnext-'))

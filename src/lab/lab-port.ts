@@ -5,8 +5,8 @@ import { StackError } from '../base/errors.ts'
 import { parseJson } from '../base/json.ts'
 import { listenOnSocket } from '../host/socket-file.ts'
 import { errorAnswer, readText, sendJson } from '../node/control.ts'
-import { ControlClient } from '../node/control-client.ts'
 import type { TimelineEntry } from '../timeline/entries.ts'
+import { WHOLE_LAB } from './lab-client.ts'
 import type { LabDirectory } from './lab-directory.ts'
 import type { LabWatch } from './lab-watch.ts'
 import type { Topology } from './topology.ts'
@@ -29,11 +29,6 @@ export interface LiveLab {
    */
   happen(what: string): Promise<void>
 }
-
-/** Name used for a single-process lab's process and its socket. */
-export const WHOLE_LAB = '(lab)'
-/** Timeout in ms. Long, because a node that stops gracefully waits for its peers. */
-const ANSWER_MS = 60_000
 
 /** Interval between two reports of a lab that is watched, in ms of real time. */
 export const REPORT_MS = 50
@@ -95,16 +90,3 @@ export async function openLabPort(lab: LiveLab, directory: LabDirectory): Promis
   await listenOnSocket(server, directory.socket(WHOLE_LAB))
   return server
 }
-
-/**
- * @param what - an event to execute; omit to only query
- * @returns the resulting state of the wires
- * @throws StackError from the lab
- */
-export function askLab(directory: LabDirectory, what?: string): Promise<WireStatus> {
-  return labClient(directory).json('POST', '/', what)
-}
-
-/** The port also has `GET /watch`, `POST /pace` with a number, and `POST /look` with a node whose plumbing is wanted. */
-export const labClient = (directory: LabDirectory): ControlClient =>
-  new ControlClient(directory.socket(WHOLE_LAB), ANSWER_MS)

@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs'
 import { didYouMean } from '../base/did-you-mean.ts'
 import { StackError } from '../base/errors.ts'
 import { knownLabs, LabDirectory } from './lab-directory.ts'
-import { readLab } from './lab-file.ts'
 import { findLink, type Topology } from './topology.ts'
 
 function looksLikeFile(word: string): boolean {
@@ -11,8 +10,11 @@ function looksLikeFile(word: string): boolean {
 }
 
 /** @param word - a lab's name, such as `pair`, or the path of a lab file */
-export function labNameOf(word: string): string {
-  return looksLikeFile(word) && existsSync(word) ? readLab(word).name : word
+export async function labNameOf(word: string): Promise<string> {
+  if (!looksLikeFile(word) || !existsSync(word)) return word
+  // Loading what reads a lab file takes longer than most commands do.
+  const { readLab } = await import('./lab-file.ts')
+  return readLab(word).name
 }
 
 export interface LabTarget {

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { ETHERNET_LAB } from '../../test/support/lab/ethernet-lab.ts'
 import { withSite } from '../lab/inproc-foreground.ts'
+import { askLab } from '../lab/lab-client.ts'
 import { LabDirectory } from '../lab/lab-directory.ts'
 import { parseLab, readLab } from '../lab/lab-file.ts'
-import { askLab } from '../lab/lab-port.ts'
 import { simulateLab } from './lab.ts'
 
 const example = (name: string): string =>

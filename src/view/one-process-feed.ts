@@ -1,7 +1,8 @@
 /** Follows a lab that runs in one other process, in real time or as a paced simulation. */
 import { StackError } from '../base/errors.ts'
+import { askLab, labClient } from '../lab/lab-client.ts'
 import type { LabDirectory } from '../lab/lab-directory.ts'
-import { askLab, type LabNews, labClient } from '../lab/lab-port.ts'
+import type { LabNews } from '../lab/lab-port.ts'
 import type { Topology } from '../lab/topology.ts'
 import { ACTIONS_OF, checkHappening, refusePace } from './abilities.ts'
 import type { Feed } from './feed.ts'

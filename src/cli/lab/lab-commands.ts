@@ -92,7 +92,7 @@ const down: CommandSpec = {
   summary: 'stop a lab and remove all of it',
   arguments: [LAB_ARGUMENT],
   examples: [{ command: 'lab down pair', text: 'by its name; its file does as well' }],
-  load: async () => (await import('./lab-up.ts')).labDown,
+  load: async () => (await import('./lab-down.ts')).labDown,
 }
 
 const prune: CommandSpec = {
@@ -101,7 +101,7 @@ const prune: CommandSpec = {
   description: 'Removes only what a lab has marked, and no lab whose nodes are all alive.',
   options: { all: { type: 'flag', summary: 'healthy labs too' } },
   examples: [{ command: 'lab prune', text: 'after a kill -9' }],
-  load: async () => (await import('./lab-up.ts')).labPrune,
+  load: async () => (await import('./lab-down.ts')).labPrune,
 }
 
 const status: CommandSpec = {

@@ -51,7 +51,7 @@ function statusText(status: LabStatus, out: Output): string {
 
 export const labStatusCommand: CommandRun = async ({ args, out }) => {
   const word = args.optional('LAB')
-  const names = word === undefined ? knownLabs() : [labNameOf(word)]
+  const names = word === undefined ? knownLabs() : [await labNameOf(word)]
   if (word !== undefined && !new LabDirectory(names[0]!).exists) throw noSuchLab(names[0]!)
   const labs: unknown[] = []
   let healthy = true

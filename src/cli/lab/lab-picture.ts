@@ -6,9 +6,9 @@ import { loadShim } from '../../host/shim.ts'
 import { similarFileHint } from '../../host/text-file.ts'
 import { type AskedLab, pingAllPairs, type Reached } from '../../lab/all-pairs.ts'
 import { drawLab } from '../../lab/drawing.ts'
+import { askLab } from '../../lab/lab-client.ts'
 import { LabDirectory } from '../../lab/lab-directory.ts'
 import { readLab } from '../../lab/lab-file.ts'
-import { askLab } from '../../lab/lab-port.ts'
 import { runInLab } from '../../lab/privileges.ts'
 import { noSuchLab, RunningLab } from '../../lab/running-lab.ts'
 import { labNameOf } from '../../lab/targets.ts'
@@ -52,7 +52,7 @@ export const labNew: CommandRun = async ({ args, out }) => {
 export const labDraw: CommandRun = async ({ args, out }) => {
   const word = args.required('LAB')
   const topology =
-    new LabDirectory(labNameOf(word)).readTopology() ?? (existsSync(word) ? readLab(word) : null)
+    new LabDirectory(await labNameOf(word)).readTopology() ?? (existsSync(word) ? readLab(word) : null)
   if (topology === null) {
     const similar = similarFileHint(word)
     if (similar.hint === undefined) throw noSuchLab(word)
@@ -75,7 +75,7 @@ async function labInOneProcess(name: string): Promise<AskedLab | null> {
 }
 
 export const labPing: CommandRun = async ({ args, out, signal }) => {
-  const name = labNameOf(args.required('LAB'))
+  const name = await labNameOf(args.required('LAB'))
   const inLab = runInLab(name, signal)
   if (inLab !== null) {
     out.handOver()

@@ -1,38 +1,21 @@
-/** `lab up`, `lab down`, `lab prune`. */
-import { setTimeout as delay } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
-import { StackError } from '../../base/errors.ts'
-import { loadShim, tryShim } from '../../host/shim.ts'
-import { readJournal, summarize } from '../../lab/journal.ts'
+import { loadShim } from '../../host/shim.ts'
 import { LabDirectory } from '../../lab/lab-directory.ts'
 import { checkOwnOptions, readLab } from '../../lab/lab-file.ts'
-import { isAlive, signalProcess } from '../../lab/marks.ts'
 import { checkModuleFiles } from '../../lab/module-files.ts'
 import { namespacesOf } from '../../lab/namespaces.ts'
 import { accessFor, isInside, runInLab, runInNewUserNamespace } from '../../lab/privileges.ts'
-import { pruneLabs } from '../../lab/prune.ts'
 import { previewChange, reconfigure } from '../../lab/reconfigure.ts'
-import { removeLab } from '../../lab/remove.ts'
-import { noSuchLab, RunningLab } from '../../lab/running-lab.ts'
+import { RunningLab } from '../../lab/running-lab.ts'
 import { isHealthy, labStatus } from '../../lab/status.ts'
-import { labNameOf } from '../../lab/targets.ts'
 import type { Topology } from '../../lab/topology.ts'
 import { bringUp } from '../../lab/up.ts'
 import type { IperfReport } from '../../sim/lab-iperf.ts'
 import { beliefLine, commitLine, countLine, trafficLine } from '../../sim/lab-results.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'
-import type { Output } from '../output.ts'
 import { bytesText, rateText } from '../traffic/iperf-text.ts'
-
-/** Time in ms allowed for an unfinished `lab up` to roll back. */
-const ROLL_BACK_MS = 10_000
-
-/** Returns a progress printer that prefixes the elapsed time. */
-function timed(out: Output): (text: string) => void {
-  const start = performance.now()
-  return text => out.note(`[${((performance.now() - start) / 1_000).toFixed(2).padStart(6)} s] ${text}`)
-}
+import { timed } from './timed.ts'
 
 function describe(topology: Topology): unknown {
   const nodes = topology.nodes.map(({ name, kind, addresses }) => ({ name, kind, addresses }))
@@ -136,52 +119,6 @@ async function simulate(topology: Topology, { args, out, signal }: Invocation): 
     [...lines, `${report.packets} packets in ${report.seconds} s, trace ${report.trace}`].join('\n'),
   )
   return EXIT_DONE
-}
-
-/** Interrupts the process, if any, that is starting or changing the lab. */
-async function interruptOwner(directory: LabDirectory, out: Output): Promise<void> {
-  const summary = summarize(readJournal(directory.journal))
-  const owner = summary.up ? summary.changer : summary.owner
-  if (owner === null || !isAlive(owner)) return
-  out.note(
-    `process ${owner.pid} is ${summary.up ? 'changing the lab' : 'bringing the lab up'}; interrupting it`,
-  )
-  signalProcess(owner, 'SIGINT')
-  const deadline = performance.now() + ROLL_BACK_MS
-  while (isAlive(owner) && performance.now() < deadline) await delay(20)
-  if (isAlive(owner))
-    throw new StackError('ERR_BUSY', `process ${owner.pid} is still at work on ${directory.lab}`)
-}
-
-export const labDown: CommandRun = async ({ args, out }) => {
-  const name = labNameOf(args.required('LAB'))
-  const directory = new LabDirectory(name)
-  if (!directory.exists) throw noSuchLab(name)
-  const say = timed(out)
-  await interruptOwner(directory, out)
-  const removal = await removeLab(directory, tryShim(), say)
-  for (const foreign of removal.foreign)
-    out.warn(`the namespace ${foreign} was recreated by another program and stays`)
-  say(
-    `the lab ${name} is gone: ${counted(removal.processes, 'process')}, ${counted(removal.namespaces, 'namespace')}`,
-  )
-  out.report({ name, ...removal })
-}
-
-export const labPrune: CommandRun = async ({ args, out }) => {
-  const labs = await pruneLabs({ shim: tryShim(), all: args.flag('all'), say: timed(out) })
-  const failed = labs.some(lab => lab.error !== '')
-  for (const { name, condition, removal, error } of labs) {
-    if (error !== '') out.warn(`${name} (${condition}) cannot be removed: ${error}`)
-    else if (removal === null) out.note(`${name}: ${condition}, left alone`)
-    else
-      out.note(
-        `${name}: ${condition}, removed ${counted(removal.processes, 'process')}, ${counted(removal.namespaces, 'namespace')}`,
-      )
-  }
-  if (labs.length === 0) out.note('no lab has left anything')
-  out.report({ labs })
-  return failed ? EXIT_FAILED : undefined
 }
 
 function iperfText({ from, to, seconds, received, bitsPerSecond, retransmits, failed }: IperfReport): string {

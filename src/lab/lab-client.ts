@@ -1,0 +1,22 @@
+/** The client of a single-process lab's control port (`lab-port.ts`). */
+import { ControlClient } from '../node/control-client.ts'
+import type { LabDirectory } from './lab-directory.ts'
+import type { WireStatus } from './wire-faults.ts'
+
+/** Name used for a single-process lab's process and its socket. */
+export const WHOLE_LAB = '(lab)'
+/** Timeout in ms. Long, because a node that stops gracefully waits for its peers. */
+const ANSWER_MS = 60_000
+
+/**
+ * @param what - an event to execute; omit to only query
+ * @returns the resulting state of the wires
+ * @throws StackError from the lab
+ */
+export function askLab(directory: LabDirectory, what?: string): Promise<WireStatus> {
+  return labClient(directory).json('POST', '/', what)
+}
+
+/** The port also has `GET /watch`, `POST /pace` with a number, and `POST /look` with a node whose plumbing is wanted. */
+export const labClient = (directory: LabDirectory): ControlClient =>
+  new ControlClient(directory.socket(WHOLE_LAB), ANSWER_MS)
