@@ -25,13 +25,12 @@
  * @property {boolean} isAlone
  */
 
-/** A user may load this share of its code without need, and so many bytes more. */
-const SPARE_SHARE = 0.02
-const SPARE_BYTES = 100_000
 /** Loading one more file takes about as long as so many bytes of code. */
-const FILE_BYTES = 24_000
+const FILE_BYTES = 3_000
+/** Bytes that a user may load without need, beside those that it saves by having fewer files: if it is urgent, and if not. */
+const SPARE_BYTES = { urgent: 20_000, other: 1_000_000 }
 /** The most similar chunks are tried as partners, so many of them. */
-const PARTNERS = 60
+const PARTNERS = 120
 
 /** @param {Users} users @returns {number[]} */
 function membersOf(users) {
@@ -60,9 +59,13 @@ function countCommon(a, b) {
   return count
 }
 
-/** @param {ModuleGraph} graph @param {readonly string[]} inputs @returns {Set<string>[]} what is loaded when each user runs */
-function findLoads(graph, inputs) {
-  const starts = [...new Set([...inputs, ...[...graph.values()].flatMap(one => one.lazyImports)])]
+/**
+ * @param {ModuleGraph} graph
+ * @param {readonly string[]} inputs
+ * @param {readonly string[]} starts the first module of each user
+ * @returns {Set<string>[]} what is loaded when each user runs
+ */
+function findLoads(graph, inputs, starts) {
   const loads = starts.map(start => {
     const loaded = new Set([start])
     for (const id of loaded) for (const imported of graph.get(id)?.imports ?? []) loaded.add(imported)
@@ -195,14 +198,14 @@ function partnersOf(chunk, chunks) {
 /**
  * @param {ModuleGraph} graph without circles of imports
  * @param {readonly string[]} inputs
+ * @param {readonly string[]} urgent the first modules of the users whose start matters most
  * @returns {string[][]} the modules of each chunk, except for those that are alone. The chunks have no circles either.
  */
-export function planChunks(graph, inputs) {
-  const loads = findLoads(graph, inputs)
+export function planChunks(graph, inputs, urgent) {
+  const starts = [...new Set([...inputs, ...[...graph.values()].flatMap(one => one.lazyImports)])]
+  const loads = findLoads(graph, inputs, starts)
   const chunks = exactChunks(graph, loads)
-  const spare = Float64Array.from(loads, loaded =>
-    [...loaded].reduce((sum, id) => sum + SPARE_SHARE * Number(graph.get(id)?.bytes), SPARE_BYTES),
-  )
+  const spare = Float64Array.from(starts, start => SPARE_BYTES[urgent.includes(start) ? 'urgent' : 'other'])
   for (const chunk of [...chunks].sort((a, b) => a.bytes - b.bytes))
     if (!chunk.isAlone && partnersOf(chunk, chunks).some(other => tryJoin(other, chunk, spare)))
       chunks.delete(chunk)

@@ -4,7 +4,7 @@ import { chmodSync } from 'node:fs'
 import { basename, isAbsolute, join, relative } from 'node:path'
 import { build } from 'rolldown'
 import { planChunks } from './build-chunks.mjs'
-import { buildInputs, PROGRAMS } from './build-inputs.mjs'
+import { buildInputs, PROGRAMS, URGENT } from './build-inputs.mjs'
 
 /** @typedef {import('./build-chunks.mjs').SourceModule} SourceModule */
 
@@ -54,7 +54,11 @@ function readGraph(bundler, inputs, programs) {
 function nameChunks(graph, inputs, sources) {
   const bytesOf = (/** @type {string} */ id) => graph.get(id)?.bytes ?? 0
   return new Map(
-    planChunks(graph, inputs).flatMap(modules => {
+    planChunks(
+      graph,
+      inputs,
+      URGENT.map(name => join(sources, `${name}.ts`)),
+    ).flatMap(modules => {
       const largest = modules.reduce((a, b) => (bytesOf(b) > bytesOf(a) ? b : a))
       const name = relative(sources, largest).replace(/\.ts$/, '').replace(/[/\\]/g, '.')
       return modules.map(id => [id, name])

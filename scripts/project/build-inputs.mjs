@@ -26,6 +26,21 @@ export const PROGRAMS = [
   'view/kernel-probe',
 ]
 
+/** What is started often, or by the hundred. These load hardly any code that they do not use. */
+export const URGENT = [
+  'cli/job/job',
+  'cli/kv/kv',
+  'cli/lab/lab-down',
+  'cli/lab/lab-fault',
+  'cli/lab/lab-look',
+  'cli/lab/lab-up',
+  'cli/node/node-run',
+  'cli/node/node-status',
+  'cli/node/ping',
+  'cli/run-process',
+  'ipc/program/preload',
+]
+
 /** Hooks that Node loads in the thread of its module loader. */
 const HOOKS = ['course/exercise-hooks', 'node/own-package', 'node/typescript-hooks', 'trust/signatures/hooks']
 

@@ -1,5 +1,5 @@
 /** Modules of a user's own in a lab file: loaded, pushed, and there again when a node starts anew. */
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -54,5 +54,26 @@ nodes:
     expect(modules('b')).toContainEqual(['tun0'])
     expect(putnext('lab', 'fault', 'restart', 'pnmod/a')).toMatchObject({ code: 0 })
     expect(modules('a')).toEqual(ofA)
+  })
+
+  it('a module shares the classes of its node', () => {
+    const path = (name: string): string => join(state.path, name)
+    const module = `import { writeFileSync } from 'node:fs'
+import { putnext, Stream } from 'putnext/streams'
+export default {
+  name: 'same',
+  hiwat: 65536,
+  lowat: 16384,
+  open: q => writeFileSync(${JSON.stringify(path('answer'))}, String(q.stream instanceof Stream)) ?? null,
+  close: () => {},
+  read: { put: putnext },
+  write: { put: putnext },
+}
+`
+    writeFileSync(path('same.mjs'), module)
+    const lab = 'version: 1\nname: pnsame\nmodules: [./same.mjs]\nnodes:\n  a: { modules: [same] }\n'
+    writeFileSync(path('lab.yaml'), lab)
+    expect(putnext('lab', 'up', path('lab.yaml'))).toMatchObject({ code: 0 })
+    expect(readFileSync(path('answer'), 'utf8')).toBe('true')
   })
 })

@@ -1,0 +1,146 @@
+/** The one compiled form in dist/, and the plan of its chunks. */
+import { spawnSync } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
+import { join, posix } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { planChunks } from '../../scripts/project/build-chunks.mjs'
+import { buildInputs, PROGRAMS, URGENT } from '../../scripts/project/build-inputs.mjs'
+import { filesUnder } from '../../scripts/project/source-text.mjs'
+import { titled } from '../../src/host/testing/requirements.ts'
+import { ROOT } from './tree.ts'
+
+const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8')
+const reason = existsSync(join(ROOT, 'dist/index.js')) ? '' : 'dist is not built'
+
+describe('the inputs of the build', () => {
+  it('are all sources', () => {
+    const names = [...buildInputs(`${ROOT}/`), ...URGENT]
+    expect(names.filter(name => !existsSync(join(ROOT, `src/${name}.ts`)))).toEqual([])
+  })
+
+  // A test that looks for a file that is never built would be skipped for ever.
+  it('have every file of dist/ that something names', () => {
+    const named = ['src', 'test', 'scripts', 'docs']
+      .flatMap(folder => filesUnder(ROOT, folder, /\.(ts|mjs|md)$/))
+      .filter(path => !/^test\/(project|released\/\d)/.test(path))
+      .flatMap(path => [...read(path).matchAll(/(?:\bdist\/|compiledFile\(')([\w/-]+)\.js\b/g)])
+      .map(([, name]) => name!)
+    expect(named).toContain('node/guard/main')
+    const inputs = buildInputs(`${ROOT}/`)
+    expect(named.filter(name => !inputs.includes(name))).toEqual([])
+  })
+
+  it('find files from the root of the package only, since the build moves their code', () => {
+    const finders = filesUnder(ROOT, 'src', /(?<!\.test)\.ts$/).filter(path =>
+      /(?:URL|register)\([^)]*import\.meta\.url/.test(read(path)),
+    )
+    expect(finders).toEqual(['src/host/package-path.ts'])
+  })
+})
+
+describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
+  const importsOf = (path: string, pattern: RegExp): string[] =>
+    [...read(path).matchAll(pattern)].map(([, to]) =>
+      to!.startsWith('.') ? posix.join(posix.dirname(path), to!) : to!,
+    )
+  const loadedBy = (path: string): string[] => {
+    const loaded = new Set([path])
+    for (const one of loaded)
+      if (one.startsWith('dist/'))
+        for (const next of importsOf(one, /^(?:import|export) (?:.* from )?"(.*)";$/gm)) loaded.add(next)
+    return [...loaded]
+  }
+
+  it('has each module once', () => {
+    const sources = filesUnder(ROOT, 'dist', /\.js\.map$/).flatMap(path =>
+      (JSON.parse(read(path)).sources as string[]).map(source => posix.join(posix.dirname(path), source)),
+    )
+    expect(sources).toEqual(
+      expect.arrayContaining(['src/streams/stream.ts', ...PROGRAMS.map(name => `src/${name}.ts`)]),
+    )
+    expect(sources.length).toBe(new Set(sources).size)
+  })
+
+  it('has every file that it loads later', () => {
+    const lazy = filesUnder(ROOT, 'dist', /\.js$/).flatMap(path => importsOf(path, /\bimport\("(\..*?)"\)/g))
+    expect(lazy.length).toBeGreaterThan(100)
+    expect(lazy.filter(path => !existsSync(join(ROOT, path)))).toEqual([])
+  })
+
+  it('exports at each entry point the names of its source, and no others', async () => {
+    const describe = async (path: string): Promise<string[]> =>
+      Object.entries(await import(join(ROOT, path)))
+        .map(([key, value]) => (typeof value === 'function' ? `${key} ${value.name}` : key))
+        .sort()
+    for (const entry of Object.values<{ default?: string }>(JSON.parse(read('package.json')).exports))
+      if (entry.default !== undefined)
+        expect(await describe(entry.default)).toEqual(
+          await describe(entry.default.replace(/dist(.*)js$/, 'src$1ts')),
+        )
+  })
+
+  it.each(['inet/index', 'streams/index', 'cli/run-process', 'ipc/program/preload'])(
+    'loads no package for %s',
+    name => {
+      const loaded = loadedBy(`dist/${name}.js`)
+      expect(loaded.length).toBeGreaterThan(1)
+      expect(loaded.filter(one => !/^(dist\/|node:)/.test(one))).toEqual([])
+    },
+  )
+
+  it('has source maps that lead to the line of an error', () => {
+    const program = `import { assert } from 'putnext/streams'; assert(false, 'on purpose')`
+    const args = ['--enable-source-maps', '--input-type=module', '--eval', program]
+    const { stderr } = spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8' })
+    const line = Number(/at .*src\/base\/errors\.ts:(\d+)/.exec(stderr)?.[1])
+    expect(read('src/base/errors.ts').split('\n')[line - 1], stderr).toContain('throw new')
+  })
+})
+
+describe('the plan of chunks', () => {
+  type Sketch = { imports?: string[]; bytes?: number; isCostly?: boolean }
+  /** Names in capitals are inputs, which share no file. */
+  function plan(sketches: Record<string, Sketch>, urgent: string[] = []): string[] {
+    const inputs = Object.keys(sketches).filter(name => /^[A-Z]/.test(name))
+    const graph = new Map(
+      Object.entries(sketches).map(([name, sketch]) => [
+        name,
+        {
+          bytes: 100,
+          imports: [],
+          lazyImports: [],
+          isCostly: false,
+          isAlone: inputs.includes(name),
+          ...sketch,
+        },
+      ]),
+    )
+    return planChunks(graph, inputs, urgent)
+      .map(modules => modules.sort().join('+'))
+      .sort()
+  }
+  const USERS = { A: { imports: ['shared'] }, B: { imports: ['shared', 'extra'] }, shared: {} }
+
+  it('joins a module to another that its users load too', () => {
+    expect(plan({ ...USERS, extra: { bytes: 100_000 } })).toEqual(['extra+shared'])
+  })
+
+  it('spares an urgent user a large module', () => {
+    expect(plan({ ...USERS, extra: { bytes: 100_000 } }, ['A'])).toEqual(['extra', 'shared'])
+  })
+
+  it('spares every user a costly module, also behind another one', () => {
+    const sketches = { ...USERS, extra: { imports: ['costly'] }, costly: { isCostly: true } }
+    expect(plan(sketches)).toEqual(['costly+extra', 'shared'])
+  })
+
+  it('makes no circle', () => {
+    const sketches = {
+      A: { imports: ['top'] },
+      top: { imports: ['B'] },
+      B: { imports: ['bottom'] },
+      bottom: {},
+    }
+    expect(plan(sketches)).toEqual(['bottom', 'top'])
+  })
+})
