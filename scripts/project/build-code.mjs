@@ -12,8 +12,12 @@ import { buildInputs, PROGRAMS, URGENT } from './build-inputs.mjs'
 const CHEAP = /^node:(buffer|events|fs|module|os|path|timers\/promises|url|util|util\/types)$/
 /** Any other module of Node takes about as long to load as so many bytes of our code. */
 const BUILTIN_BYTES = 40_000
-/** Loading these changes the process. Like packages and programs, they are never loaded without need. */
-const HAS_EFFECTS = /^node:(cluster|test)$|host.shared-clock\.ts$|host.testing.requirements\.ts$/
+/**
+ * Loading these changes the process, or works only in a certain thread. Like packages and programs, they are never loaded without
+ * need. Any other module may be: it must only define things.
+ */
+const HAS_EFFECTS =
+  /^node:(cluster|test)$|\b(host.shared-clock|host.testing.requirements|ipc.program.answers)\.ts$/
 /** A file that only passes on names of one chunk, unchanged. */
 const GO_BETWEEN = /^export \{ [\w$]+(?:, [\w$]+)* \} from "\.\/([^"]+)";\s*$/
 const LAZILY_IMPORTED = /(?<=import\("[./]+(?:chunks\/)?)[^"/]+(?="\))/g

@@ -26,7 +26,7 @@ it('the build goes by the contents of the sources, leaves nothing stale, and nee
   const build = () => node(at('scripts/build'), '--if-changed', '--no-types')
 
   expect(build()).toMatchObject({ status: 0, stderr: 'build: compiling TypeScript to dist/\n' })
-  writeFileSync(at('dist/stale.js'), '')
+  writeFileSync(at('dist/chunks/old.part.js'), '')
   utimesSync(at('src/cli/main.ts'), new Date(2100, 0), new Date(2100, 0))
   expect(build()).toMatchObject({ status: 0, stderr: '' })
 
@@ -34,7 +34,7 @@ it('the build goes by the contents of the sources, leaves nothing stale, and nee
   utimesSync(at('src/cli/main.ts'), 0, 0)
   expect(build().status).toBe(0)
   expect(node(at('dist/cli/main.js'), '--version').stdout).toContain('changed')
-  expect(existsSync(at('dist/stale.js'))).toBe(false)
+  expect(existsSync(at('dist/chunks/old.part.js'))).toBe(false)
 
   appendFileSync(at('src/cli/main.ts'), '(\n')
   expect(build()).toMatchObject({ status: 1, stderr: expect.stringContaining('src/cli/main.ts') })

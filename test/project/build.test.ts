@@ -61,10 +61,15 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
     expect(sources.length).toBe(new Set(sources).size)
   })
 
-  it('has every file that it loads later', () => {
+  it('can load every file that it imports later, whatever else shares that file', () => {
     const lazy = filesUnder(ROOT, 'dist', /\.js$/).flatMap(path => importsOf(path, /\bimport\("(\..*?)"\)/g))
     expect(lazy.length).toBeGreaterThan(100)
-    expect(lazy.filter(path => !existsSync(join(ROOT, path)))).toEqual([])
+    const others = buildInputs(`${ROOT}/`).map(name => `dist/${name}.js`)
+    const programs = PROGRAMS.map(name => `dist/${name}.js`)
+    const paths = [...new Set([...lazy, ...others])].filter(path => !programs.includes(path))
+    const args = ['--input-type=module', '--eval', paths.map(path => `import './${path}'`).join('\n')]
+    const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8' })
+    expect({ status, stdout, stderr }).toEqual({ status: 0, stdout: '', stderr: '' })
   })
 
   it('exports at each entry point the names of its source, and no others', async () => {
@@ -89,11 +94,11 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
   )
 
   it('has source maps that lead to the line of an error', () => {
-    const program = `import { assert } from 'putnext/streams'; assert(false, 'on purpose')`
+    const program = `import { Stream } from 'putnext/streams'; Stream.open(null, { name: 'x' })`
     const args = ['--enable-source-maps', '--input-type=module', '--eval', program]
     const { stderr } = spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8' })
-    const line = Number(/at .*src\/base\/errors\.ts:(\d+)/.exec(stderr)?.[1])
-    expect(read('src/base/errors.ts').split('\n')[line - 1], stderr).toContain('throw new')
+    const line = Number(/at .*src\/streams\/stream\.ts:(\d+)/.exec(stderr)?.[1])
+    expect(read('src/streams/stream.ts').split('\n')[line - 1], stderr).toContain('is a module, not a driver')
   })
 })
 
