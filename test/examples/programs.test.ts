@@ -62,39 +62,34 @@ describe('docs/examples/programs', () => {
       }
       expect(said).toContain('total: 300\n')
     },
-    60_000,
   )
 
-  it.skipIf(tryShim() === null)(
-    'guard-file.mjs: programs that run at once add a line each',
-    async () => {
-      const folder = mkdtempSync(join(tmpdir(), 'putnext-lease-'))
-      const env = { ...process.env, PUTNEXT_STATE_DIR: join(folder, 'state') }
-      const file = join(folder, 'store.yaml')
-      copyFileSync(join(root, 'docs/examples/nodes/store.yaml'), file)
-      const keeper = spawn(process.execPath, ['dist/cli/main.js', 'node', 'run', file], { cwd: root, env })
-      let said = ''
-      keeper.stderr.on('data', text => {
-        said += text
-      })
-      try {
-        await until(() => said.includes('ready'), 'the node')
-        const diary = join(folder, 'diary.txt')
-        const words = ['docs/examples/programs/guard-file.mjs', diary]
-        const run = () => promisify(execFile)(process.execPath, words, { cwd: root, env, timeout: HANG_MS })
-        await Promise.all([run(), run(), run(), run()])
-        const lines = readFileSync(diary, 'utf8').trimEnd().split('\n')
-        const numbers = lines.map(line => Number(/^holder (\d+): process \d+$/.exec(line)![1]))
-        expect(numbers).toHaveLength(4)
-        expect(numbers).toEqual([...numbers].sort((a, b) => a - b))
-      } finally {
-        keeper.kill('SIGTERM')
-        await once(keeper, 'close')
-        rmSync(folder, { recursive: true, force: true })
-      }
-    },
-    120_000,
-  )
+  it.skipIf(tryShim() === null)('guard-file.mjs: programs that run at once add a line each', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'putnext-lease-'))
+    const env = { ...process.env, PUTNEXT_STATE_DIR: join(folder, 'state') }
+    const file = join(folder, 'store.yaml')
+    copyFileSync(join(root, 'docs/examples/nodes/store.yaml'), file)
+    const keeper = spawn(process.execPath, ['dist/cli/main.js', 'node', 'run', file], { cwd: root, env })
+    let said = ''
+    keeper.stderr.on('data', text => {
+      said += text
+    })
+    try {
+      await until(() => said.includes('ready'), 'the node')
+      const diary = join(folder, 'diary.txt')
+      const words = ['docs/examples/programs/guard-file.mjs', diary]
+      const run = () => promisify(execFile)(process.execPath, words, { cwd: root, env, timeout: HANG_MS })
+      await Promise.all([run(), run(), run(), run()])
+      const lines = readFileSync(diary, 'utf8').trimEnd().split('\n')
+      const numbers = lines.map(line => Number(/^holder (\d+): process \d+$/.exec(line)![1]))
+      expect(numbers).toHaveLength(4)
+      expect(numbers).toEqual([...numbers].sort((a, b) => a - b))
+    } finally {
+      keeper.kill('SIGTERM')
+      await once(keeper, 'close')
+      rmSync(folder, { recursive: true, force: true })
+    }
+  })
 
   it.skipIf(tryShim() === null)(
     'shared-store.mjs: uses a store through a node; the guide shows this program',
@@ -123,7 +118,6 @@ describe('docs/examples/programs', () => {
         rmSync(folder, { recursive: true, force: true })
       }
     },
-    60_000,
   )
 
   it('libraries.mjs: undici, ws and node:http2 on one stack', async () => {

@@ -16,5 +16,4 @@ it.skipIf(reason !== '')(
     )
     expect([medians.map(median => median > 0), requirements.length]).toEqual([[true, true, true, true], 2])
   },
-  180_000,
 )

@@ -192,19 +192,15 @@ describe.skipIf(!existsSync(MAIN))(
           true,
         ],
         ['lines as they are', '--map cat', false],
-      ])(
-        'gives what our nodes give, to the byte: %s',
-        (name, steps, isCount) => {
-          const [there, here] = ['slurm', 'nodes'].map(engine => `${engine}-${name.replaceAll(' ', '-')}`)
-          const parts = `--maps 3 --reduces ${REDUCES}`
-          expect(submit(`${steps} ${parts}`, there!)).toMatchObject({ status: 0 })
-          const own = shell(`putnext mapreduce n1 ${steps} ${parts} --input text --output ${here}`)
-          expect(own).toMatchObject({ status: 0 })
-          expect(outputOf(there!)).toEqual(outputOf(here!))
-          if (isCount) expect(outputOf(there!)).toEqual(counted())
-        },
-        120_000,
-      )
+      ])('gives what our nodes give, to the byte: %s', (name, steps, isCount) => {
+        const [there, here] = ['slurm', 'nodes'].map(engine => `${engine}-${name.replaceAll(' ', '-')}`)
+        const parts = `--maps 3 --reduces ${REDUCES}`
+        expect(submit(`${steps} ${parts}`, there!)).toMatchObject({ status: 0 })
+        const own = shell(`putnext mapreduce n1 ${steps} ${parts} --input text --output ${here}`)
+        expect(own).toMatchObject({ status: 0 })
+        expect(outputOf(there!)).toEqual(outputOf(here!))
+        if (isCount) expect(outputOf(there!)).toEqual(counted())
+      })
     })
   },
 )

@@ -306,6 +306,5 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
       await endChild(running)
       expect([running.exitCode, existsSync(join(directory, 'hook'))]).toEqual([0, false])
     },
-    180_000,
   )
 })

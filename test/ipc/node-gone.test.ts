@@ -49,5 +49,4 @@ it.skipIf(tryShim() === null).each([false, true])(
     await pair.finish()
     rmSync(directory, { recursive: true, force: true })
   },
-  20_000,
 )

@@ -160,7 +160,6 @@ describe('a service that is written once', () => {
       await kept.close()
       await keeper.close()
     },
-    30_000,
   )
 
   it.skipIf(shim === null)(

@@ -125,5 +125,4 @@ it.each(seedsOf(4))(
     expect(events.filter(({ isLost }) => isLost).length).toBeGreaterThan(10)
     expect(arrows.filter(({ kind }) => kind !== 'packet').length).toBeGreaterThan(50)
   },
-  60_000,
 )

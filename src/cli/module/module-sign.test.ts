@@ -102,7 +102,6 @@ describe('cli/module: keys and signatures', () => {
         code: 77,
       })
     },
-    300_000,
   )
 
   const noSignify = lacks('signify-openbsd')

@@ -68,23 +68,19 @@ function start(...words: string[]): {
 }
 
 describe.skipIf(!compiled)(`cli: a module fails outside its procedures${why}`, () => {
-  it.each(Object.entries(OPEN))(
-    '%s: the module is taken off, and the node goes on',
-    async (_what, open) => {
-      writeModule(open)
-      const file = join(directory, 'n1.yaml')
-      writeFileSync(
-        file,
-        'version: 1\nname: n1\nlinks: [{name: w0, driver: wire, wire: lan, modules: [./stray.mjs]}]\n',
-      )
-      const node = start('node', 'run', file)
-      await node.told('ready: n1')
-      await node.told('w0/stray.read threw and was taken off')
-      expect(putnext('plumb', 'n1')).toMatchObject({ code: 0, text: expect.not.stringContaining('stray') })
-      expect(await node.end()).toBe(0)
-    },
-    60_000,
-  )
+  it.each(Object.entries(OPEN))('%s: the module is taken off, and the node goes on', async (_what, open) => {
+    writeModule(open)
+    const file = join(directory, 'n1.yaml')
+    writeFileSync(
+      file,
+      'version: 1\nname: n1\nlinks: [{name: w0, driver: wire, wire: lan, modules: [./stray.mjs]}]\n',
+    )
+    const node = start('node', 'run', file)
+    await node.told('ready: n1')
+    await node.told('w0/stray.read threw and was taken off')
+    expect(putnext('plumb', 'n1')).toMatchObject({ code: 0, text: expect.not.stringContaining('stray') })
+    expect(await node.end()).toBe(0)
+  })
 
   it('a lab in one process goes on, too', async () => {
     writeModule(OPEN['a promise of Node that nobody awaits'])

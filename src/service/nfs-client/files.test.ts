@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { Served } from '../../../test/support/nfs/served.ts'
+import { HANG_MS } from '../../../test/support/until.ts'
 import { StackError } from '../../base/errors.ts'
 import type { Files } from './index.ts'
 
@@ -209,7 +210,7 @@ describe('nfs-client/files', () => {
           () => true,
           () => false,
         ),
-      10_000,
+      HANG_MS,
     )
     expect(drafts()).toEqual([])
   })

@@ -46,7 +46,6 @@ describe('trust/signatures: imports', () => {
           own: 'function',
         })
       },
-      120_000,
     )
   }
 })

@@ -93,20 +93,16 @@ describe.skipIf(reason !== '')(titled('interop/etcd/auth', reason), () => {
   })
   afterAll(() => site.close())
 
-  it.each(Object.entries(SCRIPTS))(
-    '%s',
-    async (_, script) => {
-      // The comparison means little if a script fails early on both sides.
-      let last = ''
-      for (const line of script.trim().split(/\n */)) {
-        const [ours, theirs] = await Promise.all(endpoints.map(endpoint => etcdctl(endpoint, line)))
-        expect.soft(ours, line).toBe(theirs)
-        last = ours!
-      }
-      expect(last).toMatch(/exit 0$/)
-    },
-    120_000,
-  )
+  it.each(Object.entries(SCRIPTS))('%s', async (_, script) => {
+    // The comparison means little if a script fails early on both sides.
+    let last = ''
+    for (const line of script.trim().split(/\n */)) {
+      const [ours, theirs] = await Promise.all(endpoints.map(endpoint => etcdctl(endpoint, line)))
+      expect.soft(ours, line).toBe(theirs)
+      last = ours!
+    }
+    expect(last).toMatch(/exit 0$/)
+  })
 
   it('JSON: a token goes into the header Authorization', async () => {
     const answers = endpoints.map(async endpoint => {

@@ -1,4 +1,5 @@
 /** rpcbind with Debian's: `rpcinfo` asks ours over a TUN link, and our servers and clients use a real one in a namespace. */
+
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -17,6 +18,7 @@ import { RpcServer } from '../../../src/rpc/server.ts'
 import { type RpcProcedure, type RpcService, rpcHandler } from '../../../src/rpc/stub-types.ts'
 import { xdrInt } from '../../../src/rpc/xdr/index.ts'
 import { runLine } from '../../support/cli/run-line.ts'
+import { until } from '../../support/until.ts'
 import type { Program } from '../tcp/program.ts'
 import { KERNEL4, KERNEL6, lacking, ON_KERNEL, STACK4, STACK6, TcpSite } from '../tcp/site.ts'
 
@@ -201,12 +203,9 @@ withPrograms("Debian's rpcbind serves ours", ['rpcinfo', 'rpcbind', 'unshare'], 
     // -i: entries from other machines, as our node is one. Its lock and its socket stay out of the machine's /run.
     const start = 'mount -t tmpfs rpcbind /run && exec rpcbind -f -i'
     daemon = site.run('unshare', ['-m', 'sh', '-c', start])
-    for (let tries = 0; tries < 50; tries++) {
-      const { code } = await site.run('rpcinfo', ['-p', KERNEL4]).ended
-      if (code === 0) return
-      await new Promise(resolve => setTimeout(resolve, 100))
-    }
-    throw new Error(`rpcbind does not answer: ${daemon.stderr}`)
+    const answers = async (): Promise<boolean> =>
+      (await site.run('rpcinfo', ['-p', KERNEL4]).ended).code === 0
+    await until(answers).catch(() => expect.fail(`rpcbind does not answer: ${daemon.stderr}`))
   })
   afterEach(async () => {
     daemon.child.kill()
