@@ -13,6 +13,7 @@ const LABS = [
   ['0.1.0', 'pair.yaml'],
   ['0.2.0', 'cipher.yaml'],
   ['0.2.0', 'farm.yaml'],
+  ['0.3.0', 'trust.yaml'],
 ] as const
 const reason = missing('shim', 'namespaces', 'tun')
 

@@ -1,18 +1,13 @@
-// What programs, command lines and files may use of a build, as plain data: names and shapes, no values. A release records it
-// beside its programs, and every later build has to have all of it: see released.test.ts.
-//
-//   node test/released/surface.mjs [CLONE] > test/released/VERSION/surface.json
-//
-// Beside it go copies of docs/examples, docs/benchmarks (as results) and docs/reference/entry-points.md, and what data/write.mjs
-// of the last release writes, with any new format added.
+// What programs, command lines and files may use of a build, as plain data: names and shapes, no values. record.mjs stores
+// it for a release, and every later build has to have all of it.
 
 import dgram from 'node:dgram'
 import { readFileSync } from 'node:fs'
 import { request } from 'node:http'
 import net from 'node:net'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
-import { filesUnder, isMain } from '../../scripts/project/source-text.mjs'
+import { join } from 'node:path'
+import { filesUnder } from '../../scripts/project/source-text.mjs'
 
 /** @typedef {{ [name: string]: Surface } | string} Surface */
 
@@ -241,10 +236,4 @@ export function missingFrom(released, today, at = '') {
   return Object.entries(released).flatMap(([name, inner]) =>
     missingFrom(inner, today[name], at === '' ? name : `${at} > ${name}`),
   )
-}
-
-if (isMain(import.meta.url)) {
-  const surface = await describeSurface(resolve(process.argv[2] ?? '.'))
-  process.stdout.write(`${JSON.stringify(surface, null, 1)}\n`)
-  process.exit()
 }

@@ -24,6 +24,8 @@ await list('n2')
 const { winner, election } = JSON.parse(await putnext('election', './n1.sock', '--last', '--json')).result
 console.log('election', election, 'was won by', winner)
 
+// On a busy machine a leader may have just given n2 up, and the device then rightly denies n2 its vote.
+await putnext('cluster', 'transfer', './n1.sock', 'n2')
 await lab.killNode('n1')
 console.log('with the quorum device:', await (await open('n2')).put('without', 'n1'))
 

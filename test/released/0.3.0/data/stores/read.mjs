@@ -1,0 +1,1 @@
+import '../../../0.2.0/data/read.mjs'

@@ -1,0 +1,25 @@
+/** The data that the releases wrote opens whole, and has the values that they read from it. */
+import { existsSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { titled } from '../../src/host/testing/requirements.ts'
+import { HERE, readData, storedFiles } from './files.mjs'
+import { NOT_BUILT } from './today.ts'
+
+const SETS = storedFiles('data', /read\.mjs$/).map(dirname)
+
+/** A line of JSON may gain fields; any other line must stay as it is. */
+const linesOf = (text: string): unknown[] =>
+  text.split('\n').map(line => (line.startsWith('{') ? JSON.parse(line) : line))
+
+it('only recordings, which have a test of their own, lack a read.mjs', () => {
+  const written = storedFiles('data', /write\.mjs$/).map(dirname)
+  expect(written.filter(set => !existsSync(join(HERE, set, 'read.mjs')))).toEqual(['0.3.0/data/recordings'])
+})
+
+describe.skipIf(NOT_BUILT !== '')(titled('released data', NOT_BUILT), () => {
+  it.for(SETS)('%s opens whole', async (set, { signal }) => {
+    const printed = await readData(join(HERE, set, 'written.tar.gz'), signal)
+    expect(linesOf(printed)).toMatchObject(linesOf(readFileSync(join(HERE, set, 'read.txt'), 'utf8')))
+  })
+})

@@ -1,0 +1,99 @@
+/** The programs, node files and lab files of every release work unchanged. */
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { titled } from '../../src/host/testing/requirements.ts'
+import { entryPointExamples } from '../support/entry-points.ts'
+import { copyExamples, HERE, storedFiles, unpack, VERSIONS } from './files.mjs'
+import { MAIN, NOT_BUILT, ROOT, run, scratchFolder } from './today.ts'
+
+/** The programs that need nothing beside them, and a line that each prints when it has done its work. */
+const SAID: Readonly<Record<string, RegExp>> = {
+  'echo-messages.mjs': /^1000000 bytes echoed, 0 copied$/m,
+  'libraries.mjs': /^http2: over one connection$/m,
+  'two-nodes.mjs': /^hello, stack \(from 10\.0\.0\.1:7, try \d+\)$/m,
+  'web.mjs': /^200: 2000000 bytes, the same$/m,
+}
+
+const PROGRAMS = storedFiles('examples/programs', /\.mjs$/).filter(path => basename(path) in SAID)
+
+/** Each release has its examples together here, since a file may name another that an earlier release stores. */
+const WHOLE = scratchFolder('examples')
+
+const textOf = (path: string): string => readFileSync(join(HERE, path), 'utf8')
+const isLab = (path: string): boolean => /^nodes:/m.test(textOf(path))
+const namesCode = (path: string): boolean => /\b(?:modules|own|app):/.test(textOf(path))
+const FILES = storedFiles('examples', /\.yaml$/)
+/** This lab shows that a module is refused if it was changed after signing. */
+const ALTERED = '0.3.0/examples/labs/attacks/6-signed-module.yaml'
+const WITH_CODE = FILES.filter(path => namesCode(path) && path !== ALTERED)
+
+/** labs/switch.yaml names two installed packages: one that "module new" wrote, and one with the example cipher. */
+async function installModules(): Promise<void> {
+  const packages = join(WHOLE, 'node_modules')
+  cpSync(join(WHOLE, '0.3.0/examples/modules/cipher.mjs'), join(packages, 'cipher/cipher.mjs'))
+  writeFileSync(join(packages, 'cipher/package.json'), '{ "name": "cipher", "exports": "./cipher.mjs" }')
+  await unpack(join(HERE, '0.3.0/data/modules/written.tar.gz'), packages)
+}
+
+describe.skipIf(NOT_BUILT !== '')(titled('released examples', NOT_BUILT), () => {
+  beforeAll(async () => {
+    for (const version of VERSIONS) copyExamples(version, join(WHOLE, version, 'examples'))
+    await installModules()
+  })
+  afterAll(() => rmSync(WHOLE, { recursive: true, force: true }))
+
+  it('each program with a known output is stored', () => {
+    expect(new Set(PROGRAMS.map(path => basename(path)))).toEqual(new Set(Object.keys(SAID)))
+  })
+
+  it.each(PROGRAMS)('%s works', async path => {
+    expect(await run(join(WHOLE, path))).toMatch(SAID[basename(path)]!)
+  })
+
+  it.each([
+    ['node', 'readNodeConfig', false],
+    ['lab', 'readLab', true],
+  ])('%s files are read', async (entry, read, areLabs) => {
+    const files = FILES.filter(path => isLab(path) === areLabs && !namesCode(path))
+    const program = `import { ${read} } from 'putnext/${entry}'
+      console.log(process.argv.slice(1).filter(path => ${read}(path).name).length)`
+    expect(files).not.toEqual([])
+    const paths = files.map(path => join(WHOLE, path))
+    expect(await run('--input-type=module', '-e', program, ...paths)).toBe(`${files.length}\n`)
+  })
+
+  // The file is stored once, but the code that it names may differ between releases.
+  it.each(WITH_CODE)('%s passes all checks of a start, with its code of each release', async path => {
+    const [first, ...name] = path.split('/')
+    const command = isLab(path) ? ['lab', 'up'] : ['node', 'run']
+    for (const version of VERSIONS.slice(VERSIONS.indexOf(first!))) {
+      const answer = await run(MAIN, ...command, '--dry-run', '--json', join(WHOLE, version, ...name))
+      expect(JSON.parse(answer), version).toMatchObject({ ok: true })
+    }
+  })
+
+  it('the lab with an altered module is refused for that reason', async () => {
+    await expect(run(MAIN, 'lab', 'up', '--dry-run', join(WHOLE, ALTERED))).rejects.toThrow(
+      /size-guard\.mjs was changed after signing/,
+    )
+  })
+
+  it('a lab of namespaces passes all checks of "lab up"', async () => {
+    expect(await run(MAIN, 'lab', 'up', '--dry-run', join(WHOLE, '0.1.0/examples/labs/pair.yaml'))).not.toBe(
+      '',
+    )
+  })
+
+  it('the examples of the entry points print the same', async () => {
+    const textsOf = (page: string): string[] => entryPointExamples(page).map(one => JSON.stringify(one))
+    const pages = VERSIONS.slice(1).map(version => textsOf(join(HERE, version, 'entry-points.md')))
+    for (const page of pages) expect(page.length).toBeGreaterThan(20)
+    // Those that the manual still has run in test/examples.
+    const today = textsOf(join(ROOT, 'docs/reference/entry-points.md'))
+    for (const text of new Set(pages.flat().filter(one => !today.includes(one)))) {
+      const { name, program, output } = JSON.parse(text)
+      expect(await run('--input-type=module', '-e', program), name).toBe(output)
+    }
+  })
+})

@@ -1,0 +1,71 @@
+// Records a release for the tests in this folder, from a clone of its commit that is built:
+//
+//   node test/released/record.mjs VERSION CLONE [SET...]
+//
+// First add it to scripts/project/releases.mjs, and give each format that is new or has changed a set of data: a folder
+// VERSION/data/SET with a write.mjs, which fills the current folder, and a read.mjs, which prints all that it holds.
+// Both run here with the clone's build, and leave written.tar.gz and read.txt. With SET, only those are recorded again.
+
+import { execFileSync } from 'node:child_process'
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { filesUnder } from '../../scripts/project/source-text.mjs'
+import { HERE, inTemporaryFolder, readData, storedFiles, VERSIONS } from './files.mjs'
+import { describeSurface } from './surface.mjs'
+
+const [version = '', clonePath = '', ...chosen] = process.argv.slice(2)
+if (!VERSIONS.includes(version) || clonePath === '')
+  throw new Error('usage: node test/released/record.mjs VERSION CLONE [SET...], with a folder for VERSION')
+const clone = resolve(clonePath)
+const place = join(HERE, version)
+
+/** @param {string} one @param {string} other */
+const areSame = (one, other) => readFileSync(one).equals(readFileSync(other))
+
+function recordExamples() {
+  const latestFirst = VERSIONS.slice(0, VERSIONS.indexOf(version)).reverse()
+  for (const path of filesUnder(join(clone, 'docs'), 'examples', /./)) {
+    const source = join(clone, 'docs', path)
+    const stored = latestFirst.map(earlier => join(HERE, earlier, path)).find(existsSync)
+    if (stored === undefined || !areSame(stored, source)) cpSync(source, join(place, path))
+  }
+}
+
+function recordResults() {
+  const stored = storedFiles('results', /\.json$/)
+  for (const name of readdirSync(join(clone, 'docs/benchmarks')).filter(one => one.endsWith('.json'))) {
+    const source = join(clone, 'docs/benchmarks', name)
+    if (!stored.some(path => areSame(join(HERE, path), source))) cpSync(source, join(place, 'results', name))
+  }
+}
+
+/** @param {string} set @param {string} copy of this folder, in which `putnext` is the clone */
+async function recordData(set, copy) {
+  const scripts = join(copy, version, 'data', set)
+  const archive = join(scripts, 'written.tar.gz')
+  await inTemporaryFolder(async cwd => {
+    execFileSync(process.execPath, [join(scripts, 'write.mjs')], { cwd, stdio: 'inherit' })
+    const names = readdirSync(cwd).filter(name => name !== 'state' && !name.endsWith('.sock'))
+    execFileSync('tar', ['czf', archive, '--numeric-owner', '--sort=name', ...names], { cwd })
+  })
+  cpSync(archive, join(place, 'data', set, 'written.tar.gz'))
+  if (existsSync(join(scripts, 'read.mjs')))
+    writeFileSync(join(place, 'data', set, 'read.txt'), await readData(archive))
+}
+
+if (chosen.length === 0) {
+  recordExamples()
+  recordResults()
+  cpSync(join(clone, 'docs/reference/entry-points.md'), join(place, 'entry-points.md'))
+  writeFileSync(join(place, 'surface.json'), `${JSON.stringify(await describeSurface(clone), null, 1)}\n`)
+}
+await inTemporaryFolder(async copy => {
+  cpSync(HERE, copy, { recursive: true })
+  mkdirSync(join(copy, 'node_modules'))
+  symlinkSync(clone, join(copy, 'node_modules/putnext'))
+  const sets = readdirSync(join(place, 'data')).filter(set =>
+    existsSync(join(place, 'data', set, 'write.mjs')),
+  )
+  for (const set of chosen.length === 0 ? sets : chosen) await recordData(set, copy)
+})
+process.exit()

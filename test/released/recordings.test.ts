@@ -1,0 +1,31 @@
+/** The recordings that a release wrote, as `putnext view` reads them. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { gunzipSync } from 'node:zlib'
+import { expect, it } from 'vitest'
+import type { TimelineEntry } from '../../src/timeline/entries.ts'
+import { recordingFeed } from '../../src/view/recording-feed.ts'
+import { HERE, inTemporaryFolder, unpack } from './files.mjs'
+
+it.each(['lab.jsonl', 'lab.jsonl.gz'])('%s of 0.3.0 gives its outline and every entry', name =>
+  inTemporaryFolder(async folder => {
+    await unpack(join(HERE, '0.3.0/data/recordings/written.tar.gz'), folder)
+    const bytes = readFileSync(join(folder, name))
+    const text = (name.endsWith('.gz') ? gunzipSync(bytes) : bytes).toString()
+    const [header, ...written] = text
+      .trimEnd()
+      .split('\n')
+      .map(line => JSON.parse(line))
+
+    const warnings: string[] = []
+    const entries: TimelineEntry[] = []
+    const feed = await recordingFeed(join(folder, name), { onProgress() {}, warn: one => warnings.push(one) })
+    await feed.run(some => entries.push(...some), new AbortController().signal)
+
+    expect(warnings).toEqual([])
+    expect(feed.outline).toMatchObject(header.outline)
+    expect(entries).toMatchObject(written)
+    const types = new Set(entries.map(({ type }) => type))
+    expect([...types].sort()).toEqual(['counts', 'fault', 'finding', 'mark', 'packet', 'plumbing'])
+  }),
+)

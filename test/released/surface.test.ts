@@ -1,0 +1,26 @@
+/** Today's build has every name that a release had. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { beforeAll, describe, expect, it } from 'vitest'
+import { LAST_RELEASE } from '../../scripts/project/releases.mjs'
+import { titled } from '../../src/host/testing/requirements.ts'
+import { HERE, VERSIONS } from './files.mjs'
+import { describeSurface, missingFrom } from './surface.mjs'
+import { NOT_BUILT, ROOT } from './today.ts'
+
+it('every release is recorded', () => {
+  expect(VERSIONS).toEqual(['0.1.0', '0.2.0', '0.3.0'])
+  expect(VERSIONS.at(-1)).toBe(LAST_RELEASE.version)
+})
+
+describe.skipIf(NOT_BUILT !== '')(titled('the surface', NOT_BUILT), () => {
+  let today: Awaited<ReturnType<typeof describeSurface>>
+  beforeAll(async () => {
+    today = await describeSurface(ROOT)
+  })
+
+  it.each(VERSIONS)('has the exports, commands, options, exit codes, keys and routes of %s', version => {
+    const released = JSON.parse(readFileSync(join(HERE, version, 'surface.json'), 'utf8'))
+    expect(missingFrom(released, today)).toEqual([])
+  })
+})
