@@ -37,9 +37,12 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
   }
   function pings(namespace: string, address: string, count: number): number {
     // The kernel counts the replies: ping(8) does not wait long for the last one.
-    const counter = address.includes(':') ? 'Icmp6InEchoReps' : 'IcmpInEchoReps'
-    const replies = (): number =>
-      Number(/Reps +(\d+)/.exec(inNamespace(namespace, 'nstat', '-asz', counter).text)![1])
+    const replies = (): number => {
+      const { text } = inNamespace(namespace, 'cat', '/proc/net/snmp', '/proc/net/snmp6')
+      if (address.includes(':')) return Number(/^Icmp6InEchoReplies\s+(\d+)/m.exec(text)![1])
+      const [names, values] = text.match(/^Icmp: .*/gm)!.map(line => line.split(' '))
+      return Number(values![names!.indexOf('InEchoReps')])
+    }
     const before = replies()
     inNamespace(namespace, 'ping', '-q', '-f', '-W1', `-c${count}`, address)
     for (const end = performance.now() + HANG_MS; replies() - before < count && performance.now() < end; );
