@@ -8,6 +8,7 @@ import { titled } from '../../../src/host/testing/requirements.ts'
 import { RpcClient } from '../../../src/rpc/client.ts'
 import { RpcServer } from '../../../src/rpc/server.ts'
 import { XdrOpaque } from '../../../src/rpc/xdr/index.ts'
+import { HeldMachine } from '../tcp/held-machine.ts'
 import { KERNEL4, KERNEL6, lacking, ON_KERNEL, STACK4, STACK6, TcpSite } from '../tcp/site.ts'
 import { EveryTypeV1Client } from './every-type-client.ts'
 import { EveryTypePrograms, everyTypeService, numbered } from './every-type-peer.ts'
@@ -53,7 +54,10 @@ let site: TcpSite
 /** Calls both ways over one transport and family, and their capture. @returns calls that the capture must show */
 async function record(transport: 'tcp' | 'udp', family: 4 | 6, fragmentBytes = FRAGMENT): Promise<number> {
   // Without offload a capture has what is on the wire.
-  site = await TcpSite.open({ capture: file, offload: 'off' })
+  // tshark does not find every record where a segment was sent again. So our clock stands, the kernel waits, and no queue overflows.
+  const steady = { machine: new HeldMachine(), tcp: { delayedAckMs: 0 }, txqueuelen: 10_000 }
+  site = await TcpSite.open({ ...steady, capture: file, offload: 'off' })
+  site.makeKernelPatient()
   const host = { runtime: site.side.node!.runtime }
   const server = new RpcServer(host, { records: { fragmentBytes } })
   server.add(everyTypeV1Service(everyTypeService)).add(everyTypeV3Service({ etThree: () => 3 }))
@@ -95,11 +99,15 @@ function tshark(...args: readonly string[]): string[] {
 /** Wireshark's own dissector takes what has the looks of RPC, whatever its program. */
 const AS_RPC = ['-o', 'rpc.dissect_unknown_programs:TRUE', '-Y']
 
-/** How often a field has a value: a segment may carry several messages. */
-const count = (field: string, value: string): number =>
-  tshark(...AS_RPC, 'rpc', '-T', 'fields', '-e', field)
-    .flatMap(line => line.split(','))
-    .filter(each => each === value).length
+const FIELDS = ['rpc.msgtyp', 'rpc.program', 'rpc.state_accept', 'rpc.state_auth'] as const
+
+/** @returns how often a field has a value: a segment may carry several messages */
+function counted(): (field: (typeof FIELDS)[number], value: string) => number {
+  const lines = tshark(...AS_RPC, 'rpc', '-T', 'fields', ...FIELDS.flatMap(field => ['-e', field]))
+  return (field, value) =>
+    lines.flatMap(line => line.split('\t')[FIELDS.indexOf(field)]!.split(',')).filter(each => each === value)
+      .length
+}
 
 const WAYS = [
   ['tcp', 4],
@@ -111,7 +119,7 @@ const WAYS = [
 describe.skipIf(reason !== '')(titled('RPC in a capture, as tshark sees it', reason), () => {
   beforeAll(() => {
     programs = new EveryTypePrograms()
-  }, 60_000)
+  })
   afterAll(() => programs?.close())
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'putnext-rpc-capture-'))
@@ -127,6 +135,7 @@ describe.skipIf(reason !== '')(titled('RPC in a capture, as tshark sees it', rea
     async (transport, family) => {
       const calls = await record(transport, family)
       expect(tshark(...AS_RPC, '_ws.malformed || _ws.expert.severity == error')).toEqual([])
+      const count = counted()
       expect({ calls: count('rpc.msgtyp', '0'), replies: count('rpc.msgtyp', '1') }).toEqual({
         calls,
         replies: calls,

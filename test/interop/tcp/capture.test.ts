@@ -19,7 +19,11 @@ let file: string
 
 /** Traffic of both families, opened by both ends, and its capture. */
 async function record(options: SiteOptions): Promise<void> {
-  site = await TcpSite.open({ ...options, capture: file })
+  // On a clean link nothing may time out, and the device's queue holds all that is sent.
+  const isClean = options.modules === undefined
+  const tcp = isClean ? { rtoMinMs: 60_000, rtoInitialMs: 60_000 } : {}
+  site = await TcpSite.open({ ...options, tcp, txqueuelen: 10_000, capture: file })
+  if (isClean) site.makeKernelPatient()
   const all = [
     fromKernel(site, [{ do: 'exchange', bytes: BYTES }]),
     toKernel(site, [{ do: 'exchange', bytes: BYTES }], { address: KERNEL6 }),
