@@ -19,8 +19,11 @@ const node = process.execPath
 
 /** @param {string} project */
 const vitest = project => [
-  ...['npx', '--no-install', 'vitest', 'run', `--project=${project}`],
-  ...['--reporter=default', '--reporter=./scripts/project/vitest-counts.mjs'],
+  'node_modules/.bin/vitest',
+  'run',
+  `--project=${project}`,
+  '--reporter=default',
+  '--reporter=./scripts/project/vitest-counts.mjs',
 ]
 
 /** @param {string} name @param {string} title @returns {Stage} */

@@ -87,10 +87,10 @@ function setEnvironment(size, doneFiles) {
   Object.assign(process.env, {
     PUTNEXT_TEST_SIZE: size,
     PUTNEXT_TEST_DONE: JSON.stringify(doneFiles),
-    // npm would leave a log and the date of its last check for updates in the user's home.
-    npm_config_logs_dir: temporary,
     npm_config_update_notifier: 'false',
   })
+  // npm would leave its cache and its logs in the user's home.
+  process.env['npm_config_cache'] ??= temporary
   if (size !== 'release') return
   process.env['PUTNEXT_TEST_NEW_SEED'] ??= String(randomInt(1_000_000, 1_000_000_000))
   console.log(`new seeds: PUTNEXT_TEST_NEW_SEED=${process.env['PUTNEXT_TEST_NEW_SEED']}`)
