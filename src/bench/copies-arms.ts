@@ -14,6 +14,13 @@ import type { BenchSite } from './site.ts'
 import { devicePlace, during, HOUR, service, tunTcp } from './tcp-arms.ts'
 import { pairOf, RIGHT_KERNEL } from './tcp-site.ts'
 
+/**
+ * A load lasts until it has delivered one of these amounts. Bytes in the send buffer are copied but not delivered, so
+ * the copies per byte are right only for much more than a buffer.
+ */
+const LEAST_MESSAGES = 512
+const LEAST_BYTES = 32 * 1024 * 1024
+
 export type Figures = Readonly<Partial<Record<CopiesFigure, number>>>
 
 /** How an arm moves bytes. */
@@ -88,7 +95,9 @@ function asked(
     send: async (bytes, times, way = 'messages') => {
       const [window, limitMs] = during(times)
       const others = beside.map(each => each.ask<EndUsed>({ ask: 'watch', ...window }, limitMs))
-      const own = program.ask<EndUsed>({ ask: 'send', bytes, way, ...window }, limitMs)
+      // The windows of several processes must stay alike.
+      const leastBytes = beside.length === 0 ? Math.min(LEAST_MESSAGES * bytes, LEAST_BYTES) : 1
+      const own = program.ask<EndUsed>({ ask: 'send', bytes, way, leastBytes, ...window }, limitMs)
       return figuresOf(await Promise.all([own, ...others]))
     },
     pingpong: times => {

@@ -35,8 +35,8 @@ export interface Window {
 const LOOK_MS = 20
 /** Time in ms to wait for the observer, which is notified of garbage collections one event loop turn late. */
 const OBSERVER_MS = 25
-/** Longest extension in ms of a window in which nothing was delivered. */
-const FIRST_BYTE_MS = 5_000
+/** Longest extension in ms of a window in which too little was delivered. */
+const EXTENSION_MS = 5_000
 
 interface Moment {
   readonly at: number
@@ -64,17 +64,17 @@ export class Meter {
   /**
    * Waits for the window, then measures.
    * @param bytes - returns the bytes delivered so far; called at the start and end of the window
-   * @param expectsBytes - extend the window until the first byte is delivered, which a busy machine can delay
+   * @param leastBytes - extend the window until so many bytes are delivered, which a busy machine can delay
    */
-  async window({ startAt, seconds }: Window, bytes: () => number, expectsBytes = false): Promise<Used> {
+  async window({ startAt, seconds }: Window, bytes: () => number, leastBytes = 0): Promise<Used> {
     await until(startAt)
     this.pauses.length = 0
     const heap = new HeapLooks()
     const from = this.look(bytes())
     // A busy program can delay the start. Count from the actual start, so that the window keeps its length.
     await until(from.at + seconds * 1_000)
-    const limit = clockMs() + FIRST_BYTE_MS
-    while (expectsBytes && bytes() === from.bytes && clockMs() < limit) await delay(LOOK_MS)
+    const limit = clockMs() + EXTENSION_MS
+    while (leastBytes > 0 && bytes() - from.bytes < leastBytes && clockMs() < limit) await delay(LOOK_MS)
     const to = this.look(bytes())
     const heapBytes = heap.end()
     await delay(OBSERVER_MS)

@@ -51,6 +51,8 @@ export interface EndOptions {
 export type EndQuestion =
   | ({
       readonly ask: 'send'
+      /** The window is extended until so many bytes have arrived; 1 by default. */
+      readonly leastBytes?: number
       readonly bytes: number
       readonly way?: Way
       readonly connections?: number
@@ -162,7 +164,7 @@ async function answer(question: EndQuestion): Promise<unknown> {
 }
 
 async function sent(by: MeasuredProgram, question: EndQuestion & { readonly ask: 'send' }): Promise<EndUsed> {
-  const { bytes, way = 'messages', connections = 1 } = question
+  const { bytes, way = 'messages', connections = 1, leastBytes = 1 } = question
   const sending = await by.send(bytes, way, connections)
   const looks: { packets: number | null; each: readonly number[] }[] = []
   const used = await meter.window(
@@ -174,7 +176,7 @@ async function sent(by: MeasuredProgram, question: EndQuestion & { readonly ask:
       looks.push({ packets, each })
       return each.reduce((sum, one) => sum + one, 0)
     },
-    true,
+    leastBytes,
   )
   sending.stop()
   const [from, to] = [looks[0]!, looks.at(-1)!]
