@@ -17,7 +17,6 @@ import {
   thrown,
 } from '../../test/support/socket/compare.ts'
 import { makeTestHost } from '../../test/support/socket/host.ts'
-import { titled } from '../host/testing/requirements.ts'
 import { type DatagramSocket, dgramOn } from './dgram.ts'
 import type { SocketOptions } from './dgram-types.ts'
 
@@ -125,12 +124,11 @@ describe('socket/dgram: what newer versions of Node have', () => {
     expect(theirs.length).toBeGreaterThan(0)
   }
   it.runIf('bindSync' in dgram.Socket.prototype).each(Object.entries(synchronous))(
-    titled('%s', 'bindSync' in dgram.Socket.prototype ? '' : 'this Node has no bindSync'),
+    '%s (needs a Node with bindSync)',
     (_, scenario) => compare(scenario),
   )
-  it.runIf(major! >= 22).each(Object.entries(blocked))(
-    titled('%s', major! >= 22 ? '' : 'before Node 22'),
-    (_, scenario) => compare(scenario),
+  it.runIf(major! >= 22).each(Object.entries(blocked))('%s (needs Node 22)', (_, scenario) =>
+    compare(scenario),
   )
 
   it('bindSync and connectSync on any version', async () => {
