@@ -1,5 +1,5 @@
 import { defineConfig } from 'vitest/config'
-import { CAMPAIGNS, CAPTURES, INSTALL, INTEROP, LONG } from './scripts/project/test-files.mjs'
+import { CAMPAIGNS, INSTALL, INTEROP, LONG } from './scripts/project/test-files.mjs'
 import { apartWorkers, LongestFirst, youngWorkers } from './scripts/project/vitest-workers.mjs'
 
 /** Files that `scripts/test --rest` need not run again. */
@@ -8,7 +8,6 @@ const LEFT_OUT = process.env['PUTNEXT_TEST_SIZE'] === 'short' ? LONG : DONE
 
 // For what hangs: no test is to depend on time, and a slow or busy machine may take its own.
 const LIMITS = { testTimeout: 300_000, hookTimeout: 300_000 }
-const ONE_BY_ONE = { fileParallelism: false, ...LIMITS }
 
 export default defineConfig({
   test: {
@@ -42,13 +41,12 @@ export default defineConfig({
         test: {
           name: 'interop',
           include: INTEROP,
-          exclude: [...CAPTURES, ...INSTALL],
+          exclude: INSTALL,
           ...apartWorkers,
           ...LIMITS,
         },
       },
-      { extends: true, test: { name: 'install', include: INSTALL, ...ONE_BY_ONE } },
-      { extends: true, test: { name: 'captures', include: CAPTURES, ...ONE_BY_ONE } },
+      { extends: true, test: { name: 'install', include: INSTALL, ...LIMITS } },
     ],
   },
 })

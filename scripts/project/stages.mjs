@@ -84,14 +84,6 @@ export const stagesAt = size => [
     from: 'all',
   },
   {
-    name: 'captures',
-    title: 'what tshark finds in captures',
-    command: vitest('captures'),
-    from: 'all',
-    isAlone: true,
-    counts: true,
-  },
-  {
     name: 'nfs-vm',
     title: "Linux's own NFS client, in QEMU",
     command: ['scripts/nfs-in-vm', 'build/peers/kernel'],

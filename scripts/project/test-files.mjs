@@ -13,9 +13,6 @@ export const CAMPAIGNS = [
 /** Files that talk to the kernel or to other people's programs. Each gets a network of its own. */
 export const INTEROP = ['test/{interop,page,lab}/**/*.test.ts']
 
-/** tshark does not find every record where segments were sent again, as a busy machine makes both ends do. */
-export const CAPTURES = ['test/interop/{rpc,tcp}/capture.test.ts']
-
 /** It needs the package registry, which a network of its own does not reach. */
 export const INSTALL = ['test/interop/install.test.ts']
 
