@@ -1,4 +1,4 @@
-/** The campus lab at twice its size, with a process and a namespace for each node. */
+/** The campus lab with a process and a namespace for each node: small, and before a release at twice its size. */
 import { spawnSync } from 'node:child_process'
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -6,12 +6,16 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { missing, titled } from '../../src/host/testing/requirements.ts'
 import { MAIN, readerEnvironment } from '../interop/guide-shell.ts'
+import { sized } from '../support/run-size.ts'
 
 const EXAMPLES = new URL('../../docs/examples/labs/', import.meta.url)
+/** Nodes at each of the four sites. The example has 25. */
+const AT_SITE = sized(3, 50)
+const NODES = 4 * AT_SITE
 const lacks = missing('shim', 'packet', 'namespaces', 'ip')
 
 it.skipIf(lacks !== '')(
-  titled('one centre configures 200 nodes in namespaces', lacks),
+  titled(`one centre configures ${NODES} nodes in namespaces`, lacks),
   { timeout: 1_200_000 },
   () => {
     const cwd = mkdtempSync(join(tmpdir(), 'putnext-campus-'))
@@ -29,19 +33,23 @@ it.skipIf(lacks !== '')(
       spawnSync(process.execPath, [MAIN, 'lab', 'down', 'campus'], { cwd, env })
       rmSync(cwd, { recursive: true, force: true })
     })
-    const doubled = readFileSync(new URL('campus.yaml', EXAMPLES), 'utf8').replace(
+    const scaled = readFileSync(new URL('campus.yaml', EXAMPLES), 'utf8').replace(
       /n(\d+)\.\.(\d+)/g,
-      (_, from, to) => `n${2 * from - 1}..${2 * to}`,
+      (_, from, to) => `n${((from - 1) / 25) * AT_SITE + 1}..${(to / 25) * AT_SITE}`,
     )
-    writeFileSync(join(cwd, 'campus.yaml'), doubled)
+    writeFileSync(join(cwd, 'campus.yaml'), scaled)
     copyFileSync(new URL('campus.pub', EXAMPLES), join(cwd, 'campus.pub'))
 
     putnext('lab up campus.yaml')
-    expect(putnext('centre status --nodes 200 --wait 5m')).toContain('200 present, 200 as they should be')
+    expect(putnext(`centre status --nodes ${NODES} --wait 5m`)).toContain(
+      `${NODES} present, ${NODES} as they should be`,
+    )
     putnext('config own-labels site')
     for (const site of ['library', 'physics', 'music', 'canteen'])
-      expect(putnext(`config set site=${site} services.rpcbind=true --wait`)).toContain('applied by 50 nodes')
-    for (const name of ['n1', 'n77', 'n200'])
+      expect(putnext(`config set site=${site} services.rpcbind=true --wait`)).toContain(
+        `applied by ${AT_SITE} nodes`,
+      )
+    for (const name of ['n1', `n${2 * AT_SITE}`, `n${NODES}`])
       putnext(`rpc ping ${name} rpcbind 4 --node campus/hub --count 1`)
   },
 )
