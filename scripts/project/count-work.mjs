@@ -10,6 +10,7 @@ import { createServer } from 'node:http'
 import { getPriority } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { setFlagsFromString } from 'node:v8'
 import { isMain } from './source-text.mjs'
 
 /** @typedef {(entry: string) => Promise<any>} Load imports an entry point of the measured package */
@@ -25,7 +26,7 @@ const LANES = 8
 const MODULES = 16
 const PAYLOAD = Buffer.alloc(200, 'x')
 const REQUEST = Buffer.from('GET / HTTP/1.1\r\nHost: server\r\n\r\n')
-/** The warm-up is so many times the counted work. V8 has then compiled all that is hot. */
+/** The warm-up is so many times the counted work. */
 const WARM_UPS = 6
 
 /** @param {Load} load @returns {Promise<[client: unknown, server: unknown]>} */
@@ -158,6 +159,8 @@ if (isMain(import.meta.url)) {
   const run = await work.prepare(entry => import(pathToFileURL(join(folder, entries[entry].default)).href))
   getPriority(FIX_CLOCK)
   for (let round = 0; round < WARM_UPS * 4; round++) await run(units / 4)
+  // Compiling one more function costs as much as thousands of units, and chance decides when V8 does it.
+  setFlagsFromString('--no-turbofan --no-maglev')
   getPriority(START_COUNTING)
   // The difference between the last two sizes leaves out what it costs to begin and to end.
   for (const size of [units / 10, units / 10, units / 10 + units]) {
