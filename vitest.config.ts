@@ -43,6 +43,9 @@ export default defineConfig({
           include: INTEROP,
           exclude: INSTALL,
           ...apartWorkers,
+          // They wait much. Vitest wants a group for each number of workers.
+          maxWorkers: 3,
+          sequence: { groupOrder: 1 },
           ...LIMITS,
         },
       },

@@ -16,7 +16,7 @@ const NEEDED = ['package.json', 'README.md', 'LICENSE', 'CHANGELOG.md', 'scripts
 /** With the dependencies. */
 const INSTALLED_MAX = { files: 2_000, bytes: 25_000_000 }
 const UNWANTED =
-  /\.test\.|(^|\/)(test|tests|fuzz|build|node_modules|\.ci)\/|\.(node|o|log|cpuprofile|tsbuildinfo)$/
+  /\.test\.|(^|\/)(test|tests|fuzz|build|node_modules|\.ci|[^/]+-data)\/|\.(node|o|log|cpuprofile|tsbuildinfo)$/
 
 /**
  * @typedef {object} Manifest
