@@ -1,5 +1,7 @@
 // Which test files run how. `scripts/test --all` runs every file; these lists only say where and in which order.
 
+import { readFileSync } from 'node:fs'
+
 /** Files with a process of their own: V8 optimizes best for long campaigns there, and some measure its heap or count its steps. */
 export const CAMPAIGNS = [
   'src/sim/{soak,script,share}/*.test.ts',
@@ -20,4 +22,6 @@ export const INSTALL = ['test/interop/install.test.ts']
 export const BOOTS = ['test/interop/wireguard-kernel.test.ts']
 
 /** Files that plain `scripts/test` leaves to `--all`, because each needs more than a few seconds of a processor. */
-export const LONG = ['test/{campaigns,store/raft}/*mistakes.test.ts']
+export const LONG = readFileSync(new URL('../../test/long-files.txt', import.meta.url), 'utf8')
+  .split('\n')
+  .filter(line => line !== '' && !line.startsWith('#'))

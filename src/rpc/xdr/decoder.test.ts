@@ -213,8 +213,8 @@ describe('rpc/xdr/decoder: views', () => {
     encoder.start()
     encoder.putOpaque('data', view)
     const out = encoder.finish()
-    // Only what is shorter than a block of its own is worth is copied: one byte in front.
-    expect(arena.copies.edge.bytes - before).toBe(1)
+    // Not even its first piece, which has one byte.
+    expect(arena.copies.edge.bytes - before).toBe(0)
     const again = view.dup()
     view.free()
     expect(Buffer.compare(flat(out).subarray(4, -1), data.subarray(0, -1))).toBe(0)
