@@ -1,5 +1,5 @@
 import { defineConfig } from 'vitest/config'
-import { CAMPAIGNS, INSTALL, INTEROP, LONG } from './scripts/project/test-files.mjs'
+import { ALONE, CAMPAIGNS, INSTALL, INTEROP, LONG } from './scripts/project/test-files.mjs'
 import { apartWorkers, LongestFirst, youngWorkers } from './scripts/project/vitest-workers.mjs'
 
 /** Files that `scripts/test --rest` need not run again. */
@@ -41,14 +41,12 @@ export default defineConfig({
         test: {
           name: 'interop',
           include: INTEROP,
-          exclude: INSTALL,
+          exclude: [...ALONE, ...INSTALL],
           ...apartWorkers,
-          // They wait much. Vitest wants a group for each number of workers.
-          maxWorkers: 3,
-          sequence: { groupOrder: 1 },
           ...LIMITS,
         },
       },
+      { extends: true, test: { name: 'hundred', include: ALONE, ...apartWorkers, ...LIMITS } },
       { extends: true, test: { name: 'install', include: INSTALL, ...LIMITS } },
     ],
   },

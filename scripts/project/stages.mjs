@@ -84,6 +84,14 @@ export const stagesAt = size => [
     from: 'all',
   },
   {
+    name: 'hundred',
+    title: 'the guide to a hundred nodes, with the machine to itself',
+    command: vitest('hundred'),
+    from: 'all',
+    isAlone: true,
+    counts: true,
+  },
+  {
     name: 'nfs-vm',
     title: "Linux's own NFS client, in QEMU",
     command: ['scripts/nfs-in-vm', 'build/peers/kernel'],

@@ -15,6 +15,9 @@ export const CAMPAIGNS = [
 /** Files that talk to the kernel or to other people's programs. Each gets a network of its own. */
 export const INTEROP = ['test/{interop,page,lab}/**/*.test.ts']
 
+/** A hundred nodes restart in one process, in real time. With a small share of a processor their connections time out. */
+export const ALONE = ['test/interop/guide-hundred-nodes.test.ts']
+
 /** It needs the package registry, which a network of its own does not reach. */
 export const INSTALL = ['test/interop/install.test.ts']
 
