@@ -11,4 +11,5 @@ testPage({
     (findProgram(['nfs-cp']) === null ? 'there is no nfs-cp' : ''),
   lab: ['files', 'file-servers'],
   data: [],
+  namingTmp: ['docs/examples/labs/files.yaml', 'docs/examples/labs/file-servers.yaml'],
 })

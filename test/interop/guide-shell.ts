@@ -3,7 +3,7 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { titled } from '../../src/host/testing/requirements.ts'
@@ -95,6 +95,8 @@ export interface Page {
   /** What its commands leave if one of them fails: labs, and folders. */
   readonly lab: string | readonly string[]
   readonly data: readonly string[]
+  /** Files of its commands that name folders in /tmp. Copies of them, and the commands, get a folder of the test for /tmp. */
+  readonly namingTmp?: readonly string[]
   /** Longest time of one command, in ms. */
   readonly commandMs?: number
 }
@@ -104,8 +106,18 @@ const COMMAND_MS = 120_000
 /** On a machine that is very busy, members elect another leader at any time. */
 const whoeverLeads = (line: string): string => line.replace(/(?:leads|follows)$/, '...')
 
+/** The machine's /tmp may hold somebody's files, or those of a run that was killed. @returns a command as it is typed then */
+function inOwnTmp(directory: string, files: readonly string[]): (command: string) => string {
+  if (files.length === 0) return command => command
+  const moved = (text: string): string => text.replaceAll('/tmp/', `${directory}/`)
+  const copyOf = (file: string): string => join(directory, basename(file))
+  for (const file of files) writeFileSync(copyOf(file), moved(readFileSync(join(ROOT, file), 'utf8')))
+  return command => files.reduce((text, file) => text.replaceAll(file, copyOf(file)), moved(command))
+}
+
 /** Runs the commands of a page in one shell, one after the other, and compares what they print, in shape. */
-export function testPage({ path, sections, lacks, lab, data, commandMs = COMMAND_MS }: Page): void {
+export function testPage(page: Page): void {
+  const { path, sections, lacks, lab, data, namingTmp = [], commandMs = COMMAND_MS } = page
   const steps = stepsOf(readFileSync(join(ROOT, path), 'utf8'))
   const removeData = (): void => {
     for (const folder of data) rmSync(join(ROOT, folder), { recursive: true, force: true })
@@ -115,11 +127,13 @@ export function testPage({ path, sections, lacks, lab, data, commandMs = COMMAND
     let directory: string
     let env: NodeJS.ProcessEnv
     let shell: GuideShell
+    let typed: (command: string) => string
 
     beforeAll(() => {
       directory = mkdtempSync(join(tmpdir(), 'putnext-guide-'))
       env = readerEnvironment(directory)
       shell = new GuideShell(ROOT, env)
+      typed = inOwnTmp(directory, namingTmp)
       removeData()
     })
 
@@ -140,7 +154,7 @@ export function testPage({ path, sections, lacks, lab, data, commandMs = COMMAND
       it.skipIf(reason !== '')(
         titled(`${section}: ${command}`, reason),
         async () => {
-          const said = await shell.run(command, commandMs)
+          const said = await shell.run(typed(command), commandMs)
           const lines = said.trimEnd().split('\n')
           const printed = lines.length === 1 && lines[0] === '' ? [] : lines
           expect(mismatch(printed, expected.map(whoeverLeads)), said).toBe('')
