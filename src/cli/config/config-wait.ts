@@ -1,8 +1,10 @@
 /** `--wait` of `putnext config`: follows a change until its nodes have it. */
 import { setTimeout as delay } from 'node:timers/promises'
+import { StackError } from '../../base/errors.ts'
 import type { ChangeAnswer, NodeProgress } from '../../service/centre/config/part.ts'
 import { namesText } from '../../service/centre/config/reach.ts'
 import type { CentreCall } from '../centre/call-centre.ts'
+import { keepAsking } from '../centre/keep-asking.ts'
 import type { Invocation } from '../command.ts'
 
 const POLL_MS = 100
@@ -21,6 +23,11 @@ const STATE_TEXTS: Readonly<Record<NodeProgress['state'] | 'lost', string>> = {
   behind: 'not applied in time by',
   lost: 'no return in time of',
 }
+
+const noAnswer = (): StackError =>
+  new StackError('ERR_TIMED_OUT', 'the change is made, but no centre says which nodes have it', {
+    hint: 'ask again with "putnext centre status"',
+  })
 
 export interface WaitOutcome {
   readonly nodes: readonly NodeProgress[]
@@ -44,9 +51,16 @@ export async function waitForNodes(
   const isOpen = (node: NodeProgress): boolean =>
     node.state === 'behind' || isLost(node) || (isRestart && node.state === 'pending')
   const end = performance.now() + (args.number('timeout') ?? TIMEOUT_MS)
+  const ask = keepAsking(call)
   const latest = new Map<string, NodeProgress>()
   for (let open = names; open.length > 0; await delay(open.length > 0 ? POLL_MS : 0, undefined, { signal })) {
-    const { nodes } = await call<{ nodes: NodeProgress[] }>('config.progress', { nodes: open })
+    const answer = await ask<{ nodes: NodeProgress[] }>('config.progress', { nodes: open })
+    if (answer === null) {
+      if (performance.now() >= end) throw noAnswer()
+      out.progress('waiting for a centre to answer')
+      continue
+    }
+    const { nodes } = answer
     for (const node of nodes) {
       latest.set(node.name, node)
       if (node.state !== 'absent') excused.delete(node.name)

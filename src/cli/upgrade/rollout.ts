@@ -1,7 +1,6 @@
 /** `putnext upgrade start`, `status`, `stop`, `undo`, `approve`, `history` and `remove`. */
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
-import { StackError } from '../../base/errors.ts'
 import { readFileBytes, readTextFile } from '../../host/text-file.ts'
 import { proposalIn, shortId } from '../../service/centre/config/approvals.ts'
 import { ARCHIVE_BYTES_MAX } from '../../service/centre/package/archive.ts'
@@ -9,13 +8,12 @@ import { readRelease } from '../../service/centre/package/release.ts'
 import type { UpgradeStarted, UpgradeStatus, UpgradeSummary } from '../../service/centre/upgrade/answers.ts'
 import { sendPackage, type UpgradeRequest } from '../../service/centre/upgrade/send-package.ts'
 import { type CentreCall, callCentre, openCentre } from '../centre/call-centre.ts'
+import { keepAsking } from '../centre/keep-asking.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE } from '../exit-codes.ts'
 import { historyText, plain, stageText, statusText, upgradeText } from './rollout-text.ts'
 
 const POLL_MS = 250
-/** Longest time without an answer while the command waits, in ms. The upgrade restarts the centres too. */
-const SILENCE_MS = 120_000
 
 const stagesOf = ({ args }: Invocation): UpgradeRequest => ({
   watchMs: args.number('watch'),
@@ -29,25 +27,16 @@ async function waitForEnd(
   call: CentreCall,
   first: UpgradeSummary,
 ): Promise<UpgradeSummary> {
-  let [upgrade, answeredMs, shown] = [first, performance.now(), '']
+  const ask = keepAsking(call)
+  let [upgrade, shown] = [first, '']
   try {
     while (upgrade.endedMs === null) {
       const stage = stageText(upgrade)
       out.progress(upgrade.waiting === null ? stage : `${stage}; ${plain(upgrade.waiting)}`, stage !== shown)
       shown = stage
       await delay(POLL_MS, undefined, { signal })
-      try {
-        upgrade = await call<UpgradeSummary>('upgrade.progress', { id: first.id })
-        answeredMs = performance.now()
-      } catch (error) {
-        if (
-          !(error instanceof StackError) ||
-          error.code === 'ERR_ACCESS' ||
-          performance.now() - answeredMs > SILENCE_MS
-        )
-          throw error
-        upgrade = { ...upgrade, waiting: 'waiting for a centre to answer' }
-      }
+      const answer = await ask<UpgradeSummary>('upgrade.progress', { id: first.id })
+      upgrade = answer ?? { ...upgrade, waiting: 'waiting for a centre to answer' }
     }
     return upgrade
   } finally {
