@@ -9,6 +9,7 @@
  * @property {readonly string[]} command
  * @property {Size} from the smallest run that has it
  * @property {boolean} [isAlone] it runs after all others, with the machine to itself
+ * @property {boolean} [usesRegistry] it fetches npm packages
  * @property {boolean} [counts] it has tests, which are counted
  */
 
@@ -35,6 +36,7 @@ export const SETUP = {
   title: 'npm packages, native part, build',
   command: ['scripts/setup', '--tests'],
   from: 'short',
+  usesRegistry: true,
 }
 
 /** @param {Size} size @returns {Stage[]} the stages of all sizes, as a run of this size has them */
@@ -62,7 +64,14 @@ export const stagesAt = size => [
   check('words', 'comments name their subject'),
   check('package', 'contents of the package'),
   check('docs', 'what the documents name is there, and CI runs the tests that they cite'),
-  { name: 'install', title: 'the installed package', command: vitest('install'), from: 'all', counts: true },
+  {
+    name: 'install',
+    title: 'the installed package',
+    command: vitest('install'),
+    from: 'all',
+    usesRegistry: true,
+    counts: true,
+  },
   {
     name: 'fuzz',
     title: 'fuzzing: the kept inputs and one fixed seed; with --release a new seed, 10 s for each parser',

@@ -109,6 +109,7 @@ async function tryTimeoutsAgain(outcome) {
       title: command,
       command: command.split(' '),
       from: stage.from,
+      usesRegistry: stage.usesRegistry ?? false,
     }
     if ((await runStage(again, true)).counts.failures.length > 0) return outcome
   }

@@ -31,8 +31,11 @@ export const endStages = () => running.forEach(end)
 export const logOf = ({ name }) => resolve(FOLDER, `${name}.log`)
 
 /** @param {Stage} stage @param {string} countsPath @param {number | 'inherit'} output @returns {Promise<string>} what is wrong */
-function run({ command: [program = '', ...args] }, countsPath, output) {
+function run({ command: [program = '', ...args], usesRegistry }, countsPath, output) {
+  /** @type {NodeJS.ProcessEnv} */
   const env = { ...process.env, PUTNEXT_TEST_COUNTS: countsPath }
+  // With this set, Node 20 parses all root certificates at each start: 70 ms for each of thousands of processes.
+  if (!usesRegistry) delete env['NODE_EXTRA_CA_CERTS']
   return new Promise(settle => {
     const child = spawn(program, args, { stdio: ['ignore', output, output], env, detached: true })
     running.add(child)

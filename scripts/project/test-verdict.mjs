@@ -67,7 +67,7 @@ export function closingLines(outcomes) {
   const { passed, failures, skipped } = sumOf(outcomes.map(({ counts }) => counts))
   const secondTries = outcomes.flatMap(outcome => outcome.secondTries ?? [])
   return [
-    ...failures.map(({ name, again }) => `FAILED: ${name}\n  again: ${again}`),
+    ...failures.map(({ name, why, again }) => `FAILED: ${name}\n${why ? `  ${why}\n` : ''}  again: ${again}`),
     ...secondTries.map(name => `timed out, and passed at its second try: ${name}`),
     `second tries: ${secondTries.length || 'none'}`,
     `${passed} passed, ${failures.length} failed, ${skipped.length} skipped`,

@@ -8,7 +8,7 @@ import { isTimeout, sumOf } from './test-verdict.mjs'
 /**
  * @typedef {object} Counts
  * @property {number} passed
- * @property {{ name: string, again: string, isTimeout?: boolean }[]} failures each with the command that repeats it
+ * @property {{ name: string, again: string, why?: string, isTimeout?: boolean }[]} failures each with the command that repeats it
  * @property {{ name: string, reason: string }[]} skipped
  * @property {{ name: string, seconds: number, passed: number, isWhole: boolean }[]} files whole if every case passed
  */
@@ -16,6 +16,15 @@ import { isTimeout, sumOf } from './test-verdict.mjs'
 /** A Node that scripts/install-peers brought is named; any other is the one that everybody has. */
 const node = relative('', process.execPath)
 const VITEST = node.startsWith('..') ? 'npx vitest run' : `${node} node_modules/vitest/vitest.mjs run`
+
+/** Characters of a failure's message that the last lines repeat. */
+const WHY_MAX = 300
+
+/** @param {readonly { name?: string | undefined, message: string }[]} errors those of one failed test or file */
+const judge = errors => ({
+  why: (errors[0]?.message ?? '').replace(/\s+/g, ' ').slice(0, WHY_MAX),
+  isTimeout: isTimeout(errors),
+})
 
 /** @param {import('vitest/node').TestModule} module @returns {Counts} */
 function countFile(module) {
@@ -31,12 +40,12 @@ function countFile(module) {
     else if (result.state === 'skipped') {
       const reason = result.note ?? (test.options.mode === 'todo' ? 'to do' : 'as its name says')
       counts.skipped.push({ name, reason })
-    } else counts.failures.push({ name, again, isTimeout: isTimeout(result.errors ?? []) })
+    } else counts.failures.push({ name, again, ...judge(result.errors ?? []) })
   }
   // A file that fails to load, or whose hooks fail, has failed even if no test of it ran.
   const errors = [module, ...module.children.allSuites()].flatMap(suite => suite.errors())
   if (errors.length > 0 || (module.state() === 'failed' && counts.failures.length === 0))
-    counts.failures.push({ name: file, again, isTimeout: isTimeout(errors) })
+    counts.failures.push({ name: file, again, ...judge(errors) })
   const { duration, collectDuration } = module.diagnostic()
   const isWhole = counts.failures.length + counts.skipped.length === 0
   const seconds = (duration + collectDuration) / 1_000

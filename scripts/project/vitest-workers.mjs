@@ -53,14 +53,16 @@ export const youngWorkers =
     ? { name: 'young', createPoolWorker: options => new YoungWorker(options) }
     : 'forks'
 
+// Plain scripts/test has no such file, and must not make the folders in /run that this trial makes.
+const canBeApart = process.env['PUTNEXT_TEST_SIZE'] !== 'short' && spawnSync(APART, ['true']).status === 0
+
 /** @type {{ pool: Pool, fileParallelism: boolean }} Side by side where files can be kept apart, else one by one. */
-export const apartWorkers =
-  spawnSync(APART, ['true']).status === 0
-    ? {
-        pool: { name: 'apart', createPoolWorker: options => new ApartWorker(options) },
-        fileParallelism: true,
-      }
-    : { pool: 'forks', fileParallelism: false }
+export const apartWorkers = canBeApart
+  ? {
+      pool: { name: 'apart', createPoolWorker: options => new ApartWorker(options) },
+      fileParallelism: true,
+    }
+  : { pool: 'forks', fileParallelism: false }
 
 /** Starts the longest files of each project first, so that no worker ends long after the others. */
 export class LongestFirst extends BaseSequencer {

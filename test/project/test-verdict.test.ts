@@ -73,6 +73,13 @@ describe('a run of tests', () => {
   })
 })
 
+it('the last lines say why a test failed, since CI may keep no others', () => {
+  const counts = { ...sumOf([]), failures: [{ name: 'a > b', why: 'expected 662 to be 0', again: 'run a' }] }
+  expect(closingLines([{ stage: SETUP, seconds: 1, counts }])[0]).toBe(
+    'FAILED: a > b\n  expected 662 to be 0\n  again: run a',
+  )
+})
+
 it('the last lines name and count the second tries', () => {
   const counts = { ...sumOf([]), passed: 7 }
   expect(closingLines([{ stage: SETUP, seconds: 1, counts, secondTries: ['a > b'] }])).toEqual([
