@@ -3,6 +3,7 @@
 import { chmodSync } from 'node:fs'
 import { basename, isAbsolute, join, relative } from 'node:path'
 import { build } from 'rolldown'
+import { bindNames } from './build-bind.mjs'
 import { planChunks } from './build-chunks.mjs'
 import { buildInputs, PROGRAMS, URGENT } from './build-inputs.mjs'
 
@@ -113,7 +114,11 @@ export async function buildCode(root) {
         buildEnd(error) {
           if (!error) chunkOf = nameChunks(readGraph(this, inputs, PROGRAMS.map(sourceOf)), inputs, sources)
         },
-        generateBundle: (_, files) => dropGoBetweens(files),
+        generateBundle(_, files) {
+          dropGoBetweens(files)
+          for (const file of Object.values(files))
+            if (file.type === 'chunk' && !file.isEntry) file.code = bindNames(file.code)
+        },
       },
     ],
     output: {

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { bindNames } from '../../scripts/project/build-bind.mjs'
 import { planChunks } from '../../scripts/project/build-chunks.mjs'
 import { buildInputs, PROGRAMS, URGENT } from '../../scripts/project/build-inputs.mjs'
 import { filesUnder } from '../../scripts/project/source-text.mjs'
@@ -47,7 +48,7 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
     const loaded = new Set([path])
     for (const one of loaded)
       if (one.startsWith('dist/'))
-        for (const next of importsOf(one, /^(?:import|export) (?:.* from )?"(.*)";$/gm)) loaded.add(next)
+        for (const next of importsOf(one, /^(?:import|export) (?:.* from )?"(.*)";/gm)) loaded.add(next)
     return [...loaded]
   }
 
@@ -99,6 +100,21 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
     const { stderr } = spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8' })
     const line = Number(/at .*src\/streams\/stream\.ts:(\d+)/.exec(stderr)?.[1])
     expect(read('src/streams/stream.ts').split('\n')[line - 1], stderr).toContain('is a module, not a driver')
+  })
+})
+
+describe('the names of a chunk', () => {
+  const body = 'const text = `\nimport { x } from "./x.js";\nexport { x };\n`;\n'
+
+  it('become constants, and all other lines stay', () => {
+    expect(bindNames(`import { a, b as c } from "./d.js";\n${body}export { text, a as e };\n`)).toBe(
+      'import { a as a$in, b as c$in } from "./d.js"; const a = a$in, c = c$in;\n' +
+        `${body}const $out0 = text, $out1 = a; export { $out0 as text, $out1 as e };\n`,
+    )
+  })
+
+  it('cannot be variables', () => {
+    expect(() => bindNames('let count = 0;\nexport { count };\n')).toThrow('the variable count')
   })
 })
 

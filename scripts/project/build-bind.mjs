@@ -1,0 +1,41 @@
+// Makes the names that a chunk imports and exports constants of that chunk. V8 treats an imported or exported name as a
+// variable: before each call it loads the value and checks it, even if it has inlined the function. A constant costs nothing.
+// This needs chunks without circular imports. Only the lines of imports and exports change, so source maps hold.
+
+/** The bundler writes all imports first, one on each line, and all exports on the last line of code. */
+const IMPORTS = /^(?:import [^\n]*";\n)+/
+const IMPORT = /^import \{ ([^}]+) \} (from "\.[^"]+";)$/gm
+const EXPORT = /^export \{ ([^}\n]+) \};(?=\s*(?:\/\/# sourceMappingURL=\S+\s*)?(?![\s\S]))/m
+
+/** @param {string} list as `a, b as c` @returns {[string, string][]} the names before and after each `as` */
+const pairsOf = list =>
+  list.split(', ').map(item => {
+    const [first = '', second = first] = item.split(' as ')
+    return [first, second]
+  })
+
+/** @param {string} _ @param {string} list @param {string} source */
+function bindImport(_, list, source) {
+  const pairs = pairsOf(list)
+  const names = pairs.map(([outer, inner]) => `${outer} as ${inner}$in`)
+  const constants = pairs.map(([, inner]) => `${inner} = ${inner}$in`)
+  return `import { ${names.join(', ')} } ${source} const ${constants.join(', ')};`
+}
+
+/** @param {string} code @param {string} list */
+function bindExport(code, list) {
+  const pairs = pairsOf(list)
+  const variables = new Set(Array.from(code.matchAll(/^let ([\w$]+)/gm), ([, name]) => name))
+  const [variable] = pairs.find(([inner]) => variables.has(inner)) ?? []
+  if (variable !== undefined)
+    throw new Error(`no importer would see the variable ${variable} change: export a function that reads it`)
+  const constants = pairs.map(([inner], at) => `$out${at} = ${inner}`)
+  const names = pairs.map(([, outer], at) => `$out${at} as ${outer}`)
+  return `const ${constants.join(', ')}; export { ${names.join(', ')} };`
+}
+
+/** @param {string} code of a chunk, as the bundler wrote it @returns {string} */
+export const bindNames = code =>
+  code
+    .replace(IMPORTS, lines => lines.replace(IMPORT, bindImport))
+    .replace(EXPORT, (_, list) => bindExport(code, list))
