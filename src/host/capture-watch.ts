@@ -6,6 +6,7 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { insideNamespace } from './namespace.ts'
 import type { ShimNamespaces } from './shim.ts'
+import { SOCKET_SAFE } from './socket-file.ts'
 
 /** ETH_P_ALL, as the table prints it. */
 const ALL_PROTOCOLS = '0003'
@@ -39,7 +40,7 @@ export function hasCapture(table: string, ownInode: number): boolean {
  * @returns null if the kernel's table cannot be opened, as without /proc
  */
 export function watchCaptures(shim: ShimNamespaces, namespace: string, socket: number): CaptureWatch | null {
-  const { ino } = fstatSync(socket)
+  const ino = Number(fstatSync(socket, SOCKET_SAFE).ino)
   // The open file keeps showing the namespace in which it was opened.
   const open = (): number => openSync('/proc/thread-self/net/packet', 'r')
   try {

@@ -1,5 +1,5 @@
 /** The Unix socket that a node listens on. Only its owner may connect. A dead node's socket file is replaced. */
-import { chmodSync, lstatSync, mkdirSync, rmSync } from 'node:fs'
+import { type BigIntStats, chmodSync, lstatSync, mkdirSync, unlinkSync } from 'node:fs'
 import { connect, type Server } from 'node:net'
 import { dirname } from 'node:path'
 import { isMainThread } from 'node:worker_threads'
@@ -11,6 +11,25 @@ export const SOCKET_PATH_BYTES_MAX = 107
 const MODE = 0o600
 const UMASK = 0o177
 const PROBE_TIMEOUT_MS = 1_000
+
+/**
+ * Options for the stat of anything that may be a socket or a pipe. Node's `realpathSync` reads the mode that the last plain
+ * stat left, and follows no links after one of those. Where node_modules has links, as with pnpm, a package then loads twice.
+ */
+export const SOCKET_SAFE = { bigint: true } as const
+
+/** @returns undefined if there is no such file */
+export const statSocketFile = (path: string): BigIntStats | undefined =>
+  lstatSync(path, { ...SOCKET_SAFE, throwIfNoEntry: false })
+
+/** Removes the file if it is there. `rmSync` would make a plain stat; see {@link SOCKET_SAFE}. */
+export function removeSocketFile(path: string): void {
+  try {
+    unlinkSync(path)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+  }
+}
 
 /** Creates a state directory that only its owner can read. @throws StackError `ERR_ACCESS` */
 export function makeStateDirectory(path: string): void {
@@ -38,7 +57,7 @@ export async function makeSocketFile<T>(path: string, listen: () => T): Promise<
     )
   makeStateDirectory(dirname(path))
   await assertFree(path)
-  rmSync(path, { force: true })
+  removeSocketFile(path)
   // The umask affects only this synchronous call. Worker threads cannot set it.
   const before = isMainThread ? process.umask(UMASK) : null
   try {
@@ -81,7 +100,7 @@ function listenError(path: string, cause: NodeJS.ErrnoException): StackError {
  * @throws StackError `ERR_ADDR_IN_USE`
  */
 export async function assertFree(path: string): Promise<void> {
-  const found = lstatSync(path, { throwIfNoEntry: false })
+  const found = statSocketFile(path)
   if (found === undefined) return
   if (!found.isSocket())
     throw new StackError('ERR_ADDR_IN_USE', `${path} exists and is not a socket`, {

@@ -2,10 +2,11 @@
 
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { StackError } from '../base/errors.ts'
 import { insideNamespace, netnsPath } from '../host/namespace.ts'
 import { withholdDescriptors } from '../host/processes.ts'
+import { removeSocketFile } from '../host/socket-file.ts'
 import type { NodeConfigInput } from '../node/config-schema.ts'
 import { hostNowUs } from '../node/watch/host-clock.ts'
 import { compiledFile } from './compiled-file.ts'
@@ -117,7 +118,7 @@ export function startNode(
 ): StartedNode {
   const { directory } = place
   // A killed node leaves its socket files behind, with nothing listening.
-  for (const path of Object.values(directory.sockets(node.name))) rmSync(path, { force: true })
+  for (const path of Object.values(directory.sockets(node.name))) removeSocketFile(path)
   writeNodeFile(place, node)
   const main = compiledFile('cli/main.js')
   journal.write({ kind: 'process', node: node.name, us: hostNowUs() })

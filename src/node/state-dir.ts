@@ -1,10 +1,10 @@
 /** Where running nodes and labs are found: control sockets and records, by name. */
-import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs'
+import { existsSync, lstatSync, readdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { didYouMean } from '../base/did-you-mean.ts'
 import { StackError } from '../base/errors.ts'
-import { isListening } from '../host/socket-file.ts'
+import { isListening, removeSocketFile, statSocketFile } from '../host/socket-file.ts'
 
 const SOCKET_SUFFIX = '.sock'
 /** File suffix of a node's IPC socket, if the configuration enables the port without giving a path. */
@@ -119,7 +119,7 @@ export async function removeStaleSockets(directory: string): Promise<void> {
   for (const entry of existsSync(directory) ? readdirSync(directory, { withFileTypes: true }) : []) {
     const path = join(directory, entry.name)
     if (!entry.isSocket() || !(path.endsWith(SOCKET_SUFFIX) || path.endsWith(PORT_SUFFIX))) continue
-    const changed = lstatSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Number.POSITIVE_INFINITY
-    if (Date.now() - changed > STALE_AFTER_MS && !(await isListening(path))) rmSync(path, { force: true })
+    const changed = Number(statSocketFile(path)?.mtimeMs ?? Number.POSITIVE_INFINITY)
+    if (Date.now() - changed > STALE_AFTER_MS && !(await isListening(path))) removeSocketFile(path)
   }
 }

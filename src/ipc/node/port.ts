@@ -2,12 +2,11 @@
  * A node's IPC port: a Unix socket through which other processes use the node's sockets (`putnext/ipc`). Only the owner
  * may connect. Each client has its own limits, and a misbehaving client is disconnected without affecting the others.
  */
-import { rmSync } from 'node:fs'
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { errnoName } from '../../host/host-error.ts'
 import { type Shim, shimHint } from '../../host/shim.ts'
-import { closeToOthers, makeSocketFile } from '../../host/socket-file.ts'
+import { closeToOthers, makeSocketFile, removeSocketFile } from '../../host/socket-file.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { Stream } from '../../streams/stream.ts'
 import type { Channel, ChannelEnd } from '../channel.ts'
@@ -319,7 +318,7 @@ export class IpcPort implements AgentHome {
   shut(): void {
     if (this.isShut) return
     this.isShut = true
-    rmSync(this.path, { force: true })
+    removeSocketFile(this.path)
     this.door.close()
   }
 
