@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Disk } from '../../machine/disk.ts'
+import type { Disk, DiskLock } from '../../machine/disk.ts'
 import type { RunningService, ServiceContext } from '../declaration.ts'
 import { member as membership } from '../member/declaration.ts'
 import { HostPlace } from './host-place.ts'
@@ -28,11 +28,7 @@ export async function startMapReduce(
   const { cluster, name = context.name } = options
   const { member, store } = running
   const parent = config.directory === undefined ? tmpdir() : context.path(config.directory)
-  mkdirSync(parent, { recursive: true })
-  await removeDead(disk, parent)
-  const own = mkdtempSync(join(parent, PREFIX))
-  // The lock is null where no file can be locked.
-  const lock = await disk.lock(join(own, 'lock')).catch(() => null)
+  const { own, lock } = await makeOwnFolder(disk, parent)
   const place = new HostPlace(own, config.tasks ?? undefined, context.signedCode)
   const leavePlace = async (): Promise<void> => {
     await lock?.release()
@@ -61,6 +57,20 @@ export async function startMapReduce(
     await leavePlace()
     throw error
   }
+}
+
+/** @returns a new folder under `parent`, and its lock, which is null where no file can be locked */
+export async function makeOwnFolder(
+  disk: Disk,
+  parent: string,
+): Promise<{ own: string; lock: DiskLock | null }> {
+  mkdirSync(parent, { recursive: true })
+  await removeDead(disk, parent)
+  const own = mkdtempSync(join(parent, PREFIX))
+  // The file gets its name once it is held. Another node would take it for that of a dead one before.
+  const lock = await disk.lock(join(own, 'lock.new')).catch(() => null)
+  if (lock !== null) await disk.rename(join(own, 'lock.new'), join(own, 'lock'))
+  return { own, lock }
 }
 
 /** Removes the folders that killed nodes have left: those whose lock is not held. */

@@ -1,0 +1,28 @@
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import type { DiskLock } from '../../machine/disk.ts'
+import { HostDisk } from '../../machine/host-disk.ts'
+import { makeOwnFolder } from './start.ts'
+
+it('a node removes the folders of dead nodes, and never that of one that is about to lock its own', async () => {
+  const parent = mkdtempSync(join(tmpdir(), 'putnext-folders-'))
+  onTestFinished(() => rmSync(parent, { recursive: true }))
+  const startAndEndAnother = async (): Promise<void> =>
+    (await makeOwnFolder(new HostDisk(null), parent)).lock?.release()
+  class SlowToLock extends HostDisk {
+    override async lock(path: string): Promise<DiskLock> {
+      writeFileSync(path, '')
+      await startAndEndAnother()
+      return super.lock(path)
+    }
+  }
+
+  const { own, lock } = await makeOwnFolder(new SlowToLock(null), parent)
+  await startAndEndAnother()
+  expect(existsSync(own)).toBe(true)
+  await lock!.release()
+  await startAndEndAnother()
+  expect(existsSync(own)).toBe(false)
+})
