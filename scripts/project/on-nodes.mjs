@@ -1,10 +1,11 @@
-// What must be the same on every version of Node that Putnext supports: the tests of the sockets pass, since Node's own
+// Checks two things on every version of Node that Putnext supports: the tests of the sockets pass, since Node's own
 // sockets differ, and a simulated lab gives one trace. scripts/install-peers brings the versions; one that is not there
 // is skipped by name.
 
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { COUNTED } from './stages.mjs'
 import { sumOf } from './test-verdict.mjs'
 
 const VERSIONS = [22, 24, 26]
@@ -12,7 +13,6 @@ const VERSIONS = [22, 24, 26]
 const WITH_TESTS = process.env['PUTNEXT_TEST_SIZE'] === 'release' ? VERSIONS : VERSIONS.slice(-1)
 const TESTS = ['src/socket', 'src/kernel', ...(WITH_TESTS === VERSIONS ? ['src/trust/tls'] : [])]
 const VITEST = ['node_modules/vitest/vitest.mjs', 'run', '--project=unit']
-const REPORTERS = ['--reporter=default', '--reporter=./scripts/project/vitest-counts.mjs']
 const LAB = ['dist/cli/main.js', 'lab', 'up', '--mode', 'sim', 'docs/examples/labs/storm.yaml']
 
 /** @typedef {import('./vitest-counts.mjs').Counts} Counts */
@@ -39,7 +39,7 @@ function compareTrace(node, expected) {
 function runTests(node, path) {
   rmSync(path, { force: true })
   const env = { ...process.env, PUTNEXT_TEST_COUNTS: path, PUTNEXT_TEST_DONE: '[]' }
-  const { status } = spawnSync(node, [...VITEST, ...REPORTERS, ...TESTS], { stdio: 'inherit', env })
+  const { status } = spawnSync(node, [...VITEST, ...COUNTED, ...TESTS], { stdio: 'inherit', env })
   /** @type {Counts} */
   const counts = existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : sumOf([])
   if (status !== 0 && counts.failures.length === 0)

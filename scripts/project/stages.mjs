@@ -18,14 +18,15 @@ export const SIZES = ['short', 'all', 'release']
 
 const node = process.execPath
 
-/** @param {string} project */
-const vitest = project => [
-  'node_modules/.bin/vitest',
-  'run',
-  `--project=${project}`,
+/** Options of every run of vitest that is counted. A forgotten `it.only` would switch off the other cases of its file. */
+export const COUNTED = [
+  '--allowOnly=false',
   '--reporter=default',
   '--reporter=./scripts/project/vitest-counts.mjs',
 ]
+
+/** @param {string} project */
+const vitest = project => ['node_modules/.bin/vitest', 'run', `--project=${project}`, ...COUNTED]
 
 /** @param {string} name @param {string} title @returns {Stage} */
 const check = (name, title) => ({ name, title, command: [node, `scripts/check-${name}.mjs`], from: 'short' })

@@ -1,4 +1,4 @@
-// What plain scripts/test has done, so that "scripts/test --rest" completes it to --all without doing it twice.
+// Records the work of plain scripts/test, so that "scripts/test --rest" completes it to --all without doing it twice.
 
 import { execFileSync } from 'node:child_process'
 import { hash } from 'node:crypto'
@@ -10,6 +10,7 @@ import { FOLDER } from './test-stage.mjs'
  * @typedef {object} Done
  * @property {string[]} stages those without tests, which are the same in a run of any size
  * @property {import('./vitest-counts.mjs').Counts['files']} files those that ran all their cases and seeds
+ * @property {string[]} secondTries the tests that needed one
  */
 
 const RECORD = `${FOLDER}/short-run.json`
@@ -35,13 +36,15 @@ export function keepDone(tree, outcomes) {
   const files = outcomes
     .flatMap(({ counts }) => counts.files)
     .filter(({ name, isWhole }) => isWhole && !/\bseedsOf\(/.test(readFileSync(name, 'utf8')))
-  writeFileSync(RECORD, JSON.stringify({ version: 1, tree, stages, files }))
+  const secondTries = outcomes.flatMap(outcome => outcome.secondTries ?? [])
+  writeFileSync(RECORD, JSON.stringify({ version: 2, tree, stages, files, secondTries }))
 }
+
+/** @type {Done} */
+export const NOTHING_DONE = { stages: [], files: [], secondTries: [] }
 
 /** @returns {Done} nothing, unless plain scripts/test has passed on exactly these files */
 export function readDone() {
   const record = existsSync(RECORD) ? JSON.parse(readFileSync(RECORD, 'utf8')) : null
-  return record?.version === 1 && record.tree !== null && record.tree === treeState()
-    ? record
-    : { stages: [], files: [] }
+  return record?.version === 2 && record.tree !== null && record.tree === treeState() ? record : NOTHING_DONE
 }

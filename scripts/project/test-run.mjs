@@ -5,11 +5,11 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { filesUnder } from './source-text.mjs'
-import { SETUP, SIZES, stagesAt } from './stages.mjs'
-import { forgetDone, keepDone, readDone, treeState } from './test-rest.mjs'
+import { COUNTED, SETUP, SIZES, stagesAt } from './stages.mjs'
+import { forgetDone, keepDone, NOTHING_DONE, readDone, treeState } from './test-rest.mjs'
 import { endStages, logOf, printLog, runStage, runStages } from './test-stage.mjs'
 import { findDoubled, keepTimes, keptTimes, TIMES } from './test-times.mjs'
-import { closingLines, findLeftOut, secondTriesOf, sumOf } from './test-verdict.mjs'
+import { closingLines, findLeftOut, hasPassedAgain, secondTriesOf, sumOf } from './test-verdict.mjs'
 
 /**
  * @typedef {import('./stages.mjs').Size} Size
@@ -107,26 +107,29 @@ async function tryTimeoutsAgain(outcome) {
     const again = {
       name: `${stage.name}-again`,
       title: command,
-      command: command.split(' '),
+      command: [...command.split(' '), ...COUNTED],
+      counts: true,
       from: stage.from,
       usesRegistry: stage.usesRegistry ?? false,
     }
-    if ((await runStage(again, true)).counts.failures.length > 0) return outcome
+    if (!hasPassedAgain(counts, (await runStage(again, true)).counts)) return outcome
   }
   const secondTries = counts.failures.map(({ name }) => name)
   return { ...outcome, secondTries, counts: { ...counts, failures: [] } }
 }
 
-/** @param {readonly Outcome[]} outcomes @param {Outcome['counts']['files']} done @returns {Outcome} */
-function checkEveryFile(outcomes, done) {
+/** @param {readonly Outcome[]} outcomes @param {import('./test-rest.mjs').Done} before @returns {Outcome} */
+function checkEveryFile(outcomes, { files: done, secondTries }) {
   const { files, skipped } = sumOf(outcomes.map(({ counts }) => counts))
   const all = ['src', 'test'].flatMap(folder => filesUnder('.', folder, /\.test\.[cm]?[jt]sx?$/))
   const failures = findLeftOut(all, { files: [...files, ...done], skipped })
-  const title = `all ${all.length} test files ran; plain scripts/test had ${done.length} of them`
+  const idle = files.filter(file => file.passed === 0).length
+  const title = `${all.length} test files: plain scripts/test had ${done.length}, and in ${idle} no case passed`
   const passed = done.reduce((sum, file) => sum + file.passed, 0)
   return {
     stage: { name: 'files', title, command: [], from: 'all', counts: true },
     seconds: 0,
+    secondTries,
     counts: { passed, failures, skipped: [], files: [] },
   }
 }
@@ -156,13 +159,16 @@ function sumUp(outcomes) {
     for (const line of lines.slice(Math.max(0, from)).slice(0, REASON_LINES))
       console.log(`${stage.name}: ${line}`)
   }
+  const seed = process.env['PUTNEXT_TEST_NEW_SEED']
+  if (process.env['PUTNEXT_TEST_SIZE'] === 'release' && outcomes.some(hasFailed))
+    console.log(`to repeat a failure, first: export PUTNEXT_TEST_SIZE=release PUTNEXT_TEST_NEW_SEED=${seed}`)
   for (const line of closingLines(outcomes)) console.log(line)
 }
 
 /** @param {Request} request @returns {Promise<boolean>} whether the run is green */
 async function test(request) {
   const { size, names, isRest, keepsTimes } = request
-  const done = isRest ? readDone() : { stages: [], files: [] }
+  const done = isRest ? readDone() : NOTHING_DONE
   const isWholeShort = size === 'short' && names.length === 0
   const tree = isWholeShort ? treeState() : null
   if (isWholeShort) forgetDone()
@@ -178,7 +184,7 @@ async function test(request) {
       if (hasFailed(outcome)) printLog(outcome.stage)
       outcomes.push(await tryTimeoutsAgain(outcome))
     }
-    if (size !== 'short' && names.length === 0) outcomes.push(checkEveryFile(outcomes, done.files))
+    if (size !== 'short' && names.length === 0) outcomes.push(checkEveryFile(outcomes, done))
   }
   sumUp(outcomes)
   if (keepsTimes) keepTimes([...done.files, ...outcomes.flatMap(({ counts }) => counts.files)])
@@ -187,7 +193,7 @@ async function test(request) {
   return isGreen
 }
 
-for (const signal of ['SIGTERM', 'SIGINT'])
+for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'])
   process.once(signal, () => {
     endStages()
     process.exit(130)

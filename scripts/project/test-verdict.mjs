@@ -1,4 +1,4 @@
-// What a run of scripts/test may count as green, and the last lines that say so. No I/O.
+// Decides whether a run of scripts/test is green, and writes the last lines that say so. No I/O.
 
 import { BOOTS } from './test-files.mjs'
 
@@ -27,6 +27,16 @@ export function secondTriesOf({ failures }) {
   const commands = [...new Set(failures.map(({ again }) => again))]
   return failures.every(failure => failure.isTimeout) && commands.length <= SECOND_TRIES_MAX ? commands : []
 }
+
+/**
+ * A case that is skipped at its second try has not passed.
+ * @param {Counts} first
+ * @param {Counts} second
+ */
+export const hasPassedAgain = (first, second) =>
+  second.failures.length === 0 &&
+  second.passed > 0 &&
+  !second.skipped.some(({ name }) => first.failures.some(failure => failure.name === name))
 
 /**
  * @param {readonly string[]} all the test files of the tree

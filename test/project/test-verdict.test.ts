@@ -3,8 +3,14 @@ import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { SETUP } from '../../scripts/project/stages.mjs'
-import { closingLines, findLeftOut, secondTriesOf, sumOf } from '../../scripts/project/test-verdict.mjs'
+import { COUNTED, SETUP } from '../../scripts/project/stages.mjs'
+import {
+  closingLines,
+  findLeftOut,
+  hasPassedAgain,
+  secondTriesOf,
+  sumOf,
+} from '../../scripts/project/test-verdict.mjs'
 import type { Counts } from '../../scripts/project/vitest-counts.mjs'
 import { ROOT } from './tree.ts'
 
@@ -17,6 +23,7 @@ const FILES = {
   waits: `it('waits', () => until(() => false, 'an answer', 5))`,
   hook: `describe('hook', () => { beforeAll(() => { throw new Error('no lab') }); it('never', () => {}) })`,
   held: `it.skip('held [skipped: only with --release]', () => {})`,
+  only: `it.only('only', () => {}); it('other', () => expect(662).toBe(0))`,
   lacks: `it('lacks', ({ skip }) => skip('not root'))`,
 }
 
@@ -32,9 +39,10 @@ async function runVitest(): Promise<Counts> {
       join(ROOT, 'node_modules/vitest/vitest.mjs'),
       'run',
       '--maxWorkers=1',
-      `--reporter=${join(ROOT, 'scripts/project/vitest-counts.mjs')}`,
+      ...COUNTED.map(option => option.replace('=./', `=${ROOT}/`)),
     ]
-    const env = { ...process.env, PUTNEXT_TEST_COUNTS: join(cwd, 'counts.json') }
+    // Vitest itself refuses `only` where CI is set.
+    const env = { ...process.env, CI: '', PUTNEXT_TEST_COUNTS: join(cwd, 'counts.json') }
     await new Promise(settle => execFile(process.execPath, args, { cwd, env }, settle))
     return JSON.parse(readFileSync(env.PUTNEXT_TEST_COUNTS, 'utf8'))
   } finally {
@@ -52,7 +60,7 @@ describe('a run of tests', () => {
 
   it('counts as passed only what was right at once', () => {
     const failed = counts.failures.map(({ name }) => name.split('.')[0]).sort()
-    expect(failed).toEqual(['hangs', 'hook', 'quoted', 'retried', 'waits', 'wrong'])
+    expect(failed).toEqual(['hangs', 'hook', 'only', 'quoted', 'retried', 'waits', 'wrong'])
     expect(counts.passed).toBe(1)
     expect(counts.files.filter(file => file.isWhole).map(file => file.name)).toEqual(['right.test.js'])
     expect(counts.skipped).toContainEqual({ name: 'lacks.test.js > lacks', reason: 'not root' })
@@ -65,6 +73,16 @@ describe('a run of tests', () => {
 
   it.each(['hangs', 'waits'])('gives the time-out "%s" a second try', file => {
     expect(secondTriesOf(failuresOf(file))).toEqual([expect.stringMatching(` run ${file}.test.js$`)])
+  })
+
+  it('does not take a second try for passed that skipped the case', () => {
+    const first = failuresOf('hangs')
+    const second = { ...sumOf([]), passed: 1 }
+    const skipped = [{ name: 'hangs.test.js > hangs', reason: 'the port is taken' }]
+    expect(hasPassedAgain(first, second)).toBe(true)
+    expect(hasPassedAgain(first, { ...second, skipped })).toBe(false)
+    expect(hasPassedAgain(first, { ...second, passed: 0 })).toBe(false)
+    expect(hasPassedAgain(first, { ...second, failures: first.failures })).toBe(false)
   })
 
   it('fails if a file did not run, or keeps all its cases for a release', () => {
