@@ -28,7 +28,7 @@ const FLOORS = /** @type {const} */ ([
 ])
 
 /**
- * What each folder may import beside itself: the one place where the architecture is written down for a machine.
+ * The folders that each folder may import: the one place where the architecture is written down for a machine.
  * The upper five see all floors and the ones of the five that stand before them, so that no circle can form.
  * @type {Readonly<Record<string, readonly string[]>>}
  */
@@ -75,7 +75,7 @@ export const ALLOWED = {
 }
 
 /**
- * What tests and their helpers may import beside that: a contract is tested on one that keeps it.
+ * Further folders that tests and their helpers may import: a contract is tested on one that keeps it.
  * @type {Readonly<Record<string, readonly string[]>>}
  */
 const TESTED_ON = {
@@ -132,7 +132,7 @@ const PACKAGES = {
 /** Folders that run compliance suites for the user, outside the tests, and the entry point that has them. */
 const MAY_USE_TESTING = ['', 'bench', 'cli']
 
-/** What tests may use beside that: the runner, its helpers and Node itself. */
+/** Further packages that tests may use: the runner, its helpers and Node itself. */
 const TEST_PACKAGES = ['vitest', 'fast-check', 'ipaddr.js', '@valibot/to-json-schema']
 
 const TEST_FILE = /\.test\.[cm]?ts$/

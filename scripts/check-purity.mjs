@@ -19,7 +19,7 @@ const PURE_FOLDERS = [
   'sim/script',
 ]
 
-/** What runs in simulation is what these load before they need it, and these themselves. */
+/** A simulation runs these files and all that they import statically. */
 const SIMULATIONS = ['src/sim/world.ts', 'src/sim/lab.ts']
 
 /** Not cores: tests, the helpers of tests, and what a simulated machine stands in for. */
@@ -49,7 +49,7 @@ const IMPURE = [
 ]
 
 /**
- * What is allowed all the same, each with its reason.
+ * Exceptions, each with its reason.
  * @type {readonly { path: string, name: string, reason: string }[]}
  */
 export const EXCEPTIONS = [

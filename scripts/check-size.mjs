@@ -14,7 +14,7 @@ export function checkSize(root) {
   const files = [...filesUnder(root, 'src', /\.tsx?$/), ...filesUnder(root, 'native-shims', /\.[ch]$/)]
   const long = files
     .map(path => ({ path, text: readSource(root, path) }))
-    // What a program wrote from a file that is short itself.
+    // A generated file may be long: its source is checked.
     .filter(({ text }) => !text.startsWith('// Made from '))
     .map(({ path, text }) => ({ path, lines: text.split('\n').length - 1 }))
     .filter(({ lines }) => lines > WARN_LINES)

@@ -1,4 +1,4 @@
-// What npm runs before it packs this package: for "npm pack", and for an install from git. Compiles dist/, and the native
+// npm runs this before it packs the package: for "npm pack", and for an install from git. Compiles dist/, and the native
 // shim where no committed binary serves this machine. Node alone runs it, so that an install works without a shell.
 
 import { spawnSync } from 'node:child_process'
@@ -28,7 +28,7 @@ const compile = () => run('the build', process.execPath, ['scripts/build', '--if
 
 async function provideShim() {
   if (process.platform !== 'linux') return
-  const { tryShim } = await import(`${root}dist/host/shim.js`)
+  const { tryShim } = await import(new URL('../dist/host/shim.js', import.meta.url).href)
   if (tryShim(root) !== null || run('building the native shim', 'scripts/build-shim', ['--prebuild'])) return
   console.error(
     'prepare: everything but devices and namespaces works; for those install a C compiler and install putnext again',

@@ -71,7 +71,7 @@ function findLoads(graph, inputs, starts) {
     for (const id of loaded) for (const imported of graph.get(id)?.imports ?? []) loaded.add(imported)
     return loaded
   })
-  // What is loaded already wherever an `import()` can run costs its target nothing.
+  // A module that is loaded wherever an `import()` can run costs its target nothing.
   const lazyOf = loads.map(loaded => new Set([...loaded].flatMap(id => graph.get(id)?.lazyImports ?? [])))
   for (const [user, start] of starts.entries()) {
     const [first, ...others] = loads.filter((_, other) => lazyOf[other]?.has(start))
@@ -162,7 +162,7 @@ function tryJoin(kept, joined, spare) {
   const charge = (some, bytes) => {
     for (const user of membersOf(some)) left[user] = Number(left[user]) - bytes
   }
-  // Who loaded both saves a file.
+  // A user that loaded both saves a file.
   charge(without(kept.users, without(kept.users, joined.users)), -FILE_BYTES)
   const growing = new Set([kept, joined])
   for (const chunk of growing) {

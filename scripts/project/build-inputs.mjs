@@ -26,7 +26,7 @@ export const PROGRAMS = [
   'view/kernel-probe',
 ]
 
-/** What is started often, or by the hundred. These load hardly any code that they do not use. */
+/** Commands and programs that start often, or by the hundred. They load hardly any code that they do not use. */
 export const URGENT = [
   'cli/job/job',
   'cli/kv/kv',
@@ -44,7 +44,7 @@ export const URGENT = [
 /** Hooks that Node loads in the thread of its module loader. */
 const HOOKS = ['course/exercise-hooks', 'node/own-package', 'node/typescript-hooks', 'trust/signatures/hooks']
 
-/** What the checks in docs/course import. */
+/** Modules that the checks in docs/course import. */
 const FOR_THE_COURSE = [
   'course/scratch-node',
   'service/centre/client/command',
@@ -59,7 +59,7 @@ const FOR_THE_COURSE = [
   'trust/signatures/minisign',
 ]
 
-/** What scripts and the programs of tests import. */
+/** Modules that scripts and the programs of tests import. */
 const FOR_THE_PROJECT = [
   'base/prng',
   'bench/calls',

@@ -48,7 +48,7 @@ function same(sent, got) {
   )
 }
 
-/** What TCP of a node has counted so far: segments sent again. @param {string} node */
+/** Number of segments that a node's TCP has retransmitted so far. @param {string} node */
 async function retransmits(node) {
   const { streams } = await putnextJson(['plumb', node, '--all'], { quiet: true })
   /** @type {Record<string, number>[]} */

@@ -137,7 +137,7 @@ async function counters(node) {
   tell(stdout.trimEnd())
 }
 
-/** What its control port tells, as it tells any monitoring. @param {string} node */
+/** Bytes that a node has copied, as its control port reports them to any monitoring. @param {string} node */
 async function copiedBytes(node) {
   const { labs } = await putnextJson(['lab', 'status', node.split('/')[0] ?? ''], { quiet: true })
   const socketPath = labs[0].nodes[0].control

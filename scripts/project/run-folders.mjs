@@ -12,7 +12,7 @@ const netnsMounts = () =>
     .split('\n')
     .filter(line => line.split(' ')[1] === NETNS).length
 
-/** What others have begun to use meanwhile stays. */
+/** A folder that another program has begun to use meanwhile stays. */
 export function restoreRunAtExit() {
   if (process.platform !== 'linux' || process.geteuid?.() !== 0) return
   const absent = FOLDERS.filter(path => !existsSync(path))
