@@ -16,6 +16,8 @@ export default defineConfig({
     maxWorkers: 2,
     sequence: { sequencer: LongestFirst },
     setupFiles: ['scripts/project/native-imports.mjs'],
+    // For the set-up file.
+    execArgv: process.versions.node.startsWith('20.') ? ['--expose-internals'] : [],
     server: {
       deps: {
         external: [/^(?!.*@oxc-project).*\.m?js$/, /(?<!\.test)\.ts$/],

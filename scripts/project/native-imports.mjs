@@ -4,23 +4,60 @@
 
 import { hash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
-import { register, SourceMap } from 'node:module'
+import { createRequire, register, SourceMap } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import { isMainThread } from 'node:worker_threads'
 
 const OPTIONS = { target: 'es2023', typescript: { onlyRemoveTypeImports: true } }
+const ROOT = new URL('../../', import.meta.url).href
 /** Compiled modules and their source maps, named by the hash of their source. */
-const CACHE = fileURLToPath(new URL('../../build/test/compiled/', import.meta.url))
+const CACHE = fileURLToPath(new URL('build/test/compiled/', ROOT))
 
 /** @type {Map<string, SourceMap | null>} Read on demand: most tests never format a stack trace. */
 const maps = new Map()
 
 if (isMainThread) {
-  register(import.meta.url)
+  if (process.execArgv.includes('--expose-internals')) hookInThisThread()
+  else register(import.meta.url)
   // Vitest formats stack traces itself, and has the source maps of the test files only.
   const format = Error.prepareStackTrace
   Error.prepareStackTrace = (error, frames) =>
     format(error, frames).replace(/(file:\S+\.ts):(\d+):(\d+)/g, inSource)
+}
+
+/** Whether it is a module of the project, and not one that a test has written or signed. @param {string} url */
+function isOurs(url) {
+  return url.endsWith('.ts') && (url.startsWith(`${ROOT}src/`) || url.startsWith(`${ROOT}test/`))
+}
+
+/**
+ * Registered hooks run in another thread, and asking it for each import makes loading four times as dear: 1.5 s more for each
+ * process. This wraps the methods of Node's own loader instead. vitest.config.ts allows it on Node 20, which changes no more.
+ */
+function hookInThisThread() {
+  const loader = createRequire(import.meta.url)('internal/modules/esm/loader').getOrInitializeCascadedLoader()
+  // Processes that tests fork are to run as a user's do.
+  process.execArgv = process.execArgv.filter(option => option !== '--expose-internals')
+  const nextResolve = loader.resolve.bind(loader)
+  const nextLoad = loader.load.bind(loader)
+  /** @param {string} name @param {string | undefined} parent @param {object} attributes */
+  loader.resolve = (name, parent, attributes) =>
+    parent !== undefined && isOurs(parent) && /^\.\.?\/.*\.ts$/.test(name)
+      ? { url: new URL(name, parent).href, format: 'module' }
+      : nextResolve(name, parent, attributes)
+  /** Hooks that the product registers come first, as they do after `register`. @param {string} url @param {object} context */
+  loader.load = (url, context) =>
+    isOurs(url)
+      ? loadCompiled(url)
+      : nextLoad(url, context).catch((/** @type {NodeJS.ErrnoException} */ error) => {
+          if (error.code !== 'ERR_UNKNOWN_FILE_EXTENSION' || !isTypeScript(url)) throw error
+          return loadCompiled(url)
+        })
+}
+
+/** @param {string} url */
+function isTypeScript(url) {
+  return new URL(url).pathname.endsWith('.ts')
 }
 
 /** @param {string} url @returns {string} path of the module's files in the cache, without their endings */
@@ -41,8 +78,12 @@ function inSource(position, url, line, column) {
 }
 
 /** @type {import('node:module').LoadHook} */
-export async function load(url, context, next) {
-  if (!new URL(url).pathname.endsWith('.ts')) return next(url, context)
+export function load(url, context, next) {
+  return isTypeScript(url) ? loadCompiled(url) : next(url, context)
+}
+
+/** @param {string} url */
+async function loadCompiled(url) {
   const path = cached(url)
   if (!existsSync(`${path}.js`)) {
     const { code, map } = await compile(fileURLToPath(url))
@@ -50,7 +91,8 @@ export async function load(url, context, next) {
     writeWhole(`${path}.map`, JSON.stringify(map))
     writeWhole(`${path}.js`, code)
   }
-  return { format: 'module', source: readFileSync(`${path}.js`), shortCircuit: true }
+  const source = readFileSync(`${path}.js`, 'utf8')
+  return { format: /** @type {const} */ ('module'), source, responseURL: url, shortCircuit: true }
 }
 
 /** Other processes read the cache meanwhile. @param {string} path @param {string} text */
