@@ -27,7 +27,7 @@ export const clusterSchema = v.pipe(
     name: v.pipe(v.optional(clusterName), v.description('Name of the cluster; a store may have several')),
     store: v.pipe(
       v.optional(addresses, NO_CLUSTER.store[0]!),
-      v.description('Address of its store, or of several nodes that have it; this node by default'),
+      v.description('Address of its store, or of several members of a replicated one; this node by default'),
       v.transform(given => [given].flat()),
     ),
     port: portOption(STORE_PORT, `TCP port of the store (${STORE_PORT})`),
@@ -39,7 +39,7 @@ export const clusterSchema = v.pipe(
 export const storeKeys = {
   store: v.pipe(
     v.optional(addresses, () => undefined),
-    v.description("Address of a store, or of several nodes that have it; the cluster's by default"),
+    v.description("Address of a store, or of several members of a replicated one; the cluster's by default"),
     v.transform((given): readonly string[] => [given ?? []].flat()),
   ),
   port: v.pipe(

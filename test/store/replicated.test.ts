@@ -275,7 +275,7 @@ it('another member leads when it is asked to; one that is removed has no vote an
 it('a member that is started as if it had its store alone does not open it', async () => {
   await world.until(store.put('k', '1'))
   await world.kill('n1')
-  await expect(world.start(storeConfig(1))).rejects.toThrow('several nodes have the store in /store')
+  await expect(world.start(storeConfig(1))).rejects.toThrow('the store in /store is replicated')
   await world.start(memberConfig(1))
 })
 

@@ -16,7 +16,7 @@ const status: CommandSpec = {
       type: 'duration',
       value: 'TIME',
       min: 0,
-      summary: 'wait this long for all to be as it should be',
+      summary: 'wait this long for all nodes to be healthy',
     },
     nodes: { type: 'integer', value: 'N', min: 0, summary: 'expect at least this many nodes' },
   },

@@ -48,7 +48,7 @@ const remoteConsole: CommandSpec = {
     ...CENTRE_OPTIONS,
   },
   examples: [
-    { command: 'console web1', text: 'its shell, with all who are there' },
+    { command: 'console web1', text: 'its shared shell' },
     { command: 'console web1 -- df -h /', text: 'one command' },
     { command: 'console 10.0.0.7 log --follow', text: 'its events' },
     { command: 'console rack1 switch --watch', text: 'a serial console, read-only' },

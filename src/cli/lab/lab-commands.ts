@@ -184,7 +184,7 @@ const fault: CommandSpec = {
   summary: 'inject faults: cut links, kill nodes, and undo it',
   description:
     'Actions on a link: down, up, impair (with options), clear. Between groups of nodes: partition, heal. ' +
-    'On a node: kill (as kill -9), power-off (peers are not notified), stop (in order), start, restart, pause, continue.',
+    'On a node: kill (as kill -9), power-off (peers are not notified), stop (gracefully), start, restart, pause, continue.',
   arguments: [
     { name: 'ACTION', summary: 'what to do' },
     {

@@ -79,7 +79,7 @@ const run: CommandSpec = {
       value: 'NAME',
       choices: ['nodes', 'slurm', 'hadoop'],
       summary:
-        'where the job runs: nodes; a Slurm cluster, which gets job arrays; or Hadoop, for which the command is printed',
+        'where the job runs: nodes; a Slurm cluster, which gets job arrays; or Hadoop, for which a command is printed that has never run on Hadoop',
       fallback: 'nodes',
     },
     shared: {
@@ -96,7 +96,7 @@ const run: CommandSpec = {
     },
     {
       command: "mapreduce n1 --map 'awk -f m.awk' --reduce 'awk -f r.awk' -i log.txt -o out",
-      text: 'programs that Hadoop runs, too',
+      text: 'programs in the style of Hadoop Streaming',
     },
     {
       command: 'mapreduce n1 --map join.mjs --reduce join.mjs -i counts -i prices -o both',
@@ -124,7 +124,7 @@ const filter: CommandSpec = {
   name: 'mapreduce-filter',
   summary: 'run the functions of a module as a program that reads lines and writes KEY<TAB>VALUE',
   description:
-    'So Hadoop Streaming runs what "putnext mapreduce" runs, and so does a pipe: putnext mapreduce-filter map F.mjs < INPUT | LC_ALL=C sort | putnext mapreduce-filter reduce F.mjs.',
+    'This is the format of Hadoop Streaming, but it has never run on Hadoop. A pipe can run a whole job: putnext mapreduce-filter map F.mjs < INPUT | LC_ALL=C sort | putnext mapreduce-filter reduce F.mjs.',
   arguments: [
     { name: 'KIND', summary: 'map, combine or reduce' },
     { name: 'WHAT', summary: 'FILE.mjs, sum, min or max' },

@@ -34,7 +34,7 @@ const STAGGER_MS = 300
 
 const STORE = {
   name: 'store',
-  hint: 'a node has a store if its file has services: {store: {directory: DIRECTORY}}; with "replicated: true" there, several nodes have one together',
+  hint: 'a node has a store if its file has services: {store: {directory: DIRECTORY}}; with "replicated: true" there, several nodes replicate one',
   timeoutMs: (procedure: string) => (procedure === storeV1Procedures.changes.name ? WATCH_MS : undefined),
 }
 

@@ -492,6 +492,6 @@ export class Store {
 
 /** Returns the error for opening a replica as a single-node store, which could diverge from the other replicas. */
 const ofSeveral = (folder: string): StackError =>
-  new StackError('ERR_CONFLICT', `several nodes have the store in ${folder}`, {
+  new StackError('ERR_CONFLICT', `the store in ${folder} is replicated`, {
     hint: 'write "replicated: true" in the configuration of this one, too',
   })
