@@ -1,6 +1,6 @@
 /**
- * What a remote call is not: a local one. Each test is a sentence of the lecture on remote procedure calls, small enough to be
- * shown; a client and a server of ours over a net that loses what the test tells it to, in virtual time.
+ * What a remote call is not: a local one. Each test shows one difference, and is small enough for a
+ * class; a client and a server of ours over a net that loses what the test tells it to, in virtual time.
  */
 import { describe, expect, it } from 'vitest'
 import { type TestChannel, TestNet } from '../../test/support/rpc/channel-pair.ts'
@@ -123,8 +123,9 @@ describe('a remote call is much slower than a local one', () => {
     const world = new World('tcp', () => [rpcHandler(ADD, add)])
     await resultOf(world, world.client.call(ADD, 0))
     let sum = 0
+    // Processor time, because the clock also runs while other programs have the processor.
     const nanoseconds = async (calls: number, one: () => unknown): Promise<number> => {
-      const began = performance.now()
+      const began = process.cpuUsage()
       for (let i = 0; i < calls; i++) {
         const made = one()
         if (made instanceof Promise) {
@@ -132,7 +133,8 @@ describe('a remote call is much slower than a local one', () => {
           sum += await made
         }
       }
-      return ((performance.now() - began) * 1e6) / calls
+      const { user, system } = process.cpuUsage(began)
+      return ((user + system) * 1e3) / calls
     }
     const once = () => {
       sum = add(sum)

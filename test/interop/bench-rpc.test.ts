@@ -30,7 +30,7 @@ function leftovers(): string[] {
 describe.skipIf(reason !== '')(titled('bench rpc in namespaces', reason), () => {
   afterEach(() => expect(leftovers()).toEqual([]))
 
-  it('measures every arm of every scenario, and says which are left out', async () => {
+  it('measures every arm of every scenario, and says which are left out', async ({ skip }) => {
     const said: string[] = []
     const report = await run({
       rounds: 1,
@@ -79,6 +79,7 @@ describe.skipIf(reason !== '')(titled('bench rpc in namespaces', reason), () => 
     expect(report.requirements.every(({ verdict }) => verdict === 'unclear')).toBe(true)
     expect(report.warnings.some(text => text.includes('not compared with libtirpc'))).toBe(!hasTirpc)
     expect(said.length).toBe(report.scenarios.reduce((sum, { arms }) => sum + arms.length, 0))
+    skip(!hasTirpc, 'no libtirpc-dev')
   })
 
   it('refuses a scenario that is not there', async () => {

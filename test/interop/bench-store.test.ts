@@ -22,7 +22,7 @@ describe.skipIf(reason !== '')(titled('bench store in namespaces', reason), () =
     expect([...listNamespaces(), ...readdirSync(tmpdir())].filter(mine)).toEqual([])
   })
 
-  it('measures every arm, and says which are left out', async () => {
+  it('measures every arm, and says which are left out', async ({ skip }) => {
     const report = await run({ rounds: 1, seconds: 0.2, only: ['commits', 'renewals', 'together'] })
     const figures = report.scenarios.map(({ name, arms }) => [
       name,
@@ -39,5 +39,6 @@ describe.skipIf(reason !== '')(titled('bench store in namespaces', reason), () =
       for (const { figures: own } of arms)
         for (const [name, { median }] of Object.entries(own)) expect(median, name).toBeGreaterThan(0)
     expect(report.warnings.some(text => text.includes('not compared with sqlite'))).toBe(!hasSqlite)
+    skip(!hasSqlite, 'no libsqlite3-dev')
   })
 })

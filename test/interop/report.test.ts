@@ -1,5 +1,5 @@
 /** The report of `bench copies` in a real browser: what is drawn, what can be read, in light, in dark and on paper. */
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -71,7 +71,7 @@ const RESULTS: readonly (readonly [string, CopiesResult])[] = [
   ['the sample', sample],
   ['a run without root', small],
   ['a rough run', rough],
-  ...(existsSync(COMMITTED) ? [['the committed run', read(COMMITTED)] as const] : []),
+  ['the committed run', read(COMMITTED)],
 ]
 
 const title =
@@ -180,7 +180,7 @@ describe.skipIf(CHROMIUM === null)(title, () => {
   })
 
   it('takes the picture of the guide to copies', async () => {
-    await open(existsSync(COMMITTED) ? read(COMMITTED) : sample)
+    await open(read(COMMITTED))
     await show(WINDOW)
     const png = await figurePicture(page)
     expect(png.subarray(1, 4).toString()).toBe('PNG')

@@ -137,19 +137,25 @@ describe.skipIf(reason !== '')(titled('putnext run', reason), () => {
       for (let i = 1; i <= 40; i++)
         expect(readFileSync(join(directory, `got${i}`), 'utf8'), errors).toBe(got.text)
       expect(errors).not.toMatch(/Warning/)
-      if (ownNetwork && CHROMIUM !== null) {
-        writeFileSync(join(directory, 'page.html'), PAGE)
-        const options = `--headless --no-sandbox --disable-gpu --disable-dev-shm-usage --user-data-dir=${directory}/profile`
-        // Browsers ask nobody for their own host, unless they are told to.
-        const proxy = '--proxy-server="socks5://$(basename "$ALL_PROXY")" --proxy-bypass-list="<-loopback>"'
-        const script = `exec ${CHROMIUM} ${options} ${proxy} --dump-dom http://localhost:8088/page.html`
-        const page = await runAlone(COMMAND, 'socks', socket, '--', 'sh', '-c', script)
-        expect(page.text).toContain('<p>at localhost:8088</p>')
-      }
       serving.kill('SIGINT')
       await once(serving, 'exit')
     },
   )
+
+  const noBrowser = CHROMIUM === null ? 'no chromium' : ownNetwork ? '' : 'no network namespace'
+  it.skipIf(noBrowser !== '')(titled('a browser connects by SOCKS', noBrowser), async () => {
+    const serving = spawn(process.execPath, [COMMAND, 'serve', socket, directory, '--port', '8089'])
+    await once(serving.stderr, 'data')
+    writeFileSync(join(directory, 'page.html'), PAGE)
+    const options = `--headless --no-sandbox --disable-gpu --disable-dev-shm-usage --user-data-dir=${directory}/profile`
+    // Browsers ask nobody for their own host, unless they are told to.
+    const proxy = '--proxy-server="socks5://$(basename "$ALL_PROXY")" --proxy-bypass-list="<-loopback>"'
+    const script = `exec ${CHROMIUM} ${options} ${proxy} --dump-dom http://localhost:8089/page.html`
+    const page = await runAlone(COMMAND, 'socks', socket, '--', 'sh', '-c', script)
+    expect(page.text).toContain('<p>at localhost:8089</p>')
+    serving.kill('SIGINT')
+    await once(serving, 'exit')
+  })
 
   it('the interfaces of this host are the links of the node', async () => {
     const text = 'process.stdout.write(Object.keys(os.networkInterfaces()).join())'

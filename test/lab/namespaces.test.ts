@@ -207,7 +207,7 @@ links: [{ endpoints: [a, b], impair: { loss: 25% } }, b -- c]`
     expect((await labStatus(lab())).nodes).toHaveLength(3)
   })
 
-  it('a port of the host leads to a server on a node, also after that was killed', async () => {
+  it('a port of the host leads to a server on a node, also after that was killed', async ({ skip }) => {
     const port = await freePort()
     const ask = async (host = '127.0.0.1'): Promise<string> => {
       const socket = connect(port, host)
@@ -219,10 +219,12 @@ links: [{ endpoints: [a, b], impair: { loss: 25% } }, b -- c]`
     const text = `version: 1\nname: pnt\nnodes: { a: { services: [echo], ports: [${port}:7] } }\nlinks: []`
     await bringUp(parseLab('pnt.yaml', text), options())
     expect(await ask()).toBe('hello')
-    if (existsSync('/proc/net/if_inet6')) expect(await ask('::1')).toBe('hello')
+    const hasIpv6 = existsSync('/proc/net/if_inet6')
+    if (hasIpv6) expect(await ask('::1')).toBe('hello')
     await killNode(lab(), 'a')
     await startAgain(lab(), 'a')
     expect(await ask()).toBe('hello')
+    skip(!hasIpv6, 'the kernel has no IPv6')
   })
 
   it("ip-netns(8): a program sees the node's devices in /sys, and the files of /etc/netns/NAME in /etc", async () => {

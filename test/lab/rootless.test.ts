@@ -146,9 +146,10 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
     expect(readdirSync(join(state, 'putnext'))).toEqual([])
   })
 
-  it('where the device is closed to users: exit code 77, what is missing, what helps', () => {
+  it('where the device is closed to users: exit code 77, what is missing, what helps', ({ skip }) => {
+    const opened = run('setpriv', [...asUser(), 'sh', '-c', ': <> /dev/net/tun'])
+    skip(opened.code === 0, 'every user may open /dev/net/tun here')
     const { code, text } = putnext('lab', 'up', file())
-    if (code === 0) return
     expect(code).toBe(77)
     expect(text).toContain('/dev/net/tun does not open: its mode')
     expect(text).toContain('--mode inproc')

@@ -1,4 +1,4 @@
-/** What scripts/test counts as green. The reporter is tried on a real run of vitest. */
+/** The verdict of scripts/test. The reporter is tried on a real run of vitest. */
 import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -256,7 +256,10 @@ describe.skipIf(tryShim()?.terminalRaw === undefined)(
     })
 
     it.skipIf(!has('socat'))(
-      'shares a serial line that appears later, with its output from before',
+      titled(
+        'shares a serial line that appears later, with its output from before',
+        has('socat') ? '' : 'no socat',
+      ),
       async () => {
         expect((await as('alice', 'console n1 serial')).stderr).toContain('there is no such device')
         const socat = spawn('socat', [`pty,rawer,link=${at('line')}`, 'stdio'])

@@ -9,6 +9,7 @@ import { until } from '../../../test/support/until.ts'
 import { partFile } from '../../course/parts.ts'
 import { packagePath } from '../../host/package-path.ts'
 import { sendSignal, statFields } from '../../host/processes.ts'
+import { titled } from '../../host/testing/requirements.ts'
 import { COMMANDS, GROUPS } from '../commands.ts'
 
 // A student's code runs in a process of the compiled package.
@@ -89,7 +90,10 @@ describe.skipIf(!compiled)(`cli/course${why}`, () => {
   })
 
   it.runIf(process.platform === 'linux')(
-    'leaves no endless loop behind when the command is killed',
+    titled(
+      'leaves no endless loop behind when the command is killed',
+      process.platform === 'linux' ? '' : 'not Linux',
+    ),
     async () => {
       writeFileSync(file, 'console.log(String(process.pid)); for (;;);')
       const words = ['course', 'check', 'copies', '--timeout', '10m', '--folder', folder]

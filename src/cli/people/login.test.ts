@@ -9,6 +9,7 @@ import { runLine, type Said } from '../../../test/support/cli/run-line.ts'
 import { freePort } from '../../../test/support/free-port.ts'
 import { TestAuthority } from '../../../test/support/trust.ts'
 import { until } from '../../../test/support/until.ts'
+import { titled } from '../../host/testing/requirements.ts'
 import { checkNodeConfig } from '../../node/config.ts'
 import { Node } from '../../node/node.ts'
 import { parseCertificates } from '../../trust/certificates/certificate.ts'
@@ -100,28 +101,25 @@ it("a person's commands refuse a store that has only a host's certificate", asyn
   expect(said.stderr).toContain("give the store a node's certificate")
 })
 
-it.skipIf(!existsSync('/usr/bin/etcdctl') || !existsSync('/usr/bin/curl'))(
-  'the lines of whoami work in curl and etcdctl',
-  async () => {
-    const [curl, etcdctl] = (await as('bob', 'whoami')).stdout.trimEnd().split('\n').slice(-2) as [
-      string,
-      string,
-    ]
-    const shell = async (line: string) =>
-      (await promisify(execFile)('sh', ['-c', `${line} 2>&1; true`])).stdout
-    const get = (key: string) =>
-      shell(
-        etcdctl
-          .replace('ADDRESS:2379', etcd)
-          .replace('KEY', `${key} --dial-timeout=30s --command-timeout=30s`),
-      )
-    expect(await get('stock/a')).toBe('stock/a\n1\n')
-    expect(await get('motto')).toContain('etcdserver: permission denied')
-    expect(await get('motto --user alice:secret')).toBe('motto\nhello\n')
-    const range = `${etcd}/v3/kv/range -s --noproxy '*' -d '{"key": "${btoa('stock/a')}"}'`
-    expect(await shell(curl.replace('ADDRESS:PORT/', range))).toContain(`"value":"${btoa('1')}"`)
-  },
-)
+const noClients =
+  existsSync('/usr/bin/etcdctl') && existsSync('/usr/bin/curl') ? '' : 'needs etcdctl and curl'
+
+it.skipIf(noClients !== '')(titled('the lines of whoami work in curl and etcdctl', noClients), async () => {
+  const [curl, etcdctl] = (await as('bob', 'whoami')).stdout.trimEnd().split('\n').slice(-2) as [
+    string,
+    string,
+  ]
+  const shell = async (line: string) => (await promisify(execFile)('sh', ['-c', `${line} 2>&1; true`])).stdout
+  const get = (key: string) =>
+    shell(
+      etcdctl.replace('ADDRESS:2379', etcd).replace('KEY', `${key} --dial-timeout=30s --command-timeout=30s`),
+    )
+  expect(await get('stock/a')).toBe('stock/a\n1\n')
+  expect(await get('motto')).toContain('etcdserver: permission denied')
+  expect(await get('motto --user alice:secret')).toBe('motto\nhello\n')
+  const range = `${etcd}/v3/kv/range -s --noproxy '*' -d '{"key": "${btoa('stock/a')}"}'`
+  expect(await shell(curl.replace('ADDRESS:PORT/', range))).toContain(`"value":"${btoa('1')}"`)
+})
 
 it('each kind of bad ticket has its own message', async () => {
   cpSync(join(directory, 'bob'), join(directory, 'eve'), { recursive: true })

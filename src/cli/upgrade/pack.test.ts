@@ -78,7 +78,11 @@ describe.skipIf(why !== '')(`upgrade pack${why}`, () => {
   it('packs the files of a service that run, with its dependencies', async () => {
     expect(pack('web')).toMatchObject({ status: 0, stdout: expect.stringContaining('check: loads') })
     expect(await read('me-web-1.0.0.tgz')).toMatchObject({ kind: 'service', name: '@me/web', files: FILES })
-    if (lacksMinisign === '') expect(tool('minisign', '-V -p a.pub -m me-web-1.0.0.tgz').status).toBe(0)
+  })
+
+  it.skipIf(lacksMinisign !== '')(`writes a signature that minisign accepts${lacksMinisign}`, () => {
+    expect(pack('web/web.mjs --version 3').status).toBe(0)
+    expect(tool('minisign', '-V -p a.pub -m web-3.tgz').status).toBe(0)
   })
 
   it('packs a single file with its imports', async () => {

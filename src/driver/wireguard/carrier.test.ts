@@ -11,7 +11,7 @@ import { hasNativeWay, NativeCarrier, nativeCipher } from './native.ts'
 import { portableCipher } from './portable.ts'
 
 const shim = tryShim()
-const WAYS = ['portable', ...(hasNativeWay(shim) ? ['native'] : [])]
+const WAYS = ['portable', 'native']
 const BYTES = Uint8Array.from({ length: 5_000 }, (_, i) => i % 251)
 
 function listen(way: string, failed: (code: string) => void = () => {}): Carrier {
@@ -47,9 +47,10 @@ async function datagramsOf(carrier: Carrier, count: number): Promise<[string | n
 }
 
 describe('wireguard/carrier', () => {
-  it.each(WAYS.flatMap(from => WAYS.map(to => [from, to] as const)))(
+  it.for(WAYS.flatMap(from => WAYS.map(to => [from, to] as const)))(
     'trains of the %s way arrive at the %s way as their datagrams',
-    async (from, to) => {
+    async ([from, to], { skip }) => {
+      skip([from, to].includes('native') && !hasNativeWay(shim), 'the shim has no cipher')
       const errors: string[] = []
       const [sender, receiver] = [listen(from, code => errors.push(code)), listen(to)]
       const far = outerEndpoint('127.0.0.1', receiver.port)

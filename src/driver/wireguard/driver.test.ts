@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { beforeEach, describe, expect, it } from 'vitest'
 import {
   innerPacket,
   type OuterDatagram,
@@ -28,7 +28,7 @@ const AT_B = 'Endpoint = 192.0.2.2:51820'
 const shim = tryShim()
 const CIPHERS = [
   { way: 'portable', cipher: portableCipher },
-  ...(hasNativeWay(shim) ? [{ way: 'native', cipher: nativeCipher(shim) }] : []),
+  { way: 'native', cipher: hasNativeWay(shim) ? nativeCipher(shim) : null },
 ]
 
 const timesOf = (datagrams: OuterDatagram[]): number[] =>
@@ -41,10 +41,11 @@ const flipped = (datagram: OuterDatagram, at: number): OuterDatagram => ({
 
 describe.each(CIPHERS)('wireguard/driver, with the $way cipher', ({ cipher }) => {
   let net: TunnelNetwork
-  beforeEach(() => {
+  beforeEach(({ skip }) => {
+    if (cipher === null) return skip('the shim has no cipher')
     net = new TunnelNetwork(cipher)
+    return () => net.time.finish()
   })
-  afterEach(() => net.time.finish())
 
   /** Member 1 knows where member 2 is, but not the other way round. */
   const pair = (...more: string[]): [TunnelMember, TunnelMember] => [
