@@ -40,8 +40,8 @@ const stageList = stagesAt('all').map(
 
 const HELP = `usage: scripts/test [--all | --rest | --release] [--keep-times] [STAGE...]
 
-Without an option: lint, types, the short tests, a few seeds of each campaign, and one real lab. That needs Node and
-npm, no root, and changes nothing outside the clone and temporary folders.
+Without an option: lint, types, the short tests, a few seeds of the short campaigns, and one real lab. That needs Node
+and npm, no root, and changes nothing outside the clone and temporary folders.
 
   --all          every test file and case, with a quarter of the seeds. Needs root and scripts/install-peers
   --rest         the part of --all that plain scripts/test has not just run on the same files. CI runs both
