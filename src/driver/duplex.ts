@@ -103,6 +103,7 @@ export function makeDuplexDriver(duplex: Duplex, options: DuplexOptions = {}): A
     describe: ({ info, headerBytes, waiting, gone }) => ({
       ...info,
       up: !gone,
+      gone,
       protocolHeader: headerBytes > 0,
       waiting,
     }),

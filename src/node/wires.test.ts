@@ -45,6 +45,14 @@ describe('a Duplex that is plugged into a wire', () => {
     expect(next.destroyed).toBe(true)
   })
 
+  it('shows in the status when it has failed', async () => {
+    const [duplex] = duplexPair()
+    const node = await start(wiresTo(duplex), '10.0.0.1/24')
+    await once(duplex.destroy(new Error('unplugged')), 'error')
+    expect(node.status().links).toMatchObject([{ state: 'device gone' }])
+    await node.close()
+  })
+
   it('carries no Ethernet frames', async () => {
     const starting = start(wiresTo(duplexPair()[0]), '10.0.0.1/24', { ethernet: true })
     await expect(starting).rejects.toMatchObject({ code: 'ERR_BAD_CONFIG' })
