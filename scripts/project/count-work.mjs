@@ -26,8 +26,6 @@ const LANES = 8
 const MODULES = 16
 const PAYLOAD = Buffer.alloc(200, 'x')
 const REQUEST = Buffer.from('GET / HTTP/1.1\r\nHost: server\r\n\r\n')
-/** The warm-up is so many times the counted work. */
-const WARM_UPS = 6
 
 /** @param {Load} load @returns {Promise<[client: unknown, server: unknown]>} */
 async function startNodes(load) {
@@ -142,13 +140,14 @@ async function connections(load) {
   return inLanes(async answered => () => client.connect(PORT, SERVER).on('close', answered).resume())
 }
 
-/** The kinds of work, each with the number of units that are counted. */
+/** The kinds of work, each with the number of units that are counted. The warm-up is so many times as long. */
 export const WORK = {
-  segment: { prepare: segments, units: 16_000 },
-  datagram: { prepare: datagrams, units: 16_000 },
-  module: { prepare: modules, units: 1_600_000 },
-  request: { prepare: requests, units: 4_000 },
-  connection: { prepare: connections, units: 1_000 },
+  segment: { prepare: segments, units: 16_000, warmUps: 6 },
+  datagram: { prepare: datagrams, units: 16_000, warmUps: 6 },
+  module: { prepare: modules, units: 1_600_000, warmUps: 6 },
+  request: { prepare: requests, units: 4_000, warmUps: 6 },
+  // After about 6,500 connections the first ports are used again, which takes new paths through the code.
+  connection: { prepare: connections, units: 1_000, warmUps: 11 },
 }
 
 if (isMain(import.meta.url)) {
@@ -158,9 +157,9 @@ if (isMain(import.meta.url)) {
   const units = work.units * Number(share)
   const run = await work.prepare(entry => import(pathToFileURL(join(folder, entries[entry].default)).href))
   getPriority(FIX_CLOCK)
-  for (let round = 0; round < WARM_UPS * 4; round++) await run(units / 4)
+  for (let round = 0; round < work.warmUps * 4; round++) await run(units / 4)
   // Compiling one more function costs as much as thousands of units, and chance decides when V8 does it.
-  setFlagsFromString('--no-turbofan --no-maglev')
+  setFlagsFromString('--no-turbofan --no-maglev --trace-deopt')
   getPriority(START_COUNTING)
   // The difference between the last two sizes leaves out what it costs to begin and to end.
   for (const size of [units / 10, units / 10, units / 10 + units]) {

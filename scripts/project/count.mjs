@@ -42,10 +42,20 @@ depend on the load of the machine. Needs valgrind, a C compiler, and a TUN devic
 Exit code: 0 if no count has grown by more than 3 %, ${EXIT_SLOWER} if one has, ${EXIT_USAGE} for wrong usage, ${EXIT_FAILED} if it cannot count.
 `
 
-/** @param {string} program @param {string[]} args */
+/** @param {string} program @param {string[]} args @returns {string} its output */
 function run(program, args) {
-  const { status, error, stderr } = spawnSync(program, args, { encoding: 'utf8', timeout: RUN_MS })
+  const { status, error, stdout, stderr } = spawnSync(program, args, { encoding: 'utf8', timeout: RUN_MS })
   if (status !== 0) throw new Error(`${program} failed: ${error?.message ?? stderr.trim()}`)
+  return stdout
+}
+
+/** V8 compiles nothing during the count, so such a function stays slow. @param {string} trace @param {string} work */
+function warnOfDeoptimized(trace, work) {
+  const names = Array.from(trace.matchAll(/<(?:JSFunction|SharedFunctionInfo) ([^ >]*)/g), ([, name]) => name)
+  if (names.length > 0)
+    console.error(
+      `count: ${work} is counted too high, since V8 deoptimized ${names.join(', ')}; lengthen its warm-up`,
+    )
 }
 
 /** @param {string} path a file that callgrind has written @returns {Counts} */
@@ -69,12 +79,13 @@ export function count(folder, work, share = 1) {
   try {
     const [marks, out] = [join(scratch, 'marks.so'), join(scratch, 'counts')]
     run(process.env['CC'] ?? 'cc', ['-O2', '-shared', '-fPIC', '-o', marks, here('count-marks.c')])
-    run('unshare', [
+    const trace = run('unshare', [
       ...['--map-root-user', '--net', 'env', `LD_PRELOAD=${marks}`],
       ...['valgrind', '--quiet', '--tool=callgrind', '--instr-atstart=no', '--collect-systime=yes'],
       `--callgrind-out-file=${out}`,
       ...[process.execPath, ...NODE_FLAGS, here('count-work.mjs'), folder, work, `${share}`],
     ])
+    warnOfDeoptimized(trace, work)
     const [small, large] = [readCounts(`${out}.2`), readCounts(`${out}.3`)]
     const units = WORK[work].units * share
     return {
