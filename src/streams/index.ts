@@ -1,5 +1,14 @@
 /// <reference types="node" preserve="true" />
 export * from '../base/errors.ts'
+export {
+  after,
+  between,
+  type Duration,
+  type Instant,
+  microseconds,
+  milliseconds,
+  seconds,
+} from '../base/time.ts'
 export * from '../base/timers.ts'
 export * from './condition.ts'
 export * from './flush.ts'

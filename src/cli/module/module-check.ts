@@ -4,6 +4,7 @@ import { runInNewContext } from 'node:vm'
 import { didYouMean } from '../../base/did-you-mean.ts'
 import { StackError } from '../../base/errors.ts'
 import { jsonProblem, parseJson } from '../../base/json.ts'
+import { seconds } from '../../base/time.ts'
 import { loadModuleFile, modulesOf } from '../../node/module-loader.ts'
 import { type AnyModule, isDriver } from '../../streams/module.ts'
 import { moduleCompliance } from '../../streams/testing/compliance.ts'
@@ -21,9 +22,17 @@ const KNOWN: readonly string[] = [
   'patience',
 ] satisfies (keyof ComplianceOptions)[]
 
-/** Hint for a rule that fails only because the module changes the number or bytes of messages. */
-const CHANGES =
-  'if the module changes, joins or drops messages on purpose, add: export const compliance = { transparent: false }'
+/** Allowances that a module may lack. A rule that holds with one of them gets its hint; the narrower one comes first. */
+const ALLOWANCES: readonly (readonly [ComplianceOptions, string])[] = [
+  [
+    { patience: seconds(10) },
+    'if the module delays messages on purpose, give the longest delay in µs: export const compliance = { patience: 50_000 }',
+  ],
+  [
+    { transparent: false },
+    'if the module changes, joins or drops messages on purpose, add: export const compliance = { transparent: false }',
+  ],
+]
 
 /** Default timeout per rule, in ms. Most rules take a few milliseconds. */
 const RULE_MS = 10_000
@@ -75,13 +84,17 @@ export const moduleCheck: CommandRun = async invocation => {
 function checkModule({ args, out }: Invocation, info: AnyModule, options: ComplianceOptions): CaseResult[] {
   out.line(`${info.name}:`)
   const timeoutMs = args.number('timeout') ?? RULE_MS
-  const lenient = moduleCompliance(() => info, { ...options, transparent: false })
+  const hintFor = (rule: number): string =>
+    ALLOWANCES.find(([allowance]) => {
+      const lenient = moduleCompliance(() => info, { ...options, ...allowance })
+      return problemOf(lenient[rule]!.run, timeoutMs) === ''
+    })?.[1] ?? ''
   const endless = `it does not end within ${timeoutMs / 1_000} s: look for a loop; later rules are not checked`
   const results: CaseResult[] = []
   for (const [i, { name: rule, run }] of moduleCompliance(() => info, options).entries()) {
     const found = problemOf(run, timeoutMs)
     const problem = found ?? endless
-    const hint = found !== null && found !== '' && problemOf(lenient[i]!.run, timeoutMs) === '' ? CHANGES : ''
+    const hint = found !== null && found !== '' ? hintFor(i) : ''
     const mark = problem === '' ? out.style('green', 'ok  ') : out.style('red', 'FAIL')
     out.line(`  ${mark} ${rule}`)
     if (problem !== '') out.line(`       ${problem}`)

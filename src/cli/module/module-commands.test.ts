@@ -125,6 +125,23 @@ export const compliance = ${compliance}
     expect(check('{ transparant: false }').stderr).toContain('did you mean "transparent"?')
   })
 
+  it('check: a module that delays is told of patience, and needs no more than its delay', () => {
+    putnext('module', 'new', 'hop')
+    const check = (compliance: string) => {
+      const text = `import { impairModule } from 'putnext/driver'
+export const slow = impairModule
+export const compliance = { open: { delay: '50ms', limit: 2_000 }, ${compliance} }
+`
+      writeFileSync(join(directory, 'hop/slow.mjs'), text)
+      return putnext('module', 'check', 'hop/slow.mjs')
+    }
+    const { stdout } = check('')
+    expect(stdout.match(/export const compliance = .*/g)).toEqual([
+      'export const compliance = { patience: 50_000 }',
+    ])
+    expect(check('patience: 50_000')).toMatchObject({ code: 0 })
+  })
+
   it('new: a name with dashes, a directory of its own, and no overwriting', () => {
     expect(putnext('module', 'new', 'my-first-hop', 'there').code).toBe(0)
     expect(readFileSync(join(directory, 'there/my-first-hop.mjs'), 'utf8')).toContain(

@@ -197,7 +197,8 @@ export const flowCases: Readonly<Record<string, Check>> = {
       else freemsg(mp)
     }
     bench.top.send(bench.message(1))
-    for (let i = 0; i < (bench.options.patience === undefined ? 1 : rounds); i++) bench.settle()
+    // Each way of each round may be delayed.
+    for (let i = 0; i < (bench.options.patience === undefined ? 1 : 2 * rounds); i++) bench.settle()
     if (bench.transparent) assert(down === rounds && up === rounds, `${down} went down and ${up} came up`)
   },
 }

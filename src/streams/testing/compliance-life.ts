@@ -82,6 +82,8 @@ export const lifeCases: Readonly<Record<string, Check>> = {
       top.send(bench.message(i))
       bottom.send(bench.message(i))
     }
+    // Each instance may hold them back.
+    bench.settle()
     bench.settle()
     const [down, up] = [bottom.discard(), top.discard()]
     if (bench.transparent) assert(down === 50 && up === 50, `${down} of 50 went down, ${up} came up`)
