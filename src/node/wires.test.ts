@@ -53,6 +53,14 @@ describe('a Duplex that is plugged into a wire', () => {
     await node.close()
   })
 
+  it.each([
+    ['no Duplex', {}, {}, 'open both ways'],
+    ['a destroyed Duplex', duplexPair()[0].destroy(), {}, 'open both ways'],
+    ['an MTU', duplexPair()[0], { mtu: 1_280 }, 'no option "mtu"'],
+  ])('refuses %s', (_, duplex, options, message) => {
+    expect(() => new Wires().plug('out', duplex as Duplex, options as object)).toThrow(message)
+  })
+
   it('carries no Ethernet frames', async () => {
     const starting = start(wiresTo(duplexPair()[0]), '10.0.0.1/24', { ethernet: true })
     await expect(starting).rejects.toMatchObject({ code: 'ERR_BAD_CONFIG' })

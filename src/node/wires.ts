@@ -19,12 +19,19 @@ export class Wires {
   /**
    * Makes a Duplex with one IP packet per chunk, such as a `Tun` of tuntap2, the far end of a wire. The link that names
    * the wire sets the MTU, and destroys the Duplex when it closes.
-   * @throws StackError `ERR_BUSY` if the wire has an end already
+   * @throws StackError `ERR_BUSY` if the wire has an end already; `ERR_BAD_CONFIG` for no open Duplex, or an unknown option
    */
   plug(name: string, duplex: Duplex, options: Omit<DuplexOptions, 'mtu'> = {}): void {
     if (this.free.has(name) || this.plugged.has(name))
       throw new StackError('ERR_BUSY', `the wire ${name} has an end already`, {
         hint: 'plug the Duplex in before a link names the wire',
+      })
+    if (duplex?.readable !== true || duplex.writable !== true)
+      throw new StackError('ERR_BAD_CONFIG', `the wire ${name} needs a Duplex that is open both ways`)
+    const unknown = Object.keys(options).find(key => key !== 'protocolHeader')
+    if (unknown !== undefined)
+      throw new StackError('ERR_BAD_CONFIG', `a plugged Duplex has no option "${unknown}"`, {
+        hint: 'its only option is protocolHeader; the link that names the wire sets the mtu',
       })
     this.plugged.set(name, { duplex, options })
   }
