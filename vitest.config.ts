@@ -1,6 +1,7 @@
 import { defineConfig } from 'vitest/config'
 import { ALONE, CAMPAIGNS, INSTALL, INTEROP, LONG } from './scripts/project/test-files.mjs'
 import { apartWorkers, LongestFirst, youngWorkers } from './scripts/project/vitest-workers.mjs'
+import { WORKER_ENVIRONMENT, WORKER_OPTIONS } from './scripts/project/worker-options.mjs'
 
 /** Files that `scripts/test --rest` need not run again. */
 const DONE: string[] = JSON.parse(process.env['PUTNEXT_TEST_DONE'] ?? '[]')
@@ -16,8 +17,8 @@ export default defineConfig({
     maxWorkers: 2,
     sequence: { sequencer: LongestFirst },
     setupFiles: ['scripts/project/native-imports.mjs'],
-    // For the set-up file.
-    execArgv: process.versions.node.startsWith('20.') ? ['--expose-internals'] : [],
+    execArgv: WORKER_OPTIONS,
+    env: WORKER_ENVIRONMENT,
     server: {
       deps: {
         external: [/^(?!.*@oxc-project).*\.m?js$/, /(?<!\.test)\.ts$/],

@@ -7,6 +7,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from '
 import { createRequire, register, SourceMap } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import { isMainThread } from 'node:worker_threads'
+import { WORKER_ENVIRONMENT, WORKER_OPTIONS } from './worker-options.mjs'
 
 const OPTIONS = { target: 'es2023', typescript: { onlyRemoveTypeImports: true } }
 const ROOT = new URL('../../', import.meta.url).href
@@ -19,6 +20,9 @@ const maps = new Map()
 if (isMainThread) {
   if (process.execArgv.includes('--expose-internals')) hookInThisThread()
   else register(import.meta.url)
+  // Processes that tests fork are to run as a user's do.
+  process.execArgv = process.execArgv.filter(option => !WORKER_OPTIONS.includes(option))
+  for (const name of Object.keys(WORKER_ENVIRONMENT)) delete process.env[name]
   // Vitest formats stack traces itself, and has the source maps of the test files only.
   const format = Error.prepareStackTrace
   Error.prepareStackTrace = (error, frames) =>
@@ -32,12 +36,10 @@ function isOurs(url) {
 
 /**
  * Registered hooks run in another thread, and asking it for each import makes loading four times as dear: 1.5 s more for each
- * process. This wraps the methods of Node's own loader instead. vitest.config.ts allows it on Node 20, which changes no more.
+ * process. This wraps the methods of Node's own loader instead. worker-options.mjs allows it on Node 20, which changes no more.
  */
 function hookInThisThread() {
   const loader = createRequire(import.meta.url)('internal/modules/esm/loader').getOrInitializeCascadedLoader()
-  // Processes that tests fork are to run as a user's do.
-  process.execArgv = process.execArgv.filter(option => option !== '--expose-internals')
   const nextResolve = loader.resolve.bind(loader)
   const nextLoad = loader.load.bind(loader)
   /** @param {string} name @param {string | undefined} parent @param {object} attributes */

@@ -1,0 +1,17 @@
+// How the workers of vitest are started. This saves processor time, and changes no result.
+
+/** Only for Node 20, which runs most tests and changes no more: any later version may drop one of these options. */
+export const WORKER_OPTIONS = process.versions.node.startsWith('20.')
+  ? [
+      // For native-imports.mjs.
+      '--expose-internals',
+      `--import=${new URL('worker-start.mjs', import.meta.url)}`,
+      // Each new arena brings a full collection nearer. Those would throw away code that the next case runs again.
+      '--no-flush-bytecode',
+      '--min-semi-space-size=16',
+      '--initial-old-space-size=200',
+    ]
+  : []
+
+/** See mallopt(3). Once it has freed an arena, glibc would take the next from its heap, and write zeros over all of it. */
+export const WORKER_ENVIRONMENT = { MALLOC_MMAP_THRESHOLD_: '4000000', MALLOC_TRIM_THRESHOLD_: '8000000' }
