@@ -4,7 +4,6 @@ import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
-import { servicesText } from '../../node/config-services.ts'
 import { ControlClient } from '../../node/control-client.ts'
 import type { NodeStatus } from '../../node/node.ts'
 import { knownNodes, resolveNode } from '../../node/state-dir.ts'
@@ -22,14 +21,14 @@ export const nodeStatus: CommandRun = async invocation => {
   const client = nodeClient(invocation)
   const status = await out.waitFor(`waiting for the node at ${client.path}`, client.status())
   const events = args.flag('events') ? await client.events() : undefined
-  out.report(events === undefined ? status : { ...status, events }, () => {
-    const lines = statusLines(status)
-    for (const { time, level, name, text } of events ?? []) lines.push(`  ${time} ${level} ${name}: ${text}`)
-    return lines.join('\n')
-  })
+  const lines = out.json ? [] : await statusLines(status)
+  for (const { time, level, name, text } of events ?? []) lines.push(`  ${time} ${level} ${name}: ${text}`)
+  out.report(events === undefined ? status : { ...status, events }, lines.join('\n'))
 }
 
-function statusLines(status: NodeStatus): string[] {
+async function statusLines(status: NodeStatus): Promise<string[]> {
+  // The declarations of all services take longer to load than the rest of this command.
+  const { servicesText } = await import('../../node/config-services.ts')
   const { name, version, pid, uptimeSeconds, arena, services, certificateProblem: problem } = status
   // Older nodes do not report `dns`.
   const { dns = { servers: [], search: [] } } = status
