@@ -5,6 +5,7 @@ import { EventLog } from '../node/event-log.ts'
 import type { KeptNode, LifeListener } from '../node/managed/kept-node.ts'
 import { type CloseReport, type CreationListener, Node, type NodeOptions } from '../node/node.ts'
 import { Wires } from '../node/wires.ts'
+import { StartQueue } from './start-queue.ts'
 
 /** Runs a lab's nodes, in real time or in a simulation's virtual time. */
 export interface NodePlace {
@@ -25,6 +26,7 @@ export class ThisProcess implements NodePlace {
   private readonly wires = new Wires({ alwaysUp: true })
   private readonly running = new Map<string, Node>()
   private readonly kept = new Map<string, KeptNode>()
+  private readonly starts = new StartQueue()
   /** The machine of each node, and that of its keeper. */
   private readonly machines = new Map<string, PausableHost[]>()
   /** True if every node that ended freed all its memory. */
@@ -48,6 +50,7 @@ export class ThisProcess implements NodePlace {
     const events = new EventLog()
     const kept = new KeptNode({
       ...{ machine, disk: machine.beginLife().disk, events, config, onLife, directory: '.' },
+      waitToStart: signal => this.starts.wait(signal),
       start: (whole, given) => Node.start(whole, { ...options, ...given }),
       onEnded: (_, { arenaWhole }) => {
         this.isWhole &&= arenaWhole

@@ -91,6 +91,11 @@ export class ControlClient {
     return this.json('GET', '/status')
   }
 
+  /** Much cheaper than the whole status, which has all routes and hosts. */
+  async services(): Promise<NodeStatus['services']> {
+    return (await this.json<NodeStatus>('GET', '/status?only=services')).services
+  }
+
   /**
    * Detects a hung node before a request that may take long, by asking for the status, which a healthy node returns at
    * once.

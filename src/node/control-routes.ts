@@ -4,6 +4,7 @@ import type { Duplex } from 'node:stream'
 import type { GenericSchema } from 'valibot'
 import { StackError } from '../base/errors.ts'
 import { checkNodeConfig } from './config.ts'
+import { withoutSecrets } from './config-services.ts'
 import {
   codeRequest,
   getAuthority,
@@ -68,8 +69,11 @@ export const ROUTES: readonly ControlRoute[] = [
   {
     method: 'GET',
     path: '/status',
-    summary: 'the node, its links and its network',
-    run: ({ node }) => readWhole(node, ['status'], () => node.status()),
+    summary: 'the node, its links and its network; ?only=services',
+    run: ({ node, url }) =>
+      url.searchParams.get('only') === 'services'
+        ? { services: withoutSecrets(node.config.services) }
+        : readWhole(node, ['status'], () => node.status()),
   },
   {
     method: 'GET',

@@ -94,6 +94,7 @@ describe('node/control', () => {
       pid: process.pid,
       services: { echo: { udp: null, tcp: null }, files: null },
     })
+    expect(await client.services()).toEqual(status.services)
     expect(status.links).toEqual([
       { name: 'w0', driver: 'wire', addresses: ['10.0.0.1/24'], modules: [], state: 'up', joined: false },
     ])

@@ -8,7 +8,12 @@ import { HostMachine } from '../machine/host.ts'
 import type { Machine } from '../machine/machine.ts'
 import { anonymousTrust } from '../service/authority/client/client-trust.ts'
 import { authorityUrl, RemoteAuthority } from '../service/authority/client/remote-authority.ts'
-import { type CertificateSource, Renewal, type RenewalFiles } from '../service/authority/client/renewal.ts'
+import {
+  type CertificateSource,
+  type RegisteredChain,
+  Renewal,
+  type RenewalFiles,
+} from '../service/authority/client/renewal.ts'
 import type { AuthorityService } from '../service/authority/service.ts'
 import { hostOfUrl } from '../service/http1/client.ts'
 import type { SocketHost } from '../socket/host.ts'
@@ -23,6 +28,15 @@ import type { NodeConfig } from './config.ts'
 interface RenewingNode extends SocketHost {
   readonly config: NodeConfig
   readonly authority: AuthorityService | null
+}
+
+/** Kept between the lives that a keeper runs in one process: to register costs two TLS connections and a new key. */
+const registrations = new WeakMap<Machine, RegisteredChain & { readonly authority: string }>()
+
+function registrationOf(machine: Machine, authority: string): RegisteredChain {
+  if (registrations.get(machine)?.authority !== authority)
+    registrations.set(machine, { authority, chain: null })
+  return registrations.get(machine)!
 }
 
 /**
@@ -40,6 +54,7 @@ export async function startRenewal(node: RenewingNode, machine: Machine, directo
     credentials,
     source,
     isOnHost ? filesOf(node, credentials, directory) : null,
+    isOnHost && authority === null ? registrationOf(machine, node.config.trust!.authority!) : undefined,
   )
   runtime.ends.add(() => renewal.stop())
   const started = renewal.start()

@@ -157,7 +157,7 @@ const labOf = (node: string): string => node.slice(0, node.indexOf('/') + 1)
 async function byNode(invocation: Invocation, node: string): Promise<Route | null> {
   const { env } = invocation.host
   const socket = resolveNode(node, env)
-  const { centre } = (await new ControlClient(socket, STATUS_MS, env).status()).services
+  const { centre } = await new ControlClient(socket, STATUS_MS, env).services()
   if (!centre) return null
   const known = knownNodes(env)
   const lab = labOf(known.find(name => name.endsWith(node) && resolveNode(name, env) === socket) ?? '')

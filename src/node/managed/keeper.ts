@@ -49,6 +49,11 @@ export interface KeeperPlace {
   readonly config: NodeConfig
   /** Base directory for the paths in that file. */
   readonly directory: string
+  /**
+   * Delays a life while others start in this process. The wait is no part of a trial.
+   * @returns a function to call when the life has started or ended
+   */
+  waitToStart?(signal: AbortSignal): Promise<() => void>
   /** Runs the node from the current image. Resolves when it has ended in order, and rejects if it fails. */
   live(images: DiskImages, control: LifeControl): Promise<void>
 }
@@ -126,10 +131,12 @@ export class Keeper {
       await this.pause()
       return true
     }
+    const letNextStart = this.place.waitToStart && (await this.place.waitToStart(this.signal))
     if (this.signal.aborted) return false
     const hadImage = images.current !== null
     const since = machine.clock.now()
-    const { hasStarted, restartReason, failure } = await this.watch(images)
+    const { hasStarted, restartReason, failure } = await this.watch(images, letNextStart)
+    letNextStart?.()
     if (this.signal.aborted) return false
     if (machine.clock.now() - since >= STEADY_MS * 1_000) this.failures = 0
     // A change that the life has begun must not run beside those of the next one.
@@ -178,7 +185,7 @@ export class Keeper {
     return images
   }
 
-  private async watch(images: DiskImages): Promise<LifeEnd> {
+  private async watch(images: DiskImages, onStarted?: () => void): Promise<LifeEnd> {
     const { catchUpMs, takeBackMs } = this.place.config.centre!
     // The follower goes back by itself after `takeBackMs`. This limit is for an image whose follower does not work.
     const trialMs = catchUpMs + 2 * takeBackMs
@@ -207,6 +214,7 @@ export class Keeper {
       ...{ stop: stop.signal, kill: kill.signal, crashes: this.crashes, onTrial },
       started: () => {
         end.hasStarted = this.hasEverStarted = true
+        onStarted?.()
       },
       restart: reason => {
         if (!stop.signal.aborted) end.restartReason = reason

@@ -34,6 +34,11 @@ export interface RenewalFiles {
   saveRevocations(pem: string): void
 }
 
+/** The chain of the last certificate that the authority is known to have seen. */
+export interface RegisteredChain {
+  chain: string | null
+}
+
 /** Repeats a job on the runtime's timers, and retries it after failures. */
 class RepeatedJob {
   private readonly runtime: Runtime
@@ -86,8 +91,7 @@ export class Renewal {
   private readonly fetching: RepeatedJob
   /** Part of a certificate's life after which it is renewed. It differs from node to node, to spread the load. */
   private readonly share: number
-  /** The last certificate that the authority is known to have seen. */
-  private registered: CertifiedKey | null = null
+  private readonly registered: RegisteredChain
   private parsed: { readonly own: CertifiedKey; readonly holder: KeyHolder } | null = null
   private lastList = ''
 
@@ -96,7 +100,9 @@ export class Renewal {
     credentials: HeldCredentials,
     source: CertificateSource,
     files: RenewalFiles | null,
+    registered: RegisteredChain = { chain: null },
   ) {
+    this.registered = registered
     this.runtime = runtime
     this.credentials = credentials
     this.source = source
@@ -132,8 +138,8 @@ export class Renewal {
       // A clock that is ahead makes every new certificate look due, and must not cause a flood of them.
       return this.msUntilDue(chain) <= 0 ? PAUSE_MS_MAX : RETRY_MS
     }
-    if (this.registered !== own) await this.source.register(holder)
-    this.registered = own
+    if (this.registered.chain !== own.chain) await this.source.register(holder)
+    this.registered.chain = own.chain
     return Math.min(Math.max(0, this.msUntilDue(holder.chain)), PAUSE_MS_MAX)
   }
 
@@ -147,7 +153,8 @@ export class Renewal {
     const { publicKey, untilMs } = trustedPath(holder.chain, this.credentials.rootCertificates)[0]!
     if (!isSamePair(publicKey, holder.key))
       throw new StackError('ERR_PROTOCOL', 'the authority certified another key')
-    this.credentials.own = this.registered = certifiedKeyOf(holder)
+    this.credentials.own = certifiedKeyOf(holder)
+    this.registered.chain = this.credentials.own.chain
     this.runtime.event('info', 'trust.renewed', `certified until ${timeText(untilMs)}`)
     this.save(files => files.saveCertificate(holder.chain))
   }

@@ -1,0 +1,25 @@
+/** Waits until this process has no work left. */
+import { setTimeout as sleep } from 'node:timers/promises'
+
+/** Time in which the event loop must sleep once to count as idle, in ms. */
+const PROBE_MS = 2
+
+/** The time for which this process has computed or slept, in ms. Waiting for a processor does not count. */
+function ownMs(): number {
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1_000 + performance.eventLoopUtilization().idle
+}
+
+/**
+ * Resolves when the event loop has slept since `isReady` became true, or when `signal` aborts.
+ * @param maxMs - longest wait, in the process's own time, so that a loaded machine gets as much work done in it
+ */
+export async function untilIdle(isReady: () => boolean, maxMs: number, signal: AbortSignal): Promise<void> {
+  const end = ownMs() + maxMs
+  while (!signal.aborted && ownMs() < end) {
+    const wasReady = isReady()
+    const { idle } = performance.eventLoopUtilization()
+    await sleep(PROBE_MS)
+    if (wasReady && performance.eventLoopUtilization().idle > idle) return
+  }
+}
