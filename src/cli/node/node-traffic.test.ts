@@ -67,9 +67,10 @@ describe('cli/ping', () => {
 
   it('interrupted, it still tells the statistics', async () => {
     const interrupt = new AbortController()
-    const pinging = run('ping n1 10.0.0.1 -c 1000 -i 10ms', { signal: interrupt.signal })
-    setTimeout(() => interrupt.abort(), 500)
-    const said = await pinging
+    const said = await run('ping n1 10.0.0.1 -c 1000 -i 10ms', {
+      signal: interrupt.signal,
+      onOutput: stdout => void (stdout.includes('bytes from') && interrupt.abort()),
+    })
     expect(said.code).toBe(0)
     expect(said.stdout).toContain('ping statistics')
   })

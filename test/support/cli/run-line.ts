@@ -19,6 +19,8 @@ export interface RunOptions {
   /** Width of the terminal. */
   readonly columns?: number
   readonly signal?: AbortSignal
+  /** Called with all of the standard output so far, whenever it grows. */
+  readonly onOutput?: (stdout: string) => void
 }
 
 /** @param line - the words behind `putnext`, or one text that is cut at spaces */
@@ -31,6 +33,7 @@ export async function runLine(
   stdin.end(options.stdin ?? '')
   const host = { stdin, ...gather(options.tty === true), env: options.env ?? {} }
   Object.assign(host.stdout, { columns: options.columns })
+  host.stdout.on('data', () => options.onOutput?.(host.stdout.text))
   const words = typeof line === 'string' ? line.split(' ').filter(word => word !== '') : line
   const code = await runCli(program, words, host, options.signal ?? new AbortController().signal)
   const { text, chunks } = host.stdout
