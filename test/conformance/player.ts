@@ -61,8 +61,8 @@ export class Player {
     this.flows = [makeFlow('main', origin)]
     this.flow = this.flows[0]!
     this.session = new Session(COMMANDS, line => this.answers.push(JSON.parse(line) as Answer))
-    // Memory for one case, so that a thousand of them take no time to begin.
-    const config = { cmd: 'config', startUs: origin.startUs, arenaBytes: 8 * 1024 * 1024 }
+    // Memory for one case: each 64 MiB of arenas cost a full collection, and there are thousands of runs.
+    const config = { cmd: 'config', startUs: origin.startUs, arenaBytes: 2 * 1024 * 1024 }
     this.session.line(JSON.stringify(config))
     this.answers = []
   }
