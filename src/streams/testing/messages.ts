@@ -35,7 +35,9 @@ export function chainOf(
 export function flat(mp: BorrowedMblk): Uint8Array {
   const bytes = new Uint8Array(messageBytes(mp))
   let at = 0
-  for (let bp: BorrowedMblk | null = mp; bp !== null; bp = bp.cont)
-    for (let i = bp.rptr; i < bp.wptr; i++) bytes[at++] = bp.bytes[i]!
+  for (let bp: BorrowedMblk | null = mp; bp !== null; bp = bp.cont) {
+    bytes.set(bp.bytes.subarray(bp.rptr, bp.wptr), at)
+    at += bp.wptr - bp.rptr
+  }
   return bytes
 }

@@ -185,8 +185,8 @@ export class Pair {
     for (let top = this.heap[0]; top !== undefined && top.atUs <= this.nowUs; top = this.heap[0]) {
       this.pop()
       const { packet, target } = top
-      const gso = packet.gsoSize > 0 ? { gsoSize: packet.gsoSize } : {}
-      target.injectBytes(packet.bytes, { from: packet.from, to: packet.to, ecn: packet.ecn, ...gso }, false)
+      const { from, to, ecn, gsoSize } = packet
+      target.injectBytes(packet.bytes, gsoSize > 0 ? { from, to, ecn, gsoSize } : { from, to, ecn }, false)
     }
   }
 
@@ -302,6 +302,17 @@ export function cut(bytes: Uint8Array, size: number): Uint8Array[] {
 /** Byte `i` of what {@link Sender} writes. */
 export const patternByte = (i: number): number => (Math.imul(i, 0x9e3779b1) >>> 24) ^ (i & 0xff)
 
+function fillWithPattern(bytes: Uint8Array, from: number): void {
+  const { length } = bytes
+  for (let i = 0, at = from | 0; i < length; i++, at = (at + 1) | 0) bytes[i] = patternByte(at)
+}
+
+function comparePattern(bytes: Uint8Array, from: number): void {
+  const { length } = bytes
+  for (let i = 0, at = from | 0; i < length; i++, at = (at + 1) | 0)
+    if (bytes[i] !== patternByte(at)) throw new Error(`byte ${from + i} is wrong`)
+}
+
 /** A program that writes so many bytes of a pattern, as fast as it may. */
 export class Sender {
   readonly test: TcpTest
@@ -320,7 +331,7 @@ export class Sender {
   step(): void {
     while (this.written < this.total && sendRoom(this.test.tcp, this.tcb) > 0) {
       const chunk = new Uint8Array(Math.min(this.chunkBytes, this.total - this.written))
-      for (let i = 0; i < chunk.length; i++) chunk[i] = patternByte(this.written + i)
+      fillWithPattern(chunk, this.written)
       this.test.write(this.tcb, chunk, false)
       this.written += chunk.length
     }
@@ -340,9 +351,7 @@ export class Receiver {
 
   step(): void {
     const bytes = this.test.read(this.tcb)
-    for (let i = 0; i < bytes.length; i++) {
-      if (bytes[i] !== patternByte(this.got + i)) throw new Error(`byte ${this.got + i} is wrong`)
-    }
+    comparePattern(bytes, this.got)
     this.got += bytes.length
   }
 }

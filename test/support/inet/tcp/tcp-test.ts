@@ -44,6 +44,8 @@ export const PEER6 = address('fd00::1')
 export const PORT = 80
 export const PEER_PORT = 40_000
 
+const NOTHING = new Uint8Array(0)
+
 export interface TcpTestOptions {
   readonly settings?: Partial<TcpSettings>
   readonly connection?: Partial<ConnectionSettings>
@@ -246,8 +248,9 @@ export class TcpTest implements TcpHost, Paths {
       parts.push(flat(mp))
       freemsg(mp)
     }
-    if (parts.length > 0) windowOpened(this.tcp, tcb)
-    return Uint8Array.from(Buffer.concat(parts))
+    if (parts.length === 0) return NOTHING
+    windowOpened(this.tcp, tcb)
+    return parts.length === 1 ? parts[0]! : new Uint8Array(Buffer.concat(parts))
   }
 
   readText(tcb: Tcb): string {
