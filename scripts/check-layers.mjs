@@ -203,7 +203,7 @@ function judgePackage(from, specifier) {
  */
 function onlyReExports(source) {
   return codeOnly(source)
-    .split(/;|\n(?=\s*(?:export|import|const|let|var|function|class|type|interface|async|declare)\b)/)
+    .split(/;|\n(?=(?:export|import|const|let|var|function|class|type|interface|async|declare)\b)/)
     .map(statement => statement.trim())
     .every(statement => statement === '' || INDEX_STATEMENT.test(statement))
 }

@@ -166,5 +166,6 @@ if (isMain(import.meta.url)) {
     await run(size)
     getPriority(WRITE_COUNTS)
   }
+  setFlagsFromString('--no-trace-deopt')
   process.exit()
 }

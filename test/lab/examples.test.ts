@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
+import type { StreamView } from '../../src/node/plumbing.ts'
 import { HANG_MS } from '../support/until.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
@@ -117,6 +118,11 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
       return (summary as { received: number }).received
     }
 
+    const impairedLinks = (node: string): string[] =>
+      (result('plumb', `pair/${node}`)['streams'] as StreamView[])
+        .filter(({ instances }) => instances.some(({ label }) => label === 'impair'))
+        .map(({ name }) => name)
+
     it('the nodes reach each other, over two devices and a wire, both families', () => {
       expect(stackPing('pair/n1', '10.77.2.2')).toBe(5)
       expect(stackPing('pair/n2', 'fd77:1::2')).toBe(5)
@@ -136,12 +142,15 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
       expect(result('lab', 'status', 'pair')).toMatchObject({
         labs: [{ links: [{ impair: { delay: '15ms' } }, {}] }],
       })
-      const local = result('ping', 'pair/n2', '10.77.3.2', '-c', '3', '-i', '10ms')
-      expect((local['summary'] as { rtt: { max: number } }).rtt.max).toBeLessThan(29)
+      expect([impairedLinks('n1'), impairedLinks('n2')]).toEqual([['tun0'], ['tun0']])
+      // Load can make any link slow, so loss shows that the other link is spared.
+      expect(putnext('lab', 'fault', 'impair', 'n1--n2', '--loss', '100%')).toMatchObject({ code: 0 })
+      expect(stackPing('pair/n1', '10.77.2.2', '300ms')).toBe(0)
+      expect(stackPing('pair/n2', '10.77.3.2')).toBe(5)
       expect(putnext('lab', 'fault', 'impair', 'n1--n2', '--loss', 'much').code).toBe(78)
       expect(putnext('lab', 'fault', 'clear', 'n1--n2')).toMatchObject({ code: 0 })
-      const after = result('ping', 'pair/n1', '10.77.2.2', '-c', '3', '-i', '10ms')
-      expect((after['summary'] as { rtt: { min: number } }).rtt.min).toBeLessThan(15)
+      expect([impairedLinks('n1'), impairedLinks('n2')]).toEqual([[], []])
+      expect(stackPing('pair/n1', '10.77.2.2')).toBe(5)
     })
 
     it("what a kernel host sends over a bad link is spoilt as it arrives at a stack, its own stack's neighbours not", () => {

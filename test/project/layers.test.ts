@@ -124,7 +124,7 @@ describe('scripts/check-layers', () => {
     [
       'an index that re-exports',
       'src/base/index.ts',
-      `// All of it.\nexport * from './a.ts'\nexport type {\n  B,\n} from './b.ts'\n`,
+      `// All of it.\nexport * from './a.ts'\nexport type {\n  B,\n} from './b.ts'\nexport {\n  c,\n  type C,\n} from './c.ts'\n`,
     ],
     ['the front door', 'src/index.ts', `export * from './cli/index.ts'\nexport { x } from './base/x.ts'`],
   ])('allows %s', (_, path, source) => {

@@ -193,20 +193,19 @@ describe('nfs-client/files', () => {
   })
 
   it('what a client began while the server went away is removed when that is back', async () => {
-    const hasty = await served.connect({ patienceMs: 300 })
     async function* cutOff(): AsyncGenerator<Uint8Array> {
       yield Buffer.alloc(MIB)
       await served.stop()
       yield Buffer.alloc(MIB)
     }
-    await expect(hasty.write('a', cutOff())).rejects.toMatchObject({ code: 'ERR_TIMED_OUT' })
+    await expect(served.hurry(files.write('a', cutOff()))).rejects.toMatchObject({ code: 'ERR_TIMED_OUT' })
     const drafts = (): string[] =>
       readdirSync(served.directory).filter(name => /^\.putnext-[0-9a-f]{16}$/.test(name))
     expect(drafts().length).toBe(1)
     await served.serve()
     await vi.waitUntil(
       () =>
-        hasty.write('b', 'x').then(
+        files.write('b', 'x').then(
           () => true,
           () => false,
         ),
@@ -229,13 +228,16 @@ describe('nfs-client/files', () => {
   })
 
   it('nobody is waited for longer than the patience, or after the caller has enough', async () => {
-    const hasty = await served.connect({ patienceMs: 300 })
+    const hasty = await served.connect({ patienceMs: 20_000 })
     const ended = new AbortController()
     const patient = await served.connect({ signal: ended.signal })
     await hasty.stat('')
     await patient.stat('')
     await served.stop()
-    await expect(hasty.stat('')).rejects.toMatchObject({ code: 'ERR_TIMED_OUT' })
+    await expect(served.hurry(hasty.stat(''))).rejects.toMatchObject({
+      code: 'ERR_TIMED_OUT',
+      message: expect.stringContaining('did not answer for 20 s'),
+    })
     const waiting = patient.stat('')
     ended.abort()
     await expect(waiting).rejects.toMatchObject({ code: 'ERR_CONN_ABORTED' })

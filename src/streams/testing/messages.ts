@@ -36,7 +36,7 @@ export function flat(mp: BorrowedMblk): Uint8Array {
   const bytes = new Uint8Array(messageBytes(mp))
   let at = 0
   for (let bp: BorrowedMblk | null = mp; bp !== null; bp = bp.cont) {
-    bytes.set(bp.bytes.subarray(bp.rptr, bp.wptr), at)
+    bytes.set(bp.dblk.bytes.subarray(bp.rptr, bp.wptr), at)
     at += bp.wptr - bp.rptr
   }
   return bytes

@@ -3,6 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'vitest'
+import { instant } from '../../../src/base/time.ts'
+import { HostMachine } from '../../../src/machine/host.ts'
 import { checkNodeConfig } from '../../../src/node/config.ts'
 import { Node } from '../../../src/node/node.ts'
 import { NfsFailure } from '../../../src/service/nfs/failure.ts'
@@ -19,18 +21,19 @@ export class Served {
   isLocked = false
   private readonly clients: Files[] = []
   private readonly leaseMs: number
+  private readonly machine: HostMachine
 
-  private constructor(leaseMs: number, node: Node) {
+  private constructor(leaseMs: number, node: Node, machine: HostMachine) {
+    this.machine = machine
     this.leaseMs = leaseMs
     this.node = node
   }
 
   static async start(leaseMs = 900): Promise<Served> {
     const arena = new Arena({ sizeBytes: 64 * 1024 * 1024, poison: true })
-    const served = new Served(
-      leaseMs,
-      await Node.start(checkNodeConfig({ version: 1, name: 'files' }), { arena, shim: null }),
-    )
+    const machine = new HostMachine(null)
+    const node = await Node.start(checkNodeConfig({ version: 1, name: 'files' }), { arena, machine })
+    const served = new Served(leaseMs, node, machine)
     await served.serve()
     return served
   }
@@ -61,6 +64,16 @@ export class Served {
 
   path(name: string): string {
     return join(this.directory, name)
+  }
+
+  /** Until `waiting` ends, minutes pass at once while the server is away: a short patience would not bear load. */
+  async hurry<T>(waiting: Promise<T>): Promise<T> {
+    const { clock } = this.machine
+    const now = clock.now.bind(clock)
+    let skippedUs = 0
+    clock.now = () => instant(now() + skippedUs)
+    const skipping = setInterval(() => (skippedUs += this.server === null ? 60_000_000 : 0), 10)
+    return waiting.finally(() => clearInterval(skipping))
   }
 
   /** Ends all of it; no memory is left. */
