@@ -20,7 +20,7 @@ describe.skipIf(reason !== '')(titled('host/pipes', reason), () => {
     const open = (): number => readdirSync('/proc/self/fd').length
     const before = open()
     for (let round = 0; round < 5; round++) {
-      const program = spawnPiped('no-such-program', [], { hasInput: true })
+      const program = spawnPiped('/no/such/program', [], { hasInput: true })
       await expect(whenClosed(program)).rejects.toMatchObject({ code: 'ENOENT' })
     }
     await until(() => open() <= before)

@@ -378,7 +378,8 @@ const scenarios: Scenarios = {
     server.close()
     await turn(10)
     log.add('server', server.listening)
-    server.listen(0, 'no-such-name.invalid')
+    // No resolver asks a server for a name with an empty label.
+    server.listen(0, 'no-such..name')
     const [error] = await once(server, 'error').catch(reason => [reason])
     log.add('server', (error as NodeJS.ErrnoException).syscall)
   },
