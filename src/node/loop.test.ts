@@ -26,7 +26,8 @@ function counting(seen: { count: number }): DriverInfo<object> {
   }
 }
 
-const soon = (ms = 0) => new Promise(resolve => setTimeout(resolve, ms))
+/** A timer can come before an immediate that was set earlier, so an immediate follows it. */
+const soon = (ms = 0) => new Promise(resolve => setTimeout(() => setImmediate(resolve), ms))
 
 describe('node/loop without a device', () => {
   let loop: NodeLoop
@@ -56,7 +57,7 @@ describe('node/loop without a device', () => {
     const stream = Stream.open(loop.runtime, counting(seen))
     for (let i = 0; i < 10; i++) stream.putmsg(allocb(loop.runtime.arena, 64)!)
     expect(seen.count).toBe(0)
-    await soon()
+    await new Promise(resolve => setImmediate(resolve))
     expect(seen.count).toBe(10)
     stream.close()
   })
