@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import type { DiskLock } from '../../machine/disk.ts'
+import type { Disk, DiskLock } from '../../machine/disk.ts'
 import { HostDisk } from '../../machine/host-disk.ts'
 import { makeOwnFolder } from './start.ts'
 
@@ -25,4 +25,14 @@ it('a node removes the folders of dead nodes, and never that of one that is abou
   await lock!.release()
   await startAndEndAnother()
   expect(existsSync(own)).toBe(false)
+})
+
+it('a node with a simulated disk starts, and leaves the folder of a real one alone', async () => {
+  const parent = mkdtempSync(join(tmpdir(), 'putnext-folders-'))
+  onTestFinished(() => rmSync(parent, { recursive: true }))
+  const real = await makeOwnFolder(new HostDisk(null), parent)
+  onTestFinished(() => real.lock!.release())
+  const locksAnything = { lock: async () => ({ release: async () => {} }) } as unknown as Disk
+  const { own } = await makeOwnFolder(locksAnything, parent)
+  expect([existsSync(real.own), existsSync(own)]).toEqual([true, true])
 })

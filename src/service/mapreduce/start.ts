@@ -5,6 +5,7 @@ import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Disk, DiskLock } from '../../machine/disk.ts'
+import { HostDisk } from '../../machine/host-disk.ts'
 import type { RunningService, ServiceContext } from '../declaration.ts'
 import { member as membership } from '../member/declaration.ts'
 import { HostPlace } from './host-place.ts'
@@ -65,6 +66,8 @@ export async function makeOwnFolder(
   parent: string,
 ): Promise<{ own: string; lock: DiskLock | null }> {
   mkdirSync(parent, { recursive: true })
+  // The folders are the host's. To a simulated disk, those of all real nodes would seem unlocked.
+  if (!(disk instanceof HostDisk)) return { own: mkdtempSync(join(parent, PREFIX)), lock: null }
   await removeDead(disk, parent)
   const own = mkdtempSync(join(parent, PREFIX))
   // The file gets its name once it is held. Another node would take it for that of a dead one before.
