@@ -12,6 +12,20 @@ interface TimeSource {
 export const delay = ({ clock, timers }: TimeSource, ms: number): Promise<void> =>
   new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(ms))))
 
+/** Resolves after `ms`, or when the signal aborts. */
+export const pause = ({ clock, timers }: TimeSource, ms: number, signal: AbortSignal): Promise<void> =>
+  new Promise(resolve => {
+    if (signal.aborted) return resolve()
+    const done = (): void => {
+      timers.cancel(timer)
+      signal.removeEventListener('abort', done)
+      resolve()
+    }
+    const timer = new Timer(done)
+    signal.addEventListener('abort', done)
+    timers.arm(timer, after(clock.now(), milliseconds(ms)))
+  })
+
 /**
  * Repeats a call until it succeeds, with a pause after each failure.
  * @param act - must be safe to run twice

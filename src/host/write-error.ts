@@ -12,6 +12,8 @@ export function writeError(path: string, error: unknown): StackError {
     })
   if (code === 'EISDIR')
     return new StackError('ERR_ALREADY', `cannot write ${path}: it is a folder`, { cause })
+  if (code === 'ENOSPC' || code === 'EDQUOT')
+    return new StackError('ERR_DISK_FULL', `cannot write ${path}: the disk is full (${code})`, { cause })
   const kind = code === 'EACCES' || code === 'EPERM' || code === 'EROFS' ? 'ERR_ACCESS' : 'ERR_HOST'
   return new StackError(kind, `cannot write ${path} (${code})`, { cause })
 }

@@ -1,7 +1,9 @@
 /** The status of a node: what `GET /status` answers. */
+import { SERVICES } from '../service/services.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { NodeConfig } from './config.ts'
 import { withoutSecrets } from './config-services.ts'
+import { fullDisks, type NodeWithDisks } from './full-disks.ts'
 import { linkStatus } from './link-status.ts'
 import type { NodeLink } from './links.ts'
 import type { InterfacesView } from './live-addresses.ts'
@@ -17,7 +19,7 @@ interface DescribedStack {
   readonly network: Network
 }
 
-interface DescribedNode extends DescribedStack {
+interface DescribedNode extends DescribedStack, NodeWithDisks {
   readonly config: NodeConfig
   readonly uptimeSeconds: number
   readonly links: ReadonlyMap<string, NodeLink>
@@ -36,6 +38,8 @@ export function nodeStatus(node: DescribedNode, version: string): NodeStatus {
   const { config, links, follower } = node
   const stacks = node.whole?.status() ?? stackStatus(node)
   const certificateProblem = node.certificateProblem()
+  const full = fullDisks(node)
+  const store = node.services.find(SERVICES.store)?.running.server
   return {
     name: config.name,
     version,
@@ -47,6 +51,8 @@ export function nodeStatus(node: DescribedNode, version: string): NodeStatus {
     services: withoutSecrets(config.services),
     ...stacks,
     ...(certificateProblem === null ? {} : { certificateProblem }),
+    ...(full.length === 0 ? {} : { fullDisks: full }),
+    ...(store !== undefined && 'hasNoLeader' in store && store.hasNoLeader ? { storeHasNoLeader: true } : {}),
     ...(follower === null ? {} : { centre: follower.status() }),
   }
 }

@@ -67,6 +67,8 @@ export interface ProcessorStatus {
   readonly answers: boolean
 }
 
+export type DiskUser = 'store' | 'audit'
+
 export interface NodeStatus {
   readonly name: string
   readonly version: string
@@ -83,6 +85,10 @@ export interface NodeStatus {
   /** Only a node with several processors has it. */
   readonly processors?: readonly ProcessorStatus[]
   readonly certificateProblem?: CertificateProblem
+  /** The parts whose last write found its disk full; left out if there are none. */
+  readonly fullDisks?: readonly DiskUser[]
+  /** Only a member of a replicated store that knows no leader has it. */
+  readonly storeHasNoLeader?: true
   /** Only a managed node has it. */
   readonly centre?: FollowerStatus
 }

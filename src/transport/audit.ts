@@ -39,6 +39,8 @@ export interface AuditAsker {
 }
 
 export interface Audit {
+  /** Whether the last write failed because the disk is full. */
+  readonly isDiskFull?: boolean
   /**
    * Writes an entry durably. Call it before the action, and refuse the action if it throws.
    * @param asker - the node itself by default

@@ -35,6 +35,7 @@ async function statusLines(status: NodeStatus): Promise<string[]> {
   return [
     `${name}: putnext ${version}, process ${pid}, up ${uptimeSeconds.toFixed(1)} s`,
     ...(problem === undefined ? [] : [`  warning: ${problem.message}`, `  hint: ${problem.hint}`]),
+    ...storageWarnings(status).map(text => `  warning: ${text}`),
     ...status.links.map(
       ({ name: link, driver, addresses, modules, state }) =>
         `  link ${link} (${driver}): ${state}; ${addresses.join(', ') || 'no address'}${modules.length === 0 ? '' : `; modules ${modules.join(', ')}`}`,
@@ -46,6 +47,13 @@ async function statusLines(status: NodeStatus): Promise<string[]> {
     ...(status.processors ?? []).map(processorLine),
   ]
 }
+
+const storageWarnings = ({ fullDisks = [], storeHasNoLeader }: NodeStatus): string[] => [
+  ...fullDisks.map(part => `the ${part} disk is full: its last write failed`),
+  ...(storeHasNoLeader
+    ? ['the store has no leader: "putnext cluster members" shows which members answer']
+    : []),
+]
 
 function processorLine(processor: NonNullable<NodeStatus['processors']>[number]): string {
   const { index, packetsIn, packetsOut, connections, busySeconds, answers } = processor
@@ -97,7 +105,7 @@ async function allNodes({ out, host }: Invocation): Promise<void> {
       .map(({ name, alive, status, trouble }) =>
         status === null
           ? `${name}: ${alive ? trouble : 'dead'}`
-          : `${name}: process ${status.pid}, up ${status.uptimeSeconds.toFixed(1)} s${status.certificateProblem === undefined ? '' : `; ${status.certificateProblem.message}`}`,
+          : `${name}: process ${status.pid}, up ${status.uptimeSeconds.toFixed(1)} s${status.certificateProblem === undefined ? '' : `; ${status.certificateProblem.message}`}${['', ...storageWarnings(status)].join('; ')}`,
       )
       .join('\n')
   })

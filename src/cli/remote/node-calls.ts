@@ -72,5 +72,9 @@ function refused(
     const reason = line.message.replace(/^procedure [^:]*: (?:the server denied the call: )?/, '')
     return new StackError('ERR_ACCESS', reason, line.hint === undefined ? {} : { hint: line.hint })
   }
-  return new UnansweredCall('ERR_HOST', `the ${name} did not answer: ${line.message}`, { hint })
+  return new UnansweredCall('ERR_HOST', `the ${name} did not answer: ${line.message}`, {
+    hint: line.message.includes('SYSTEM_ERR')
+      ? '"putnext node status NODE --events" shows its failure'
+      : hint,
+  })
 }

@@ -2,7 +2,9 @@
  * The follower of a managed node. It holds one long poll at the centre, and applies each assignment: live where it can,
  * and through the keeper where it must restart. An assignment is on trial until the node has reached the centre with it.
  */
+
 import { isIP } from 'node:net'
+import { pause } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -64,6 +66,8 @@ export class CentreFollower implements NodeFollower {
   private undo: { readonly to: Applied; readonly keys: readonly string[] } | null = null
   private seen: string | null
   private refused: string | null
+  /** The refused assignment, if a full disk was the reason. It is tried again after each poll that brings no other. */
+  private postponed: Assignment | null = null
   private unreachable: string | null = 'it has not answered yet'
   private failures = 0
   /** Time at which a change was taken back for cutting the node off, until the centre has answered. */
@@ -204,14 +208,14 @@ export class CentreFollower implements NodeFollower {
         if (signal.aborted) continue
         this.noteFailure(error)
         const ms = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** this.failures++)
-        await this.pause(ms / 2 + this.node.runtime.identity.below(ms / 2), signal)
+        await pause(this.node.runtime, ms / 2 + this.node.runtime.identity.below(ms / 2), signal)
       }
     }
   }
 
   private async follow(signal: AbortSignal): Promise<void> {
     // Most services start at once, which aborts this pause and saves a report.
-    if (this.phase === 'starting') await this.pause(PAUSE_MS_MIN, signal)
+    if (this.phase === 'starting') await pause(this.node.runtime, PAUSE_MS_MIN, signal)
     signal.throwIfAborted()
     const isProof = this.keeper.images.isOnTrial && this.phase === 'serving'
     const isUrgent = isProof || this.unreachable !== null || this.phase === 'catching-up'
@@ -223,7 +227,8 @@ export class CentreFollower implements NodeFollower {
     this.node.runtime.timers.cancel(this.catchUp)
     try {
       if (isProof) await this.confirm()
-      if (next !== null) await this.take(next)
+      const wanted = next ?? this.postponed
+      if (wanted !== null) await this.take(wanted)
     } finally {
       void this.serve()
     }
@@ -274,7 +279,7 @@ export class CentreFollower implements NodeFollower {
         text: `gets the assignment ${next.id.slice(0, 6)} from its centre`,
         because: [`assignment ${this.node.name} ${next.id}`],
       })
-      if (this.phase === 'starting') await this.pause(STARTING_MS, this.waiting.signal)
+      if (this.phase === 'starting') await pause(this.node.runtime, STARTING_MS, this.waiting.signal)
       for (const release of next.packages) {
         if (this.isEnded || this.keeper.images.has(release)) continue
         const archive = await this.download(next, release)
@@ -284,7 +289,7 @@ export class CentreFollower implements NodeFollower {
       if (!(await this.attempt(next, () => this.change(next)))) return
     }
     this.seen = next.id
-    this.refused = null
+    this.refused = this.postponed = null
   }
 
   /** @returns false if the node has refused the assignment, or has ended */
@@ -294,16 +299,19 @@ export class CentreFollower implements NodeFollower {
     } catch (error) {
       // A bad value or a full disk must not keep the node in an upgrade that is being taken back.
       if (this.keeper.images.takesBack(next)) await this.restartBack(reasonOf(error))
+      else if (error instanceof StackError && error.code === 'ERR_DISK_FULL')
+        this.refuse(next.id, shortened(`${error.message}; the node tries again by itself`), next)
       else this.refuse(next.id, reasonOf(error))
       return false
     }
     return !this.isEnded
   }
 
-  private refuse(id: string, reason: string): void {
+  private refuse(id: string, reason: string, postponed: Assignment | null = null): void {
+    if (postponed === null || postponed !== this.postponed) this.log('warn', 'centre.refused', reason)
     this.seen = id
     this.refused = reason
-    this.log('warn', 'centre.refused', reason)
+    this.postponed = postponed
   }
 
   /** Goes on reporting meanwhile. @returns null if the centre's copy is damaged, or it has another assignment by then */
@@ -317,7 +325,7 @@ export class CentreFollower implements NodeFollower {
     const beside = openCentreLink(this.host, this.settings.address)
     const report = async (): Promise<null> => {
       for (;;) {
-        await this.pause(DOWNLOAD_REPORT_MS, signal)
+        await pause(this.node.runtime, DOWNLOAD_REPORT_MS, signal)
         if (signal.aborted) return null
         const current = await beside.follow({ ...this.report(), isUrgent: true }, signal).catch(() => next)
         if (current?.id !== next.id) return null
@@ -473,20 +481,5 @@ export class CentreFollower implements NodeFollower {
   private arm(timer: Timer, ms: number): void {
     const { runtime } = this.node
     runtime.timers.arm(timer, after(runtime.clock.now(), milliseconds(ms)))
-  }
-
-  /** Resolves after `ms`, or when the signal aborts. */
-  private pause(ms: number, signal: AbortSignal): Promise<void> {
-    return new Promise(resolve => {
-      if (signal.aborted) return resolve()
-      const done = (): void => {
-        this.node.runtime.timers.cancel(timer)
-        signal.removeEventListener('abort', done)
-        resolve()
-      }
-      const timer = new Timer(done)
-      signal.addEventListener('abort', done)
-      this.arm(timer, ms)
-    })
   }
 }

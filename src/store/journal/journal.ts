@@ -287,7 +287,7 @@ export class Journal {
       },
       (cause: Error) => {
         this.failure = new StackError(
-          'ERR_HOST',
+          cause instanceof StackError && cause.code === 'ERR_DISK_FULL' ? cause.code : 'ERR_HOST',
           `the journal in ${this.options.folder} ended: ${cause.message}`,
           {
             cause,

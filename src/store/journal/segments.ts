@@ -1,4 +1,5 @@
 /** The segment files of a log. Each is preallocated to its full size, which makes syncs cheaper. */
+import { StackError } from '../../base/errors.ts'
 import type { Disk, DiskFile } from '../../machine/disk.ts'
 import { fileName, removeRest, temporaryName } from './files.ts'
 
@@ -81,7 +82,12 @@ export class Segments {
     } catch (error) {
       await file.close()
       await removeRest(this.disk, temporary)
-      throw error
+      if (!(error instanceof StackError) || error.code !== 'ERR_DISK_FULL') throw error
+      const need = `each file of the log needs ${Math.ceil(this.segmentBytes / 2 ** 20)} MiB at once`
+      throw new StackError(error.code, `${error.message}: ${need}`, {
+        cause: error,
+        hint: 'make room there; for the store of a node, services.store.segmentBytes sets this size',
+      })
     }
   }
 

@@ -76,6 +76,8 @@ export class StoreServer {
   private isClosed = false
   /** Whether the last disk error was a full disk. */
   private isFull = false
+  /** Index of the last durable entry when the store was opened. */
+  private openedAt = 0
 
   private constructor(host: SocketHost, given: StoreServerOptions) {
     const {
@@ -106,6 +108,7 @@ export class StoreServer {
       timers,
       marks: host.runtime,
       onEnded: error => this.ended(error),
+      refusalFor: error => diskRefusal(isDiskFull(error)),
       onLeaseEnded: lease => this.quotas.ended(lease),
     }
     this.quotas = new ClientQuotas({ ...CLIENT_LIMITS, ...limits })
@@ -194,6 +197,7 @@ export class StoreServer {
     // The node stopped meanwhile.
     if (this.isClosed) return store.close()
     this.store = store
+    this.openedAt = this.written
     if (found) this.host.runtime.event('info', 'store.new', `J1: a new store begins in ${folder}`)
     for (const { id, text } of store.findings)
       if (id !== 'J2' && id !== 'J3') this.host.runtime.event('info', 'store.found', `${id}: ${text}`)
@@ -220,7 +224,22 @@ export class StoreServer {
 
   /** The refusal for requests that arrive before the store is open again. */
   private refusal(): StoreRefusal {
-    return new StoreRefusal(this.isFull ? 'disk-full' : 'reopening')
+    return diskRefusal(this.isFull)
+  }
+
+  /** Index of the last durable entry; 0 while the store is closed. */
+  private get written(): number {
+    return this.replica?.log.journal.durableIndex ?? this.store?.applied.index ?? 0
+  }
+
+  /** Whether the last write failed for lack of room. Reopening needs no room, so it proves nothing. */
+  get isDiskFull(): boolean {
+    return this.isFull && this.written <= this.openedAt
+  }
+
+  /** Whether this node is a member of a replicated store, and knows no leader. */
+  get hasNoLeader(): boolean {
+    return this.replica?.isWaiting === false && this.replica.log.core.leader === null
   }
 
   /** Periodically asks about undecided transactions, and announces decided ones. */
@@ -282,6 +301,7 @@ export class StoreServer {
 
   /** Reopens the store, because its directory now holds another log. */
   private anew(): void {
+    this.isFull = false
     this.shut()
     this.inTurn(() => this.reopen())
   }
@@ -336,6 +356,8 @@ export class StoreServer {
     this.host.runtime.timers.cancel(this.asking)
   }
 }
+
+const diskRefusal = (isFull: boolean): StoreRefusal => new StoreRefusal(isFull ? 'disk-full' : 'reopening')
 
 const isDiskFull = (error: unknown): boolean =>
   error instanceof StackError && (error.code === 'ERR_DISK_FULL' || isDiskFull(error.cause))

@@ -84,6 +84,8 @@ export interface StoreOptions extends UpkeepOptions {
   readonly timers: Timers
   /** Called once if the journal fails. Reopening the store shows what is durable. */
   readonly onEnded?: (error: StackError) => void
+  /** Gives the error for the commands that were pending then. Default: the journal's own. */
+  readonly refusalFor?: (error: StackError) => StackError
   readonly onLeaseEnded?: (lease: bigint) => void
   readonly marks?: MarkTarget
   /** As in `JournalOptions`. */
@@ -273,7 +275,7 @@ export class Store {
    * Runs a transaction. Its changes are durable when it resolves.
    * @param holder - lease on which it is conditional: it is refused if the lease has ended
    * @throws StoreRefusal if nothing was changed
-   * @throws StackError `ERR_HOST` if the journal failed; the transaction may have taken effect
+   * @throws StackError `ERR_DISK_FULL` or `ERR_HOST` if the journal failed; the transaction may have taken effect
    */
   txn(txn: Txn, holder: Holder | null = null, request: Request | null = null): Promise<TxnDone> {
     return this.change({ txn, holder, request })
@@ -444,7 +446,7 @@ export class Store {
 
   /** Handles the failure of the log. */
   private lost(error: StackError): void {
-    this.commands.fail(error)
+    this.commands.fail(this.options.refusalFor?.(error) ?? error)
     if (this.isEnded) return
     this.stop()
     this.options.onEnded?.(error)

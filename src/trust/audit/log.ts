@@ -64,6 +64,7 @@ interface Batch {
 export class AuditLog implements Audit {
   /** The last durable entry. */
   head: AuditHead = { number: 0, hash: '', line: '' }
+  isDiskFull = false
   private readonly options: AuditLogOptions
   private readonly files: AuditFiles
   private readonly itself: AuditAsker
@@ -153,7 +154,7 @@ export class AuditLog implements Audit {
     this.chains = batch.chains
     this.unwritten -= unwritten
     if (this.isFailing) this.options.onEvent('info', 'audit.resumed', 'the audit log is written again')
-    this.isFailing = false
+    this.isFailing = this.isDiskFull = false
     for (const [at, { resolve }] of taken.entries()) resolve(firstTaken + at)
     if (isNewFile)
       await files
@@ -207,6 +208,7 @@ export class AuditLog implements Audit {
         `${text}; changes are ${whenFull === 'refuse' ? 'refused' : 'not recorded'}`,
       )
     this.isFailing = true
+    this.isDiskFull = code === 'ERR_DISK_FULL'
     this.unwritten += entries.length
     const hint = `make room for ${directory}, or set audit.whenFull to continue`
     for (const { resolve, reject } of entries)

@@ -1,0 +1,20 @@
+/** The disks of a node that are full, for its status and its metrics. */
+import { SERVICES } from '../service/services.ts'
+import type { Runtime } from '../streams/runtime.ts'
+import { auditOf } from '../transport/audit.ts'
+import type { DiskUser } from './node-types.ts'
+import type { RunningServices } from './running-services.ts'
+
+export interface NodeWithDisks {
+  readonly runtime: Runtime
+  readonly services: Pick<RunningServices, 'find'>
+}
+
+/** The parts whose last write failed for lack of room. A part leaves the list with its next successful write. */
+export function fullDisks({ runtime, services }: NodeWithDisks): DiskUser[] {
+  const parts: DiskUser[] = []
+  const server = services.find(SERVICES.store)?.running.server
+  if (server !== undefined && 'isDiskFull' in server && server.isDiskFull) parts.push('store')
+  if (auditOf(runtime)?.isDiskFull === true) parts.push('audit')
+  return parts
+}
