@@ -7,6 +7,7 @@ import { identifierOf } from '../../src/service/authority/acme/orders.ts'
 import { AcmeServer } from '../../src/service/authority/acme/server.ts'
 import { Issuer } from '../../src/service/authority/issuer.ts'
 import { AuthorityRecords } from '../../src/service/authority/records.ts'
+import type { KeyHolder } from '../../src/trust/certificates/issue.ts'
 import { newKey } from '../../src/trust/certificates/keys.ts'
 import { makeRequest } from '../../src/trust/certificates/request.ts'
 import { TestAuthority } from './trust.ts'
@@ -26,12 +27,24 @@ export interface AcmeAnswer {
 export class BareAuthority {
   nowMs = Date.UTC(2030, 0, 1)
   readonly ca = new TestAuthority(() => this.nowMs)
-  readonly issuer: Issuer
-  readonly server: AcmeServer
+  issuer!: Issuer
+  server!: AcmeServer
+  private readonly policy: Partial<HostPolicy>
 
   constructor(policy: Partial<HostPolicy> = {}) {
+    this.policy = policy
+    this.start(new AuthorityRecords(), this.ca.authority)
+  }
+
+  /** Starts again from the tables as they are saved. @param tables - replaces some of them */
+  restart(tables: object = {}, signer = this.ca.authority): void {
+    const saved = JSON.stringify({ ...this.issuer.setup.records.toJSON(), ...tables })
+    this.start(new AuthorityRecords(JSON.parse(saved)), signer)
+  }
+
+  private start(records: AuthorityRecords, signer: KeyHolder): void {
     this.issuer = new Issuer({
-      ...{ signer: this.ca.authority, roots: this.ca.root.chain, records: new AuthorityRecords() },
+      ...{ signer, roots: this.ca.root.chain, records },
       ...{ lifetimeMs: 86_400_000, wallMs: () => this.nowMs, random: new HostRandom(), report() {} },
     })
     const standard = {
@@ -39,7 +52,7 @@ export class BareAuthority {
       challenges: ['http-01'] as const,
       validate: async () => null,
     }
-    this.server = new AcmeServer(this.issuer, { ...standard, ...policy })
+    this.server = new AcmeServer(this.issuer, { ...standard, ...this.policy })
   }
 
   send(

@@ -80,7 +80,7 @@ export const caRevoke: CommandRun = async invocation => {
   const isFile =
     holder.includes('/') ||
     (/\.(crt|pem|cer|der)$/.test(holder) && statSync(holder, { throwIfNoEntry: false }))
-  const target = isFile ? certificatesPem(readCertificates(holder).slice(0, 1)) : holder
+  const target = isFile ? certificatesPem(readCertificates(holder)) : holder
   const client = await authorityClient(invocation)
   const result = await client.json<{ revoked: AuthorityListing['certificates']; withinMs: number }>(
     'POST',

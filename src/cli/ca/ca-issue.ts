@@ -62,6 +62,10 @@ export const caIssue: CommandRun = async invocation => {
   const left = [...(request?.dnsNames ?? []), ...(request?.addresses ?? [])].filter(
     one => !names.includes(one),
   )
+  if (taken === files.certificate)
+    out.warn(
+      'copies of the replaced certificate stay valid: to end them, run "ca revoke", and then issue again',
+    )
   if (left.length > 0)
     out.warn(`the request also asks for ${left.join(', ')}: add them with --for, if they are right`)
   if (untilMs + 1_000 < nowMs + lifetimeMs)

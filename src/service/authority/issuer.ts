@@ -3,7 +3,14 @@ import type { KeyObject } from 'node:crypto'
 import { StackError } from '../../base/errors.ts'
 import type { Random } from '../../base/prng.ts'
 import type { AuditAsker } from '../../transport/audit.ts'
-import { type Certificate, holderOf, identityOf, timeText } from '../../trust/certificates/certificate.ts'
+import {
+  type Certificate,
+  certificatesPem,
+  holderOf,
+  identityOf,
+  parseCertificates,
+  timeText,
+} from '../../trust/certificates/certificate.ts'
 import { checkUse, hasIssued, trustedPath } from '../../trust/certificates/chain.ts'
 import {
   BACKDATE_MS,
@@ -11,8 +18,9 @@ import {
   issueCertificate,
   type KeyHolder,
 } from '../../trust/certificates/issue.ts'
-import { makeRevocationList } from '../../trust/certificates/revocation-list.ts'
+import { hasUniqueSerial, makeRevocationList } from '../../trust/certificates/revocation-list.ts'
 import { bindingOfCode, makeCode } from './codes.ts'
+import { isReplaced, recordAsLast } from './last-certificate.ts'
 import { canonicalSubject } from './policy.ts'
 import type { AuthorityRecords, CertificateRecord, NodeGrant } from './records.ts'
 
@@ -63,6 +71,9 @@ export class Issuer {
 
   constructor(setup: IssuerSetup) {
     this.setup = setup
+    const pem = certificatesPem(setup.signer.chain)
+    if (!setup.records.signers.has(pem)) setup.records.changes++
+    setup.records.signers.add(pem)
   }
 
   /** @throws StackError `ERR_ALREADY` if the name or an address belongs to a node */
@@ -94,6 +105,7 @@ export class Issuer {
     const chain = issueCertificate(signer, order.publicKey, order, { nowMs, random, lifetimeMs })
     const record = recordOf(chain[0]!, account)
     records.addCertificate(record, nowMs)
+    if (record.kind === 'node') recordAsLast(records, chain[0]!, nowMs)
     report(
       'issued',
       `${record.serial} to ${record.kind}:${record.name}, until ${timeText(record.untilMs)}`,
@@ -103,7 +115,7 @@ export class Issuer {
   }
 
   /**
-   * Accepts a node's certificate as the proof for its next one, even if it has expired. A certificate that was issued by
+   * Accepts a node's last certificate as the proof for its next one, even if it has expired. One that was issued by
    * hand becomes known in this way. The caller has checked that the node has the key.
    * @throws StackError `ERR_ACCESS`
    */
@@ -131,7 +143,17 @@ export class Issuer {
       throw new StackError('ERR_ACCESS', `the authority of the node ${name} has expired`, {
         hint: `revoke the node, and join again with a new code from "putnext ca code ${name}"`,
       })
+    if (isReplaced(records, certificate, wallMs()))
+      throw new StackError(
+        'ERR_ACCESS',
+        `the node ${name} has a later certificate, with another key, group or name`,
+        {
+          hint: `use that one; or revoke the node, and join again with a new code from "putnext ca code ${name}"`,
+        },
+      )
     if (!records.certificates.has(record.serial)) records.addCertificate(record, wallMs())
+    // The node's accounts would go on ordering the former groups.
+    if (recordAsLast(records, certificate, wallMs())) records.withdraw(name)
     return { name, groups, names }
   }
 
@@ -150,9 +172,18 @@ export class Issuer {
     }
   }
 
-  /** The record of a certificate, which may have been issued by hand. @throws StackError `ERR_NOT_FOUND` */
-  recordFor(certificate: Certificate): CertificateRecord {
-    if (hasIssued(this.setup.signer.chain[0]!, certificate)) return this.findRecord(certificate)
+  /**
+   * The record of a certificate, which may have been issued by hand, or by a former authority.
+   * @param offered - the authorities that came with it
+   * @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS`
+   */
+  recordFor(certificate: Certificate, ...offered: Certificate[]): CertificateRecord {
+    const { signer, records, roots } = this.setup
+    if (hasIssued(signer.chain[0]!, certificate)) return this.findRecord(certificate)
+    const chains = [...[...records.signers].map(pem => parseCertificates(pem)), offered]
+    const former = chains.find(([first]) => first !== undefined && hasIssued(first, certificate))
+    if (former !== undefined && hasUniqueSerial(certificate) && !certificate.isAuthority)
+      return this.findRecord(trustedPath([certificate, ...former], roots)[0]!)
     throw new StackError(
       'ERR_NOT_FOUND',
       `the certificate of ${holderOf(certificate)} is not from this authority`,

@@ -53,10 +53,23 @@ export interface CertificateRecord extends PeerIdentity, NodeGrant {
   revoked: { readonly atMs: number; readonly reason: number } | null
 }
 
+/** The key, groups and names that a node may renew. All its renewals have the same `content`, a hash of them. */
+export interface NodeRecord {
+  readonly name: string
+  readonly content: string
+  /** Time of issue of the first certificate with this content, in ms since 1970. */
+  readonly sinceMs: number
+  /** Earlier contents, the oldest first, each with the time at which it was replaced. */
+  readonly replaced: readonly { readonly content: string; readonly atMs: number }[]
+}
+
 export interface SavedRecords {
   readonly codes: readonly CodeRecord[]
   readonly accounts: readonly AccountRecord[]
   readonly certificates: readonly CertificateRecord[]
+  /** Files of 0.3.0 lack these two. */
+  readonly nodes?: readonly NodeRecord[]
+  readonly signers?: readonly string[]
 }
 
 const full = (message: string, hint: string): StackError => new StackError('ERR_BUSY', message, { hint })
@@ -72,14 +85,24 @@ export class AuthorityRecords {
   readonly codes: Map<string, CodeRecord>
   readonly accounts: Map<string, AccountRecord>
   readonly certificates: Map<string, CertificateRecord>
+  /** By name. */
+  readonly nodes: Map<string, NodeRecord>
+  /** The chain of each authority that has run with these tables, as PEM. */
+  readonly signers: Set<string>
   changes = 0
 
-  constructor(
-    { codes, accounts, certificates }: SavedRecords = { codes: [], accounts: [], certificates: [] },
-  ) {
+  constructor({
+    codes = [],
+    accounts = [],
+    certificates = [],
+    nodes = [],
+    signers,
+  }: Partial<SavedRecords> = {}) {
     this.codes = new Map(codes.map(one => [one.id, one]))
     this.accounts = new Map(accounts.map(one => [one.id, one]))
     this.certificates = new Map(certificates.map(one => [one.serial, one]))
+    this.nodes = new Map(nodes.map(one => [one.name, one]))
+    this.signers = new Set(signers)
   }
 
   toJSON(): SavedRecords {
@@ -87,6 +110,8 @@ export class AuthorityRecords {
       codes: [...this.codes.values()],
       accounts: [...this.accounts.values()],
       certificates: [...this.certificates.values()],
+      nodes: [...this.nodes.values()],
+      signers: [...this.signers],
     }
   }
 

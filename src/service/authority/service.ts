@@ -251,7 +251,10 @@ export class AuthorityService implements CertificateSource {
   }
 
   private recordsOf(target: string): CertificateRecord[] {
-    if (isPem(target)) return [this.issuer.recordFor(parseCertificates(target)[0]!)]
+    if (isPem(target)) {
+      const [certificate, ...above] = parseCertificates(target)
+      return [this.issuer.recordFor(certificate!, ...above)]
+    }
     const serial = target.replaceAll(':', '').toUpperCase()
     const chosen = [...this.file.state.certificates.values()].filter(
       one => one.serial === serial || one.name === target || `${one.kind}:${one.name}` === target,

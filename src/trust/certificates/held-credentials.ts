@@ -6,9 +6,8 @@ import type { CertifiedKey, Credentials } from '../credentials.ts'
 import { type Certificate, certificatesPem, holderOf, identityOf, parseCertificates } from './certificate.ts'
 import { type CertificatePath, CHAIN_LENGTH_MAX, checkUse, trustedPath, validityError } from './chain.ts'
 import { certificateError } from './faults.ts'
-import { BACKDATE_MS } from './issue.ts'
 import { OfferedChains } from './offered-chains.ts'
-import { isListOf, type RevocationList } from './revocation-list.ts'
+import { isListOf, type RevocationList, revocationOfHolder } from './revocation-list.ts'
 
 /** Number of verified chains that are remembered. The least recently used one is forgotten first. */
 export const VERIFIED_CHAINS_MAX = 1_024
@@ -190,17 +189,12 @@ export class HeldCredentials implements Credentials {
         )
     }
     const leaf = path[0]!
-    for (const { holders } of this.lists.values())
-      for (const uri of leaf.uris) {
-        const revocation = holders.get(uri)
-        if (revocation !== undefined && leaf.fromMs + BACKDATE_MS < revocation.atMs)
-          return certificateError(
-            'revoked',
-            holderOf(leaf),
-            { ...revocation, serial: leaf.serial },
-            identityOf(leaf).kind === 'person',
-          )
-      }
+    for (const list of this.lists.values()) {
+      const revocation = revocationOfHolder(list, leaf)
+      if (revocation === undefined) continue
+      const isPerson = identityOf(leaf).kind === 'person'
+      return certificateError('revoked', holderOf(leaf), { ...revocation, serial: leaf.serial }, isPerson)
+    }
     const root = path[path.length - 1]!
     for (const { keyHash } of this.rootCertificates) if (keyHash === root.keyHash) return null
     return certificateError('unknown-root', root)

@@ -143,6 +143,22 @@ export function parseRevocationLists(data: string | Uint8Array, source = 'the te
   )
 }
 
+/** True if a serial number has 64 random bits or so. Some authorities count from 1, so theirs collide. */
+export const hasUniqueSerial = ({ serial }: Certificate): boolean => serial.length >= 16
+
+/**
+ * Finds a holder's certificate in the list of any trusted authority. A Putnext authority also lists the certificates of
+ * the authorities that it replaced, whose keys are gone: an entry stays until its certificate expires (RFC 5280 §3.3).
+ */
+export function revocationOfHolder(list: RevocationList, leaf: Certificate): Revocation | undefined {
+  let first = list.namesNodes && hasUniqueSerial(leaf) ? list.revoked.get(leaf.serial) : undefined
+  for (const uri of leaf.uris) {
+    const named = list.holders.get(uri)
+    if (named !== undefined && leaf.fromMs + BACKDATE_MS < named.atMs) first ??= named
+  }
+  return first
+}
+
 export const isListOf = (list: RevocationList, authority: Certificate): boolean =>
   isSameName(list.issuer, authority.subject) &&
   authority.isAuthority &&

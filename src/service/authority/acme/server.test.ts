@@ -2,8 +2,11 @@ import { createPrivateKey, generateKeyPair } from 'node:crypto'
 import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
 import { ACME_BASE, AcmeTester, BareAuthority } from '../../../../test/support/authority.ts'
-import { identityOf, parseCertificates } from '../../../trust/certificates/certificate.ts'
-import type { KeyHolder } from '../../../trust/certificates/issue.ts'
+import { derOf } from '../../../../test/support/trust.ts'
+import { HostRandom } from '../../../base/host-random.ts'
+import { revokedFromMs } from '../../../trust/audit/revoked.ts'
+import { type Certificate, identityOf, parseCertificates } from '../../../trust/certificates/certificate.ts'
+import { issueCertificate, type KeyHolder, makeAuthority } from '../../../trust/certificates/issue.ts'
 import { keyPem, newKey } from '../../../trust/certificates/keys.ts'
 import { parseRevocationList } from '../../../trust/certificates/revocation-list.ts'
 import type { JoinCode } from '../issuer.ts'
@@ -325,6 +328,70 @@ describe('nodes', () => {
     )
     expect(attempt(new BareAuthority().ca.holder('n1'))).toMatch('403 unauthorized')
     expect(attempt(authority.ca.holder('person:alice'))).toMatch("is a person's, not a node's")
+  })
+
+  it.each([
+    ['another key', (_: KeyHolder) => newKey(), ['root']],
+    ['fewer groups', (old: KeyHolder) => old.key, []],
+  ])('a certificate no longer renews once one with %s is known', async (_, keyOf, groups) => {
+    const authority = new BareAuthority()
+    const { ca } = authority
+    const attempt = (holder: KeyHolder): string => show(new AcmeTester(authority), holder).problem
+    const unseen = ca.holder('n1')
+    authority.nowMs += HOUR_MS
+    const old = ca.holder('n1', { groups: ['root'] })
+    authority.nowMs += HOUR_MS
+    const [key, subject] = [keyOf(old), { kind: 'node', name: 'n1', names: ['n1'], groups } as const]
+    const options = { nowMs: authority.nowMs, random: new HostRandom() }
+    const last = { key, chain: issueCertificate(ca.authority, key, subject, options) }
+    // The node renews once more before it gets its new files.
+    authority.nowMs += HOUR_MS
+    const client = new AcmeTester(authority)
+    show(client, old)
+    const renewed = { key: old.key, chain: parseCertificates(await client.obtain(['n1'], old.key)) }
+    expect(attempt(last)).toMatch(/^201/)
+    expect(client.order('n1').status).toBe(400)
+    authority.nowMs += 72 * HOUR_MS
+    authority.restart()
+    for (const holder of [unseen, old, renewed]) expect(attempt(holder)).toMatch('has a later certificate')
+    expect(attempt(last)).toMatch(/^201/)
+  })
+
+  it('tables of 0.3.0, which have no keys, give an expired certificate none of its lost groups', () => {
+    const authority = new BareAuthority()
+    const old = authority.ca.holder('n1', { groups: ['root'] })
+    authority.nowMs += 48 * HOUR_MS
+    const last = authority.ca.holder('n1')
+    authority.issuer.admit(last.chain)
+    authority.nowMs += 48 * HOUR_MS
+    authority.restart({ nodes: undefined, signers: undefined })
+    expect(() => authority.issuer.admit(old.chain)).toThrow('has a later certificate')
+    expect(authority.issuer.admit(last.chain).groups).toEqual([])
+  })
+
+  it('RFC 5280 §3.3: a new authority keeps the revocations of the former, and adds to them', async () => {
+    const authority = new BareAuthority()
+    const { ca } = authority
+    const [erin, bob, carol] = ['erin', 'bob', 'carol'].map(name => ca.holder(`person:${name}`).chain)
+    const key = newKey()
+    const host = await registered(authority).obtain(['a.lab.test'], key)
+    const revoke = (chain: readonly Certificate[]) =>
+      authority.issuer.revoke([authority.issuer.recordFor(chain[0]!, ...chain.slice(1))], 1, 'test')
+    revoke(erin!)
+    const signer = makeAuthority(ca.root, 'next', { nowMs: authority.nowMs, random: new HostRandom() })
+    authority.restart({}, signer)
+    expect(new AcmeTester(authority, key).post('revoke', revocationOf(host)).status).toBe(200)
+    authority.restart({ signers: undefined }, signer)
+    revoke(bob!)
+    expect(() => revoke(new BareAuthority().ca.holder('person:carol').chain)).toThrow('another "test root"')
+    const list = parseRevocationList(authority.issuer.revocationList())
+    const later = ca.credentials('n9')
+    later.replaceRevocations(list, signer.chain)
+    for (const chain of [erin!, bob!, parseCertificates(host)]) {
+      expect(() => later.verify(derOf(chain), 'client')).toThrow('was revoked')
+      expect(revokedFromMs([...chain, ...ca.root.chain], [list])).toBe(authority.nowMs + 1_000)
+    }
+    expect(later.verify(derOf(carol!), 'client').name).toBe('carol')
   })
 
   it('a revocation also covers certificates that the tables have forgotten, but not the node that joins anew', async () => {
