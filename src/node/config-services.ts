@@ -55,15 +55,6 @@ export function inCluster(services: ServicesConfig, cluster: ClusterConfig = NO_
   return { ...services, ...Object.fromEntries(completed) }
 }
 
-/** The options of all services, for others to read. */
-export function withoutSecrets(services: ServicesConfig): ServicesConfig {
-  const shown = configured(services).map(({ name, info, options }) => [
-    name,
-    info.withoutSecrets?.(options) ?? options,
-  ])
-  return { ...services, ...Object.fromEntries(shown) }
-}
-
 /** The ports of a service, on a node with or without `trust`. */
 export const portsOf = (info: ServiceInfo, options: unknown, hasTrust: boolean): readonly ServicePort[] =>
   (hasTrust ? info.underTrust?.ports?.(options) : undefined) ?? info.ports?.(options) ?? []

@@ -3,8 +3,8 @@
 import type { Duplex } from 'node:stream'
 import type { GenericSchema } from 'valibot'
 import { StackError } from '../base/errors.ts'
+import { withoutSecrets } from '../service/option-effects.ts'
 import { checkNodeConfig } from './config.ts'
-import { withoutSecrets } from './config-services.ts'
 import {
   codeRequest,
   getAuthority,
@@ -72,7 +72,7 @@ export const ROUTES: readonly ControlRoute[] = [
     summary: 'the node, its links and its network; ?only=services',
     run: ({ node, url }) =>
       url.searchParams.get('only') === 'services'
-        ? { services: withoutSecrets(node.config.services) }
+        ? { services: withoutSecrets(node.config.services, ['services']) }
         : readWhole(node, ['status'], () => node.status()),
   },
   {

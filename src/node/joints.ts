@@ -1,6 +1,8 @@
 /** Changes and captures at the joints of a node's plumbing, on all its processors. */
+
 import { IMPAIRED_ROLE } from '../base/mark.ts'
 import type { CaptureSink } from '../module/capture/capture-options.ts'
+import { withoutSecrets } from '../service/option-effects.ts'
 import type { Runtime } from '../streams/index.ts'
 import { type CapturePoint, captureAt } from './capture-point.ts'
 import type { CaptureRequest } from './control-requests.ts'
@@ -39,7 +41,7 @@ export async function changeStream(
   const labels = stream.instances.flatMap(({ kind, label }) => (kind === 'module' ? label : []))
   const what =
     change.op === 'configure'
-      ? `${change.module} ${JSON.stringify(change.options)}`
+      ? `${change.module} ${JSON.stringify(withoutSecrets(change.options, ['links', change.stream, 'modules', '0', change.module]))}`
       : labels.join(', ') || 'no module'
   events.add('info', 'plumbing.changed', `${change.op} on ${stream.name}: ${what}`)
   return stream

@@ -1,8 +1,8 @@
 /** The status of a node: what `GET /status` answers. */
+import { withoutSecrets } from '../service/option-effects.ts'
 import { SERVICES } from '../service/services.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { NodeConfig } from './config.ts'
-import { withoutSecrets } from './config-services.ts'
 import { fullDisks, type NodeWithDisks } from './full-disks.ts'
 import { linkStatus } from './link-status.ts'
 import type { NodeLink } from './links.ts'
@@ -48,7 +48,7 @@ export function nodeStatus(node: DescribedNode, version: string): NodeStatus {
     links: [...links.values()].map(link => linkStatus(link, stacks.network as InterfacesView)),
     hosts: config.hosts,
     dns: nameServersOf(config, links.values()),
-    services: withoutSecrets(config.services),
+    services: withoutSecrets(config.services, ['services']),
     ...stacks,
     ...(certificateProblem === null ? {} : { certificateProblem }),
     ...(full.length === 0 ? {} : { fullDisks: full }),

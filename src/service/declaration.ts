@@ -243,8 +243,6 @@ export interface ServiceInfo<
   ports?(options: NoInfer<Options>): readonly ServicePort[]
   /** Details that `putnext node status` shows in addition to its ports. */
   describe?(options: NoInfer<Options>): readonly string[]
-  /** The options as the node's status has them: without secrets. */
-  withoutSecrets?(options: NoInfer<Options>): NoInfer<Options>
   /** Fills in the service's options from the `cluster` key of the node file. */
   inCluster?(options: NoInfer<Options>, cluster: ClusterConfig): NoInfer<Options>
   check?(options: NoInfer<Options>, node: NodeOutline): OptionProblem | null

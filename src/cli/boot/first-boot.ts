@@ -1,4 +1,5 @@
 /** The first run of `putnext node boot`: opens a way to the network, and tries to enrol until the time is over. */
+
 import { accessSync, constants, mkdirSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { StackError } from '../../base/errors.ts'
@@ -17,6 +18,7 @@ import { Node } from '../../node/node.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { publicKeyWord } from '../../trust/signatures/minisign.ts'
 import { readPublicKey } from '../../trust/signatures/signed-files.ts'
+import { joinCodeOf } from '../ca/join-code.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { rootFingerprint } from '../remote/root-fingerprint.ts'
@@ -63,7 +65,7 @@ export async function firstBoot(invocation: Invocation, directory: string): Prom
 
 function enrolmentOf({ args, host }: Invocation, directory: string): Enrolment {
   const [device, boot, root] = [args.string('device'), args.string('boot'), args.string('root')]
-  const code = args.string('code') ?? host.env['PUTNEXT_CODE']
+  const code = joinCodeOf(args, host)
   if (code !== undefined && root === undefined)
     throw new UsageError(
       '--code needs --root: without it, any server could pose as the authority',

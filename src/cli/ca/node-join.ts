@@ -1,4 +1,5 @@
 /** `putnext node join`. A code works only once, so all that can fail here is checked before it is sent. */
+
 import { accessSync, constants, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { type Document, isMap, parseDocument } from 'yaml'
@@ -17,6 +18,7 @@ import { readCertificates } from '../../trust/certificates/files.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { rootFingerprint } from '../remote/root-fingerprint.ts'
+import { joinCodeOf } from './join-code.ts'
 
 /** Longest wait for a node that joins, in ms: each of its seven requests may take ten seconds. */
 const JOIN_MS = 75_000
@@ -81,7 +83,7 @@ function labPlaceOf({ args, host }: Invocation): ReturnType<typeof joinedPlace> 
 }
 
 function requestOf({ args, host }: Invocation): JoinRequest {
-  const [root, code] = [args.string('root'), args.string('code') ?? host.env['PUTNEXT_CODE']]
+  const [root, code] = [args.string('root'), joinCodeOf(args, host)]
   const hint = '"putnext ca code NAME" on the machine of the authority prints the whole command'
   if (root === undefined)
     throw new UsageError('--root is missing: without it, any server could pose as the authority', hint)

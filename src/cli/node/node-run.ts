@@ -14,7 +14,6 @@ import { collectLessOften } from '../../node/collect-less.ts'
 import { compileSooner } from '../../node/compile-sooner.ts'
 import type { NodeConfig } from '../../node/config.ts'
 import { ownFileOf, validNodeConfig, withOwnFile } from '../../node/config-meaning.ts'
-import { withoutSecrets } from '../../node/config-services.ts'
 import { checkNodeFiles } from '../../node/dry-run.ts'
 import { EventLog, type NodeEvent } from '../../node/event-log.ts'
 import {
@@ -23,6 +22,7 @@ import {
   removeStaleSockets,
   stateDirectory,
 } from '../../node/state-dir.ts'
+import { withoutSecrets } from '../../service/option-effects.ts'
 import type { Arguments } from '../arguments.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
@@ -44,7 +44,7 @@ export const nodeRun: CommandRun = async invocation => {
   if (args.flag('dry-run')) {
     for (const warning of await checkNodeFiles(config, dirname(file))) out.warn(warning)
     out.report(
-      { file, config: { ...config, services: withoutSecrets(config.services) } },
+      { file, config: withoutSecrets(config) },
       `${file}: node ${config.name}, ${counted(config.links.length, 'link')}: nothing wrong`,
     )
     return EXIT_DONE

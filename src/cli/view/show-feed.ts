@@ -41,13 +41,15 @@ export async function showPage(
     needsTicket: args.flag('ticket'),
   }
   const page = await openPage(shown, place)
+  const closed = new AbortController()
   try {
     out.record({ url: page.url }, `${shown.timeline.outline.name} is at ${page.url} until Ctrl-C`)
-    if (!args.flag('no-open')) openBrowser(host, page.url)
+    if (!args.flag('no-open')) openBrowser(host, page.url, closed.signal)
     await meanwhile()
     if (!signal.aborted) await once(signal, 'abort')
     return EXIT_DONE
   } finally {
+    closed.abort()
     await page.close()
   }
 }

@@ -34,7 +34,6 @@ export const view = declareService({
   needsRealTime: true,
   // The page shows the heads of all packets, so the default rule is empty.
   underTrust: { protocols: ['http/1.1'], rules: { view: [] } },
-  withoutSecrets: given => (given.ticket === undefined ? given : { ...given, ticket: '(secret)' }),
   check: ({ address, ticket }, { trust }) =>
     address !== undefined && ticket === undefined && trust === undefined
       ? {

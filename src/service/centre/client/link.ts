@@ -1,8 +1,10 @@
 /** A node's connection to the active one of its centres. */
+
 import { StackError } from '../../../base/errors.ts'
 import { RpcClient } from '../../../rpc/client.ts'
 import type { RpcProcedure } from '../../../rpc/stub-types.ts'
 import type { SocketHost } from '../../../socket/host.ts'
+import { withoutSecrets } from '../../option-effects.ts'
 import { CentreOutcome, type CentreReply, centreV1Procedures } from '../protocol/centre-types.ts'
 import type { Assignment, CentreLink, NodeFile, Release, Report } from '../protocol/messages.ts'
 import { parseAssignment } from '../protocol/parse.ts'
@@ -27,11 +29,9 @@ function placeOf(text: string): Place {
 
 const isSame = (a: Place, b: Place): boolean => a.address === b.address && a.port === b.port
 
-/** A node's private key may stand in its file as text. It must not leave the node. */
-function withoutKey(own: NodeFile): NodeFile {
-  const trust = own['trust'] as { readonly key?: unknown } | undefined
-  return String(trust?.key).includes('-----BEGIN') ? { ...own, trust: { ...trust, key: '(withheld)' } } : own
-}
+/** Secrets must not leave the node. The centre checks the file, so the text in their place must be valid for each. */
+const withheld = (secret: string): string =>
+  secret.includes('-----') ? '(withheld)' : 'withheld-by-the-node'
 
 /**
  * Opens no connection before the first call.
@@ -58,7 +58,7 @@ class RemoteCentre implements CentreLink {
   async follow(report: Report, signal: AbortSignal): Promise<Assignment | null> {
     const own = (this.own = report.own ?? this.own)
     const text = (): string =>
-      JSON.stringify({ ...report, own: own === this.sentOwn ? undefined : withoutKey(own) })
+      JSON.stringify({ ...report, own: own === this.sentOwn ? undefined : withoutSecrets(own, [], withheld) })
     const send = (): Promise<CentreReply> =>
       this.call(centreV1Procedures.follow, text, signal, HOLD_MS + GRACE_MS)
     let reply = await send()

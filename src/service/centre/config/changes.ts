@@ -1,7 +1,9 @@
 /** Turns the requests of `putnext config` into changes. It is pure: `part.ts` checks the changes and stores them. */
+
 import * as v from 'valibot'
 import { suggestion } from '../../../base/did-you-mean.ts'
 import { StackError } from '../../../base/errors.ts'
+import { withoutSecrets } from '../../option-effects.ts'
 import type { KnownNode } from '../server/parts.ts'
 import {
   ALL,
@@ -62,9 +64,17 @@ export const valueText = (value: unknown): string => {
   return text.length > VALUE_TEXT_MAX ? `${text.slice(0, VALUE_TEXT_MAX)}… (${text.length} characters)` : text
 }
 
+/** @param depth - the number of words of the edit's path that precede a node's file: 3 in the document */
+export const shownEdit = ({ path, before, after }: TreeEdit, depth = 3): TreeEdit => ({
+  path,
+  before: withoutSecrets(before, path.slice(depth)),
+  after: withoutSecrets(after, path.slice(depth)),
+})
+
 /** Describes edits of the document, one in each line. */
 export function editLines(edits: readonly TreeEdit[]): string[] {
-  const lines = edits.slice(0, LINES_MAX).map(({ path, before, after }) => {
+  const lines = edits.slice(0, LINES_MAX).map(edit => {
+    const { path, before, after } = shownEdit(edit)
     const [section, name, ...rest] = path
     const key = keyText(rest[0] === 'values' ? rest.slice(1) : rest)
     const place =

@@ -1,4 +1,5 @@
 /** Puts a node's file together from its own file and the centre's values. The centre and the node both use this. */
+import { OPTION_EFFECTS } from '../../option-effects.ts'
 import type { Assignment, NodeFile } from '../protocol/messages.ts'
 import { entryOf, isTree, parseKey, type TreePath, type ValueTree, valueAt, withValue } from './tree.ts'
 
@@ -9,20 +10,34 @@ export const OWN_KEYS: readonly TreePath[] = [
   ...['trusted', 'allowOlder', 'versions'].map(key => ['modules', key]),
 ]
 
-/** Keys by which a node would run unsigned programs, or let others write its files, which include its own file. */
-const UNSIGNED_CODE_KEYS: readonly TreePath[] = [
-  ...['console', 'nfs'].flatMap(service => [
-    ['services', service],
-    ['trust', 'allow', service],
-  ]),
-  ['services', 'centre', 'power'],
-]
+/** Options that give control of a node's files, among them its own file and its key. */
+const UNSIGNED_ACCESS = [...OPTION_EFFECTS.runs, ...OPTION_EFFECTS.writes, ...OPTION_EFFECTS.serves]
 
 export const runsOnlySigned = (own: NodeFile): boolean => valueAt(own, ['modules', 'trusted']) !== undefined
 
-/** Returns the keys that the centre cannot set for the node with this own file. */
-export const ownKeysOf = (own: NodeFile): readonly TreePath[] =>
-  runsOnlySigned(own) ? [...OWN_KEYS, ...UNSIGNED_CODE_KEYS] : OWN_KEYS
+/** Returns the keys at which a value has a declared option. A list is set as a whole, so its key stands for its items. */
+function keysOf(value: unknown, [word, ...rest]: TreePath): TreePath[] {
+  if (word === undefined) return value === undefined ? [] : [[]]
+  if (Array.isArray(value)) return value.some(item => keysOf(item, rest).length > 0) ? [[]] : []
+  const keys = word === '*' && isTree(value) ? Object.keys(value) : [word]
+  return keys.flatMap(key => keysOf(valueAt(value, [key]), rest).map(inner => [key, ...inner]))
+}
+
+/** Returns the keys that the centre's values cannot set for the node with this own file. */
+export function ownKeysOf(own: NodeFile, values: NodeFile): readonly TreePath[] {
+  if (!runsOnlySigned(own)) return OWN_KEYS
+  const lower = longForm(own)
+  const file = overridden(lower, longForm(values))
+  const found = UNSIGNED_ACCESS.flatMap(option => [...keysOf(file, option), ...keysOf(lower, option)])
+  const keys = found.flatMap(path => {
+    const entry = path.slice(0, -1)
+    // The centre may still remove a link, or turn off a service that only has such an option.
+    if (path.length > 2 && path[0] !== 'trust' && !isTree(valueAt(file, entry))) return []
+    // Without its folder, the rest of an entry would make the file invalid.
+    return [/^(directory|folder)$/.test(path.at(-1)!) && valueAt(lower, path) === undefined ? entry : path]
+  })
+  return [...OWN_KEYS, ...keys]
+}
 
 /** Services whose entries name a module. */
 const HOSTING_SERVICES = ['own', 'programs']
@@ -105,7 +120,7 @@ export function nodeFileOf(own: NodeFile, { values, local }: Pick<Assignment, 'v
     const value = valueAt(lower, path)
     if (value !== undefined) file = withValue(file, path, merged(valueAt(file, path), value))
   }
-  for (const path of ownKeysOf(own)) file = withValue(file, path, valueAt(lower, path))
+  for (const path of ownKeysOf(own, values)) file = withValue(file, path, valueAt(lower, path))
   const entries = Object.entries((file ?? {}) as ValueTree).flatMap(([key, value]) => {
     if (!Object.hasOwn(upper, key)) return [[key, own[key]]]
     if (key === 'links' && isTree(value)) return [[key, linkList(value, own[key])]]

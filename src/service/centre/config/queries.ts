@@ -1,6 +1,8 @@
 /** Answers the requests of `putnext config` that change nothing. */
+
 import * as v from 'valibot'
 import { StackError } from '../../../base/errors.ts'
+import { withoutSecrets } from '../../option-effects.ts'
 import type { NodeFile } from '../protocol/messages.ts'
 import type { KnownNode } from '../server/parts.ts'
 import {
@@ -11,6 +13,7 @@ import {
   editLines,
   optionalText,
   reversed,
+  shownEdit,
   targetIn,
   withRequest,
 } from './changes.ts'
@@ -81,26 +84,27 @@ function why(view: ConfigView, text: string, key: string | undefined) {
   const [own, file] = [longForm(node.own), longForm(nodeFileOf(node.own, assigned))]
   const asked = key === undefined ? [] : parseKey(key)
   const targets = resolver.targetsOf(node).reverse()
+  const ownKeys = ownKeysOf(node.own, assigned.values)
   const changes = changesOf(view)
   const lastChange = (path: TreePath) =>
     changes.find(({ edits }) => edits.some(edit => startsWith(path, edit.path)))
   const explain = (path: TreePath) => {
     const sources = targets.flatMap(target => {
-      const value = valueFor(resolver.layerOf(target).values, path)
+      const value = withoutSecrets(valueFor(resolver.layerOf(target).values, path), path)
       const change = value === undefined ? undefined : lastChange([...target, 'values', ...path])
       return value === undefined
         ? []
         : { source: targetText(target), value, change: change ? headOf(change) : null }
     })
-    const ownValue = valueFor(own, path)
+    const ownValue = withoutSecrets(valueFor(own, path), path)
     const ownSource = ownValue === undefined ? [] : [{ source: OWN_FILE, value: ownValue, change: null }]
     const localBy = targets.find(target =>
       resolver.layerOf(target).local?.some(one => startsWith(path, parseKey(one))),
     )
-    const isOwnOnly = ownKeysOf(node.own).some(one => startsWith(path, one))
+    const isOwnOnly = ownKeys.some(one => startsWith(path, one))
     return {
       key: keyText(path),
-      value: valueAt(file, path),
+      value: withoutSecrets(valueAt(file, path), path),
       /** The strongest first. */
       sources: isOwnOnly
         ? ownSource
@@ -136,7 +140,7 @@ export function ignoredLabels(
 
 export const QUERIES = {
   get: withRequest({ target: v.string(), key: optionalText }, ({ target, key }, view) => {
-    const file = fileOf(view, target)
+    const file = withoutSecrets(fileOf(view, target))
     const value = key === undefined ? file : valueAt(longForm(file), parseKey(key))
     if (value !== undefined) return { value }
     throw new StackError('ERR_NOT_FOUND', `${target} has no value for ${key}`, {
@@ -152,7 +156,11 @@ export const QUERIES = {
       other === undefined
         ? fileEdits(nodeNamed(view, target).own, file)
         : fileEdits(file, fileOf(view, other))
-    return { edits: edits.map(({ path, ...values }) => ({ key: keyText(path), ...values })) }
+    return {
+      edits: edits
+        .map(one => shownEdit(one, 0))
+        .map(({ path, ...values }) => ({ key: keyText(path), ...values })),
+    }
   }),
 
   since: withRequest({ change: v.number() }, ({ change }, view) => {
@@ -193,7 +201,8 @@ export const QUERIES = {
               ? lines
               : [...lines.slice(0, 9), `and ${one.edits.length - 9} more`],
           /** The stored change with its signatures. */
-          record: change === undefined ? undefined : one,
+          record:
+            change === undefined ? undefined : { ...one, edits: one.edits.map(edit => shownEdit(edit)) },
         }
       })
       return { changes }

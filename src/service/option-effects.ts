@@ -1,0 +1,53 @@
+/**
+ * Declares what options of a node file may do, or hold, beyond plain settings. `*` stands for any key or item of a list.
+ * A test fails for each option that accepts a path and is not declared.
+ */
+import { isTree, type TreePath } from './centre/config/tree.ts'
+
+const keys = (...texts: string[]): TreePath[] => texts.map(text => text.split('.'))
+/** Keys below the two lists of modules to push. */
+const pushed = (key: string): string[] => [`links.*.modules.*.${key}`, `autopush.*.*.${key}`]
+const withRule = (service: string): string[] => [`services.${service}`, `trust.allow.${service}`]
+
+export const OPTION_EFFECTS = {
+  /** Options that run programs without a signature, or let local programs into the node's memory. */
+  runs: keys(...withRule('console'), 'services.centre.power', 'ipc'),
+  /** Options that name a file which the node writes, or let clients name one. */
+  writes: keys(
+    ...['nfs', 'mapreduce'].flatMap(withRule),
+    ...['authority', 'boot', 'election', 'jobs', 'store', 'witness'].map(one => `services.${one}.directory`),
+    ...['services.election.name', 'audit.directory', 'links.*.leaseFile', 'links.*.memory.folder'],
+    ...['capture.file', 'bypass.folder'].flatMap(pushed),
+  ),
+  /** Options that choose files for clients to read, which may be the node's key. */
+  serves: keys('services.files.directory', 'services.files.hidden', 'services.files.symlinks'),
+  secret: keys('services.view.ticket'),
+  /** Maps of options for a module or a user's service. They have no schema here, so a secret is known by its name. */
+  foreign: keys(...pushed('*'), 'services.own.*'),
+} as const
+
+const SECRET_NAME = /(?:secret|password|passphrase|token|ticket|(?<!public.?)key)s?$/i
+const PRIVATE_KEY = /-----BEGIN [A-Z0-9 ]*PRIVATE KEY/
+
+const isBelow = (path: TreePath, key: TreePath): boolean =>
+  key.every((word, at) => word === '*' || word === path[at])
+
+const isSecret = (text: string, path: TreePath): boolean =>
+  PRIVATE_KEY.test(text) ||
+  OPTION_EFFECTS.secret.some(key => isBelow(path, key)) ||
+  OPTION_EFFECTS.foreign.some(key => isBelow(path, key) && path.slice(key.length).some(isSecretName))
+
+const isSecretName = (name: string): boolean => SECRET_NAME.test(name)
+
+/**
+ * Copies a node's configuration, as written or checked, for others to read. Every report of one must pass through here.
+ * @param path - the place of `value` in a node file, if it is only a part
+ * @param hide - returns the text that stands for a secret
+ */
+export function withoutSecrets<T>(value: T, path: TreePath = [], hide = (_: string) => '(secret)'): T {
+  if (typeof value === 'string') return isSecret(value, path) ? (hide(value) as T) : value
+  const inner = (one: unknown, key: string | number) => withoutSecrets(one, [...path, `${key}`], hide)
+  if (Array.isArray(value)) return value.map(inner) as T
+  if (!isTree(value)) return value
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, inner(one, key)])) as T
+}
