@@ -1,4 +1,5 @@
 /** `trust` in a node's configuration applies to all its services; in virtual time. */
+
 import { describe, expect, it } from 'vitest'
 import { add as described } from '../../docs/examples/programs/counter.mjs'
 import { LabAuthority } from '../../src/lab/lab-authority.ts'
@@ -24,9 +25,11 @@ import { World } from '../../src/sim/world.ts'
 import { UdpEndpoint } from '../../src/socket/endpoint.ts'
 import { TcpConnection, TcpListener } from '../../src/socket/tcp-endpoint.ts'
 import { connectTrusted } from '../../src/socket/trusted.ts'
+import { StoreClient } from '../../src/store/client/client.ts'
 import { foundGroup } from '../../src/store/client/group.ts'
 import { WITNESS_PORT } from '../../src/store/device/port.ts'
 import { connectStore } from '../../src/store/index.ts'
+import { CENTRE_MARK } from '../../src/store/people/centre-keys.ts'
 import { MemberWish, StoreV1Client, storeV1Procedures } from '../../src/store/protocol/store-types.ts'
 import { RaftV1Client } from '../../src/store/raft/raft-types.ts'
 import { setGate } from '../../src/transport/gate.ts'
@@ -360,6 +363,36 @@ describe('the store', () => {
     expect(check(['node:*', 'group:staff'])).toThrow(/kept in etcd.*group:staff/s)
     expect(check(['node:n2'])).not.toThrow()
     await star.world.end()
+  })
+
+  it("that is kept in etcd reserves a centre's keys", async () => {
+    const star = await Star.open()
+    const { world } = star
+    await star.start(3, { store: { directory: '/store' }, etcd: true }, { as: null })
+    const trust = { plain: [addressOf(3)], allow: { 'centre-keys': ['node:n4'] } }
+    const own = await star.start(1, { store: `etcd://${addressOf(3)}:2379` }, { trust })
+    const clientOf = async (node: Node) =>
+      new StoreV1Client(await world.until(RpcClient.connect(node, { ...place(1), transport: 'tcp' })))
+    const [api, named] = [await clientOf(await star.start(2)), await clientOf(await star.start(4))]
+    const [other, centre] = [new StoreClient(api), new StoreClient(named)]
+    await world.until(other.put('centre/note', 'before any centre'))
+    await world.until(new StoreClient(await clientOf(own)).put(CENTRE_MARK, '{}'))
+    const granted = await world.until(named.grant({ ttlMs: 60_000, savepoint: false }))
+    const lease = granted.isGranted ? granted.grant.lease : 0n
+    await world.until(centre.put('centre/active', 'n4', { lease }))
+    for (const use of [
+      () => other.put('centre/note', 'x'),
+      () => other.list(''),
+      () => other.get('centre/active'),
+    ])
+      await expect(world.until<unknown>(use())).rejects.toThrow('this store has a centre')
+    const watch = { key: 'centre/active', end: '', since: 1n, skip: 0, waitMs: 0 }
+    expect(await world.until(api.changes(watch))).toMatchObject({ refusal: 'centre-keys' })
+    expect(await world.until(api.revoke(lease))).toBe('centre-keys')
+    expect(await world.until(api.leases())).toMatchObject({ leases: [] })
+    await world.until(other.put('greeting', 'hello'))
+    expect(await world.until(named.revoke(lease))).toBe('')
+    await world.end()
   })
 
   it('fails no call while all certificates rotate and expire', async () => {

@@ -96,7 +96,7 @@ export class EtcdLeases {
     return { leases, others: all.length - leases.length }
   }
 
-  private async look(id: bigint): Promise<LeaseTold> {
+  async look(id: bigint): Promise<LeaseTold> {
     const request = make(leaseTimeToLiveRequest, { id, keys: true })
     const { ttl, grantedTtl, keys } = await this.link.call(leaseMethods.timeToLive, request)
     return {

@@ -2,7 +2,10 @@
 import { StackError } from '../../base/errors.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
-import { STORE_PORT } from '../../store/protocol/port.ts'
+import { CENTRE_MARK, hasCentreKeys } from '../../store/people/centre-keys.ts'
+import { People } from '../../store/people/people.ts'
+import { Permit } from '../../store/people/permit.ts'
+import { CENTRE_KEYS_RULE, STORE_PORT } from '../../store/protocol/port.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
 import { readSeveral } from '../../store/protocol/several.ts'
 import {
@@ -13,6 +16,7 @@ import {
   type GrantRequest,
   type Holder,
   type LeasesTold,
+  type LeaseTold,
   MemberStage,
   type MembersTold,
   Outcome,
@@ -23,6 +27,7 @@ import {
 } from '../../store/protocol/store-types.ts'
 import { weightOfResult } from '../../store/protocol/weight.ts'
 import { isReadOnly } from '../../store/state/execute.ts'
+import { trustOf } from '../../transport/trust.ts'
 import { responseHeader } from '../etcd/messages/kv.ts'
 import { EtcdApi } from './connect.ts'
 
@@ -43,6 +48,14 @@ const LOST = 'answer-lost' satisfies RefusalReason
 const STORES = 'etcd-stores' satisfies RefusalReason
 const MEMBERS = 'etcd-members' satisfies RefusalReason
 const AWAY = 'etcd-away' satisfies RefusalReason
+const CENTRE_KEYS = 'centre-keys' satisfies RefusalReason
+
+/** Permits all but a centre's keys. */
+const BARRED = new Permit(People.NONE, null, () => [], true)
+
+/** Only the first keys of a lease are listed, so one with more may have any. */
+const mayHaveCentreKeys = ({ keys, keyCount }: LeaseTold): boolean =>
+  keyCount > keys.length || keys.some(key => hasCentreKeys({ key, end: '' }))
 
 export interface EtcdStoreOptions {
   /** The cluster's URL, as for `connectEtcd`. */
@@ -100,15 +113,25 @@ class EtcdStoreService implements StoreV1Service {
     this.api = api
   }
 
-  async txn(change: Change): Promise<TxnReply> {
+  /** Returns the refusal for a use of a centre's keys, or '' if the caller may have them or there is no centre. */
+  private async centreRefusal({ principal }: RpcContext): Promise<string> {
+    const trust = trustOf(this.api.link.host.runtime)
+    if (!trust?.refusalOf(CENTRE_KEYS_RULE, principal.identity ?? null, true)) return ''
+    const refusal = this.api.client.get(CENTRE_MARK).then(mark => (mark === null ? '' : CENTRE_KEYS))
+    return unlessAway<string>(refusal, AWAY)
+  }
+
+  async txn(change: Change, context: RpcContext): Promise<TxnReply> {
+    const refusal = BARRED.mayRun(change.txn) ? '' : await this.centreRefusal(context)
+    if (refusal !== '') return { isDone: false, refusal }
     const reply = await unlessAway(this.api.txn(change), { isDone: false, refusal: AWAY })
     const isLong = reply.isDone && weightOfResult(reply.done.result) > ANSWER_BYTES_MAX
     if (!isLong) return reply
     return { isDone: false, refusal: isReadOnly(change.txn) ? TOO_LONG : LOST }
   }
 
-  changeAll(command: Uint8Array): Promise<TxnReply[]> {
-    return Promise.all(readSeveral(command).map(change => this.txn(change)))
+  changeAll(command: Uint8Array, context: RpcContext): Promise<TxnReply[]> {
+    return Promise.all(readSeveral(command).map(change => this.txn(change, context)))
   }
 
   grant(request: GrantRequest): Promise<GrantReply> {
@@ -127,20 +150,32 @@ class EtcdStoreService implements StoreV1Service {
     return unlessAway(this.api.compact(revision), AWAY)
   }
 
-  changes(request: ChangesRequest, context: RpcContext): Promise<ChangesReply> {
+  async changes(request: ChangesRequest, context: RpcContext): Promise<ChangesReply> {
     context.stepAside()
-    return unlessAway(this.api.changes(request, context.signal), { isTold: false, refusal: AWAY })
+    const reply = await unlessAway(this.api.changes(request, context.signal), {
+      isTold: false,
+      refusal: AWAY,
+    })
+    // Checked afterwards, since a centre may have begun while the call waited.
+    const refusal = hasCentreKeys(request) ? await this.centreRefusal(context) : ''
+    return refusal === '' ? reply : { isTold: false, refusal }
   }
 
   status(): Promise<StoreStatus> {
     return this.api.status()
   }
 
-  leases(): Promise<LeasesTold> {
-    return this.api.leases.describe()
+  async leases(context: RpcContext): Promise<LeasesTold> {
+    const all = await this.api.leases.describe()
+    if ((await this.centreRefusal(context)) === '') return all
+    const leases = all.leases.filter(one => !mayHaveCentreKeys(one))
+    return { leases, others: all.others + all.leases.length - leases.length }
   }
 
-  revoke(lease: bigint): Promise<string> {
+  async revoke(lease: bigint, context: RpcContext): Promise<string> {
+    const refusal = await this.centreRefusal(context)
+    if (refusal === AWAY || (refusal !== '' && mayHaveCentreKeys(await this.api.leases.look(lease))))
+      return refusal
     return unlessAway(this.api.revoke(lease), AWAY)
   }
 
