@@ -5,7 +5,8 @@
 
 import { styleText } from 'node:util'
 import { withPackagePaths } from '../host/package-path.ts'
-import type { CommandHost } from './command-host.ts'
+import type { LogLevel } from '../host/process-log.ts'
+import type { CommandHost, MessageLog } from './command-host.ts'
 import { EXIT_CHECK_FAILED, EXIT_CODES, EXIT_INTERRUPTED } from './exit-codes.ts'
 
 /** Version of the JSON envelope and of the documents in it. */
@@ -51,8 +52,9 @@ export class Output {
   readonly verbose: boolean
   private readonly host: CommandHost
   private readonly colorData: boolean
-  private readonly colorTalk: boolean
-  private readonly live: boolean
+  private colorTalk: boolean
+  private live: boolean
+  private jsonLog: MessageLog | null = null
   private document: { readonly value: unknown } | null = null
   private liveText = ''
   private nextProgressAt = 0
@@ -67,6 +69,16 @@ export class Output {
     this.colorData = wantsColor(host.stdout, host.env, settings.noColor)
     this.colorTalk = wantsColor(host.stderr, host.env, settings.noColor)
     this.live = host.stderr.isTTY === true && host.env['TERM'] !== 'dumb' && (host.env['CI'] ?? '') === ''
+  }
+
+  /**
+   * For a command that serves until it is stopped. From now on neither a failed write ends it, nor SIGHUP without a
+   * terminal. With `--json`, each line on stderr is JSON.
+   * @param hasProgram - it runs a user's program, to which it passes SIGHUP on
+   */
+  async beginDaemon(hasProgram = false): Promise<void> {
+    this.jsonLog ??= (await this.host.beginDaemon?.(this.json, hasProgram)) ?? null
+    if (this.jsonLog !== null) this.live = this.colorTalk = false
   }
 
   /** Width of the terminal on stdout, in characters; infinite for a pipe or file. */
@@ -122,7 +134,7 @@ export class Output {
   }
 
   warn(text: string): void {
-    this.talk(`${this.styleTalk('yellow', 'warning:')} ${text}`)
+    this.talk(`${this.styleTalk('yellow', 'warning:')} ${text}`, 'warn')
   }
 
   /**
@@ -136,7 +148,7 @@ export class Output {
       const now = performance.now()
       if (now < this.nextProgressAt && !this.verbose && !isNews) return
       this.nextProgressAt = now + PROGRESS_LINE_MS
-      this.host.stderr.write(`${text}\n`)
+      this.talk(text)
       return
     }
     this.liveText = text
@@ -183,9 +195,10 @@ export class Output {
     return this.colorTalk ? paint(style, text) : text
   }
 
-  private talk(text: string): void {
+  private talk(text: string, level: LogLevel = 'info'): void {
     this.clearLive()
-    this.host.stderr.write(`${text}\n`)
+    if (this.jsonLog === null) this.host.stderr.write(`${text}\n`)
+    else this.jsonLog(level, text)
   }
 
   private clearLive(): void {
@@ -208,7 +221,7 @@ export class Output {
 
   /** Prints a human-readable error on stderr. */
   error(error: ErrorDocument): void {
-    this.talk(`${this.styleTalk('red', 'putnext:')} ${error.message}`)
+    this.talk(`${this.styleTalk('red', 'putnext:')} ${error.message}`, 'error')
     if (error.hint !== undefined)
       this.talk(`  ${this.styleTalk('cyan', 'hint:')} ${withPackagePaths(error.hint)}`)
   }

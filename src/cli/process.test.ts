@@ -61,7 +61,7 @@ describe.skipIf(!compiled)(`cli as a process${why}`, () => {
     expect(putnext('node', 'run', file)).toMatchObject({ code: 78, stdout: '' })
   })
 
-  it.each(['SIGTERM', 'SIGINT', 'SIGHUP'] as const)(
+  it.each(['SIGTERM', 'SIGINT'] as const)(
     '--ready-fd tells when it is ready; %s ends the node in order',
     async signal => {
       const { child, ready, ended } = await startNode()

@@ -1,5 +1,6 @@
 /** The metrics of one node: what `GET /metrics` answers. */
 import { addCounter } from '../base/counters.ts'
+import { lostLogLines } from '../host/process-log.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { formatMetrics, type MetricFamily, type Sample } from './metrics.ts'
 import { describePlumbing, type StreamView } from './plumbing.ts'
@@ -55,6 +56,12 @@ function processFamilies({ name, version, uptimeSeconds }: MetricsSource): Metri
       help: 'Memory of the process in the machine.',
       type: 'gauge',
       samples: one(process.memoryUsage.rss()),
+    },
+    {
+      name: 'putnext_log_lost_lines_total',
+      help: 'Lines of the log that could not be written.',
+      type: 'counter',
+      samples: one(lostLogLines()),
     },
   ]
 }

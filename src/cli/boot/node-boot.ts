@@ -8,6 +8,7 @@ import type { CommandRun, Invocation } from '../command.ts'
 import { nodeRun } from '../node/node-run.ts'
 
 export const nodeBoot: CommandRun = async invocation => {
+  await invocation.out.beginDaemon()
   const directory = resolve(invocation.args.string('directory') ?? defaultDirectory(invocation))
   const file = join(directory, NODE_FILE)
   if (existsSync(file)) invocation.out.note(`booting from ${file}; to join anew, remove ${directory}`)

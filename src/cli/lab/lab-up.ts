@@ -51,6 +51,7 @@ export const labUp: CommandRun = async invocation => {
   if (topology.mode !== 'sim' && topology.events !== undefined)
     out.note(`the events of ${topology.name} do not happen: they need virtual time, as with --mode sim`)
   if (topology.mode === 'inproc') {
+    await out.beginDaemon()
     const { runInForeground } = await import('../../lab/inproc-foreground.ts')
     await runInForeground(topology, { say: timed(out), signal })
     out.report({ ...(describe(topology) as object), result: 'ended' })
@@ -96,6 +97,7 @@ async function simulate(topology: Topology, { args, out, signal }: Invocation): 
   // In virtual time the events are the result, so print them as output instead of progress.
   const say = (text: string): void => (out.json || out.quiet ? out.note(text) : out.line(text))
   const [seconds, secondsPerSecond] = [args.number('seconds'), args.number('pace')]
+  if (secondsPerSecond !== undefined) await out.beginDaemon()
   const options = { say, ...(seconds === undefined ? {} : { seconds }) }
   const report =
     secondsPerSecond === undefined

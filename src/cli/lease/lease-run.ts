@@ -48,6 +48,7 @@ async function runUnderLease(
   acquire: Acquire,
 ): Promise<number | undefined> {
   const { args, out, signal } = invocation
+  await out.beginDaemon(true)
   const machine = new HostMachine()
   const time = { clock: machine.clock, timers: timersOf(machine) }
   // Ctrl-C must not abort store calls: the lease is released only after the program has ended.

@@ -23,6 +23,7 @@ export const nameRegister: CommandRun = async invocation => {
   if (port === undefined) throw new UsageError('the port of the service is missing', 'add --at PORT')
   const text = Object.fromEntries(args.strings('text').map(pair => pairOf(pair)))
   const protocol = args.flag('udp') ? 'udp' : 'tcp'
+  await out.beginDaemon()
   const client = nodeClient(invocation)
   const command = args.string('check')
   const check =

@@ -32,6 +32,7 @@ import { type LifeOutcome, type NodePlan, runLife } from './node-life.ts'
 export const nodeRun: CommandRun = async invocation => {
   const { args, out, host, signal } = invocation
   const file = args.required('FILE')
+  if (!args.flag('dry-run')) await out.beginDaemon()
   const child =
     host.env[KEEPER_VARIABLE] === undefined ? null : await (await import('./kept-child.ts')).joinKeeper()
   const text = child?.text ?? readTextFile(file)

@@ -17,6 +17,7 @@ const LOCAL = '127.0.0.1'
 
 export const socks: CommandRun = async invocation => {
   const { args, out, signal } = invocation
+  await out.beginDaemon(args.rest.length > 0)
   const client = nodeClient(invocation)
   // Fail early if the node is not running.
   const { name } = await client.status()

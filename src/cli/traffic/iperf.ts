@@ -31,6 +31,7 @@ export const iperf: CommandRun = async invocation => {
       'as server: putnext iperf NODE -s; as client: putnext iperf NODE -c HOST',
     )
   const options = name === undefined ? serverOptions(invocation) : await clientOptions(invocation, name)
+  if (name === undefined) await out.beginDaemon()
   const raw = args.flag('iperf3-json')
   const test = new ShownTest(invocation, raw)
   // Show a waiting message: the other side's results arrive some time after the last interval.

@@ -11,6 +11,7 @@ const HTTP_PORT = 80
 
 export const serve: CommandRun = async invocation => {
   const { args, out, signal } = invocation
+  await out.beginDaemon()
   const client = nodeClient(invocation)
   const address = args.string('address')
   const options = {

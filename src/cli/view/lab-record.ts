@@ -10,6 +10,7 @@ export const labRecord: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const [path, seconds] = [args.string('output'), args.number('seconds')]
   if (path === undefined) throw new UsageError('the file is missing', 'write: -o lab.jsonl.gz')
+  await out.beginDaemon()
   const feed = await findFeed(invocation, async topology =>
     (await import('../../view/sim-feed.ts')).fastSimFeed(topology, seconds, () => file.hasRoom()),
   )

@@ -34,6 +34,7 @@ export async function showPage(
   shown: Shown,
   meanwhile: () => Promise<void> = async () => {},
 ): Promise<number> {
+  await out.beginDaemon()
   signal.throwIfAborted()
   const place = {
     address: args.string('address'),

@@ -1,5 +1,6 @@
 /** The tasks with which the first processor has the others run services and programs. */
 
+import { keepLog } from '../../host/process-log.ts'
 import { callTallies } from '../../rpc/call-tally.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { setPortClaims } from '../../transport/port-claims.ts'
@@ -9,7 +10,7 @@ import type { TlsTrust } from '../../trust/tls/enable.ts'
 import type { NodeConfig } from '../config.ts'
 import type { RunningServices, ServicesHealth } from '../running-services.ts'
 import { withDefaultRules } from '../trust-rules.ts'
-import { exitAsProcess, writeAsProcess } from './as-process.ts'
+import { exitAsProcess } from './as-process.ts'
 import { PortTable } from './port-table.ts'
 import { type Processors, processorTask } from './tasks.ts'
 
@@ -71,7 +72,7 @@ export function servePrograms(node: ProgramNode): void {
   if (node.config.centre !== undefined) reportHealth(node, processors)
   // Only the first processor knows the name servers that DHCP and routers have given.
   node.findName = (name, family = 0) => processors.call(0, FIND_NAME, [name, family]).catch(() => null)
-  writeAsProcess()
+  keepLog()
   exitAsProcess(code => void processors.call(0, END_PROCESS, code).catch(() => {}))
 }
 

@@ -1,0 +1,143 @@
+/** The stdout and stderr of a daemon. A line that cannot be written is counted, and does not end the process. */
+import { writeSync } from 'node:fs'
+import { Socket } from 'node:net'
+import { StringDecoder } from 'node:string_decoder'
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads'
+
+/** Most bytes that wait for a slow reader. Further lines are lost. */
+const BACKLOG_BYTES = 16 * 1024 * 1024
+/** Longest wait of a thread for room in a full pipe, in ms. */
+const FULL_MS = 1_000
+/** Length at which text without a line feed becomes a line of JSON. */
+const LINE_MAX = 65_536
+/** Key of the {@link LogState} that threads inherit. */
+const STATE_KEY = 'putnext.log.1'
+
+type LogState = { readonly isJson: boolean; readonly lost: Int32Array }
+export type LogLevel = 'info' | 'warn' | 'error'
+/** Writes bytes, and calls back in a later tick. @returns false if the writer should wait for `drain` */
+type LogSink = (bytes: Buffer, done: (isLost: boolean) => void) => boolean
+
+const sharedNumber = (): Int32Array => new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
+const inherited = () => getEnvironmentData(STATE_KEY) as LogState | undefined
+
+/** Lines that all threads of this process could not write. */
+export const lostLogLines = (): number => inherited()?.lost[0] ?? 0
+
+export function logLine(level: LogLevel, name: string, text: string, isJson = true): string {
+  const time = new Date().toISOString()
+  return `${isJson ? JSON.stringify({ time, level, name, text }) : `${time} ${level} ${name}: ${text}`}\n`
+}
+
+/**
+ * Takes over `process.stdout` and `process.stderr` of this thread.
+ * @param isJson - send all that is written to either to stderr, as lines of JSON
+ * @returns streams that write their text unchanged
+ */
+export function keepLog(isJson = inherited()?.isJson ?? false): Pick<typeof process, 'stdout' | 'stderr'> {
+  const state = { isJson, lost: inherited()?.lost ?? sharedNumber() }
+  setEnvironmentData(STATE_KEY, state)
+  const { stdout, stderr } = process
+  const [out, err] = [stdout, stderr].map((stream, at) => {
+    const sink = stream instanceof Socket ? socketSink(stream) : descriptorSink(at + 1)
+    return counting(sink, state, stream === stderr)
+  }) as [LogSink, LogSink]
+  stdout.write = writeOf(isJson ? asJson(err, 'info', 'stdout') : out)
+  stderr.write = writeOf(isJson ? asJson(err, 'warn', 'stderr') : err)
+  const unchanged = (stream: object, sink: LogSink) =>
+    Object.create(stream, { write: { value: writeOf(sink) } })
+  return { stdout: unchanged(stdout, out), stderr: unchanged(stderr, err) }
+}
+
+const writeOf =
+  (sink: LogSink) =>
+  (chunk: string | Uint8Array, ...rest: unknown[]): boolean => {
+    const encoding = typeof rest[0] === 'string' ? (rest[0] as BufferEncoding) : 'utf8'
+    const done = rest.find(one => typeof one === 'function') as (() => void) | undefined
+    return sink(Buffer.from(chunk as string, encoding), () => done?.())
+  }
+
+function socketSink(stream: Socket): LogSink {
+  const write = stream.on('error', () => {}).write.bind(stream)
+  return (bytes, done) => {
+    if (stream.writableLength > BACKLOG_BYTES) process.nextTick(done, true)
+    else
+      write(bytes, error => {
+        done(Boolean(error))
+        if (error) stream.emit('drain')
+      })
+    return !stream.writableNeedDrain
+  }
+}
+
+/** For files, and for threads, whose output Node would pass to the first thread and lose at an exit. */
+function descriptorSink(fd: number): LogSink {
+  /** The end of a write that filled the disk. It goes first, so that its line becomes whole. */
+  let rest: Buffer = Buffer.alloc(0)
+  let isLost = false
+  return (bytes, done) => {
+    const waitMs = isLost ? 0 : FULL_MS
+    rest = unwritten(fd, rest, waitMs)
+    const left = rest.length > 0 ? bytes : unwritten(fd, bytes, waitMs)
+    isLost = left.length > 0 && left.length === bytes.length
+    if (!isLost && left.length > 0) rest = left
+    process.nextTick(done, isLost)
+    return true
+  }
+}
+
+/** Writes as much as it can. @returns the remainder */
+function unwritten(fd: number, bytes: Buffer, waitMs: number): Buffer {
+  let at = 0
+  for (let waitedMs = 0; at < bytes.length; )
+    try {
+      at += writeSync(fd, bytes, at)
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN' || waitedMs++ >= waitMs) break
+      Atomics.wait(sharedNumber(), 0, 0, 1)
+    }
+  return bytes.subarray(at)
+}
+
+/** @param reports - put the number of lost lines in front of the next line */
+function counting(sink: LogSink, { isJson, lost }: LogState, reports: boolean): LogSink {
+  let unreported = 0
+  return (bytes, done) => {
+    const missed = reports ? unreported : 0
+    const notice = missed === 0 ? '' : logLine('warn', 'log.lost', `lines not written: ${missed}`, isJson)
+    unreported = 0
+    return sink(Buffer.concat([Buffer.from(notice), bytes]), isLost => {
+      const lines = isLost ? bytes.toString('latin1').split('\n').length - 1 : 0
+      Atomics.add(lost, 0, lines)
+      if (isLost) unreported += missed + lines
+      done(isLost)
+    })
+  }
+}
+
+/** Makes an event of each line, unless it is a JSON object already. */
+function asJson(sink: LogSink, level: LogLevel, name: string): LogSink {
+  const decoder = new StringDecoder()
+  const eventOf = (line: string): string => (isJsonObject(line) ? `${line}\n` : logLine(level, name, line))
+  let pending = ''
+  let pendingMax = LINE_MAX
+  const write: LogSink = (bytes, done) => {
+    const lines = (pending + decoder.write(bytes)).split('\n')
+    pending = lines.at(-1)!.length <= pendingMax ? lines.pop()! : ''
+    sink(Buffer.from(lines.map(eventOf).join('')), done)
+    return true
+  }
+  process.on('exit', () => {
+    pendingMax = 0
+    write(Buffer.alloc(0), () => {})
+  })
+  return write
+}
+
+function isJsonObject(line: string): boolean {
+  try {
+    return line.startsWith('{') && JSON.parse(line) !== null
+  } catch {
+    return false
+  }
+}
