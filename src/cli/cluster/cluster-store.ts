@@ -79,7 +79,19 @@ export const clusterWitness: CommandRun = async invocation => {
   await changed(invocation, group => group.setWitness(place).catch(error => refusedAt(place, error)))
 }
 
-export const clusterMembers: CommandRun = invocation => changed(invocation, async () => {})
+export const clusterMembers: CommandRun = async invocation => {
+  const reported = await groupOf(invocation).members()
+  if (reported.stage !== MemberStage.FOLLOWING) return report(invocation, reported)
+  // Only a leader knows which members answer, so ask each of them.
+  const caller = storeCallerOf(invocation)
+  const members = await Promise.all(
+    reported.members.map(async one =>
+      one.id === reported.self || (await caller.answers(one)) ? one : { ...one, silent: true, leads: false },
+    ),
+  )
+  invocation.signal.throwIfAborted()
+  report(invocation, { ...reported, members })
+}
 
 async function changed(invocation: Invocation, act: (group: Group) => Promise<void>): Promise<void> {
   const group = groupOf(invocation)
@@ -114,7 +126,6 @@ function lineOf(
   { name, address, port, votes, leads, behind, silent }: Omit<MembersTold['members'][number], 'id'>,
   isLed: boolean,
 ): string {
-  // Only a leader knows which members respond.
   const answering = !votes ? 'gets the log, and has no vote yet' : isLed ? 'follows' : 'has a vote'
   const what = leads ? 'leads' : silent ? 'does not answer' : answering
   const lag = behind > 0 ? `, ${behind} entries behind` : ''

@@ -8,7 +8,7 @@ const verify: CommandSpec = {
   groupSummary: 'The write-ahead logs and snapshots of stores.',
   summary: 'verify the log and the snapshots of a store',
   description:
-    'Reads all records and the snapshot, changes nothing, and says what opening it would find. Exit code 3 if data is damaged or missing. ' +
+    'Reads all records and the snapshot, changes nothing, and says what opening it would find. Exit code 3 if data is damaged or missing, as in an unfinished backup. ' +
     'While a program uses the folder, its last records may look incomplete.',
   arguments: [FOLDER],
   examples: [{ command: 'journal verify data/n1', text: 'before you restore a copy' }],

@@ -5,8 +5,8 @@ import { dirname } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 import { HostDisk } from '../../machine/host-disk.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import { fileName, readWhole } from '../../store/journal/files.ts'
-import { type Recovered, recover } from '../../store/journal/recover.ts'
+import { fileName, refuseIncomplete } from '../../store/journal/files.ts'
+import { recover, recoveredEntries } from '../../store/journal/recover.ts'
 import { readSnapshot } from '../../store/journal/snapshot.ts'
 import { peopleChangeText } from '../../store/people/commands.ts'
 import {
@@ -30,7 +30,9 @@ const folderOf = (path: string): string =>
 export const journalVerify: CommandRun = async ({ args, out }) => {
   const folder = folderOf(args.required('FOLDER'))
   try {
+    await refuseIncomplete(DISK, folder)
     const found = await recover(DISK, folder, null)
+    if (found.segments.length === 0) throw new StackError('ERR_DAMAGED', `${folder} has no log`)
     let snapshotBytes = 0
     if (found.snapshot !== null)
       for await (const part of readSnapshot(DISK, `${folder}/${fileName('snapshot', found.snapshot.index)}`))
@@ -72,23 +74,11 @@ export const journalInspect: CommandRun = async ({ args, out, signal }) => {
   const count = args.number('count') ?? SHOWN
   const first = Math.max(index.baseIndex + 1, args.number('from') ?? index.lastIndex - count + 1)
   const xdr = new XdrBytes()
-  for (let at = first; at < first + count && at <= index.lastIndex && !signal.aborted; at++) {
-    const text = textOf(xdr, await entryAt(found, folder, at))
+  for await (const { at, data } of recoveredEntries(DISK, folder, found, first)) {
+    if (at >= first + count || signal.aborted) break
+    const text = textOf(xdr, data)
     out.record({ index: at, term: index.termAt(at), text }, `${at} ${text}`)
   }
-}
-
-/** The segment that was read last. */
-let segment: { number: number; bytes: Uint8Array } = { number: -1, bytes: new Uint8Array(0) }
-
-async function entryAt({ index }: Recovered, folder: string, at: number): Promise<Uint8Array> {
-  const place = index.placeOf(at)!
-  if (segment.number !== place.segment)
-    segment = {
-      number: place.segment,
-      bytes: await readWhole(DISK, `${folder}/${fileName('log', place.segment)}`),
-    }
-  return segment.bytes.subarray(place.start, place.end)
 }
 
 function textOf(xdr: XdrBytes, data: Uint8Array): string {

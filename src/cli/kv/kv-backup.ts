@@ -1,10 +1,13 @@
-/** The input of `putnext kv load`: a folder from `kv save`, or an etcd snapshot. */
-import { closeSync, fstatSync, openSync, readdirSync, readSync, statSync } from 'node:fs'
+/** Backups on disk: the folder that `putnext kv save` makes, and the inputs of `kv save --survivor` and `kv load`. */
+
+import { closeSync, existsSync, fstatSync, openSync, readdirSync, readSync, rmSync, statSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import { StackError } from '../../base/errors.ts'
+import { HostDisk } from '../../machine/host-disk.ts'
 import { BoltFault } from '../../service/etcd/bolt-reader.ts'
 import { SnapshotReader } from '../../service/etcd/snapshot-reader.ts'
 import type { StoreClient } from '../../store/client/client.ts'
-import { isOfJournal } from '../../store/journal/files.ts'
+import { INCOMPLETE, isOfJournal, refuseIncomplete } from '../../store/journal/files.ts'
 import { prefixEnd } from '../../store/protocol/bytes.ts'
 import {
   KEY_BYTES,
@@ -14,6 +17,7 @@ import {
   VALUE_BYTES,
 } from '../../store/protocol/store-types.ts'
 import { openStore } from '../../store/server/open.ts'
+import { readSurvivor } from '../../store/server/restored.ts'
 import { peopleOf } from '../remote/store-people.ts'
 
 export type SavedKey = Pick<KeyValue, 'key' | 'value' | 'lease'>
@@ -27,12 +31,21 @@ export interface Backup {
   close(): Promise<void> | void
 }
 
+export interface BackupSource {
+  readonly keys: AsyncIterable<SavedKey>
+  people(): Promise<PeopleRecords | null>
+}
+
 /** Page size of reads, in bytes. Limiting by key count would make the store count all remaining keys for each page. */
 const PAGE_BYTES = 512 * 1024
 const HINT = 'name a folder of "putnext kv save", or a file of "etcdctl snapshot save"'
+const DISK = new HostDisk(null)
 
 /** Yields all keys as of one revision. */
-export async function* allKeys(store: StoreClient, more: Partial<Range> = {}): AsyncGenerator<KeyValue> {
+export async function* allKeys(
+  store: Pick<StoreClient, 'look'>,
+  more: Partial<Range> = {},
+): AsyncGenerator<KeyValue> {
   const end = prefixEnd('')
   let revision = 0n
   for (let key = ''; ; ) {
@@ -45,11 +58,61 @@ export async function* allKeys(store: StoreClient, more: Partial<Range> = {}): A
   }
 }
 
+/**
+ * Makes a backup, which gets its name only when it is complete. A killed process leaves FOLDER.partial, which no
+ * command accepts, and which the next attempt replaces.
+ * @throws StackError `ERR_ALREADY`; `ERR_BUSY` if another process is making it
+ */
+export async function makeBackup<T>(folder: string, fill: (copy: StoreClient) => Promise<T>): Promise<T> {
+  const whole = resolve(folder)
+  const draft = `${whole}.partial`
+  const left = existsSync(draft) ? await DISK.list(draft) : []
+  if (existsSync(whole) || (left.length > 0 && !left.includes(INCOMPLETE)))
+    throw new StackError('ERR_ALREADY', `${existsSync(whole) ? folder : draft} is there already`, {
+      hint: 'name a new folder for each copy',
+    })
+  // Only its owner can read this folder, which will hold password hashes.
+  await DISK.makeFolder(draft)
+  const lock = await DISK.lock(join(draft, INCOMPLETE))
+  const empty = (): void => {
+    for (const name of readdirSync(draft)) if (name !== INCOMPLETE) rmSync(join(draft, name))
+  }
+  try {
+    empty()
+    await DISK.syncFolder(draft)
+    const copy = await openStore(draft)
+    const result = await fill(copy).finally(() => copy.close())
+    await DISK.remove(join(draft, INCOMPLETE))
+    await DISK.syncFolder(draft)
+    await DISK.rename(draft, whole)
+    await DISK.syncFolder(dirname(whole))
+    return result
+  } catch (error) {
+    // The marker goes last, in case this process is killed meanwhile.
+    if (existsSync(draft)) empty()
+    rmSync(draft, { recursive: true, force: true })
+    throw error
+  } finally {
+    await lock.release()
+  }
+}
+
+/** Reads the directory of one member, without changing it. @param warn - gets the risk */
+export async function openSurvivor(directory: string, warn: (text: string) => void): Promise<BackupSource> {
+  const { look, people, term, index } = await readSurvivor(DISK, directory)
+  warn(
+    `this member may lack acknowledged changes, and have unacknowledged ones. Its log ends in term ${term}, at entry ${index}: ` +
+      'of several survivors, use the one with the highest term, then entry',
+  )
+  return { keys: allKeys({ look }), people: async () => people }
+}
+
 /** @throws StackError if the path is not a backup, is damaged, or contains a key that a store would reject */
 export async function openBackup(path: string): Promise<Backup> {
   const found = statSync(path, { throwIfNoEntry: false })
   if (found === undefined) throw new StackError('ERR_NOT_FOUND', `there is no ${path}`)
   if (found.isFile()) return openSnapshot(path)
+  if (found.isDirectory()) await refuseIncomplete(DISK, path)
   // Opening any other folder would create a new store there, which would look like an empty backup.
   if (!found.isDirectory() || !readdirSync(path).some(isOfJournal))
     throw new StackError('ERR_NOT_FOUND', `${path} is not a copy of a store`, { hint: HINT })

@@ -117,10 +117,20 @@ const save: CommandSpec = {
   name: 'kv save',
   summary: "back up a node's store into a new folder",
   description:
-    'The copy has the keys of one moment, their values, and the users and groups with their password hashes. It leaves out revisions, leases, and keys that end with a lease.',
+    'The copy has the keys of one moment, their values, and the users and groups with their password hashes. It leaves out revisions, leases, and keys that end with a lease. Until it is complete, it is called FOLDER.partial, and cannot be loaded.',
   arguments: [STORE, { name: 'FOLDER', summary: 'to be made' }],
-  options,
-  examples: [{ command: 'kv save n1 backup-monday', text: 'while the store is used' }],
+  options: {
+    ...options,
+    survivor: {
+      type: 'flag',
+      summary:
+        "NODE is one member's directory, read without a majority. Risk: it may lack acknowledged changes, and have unacknowledged ones",
+    },
+  },
+  examples: [
+    { command: 'kv save n1 backup-monday', text: 'while the store is used' },
+    { command: 'kv save --survivor /var/lib/putnext/n3 rescue', text: 'the other disks are lost' },
+  ],
   load: async () => (await import('./kv-copy.ts')).kvSave,
 }
 
@@ -128,7 +138,7 @@ const load: CommandSpec = {
   name: 'kv load',
   summary: 'restore a store from a backup',
   description:
-    'Keys that end with a lease are left out. Users and groups are loaded if the store has none, or with --replace. The store goes on far above every revision that a client may know, and compacts all before, so that watching programs read it again. The keys come in several transactions: if it is interrupted, run it again with --replace.',
+    'Keys that end with a lease are left out. Users and groups are loaded if the store has none, or with --replace. The store goes on far above every revision that a client may know, and compacts all before, so that watching programs read it again. The keys come in several transactions: if it is interrupted, run it again with --replace. A centre pauses until then.',
   arguments: [
     STORE,
     { name: 'FOLDER', summary: 'a folder of "kv save", or a file of "etcdctl snapshot save"' },

@@ -1,5 +1,6 @@
 /** A store is copied to a folder, and from there to another store. */
-import { existsSync, mkdirSync, readdirSync } from 'node:fs'
+
+import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { StoreNode } from '../../../test/support/cli/store-node.ts'
@@ -8,6 +9,7 @@ import { timersOf } from '../../machine/timers.ts'
 import { Leases } from '../../store/lease/leases.ts'
 import { mayBegin } from '../../store/server/beginning.ts'
 import { openStore } from '../../store/server/open.ts'
+import { makeBackup } from './kv-backup.ts'
 
 const node = new StoreNode()
 const run = node.run.bind(node)
@@ -61,6 +63,47 @@ it('kv load refuses a folder that is not a copy and a file that is no snapshot',
   expect((await run(['kv', 'load', 'n1', join(node.directory, 'n1.yaml'), '--replace'])).stderr).toContain(
     'is not a complete etcd snapshot',
   )
+})
+
+const namesLike = (start: string): string[] =>
+  readdirSync(node.directory).filter(name => name.startsWith(start))
+
+it('a kv save that fails or is interrupted leaves nothing, and can be repeated', async () => {
+  const folder = join(node.directory, 'nightly')
+  expect(await run(['kv', 'save', 'down', folder])).toMatchObject({ code: 1 })
+  expect((await run(['kv', 'save', 'n1', folder], { signal: AbortSignal.abort() })).code).not.toBe(0)
+  const halfway = makeBackup(folder, async copy => {
+    await copy.put('first', '1')
+    throw new Error('the node was killed')
+  })
+  await expect(halfway).rejects.toThrow('killed')
+  expect(namesLike('nightly')).toEqual([])
+  expect(await run(['kv', 'save', 'n1', `${folder}/`])).toMatchObject({ code: 0 })
+  expect(namesLike('nightly')).toEqual(['nightly'])
+})
+
+it('the folder of a killed kv save is refused, and replaced by the next one', async () => {
+  const left = join(node.directory, 'killed.partial')
+  await makeBackup(join(node.directory, 'running'), async copy => {
+    await copy.put('first', '1')
+    cpSync(join(node.directory, 'running.partial'), left, { recursive: true })
+    expect(await run(['kv', 'save', 'n1', join(node.directory, 'running')])).toMatchObject({ code: 1 })
+  })
+  const incomplete = expect.stringContaining('incomplete backup')
+  expect(await run(['kv', 'load', 'n1', left, '--replace'])).toMatchObject({ code: 1, stderr: incomplete })
+  expect(await run(['journal', 'verify', left])).toMatchObject({ code: 3, stdout: incomplete })
+  expect((await run(['kv', 'save', 'n1', join(node.directory, 'killed')])).stdout).toContain('1 key saved')
+  expect(namesLike('killed')).toEqual(['killed'])
+  expect(await run(['journal', 'verify', join(node.directory, 'killed')])).toMatchObject({ code: 0 })
+})
+
+it('kv save leaves a folder alone that only has the name of its draft', async () => {
+  const other = join(node.directory, 'mine.partial')
+  mkdirSync(other)
+  writeFileSync(join(other, 'notes'), '')
+  expect((await run(['kv', 'save', 'n1', join(node.directory, 'mine')])).stderr).toContain('there already')
+  expect(readdirSync(other)).toEqual(['notes'])
+  expect(await run(['journal', 'verify', other])).toMatchObject({ code: 3 })
 })
 
 it('kv init lets a store begin in a folder that exists, and leaves a store alone', async () => {

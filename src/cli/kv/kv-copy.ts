@@ -1,8 +1,10 @@
 /** `putnext kv save` and `kv load`: back up a store to a folder and restore it. The backup is itself a store. */
-import { chmodSync, existsSync } from 'node:fs'
+
+import { setTimeout as delay } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
-import type { StoreClient } from '../../store/client/client.ts'
+import { ACTIVE_KEY, CANDIDATES, LOADING_KEY, STORE_IS_LOADING } from '../../service/centre/server/keys.ts'
+import { StoreClient } from '../../store/client/client.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import {
   CompareTarget,
@@ -12,14 +14,23 @@ import {
   OperationKind,
   PeopleChangeKind,
   type PeopleRecords,
+  type StoreV1Client,
 } from '../../store/protocol/store-types.ts'
 import { weightOf } from '../../store/protocol/weight.ts'
-import { openStore } from '../../store/server/open.ts'
 import type { CommandRun } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
-import { storeOf } from '../remote/node-store.ts'
+import { storeApi, storeOf } from '../remote/node-store.ts'
 import { changePeople, peopleOf } from '../remote/store-people.ts'
-import { allKeys, type Backup, openBackup, type SavedKey } from './kv-backup.ts'
+import {
+  allKeys,
+  type Backup,
+  type BackupSource,
+  makeBackup,
+  openBackup,
+  openSurvivor,
+  type SavedKey,
+} from './kv-backup.ts'
 
 /** Show progress once a copy takes longer than this many ms. */
 const SHOWN_MS = 1_000
@@ -28,41 +39,50 @@ const TXN_KEYS = 100
 const TXN_BYTES = 1024 * 1024
 /** Minimum number of revisions to jump past the highest known one. */
 const JUMP_MIN = 1_000_000
+/** Longest wait for a centre to become active again after a load, and the time between two looks, in ms. */
+const CENTRE_MS = 10_000
+const LOOK_MS = 100
 
 export const kvSave: CommandRun = async invocation => {
   const { args, out } = invocation
   const folder = args.required('FOLDER')
-  if (existsSync(folder))
-    throw new StackError('ERR_ALREADY', `${folder} is there already`, {
-      hint: 'name a new folder for each copy',
-    })
-  const copy = await openStore(folder)
-  try {
-    const store = storeOf(invocation)
-    const keys = await copyKeys(allKeys(store), copy, out)
-    const people = await visiblePeople(store, out)
-    if (hasSome(people)) {
-      // The copy is about to hold password hashes.
-      chmodSync(folder, 0o700)
-      await copyPeople(people, copy, out)
-    }
-    out.report({ folder, keys }, `${counted(keys, 'key')} saved in ${folder}`)
-  } finally {
-    await copy.close()
-  }
+  if (args.flag('survivor') && (args.string('node') ?? args.number('port')) !== undefined)
+    throw new UsageError('--survivor reads a directory', 'leave out --node and --port')
+  const keys = await makeBackup(folder, async copy => {
+    const source = args.flag('survivor')
+      ? await openSurvivor(args.required('NODE'), text => out.warn(text))
+      : sourceOf(storeOf(invocation), out)
+    const count = await copyKeys(source.keys, copy, out, invocation.signal)
+    const people = await source.people()
+    if (hasSome(people)) await copyPeople(people, copy, out)
+    return count
+  })
+  out.report({ folder, keys }, `${counted(keys, 'key')} saved in ${folder}`)
 }
+
+const sourceOf = (store: StoreClient, out: Output): BackupSource => ({
+  keys: allKeys(store),
+  people: () => visiblePeople(store, out),
+})
 
 export const kvLoad: CommandRun = async invocation => {
   const { args, out } = invocation
   const folder = args.required('FOLDER')
   const backup = await openBackup(folder)
   try {
-    const store = storeOf(invocation)
+    const api = storeApi(invocation)
+    const store = new StoreClient(api)
     const replaces = args.flag('replace')
     if (!replaces) await refuseIfUsed(store)
     const start = await jump(store, backup, out)
-    const keys = await copyKeys(backup.keys(), store, out)
+    // A centre keeps its keys in memory. Without its lease it drops them, and reads them again once this key is gone.
+    await store.put(LOADING_KEY, '{"format":1}')
+    const hadCentre = await revokeLeases(api, CANDIDATES)
+    const keys = await copyKeys(backup.keys(), store, out, invocation.signal)
     if (replaces) await removeOlder(store, start)
+    // A centre of an earlier release does not wait, and may have read half of the keys.
+    await revokeLeases(api, ACTIVE_KEY)
+    await store.remove(LOADING_KEY)
     // Compact, so that clients cannot read revisions of the half-loaded store.
     const revision = await revisionOf(store)
     const refusal = await store.api.compact(revision)
@@ -74,10 +94,26 @@ export const kvLoad: CommandRun = async invocation => {
       else
         out.warn("the store has users or groups already, so the copy's were left out: --replace loads them")
     }
+    if (hadCentre) await out.waitFor('waiting for the centre to read the store', centreIsActive(store))
     out.report({ folder, keys, revision: Number(revision) }, `${counted(keys, 'key')} loaded from ${folder}`)
   } finally {
     await backup.close()
   }
+}
+
+/** Ends the leases of the keys that begin with `prefix`. @returns whether there were any */
+async function revokeLeases(api: StoreV1Client, prefix: string): Promise<boolean> {
+  const { values } = await new StoreClient(api).list(prefix, { keysOnly: true })
+  for (const { lease } of values) {
+    const refusal = await api.revoke(lease)
+    if (refusal !== '' && refusal !== 'lease-missing') throw new StoreRefusal(refusal)
+  }
+  return values.length > 0
+}
+
+async function centreIsActive(store: StoreClient): Promise<void> {
+  for (let ms = 0; ms < CENTRE_MS && (await store.get(ACTIVE_KEY)) === null; ms += LOOK_MS)
+    await delay(LOOK_MS)
 }
 
 const hasSome = (people: PeopleRecords | null): people is PeopleRecords =>
@@ -171,17 +207,20 @@ async function copyKeys(
   from: AsyncIterable<SavedKey> | Iterable<SavedKey>,
   to: StoreClient,
   out: Output,
+  signal: AbortSignal,
 ): Promise<number> {
   const start = performance.now()
   const waiting: Operation[] = []
   let [count, leased, bytes] = [0, 0, 0]
   const write = async (): Promise<void> => {
+    signal.throwIfAborted()
     count += waiting.length
     bytes = 0
     await change(to, waiting.splice(0))
     if (performance.now() - start > SHOWN_MS) out.progress(counted(count, 'key'))
   }
   for await (const { key, value, lease } of from) {
+    if (key === LOADING_KEY) throw STORE_IS_LOADING
     if (lease !== 0n) {
       leased++
       continue

@@ -123,6 +123,16 @@ export class NodeStoreCaller implements RpcCaller {
     return { call: (_, act) => act(api), back, close: () => {} }
   }
 
+  /** Whether a store answers at this address within {@link SILENT_MS}. A denial is an answer too. */
+  answers({ address, port }: { readonly address: string; readonly port: number }): Promise<boolean> {
+    return this.at({ ...STORE, address, port }, AbortSignal.timeout(SILENT_MS))
+      .call(storeV1Procedures.leader, undefined)
+      .then(
+        () => true,
+        error => error instanceof StackError && error.code === 'ERR_ACCESS',
+      )
+  }
+
   private async back(): Promise<void> {
     const leader = () => this.once(storeV1Procedures.leader, undefined)
     const { address, port } = await leader().catch(error => {

@@ -1,4 +1,5 @@
 /** Names and whole-file operations of a journal's folder. */
+import { StackError } from '../../base/errors.ts'
 import type { Disk, DiskFile } from '../../machine/disk.ts'
 
 const DIGITS = 16
@@ -24,6 +25,16 @@ export const MARK = 'mark'
 export const MARK_ANEW = 'mark-anew'
 /** Suffix of damaged files that were set aside. */
 export const DAMAGED = '.damaged'
+/** A backup has a file of this name until all its keys are written. */
+export const INCOMPLETE = 'incomplete'
+
+/** @throws StackError `ERR_DAMAGED` if the folder is a backup that was not finished */
+export async function refuseIncomplete(disk: Disk, folder: string): Promise<void> {
+  if ((await disk.list(folder)).includes(INCOMPLETE))
+    throw new StackError('ERR_DAMAGED', `${folder} is an incomplete backup: its "kv save" has not finished`, {
+      hint: 'use an earlier backup, or save again',
+    })
+}
 
 export const temporaryName = (name: string): string => `${name}${TEMPORARY}`
 export const isTemporaryFile = (name: string): boolean => name.endsWith(TEMPORARY)

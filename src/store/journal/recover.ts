@@ -40,6 +40,22 @@ export async function recover(disk: Disk, folder: string, owner: string | null):
   return new Recovery(disk, folder, owner).run()
 }
 
+/** Yields the entries from index `first` on, without opening the journal. */
+export async function* recoveredEntries(
+  disk: Disk,
+  folder: string,
+  { index }: Recovered,
+  first: number,
+): AsyncGenerator<{ readonly at: number; readonly data: Uint8Array }> {
+  let loaded: { segment: number; bytes: Uint8Array } | null = null
+  for (let at = first; at <= index.lastIndex; at++) {
+    const { segment, start, end } = index.placeOf(at)!
+    if (loaded === null || loaded.segment !== segment)
+      loaded = { segment, bytes: await readWhole(disk, `${folder}/${fileName('log', segment)}`) }
+    yield { at, data: loaded.bytes.subarray(start, end) }
+  }
+}
+
 class Recovery {
   private readonly index = new LogIndex()
   private readonly findings: Finding[] = []

@@ -9,7 +9,7 @@ import { leaseMarkName } from '../../../store/lease/marks.ts'
 import { CENTRE_MARK } from '../../../store/people/centre-keys.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
 import type { CentrePlace } from '../protocol/centre-types.ts'
-import { ACTIVE_KEY, LEASE_NAME } from './keys.ts'
+import { ACTIVE_KEY, LEASE_NAME, LOADING_KEY, STORE_IS_LOADING } from './keys.ts'
 import type { CentreTerm } from './term.ts'
 
 /** Pause after a failure that will probably recur, as a damaged record, in ms. */
@@ -103,7 +103,7 @@ export class Succession {
         if (message !== this.failure?.message)
           runtime.event('warn', 'centre.not-active', hint === undefined ? message : `${message} (${hint})`)
         this.failure = error as Error
-        await delay(runtime, isAway(error) ? PAUSE_MS : BROKEN_MS)
+        await delay(runtime, isAway(error) || error === STORE_IS_LOADING ? PAUSE_MS : BROKEN_MS)
       }
   }
 
@@ -114,6 +114,7 @@ export class Succession {
     this.other = null
     lease.signal.addEventListener('abort', () => held.term.end())
     try {
+      if ((await lease.store.get(LOADING_KEY)) !== null) throw STORE_IS_LOADING
       await held.term.open()
       await lease.store.put(ACTIVE_KEY, JSON.stringify({ format: 1, ...place() }), {
         lease: lease.holder.lease,
