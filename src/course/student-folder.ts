@@ -1,8 +1,10 @@
 /** A student's folder: one file for each exercise that was begun, and `progress.json`. */
+
 import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { StackError } from '../base/errors.ts'
+import { replaceFile } from '../host/replace-file.ts'
 import { readTextFile } from '../host/text-file.ts'
 import { writeError } from '../host/write-error.ts'
 import { type PartName, partFile } from './parts.ts'
@@ -57,13 +59,7 @@ export class StudentFolder {
   /** @param fingerprint - taken before the checks ran, since the student may save the file meanwhile */
   recordPass(part: PartName, fingerprint: string): void {
     const progress = { version: VERSION, passed: { ...this.readPassed(), [part]: fingerprint } }
-    const draft = `${this.progressPath}.${process.pid}`
-    try {
-      writeFileSync(draft, `${JSON.stringify(progress, null, 2)}\n`)
-      renameSync(draft, this.progressPath)
-    } catch (error) {
-      throw writeError(this.progressPath, error)
-    }
+    replaceFile(this.progressPath, `${JSON.stringify(progress, null, 2)}\n`)
   }
 
   /** The fingerprints of the files that passed, by part. */

@@ -1,6 +1,8 @@
 /** The option `leaseFile` of a link: its DHCP lease on the host's disk. */
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+
+import { readFileSync, rmSync } from 'node:fs'
 import * as v from 'valibot'
+import { replaceFile } from '../host/replace-file.ts'
 import { Ether } from '../inet/ether/ether.ts'
 import type { AddressGiver } from '../inet/ether/link-configurer.ts'
 import type { DhcpReply } from '../inet/wire/dhcp.ts'
@@ -57,8 +59,7 @@ export function keepLease(stream: Stream, path: string, runtime: Runtime): void 
       try {
         if (lease === null) return rmSync(path, { force: true })
         const text = JSON.stringify({ version: 1, grantedMs: runtime.wallMs(), lease })
-        writeFileSync(`${path}.new`, `${text}\n`, { flush: true })
-        renameSync(`${path}.new`, path)
+        replaceFile(path, `${text}\n`)
       } catch (error) {
         warn('cannot be written', error)
       }

@@ -1,8 +1,10 @@
 /** Stores a service's tables in one file: a header line with version and checksum, and a line of JSON. */
+
 import { crc32c } from '../base/crc32c.ts'
 import { StackError } from '../base/errors.ts'
 import type { Disk, DiskLock } from '../machine/disk.ts'
-import { makeWhole, readWhole, removeRest, temporaryName } from '../store/journal/files.ts'
+import { removeRest, replaceWhole, temporaryName } from '../machine/whole-file.ts'
+import { readWhole } from '../store/journal/files.ts'
 
 /** Tables that `JSON.stringify` can write. Code that changes them increments `changes`. */
 interface CountedState {
@@ -99,7 +101,7 @@ export class StateFile<State extends CountedState> {
     const { changes } = this.state
     const body = JSON.stringify(this.state)
     const bytes = Buffer.from(`${title} ${version} ${sumOf(body)}\n${body}\n`)
-    await makeWhole(this.disk, this.folder, name, file => file.write(bytes, 0))
+    await replaceWhole(this.disk, `${this.folder}/${name}`, bytes)
     this.saved = changes
   }
 

@@ -7,12 +7,13 @@ const LINE_CHARACTERS_MAX = 64 * 1024 * 1024
 /**
  * Yields the whole lines of each chunk.
  * @param isWhole - tests a last line without its end, which is left out if it was cut off
+ * @returns whether the stream ended with a line end
  * @throws StackError `ERR_MSG_TOO_LONG`
  */
 export async function* linesOf(
   stream: Readable,
   isWhole: (line: string) => boolean,
-): AsyncGenerator<string[], void> {
+): AsyncGenerator<string[], boolean> {
   let rest = ''
   for await (const chunk of stream.setEncoding('utf8') as AsyncIterable<string>) {
     const lines = chunk.split('\n')
@@ -23,4 +24,5 @@ export async function* linesOf(
     if (lines.length > 0) yield lines
   }
   if (isWhole(rest)) yield [rest]
+  return rest === ''
 }

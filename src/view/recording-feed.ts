@@ -17,6 +17,8 @@ export interface RecordingListener {
   /** @param share - of the file that is read, from 0 to 1 */
   onProgress(share: number): void
   warn(text: string): void
+  /** Called at the end of a recording that was not closed. */
+  onIncomplete?(): void
 }
 
 /** @returns the first bytes of a file; none if it cannot be read */
@@ -44,7 +46,7 @@ export async function recordingFeed(path: string, listener: RecordingListener): 
     pipeline(file, createGunzip({ finishFlush: constants.Z_SYNC_FLUSH }), () => {})
   const chunks = linesOf(
     startOf(path).startsWith(GZIP_START) ? unzip() : file,
-    line => readEntry(line) !== null,
+    line => readEntry(line) !== null || (line.startsWith(PLAIN_START) && line.endsWith('}}')),
   )
   const refuse = (reason: string): never => {
     throw new StackError('ERR_BAD_ARGUMENT', `${path} cannot be shown: ${reason}`, {
@@ -52,7 +54,7 @@ export async function recordingFeed(path: string, listener: RecordingListener): 
     })
   }
   const first = await chunks.next().catch((error: Error) => refuse(error.message))
-  const [header, ...early] = first.value ?? refuse('it has no whole line')
+  const [header, ...early] = first.done ? refuse('it has no whole line') : first.value
   const fileBytes = statSync(path).size
   const outline = readHeader(header!)
   const nodes = new Set(outline.nodes.map(({ name }) => name))
@@ -70,11 +72,14 @@ export async function recordingFeed(path: string, listener: RecordingListener): 
         sink(entries)
         listener.onProgress(file.bytesRead / fileBytes)
         lines = await chunks.next().then(
-          ({ value }) => value ?? undefined,
+          next => {
+            if (next.value === false) listener.onIncomplete?.()
+            return next.done ? undefined : next.value
+          },
           (error: Error) => void listener.warn(`the rest of ${path} is damaged: ${error.message}`),
         )
       }
-      await chunks.return()
+      await chunks.return(true)
       if (bad > 0) listener.warn(`${path}: left out ${counted(bad, 'line')} without an entry of this lab`)
     },
   }

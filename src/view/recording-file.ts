@@ -1,4 +1,7 @@
-/** Writes a recording; gzipped if its name ends with `.gz`. */
+/**
+ * Writes a recording; gzipped if its name ends with `.gz`. Its last line gets its line end only when the recording is
+ * closed, which shows a reader that it is complete.
+ */
 import { once } from 'node:events'
 import { createWriteStream, openSync } from 'node:fs'
 import { PassThrough, type Transform } from 'node:stream'
@@ -39,7 +42,7 @@ export class RecordingFile {
     this.written = pipeline(this.input, createWriteStream(path, { fd })).catch(error =>
       this.failure.abort(error),
     )
-    this.input.write(headerLine(outline))
+    this.input.write(headerLine(outline).trimEnd())
   }
 
   /** Aborted when the file takes no more. */
@@ -61,7 +64,7 @@ export class RecordingFile {
     const { input, lines } = this
     this.lines = ''
     if (input.writableLength > WAITING_BYTES_MAX) this.failure.abort(new Error('the disk is too slow'))
-    else if (lines !== '' && input.writable) input.write(lines)
+    else if (lines !== '' && input.writable) input.write(`\n${lines.trimEnd()}`)
   }
 
   /** Resolves when the disk has caught up. */
@@ -73,7 +76,7 @@ export class RecordingFile {
   /** @throws StackError `ERR_HOST` if not all was written */
   async close(): Promise<void> {
     this.write()
-    this.input.end()
+    this.input.end(this.failed.aborted ? '' : '\n')
     await this.written
     if (!this.failed.aborted) return
     const cause = this.failed.reason as NodeJS.ErrnoException

@@ -42,7 +42,7 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'a snapshot gets its name before the disk has its bytes',
-    file: 'store/journal/files.ts',
+    file: 'machine/whole-file.ts',
     right: 'await file.sync()',
     wrong: '',
     seed: 1,

@@ -1,5 +1,7 @@
 /** The service `boot` on whole nodes in virtual time. The node `head` is 10.0.0.1. */
+
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { replaceWhole } from '../../src/machine/whole-file.ts'
 import { describeAccess } from '../../src/node/access.ts'
 import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config.ts'
 import { ownAddress } from '../../src/node/live-addresses.ts'
@@ -10,7 +12,6 @@ import { wordOf } from '../../src/service/boot/settings.ts'
 import { webCall } from '../../src/service/http1/client.ts'
 import { World } from '../../src/sim/world.ts'
 import { TcpConnection } from '../../src/socket/tcp-endpoint.ts'
-import { makeWhole } from '../../src/store/journal/files.ts'
 import { trustOf } from '../../src/transport/trust.ts'
 import { certifiedKeyOf } from '../../src/trust/certificates/issue.ts'
 import { dhcpReply, dhcpRequest, pxe, tftpAck, tftpRequest } from '../support/boot.ts'
@@ -46,7 +47,7 @@ const counters = () => world.node('head').counters()['boot']!
 
 async function startPair(options: object = {}): Promise<void> {
   const { disk } = await startHead(options)
-  await world.until(makeWhole(disk, '/boot', 'kernel', file => file.write(KERNEL, 0)))
+  await world.until(replaceWhole(disk, '/boot/kernel', KERNEL))
   await start('pc', [link({ addresses: ['10.0.0.2/24'] })])
 }
 

@@ -1,6 +1,8 @@
 /** An audit log on a virtual disk, with the means to sign requests and to verify a copy. */
+
 import { Prng } from '../../src/base/prng.ts'
 import type { Instant } from '../../src/base/time.ts'
+import { readWhole } from '../../src/machine/whole-file.ts'
 import { VirtualDisk } from '../../src/sim/disk.ts'
 import type { AuditAction, AuditAsker } from '../../src/transport/audit.ts'
 import { firstEntryOf } from '../../src/trust/audit/entry.ts'
@@ -9,7 +11,6 @@ import { RequestCheck } from '../../src/trust/audit/request-check.ts'
 import { signRequest } from '../../src/trust/audit/signed-request.ts'
 import { AuditSigner } from '../../src/trust/audit/signing.ts'
 import { type AuditReport, type AuditVerifyOptions, verifyAudit } from '../../src/trust/audit/verify.ts'
-import { readWhole } from '../../src/trust/whole-file.ts'
 import { TestAuthority } from './trust.ts'
 
 /** The text of each file, by its name. */

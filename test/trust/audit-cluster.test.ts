@@ -1,7 +1,9 @@
 /** The audit logs of a replicated store and of an authority, in virtual time. */
+
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { StackError } from '../../src/base/errors.ts'
 import { Prng } from '../../src/base/prng.ts'
+import { readWhole } from '../../src/machine/whole-file.ts'
 import { checkNodeConfig } from '../../src/node/config.ts'
 import { callSigners } from '../../src/rpc/call-audit.ts'
 import { RpcClient } from '../../src/rpc/index.ts'
@@ -19,7 +21,6 @@ import { AuditFiles } from '../../src/trust/audit/files.ts'
 import { verifyAudit } from '../../src/trust/audit/verify.ts'
 import { certifiedKeyOf } from '../../src/trust/certificates/issue.ts'
 import { enableTrust } from '../../src/trust/tls/enable.ts'
-import { readWhole } from '../../src/trust/whole-file.ts'
 import { routerConfig } from '../store/site.ts'
 import { TestAuthority } from '../support/trust.ts'
 

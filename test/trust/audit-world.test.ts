@@ -1,11 +1,12 @@
 /** The audit log of a node in virtual time. */
+
 import { expect, it } from 'vitest'
+import { readWhole } from '../../src/machine/whole-file.ts'
 import { checkNodeConfig } from '../../src/node/config.ts'
 import { World } from '../../src/sim/world.ts'
 import { connectStore } from '../../src/store/index.ts'
 import { fileNameOf } from '../../src/trust/audit/entry.ts'
 import { verifyAudit } from '../../src/trust/audit/verify.ts'
-import { readWhole } from '../../src/trust/whole-file.ts'
 import { TestAuthority } from '../support/trust.ts'
 
 it('has an entry for every key in the store, after a kill and a loss of power in the middle of writes', async () => {

@@ -1,11 +1,12 @@
 /** `putnext bench report` and `putnext bench compare`: commands that work on saved results. */
 
 import { constants } from 'node:fs'
-import { access, stat, writeFile } from 'node:fs/promises'
+import { access, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 import { parseJson } from '../../base/json.ts'
 import type { CopiesResult } from '../../bench/copies-result.ts'
+import { replaceFile } from '../../host/replace-file.ts'
 import { readTextFile, UNREADABLE } from '../../host/text-file.ts'
 import { writeError } from '../../host/write-error.ts'
 import type { CommandRun } from '../command.ts'
@@ -66,13 +67,7 @@ export async function assertWritable(file: string): Promise<void> {
 }
 
 /** @throws StackError if it cannot be written */
-export async function writePage(file: string, page: string): Promise<void> {
-  try {
-    await writeFile(file, page)
-  } catch (error) {
-    throw writeError(file, error)
-  }
-}
+export const writePage = async (file: string, page: string): Promise<void> => replaceFile(file, page)
 
 function readJson(file: string): unknown {
   const text = readTextFile(file, { maxBytes: REPORT_BYTES_MAX })

@@ -1,19 +1,12 @@
 /** `putnext boot image`: a kernel and an initial file system with which a bare machine becomes a node. */
-import {
-  accessSync,
-  constants,
-  copyFileSync,
-  createWriteStream,
-  existsSync,
-  mkdirSync,
-  renameSync,
-  rmSync,
-  statSync,
-} from 'node:fs'
+
+import { accessSync, constants, existsSync, mkdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import { StackError } from '../../base/errors.ts'
+import { replaceFiles } from '../../host/replace-file.ts'
 import { writeError } from '../../host/write-error.ts'
 import { INITRD_FILE, IPXE_FILES, KERNEL_FILE } from '../../service/boot/contract.ts'
 import type { CommandRun } from '../command.ts'
@@ -40,25 +33,20 @@ export const bootImage: CommandRun = async ({ args, out, host, signal }) => {
   const modules = addModules(files, kernel, args.strings('module'))
   const loaders = Object.values(IPXE_FILES).filter(name => existsSync(join(IPXE_FOLDER, name)))
   const names = [KERNEL_FILE, INITRD_FILE, ...loaders]
-  // A running service must never serve half of a file.
-  const draft = (name: string): string => join(directory, `.${name}.new`)
   try {
     mkdirSync(directory, { recursive: true })
-    copyFileSync(kernel.file, draft(KERNEL_FILE))
-    for (const name of loaders) copyFileSync(join(IPXE_FOLDER, name), draft(name))
     const archive = cpioOf(files, (done, all) => {
       if (done % 100 === 0) out.progress(`packing: ${done} of ${all} files`, done === 0)
     })
-    await pipeline(
-      archive,
-      createGzip({ level: 1, chunkSize: 1 << 20 }),
-      createWriteStream(draft(INITRD_FILE)),
-      { signal },
-    )
-    for (const name of names) renameSync(draft(name), join(directory, name))
+    const initrd = await pipeline(archive, createGzip({ level: 1, chunkSize: 1 << 20 }), buffer, { signal })
+    replaceFiles([
+      [join(directory, KERNEL_FILE), readFileSync(kernel.file)],
+      [join(directory, INITRD_FILE), initrd],
+      ...loaders.map(name => [join(directory, name), readFileSync(join(IPXE_FOLDER, name))] as const),
+    ])
   } catch (error) {
-    for (const name of names) if (existsSync(draft(name))) rmSync(draft(name))
     signal.throwIfAborted()
+    if (error instanceof StackError) throw error
     const { path, message } = error as NodeJS.ErrnoException
     if (path === undefined || path.startsWith(join(directory))) throw writeError(directory, error)
     throw new StackError('ERR_NOT_FOUND', `the image cannot be made: ${message}`, { cause: error })

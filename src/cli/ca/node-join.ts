@@ -1,9 +1,10 @@
 /** `putnext node join`. A code works only once, so all that can fail here is checked before it is sent. */
 
-import { accessSync, constants, existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { accessSync, constants, existsSync, mkdirSync, realpathSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { type Document, isMap, parseDocument } from 'yaml'
 import { StackError } from '../../base/errors.ts'
+import { replaceFile, replaceFiles } from '../../host/replace-file.ts'
 import { decodeText, readFileBytes } from '../../host/text-file.ts'
 import { writeError } from '../../host/write-error.ts'
 import { joinedPlace } from '../../lab/lab-renewal.ts'
@@ -12,7 +13,7 @@ import { ControlClient } from '../../node/control-client.ts'
 import { machineSockets } from '../../node/machine-sockets.ts'
 import { resolveNode, stateDirectory } from '../../node/state-dir.ts'
 import { type JoinRequest, joinAuthority } from '../../service/authority/client/join.ts'
-import { holderFiles, ROOT_FILE, replaceFile } from '../../trust/certificates/authority-files.ts'
+import { holderFiles, ROOT_FILE } from '../../trust/certificates/authority-files.ts'
 import { identityOf, parseCertificates, timeText } from '../../trust/certificates/certificate.ts'
 import { readCertificates } from '../../trust/certificates/files.ts'
 import type { CommandRun, Invocation } from '../command.ts'
@@ -44,8 +45,10 @@ export const nodeJoin: CommandRun = async invocation => {
   // No name may lead to the files of a root or an authority, or out of the directory.
   const files = holderFiles(directory, /^(root|authority)$|[^\w.-]/.test(name) ? 'node' : name)
   if (!hasRoot) replaceFile(root, joined.root, 0o644)
-  replaceFile(files.key, joined.key, 0o600)
-  replaceFile(files.certificate, joined.chain, 0o644)
+  replaceFiles([
+    [files.key, joined.key, 0o600],
+    [files.certificate, joined.chain, 0o644],
+  ])
 
   const place = (path: string): string => (file === undefined ? resolve(path) : relative(dirname(file), path))
   const trust = {
@@ -58,7 +61,7 @@ export const nodeJoin: CommandRun = async invocation => {
     if (document.get('name') !== name)
       out.warn(`${file} names another node than the code: peers will see it as ${name}`)
     for (const [key, value] of Object.entries(trust)) document.setIn(['trust', key], value)
-    writeFileSync(file!, document.toString({ lineWidth: 0 }))
+    replaceFile(file!, document.toString({ lineWidth: 0 }))
   }
   if (inLab !== null) replaceFile(inLab.file, JSON.stringify(trust), 0o644)
   const names = [...certificate.dnsNames, ...certificate.addresses]
@@ -101,7 +104,7 @@ function readNodeFile(file: string): Document {
 }
 
 function checkWritable(directory: string, file: string | undefined): void {
-  for (const path of [directory, file ?? directory])
+  for (const path of file === undefined ? [directory] : [directory, file, dirname(realpathSync(file))])
     try {
       mkdirSync(directory, { recursive: true })
       accessSync(path, constants.W_OK)

@@ -1,8 +1,10 @@
 /** `putnext module keygen`, and the keys that `module sign` and `module verify` use. */
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+
+import { existsSync, mkdirSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { StackError } from '../../base/errors.ts'
+import { replaceFiles } from '../../host/replace-file.ts'
 import { readTextFile } from '../../host/text-file.ts'
 import {
   formatPublicKey,
@@ -25,17 +27,6 @@ const keyPath = (invocation: Invocation): string =>
 
 export const publicPathOf = (secretPath: string): string => `${secretPath.replace(/\.key$/, '')}.pub`
 
-/** @throws StackError `ERR_ACCESS` */
-export function writeFile(path: string, content: string | Uint8Array, mode = 0o666): void {
-  try {
-    writeFileSync(path, content, { mode })
-  } catch (cause) {
-    throw new StackError('ERR_ACCESS', `cannot write ${path} (${(cause as NodeJS.ErrnoException).code})`, {
-      cause,
-    })
-  }
-}
-
 export const moduleKeygen: CommandRun = async invocation => {
   const { args, out } = invocation
   const secretFile = keyPath(invocation)
@@ -51,10 +42,10 @@ export const moduleKeygen: CommandRun = async invocation => {
     args.flag('no-password') ? null : await readNewPassword(invocation, secretFile),
   )
   mkdirSync(dirname(secretFile), { recursive: true, mode: 0o700 })
-  // An existing file would keep its mode.
-  rmSync(secretFile, { force: true })
-  writeFile(secretFile, secret, 0o600)
-  writeFile(publicFile, formatPublicKey(key))
+  replaceFiles([
+    [secretFile, secret, 0o600],
+    [publicFile, formatPublicKey(key)],
+  ])
   const publicKey = publicKeyWord(key)
   out.report(
     { keyId: keyIdText(key.id), publicKey, secretFile, publicFile },

@@ -1,9 +1,11 @@
 /** `putnext module sign` and `putnext module verify`. */
+
 import { randomUUID } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, realpathSync, rmSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
+import { replaceFile } from '../../host/replace-file.ts'
 import { importFile, modulesOf } from '../../node/module-loader.ts'
 import { findModuleFile } from '../../node/module-path.ts'
 import { isDriver } from '../../streams/module.ts'
@@ -26,7 +28,7 @@ import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { inLine } from '../remote/node-store.ts'
 import { checkExports, tryImport } from './module-check.ts'
-import { defaultKeyPath, publicPathOf, readSecretKey, writeFile } from './module-keys.ts'
+import { defaultKeyPath, publicPathOf, readSecretKey } from './module-keys.ts'
 
 const NAME = /^[^\p{Cc}]{1,214}$/u
 
@@ -154,11 +156,14 @@ export const moduleSign: CommandRun = async invocation => {
     ...{ ...release, putnext: CLAIMS_FORMAT, check: result },
     ...(list === '' ? {} : { files: sha256(list) }),
   }
-  if (list !== '') writeFile(path + LIST_ENDING, list)
+  if (list !== '') replaceFile(path + LIST_ENDING, list)
   else if (readIfThere(path + SIGNATURE_ENDING).includes('\tfiles:'))
     rmSync(path + LIST_ENDING, { force: true })
-  writeFile(path + SIGNATURE_ENDING, makeSignature(content, key, formatClaims(claims), !args.flag('legacy')))
-  writeFile(path + CHECKSUMS_ENDING, makeSignedChecksums([[basename(path), content], ...listed], key))
+  replaceFile(
+    path + SIGNATURE_ENDING,
+    makeSignature(content, key, formatClaims(claims), !args.flag('legacy')),
+  )
+  replaceFile(path + CHECKSUMS_ENDING, makeSignedChecksums([[basename(path), content], ...listed], key))
   const keyId = keyIdText(key.id)
   out.report(
     { file: path, signature: path + SIGNATURE_ENDING, keyId, claims, files: others },

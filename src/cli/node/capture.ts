@@ -4,7 +4,7 @@
  */
 import { createWriteStream, openSync } from 'node:fs'
 import type { Writable } from 'node:stream'
-import { pipeline } from 'node:stream/promises'
+import { finished, pipeline } from 'node:stream/promises'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
 import { writeError } from '../../host/write-error.ts'
@@ -93,6 +93,7 @@ async function captureKernel(invocation: Invocation, file: string): Promise<Capt
   })
   out.note(`capturing${file === '-' ? '' : ` to ${file}`}; Ctrl-C ends it`)
   signal.addEventListener('abort', () => capture.stop(), { once: true })
+  if (file !== '-') writable.once('error', () => capture.stop())
   if (signal.aborted) capture.stop()
   const seconds = args.number('seconds')
   const timer = seconds === undefined ? null : setTimeout(() => capture.stop(), seconds * 1_000)
@@ -100,6 +101,6 @@ async function captureKernel(invocation: Invocation, file: string): Promise<Capt
     return await capture.done
   } finally {
     if (timer !== null) clearTimeout(timer)
-    if (file !== '-') await new Promise<void>(resolve => writable.end(() => resolve()))
+    if (file !== '-') await finished(writable.end()).catch(error => Promise.reject(writeError(file, error)))
   }
 }

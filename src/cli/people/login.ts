@@ -1,8 +1,10 @@
 /** `putnext login`, `whoami` and `logout`. */
+
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import * as v from 'valibot'
 import { StackError } from '../../base/errors.ts'
+import { replaceFile } from '../../host/replace-file.ts'
 import { writeError } from '../../host/write-error.ts'
 import { machineSockets } from '../../node/machine-sockets.ts'
 import { placeWithTicket, type TicketPlace, ticketPlace } from '../../node/ticket-place.ts'
@@ -10,7 +12,6 @@ import { fetchRoot } from '../../service/authority/client/join.ts'
 import { logIn, loginServer } from '../../service/authority/client/login.ts'
 import { authorityUrl, RemoteAuthority } from '../../service/authority/client/remote-authority.ts'
 import type { SocketHost } from '../../socket/host.ts'
-import { replaceFile } from '../../trust/certificates/authority-files.ts'
 import {
   type Certificate,
   certificatesPem,

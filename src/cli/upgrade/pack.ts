@@ -1,4 +1,5 @@
 /** `putnext upgrade pack`. */
+
 import { execFile } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { existsSync, mkdtempSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs'
@@ -8,6 +9,7 @@ import { promisify } from 'node:util'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
 import { PACKAGE_ROOT } from '../../host/package-path.ts'
+import { replaceFiles } from '../../host/replace-file.ts'
 import { importFile, modulesOf } from '../../node/module-loader.ts'
 import { findModuleFile, mounted } from '../../node/module-path.ts'
 import { contentsOf, makeArchive, type PackageContents } from '../../service/centre/package/archive.ts'
@@ -18,7 +20,7 @@ import { SIGNATURE_ENDING } from '../../trust/signatures/signed-files.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { tryImport } from '../module/module-check.ts'
-import { readSecretKey, writeFile } from '../module/module-keys.ts'
+import { readSecretKey } from '../module/module-keys.ts'
 import { checkLoaded, Recording } from '../module/module-sign.ts'
 import { bytesText } from '../node/copies.ts'
 import { writeTree } from '../node/unpack-putnext.ts'
@@ -126,8 +128,10 @@ export const upgradePack: CommandRun = async invocation => {
   const key = await openKey()
   const claims = { timestamp: `${Math.floor(Date.now() / 1_000)}`, file: basename(file), check: result }
   const { archive, release } = await signArchive(await makeArchive(files), key, claims)
-  writeFile(file, archive)
-  writeFile(file + SIGNATURE_ENDING, release.signature)
+  replaceFiles([
+    [file, archive],
+    [file + SIGNATURE_ENDING, release.signature],
+  ])
   const keyId = keyIdText(key.id)
   out.report(
     { ...release, file, signature: file + SIGNATURE_ENDING, files: files.size, keyId, check: result },

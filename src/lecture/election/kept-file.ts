@@ -1,8 +1,10 @@
 /** Stores an election member's promises in a small file: a header line and a line of JSON. */
+
 import { crc32c } from '../../base/crc32c.ts'
 import { StackError } from '../../base/errors.ts'
 import type { Disk, DiskLock } from '../../machine/disk.ts'
-import { makeWhole, readWhole, removeRest, temporaryName } from '../../store/journal/files.ts'
+import { removeRest, replaceWhole, temporaryName } from '../../machine/whole-file.ts'
+import { readWhole } from '../../store/journal/files.ts'
 import type { ElectionRecord } from './election.ts'
 
 export interface KeptElection extends ElectionRecord {
@@ -82,7 +84,7 @@ export class KeptFile {
   async write(kept: KeptElection): Promise<void> {
     const body = JSON.stringify(kept)
     const bytes = new TextEncoder().encode(`${TITLE} ${VERSION} ${sumOf(body)}\n${body}\n`)
-    await makeWhole(this.disk, this.folder, NAME, file => file.write(bytes, 0))
+    await replaceWhole(this.disk, `${this.folder}/${NAME}`, bytes)
   }
 
   async close(): Promise<void> {

@@ -1,12 +1,13 @@
 /** The first boot of a node: it finds its centre, joins the authority, and writes its own file. */
+
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
 import { type ErrorCode, StackError } from '../../base/errors.ts'
+import { replaceFile } from '../../host/replace-file.ts'
 import { joinAuthority } from '../../service/authority/client/join.ts'
 import { BOOT_HOST_NAME, type BootAnswer } from '../../service/boot/contract.ts'
 import type { SocketHost } from '../../socket/host.ts'
-import { replaceFile } from '../../trust/certificates/authority-files.ts'
 import { identityOf, parseCertificates } from '../../trust/certificates/certificate.ts'
 import { checkNodeConfig } from '../config.ts'
 import { askBootService, bootServiceUrl } from './boot-answer.ts'

@@ -2,15 +2,16 @@
  * A node's images on its disk. Image number N is the file `images/N.STATE`, and each change of its state is one rename:
  * that is atomic, and needs no free space. The archives are `packages/DIGEST.tgz`; they are verified at each opening.
  */
+
 import { join } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 import type { Disk } from '../../machine/disk.ts'
+import { readWhole, replaceWhole } from '../../machine/whole-file.ts'
 import { ARCHIVE_BYTES_MAX, type PackageContents } from '../../service/centre/package/archive.ts'
 import { openRelease } from '../../service/centre/package/release.ts'
 import type { Assignment, Release } from '../../service/centre/protocol/messages.ts'
 import { mountPackage } from '../../trust/signatures/memory-import.ts'
 import type { SigningKey } from '../../trust/signatures/minisign.ts'
-import { readWhole, replaceWhole } from '../../trust/whole-file.ts'
 import { mounted } from '../module-path.ts'
 import type { Failure, Images } from './image.ts'
 import { formatImage, IMAGE_BYTES_MAX, parseImage, reasonField } from './image-file.ts'
@@ -259,7 +260,6 @@ export class DiskImages implements Images {
       await this.disk.makeFolder(folder)
       await replaceWhole(this.disk, path, content)
     } catch (error) {
-      await this.discard(`${path}.new`)
       await this.discard(path)
       throw error
     }

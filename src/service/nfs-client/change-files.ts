@@ -3,16 +3,19 @@
  * begin with the owning program's ID (see `OwnerMark`), so several programs can share a folder. A program that opens
  * the folder takes over the files of programs that have ended.
  */
+
 import { createHash } from 'node:crypto'
-import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises'
+import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32c } from '../../base/crc32c.ts'
 import { StackError } from '../../base/errors.ts'
+import { HostDisk } from '../../machine/host-disk.ts'
+import { replaceWhole } from '../../machine/whole-file.ts'
 import { OwnerMark } from './owner-mark.ts'
 
 const TITLE = 'putnext-change'
 const VERSION = 1
-const NAME = /^([0-9a-f]+)-[0-9a-f]{32}\.change(\.new)?$/
+const NAME = /^([0-9a-f]+)-[0-9a-f]{32}\.change(\.new|\.tmp)?$/
 const LINE_END = 10
 
 export interface StoredChange {
@@ -71,25 +74,10 @@ export class ChangeFiles {
   /** Stores a change durably, replacing any earlier change to the same path. */
   async put(change: Omit<StoredChange, 'server'>): Promise<void> {
     const { path, base, sent, bytes } = change
-    const place = this.placeOf(path)
-    const draft = `${place}.new`
     const about = Buffer.from(`${JSON.stringify({ server: this.server, path, base, sent })}\n`)
     const title = `${TITLE} ${VERSION} ${sumOf(about)} ${sumOf(bytes)}\n`
-    try {
-      const file = await open(draft, 'w', 0o600)
-      try {
-        await file.writeFile(Buffer.concat([Buffer.from(title), about]))
-        await file.writeFile(bytes)
-        await file.sync()
-      } finally {
-        await file.close()
-      }
-      await rename(draft, place)
-      await this.sync()
-    } catch (error) {
-      await rm(draft, { force: true }).catch(() => {})
-      throw failure(this.folder, error)
-    }
+    const content = Buffer.concat([Buffer.from(title), about, bytes])
+    await explained(this.folder, replaceWhole(new HostDisk(null), this.placeOf(path), content))
   }
 
   async remove(path: string): Promise<void> {
@@ -99,15 +87,6 @@ export class ChangeFiles {
   /** Pending changes stay for the next program. */
   close(): Promise<void> {
     return this.mark.remove()
-  }
-
-  private async sync(): Promise<void> {
-    const folder = await open(this.folder, 'r')
-    try {
-      await folder.sync()
-    } finally {
-      await folder.close()
-    }
   }
 
   private placeOf(path: string): string {
@@ -149,7 +128,7 @@ const explained = <T>(path: string, work: Promise<T>): Promise<T> =>
 function failure(path: string, error: unknown): StackError {
   const { code, message } = error as NodeJS.ErrnoException
   return new StackError(
-    code === 'ENOSPC' || code === 'EDQUOT' ? 'ERR_DISK_FULL' : 'ERR_ACCESS',
+    code === 'ENOSPC' || code === 'EDQUOT' || code === 'ERR_DISK_FULL' ? 'ERR_DISK_FULL' : 'ERR_ACCESS',
     `${path} cannot keep changes for a server that is away: ${message}`,
     { cause: error, hint: 'name another folder, or make room there' },
   )

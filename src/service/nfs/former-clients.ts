@@ -3,16 +3,18 @@
  * waits for a reply would never notice. So the next server connects to each client from the server's port. The client
  * answers with a segment of the old connection, which our stack resets (RFC 9293 §3.5.1). The client then retries.
  */
-import { readFile, rename } from 'node:fs/promises'
+
+import { readFile } from 'node:fs/promises'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
+import { HostDisk } from '../../machine/host-disk.ts'
+import { replaceWhole } from '../../machine/whole-file.ts'
 import type { RpcServer } from '../../rpc/server.ts'
 import { StreamChannel } from '../../rpc/stream-channel.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { TcpConnection } from '../../socket/tcp-endpoint.ts'
 import { CLIENTS, storedClientsXdr } from './clients-types.ts'
-import { createOwnFile } from './host-files.ts'
 import { RECORD_BYTES_MAX } from './looking.ts'
 
 /** Timeout for a client's response, in ms; enough for a slow link. */
@@ -121,10 +123,7 @@ export class FormerClients {
       this.isStale = false
       const bytes = this.xdr.encode(storedClientsXdr, { format: 1, clients: [...this.seen] })
       // In an unwritable directory, the file is simply not kept.
-      await createOwnFile(`${this.file}.new`)
-        .then(draft => draft.writeFile(bytes).finally(() => draft.close()))
-        .then(() => rename(`${this.file}.new`, this.file))
-        .catch(() => {})
+      await replaceWhole(new HostDisk(null), this.file, bytes).catch(() => {})
     }
     this.writing = null
   }

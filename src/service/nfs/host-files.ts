@@ -1,6 +1,5 @@
 /** Helpers for open files. They use numeric descriptors, since most come from the shim. */
 import { type BigIntStats, closeSync, constants, fdatasync, fstatSync, fsync, openSync } from 'node:fs'
-import { type FileHandle, open as openPath, unlink } from 'node:fs/promises'
 import { type FileCall, fileCalls, hasCode, O_PATH, OWN_IDENTITY } from '../../host/file-calls.ts'
 
 /** Flags that open a file of any type without side effects. A symbolic link is opened itself, not followed. */
@@ -34,15 +33,6 @@ export function reopen(fd: number, flags: number): number {
       fileCalls.chmod(OWN_IDENTITY, fd, mode).now()
     }
   }
-}
-
-/**
- * Recreates one of the server's own files. Unlinks it first, since the directory's owner may have put a symbolic link
- * there.
- */
-export async function createOwnFile(path: string): Promise<FileHandle> {
-  await unlink(path).catch(() => {})
-  return openPath(path, 'wx', 0o600)
 }
 
 /** Closes a descriptor after its use. */

@@ -84,7 +84,7 @@ describe.runIf(process.getuid?.() === 0)(
     it('does not write its own files through symbolic links', async () => {
       await begin({}, () => {
         fs.writeFileSync(pathOf('victim'), 'whole')
-        fs.symlinkSync('victim', pathOf('.putnext-nfs-key.clients.new'))
+        fs.symlinkSync('victim', pathOf('.putnext-nfs-key.clients.tmp'))
       })
       await until(() => fs.existsSync(pathOf('.putnext-nfs-key.clients')), 'the list of clients')
       expect(fs.readFileSync(pathOf('victim'), 'latin1')).toBe('whole')

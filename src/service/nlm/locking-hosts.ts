@@ -2,10 +2,11 @@
  * The hosts that may hold locks, kept on stable storage. Locks are lost when their server stops. The next server
  * notifies these hosts so that they reclaim their locks, and grants no other locks during a grace period.
  */
-import { readFile, rename } from 'node:fs/promises'
-import { dirname } from 'node:path'
+
+import { readFile } from 'node:fs/promises'
+import { HostDisk } from '../../machine/host-disk.ts'
+import { replaceWhole } from '../../machine/whole-file.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import { createOwnFile, syncPath } from '../nfs/host-files.ts'
 import { HOSTS, type LockingHost, storedHostsXdr } from './nlm-types.ts'
 
 export class LockingHosts {
@@ -57,15 +58,11 @@ export class LockingHosts {
     const { file, state } = this
     const store = async (): Promise<void> => {
       const known = { state, hosts: [...this.hosts.values()] }
-      const draft = await createOwnFile(`${file}.new`)
-      try {
-        await draft.writeFile(new XdrBytes().encode(storedHostsXdr, { format: 1, known }))
-        await draft.sync()
-      } finally {
-        await draft.close()
-      }
-      await rename(`${file}.new`, file)
-      await syncPath(dirname(file))
+      await replaceWhole(
+        new HostDisk(null),
+        file,
+        new XdrBytes().encode(storedHostsXdr, { format: 1, known }),
+      )
     }
     this.written = this.written.then(store).catch(() => {})
   }

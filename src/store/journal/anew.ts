@@ -3,19 +3,10 @@
  * lacks. The damaged files are set aside until a later damaged journal replaces them. A crash at any point leaves
  * either the damaged journal or a partial new one, which the next start completes.
  */
+
 import type { Disk } from '../../machine/disk.ts'
-import {
-  ANEW,
-  DAMAGED,
-  fileName,
-  isOfJournal,
-  isTemporaryFile,
-  MARK,
-  MARK_ANEW,
-  makeWhole,
-  numbersOf,
-  readWhole,
-} from './files.ts'
+import { isTemporaryFile, replaceWhole } from '../../machine/whole-file.ts'
+import { ANEW, DAMAGED, fileName, isOfJournal, MARK, MARK_ANEW, numbersOf, readWhole } from './files.ts'
 import { readHeader, type Vote, writeHeader } from './header.ts'
 import { ENTRY_HEAD_BYTES, type LogEnd } from './log-index.ts'
 import { writeMark } from './mark.ts'
@@ -116,8 +107,8 @@ export async function beginAnew(disk: Disk, folder: string, beginning: Beginning
     ...{ ...first, index: end.index, term: end.term, isLost: had !== null, isCut: false },
     ...{ at: log.length, sequence: had === null ? 1 : 2, previous: lost.crc },
   }
-  await makeWhole(disk, folder, MARK_ANEW, file => file.write(writeMark(mark), 0))
-  await makeWhole(disk, folder, ANEW, file => file.write(log, 0))
+  await replaceWhole(disk, `${folder}/${MARK_ANEW}`, writeMark(mark))
+  await replaceWhole(disk, `${folder}/${ANEW}`, log)
   await completeAnew(disk, folder)
 }
 

@@ -1,9 +1,8 @@
-/** Names and whole-file operations of a journal's folder. */
+/** Names and files of a journal's folder. */
 import { StackError } from '../../base/errors.ts'
-import type { Disk, DiskFile } from '../../machine/disk.ts'
+import type { Disk } from '../../machine/disk.ts'
 
 const DIGITS = 16
-const TEMPORARY = '.tmp'
 
 export type JournalFileKind = 'log' | 'snapshot'
 
@@ -36,9 +35,6 @@ export async function refuseIncomplete(disk: Disk, folder: string): Promise<void
     })
 }
 
-export const temporaryName = (name: string): string => `${name}${TEMPORARY}`
-export const isTemporaryFile = (name: string): boolean => name.endsWith(TEMPORARY)
-
 /** Numbers of the files of a kind, in order. */
 export function numbersOf(kind: JournalFileKind, names: readonly string[]): number[] {
   const pattern = new RegExp(`^${kind}-(\\d{${DIGITS}})$`)
@@ -56,38 +52,4 @@ export async function readWhole(disk: Disk, path: string): Promise<Uint8Array> {
   } finally {
     await file.close()
   }
-}
-
-/**
- * Removes the leftovers of a failure, which would waste space on a full disk. If this fails too, the next open removes
- * them.
- */
-export const removeRest = (disk: Disk, temporary: string): Promise<void> =>
-  disk.remove(temporary).catch(() => {})
-
-/**
- * Creates a file atomically.
- * @param fill - only writes the content
- */
-export async function makeWhole(
-  disk: Disk,
-  folder: string,
-  name: string,
-  fill: (file: DiskFile) => Promise<void>,
-): Promise<void> {
-  const temporary = `${folder}/${temporaryName(name)}`
-  try {
-    const file = await disk.open(temporary, 'make')
-    try {
-      await fill(file)
-      await file.sync()
-    } finally {
-      await file.close()
-    }
-    await disk.rename(temporary, `${folder}/${name}`)
-  } catch (error) {
-    await removeRest(disk, temporary)
-    throw error
-  }
-  await disk.syncFolder(folder)
 }

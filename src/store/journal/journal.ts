@@ -2,17 +2,19 @@
  * The journal of one state machine: entries, votes and snapshots in a folder. While one flush is under way, new records
  * are collected for the next, so that many callers share a sync. An entry is never reported as durable before it is.
  */
+
 import { assert } from '../../base/assert.ts'
 import { StackError } from '../../base/errors.ts'
 import type { Random } from '../../base/prng.ts'
 import type { Clock } from '../../base/time.ts'
 import type { Timers } from '../../base/timers.ts'
 import type { Disk, DiskLock } from '../../machine/disk.ts'
+import { isTemporaryFile } from '../../machine/whole-file.ts'
 import { completeAnew } from './anew.ts'
 import { Batch, type LogState } from './batch.ts'
 import type { Finding } from './cases.ts'
 import { type Entry, readEntries } from './entries.ts'
-import { fileName, isTemporaryFile, numbersOf } from './files.ts'
+import { fileName, numbersOf } from './files.ts'
 import { putVote, VOTE_BYTES, type Vote, writeHeader } from './header.ts'
 import { ENTRY_HEAD_BYTES, type LogEnd, type LogIndex } from './log-index.ts'
 import type { JournalMark } from './mark.ts'

@@ -2,10 +2,12 @@
  * Writes the mark file (`mark.ts`) once the log is idle. A failure is harmless: an old or missing mark only gives
  * recovery less evidence.
  */
+
 import { after, type Clock, type Instant, milliseconds } from '../../base/time.ts'
 import { Timer, type Timers } from '../../base/timers.ts'
 import type { Disk, DiskFile } from '../../machine/disk.ts'
-import { MARK, makeWhole } from './files.ts'
+import { replaceWhole } from '../../machine/whole-file.ts'
+import { MARK } from './files.ts'
 import { type JournalMark, writeMark } from './mark.ts'
 
 /** Time without a flush after which a log counts as idle. */
@@ -71,7 +73,7 @@ export class Marker {
   private async put(bytes: Uint8Array): Promise<void> {
     const { disk, folder } = this.options
     if (this.file !== null) return this.file.writeDurably(bytes, 0)
-    await makeWhole(disk, folder, MARK, file => file.write(bytes, 0))
+    await replaceWhole(disk, `${folder}/${MARK}`, bytes)
     this.file = await disk.open(`${folder}/${MARK}`, 'write')
   }
 

@@ -1,7 +1,9 @@
 /** The segment files of a log. Each is preallocated to its full size, which makes syncs cheaper. */
+
 import { StackError } from '../../base/errors.ts'
 import type { Disk, DiskFile } from '../../machine/disk.ts'
-import { fileName, removeRest, temporaryName } from './files.ts'
+import { removeRest, temporaryName } from '../../machine/whole-file.ts'
+import { fileName } from './files.ts'
 
 /** Zeros are written in pieces of this size. */
 const PIECE_BYTES = 1024 * 1024

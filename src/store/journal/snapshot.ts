@@ -1,7 +1,9 @@
 /** Snapshots: the state of a state machine after applying an entry, stored in parts. */
+
 import { StackError } from '../../base/errors.ts'
 import type { Disk, DiskFile } from '../../machine/disk.ts'
-import { fileName, makeWhole, temporaryName } from './files.ts'
+import { replaceWhole, temporaryName } from '../../machine/whole-file.ts'
+import { fileName } from './files.ts'
 import { type FileHeader, readHeader, writeHeader } from './header.ts'
 import {
   KIND_END,
@@ -39,7 +41,7 @@ export async function saveSnapshot(
   // Remove the leftover of an earlier, incomplete attempt by this process.
   if ((await disk.list(folder)).includes(temporaryName(name)))
     await disk.remove(`${folder}/${temporaryName(name)}`)
-  await makeWhole(disk, folder, name, async file => {
+  await replaceWhole(disk, `${folder}/${name}`, async file => {
     const head = writeHeader(header)
     await file.write(head, 0)
     const out = new PartWriter(file, head.length, header.salt)

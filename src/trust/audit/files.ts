@@ -1,7 +1,8 @@
 /** The files of an audit log on a node's disk: recovery after a crash, durable appends, and rotation. */
+
 import { StackError } from '../../base/errors.ts'
 import type { Disk, DiskFile, DiskLock } from '../../machine/disk.ts'
-import { readWhole } from '../whole-file.ts'
+import { readWhole } from '../../machine/whole-file.ts'
 import { AUDIT_FILE_BYTES_MAX, fileNameOf, firstEntryOf, lineBefore, wholeLength } from './entry.ts'
 
 /** Ignores one kind of error. */

@@ -1,8 +1,8 @@
 /** The directory of an authority, as `putnext ca init` makes it, and the files of its holders. */
-import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { StackError } from '../../base/errors.ts'
-import { writeError } from '../../host/write-error.ts'
+import { replaceFile, replaceFiles } from '../../host/replace-file.ts'
 import { type Certificate, certificatesPem } from './certificate.ts'
 import { trustedPath } from './chain.ts'
 import { readCertificates, readKeyHolder } from './files.ts'
@@ -26,26 +26,14 @@ export const holderFiles = (directory: string, name: string): HolderFiles => ({
   key: join(directory, `${name}.key`),
 })
 
-/** Replaces a file in one step, so that a running node never reads half of it. */
-export function replaceFile(path: string, text: string, mode: number): void {
-  const draft = `${path}.${process.pid}.new`
-  try {
-    mkdirSync(dirname(path), { recursive: true })
-    rmSync(draft, { force: true })
-    writeFileSync(draft, text, { mode, flag: 'wx', flush: true })
-    renameSync(draft, path)
-  } catch (error) {
-    if (existsSync(draft)) rmSync(draft)
-    throw writeError(path, error)
-  }
-}
-
 export const writeCertificates = (path: string, certificates: readonly Certificate[]): void =>
   replaceFile(path, certificatesPem(certificates), 0o644)
 
 export function writeKeyHolder(files: HolderFiles, { key, chain }: KeyHolder): void {
-  replaceFile(files.key, keyPem(key), 0o600)
-  writeCertificates(files.certificate, chain)
+  replaceFiles([
+    [files.key, keyPem(key), 0o600],
+    [files.certificate, certificatesPem(chain), 0o644],
+  ])
 }
 
 /** Writes all that an authority needs. The root's key is not part of it. */

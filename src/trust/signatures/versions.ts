@@ -1,8 +1,9 @@
 /** The versions of signed code that a node loaded last. They are kept on its disk, so that a restart does not reset them. */
+
 import { dirname } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 import type { Disk } from '../../machine/disk.ts'
-import { readWhole, replaceWhole } from '../whole-file.ts'
+import { readWhole, replaceWhole } from '../../machine/whole-file.ts'
 import { compareVersions } from './claims.ts'
 import type { SignedFiles } from './signed-files.ts'
 
