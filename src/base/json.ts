@@ -31,6 +31,21 @@ export function parseJson(text: string): unknown {
   return value
 }
 
+/**
+ * Reads the value of a `key=value` word: JSON if possible, otherwise text. A number that would not come back as it was
+ * written, such as 1.10, stays text.
+ * @throws JsonTooDeep
+ */
+export function readWord(text: string): unknown {
+  try {
+    const value = parseJson(text)
+    return typeof value === 'number' && String(value) !== text ? text : value
+  } catch (error) {
+    if (error instanceof JsonTooDeep) throw error
+    return text
+  }
+}
+
 /** Describes why {@link parseJson} rejected a text. The result completes the sentence "... is". */
 export const jsonProblem = (error: unknown): string =>
   error instanceof JsonTooDeep ? error.message : 'not JSON'

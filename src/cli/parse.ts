@@ -262,3 +262,10 @@ function namePositionals(
     )
   return named
 }
+
+/** Splits a word at its first `=`. @param form - for the message @throws UsageError */
+export function pairOf(word: string, form = 'KEY=VALUE'): [string, string] {
+  const at = word.indexOf('=')
+  if (at < 1) throw new UsageError(`${JSON.stringify(word)} is not ${form}`)
+  return [word.slice(0, at), word.slice(at + 1)]
+}

@@ -17,6 +17,13 @@ import { placeServices } from './service-places.ts'
 import type { LabMode, Topology } from './topology.ts'
 import { unitlessNumbers } from './unitless.ts'
 
+const withServices = v.object({ services: servicesSchema })
+/** The places of services, whose options are checked with the file of each node. */
+const SERVICES_IN_LAB = v.object({
+  nodes: v.record(v.string(), withServices),
+  defaults: v.object({ node: withServices }),
+})
+
 export interface LabFileOptions {
   /** Overrides the file's mode. */
   readonly mode?: string
@@ -91,7 +98,7 @@ export async function checkOwnOptions(path: string, { nodes }: Topology): Promis
  * `defaults` for services that a node inherits from there.
  */
 function inputOf(file: ConfigFile): { input: LabInput; refuse(complaints: readonly Complaint[]): void } {
-  const written = file.check(labSchema)
+  const written = file.check(labSchema, SERVICES_IN_LAB)
   const ofRanges: Complaint[] = []
   const { input, asWritten } = spellOutRanges(
     written,

@@ -9,7 +9,7 @@ import { MODULES_FORMS, signedEntries } from '../node/config-modules.ts'
 import { processorsSchema } from '../node/config-processors.ts'
 import { dnsSchema } from '../node/config-schema.ts'
 import { clusterName, STORES_MAX } from '../service/cluster-options.ts'
-import { portNumber } from '../service/options.ts'
+import { byName, portNumber } from '../service/options.ts'
 import { powerSchema } from '../service/power/options.ts'
 import { isCidr } from './addressing.ts'
 import { labTrustSchema } from './lab-trust.ts'
@@ -73,7 +73,7 @@ const impairSchema = v.pipe(
 )
 
 const moduleSchema = v.pipe(
-  v.union([v.string(), v.record(v.string(), v.unknown())]),
+  v.union([v.string(), byName(v.string(), v.unknown())]),
   v.description(
     'A module to push: its name, its file or its package, or one of these with options, as {name: {options}}',
   ),
@@ -83,7 +83,7 @@ const moduleSchema = v.pipe(
 const DRIVERS = ['tcp', 'udp', 'icmp', 'tun', 'tap', 'ethernet', 'wire'] as const
 
 const autopush = v.pipe(
-  v.optional(v.record(v.picklist(DRIVERS, `must be one of ${DRIVERS.join(', ')}`), v.array(moduleSchema))),
+  v.optional(byName(v.picklist(DRIVERS, `must be one of ${DRIVERS.join(', ')}`), v.array(moduleSchema))),
   v.description(
     'By driver (tcp, udp, icmp, tun, wire): modules pushed on each stream that opens it, first to last',
   ),
@@ -93,9 +93,9 @@ const autopush = v.pipe(
  * The array type comes before the record type, which would also match a list (such as a balancer's farms) and convert
  * it.
  */
-const serviceMap = v.record(
+const serviceMap = byName(
   v.string(),
-  v.union([v.boolean(), v.string(), v.array(v.unknown()), v.record(v.string(), v.unknown())]),
+  v.union([v.boolean(), v.string(), v.array(v.unknown()), byName(v.string(), v.unknown())]),
 )
 
 /**
@@ -215,7 +215,7 @@ const nodeSchema = v.strictObject({
   ),
   power: v.optional(powerSchema),
   depends_on: v.pipe(
-    v.optional(v.record(v.string(), condition)),
+    v.optional(byName(v.string(), condition)),
     v.description('Nodes that come first: {n1: healthy} or {n1: started}'),
   ),
 })
@@ -334,13 +334,13 @@ export const labSchema = v.strictObject({
     ),
   ),
   autopush,
-  nodes: v.pipe(v.record(nameOrRange, v.nullable(nodeSchema)), v.minEntries(1), v.maxEntries(NODES_MAX)),
+  nodes: v.pipe(byName(nameOrRange, v.nullable(nodeSchema)), v.minEntries(1), v.maxEntries(NODES_MAX)),
   links: v.pipe(
     v.optional(v.array(v.union([v.pipe(v.string(), v.description('n1 -- n2')), longLink, segment])), []),
     v.maxLength(LINKS_MAX),
   ),
   events: v.pipe(
-    v.optional(v.pipe(v.array(v.record(v.string(), v.string())), v.maxLength(EVENTS_MAX))),
+    v.optional(v.pipe(v.array(byName(v.string(), v.string())), v.maxLength(EVENTS_MAX))),
     v.description('Events for mode sim, as "at 5s: cut n1--n2"'),
   ),
 })

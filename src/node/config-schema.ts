@@ -9,7 +9,7 @@ import { FILES_MAX } from '../driver/slots.ts'
 import { METRIC_MAX, ROUTES_MAX } from '../inet/ip/routes.ts'
 import { isDomain } from '../inet/wire/domain-names.ts'
 import { clusterSchema } from '../service/cluster-options.ts'
-import { nodeName as name, size } from '../service/options.ts'
+import { byName, nodeName as name, size } from '../service/options.ts'
 import { powerSchema } from '../service/power/options.ts'
 import { auditSchema } from './config-audit.ts'
 import { centreSchema } from './config-centre.ts'
@@ -93,10 +93,7 @@ const address = v.pipe(
 
 /** A module to push: its name, or `{name: options}`. */
 const modulePush = v.pipe(
-  v.union(
-    [v.string(), v.record(v.string(), v.unknown())],
-    'must be a module: its name, or {name: {options}}',
-  ),
+  v.union([v.string(), byName(v.string(), v.unknown())], 'must be a module: its name, or {name: {options}}'),
   v.rawTransform(({ dataset, addIssue, NEVER }): { module: string; options?: unknown } => {
     const { value } = dataset
     if (typeof value === 'string') return { module: value }
@@ -397,7 +394,7 @@ export const nodeSchema = v.pipe(
     ),
     routes: v.optional(v.pipe(v.array(route), v.maxLength(ROUTES_MAX)), []),
     hosts: v.pipe(
-      v.optional(v.record(v.pipe(v.string(), v.nonEmpty()), v.array(address)), {}),
+      v.optional(byName(v.pipe(v.string(), v.nonEmpty()), v.array(address)), {}),
       v.check(hosts => Object.keys(hosts).length <= HOSTS_MAX, `at most ${HOSTS_MAX} names`),
       described(
         'Names and their addresses, as in /etc/hosts: for sockets of this node, and commands that use it',
@@ -417,7 +414,7 @@ export const nodeSchema = v.pipe(
     audit: v.optional(auditSchema),
     services: v.optional(servicesSchema, {}),
     autopush: v.pipe(
-      v.optional(v.record(v.string(), v.array(modulePush)), {}),
+      v.optional(byName(v.string(), v.array(modulePush)), {}),
       described(
         'By driver (tun, tap, ethernet, wire, wireguard, tcp, udp, icmp): modules pushed on each stream that opens it, first to last',
       ),

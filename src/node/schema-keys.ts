@@ -1,31 +1,50 @@
-/** Finds the keys that a schema allows at a path in a file, for error messages about wrong keys. */
+/** Finds the keys that a schema allows at a path in a file. */
 
-type Form = Partial<Record<'wrapped' | 'value' | 'item', unknown>> & {
+type Form = Partial<Record<'wrapped' | 'value' | 'item' | 'literal', unknown>> & {
   readonly type?: string
   readonly default?: unknown
   readonly pipe?: readonly { readonly description?: string }[]
   readonly options?: readonly unknown[]
+  readonly items?: readonly unknown[]
   readonly entries?: Readonly<Record<string, unknown>>
 }
 
 export type KeyPath = readonly (string | number)[]
 
 /** All forms that a value may have at a path. */
-function formsAt(schema: unknown, path: KeyPath): Form[] {
+export function formsAt(schema: unknown, path: KeyPath): Form[] {
   const at = schema as Form | null | undefined
   if (at === undefined || at === null) return []
   if (at.wrapped !== undefined) return formsAt(at.wrapped, path)
   if ((at.type === 'union' || at.type === 'variant') && at.options !== undefined)
     return at.options.flatMap(option => formsAt(option, path))
-  if (path.length === 0) return [at]
+  if (path.length === 0 || at.type === 'custom') return [at]
   const [key, ...rest] = path
   if (at.entries !== undefined) return formsAt(at.entries[String(key)], rest)
-  return formsAt(at.type === 'record' ? at.value : at.item, rest)
+  return formsAt(at.type === 'record' ? at.value : (at.items?.[Number(key)] ?? at.item), rest)
 }
 
 /** Returns the keys that the schema defines at a path; empty where any key is allowed. */
 export function knownKeys(schema: unknown, path: KeyPath): string[] {
   return [...new Set(formsAt(schema, path).flatMap(({ entries }) => Object.keys(entries ?? {})))]
+}
+
+/** Whether these forms allow only their own keys. A `custom` form leaves its whole content to a later check. */
+export const isClosed = (forms: readonly Form[]): boolean =>
+  forms.some(({ type }) => type === 'strict_object') && !forms.some(({ type }) => type === 'custom')
+
+/** Returns the paths of all keys that are not allowed. valibot reports only the first of each mapping. */
+export function unknownKeys(schema: unknown, value: unknown, path: KeyPath = []): KeyPath[] {
+  if (typeof value !== 'object' || value === null) return []
+  const forms = formsAt(schema, path)
+  if (Array.isArray(value))
+    return forms.some(({ item }) => item)
+      ? value.flatMap((item, i) => unknownKeys(schema, item, [...path, i]))
+      : []
+  const isAllowed = (key: string): boolean => !isClosed(forms) || knownKeys(schema, path).includes(key)
+  return Object.entries(value).flatMap(([key, inner]) =>
+    isAllowed(key) ? unknownKeys(schema, inner, [...path, key]) : [[...path, key]],
+  )
 }
 
 /** Returns the default of a key as text: the schema's own, or the figure at the end of its description, as `(64)`. */

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { ConfigError, ConfigFile } from './yaml-reader.ts'
 
 function read(text: string): unknown {
-  return new ConfigFile('f.yaml', text).value
+  return new ConfigFile('f.yaml', text).check(v.unknown())
 }
 
 function refusal(text: string): string {
@@ -17,13 +17,32 @@ function refusal(text: string): string {
 }
 
 describe('node/yaml-reader: values', () => {
-  it('of every kind, without x- keys', () => {
-    expect(read('a: 1\nb: [yes, 0x10, 1.5, ~, "5", true]\nc: {x-d: 1, e: }\nx-f: 2\n7: g\n')).toEqual({
+  it('of every kind', () => {
+    expect(read('a: 1\nb: [yes, 0x10, 1.5, ~, "5", true]\nc: {e: }\n7: g\n007: h\nnull: i\n')).toEqual({
       a: 1,
       b: ['yes', 16, 1.5, null, '5', true],
       c: { e: null },
       7: 'g',
+      '007': 'h',
+      null: 'i',
     })
+  })
+
+  it('an x- key is a comment beside fixed keys, and a name among names unless it defines an anchor', () => {
+    const file = new ConfigFile('f.yaml', 'x-why: a\nnames: {x-usual: &u {x-why: b}, x-ray: *u}')
+    const schema = v.strictObject({ names: v.record(v.string(), v.strictObject({})) })
+    expect(file.check(schema)).toEqual({ names: { 'x-ray': {} } })
+  })
+
+  it('a word that YAML would change is text where text is expected, and a number where a number is', () => {
+    const schema = v.strictObject({
+      text: v.string(),
+      number: v.number(),
+      flag: v.union([v.boolean(), v.string()]),
+    })
+    const file = new ConfigFile('f.yaml', '{text: 1.10, number: 1.10, flag: True}')
+    expect(file.check(schema)).toEqual({ text: '1.10', number: 1.1, flag: true })
+    expect(refusal('key: !secret')).toContain('begins with ! as a tag: put the text in quotes')
   })
 
   it('merge keys: own keys win wherever they stand, earlier sources win over later ones, order stays', () => {
@@ -112,7 +131,9 @@ describe('node/yaml-reader: what is refused, with its limit', () => {
     const keys = Array.from({ length: 5_000 }, (_, i) => `k${i}: 1\n`).join('')
     const file = new ConfigFile('f.yaml', keys)
     const check = (): unknown => file.check(v.record(v.string(), v.string()))
-    expect(check).toThrow('f.yaml:50:6: k49: must be string, not 1\nf.yaml: 4950 more problems')
+    expect(check).toThrow(
+      'f.yaml:50:6: k49: must be string, not 1; put it in quotes\nf.yaml: 4950 more problems',
+    )
     expect(refusal(']'.repeat(100_000)).split('\n').length).toBeLessThanOrEqual(50)
   })
 })

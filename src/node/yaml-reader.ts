@@ -16,9 +16,9 @@ import {
 } from 'yaml'
 import { didYouMean, suggestion } from '../base/did-you-mean.ts'
 import { StackError } from '../base/errors.ts'
-import { type KeyPath as ConfigPath, findMisplaced, knownKeys } from './schema-keys.ts'
+import { type KeyPath as ConfigPath, findMisplaced, knownKeys, unknownKeys } from './schema-keys.ts'
 import { PROBLEMS_MAX, parseYaml, slipIn, type YamlFault } from './yaml-syntax.ts'
-import { readValues } from './yaml-values.ts'
+import { plainValue, readValues } from './yaml-values.ts'
 
 export interface ConfigProblem {
   /** Line number, from 1. */
@@ -52,8 +52,9 @@ export class ConfigError extends StackError {
 /** A parsed file that keeps the source position of every value. */
 export class ConfigFile {
   readonly name: string
-  /** The content as plain values, without `x-` keys. */
-  readonly value: unknown
+  /** The content as plain values, as {@link check} has read it. */
+  value: unknown = null
+  private readonly read: unknown
   private readonly document: Document
   private readonly root: Node | null
   private readonly lines: LineCounter
@@ -72,7 +73,12 @@ export class ConfigFile {
     if (this.root === null) throw this.errorOf([{ offset: 0, message: emptyText(text) }])
     const values = readValues(document)
     if (values.faults.length > 0) throw this.errorOf(values.faults)
-    this.value = values.value
+    this.read = values.value
+  }
+
+  /** Reads a text that was given for one key on a command line. */
+  settingAt(schema: v.GenericSchema, path: ConfigPath): unknown {
+    return plainValue(this.read, schema, path, true)
   }
 
   private errorOf(faults: readonly YamlFault[]): ConfigError {
@@ -142,14 +148,23 @@ export class ConfigFile {
 
   /**
    * Checks the file's value against a schema.
+   * @param later - describes the parts that `schema` leaves to a later check
    * @throws {@link ConfigError} with every problem
    */
-  check<const S extends v.GenericSchema>(schema: S): v.InferOutput<S> {
+  check<const S extends v.GenericSchema>(schema: S, later: v.GenericSchema = schema): v.InferOutput<S> {
+    const whole = v.union([schema, later])
+    this.value = plainValue(this.read, whole, [], false)
     const result = v.safeParse(schema, this.value)
     if (result.success) return result.output
-    const reported = result.issues.slice(0, PROBLEMS_MAX)
-    const problems = reported.flatMap(issue => this.problemsOf(issue, schema))
-    throw new ConfigError(this.name, distinct(problems), result.issues.length - reported.length)
+    const [issues, unknown] = [result.issues, unknownKeys(whole, this.value)]
+    const listed = unknown.slice(0, PROBLEMS_MAX)
+    // Entries that are not indented are one mistake.
+    const isMisplaced = listed.some(path => findMisplaced(schema, this.value, path) !== null)
+    const problems = distinct([
+      ...issues.slice(0, PROBLEMS_MAX).flatMap(issue => this.problemsOf(issue, schema)),
+      ...(isMisplaced ? [] : listed).map(path => this.problem(path, unknownKeyText(whole, path), true)),
+    ])
+    throw new ConfigError(this.name, problems, Math.max(issues.length, unknown.length) - PROBLEMS_MAX)
   }
 
   private problemsOf(
@@ -226,15 +241,8 @@ const isAtKey = ({ path }: v.BaseIssue<unknown>): boolean => path?.at(-1)?.origi
 
 /** Words an issue for someone who writes YAML. @param path - of the issue, from the root of `schema` */
 export function messageOf(issue: v.BaseIssue<unknown>, path: ConfigPath, schema: v.GenericSchema): string {
-  if (issue.kind === 'schema' && isAtKey(issue)) {
-    const key = String(path.at(-1))
-    if (issue.expected !== 'never') return `the key ${key} is missing`
-    const known = knownKeys(schema, path.slice(0, -1))
-    // The keys of all forms are known, as those of a link and of a segment.
-    if (known.includes(key))
-      return `the key ${key} does not go with the other keys here: leave out one of them`
-    return `unknown key ${JSON.stringify(key)}; ${slipIn(key) ?? didYouMean(key, known)}`
-  }
+  if (issue.kind === 'schema' && isAtKey(issue))
+    return issue.expected === 'never' ? unknownKeyText(schema, path) : `the key ${path.at(-1)} is missing`
   if (issue.kind === 'schema' && issue.received === 'undefined') return `the key ${path.at(-1)} is missing`
   if (issue.received === 'null' && (issue.expected === 'Object' || issue.expected === 'Array'))
     return 'is empty: write its entries below it, indented, or leave it out'
@@ -246,6 +254,13 @@ export function messageOf(issue: v.BaseIssue<unknown>, path: ConfigPath, schema:
   return tooManyText(issue) ?? rangeText(issue) ?? issue.message
 }
 
+function unknownKeyText(schema: v.GenericSchema, path: ConfigPath): string {
+  const [key, known] = [String(path.at(-1)), knownKeys(schema, path.slice(0, -1))]
+  // The keys of all forms are known, as those of a link and of a segment.
+  if (known.includes(key)) return `the key ${key} does not go with the other keys here: leave out one of them`
+  return `unknown key ${JSON.stringify(key)}; ${slipIn(key) ?? didYouMean(key, known)}`
+}
+
 /** Replaces valibot's type names with YAML terms ("a mapping", "a list"), except inside quoted values. */
 const inYamlWords = (types: string): string =>
   types.replace(/".*"|Object|Array/gs, word =>
@@ -254,6 +269,7 @@ const inYamlWords = (types: string): string =>
 
 /** Returns advice to append to a message about a string found where a mapping, a list or a keyword is expected. */
 function adviceFor({ input, expected }: v.BaseIssue<unknown>): string {
+  if (expected === 'string' && typeof input !== 'object') return '; put it in quotes'
   if (typeof input !== 'string' || expected === null) return ''
   const slip = /Object|Array/.test(expected) ? slipIn(input) : null
   if (slip !== null) return `; ${slip}`

@@ -6,6 +6,7 @@
  * - Mistakes are found with their positions. The library's errors about aliases and merge keys have none, and its check
  *   for duplicate keys compares each key with all others.
  */
+
 import {
   type Document,
   isAlias,
@@ -15,14 +16,28 @@ import {
   isScalar,
   isSeq,
   type Node,
+  type Pair,
+  Scalar,
   visit,
   type YAMLMap,
 } from 'yaml'
 import { UNREADABLE } from '../host/text-file.ts'
+import { formsAt, isClosed, type KeyPath } from './schema-keys.ts'
 import { DEPTH_MAX, PROBLEMS_MAX, type YamlFault } from './yaml-syntax.ts'
 
-/** Prefix of keys that are left out everywhere: users keep comments and anchors under them. */
+/** Prefix of keys under which users keep comments and anchors. */
 const EXTENSION_PREFIX = 'x-'
+
+/** A word that YAML changes by reading it as a number or boolean, such as `22.10`, `007` or `True`. */
+class SpelledValue {
+  readonly value: unknown
+  readonly text: string
+
+  constructor({ value, source }: Scalar) {
+    this.value = value
+    this.text = source!
+  }
+}
 
 /** Most values that all aliases in a file may expand to. Settings shared by 256 nodes need a few thousand. */
 const REPEATED_MAX = 250_000
@@ -34,6 +49,13 @@ const offsetOf = (node: unknown): number => (node as Node | null)?.range?.[0] ??
 const isExtension = (node: unknown): boolean =>
   isPair(node) && isScalar(node.key) && String(node.key.value).startsWith(EXTENSION_PREFIX)
 
+/** An `x-` key that defines an anchor is no name, wherever it stands. */
+const isTemplate = (pair: Pair): boolean =>
+  isExtension(pair) &&
+  Boolean((pair.value as Node | null)?.anchor) &&
+  offsetOf(pair.value) > offsetOf(pair.key)
+
+/** @returns a value for {@link plainValue} */
 export function readValues(parsed: Document): {
   readonly value: unknown
   readonly faults: readonly YamlFault[]
@@ -46,14 +68,43 @@ export function readValues(parsed: Document): {
   const document = parsed.clone()
   // Else the library warns of keys that are collections, which may stand under an extension.
   document.options.logLevel = 'error'
-  for (const node of replaceAliases(document, report))
-    if (isMap(node)) checkKeys(node, report)
-    else if (isScalar(node) && String(node.value).includes(UNREADABLE))
+  const nodes = replaceAliases(document, report)
+  for (const node of nodes) if (isMap(node)) checkKeys(node, report)
+  for (const node of [...nodes].filter(isScalar)) {
+    const { value, source, tag } = node
+    if (String(value).includes(UNREADABLE))
       report(offsetOf(node), 'a character here is not readable: save the file as UTF-8')
-  if (faults.length > 0) return { value: null, faults }
-  const reviver = (key: unknown, value: unknown) =>
-    String(key).startsWith(EXTENSION_PREFIX) ? undefined : value
-  return { value: document.toJS({ reviver }), faults }
+    if (['number', 'boolean'].includes(typeof value) && !tag && String(value) !== source)
+      node.value = new SpelledValue(node)
+  }
+  return { value: faults.length > 0 ? null : document.toJS(), faults }
+}
+
+/**
+ * Settles what only the schema can decide. An `x-` key is a comment beside fixed keys, but a name where the user
+ * chooses the keys. `007` is text where text is expected.
+ * @param prefersText - `007` is also text where the schema does not say
+ */
+export function plainValue(read: unknown, schema: unknown, path: KeyPath, prefersText: boolean): unknown {
+  if (read instanceof SpelledValue) {
+    const types = formsAt(schema, path).map(({ type, literal }) =>
+      type === 'literal' ? typeof literal : type,
+    )
+    // A label takes all three types, and makes text of them.
+    const isLabel = ['string', 'number', 'boolean'].every(type => types.includes(type))
+    const isText =
+      isLabel || (!types.includes(typeof read.value) && (prefersText || types.includes('string')))
+    return isText ? read.text : read.value
+  }
+  if (typeof read !== 'object' || read === null) return read
+  const inner = (value: unknown, key: string | number) =>
+    plainValue(value, schema, [...path, key], prefersText)
+  if (Array.isArray(read)) return read.map(inner)
+  const isComment = (key: string): boolean =>
+    key.startsWith(EXTENSION_PREFIX) && isClosed(formsAt(schema, path))
+  return Object.fromEntries(
+    Object.entries(read).flatMap(([key, value]) => (isComment(key) ? [] : [[key, inner(value, key)]])),
+  )
 }
 
 /** Replaces each alias with the node that it names. @returns the set of all nodes */
@@ -79,6 +130,8 @@ function replaceAliases(document: Document, report: Report): Set<Node> {
       }
       if (role === 'key' && isCollection(node) && !path.some(isExtension))
         report(offsetOf(node), 'a key must be a word or a number')
+      if (node.tag?.startsWith('!') && !path.some(isExtension))
+        report(offsetOf(node), 'YAML reads a word that begins with ! as a tag: put the text in quotes')
       if (!nodes.has(node)) {
         nodes.add(node)
         if (node.anchor !== undefined) anchors.set(node.anchor, node)
@@ -93,15 +146,21 @@ function replaceAliases(document: Document, report: Report): Set<Node> {
 
 function checkKeys(map: YAMLMap, report: Report): void {
   const names = new Set<string>()
-  for (const { key, value } of map.items) {
+  for (const pair of map.items) {
+    const { key, value } = pair
     if (!isScalar(key)) continue
-    const name = String(key.value ?? '')
+    const name = key.source ?? ''
     // The library reads the merge key `<<` as a symbol.
     if (typeof key.value === 'symbol') {
       if (!(isSeq(value) ? value.items : [value]).every(source => isMap(source) || isAlias(source)))
         report(Math.max(offsetOf(key), offsetOf(value)), '<< takes a mapping, or a list of them')
     } else if (names.has(name))
       report(offsetOf(key), `keys must be unique: ${JSON.stringify(name)} is here already`)
-    else names.add(name)
+    else {
+      names.add(name)
+      // A key is text: the node 007 is not the node 7.
+      if (key.value !== name) pair.key = new Scalar(name)
+    }
   }
+  map.items = map.items.filter(pair => !isTemplate(pair))
 }

@@ -89,6 +89,19 @@ export function timeOption(standard: string, least: string, most: string, text: 
   )
 }
 
+/** `v.record` for names that users choose. valibot's own silently drops the keys `constructor` and `prototype`. */
+export const byName = ((key: v.GenericSchema<string>, value: v.GenericSchema, message?: string) => {
+  const [record, map] = [v.record(key, value, message), v.map(key, value)]
+  const run: (typeof record)['~run'] = (dataset, config) => {
+    const given = Object(dataset.value)
+    if (!Object.hasOwn(given, 'constructor') && !Object.hasOwn(given, 'prototype'))
+      return record['~run'](dataset, config)
+    const result = map['~run']({ value: new Map(Object.entries(given)) }, config)
+    return { ...result, value: Object.fromEntries(result.value as Map<string, unknown>) } as never
+  }
+  return { ...record, '~run': run }
+}) as typeof v.record
+
 const LABELS_MAX = 32
 const LABEL = /^[A-Za-z0-9][\w.-]{0,62}$/
 const LABEL_FORM = 'must be 1 to 63 letters, digits and _ . -'
@@ -96,7 +109,7 @@ const LABEL_FORM = 'must be 1 to 63 letters, digits and _ . -'
 const label = v.pipe(v.string(LABEL_FORM), v.regex(LABEL, LABEL_FORM))
 
 export const labelsSchema = v.pipe(
-  v.record(
+  byName(
     label,
     v.pipe(v.union([v.string(), v.number(), v.boolean()], LABEL_FORM), v.transform(String), label),
     'must be a map, as {role: web}',

@@ -1,5 +1,7 @@
 /** An operator's commands in a simulated lab: changes at a centre, and new versions of modules. */
+
 import { dirname, resolve } from 'node:path'
+import { readWord } from '../base/json.ts'
 import { cidrAddress } from '../lab/addressing.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import { type LabEvent, nodeOf } from '../lab/topology.ts'
@@ -26,7 +28,7 @@ export class LabOperator {
     const node = this.lab.node(targets[0]!)
     const [key, value] = set.split(/=(.*)/s) as [string, string]
     const change = `${set} for ${target}`
-    this.send(node, targets[1]!, { target, values: [[key, readValue(value)]] }).then(
+    this.send(node, targets[1]!, { target, values: [[key, readWord(value)]] }).then(
       answer => this.report(node, key, `sets ${change}: ${answerText(answer)}`),
       error => this.report(node, key, `cannot set ${change}: ${(error as Error).message}`),
     )
@@ -62,14 +64,6 @@ export class LabOperator {
   private report({ name, runtime }: Node, key: string, text: string): void {
     runtime.watcher?.mark({ kind: 'service', key, text })
     this.say(`${name} ${text}`)
-  }
-}
-
-function readValue(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return text
   }
 }
 

@@ -95,7 +95,10 @@ function requestOf({ args, host }: Invocation): JoinRequest {
 }
 
 function readNodeFile(file: string): Document {
-  const document = parseDocument(decodeText(readFileBytes(file, { maxBytes: 1024 * 1024 })))
+  // With this schema all values are text, so that 007 is written back as 007.
+  const document = parseDocument(decodeText(readFileBytes(file, { maxBytes: 1024 * 1024 })), {
+    schema: 'failsafe',
+  })
   const isUsable = isMap(document.contents) && (!document.has('trust') || isMap(document.get('trust')))
   if (document.errors.length === 0 && isUsable) return document
   throw new StackError('ERR_BAD_CONFIG', `"trust" cannot be added to ${file}`, {

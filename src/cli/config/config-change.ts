@@ -1,17 +1,26 @@
 /** The commands of `putnext config` that change something. */
+
+import * as v from 'valibot'
 import { readTextFile } from '../../host/text-file.ts'
+import { nodeSchema } from '../../node/config-schema.ts'
 import { ConfigFile } from '../../node/yaml-reader.ts'
 import { proposalIn, shortId } from '../../service/centre/config/approvals.ts'
 import { documentSchema } from '../../service/centre/config/document.ts'
 import type { ChangeAnswer } from '../../service/centre/config/part.ts'
 import { namesText } from '../../service/centre/config/reach.ts'
+import { parseKey } from '../../service/centre/config/tree.ts'
 import { type CentreCall, callCentre, openCentre } from '../centre/call-centre.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
+import { pairOf } from '../parse.ts'
 import { nodesText, printable, waitForNodes } from './config-wait.ts'
 
 /** Largest number of effects that are shown. `--json` has all. */
 const EFFECTS_MAX = 10
+
+/** The centre keeps values as they are given, and checks them as part of each node's file. */
+const VALUES = v.union([nodeSchema, v.custom(() => true)])
+const LAYERS = v.record(v.string(), v.object({ values: VALUES }))
 
 export interface ProposalSummary {
   readonly id: string
@@ -82,16 +91,17 @@ const changeCommand =
     return exitCode
   }
 
-function pairOf(word: string, form: string): [string, string] {
-  const at = word.indexOf('=')
-  if (at < 1) throw new UsageError(`${JSON.stringify(word)} is not ${form}`)
-  return [word.slice(0, at), word.slice(at + 1)]
-}
+/** The beginning of a list, a mapping, or a text in quotes or in a block. */
+const YAML_FORM = /^(?:\s*#.*\n)*\s*(?:[[{"']|[|>][+-]?\n|---\n|- |[\w.-]+:\s)/
+const YAML_WORD = /^(?:[+-]?\.?\d[\w.+-]*|[Tt]rue|TRUE|[Ff]alse|FALSE|null)$/
 
+/** All other text is taken as it is: YAML would join its lines, and drop its comments, tags and anchors. */
 function settingOf([key, text]: readonly string[]): [string, unknown] {
   if (text!.trim() === '')
     throw new UsageError(`${key} has no value`, '"putnext config unset" removes a value')
-  const { value } = new ConfigFile(key!, text!)
+  const isYaml = YAML_FORM.test(text!) || YAML_WORD.test(text!)
+  const file = new ConfigFile(key!, isYaml ? text! : JSON.stringify(text))
+  const value = file.settingAt(VALUES, parseKey(key!))
   // JSON would turn these into null, which removes the key.
   JSON.stringify(value, (_, inner) => {
     if (typeof inner !== 'number' || Number.isFinite(inner)) return inner
@@ -157,7 +167,7 @@ export const configApply = changeCommand('apply', args => {
   const path = args.required('FILE')
   const file = new ConfigFile(path, readTextFile(path))
   // The centre checks it too, but only this check can name lines.
-  file.check(documentSchema)
+  file.check(documentSchema, v.object({ groups: LAYERS, nodes: LAYERS }))
   return { document: file.value }
 })
 

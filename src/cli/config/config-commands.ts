@@ -43,7 +43,7 @@ export const CONFIG_COMMANDS: readonly CommandSpec[] = [
     name: 'config set',
     summary: 'set values for a node or a group',
     description:
-      'A value is YAML; null removes the key from the file. All values of one command are one change. ' +
+      'A value is text, unless it is a number, true, false, or YAML such as [a, b] or {a: 1}; null removes the key. All values of one command are one change. ' +
       'A change for nearly all nodes waits for "config approve" by a second person.',
     arguments: [
       TARGET,

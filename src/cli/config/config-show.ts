@@ -21,9 +21,9 @@ const ask = <Name extends keyof Queries>(invocation: Invocation, name: Name, req
 const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')} UTC`
 /** The library puts text with control codes in double quotes, but escapes only those below the space. */
 const yamlText = (value: unknown): string =>
-  stringify(value, { aliasDuplicateObjects: false, lineWidth: 0 })
+  stringify(value, { aliasDuplicateObjects: false, lineWidth: 0, blockQuote: false })
     .replace(/[\x7f-\x9f]/g, code => `\\x${code.charCodeAt(0).toString(16)}`)
-    .trimEnd()
+    .replace(/\n$/, '')
 const linesText = (lines: readonly string[], empty: string): string =>
   lines.map(printable).join('\n') || empty
 

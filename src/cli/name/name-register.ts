@@ -8,6 +8,7 @@ import { isListening } from '../../host/socket-file.ts'
 import type { ControlClient } from '../../node/control-client.ts'
 import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
+import { pairOf } from '../parse.ts'
 import { whenGone } from '../remote/node-gone.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { namesStore, openNames } from './name-store.ts'
@@ -63,12 +64,6 @@ export const nameRegister: CommandRun = async invocation => {
     over.abort()
     await names.close()
   }
-}
-
-function pairOf(pair: string): [string, string] {
-  const at = pair.indexOf('=')
-  if (at < 1) throw new UsageError(`"${pair}" is no text`, 'write --text KEY=VALUE')
-  return [pair.slice(0, at), pair.slice(at + 1)]
 }
 
 /** Runs a check command. On timeout, kills it with all its child processes. */

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path'
 import { didYouMean } from '../../base/did-you-mean.ts'
 import { StackError } from '../../base/errors.ts'
-import { JsonTooDeep, jsonProblem, parseJson } from '../../base/json.ts'
+import { jsonProblem, parseJson, readWord } from '../../base/json.ts'
 import type { ControlClient, PlumbingView } from '../../node/control-client.ts'
 import type { PlumbingRequest } from '../../node/control-requests.ts'
 import { findModuleFile, isModulePath } from '../../node/module-path.ts'
@@ -12,6 +12,7 @@ import type { InstanceView, StreamView } from '../../node/plumbing.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
+import { pairOf } from '../parse.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { type OlderChoice, olderOf, reload } from './plumb-reload.ts'
 import { showTcpSettings, TCP_STREAM } from './plumb-settings.ts'
@@ -191,23 +192,15 @@ function jsonOf(text: string): unknown {
   }
 }
 
-/** Parses `key=value` words. A value is parsed as JSON if possible, otherwise kept as text. */
+/** Parses `key=value` words. */
 export function optionsOf(words: readonly string[]): { options?: Record<string, unknown> } {
-  if (words.length === 0) return {}
-  const pairs = words.map((word): [string, unknown] => {
-    const at = word.indexOf('=')
-    if (at < 1) throw new UsageError(`"${word}" is not a KEY=VALUE`)
-    return [word.slice(0, at), parseWord(word.slice(at + 1))]
-  })
-  return { options: Object.fromEntries(pairs) }
-}
-
-function parseWord(text: string): unknown {
+  const pairs = words.map(word => pairOf(word, 'a KEY=VALUE'))
   try {
-    return parseJson(text)
+    return pairs.length === 0
+      ? {}
+      : { options: Object.fromEntries(pairs.map(([key, text]) => [key, readWord(text)])) }
   } catch (error) {
-    if (error instanceof JsonTooDeep) throw new UsageError(`a value is ${error.message}`)
-    return text
+    throw new UsageError(`a value is ${jsonProblem(error)}`)
   }
 }
 

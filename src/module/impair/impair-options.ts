@@ -151,14 +151,17 @@ function readSettings(
 ): Partial<ImpairSettings> {
   const found: Record<string, number | boolean> = {}
   for (const [key, value] of Object.entries(record)) {
-    if (value === undefined || others.includes(key)) continue
+    if (value === undefined || others.includes(key) || key.startsWith('x-')) continue
     if (!Object.hasOwn(READERS, key)) {
       throw new StackError('ERR_BAD_CONFIG', `impair: unknown key "${path}${key}"`, {
         hint: `known: ${[...Object.keys(READERS), ...others].join(', ')}`,
       })
     }
     const [read, expected] = READERS[key as keyof ImpairSettings]
-    const setting = read(value)
+    // Commands leave a number such as 0.10 or 1e6 as text.
+    const setting = read(
+      /^\d+(?:\.\d*0|(?:\.\d+)?e[+-]?\d+|\.0{6}\d+)$/i.test(String(value)) ? Number(value) : value,
+    )
     if (setting === undefined) throw bad(`${path}${key}`, value, expected)
     found[key] = setting
   }

@@ -1,8 +1,10 @@
 /** The client of the service `boot`: a bare machine asks it for its name, its centre and a code. */
+
 import * as v from 'valibot'
 import { StackError } from '../../base/errors.ts'
 import { ANSWER_PATH, BOOT_PORT, type BootAnswer } from '../../service/boot/contract.ts'
 import { webCall } from '../../service/http1/client.ts'
+import { byName } from '../../service/options.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { nodeName } from '../config-schema.ts'
 
@@ -13,7 +15,7 @@ const REASON_MAX = 300
 const answerSchema = v.object({
   version: v.literal(1),
   name: nodeName,
-  labels: v.record(v.string(), v.string()),
+  labels: byName(v.string(), v.string()),
   centre: v.array(v.string()),
   trusted: v.array(v.string()),
   authority: v.nullable(v.string()),

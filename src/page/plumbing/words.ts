@@ -1,4 +1,5 @@
 /** Texts of the plumbing: names of streams, settings of instances, and options that users type. */
+import { readWord } from '../../base/json.ts'
 import type { Outline } from '../../timeline/entries.ts'
 
 /** Most settings or counters that a card lists, and the longest value, in characters. */
@@ -28,17 +29,13 @@ export function flattened(value: unknown): [name: string, value: string][] {
     : facts
 }
 
-/** Reads `key=value` words as `putnext plumb` does: a value is JSON if possible, and otherwise text. */
+/** Reads `key=value` words as `putnext plumb` does. */
 export function readOptions(text: string): { options?: Record<string, unknown> } {
   const pairs = (text.match(/\S+/g) ?? []).map((word): [string, unknown] => {
     const [key, value] = word.split(/=(.*)/)
     if (!key || value === undefined)
       throw new Error(`"${word}" is not key=value. Write, for example, delay=10ms.`)
-    try {
-      return [key, JSON.parse(value)]
-    } catch {
-      return [key, value]
-    }
+    return [key, readWord(value)]
   })
   return pairs.length === 0 ? {} : { options: Object.fromEntries(pairs) }
 }

@@ -6,6 +6,7 @@ import { isHostMac, parseMac } from '../../base/mac.ts'
 import { admitsPlainText } from '../../socket/trusted.ts'
 import { declareService, type RunningService, type ServicePort } from '../declaration.ts'
 import {
+  byName,
   certificateGroup,
   directoryOption,
   labelsSchema,
@@ -121,7 +122,7 @@ const settings = v.strictObject({
     v.transform(given => (typeof given === 'object' ? [given].flat() : given)),
   ),
   machines: v.pipe(
-    v.optional(v.record(nodeName, machine, 'must be a map, as {pc1: {mac: "02:00:5e:10:00:01"}}'), {}),
+    v.optional(byName(nodeName, machine, 'must be a map, as {pc1: {mac: "02:00:5e:10:00:01"}}'), {}),
     v.check(machines => Object.keys(machines).length <= MACHINES_MAX, `at most ${MACHINES_MAX} machines`),
     v.description('The machines that may boot and join: {NAME: {mac, address, labels, groups, arguments}}'),
   ),

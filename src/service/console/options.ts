@@ -2,7 +2,7 @@
 import * as v from 'valibot'
 import { addressOrPrefix } from '../address-list.ts'
 import { kernelKeys } from '../kernel-options.ts'
-import { portOption, serviceOptions } from '../options.ts'
+import { byName, portOption, serviceOptions } from '../options.ts'
 
 export const CONSOLE_PORT = 7022
 /** The consoles that are not terminals of the node file. */
@@ -49,7 +49,7 @@ export const consoleOptions = serviceOptions(
       ),
     ),
     terminals: v.pipe(
-      v.optional(v.pipe(v.record(terminalName, terminal), v.maxEntries(TERMINALS_MAX)), {}),
+      v.optional(v.pipe(byName(terminalName, terminal), v.maxEntries(TERMINALS_MAX)), {}),
       v.description(
         'Shared terminals by name: {device: PATH, speed: 115200} or {command: [PROGRAM, ARGUMENT]}',
       ),

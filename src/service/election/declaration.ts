@@ -5,7 +5,7 @@ import { MEMBERS } from '../../lecture/election/election-types.ts'
 import { RULES } from '../../lecture/election/rules.ts'
 import { ELECTION_PORT, PATIENCE_MS } from '../../lecture/election/settings.ts'
 import { declareService, onUdpAndTcp } from '../declaration.ts'
-import { ipAddress, portOption, wholeNumber } from '../options.ts'
+import { byName, ipAddress, portOption, wholeNumber } from '../options.ts'
 
 const PATIENCE = 'must be 100 to 60000 milliseconds'
 const NAME_MAX = 63
@@ -17,7 +17,7 @@ const settings = v.pipe(
       v.description('Where its promises are kept; relative to this file; NAME.election by default'),
     ),
     members: v.pipe(
-      v.record(v.pipe(v.string(), v.nonEmpty('a member has a name'), v.maxLength(NAME_MAX)), ipAddress),
+      byName(v.pipe(v.string(), v.nonEmpty('a member has a name'), v.maxLength(NAME_MAX)), ipAddress),
       v.check(
         members => Object.keys(members).length <= MEMBERS && Object.keys(members).length > 0,
         `must be 1 to ${MEMBERS} members`,

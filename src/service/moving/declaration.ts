@@ -3,7 +3,7 @@
 import * as v from 'valibot'
 import { declareService } from '../declaration.ts'
 import { isServiceName } from '../naming/instance.ts'
-import { portNumber } from '../options.ts'
+import { byName, portNumber } from '../options.ts'
 import type { ProgramConfig, ProgramsConfig } from './start.ts'
 
 const PROGRAMS_MAX = 64
@@ -39,7 +39,7 @@ const options = v.pipe(
       [
         v.literal(false),
         v.pipe(
-          v.record(
+          byName(
             v.pipe(
               v.string(),
               v.check((name: string) => isServiceName(name), NAME),

@@ -3,7 +3,7 @@
 import * as v from 'valibot'
 import { locateStore, storeKeys } from '../cluster-options.ts'
 import { declareService } from '../declaration.ts'
-import { portNumber, serviceOptions, wholeNumber } from '../options.ts'
+import { byName, portNumber, serviceOptions, wholeNumber } from '../options.ts'
 import { isServiceName } from './instance.ts'
 import { TTL_MS, TTL_MS_MAX, TTL_MS_MIN } from './limits.ts'
 
@@ -11,7 +11,7 @@ const ANNOUNCE_MAX = 64
 const announced = v.pipe(
   v.optional(
     v.pipe(
-      v.record(
+      byName(
         v.pipe(
           v.string(),
           v.check(

@@ -5,7 +5,7 @@ import { parsePrefix } from '../../base/address.ts'
 import { locateStore, optionalStore, storeKeys } from '../cluster-options.ts'
 import { declareService, onUdpAndTcp } from '../declaration.ts'
 import { kernel } from '../kernel-options.ts'
-import { addressOption, directoryOption, ipAddress, portOption, wholeNumber } from '../options.ts'
+import { addressOption, byName, directoryOption, ipAddress, portOption, wholeNumber } from '../options.ts'
 import { NFS_PORT } from './port.ts'
 import type { NfsConfig } from './start.ts'
 
@@ -65,7 +65,7 @@ const exported = v.strictObject({
 
 const fields = v.strictObject({
   exports: v.pipe(
-    v.record(name, exported),
+    byName(name, exported),
     v.check(given => Object.keys(given).length > 0, 'must have an export: {NAME: {directory: PATH}}'),
     v.description('Directories by name, of up to 63 letters, digits, ".", "_" and "-"; clients mount /NAME'),
   ),

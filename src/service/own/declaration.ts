@@ -1,8 +1,10 @@
 /**
  * Declares the service `own`: services declared by a user's files or packages. Each runs on every node that names it.
  */
+
 import * as v from 'valibot'
 import { declareService } from '../declaration.ts'
+import { byName } from '../options.ts'
 import { type OwnServices, startOwn } from './start.ts'
 
 const OWN_MAX = 64
@@ -37,7 +39,7 @@ const options = v.pipe(
       [
         v.literal(false),
         v.pipe(
-          v.record(name, entry),
+          byName(name, entry),
           v.check(map => Object.keys(map).length <= OWN_MAX, `at most ${OWN_MAX} services`),
         ),
       ],

@@ -4,6 +4,7 @@ import * as v from 'valibot'
 import { suggestion } from '../../../base/did-you-mean.ts'
 import { StackError } from '../../../base/errors.ts'
 import { withoutSecrets } from '../../option-effects.ts'
+import { byName } from '../../options.ts'
 import type { KnownNode } from '../server/parts.ts'
 import {
   ALL,
@@ -239,7 +240,7 @@ export const CHANGES: Readonly<Record<string, (request: unknown, view: ConfigVie
   })),
 
   label: withRequest(
-    { nodes: v.array(v.string()), labels: v.record(v.string(), v.nullable(v.string())) },
+    { nodes: v.array(v.string()), labels: byName(v.string(), v.nullable(v.string())) },
     ({ nodes, labels }, view) => ({
       summary: 'label',
       edits: withoutRanges(nodes).flatMap(name =>
@@ -257,7 +258,7 @@ export const CHANGES: Readonly<Record<string, (request: unknown, view: ConfigVie
     {
       name: v.string(),
       remove: v.optional(v.boolean()),
-      settings: v.optional(v.record(v.string(), v.unknown())),
+      settings: v.optional(byName(v.string(), v.unknown())),
     },
     ({ name, remove, settings }, view) => {
       const text = `group:${name.replace(/^group:/, '')}`

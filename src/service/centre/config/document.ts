@@ -1,7 +1,9 @@
 /** The centre's configuration as one document: groups, single nodes, and their values. `config export` prints it. */
+
 import * as v from 'valibot'
 import { StackError } from '../../../base/errors.ts'
 import { NAME_RANGE, spellOutRange } from '../../../base/name-range.ts'
+import { byName } from '../../options.ts'
 import type { Labels, NodeFile } from '../protocol/messages.ts'
 import { longForm, OWN_KEYS } from './node-file.ts'
 import { entryOf, isTree, keyText, parseKey, type ValueTree, valueAt } from './tree.ts'
@@ -114,7 +116,7 @@ export const groupSchema = v.pipe(
   v.strictObject({
     select: v.optional(
       v.pipe(
-        v.record(word, v.union([labelValue, listOf(labelValue)], `${WORD_FORM}, or a list of such`)),
+        byName(word, v.union([labelValue, listOf(labelValue)], `${WORD_FORM}, or a list of such`)),
         v.maxEntries(LIST_MAX),
       ),
     ),
@@ -132,7 +134,7 @@ const ownLabel = v.pipe(
 
 export const nodeSettingsSchema = v.pipe(
   v.strictObject({
-    labels: v.optional(v.pipe(v.record(ownLabel, labelValue), v.maxEntries(LIST_MAX))),
+    labels: v.optional(v.pipe(byName(ownLabel, labelValue), v.maxEntries(LIST_MAX))),
     ...layerEntries,
   }),
   v.transform(node => withoutEmpty(node) as NodeSettings),
@@ -144,8 +146,8 @@ export const documentSchema = v.pipe(
   v.strictObject({
     version: v.literal(1, 'must be 1'),
     ownLabels: v.optional(ownLabelsSchema),
-    groups: v.optional(v.record(groupName, groupSchema)),
-    nodes: v.optional(v.record(nodeName, nodeSettingsSchema)),
+    groups: v.optional(byName(groupName, groupSchema)),
+    nodes: v.optional(byName(nodeName, nodeSettingsSchema)),
   }),
   v.transform(
     ({ ownLabels, groups, nodes = {} }) =>

@@ -1,6 +1,8 @@
 /** Checks the messages that arrive as JSON. Unknown keys are dropped. */
+
 import * as v from 'valibot'
 import { StackError } from '../../../base/errors.ts'
+import { byName } from '../../options.ts'
 import type { Assignment, Report } from './messages.ts'
 import { isNodeName } from './settings.ts'
 
@@ -37,11 +39,11 @@ const report = v.object({
   life: v.pipe(v.number(), v.finite()),
   version: word,
   address: v.nullable(word),
-  labels: v.record(word, word),
+  labels: byName(word, word),
   own: v.optional(nodeFile),
   seen: v.nullable(word),
   applied: v.nullable(word),
-  packages: v.record(word, word),
+  packages: byName(word, word),
   pending: sentences,
   refused: v.nullable(sentence),
   serving: v.boolean(),

@@ -1,9 +1,11 @@
 /** The commands `centre.status`, `centre.nodes` and `centre.forget`. */
+
 import * as v from 'valibot'
 import { StackError } from '../../../base/errors.ts'
 import { within } from '../../../cluster/again.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
+import { byName } from '../../options.ts'
 import {
   type CentreOverview,
   NODE_TROUBLES,
@@ -38,7 +40,7 @@ const nodesRequest = v.object({
   after: v.optional(v.string(), ''),
   /** A node must have one of the names, if there are any, and all of the labels. */
   names: v.optional(v.array(v.string()), []),
-  labels: v.optional(v.record(v.string(), v.string()), {}),
+  labels: v.optional(byName(v.string(), v.string()), {}),
   trouble: v.optional(v.picklist(NODE_TROUBLES)),
 })
 
