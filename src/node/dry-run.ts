@@ -16,6 +16,8 @@ export async function checkNodeFiles(config: NodeConfig, directory: string): Pro
   if (config.filter !== undefined) await checkFilter(config.filter, directory)
   await checkModules(config.modules, pushes, directory, config.signing)
   const warnings: string[] = []
+  if (config.trust?.authority !== undefined && config.trust.certificate.includes('-----BEGIN '))
+    warnings.push('trust.certificate is PEM text, so a restart forgets renewals and revocations: use a file')
   for (const link of config.links) {
     if (link.driver !== 'wireguard') continue
     const { readLinkConf } = await import('./wireguard-link.ts')

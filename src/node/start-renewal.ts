@@ -88,14 +88,14 @@ async function remoteSource(
   return new RemoteAuthority(host, url, anonymousTrust(host, credentials), ending.signal)
 }
 
-/** Also applies the revocation list of the last run. @returns null if the certificate has no file of its own */
+/** Also applies the revocation list of the last run. @returns null if the certificate is PEM text */
 function filesOf(
   { config, runtime }: RenewingNode,
   credentials: HeldCredentials,
   directory: string,
 ): RenewalFiles | null {
   const { certificate, key } = config.trust!
-  if (isPem(certificate) || certificate === key) return null
+  if (isPem(certificate)) return null
   const path = resolve(directory, certificate)
   const list = `${path}.revoked`
   try {
@@ -104,7 +104,10 @@ function filesOf(
     runtime.event('warn', 'trust.no-revocations', `${list} is ignored: ${(error as Error).message}`)
   }
   return {
-    saveCertificate: chain => writeCertificates(path, chain),
+    saveCertificate: chain =>
+      path === resolve(directory, key)
+        ? replaceFile(path, credentials.own!.key + credentials.own!.chain, 0o600)
+        : writeCertificates(path, chain),
     saveRevocations: pem => replaceFile(list, pem, 0o644),
   }
 }

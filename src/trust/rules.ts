@@ -41,9 +41,10 @@ class Callers {
     }
   }
 
-  admits({ kind, name, groups }: PeerIdentity): boolean {
+  admits({ kind, name, names: hostNames, groups }: PeerIdentity): boolean {
     const { names } = this
     if (names[kind].has('*') || names[kind].has(name)) return true
+    if (kind === 'host' && hostNames?.some(one => names.host.has(one))) return true
     for (let i = 0; i < groups.length; i++) if (names.group.has(groups[i]!)) return true
     return groups.length > 0 && names.group.has('*')
   }

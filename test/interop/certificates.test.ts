@@ -1,8 +1,12 @@
 /** OpenSSL accepts our certificates, requests and revocation lists, and we accept its own. */
+
 import { spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { connect, createServer } from 'node:tls'
 import { afterAll, describe, expect, it } from 'vitest'
 import { HostRandom } from '../../src/base/host-random.ts'
 import { titled } from '../../src/host/testing/requirements.ts'
@@ -18,6 +22,7 @@ import { issueKey } from '../../src/trust/certificates/issue.ts'
 import { newKey } from '../../src/trust/certificates/keys.ts'
 import { toPem } from '../../src/trust/certificates/pem.ts'
 import { makeRequest, parseRequest } from '../../src/trust/certificates/request.ts'
+import { peerChainOf } from '../../src/trust/tls/peer-chain.ts'
 import { derOf, TestAuthority } from '../support/trust.ts'
 
 const reason = spawnSync('openssl', ['version']).status === 0 ? '' : 'openssl is not installed'
@@ -123,6 +128,68 @@ describe.skipIf(reason !== '')(titled('certificates and OpenSSL', reason), () =>
       writeFileSync(at('a.crt'), certificatesPem(chain))
       expect(openssl('verify -CAfile top.crt -untrusted a.crt a.crt')).toBe('a.crt: OK\n')
     }
+  })
+
+  it('we accept a root whose RSA-PSS key has parameters', () => {
+    theirs('pss', 'rsa-pss -pkeyopt rsa_pss_keygen_md:sha256 -pkeyopt rsa_pss_keygen_saltlen:32', null, CA)
+    theirs('leaf', P256, 'pss', '-sha256')
+    const credentials = readCredentials({ root: at('pss.crt') }, Date.now)
+    expect(credentials.verify(derOf(readCertificates(at('leaf.crt'))), 'client').name).toBe('leaf')
+  })
+
+  it('we accept a root of version 1, but no other issuer of that version', () => {
+    const sign = (name: string, signer: string): void => {
+      openssl(
+        `req -config req.cnf -new -noenc -newkey ${P256} -subj /CN=${name} -keyout ${name}.key -out a.csr`,
+      )
+      openssl(`x509 -req -in a.csr ${signer} -out ${name}.crt`)
+    }
+    theirs('any', P256, null, CA)
+    sign('old', '-signkey old.key')
+    sign('below', '-CA old.crt -CAkey old.key')
+    // From 3.2 on, OpenSSL writes only version 3.
+    const isVersion1 = /Version: 1/.test(openssl('x509 -in old.crt -noout -text'))
+    const isAuthority = (name: string) => readCertificates(at(`${name}.crt`))[0]!.isAuthority
+    expect([isAuthority('old'), isAuthority('below')]).toEqual([isVersion1, false])
+  })
+
+  it('RFC 5280 §5.2.5: we obey a list with a distribution point, unless it is one of several parts', () => {
+    theirs('step', P256, null, CA)
+    theirs('erin', P256, 'step', '-sha256')
+    writeFileSync(at('step.txt'), '')
+    const listWith = (point: string): string => {
+      const head = '[ca]\ndefault_ca=c\n[c]\ndatabase=step.txt\ndefault_md=sha256\ndefault_crl_days=1\n'
+      const tail = `[e]\nissuingDistributionPoint=critical,@p\n[p]\nfullname=URI:http://ca.example/crl\n${point}\n`
+      writeFileSync(at('step.cnf'), head + tail)
+      const asStep = 'ca -config step.cnf -cert step.crt -keyfile step.key'
+      openssl(`${asStep} -revoke erin.crt`)
+      return openssl(`${asStep} -gencrl -crlexts e`)
+    }
+    const credentials = readCredentials({ root: at('step.crt') }, Date.now)
+    const users = listWith('onlyuser=TRUE')
+    applyRevocationFile(credentials, users)
+    expect(() => credentials.verify(derOf(readCertificates(at('erin.crt'))), 'client')).toThrow('was revoked')
+    expect(() => applyRevocationFile(credentials, users + listWith('onlyCA=TRUE'))).toThrow('partial lists')
+    for (const point of ['indirectCRL=TRUE', 'onlysomereasons=keyCompromise'])
+      expect(() => applyRevocationFile(credentials, listWith(point))).toThrow('it is indirect, or')
+  })
+
+  it("we read a peer's chain that has an unusual curve", async () => {
+    theirs('card', 'ec -pkeyopt ec_paramgen_curve:brainpoolP256r1', null, CA)
+    theirs('frank', P256, 'card', '-sha256')
+    const chain = ['frank', 'card'].flatMap(name => readCertificates(at(`${name}.crt`)))
+    const server = createServer({
+      key: readPemOrDer(at('frank.key')) as string,
+      cert: certificatesPem(chain),
+    })
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const { port } = server.address() as AddressInfo
+    const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false })
+    await once(socket, 'secureConnect')
+    const sent = peerChainOf(socket)
+    socket.destroy()
+    server.close()
+    expect(sent).toEqual(derOf(chain))
   })
 
   it.each([

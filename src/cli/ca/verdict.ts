@@ -47,7 +47,7 @@ export function verdictOn(
   const roots = file === undefined ? publicRoots(chain) : readCertificates(file)
   let certificates = chain
   try {
-    certificates = trustedPath(chain, roots)
+    certificates = trustedPath(chain, roots, Date.now())
     const lapse = validityError(certificates, Date.now())
     if (lapse !== null) throw lapse
     if (serverName !== undefined) checkUse(certificates, 'server', serverName)

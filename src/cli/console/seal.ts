@@ -1,13 +1,13 @@
 /** Puts TLS with a person's ticket on any stream, such as one that passes through a node. */
+
 import { once } from 'node:events'
 import type { Duplex } from 'node:stream'
 import { connect, type TLSSocket } from 'node:tls'
 import { isLoopback, parseAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import type { TicketPlace } from '../../node/ticket-place.ts'
+import { peerChainOf } from '../../trust/tls/peer-chain.ts'
 import { readTicket } from '../remote/ticket.ts'
-
-const CHAIN_MAX = 8
 
 interface ExpectedServer {
   readonly address: string
@@ -35,18 +35,8 @@ export async function sealWithTicket(
   })
   const parsed = parseAddress(address)
   const needsAddress = node === undefined && (parsed === null || !isLoopback(parsed))
-  const { kind, name } = credentials.verify(chainOf(sealed), 'server', needsAddress ? address : undefined)
+  const { kind, name } = credentials.verify(peerChainOf(sealed), 'server', needsAddress ? address : undefined)
   if (kind === 'node' && name === (node ?? name)) return sealed
   const wanted = node === undefined ? 'a node' : `the node ${node}`
   throw new StackError('ERR_ACCESS', `the server at ${address} is the ${kind} ${name}, not ${wanted}`)
-}
-
-function chainOf(socket: TLSSocket): Uint8Array[] {
-  const chain: Uint8Array[] = []
-  let one = socket.getPeerCertificate(true)
-  for (; one?.raw !== undefined && chain.length < CHAIN_MAX; one = one.issuerCertificate) {
-    chain.push(one.raw)
-    if (one.issuerCertificate === one) break
-  }
-  return chain
 }

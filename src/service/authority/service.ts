@@ -329,7 +329,7 @@ function readSigner({ directory, certificate, key }: AuthorityConfig, { path }: 
 
 function rootOf({ chain }: KeyHolder, roots: readonly Certificate[], nowMs: number): Certificate {
   try {
-    const path = trustedPath(chain, roots)
+    const path = trustedPath(chain, roots, nowMs)
     const lapse = validityError(path, nowMs)
     if (lapse !== null) throw lapse
     if (path[0]!.isAuthority) return path.at(-1)!

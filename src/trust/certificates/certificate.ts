@@ -1,12 +1,14 @@
 /** Reads X.509 certificates (RFC 5280) into plain values. Reading proves nothing: `chain.ts` verifies. */
+
 import { createHash, type KeyObject } from 'node:crypto'
 import * as x509 from '@peculiar/asn1-x509'
 import { StackError } from '../../base/errors.ts'
 import type { PeerIdentity } from '../../transport/trust.ts'
 import { decode, decodeWhole, encode, extensionIn, keyFromInfo, serialText } from './der.ts'
+import { isAcceptedKey } from './keys.ts'
 import { type AlternativeNames, type DistinguishedName, readAlternativeNames, readName } from './names.ts'
 import { pemBlocks, toPem } from './pem.ts'
-import { type SignedBytes, signedBytes } from './signature.ts'
+import { isSignedBy, type SignedBytes, signedBytes } from './signature.ts'
 
 export const CERTIFICATE_BYTES_MAX = 32 * 1024
 
@@ -81,7 +83,7 @@ function readCertificate(der: Uint8Array, fingerprint: string, source: string): 
     const fromMs = body.validity.notBefore.getTime().getTime()
     const untilMs = body.validity.notAfter.getTime().getTime()
     if (Number.isNaN(fromMs + untilMs)) throw new Error('it has an invalid date')
-    return {
+    const certificate = {
       der,
       fingerprint,
       serial: serialText(body.serialNumber),
@@ -94,6 +96,13 @@ function readCertificate(der: Uint8Array, fingerprint: string, source: string): 
       ...readExtensions(Array.from(body.extensions ?? [])),
       signed: signedBytes(whole.tbsCertificateRaw!, whole.signatureAlgorithm, whole.signatureValue),
     }
+    // Version 1 has no extensions, so OpenSSL and Go take a self-signed one for an authority.
+    const isOldRoot =
+      body.version === x509.Version.v1 &&
+      body.extensions === undefined &&
+      isAcceptedKey(certificate.publicKey) &&
+      isSignedBy(certificate.signed, certificate.publicKey)
+    return isOldRoot ? { ...certificate, isAuthority: true } : certificate
   })
 }
 
@@ -134,7 +143,9 @@ export function parseCertificates(data: string | Uint8Array, source = 'the text'
       hint:
         label === 'pkcs7'
           ? `unpack it: openssl pkcs7 -print_certs -in ${source}`
-          : 'give the file with the line BEGIN CERTIFICATE',
+          : label === 'trusted certificate'
+            ? `convert it: openssl x509 -in ${source}`
+            : 'give the file with the line BEGIN CERTIFICATE',
     },
   )
 }
@@ -151,7 +162,16 @@ export function identityOf(certificate: Certificate): PeerIdentity {
   const { subject, serial, untilMs, uris } = certificate
   const claim = uris.map(uri => /^putnext:(node|person):(.+)$/.exec(uri)).find(match => match !== null)
   const kind = (claim?.[1] ?? 'host') as PeerIdentity['kind']
-  return { kind, name: claim?.[2] ?? hostNameOf(certificate), groups: subject.units, serial, untilMs }
+  const names = [...certificate.dnsNames, ...certificate.addresses]
+  const more = kind === 'host' && names.length > 1 ? { names } : {}
+  return {
+    kind,
+    name: claim?.[2] ?? hostNameOf(certificate),
+    groups: subject.units,
+    serial,
+    untilMs,
+    ...more,
+  }
 }
 
 /** Authorities check a host's alternative names, so its common name counts only if it is one of them, or alone. */

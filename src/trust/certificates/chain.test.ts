@@ -2,8 +2,10 @@ import * as x509 from '@peculiar/asn1-x509'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { derOf, TestAuthority } from '../../../test/support/trust.ts'
 import { Prng } from '../../base/prng.ts'
+import { ServiceRules } from '../rules.ts'
 import { extension } from './der.ts'
 import type { CertificateError, CertificateFault } from './faults.ts'
+import { HeldCredentials } from './held-credentials.ts'
 import { DAY_MS, issueKey, type KeyHolder, makeAuthority, signCertificate } from './issue.ts'
 import { newKey } from './keys.ts'
 import { makeAlternativeNames, makeName } from './names.ts'
@@ -138,6 +140,49 @@ describe('a chain of certificates', () => {
     const outside = ['slab', 'bank.x.lab', 'a.bank.x.lab', '*.x.lab', '11.0.0.1', 'fd00::1']
     expect([...inside, ...outside].filter(name => errorOf(host(limited, name)) === null)).toEqual(inside)
     expect(errorOf(made(limited, 'bank.example'))?.fault).toBe('outside-constraints')
+  })
+
+  it('takes the root that is valid now, also while it remembers the chain', () => {
+    const clock = { ms: NOW_MS }
+    const old = made(null, 'root', AUTHORITY)
+    const { subject } = old.chain[0]!
+    const content = { subject: subject.encoded, key: old.key, extensions: [AUTHORITY] }
+    const later = { ...options, nowMs: NOW_MS + DAY_MS }
+    const renewed = signCertificate({ ...old, chain: [] }, content, later, DAY_MS)
+    const own = issueKey(
+      { ...old, chain: [renewed] },
+      { kind: 'node', name: 'n1' },
+      { ...options, lifetimeMs: 2 * DAY_MS },
+    )
+    const held = new HeldCredentials({ roots: [renewed, ...old.chain], wallMs: () => clock.ms })
+    expect(held.verify(derOf(own.chain), 'client').name).toBe('n1')
+    clock.ms += 1.5 * DAY_MS
+    expect(held.verify(derOf(own.chain), 'client').name).toBe('n1')
+  })
+
+  it('tries each certificate of an authority that two roots have signed', () => {
+    const [middle] = ca.authority.chain
+    const content = { subject: middle!.subject.encoded, key: ca.authority.key, extensions: [AUTHORITY] }
+    const crossed = signCertificate(stranger.root, content, options, middle!.untilMs - NOW_MS + DAY_MS)
+    expect(crossed.untilMs).toBeGreaterThan(middle!.untilMs)
+    expect(errorOf(derOf([...ca.holder('n1').chain, crossed]))).toBeNull()
+  })
+
+  it("RFC 5280 §6.1.4: does not count an authority's own change of key against the path length", () => {
+    const next = made(ca.authority, ca.authority.chain[0]!.subject.commonName!, AUTHORITY)
+    expect(errorOf(derOf([host(next).chain[0]!, ...next.chain]))).toBeNull()
+  })
+
+  it('lets a rule name a host by any of its names', () => {
+    const own = issueKey(ca.authority, { kind: 'host', name: 'a.lab', names: ['b.lab'] }, options)
+    const peer = verifier.verify(derOf(own.chain), 'client')
+    const admits = (caller: string) => new ServiceRules({ files: [caller] }).refusalOf('files', peer) === null
+    expect(['host:a.lab', 'host:b.lab', 'host:c.lab', 'node:b.lab'].map(admits)).toEqual([
+      true,
+      true,
+      false,
+      false,
+    ])
   })
 
   it('names a host by an alternative name, not by a free common name', () => {

@@ -23,27 +23,43 @@ export const hasIssued = (issuer: Certificate, one: Certificate): boolean =>
 /**
  * Finds the path from the first certificate to a root, and checks signatures, keys and the limits of each authority.
  * @param chain - the holder's certificate, then authorities in any order
+ * @param nowMs - among several paths, one that is valid at this time is preferred
  * @throws CertificateError
  */
-export function trustedPath(chain: readonly Certificate[], roots: readonly Certificate[]): CertificatePath {
+export function trustedPath(
+  chain: readonly Certificate[],
+  roots: readonly Certificate[],
+  nowMs?: number,
+): CertificatePath {
   const [holder, ...offered] = chain
   if (holder === undefined) throw certificateError('absent')
   if (chain.length > CHAIN_LENGTH_MAX) throw certificateError('too-long', CHAIN_LENGTH_MAX)
   const isRoot = (one: Certificate) => roots.some(root => root.fingerprint === one.fingerprint)
   // Roots first; among renewals of one authority, the one that lasts longest.
-  const candidates = [roots, offered].flatMap(some => some.toSorted((a, b) => b.untilMs - a.untilMs))
-  const path = [holder]
-  for (let last = holder; ; path.push(last)) {
-    checkStrength(last, isRoot(last))
-    if (isRoot(last)) break
-    const unused = candidates.filter(one => !path.some(({ fingerprint }) => fingerprint === one.fingerprint))
-    const below = last
-    const issuer = unused.find(one => hasIssued(one, below))
-    if (issuer === undefined) throw missingIssuer(below, unused, path.length === 1)
-    last = issuer
+  let unused = [roots, offered].flatMap(some => some.toSorted((a, b) => b.untilMs - a.untilMs))
+  const errors: unknown[] = []
+  const pathsAbove = (path: CertificatePath): CertificatePath[] => {
+    const last = path.at(-1)!
+    try {
+      checkStrength(last, isRoot(last))
+      if (isRoot(last)) {
+        for (let at = 1; at < path.length; at++) checkAuthority(path[at]!, path.slice(0, at))
+        return [path]
+      }
+      const others = unused.filter(one => one.fingerprint !== last.fingerprint)
+      const issuers = others.filter(one => hasIssued(one, last))
+      if (issuers.length === 0) throw missingIssuer(last, others, path.length === 1)
+      // Each offered certificate is followed only once, or a peer could make the search take exponential time.
+      unused = unused.filter(one => isRoot(one) || !issuers.includes(one))
+      return issuers.flatMap(one => pathsAbove([...path, one]))
+    } catch (error) {
+      errors.push(error)
+      return []
+    }
   }
-  for (let at = 1; at < path.length; at++) checkAuthority(path[at]!, path.slice(0, at))
-  return path
+  const paths = pathsAbove([holder])
+  if (paths.length === 0) throw errors[0]
+  return paths.find(path => nowMs === undefined || validityError(path.slice(1), nowMs) === null) ?? paths[0]!
 }
 
 function checkStrength(one: Certificate, isRoot: boolean): void {
@@ -71,7 +87,9 @@ function checkAuthority(authority: Certificate, below: readonly Certificate[]): 
   if (!authority.isAuthority) throw certificateError('not-authority', authority)
   if (authority.keyUsages?.includes('keyCertSign') === false)
     throw certificateError('may-not-sign', authority)
-  if (authority.pathLength !== null && below.length - 1 > authority.pathLength)
+  // RFC 5280 §6.1.4 l: the certificate with which an authority changes its own key does not count.
+  const counted = below.slice(1).filter(one => !isSameName(one.subject, one.issuer))
+  if (authority.pathLength !== null && counted.length > authority.pathLength)
     throw certificateError('path-length', authority)
   for (const one of below) checkNameConstraints(authority, one)
 }

@@ -131,8 +131,8 @@ export class HeldCredentials implements Credentials {
   private ownChain(): VerifiedChain | null {
     const { own } = this
     if (own === null) return null
-    if (this.parsedOwn?.own !== own) {
-      const path = trustedPath(parseCertificates(own.chain), this.rootCertificates)
+    if (this.parsedOwn?.own !== own || !this.isCurrent(this.parsedOwn)) {
+      const path = trustedPath(parseCertificates(own.chain), this.rootCertificates, this.wallMs())
       this.parsedOwn = { own, path, identity: identityOf(path[0]!) }
     }
     return this.parsedOwn
@@ -205,11 +205,17 @@ export class HeldCredentials implements Credentials {
     const hash = createHash('sha256')
     for (const der of chain) hash.update(`${der.length}:`).update(der)
     const key = hash.digest('base64')
-    const found = this.verified.get(key) ?? this.verifyAnew(chain)
+    const known = this.verified.get(key)
+    const found = known !== undefined && this.isCurrent(known) ? known : this.verifyAnew(chain)
     this.verified.delete(key)
     this.verified.set(key, found)
     if (this.verified.size > VERIFIED_CHAINS_MAX) this.verified.delete(this.verified.keys().next().value!)
     return found
+  }
+
+  /** False if an authority of the path is not valid now: another path, as to a renewed root, may be. */
+  private isCurrent({ path }: VerifiedChain): boolean {
+    return validityError(path.slice(1), this.wallMs()) === null
   }
 
   private verifyAnew(chain: readonly Uint8Array[]): VerifiedChain {

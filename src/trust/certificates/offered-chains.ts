@@ -25,7 +25,7 @@ export class OfferedChains {
     const chain = this.refusedBytes > EXPLAINED_BYTES_MAX ? tracedToRoot(offered, roots) : offered
     if (chain === null) throw certificateError('unexplained')
     try {
-      const path = trustedPath(chain.map(parsed), roots)
+      const path = trustedPath(chain.map(parsed), roots, nowMs)
       // A stranger can copy a trusted chain, such as this node's own, and append anything to it.
       this.refusedBytes += bytesOf(chain.filter(der => path.every(one => Buffer.compare(one.der, der) !== 0)))
       return path

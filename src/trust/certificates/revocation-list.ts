@@ -1,5 +1,7 @@
 /** Certificate revocation lists (RFC 5280 §5): an authority's signed list of certificates that it withdraws early. */
+
 import * as x509 from '@peculiar/asn1-x509'
+import { StackError } from '../../base/errors.ts'
 import type { Certificate } from './certificate.ts'
 import { decode, decodeWhole, encode, extension, extensionIn, serialInteger, serialText } from './der.ts'
 import { BACKDATE_MS, DAY_MS, issuerKeyExtensions, type KeyHolder } from './issue.ts'
@@ -34,6 +36,8 @@ export interface Revocation {
 
 export interface RevocationList {
   readonly issuer: DistinguishedName
+  /** The certificates that it covers (RFC 5280 §5.2.5), in hexadecimal; '' for all of its issuer. */
+  readonly scope: string
   /** Grows with each list of an issuer; 0 if the list has none. */
   readonly number: bigint
   /** Time of issue, and time by which the next list is due, in ms since 1970. */
@@ -96,14 +100,22 @@ export function makeRevocationList(
   )
 }
 
+/** RFC 5280 §5.2: a delta list, or one for some reasons or for other issuers, must not be taken for a complete one. */
+function scopeOf(all: readonly x509.Extension[]): string {
+  const critical = all.find(one => one.critical && one.extnID !== x509.id_ce_issuingDistributionPoint)
+  if (critical !== undefined) throw new Error(`it has the critical extension ${critical.extnID}`)
+  const point = extensionIn(all, x509.id_ce_issuingDistributionPoint, x509.IssuingDistributionPoint)
+  if (point?.onlySomeReasons || point?.indirectCRL || point?.onlyContainsAttributeCerts)
+    throw new Error('it is indirect, or only for some reasons or for attribute certificates')
+  return point === null ? '' : encode(point).toString('hex')
+}
+
 /** Reads a list without verifying it. @throws StackError `ERR_BAD_ARGUMENT` */
 export function parseRevocationList(der: Uint8Array, source = 'the data'): RevocationList {
   return decodeWhole(der, source, 'a usable revocation list', REVOCATION_LIST_BYTES_MAX, () => {
     const whole = decode(der, x509.CertificateList)
     const { issuer, thisUpdate, nextUpdate, revokedCertificates = [], crlExtensions = [] } = whole.tbsCertList
-    // RFC 5280 §5.2: these mark partial lists, which must not be taken for complete ones.
-    const critical = crlExtensions.find(one => one.critical)
-    if (critical !== undefined) throw new Error(`it has the critical extension ${critical.extnID}`)
+    const scope = scopeOf(crlExtensions)
     const entries = revokedCertificates.map(
       ({ userCertificate, revocationDate, crlEntryExtensions = [] }) => ({
         serial: serialText(userCertificate),
@@ -116,6 +128,7 @@ export function parseRevocationList(der: Uint8Array, source = 'the data'): Revoc
     )
     return {
       issuer: readName(issuer),
+      scope,
       number: BigInt(extensionIn(crlExtensions, x509.id_ce_cRLNumber, x509.CRLNumber)?.value ?? 0),
       fromMs: thisUpdate.getTime().getTime() || 0,
       nextMs: nextUpdate?.getTime().getTime() || null,
@@ -138,9 +151,14 @@ export function parseRevocationList(der: Uint8Array, source = 'the data'): Revoc
 export function parseRevocationLists(data: string | Uint8Array, source = 'the text'): RevocationList[] {
   if (typeof data !== 'string') return [parseRevocationList(data, source)]
   const blocks = pemBlocks(data, source).filter(({ label }) => label === 'X509 CRL')
-  return (blocks.length > 0 ? blocks : [{ der: Buffer.from(data) }]).map(({ der }) =>
+  const lists = (blocks.length > 0 ? blocks : [{ der: Buffer.from(data) }]).map(({ der }) =>
     parseRevocationList(der, source),
   )
+  // Only one list of an issuer is in force, so one part would cancel the revocations of another.
+  if (lists.every(a => lists.every(b => a.scope === b.scope || !isSameName(a.issuer, b.issuer)))) return lists
+  throw new StackError('ERR_BAD_ARGUMENT', `${source} has several partial lists of one authority`, {
+    hint: "give that authority's complete list",
+  })
 }
 
 /** True if a serial number has 64 random bits or so. Some authorities count from 1, so theirs collide. */

@@ -11,6 +11,8 @@ export interface SignatureScheme {
   /** Node's name for the type of key; null for a scheme that is weak or unknown. */
   readonly keyType: string | null
   readonly hash: string | null
+  /** Size of the salt of RSA-PSS, in bytes. Node 20 needs it for a key that has parameters. */
+  readonly saltLength?: number
 }
 
 export interface SignedBytes {
@@ -43,6 +45,8 @@ const SCHEMES: ReadonlyMap<string, SignatureScheme> = new Map([
 const RSA_PSS = '1.2.840.113549.1.1.10'
 /** The start of the parameters of RSA-PSS that name a hash of the SHA-2 family, in hexadecimal (RFC 4055 §3.1). */
 const PSS_HASH = /^30..a0..30..06096086480165030402(0[123])/
+/** Their end, if the salt does not have the default size of 20 bytes. */
+const PSS_SALT = /a2(?:030201|040202)(..|....)(?:a303020101)?$/
 
 export function signedBytes(
   bytes: ArrayBuffer,
@@ -54,10 +58,11 @@ export function signedBytes(
 
 function schemeOf({ algorithm, parameters }: AlgorithmIdentifier): SignatureScheme {
   if (algorithm !== RSA_PSS) return SCHEMES.get(algorithm) ?? refused(algorithm)
-  const hash = PSS_HASH.exec(Buffer.from(parameters ?? new ArrayBuffer(0)).toString('hex'))?.[1]
-  return hash === undefined
-    ? refused('RSA-PSS with SHA-1')
-    : hashed('RSA-PSS', 'rsa-pss', 128 + 128 * Number(hash))
+  const hex = Buffer.from(parameters ?? new ArrayBuffer(0)).toString('hex')
+  const hash = PSS_HASH.exec(hex)?.[1]
+  if (hash === undefined) return refused('RSA-PSS with SHA-1')
+  const saltLength = Number.parseInt(PSS_SALT.exec(hex)?.[1] ?? '14', 16)
+  return { ...hashed('RSA-PSS', 'rsa-pss', 128 + 128 * Number(hash)), saltLength }
 }
 
 export function isSignedBy({ bytes, scheme, signature }: SignedBytes, key: KeyObject): boolean {
@@ -67,7 +72,7 @@ export function isSignedBy({ bytes, scheme, signature }: SignedBytes, key: KeyOb
     return verify(
       scheme.hash,
       bytes,
-      isPss ? { key, padding: constants.RSA_PKCS1_PSS_PADDING } : key,
+      isPss ? { key, padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: scheme.saltLength } : key,
       signature,
     )
   } catch {

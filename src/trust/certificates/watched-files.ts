@@ -25,7 +25,7 @@ const explained = (error: unknown): string => {
 function readOwn(files: OwnFiles, nowMs: number) {
   const roots = readCertificates(files.root)
   const holder = readKeyHolder(files.certificate, files.key)
-  const path = trustedPath(holder.chain, roots)
+  const path = trustedPath(holder.chain, roots, nowMs)
   checkUse(path, path[0]!.purposes?.includes('server') === false ? 'client' : 'server')
   return {
     roots,

@@ -2,6 +2,7 @@
  * The portable engine: Node's `tls`, over a `JSStream` whose callbacks it replaces. Node's own wrapper would wait for the
  * event loop after each write, which a simulation cannot do. This engine cannot send an alert for a refused chain.
  */
+
 import { Duplex } from 'node:stream'
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls'
 import type { JsStream } from '../../socket/net-stream-base.ts'
@@ -14,6 +15,7 @@ import {
   SUITES,
   type TlsEngine,
 } from './engine.ts'
+import { peerChainOf } from './peer-chain.ts'
 
 interface Carrier extends JsStream {
   onwrite(request: object, chunks: Uint8Array[]): number
@@ -100,16 +102,7 @@ class NodeEngine implements TlsEngine {
   }
 
   private acceptsPeer(): boolean {
-    const chain: Uint8Array[] = []
-    const seen = new Set<object>()
-    for (
-      let at = this.socket.getPeerCertificate(true);
-      at?.raw !== undefined && !seen.has(at);
-      at = at.issuerCertificate
-    ) {
-      seen.add(at)
-      chain.push(at.raw)
-    }
+    const chain = peerChainOf(this.socket)
     if (chain.length === 0 ? !this.options.needsCertificate : this.options.verify(chain) === null) return true
     this.reason = chain.length === 0 ? 'peer did not return a certificate' : 'certificate verify failed'
     // A client's last flight holds its certificate, which a refused server must not get.
