@@ -4,12 +4,12 @@ import { basename, dirname, join } from 'node:path'
 import { writeError } from './write-error.ts'
 
 /**
- * @param mode - of the new file. Without it, the path is a user's: a file there keeps its mode and owner, a symbolic
- * link is followed, and a device or pipe is written directly
+ * @param mode - of the new file, whose folder is then created if necessary. Without it, the path is a user's: a file
+ * there keeps its mode and owner, a symbolic link is followed, and a device or pipe is written directly
  */
 export type FileReplacement = readonly [path: string, content: string | Uint8Array, mode?: number]
 
-/** Creates or replaces one file, and creates its folder. @throws StackError; see {@link writeError} */
+/** Creates or replaces one file. @throws StackError; see {@link writeError} */
 export const replaceFile = (...file: FileReplacement): void => replaceFiles([file])
 
 /**
@@ -30,7 +30,7 @@ export function replaceFiles(files: readonly FileReplacement[]): void {
       }
       const target = old === undefined ? path : fs.realpathSync(path)
       const draft = join(dirname(target), `.${basename(target)}.${process.pid}.tmp`)
-      fs.mkdirSync(dirname(target), { recursive: true })
+      if (mode !== undefined) fs.mkdirSync(dirname(target), { recursive: true })
       fs.rmSync(draft, { force: true })
       drafts.push([draft, target])
       fs.writeFileSync(draft, content, { mode: mode ?? old?.mode ?? 0o666, flag: 'wx', flush: true })

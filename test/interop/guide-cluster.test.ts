@@ -14,5 +14,5 @@ testPage({
   ],
   lacks: () => missing('shim', 'namespaces', 'tun', 'ip'),
   lab: 'cluster',
-  data: ['docs/examples/labs/cluster-data', 'docs/examples/labs/copy-data'],
+  data: ['docs/examples/labs/cluster-data', 'docs/examples/labs/copy-data', 'docs/examples/labs/rescue-data'],
 })
