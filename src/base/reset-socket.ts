@@ -1,18 +1,18 @@
-/** Resets a Node TCP socket, in any state. */
+/** Resets a TCP socket of Node or of a stack, in any state. A stream that knows no reset is destroyed. */
+import type { Duplex } from 'node:stream'
 
-interface NodeSocket {
-  readonly writableEnded: boolean
-  readonly writableFinished: boolean
-  destroy(): unknown
-  resetAndDestroy(): unknown
+interface Resettable extends Duplex {
+  readonly connecting?: boolean
+  resetAndDestroy?(reason?: Error): unknown
 }
 
 /**
- * Uses `destroy` while a shutdown is pending: libuv then refuses a reset (EINVAL), and Node neither closes the socket
- * nor emits an event.
- * `destroy` does both, and the kernel answers any later data from the peer with a reset.
+ * Uses `destroy` while a shutdown is pending, which begins when all data is written: libuv then refuses a reset
+ * (EINVAL), and Node neither closes the socket nor emits an event. The kernel answers any later data with a reset.
+ * @param reason - for a stream that can pass it on
  */
-export function resetSocket(socket: NodeSocket): void {
-  if (socket.writableEnded && !socket.writableFinished) socket.destroy()
-  else socket.resetAndDestroy()
+export function resetSocket(socket: Resettable, reason?: Error): void {
+  const isShuttingDown = socket.writableEnded && !socket.writableFinished && socket.writableLength === 0
+  if (socket.destroyed || socket.connecting || isShuttingDown || !socket.resetAndDestroy) socket.destroy()
+  else socket.resetAndDestroy(reason)
 }

@@ -345,9 +345,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
   private reset(): void {
     const { socket } = this
     if (socket.destroyed) return
-    // A connection that is still opening needs no reset: the kernel forgets it.
-    if (socket.connecting) socket.destroy()
-    else resetSocket(socket)
+    resetSocket(socket)
     this.outbox.clear()
   }
 

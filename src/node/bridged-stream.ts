@@ -7,6 +7,8 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { StackError } from '../base/errors.ts'
+import { resetSocket } from '../base/reset-socket.ts'
+import { relay } from '../socket/relay.ts'
 import type { StreamSocket } from '../socket/stream-listener.ts'
 
 /** The name in the `Upgrade` header. */
@@ -242,31 +244,15 @@ function coded(code: string, message: string): CodedError {
   return Object.assign(new Error(message), { code })
 }
 
-/** Pipes two streams into each other, including their ends and resets. */
+/** Relays between a connection of the node and the process that uses it, which may leave before its data is sent. */
 export function joinStreams(socket: StreamSocket, bridged: BridgedStream): void {
-  socket.pipe(bridged)
-  bridged.pipe(socket)
-  let late: NodeJS.Timeout | null = null
-  // As close(2): flush the written data, then send the end. A peer that keeps sending learns from TCP that the reader
-  // is gone.
+  let late: NodeJS.Timeout | undefined
   bridged.onHangUp = () => {
-    socket.unpipe(bridged)
-    late = setTimeout(() => socket.resetAndDestroy(), LINGER_MS)
-    const close = (): void => void socket.destroySoon()
-    if (bridged.readableEnded) close()
-    else bridged.once('end', close)
+    late = setTimeout(() => resetSocket(socket), LINGER_MS)
+    if (bridged.readableEnded) bridged.destroy()
+    else bridged.once('end', () => bridged.destroy())
   }
-  socket.on('error', error => bridged.resetAndDestroy(error))
-  socket.on('close', () => {
-    if (late !== null) {
-      clearTimeout(late)
-      bridged.destroy()
-    } else if (!bridged.readableEnded) bridged.resetAndDestroy(coded('ECONNRESET', 'closed'))
-  })
-  bridged.on('error', () => socket.resetAndDestroy())
-  bridged.on('close', () => {
-    if (!socket.destroyed && !bridged.readableEnded) socket.resetAndDestroy()
-  })
+  void relay(socket, bridged).then(() => clearTimeout(late))
 }
 
 /** Converts a socket's error to the form in which the control port reports errors. */

@@ -1,7 +1,8 @@
 /** Forwards ports of the host to servers on a node. */
 import { createServer, type Server, type Socket } from 'node:net'
 import { resetSocket } from '../base/reset-socket.ts'
-import { forwardSocket } from '../socket/forward.ts'
+import { connect } from '../socket/net.ts'
+import { relay } from '../socket/relay.ts'
 import { ownAddress } from './live-addresses.ts'
 import type { Node } from './node.ts'
 
@@ -27,7 +28,7 @@ export function forwardConnections(server: Server, target: () => Node | null, po
 
 export function forwardConnection(socket: Socket, node: Node | null, port: number): void {
   if (node === null) return resetSocket(socket)
-  forwardSocket(socket, node, publishedHost(node, port), port)
+  void relay(socket, connect(node, { host: publishedHost(node, port), port }))
 }
 
 /**

@@ -4,11 +4,11 @@
  */
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
-import { pipeline } from 'node:stream/promises'
 import { StackError } from '../../base/errors.ts'
 import type { ControlClient } from '../../node/control-client.ts'
 import { placeWithTicket } from '../../node/ticket-place.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
+import { relay } from '../../socket/relay.ts'
 import type { Invocation } from '../command.ts'
 import { CALL_MS, type NodeService, throughNode } from '../remote/node-calls.ts'
 import { throughKernel } from '../remote/store-address.ts'
@@ -39,16 +39,16 @@ function asPerson({ signal, host }: Invocation, control: ControlClient, service:
       const target = { to: service.address ?? LOOPBACK, toPort: service.port, timeoutMs: CALL_MS }
       const { socket: far } = await control.openStream(target, signal)
       far.on('error', () => {})
-      const relay = createServer(near => {
-        relay.close()
-        void Promise.allSettled([pipeline(near, far), pipeline(far, near)])
+      const server = createServer(near => {
+        server.close()
+        void relay(near, far)
       })
       try {
-        await once(relay.listen(0, LOOPBACK), 'listening')
-        const place = { ...service, address: LOOPBACK, port: (relay.address() as AddressInfo).port }
+        await once(server.listen(0, LOOPBACK), 'listening')
+        const place = { ...service, address: LOOPBACK, port: (server.address() as AddressInfo).port }
         return await throughKernel(place, signal, host.env).call(procedure, value)
       } finally {
-        relay.close()
+        server.close()
         far.destroy()
       }
     },

@@ -37,7 +37,6 @@ class KeptChild {
   private forward(socket: Socket, port: number): void {
     if (this.connections >= PUBLISHED_CONNECTIONS_MAX) return resetSocket(socket)
     this.connections++
-    socket.allowHalfOpen = true
     socket.once('close', () => this.connections--)
     forwardConnection(socket, this.node, port)
   }

@@ -4,7 +4,7 @@ import { connect } from 'node:net'
 import { connectSocks } from '../../service/socks/socks5.ts'
 
 const [port, host = '', toPort] = process.argv.slice(2)
-const socket = connect({ host: '127.0.0.1', port: Number(port), allowHalfOpen: true })
+const socket = connect({ host: '127.0.0.1', port: Number(port), allowHalfOpen: true, noDelay: true })
 try {
   await once(socket, 'connect')
   await connectSocks(socket, { host, port: Number(toPort) })

@@ -1,7 +1,10 @@
 /** `putnext socks`: a local SOCKS5 and HTTP proxy whose outgoing connections use a node's stack. */
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { finished } from 'node:stream/promises'
+import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../base/errors.ts'
+import { resetSocket } from '../../base/reset-socket.ts'
 import { serveProxy } from '../../service/socks/proxy.ts'
 import type { CommandRun } from '../command.ts'
 import { addressFrom } from '../remote/host-port.ts'
@@ -13,6 +16,8 @@ import { socksAdvice, throughSocks } from './socks-programs.ts'
 const PATIENCE_MS = 10_000
 /** Maximum concurrent connections. */
 const CONNECTIONS_MAX = 1_024
+/** Longest wait for the last data of a command that has ended, in ms. */
+const DRAIN_MS = 2_000
 const LOCAL = '127.0.0.1'
 
 export const socks: CommandRun = async invocation => {
@@ -22,15 +27,19 @@ export const socks: CommandRun = async invocation => {
   // Fail early if the node is not running.
   const { name } = await client.status()
   const sockets = new Set<Socket>()
+  const sending = new Set<Promise<unknown>>()
   let asked = 0
   let connections = 0
-  const server = createServer({ allowHalfOpen: true }, socket => {
+  const server = createServer({ allowHalfOpen: true, noDelay: true }, socket => {
     sockets.add(socket.on('error', () => {}).on('close', () => sockets.delete(socket)))
     socket.setTimeout(PATIENCE_MS, () => socket.destroy())
     void serveProxy(socket, async ({ host, port }) => {
       socket.setTimeout(0)
       asked++
       const opened = await client.openStream({ to: await addressFrom(client, host), toPort: port }, signal)
+      const sent = finished(opened.socket, { readable: false }).catch(() => {})
+      sending.add(sent)
+      void sent.then(() => sending.delete(sent))
       connections++
       out.detail(`connected to ${host} port ${port}`)
       return opened.socket
@@ -70,6 +79,7 @@ export const socks: CommandRun = async invocation => {
     return undefined
   } finally {
     server.close()
-    for (const socket of sockets) socket.destroy()
+    await Promise.race([Promise.all(sending), delay(DRAIN_MS, null, { signal, ref: false }).catch(() => {})])
+    for (const socket of sockets) resetSocket(socket)
   }
 }

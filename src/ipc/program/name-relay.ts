@@ -4,9 +4,9 @@
  */
 import kernelDgram from 'node:dgram'
 import kernelNet from 'node:net'
-import { resetSocket } from '../../base/reset-socket.ts'
 import { createSocket, type DatagramSocket } from '../../socket/dgram.ts'
 import { netOn } from '../../socket/net.ts'
+import { relay } from '../../socket/relay.ts'
 import type { IpcClient } from '../interface.ts'
 import type { AddressAndPort } from './messages.ts'
 
@@ -105,12 +105,7 @@ export class NameRelay {
   private relayStreams(own: kernelNet.Server, server: AddressAndPort): void {
     own.on('connection', near => {
       if (this.client === null) return void near.resetAndDestroy()
-      const far = netOn(this.client).connect({ host: server.address, port: server.port, allowHalfOpen: true })
-      far.on('error', () => resetSocket(near))
-      near.on('error', () => far.destroy())
-      near.on('close', () => far.destroy())
-      near.pipe(far)
-      far.pipe(near)
+      void relay(near, netOn(this.client).connect({ host: server.address, port: server.port }))
     })
   }
 }

@@ -4,6 +4,7 @@ import http from 'node:http'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { until } from '../../../test/support/until.ts'
 import { StackError } from '../../base/errors.ts'
 import { serveProxy } from './proxy.ts'
 
@@ -11,12 +12,17 @@ const origin = http.createServer(async (request, response) => {
   if (request.url === '/events') return response.flushHeaders()
   if (request.url === '/nothing') return void request.socket.destroy()
   if (request.url === '/cut') return void response.write('half', () => request.socket.destroy())
+  if (request.url === '/open') {
+    served = request.socket
+    return void served.write('HTTP/1.0 200 OK\r\n\r\nhalf')
+  }
   const { method, url, rawHeaders } = request
   response.setHeader('set-cookie', ['a=1', 'b=2'])
   response.end(`<${method} ${url} ${rawHeaders.join(' ')} ${await text(request)}>`)
 })
 const dialled: string[] = []
 let upstream: Socket
+let served: Socket
 const proxy = createServer({ allowHalfOpen: true }, client => {
   void serveProxy(
     client.on('error', () => {}),
@@ -82,6 +88,28 @@ describe('service/socks: the HTTP proxy', () => {
     ['GET http://a/cut HTTP/1.1||', /^HTTP\/1.1 200 [\s\S]*\r\n\r\n(4\r\nhalf\r\n)?$/],
   ])('answers %j and ends', async (words, wanted) => {
     expect(await text(say(words))).toMatch(wanted)
+  })
+
+  const OPEN = ['GET http://a/open HTTP/1.0||', 'CONNECT a:80 HTTP/1.1||GET /open HTTP/1.0||']
+
+  it.each(OPEN.flatMap(words => ['server', 'client'].map(side => [side, words])))(
+    'passes a reset of the %s on, in the middle of %j',
+    async (side, words) => {
+      const client = say(words)
+      let got = ''
+      client.on('data', bytes => (got += bytes))
+      await until(() => got.endsWith('half'))
+      const [from, to] = side === 'server' ? [served, client] : [client, served]
+      from.resetAndDestroy()
+      await expect(once(to, 'end')).rejects.toMatchObject({ code: 'ECONNRESET' })
+    },
+  )
+
+  it('resets a client that could not see otherwise that chunks are missing', async () => {
+    const client = say('GET http://a/events HTTP/1.0||')
+    await once(client, 'data')
+    upstream.destroy()
+    await expect(once(client, 'end')).rejects.toMatchObject({ code: 'ECONNRESET' })
   })
 
   it('passes a head on at once, and leaves the server when the client has gone', async () => {

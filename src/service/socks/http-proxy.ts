@@ -11,9 +11,11 @@ import {
 } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { pipeline } from 'node:stream/promises'
+import { finished } from 'node:stream/promises'
+import { resetSocket } from '../../base/reset-socket.ts'
+import { relay } from '../../socket/relay.ts'
 import { endToEnd, readAuthority, readTarget } from './http-targets.ts'
-import { type Dialer, relayBetween } from './socks5.ts'
+import type { Dialer } from './socks5.ts'
 
 /** Longest wait for a client's next request. */
 const KEEP_ALIVE_MS = 60_000
@@ -29,10 +31,7 @@ export function serveHttpProxy(client: Duplex, open: Dialer): void {
     void tunnel(request.url ?? '', client, open)
   })
   server.on('request', (request: IncomingMessage, response: ServerResponse) => {
-    forward(request, response, open).catch((error: Error) => {
-      if (response.headersSent) response.destroy()
-      else refuse(response, statusOf(error), error.message)
-    })
+    forward(request, response, open).catch((error: Error) => refuse(response, statusOf(error), error.message))
   })
   server.emit('connection', client)
 }
@@ -59,7 +58,7 @@ async function tunnel(authority: string, client: Duplex, open: Dialer): Promise<
       : await open(to).catch((error: Error) => fail(statusOf(error), error.message))
   if (there === null) return
   client.write('HTTP/1.1 200 Connection established\r\n\r\n')
-  await relayBetween(client, there)
+  await relay(client, there)
 }
 
 async function forward(request: IncomingMessage, response: ServerResponse, open: Dialer): Promise<void> {
@@ -69,9 +68,13 @@ async function forward(request: IncomingMessage, response: ServerResponse, open:
   const there = await open(target.to)
   // A response queued behind another gets no `close` event, so watch the connection instead.
   const { socket, headers, method = 'GET' } = request
-  if (socket.destroyed) return void there.destroy()
-  const abort = (): void => void there.destroy()
+  const abort = (): void => void (socket.errored === null ? there.destroy() : resetSocket(there))
+  if (socket.destroyed) return abort()
   socket.setMaxListeners(0).once('close', abort)
+  // Node takes a reset for the end of an answer that has no length, so look first whether the answer was complete.
+  let begun: IncomingMessage | undefined
+  let wasReset = false
+  there.on('error', () => (wasReset = begun?.complete !== true))
   try {
     const isFramed = headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined
     const fields = [
@@ -90,6 +93,7 @@ async function forward(request: IncomingMessage, response: ServerResponse, open:
         createConnection: () => there as Socket,
       }
       const asked = send({ ...options, headers: fields as never }, resolve).on('error', reject)
+      asked.on('response', head => (begun = head))
       asked.on('close', () => reject(new Error('the server closed the connection without an answer')))
       request.pipe(asked)
     })
@@ -102,7 +106,12 @@ async function forward(request: IncomingMessage, response: ServerResponse, open:
       endToEnd(answer.rawHeaders, isChunked ? ['transfer-encoding'] : []),
     )
     response.flushHeaders()
-    await pipeline(answer, response)
+    answer.pipe(response, { end: false })
+    await finished(answer).catch(() => {})
+    if (answer.complete && !wasReset) return void response.end()
+    // Without a length or chunks, only a reset shows the client that a part is missing.
+    const showsCut = !wasReset && (response.chunkedEncoding || 'content-length' in answer.headers)
+    response.write('', () => (showsCut ? socket.destroy() : resetSocket(socket)))
   } finally {
     socket.off('close', abort)
     there.destroy()

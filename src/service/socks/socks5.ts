@@ -1,7 +1,7 @@
 /** SOCKS5 (RFC 1928): a program names a destination, and its connection is then relayed there. */
 import type { Duplex } from 'node:stream'
-import { pipeline } from 'node:stream/promises'
 import type { ErrorCode, StackError } from '../../base/errors.ts'
+import { relay } from '../../socket/relay.ts'
 import {
   IPV4,
   NAME,
@@ -34,11 +34,6 @@ const REPLIES: Partial<Record<ErrorCode, number>> = {
 /** Connects to a destination. @throws StackError */
 export type Dialer = (to: SocksDestination) => Promise<Duplex>
 
-/** Carries bytes both ways until both directions have ended. */
-export async function relayBetween(one: Duplex, other: Duplex): Promise<void> {
-  await Promise.allSettled([pipeline(one, other), pipeline(other, one)])
-}
-
 /**
  * Serves one connection until it ends. Never rejects: failures are reported to the client, as far as the protocol
  * allows.
@@ -52,7 +47,7 @@ export async function serveSocks(client: Duplex, open: Dialer): Promise<SocksDes
     )
     if (there === null) return to
     client.write(replyOf(GRANTED))
-    await relayBetween(client, there)
+    await relay(client, there)
     return to
   } catch {
     client.destroy()

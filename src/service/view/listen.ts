@@ -2,8 +2,9 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { StackError } from '../../base/errors.ts'
-import { forwardSocket } from '../../socket/forward.ts'
 import type { SocketHost } from '../../socket/host.ts'
+import { connect } from '../../socket/net.ts'
+import { relay } from '../../socket/relay.ts'
 import type { ListenOptions, StreamNetwork } from '../../socket/stream-listener.ts'
 import type { PageAccess } from './access.ts'
 import { createPageServer } from './server.ts'
@@ -59,9 +60,9 @@ export async function listenOnHost(
   to: number,
 ): Promise<PagePort> {
   const open = new Set<Socket>()
-  const server = createServer({ allowHalfOpen: true, noDelay: true }, socket => {
+  const server = createServer(socket => {
     open.add(socket.once('close', () => open.delete(socket)))
-    forwardSocket(socket, node, LOOPBACK, to)
+    void relay(socket, connect(node, { host: LOOPBACK, port: to }))
   })
   server.maxConnections = CONNECTIONS_MAX
   await once(server.listen(port, address), 'listening').catch((cause: NodeJS.ErrnoException) => {
