@@ -10,4 +10,7 @@ export function addressesOfHost(hosts: Readonly<Record<string, readonly string[]
   return [...new Set(spellings.flatMap(each => hosts[each]!))]
 }
 
+/** The link that holds the own addresses of a lab's node: a wire whose other end is unused. */
+export const SELF_LINK = 'self'
+
 export const isLocalhost = (name: string): boolean => canonicalName(name) === 'localhost'

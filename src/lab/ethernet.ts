@@ -2,6 +2,7 @@
  * Ethernet labs in namespaces: links carry frames directly between the stacks, and kernel devices act only as cables.
  * The stacks do the routing, and modules that need a peer work on a link.
  */
+import { SELF_LINK } from '../base/hosts.ts'
 import type { NodeConfigInput } from '../node/config-schema.ts'
 import { asHostRoute, cidrAddress } from './addressing.ts'
 import { macOfEnd } from './end-mac.ts'
@@ -11,9 +12,6 @@ import { ownAddresses } from './own-addresses.ts'
 import { routesOf } from './routes.ts'
 import { hasStackBetween, UPLINK_OF_STACK } from './stack-uplink.ts'
 import { type LabLink, type LabModule, type LabNode, linksOf, type Topology } from './topology.ts'
-
-/** The link that has a node's own addresses: a wire whose other end is unused. */
-const SELF_LINK = 'self'
 
 /** Which frames a stack impairs: options of `impair`. */
 interface Spoiled {

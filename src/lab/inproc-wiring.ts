@@ -2,6 +2,7 @@
  * Wiring of a lab without namespaces. Every node is a stack or a switch, a link is one wire, and a segment is a wire
  * between each pair of its members. With no kernel between them, the stacks forward packets themselves.
  */
+import { SELF_LINK } from '../base/hosts.ts'
 import type { NodeConfigInput } from '../node/config-schema.ts'
 import { asHostRoute } from './addressing.ts'
 import { endModules } from './ethernet.ts'
@@ -16,9 +17,6 @@ export interface PlannedWire {
   readonly link: LabLink
   readonly nodes: readonly [string, string]
 }
-
-/** The link that has a node's own addresses: a wire whose other end is unused. */
-const SELF_LINK = 'self'
 
 /** Total packet memory for all nodes, then the minimum and maximum per node. Each node has its own arena. */
 const ARENAS_BYTES = 512 * 1024 * 1024

@@ -48,6 +48,7 @@ const counters = () => world.node('head').counters()['boot']!
 async function startPair(options: object = {}): Promise<void> {
   const { disk } = await startHead(options)
   await world.until(replaceWhole(disk, '/boot/kernel', KERNEL))
+  await world.until(replaceWhole(disk, '/boot/a', Buffer.of(7)))
   await start('pc', [link({ addresses: ['10.0.0.2/24'] })])
 }
 
@@ -62,12 +63,14 @@ function talker(ownPort: number) {
     came.push(bytes)
     last = from.port
   })
+  const send = (bytes: Buffer, to = last): void =>
+    port.send(bytes, { remote: wordOf('10.0.0.1'), port: to, local: 0, link: 0 })
   const talk = async (bytes: Buffer | null, to = last, ms = 100): Promise<Buffer[]> => {
-    if (bytes !== null) port.send(bytes, { remote: wordOf('10.0.0.1'), port: to, local: 0, link: 0 })
+    if (bytes !== null) send(bytes, to)
     await world.run(ms)
     return came.splice(0)
   }
-  return Object.assign(talk, { [Symbol.dispose]: () => port.close() })
+  return Object.assign(talk, { send, [Symbol.dispose]: () => port.close() })
 }
 
 const blocksOf = (messages: Buffer[]): number[] => messages.map(one => one.readUInt16BE(2))
@@ -111,6 +114,11 @@ describe('boot: DHCP', () => {
     const [pc, other] = [await startClient(), await start('other', [link({ dhcp: true }, 'office')])]
     await world.run(10_000)
     expect([ownAddress(pc), ownAddress(other)]).toEqual(['10.0.0.100', null])
+  })
+
+  it("does not count a lab's internal link", async () => {
+    const head = await startHead({}, [link({ addresses: ['10.7.0.1/32'] }, 'self'), HEAD_LINK])
+    expect(head.boot!.list().links).toEqual(['lan'])
   })
 
   it('answers a relay at its port, and firmware at port 4011, but no relay of a foreign network', async () => {
@@ -175,6 +183,19 @@ describe('boot: TFTP', () => {
     expect([Buffer.concat(data.map(one => one.subarray(4))).equals(KERNEL), counters()['tftp-sent']]).toEqual(
       [true, 1],
     )
+  })
+
+  it('RFC 1350 §6: answers the next request from the same port at once', async () => {
+    await startPair()
+    using talk = talker(5_000)
+    const request = tftpRequest(1, 'a', 'octet')
+    expect(blocksOf(await talk(request, 69))).toEqual([1])
+    for (const last of [tftpAck(1), Buffer.from('\0\x05\0\0\0')]) {
+      talk.send(last)
+      expect(blocksOf(await talk(request, 69))).toEqual([1])
+    }
+    // The last acknowledgment is lost.
+    expect(blocksOf(await talk(tftpRequest(1, 'kernel', 'octet'), 69))).toEqual([1])
   })
 
   it('refuses writing, hidden files and ways out of the folder', async () => {

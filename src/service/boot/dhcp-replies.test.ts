@@ -21,13 +21,15 @@ const configOf = (options: object) =>
   } as NodeConfigInput).services.boot!
 
 /** The server is 10.0.0.1, so its pool has only .4 and .5 left. */
-function serverWith(options: object = { dhcp: [LAN, FAR], machines: MACHINES }) {
+function serverWith(options: object = { dhcp: [LAN, FAR], machines: MACHINES }, saved = '[]') {
   const config = configOf(options)
+  const tables = new LeaseTables(config, JSON.parse(saved))
+  const warnings: string[] = []
   const setup = {
-    subnets: new LeaseTables(config).subnets,
+    subnets: tables.subnets,
     machines: new BootMachines(config),
     port: 6980,
-    warn() {},
+    warn: (event: string) => void warnings.push(event),
   }
   const arrival = { own: [wordPrefixOf('10.0.0.1/24')!], isBroadcast: true, isForProxy: false, nowMs: 0 }
   const ask = (raw: RawDhcp, more: object = {}) => {
@@ -39,11 +41,11 @@ function serverWith(options: object = { dhcp: [LAN, FAR], machines: MACHINES }) 
   const select = (number: number, address: string, server = '10.0.0.1') =>
     ask({ type: REQUEST, mac: mac(number), options: { 50: octets(address), 54: octets(server) } })
   const lease = (number: number): string => {
-    const { yours } = reply({ type: DISCOVER, mac: mac(number) })
-    expect(select(number, yours)).toMatchObject({ type: ACK, yours })
+    const { yours, options } = reply({ type: DISCOVER, mac: mac(number) })
+    expect(select(number, yours, options.get(54)!.join('.'))).toMatchObject({ type: ACK, yours })
     return yours
   }
-  return { arrival, ask, reply, select, lease }
+  return { arrival, ask, reply, select, lease, warnings, save: () => JSON.stringify(tables) }
 }
 
 describe('boot: a DHCP server', () => {
@@ -53,6 +55,46 @@ describe('boot: a DHCP server', () => {
     expect(ask({ type: DISCOVER, mac: mac(4) })).toBe('no-address')
     for (const taken of ['10.0.0.1', '10.0.0.3', '10.0.0.4', '10.0.0.77'])
       expect(select(4, taken)).toMatchObject({ type: NAK })
+  })
+
+  function withTwoSubnets(machines: object, saved?: string) {
+    const server = serverWith({ dhcp: [LAN, { ...FAR, pool: '10.9.0.1-10.9.0.2' }], machines }, saved)
+    server.arrival.own.push(wordPrefixOf('10.9.0.1/24')!)
+    return server
+  }
+
+  it('RFC 2131 §4.3.1: uses every subnet of a link, and warns when all are full', () => {
+    const { ask, lease, warnings } = withTwoSubnets(MACHINES)
+    expect([2, 3, 4, 4].map(lease)).toEqual(['10.0.0.4', '10.0.0.5', '10.9.0.2', '10.9.0.2'])
+    expect(ask({ type: INFORM, mac: mac(6), client: '10.9.0.77' })).toMatchObject({ type: ACK })
+    expect(warnings).toEqual([])
+    expect([ask({ type: DISCOVER, mac: mac(5) }), warnings]).toEqual(['no-address', ['boot.no-address']])
+  })
+
+  it('moves a machine to its new fixed address in another subnet of the link', () => {
+    const before = withTwoSubnets({})
+    const old = before.lease(1)
+    const { lease, select } = withTwoSubnets({ pc1: { mac: mac(1), address: '10.9.0.7' } }, before.save())
+    expect([select(1, old), lease(1)]).toMatchObject([{ type: NAK }, '10.9.0.7'])
+  })
+
+  it('passes a fixed address to the new card of its machine', () => {
+    const before = serverWith()
+    before.lease(1)
+    const { lease } = serverWith(
+      { dhcp: LAN, machines: { pc1: { ...MACHINES.pc1, mac: mac(2) } } },
+      before.save(),
+    )
+    expect([lease(2), lease(1)]).toEqual(['10.0.0.3', '10.0.0.4'])
+  })
+
+  it('gives an address of the pool while another client holds the fixed one', () => {
+    const before = serverWith({ dhcp: LAN })
+    expect(before.lease(2)).toBe('10.0.0.3')
+    const { lease, select, warnings } = serverWith(undefined, before.save())
+    expect([lease(1), warnings]).toEqual(['10.0.0.4', ['boot.address-held']])
+    expect([select(2, '10.0.0.3'), lease(2)]).toMatchObject([{ type: NAK }, '10.0.0.5'])
+    expect([select(1, '10.0.0.4'), lease(1)]).toMatchObject([{ type: NAK }, '10.0.0.3'])
   })
 
   it('keeps an ended lease for its holder until it needs the address', () => {

@@ -89,46 +89,67 @@ function proxyReply(setup: DhcpSetup, message: ClientMessage, { own, isForProxy 
   return { type: isForProxy ? DHCP_ACK : DHCP_OFFER, server, file, options }
 }
 
-/** The subnets that the client may be in: the relay's, else that of a client that renews directly, else the link's. */
+/**
+ * The subnets that the client may be in: the relay's, else that of a client that renews directly, else the link's. Those
+ * that know the client come first, and that of its fixed address excludes the others.
+ */
 function subnetsFor(
   { subnets }: DhcpSetup,
-  { relay, client }: ClientMessage,
-  arrival: DhcpArrival,
+  { relay, client, mac }: ClientMessage,
+  { own, isBroadcast, nowMs }: DhcpArrival,
 ): SubnetLeases[] {
-  const witnesses =
-    relay !== 0
-      ? [relay]
-      : client !== 0 && !arrival.isBroadcast
-        ? [client]
-        : arrival.own.map(one => one.address)
-  return subnets.filter(({ prefix }) => witnesses.some(address => isIn(prefix, address)))
+  const addresses = own.map(one => one.address)
+  const witnesses = relay !== 0 ? [relay] : client !== 0 && !isBroadcast ? [client] : addresses
+  const all = subnets.filter(({ prefix }) => witnesses.some(address => isIn(prefix, address)))
+  for (const subnet of all) for (const address of [relay, ...addresses]) subnet.reserve(address)
+  const home = all.find(one => one.isHomeOf(mac, nowMs))
+  return home ? [home] : all.sort((a, b) => Number(b.knows(mac)) - Number(a.knows(mac)))
+}
+
+const serverIn = ({ prefix }: SubnetLeases, { own }: DhcpArrival): number =>
+  (own.find(one => isIn(prefix, one.address)) ?? own[0]!).address
+
+/** RFC 2131 §4.3.1: the address comes from any subnet of the client's link. */
+function offerReply(setup: DhcpSetup, message: ClientMessage, arrival: DhcpArrival): DhcpOutcome {
+  const { mac, requested } = message
+  const subnets = subnetsFor(setup, message, arrival)
+  const held = subnets.find(one => one.fixed.has(mac) && !one.isHomeOf(mac, arrival.nowMs))?.fixed.get(mac)
+  const see = 'see "putnext boot leases"'
+  if (held !== undefined)
+    setup.warn(
+      'boot.address-held',
+      `the fixed address of ${mac}, ${formatV4Word(held)}, is not free yet: ${see}`,
+    )
+  for (const subnet of subnets) {
+    const yours = subnet.offer(mac, requested, arrival.nowMs)
+    if (yours !== 0)
+      return settingsReply(setup, message, subnet, {
+        type: DHCP_OFFER,
+        server: serverIn(subnet, arrival),
+        yours,
+      })
+  }
+  const full = subnets.flatMap(({ config }) => (config.pool === undefined ? [] : config.subnet))
+  if (full.length > 0)
+    setup.warn('boot.no-address', `no address is free for ${mac} in ${full.join(', ')}: ${see}`)
+  return subnets.length === 0 ? 'ignored' : 'no-address'
 }
 
 function serverReply(setup: DhcpSetup, message: ClientMessage, arrival: DhcpArrival): DhcpOutcome {
   const { type, mac, client, requested } = message
-  const { own, nowMs } = arrival
+  if (type === DHCP_DISCOVER) return offerReply(setup, message, arrival)
+  const { nowMs } = arrival
   const candidates = subnetsFor(setup, message, arrival)
-  const subnet = candidates.find(one => one.knows(mac)) ?? candidates[0]
+  const subnet = candidates.find(one => isIn(one.prefix, requested || client)) ?? candidates[0]
   if (subnet === undefined) return 'ignored'
-  for (const address of [message.relay, ...own.map(one => one.address)]) subnet.reserve(address)
-  const server = (own.find(one => isIn(subnet.prefix, one.address)) ?? own[0]!).address
-  if (message.server !== 0 && message.server !== server) {
-    subnet.withdraw(mac)
+  const server = message.server || serverIn(subnet, arrival)
+  if (!arrival.own.some(one => one.address === server)) {
+    for (const one of candidates) one.withdraw(mac)
     return 'ignored'
   }
   const grant = (kind: number, yours: number): ServerMessage =>
     settingsReply(setup, message, subnet, { type: kind, server, yours })
   switch (type) {
-    case DHCP_DISCOVER: {
-      const address = subnet.offer(mac, requested, nowMs)
-      if (address !== 0) return grant(DHCP_OFFER, address)
-      if (subnet.config.pool !== undefined || subnet.knows(mac))
-        setup.warn(
-          'boot.no-address',
-          `${subnet.config.subnet} has no free address for ${mac}: see "putnext boot leases"`,
-        )
-      return 'no-address'
-    }
     case DHCP_REQUEST: {
       const address = requested || client
       const verdict = judgeRequest(subnet, message, address, nowMs)

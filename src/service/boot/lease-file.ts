@@ -5,14 +5,24 @@ import { StateFile } from '../state-file.ts'
 import { type AddressLease, SubnetLeases } from './leases.ts'
 import { type BootConfig, subnetsOf, wordOf } from './settings.ts'
 
-type SavedLease = Omit<AddressLease, 'address'> & { readonly address: string }
+type SavedLease = Omit<AddressLease, 'address'> & {
+  readonly address: string
+  /** Name of the holder under `machines`, if it is listed. Older files do not have it. */
+  readonly machine?: string | undefined
+}
 
 export class LeaseTables {
   readonly subnets: readonly SubnetLeases[]
+  private readonly names: ReadonlyMap<string, string>
 
   constructor(config: BootConfig, saved: readonly SavedLease[] = []) {
     const fixed = new Map(Object.values(config.machines).map(({ mac, address }) => [mac, wordOf(address)]))
-    const leases = saved.map(lease => ({ ...lease, address: wordOf(lease.address) }))
+    this.names = new Map(Object.entries(config.machines).map(([name, { mac }]) => [mac, name]))
+    const leases = saved.flatMap(({ machine = '', ...lease }) => {
+      // The fixed address of a machine passes to its new card.
+      const isOldCard = !this.names.has(lease.mac) && config.machines[machine]?.address === lease.address
+      return isOldCard ? [] : { ...lease, address: wordOf(lease.address) }
+    })
     this.subnets = subnetsOf(config).map(subnet => new SubnetLeases(subnet, fixed, leases))
   }
 
@@ -27,7 +37,8 @@ export class LeaseTables {
   }
 
   toJSON(): SavedLease[] {
-    return this.all.filter(({ state }) => state !== 'offered')
+    const kept = this.all.filter(({ state }) => state !== 'offered')
+    return kept.map(lease => ({ ...lease, machine: this.names.get(lease.mac) }))
   }
 }
 

@@ -27,7 +27,7 @@ export class SubnetLeases {
   /** Number of changes that must be saved. */
   changes = 0
   private readonly byMac = new Map<string, AddressLease>()
-  private readonly fixed: ReadonlyMap<string, number>
+  readonly fixed: ReadonlyMap<string, number>
   /** Addresses that the pool skips. */
   private readonly reserved: Set<number>
   private readonly pool: ReturnType<typeof rangeOf>
@@ -58,10 +58,17 @@ export class SubnetLeases {
     return this.byMac.has(mac) || this.fixed.has(mac)
   }
 
+  /** Whether a client has a fixed address here, and no other holds it. While one does, the client uses the pools. */
+  isHomeOf(mac: string, nowMs: number): boolean {
+    return this.fixed.has(mac) && this.isFreeFor(mac, this.fixed.get(mac)!, nowMs)
+  }
+
   mayHave(mac: string, address: number, nowMs: number): boolean {
-    const fixed = this.fixed.get(mac)
-    if (fixed === undefined ? !this.isInRange(address) || this.reserved.has(address) : fixed !== address)
-      return false
+    if (this.isHomeOf(mac, nowMs)) return address === this.fixed.get(mac)
+    return this.isInRange(address) && !this.reserved.has(address) && this.isFreeFor(mac, address, nowMs)
+  }
+
+  private isFreeFor(mac: string, address: number, nowMs: number): boolean {
     const lease = this.byAddress.get(address)
     return lease === undefined || lease.untilMs <= nowMs || lease === this.byMac.get(mac)
   }

@@ -1,5 +1,6 @@
 /** The links on which the service answers, and the networks whose machines may ask. */
 import { StackError } from '../../base/errors.ts'
+import { SELF_LINK } from '../../base/hosts.ts'
 import type { ServiceContext } from '../declaration.ts'
 import { type BootConfig, isIn, subnetsOf, type WordPrefix, wordPrefixOf } from './settings.ts'
 
@@ -34,11 +35,12 @@ export class ServedLinks {
     this.context = context
     this.networks = [...subnets, ...prefixesOf(config.networks)]
     const all = this.describe()
-    const fitting = all.filter(({ own }) =>
-      own.some(({ address }) => subnets.some(one => isIn(one, address))),
-    )
-    this.names =
-      config.links.length > 0 ? config.links : (all.length === 1 ? all : fitting).map(({ name }) => name)
+    // No machine can ask on a lab's internal link.
+    const outer = all.length === 1 ? all : all.filter(({ name }) => name !== SELF_LINK)
+    const fits = (link: ServedLink): boolean =>
+      (outer.length === 1 && link === outer[0]) ||
+      link.own.some(({ address }) => subnets.some(one => isIn(one, address)))
+    this.names = config.links.length > 0 ? config.links : all.filter(fits).map(({ name }) => name)
     const unknown = this.names.find(name => !all.some(link => link.name === name))
     if (this.names.length > 0 && unknown === undefined) return
     const fault =
@@ -47,7 +49,7 @@ export class ServedLinks {
       hint:
         all.length === 0
           ? 'give the node a link'
-          : `list some of these under "links": ${all.map(({ name }) => name).join(', ')}`,
+          : `list some of these under "links": ${outer.map(({ name }) => name).join(', ')}`,
     })
   }
 

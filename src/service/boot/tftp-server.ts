@@ -23,13 +23,16 @@ const TRANSFERS_PER_ADDRESS_MAX = 16
 /** Largest file in the mode `netascii`, in bytes. It is converted in memory. */
 const TEXT_BYTES_MAX = 128 * 1024
 
+/** The way to a client, with the request that it sent. */
+type RequestPath = DatagramPath & { readonly asked: Buffer }
+
 export class TftpServer {
   readonly counters = { sent: 0, 'given-up': 0, repeats: 0, refused: 0, busy: 0, ignored: 0, malformed: 0 }
   private readonly runtime: Runtime
   private readonly links: ServedLinks
   private readonly open: FileOpener
   private readonly port: DatagramPort
-  private readonly transfers = new Map<DatagramPath, TftpTransfer>()
+  private readonly transfers = new Map<RequestPath, TftpTransfer>()
 
   /** @throws StackError `ERR_ADDR_IN_USE` */
   constructor(runtime: Runtime, links: ServedLinks, open: FileOpener) {
@@ -45,7 +48,7 @@ export class TftpServer {
     if (link === undefined || !links.has(from.local) || !links.admits(from.remote))
       return void counters.ignored++
     const message = readTftp(bytes)
-    const back = { ...from, link: 0 }
+    const back = { ...from, link: 0, asked: bytes }
     if (message.kind !== 'read') {
       const isWrite = message.kind === 'write'
       counters[isWrite ? 'refused' : 'malformed']++
@@ -54,9 +57,10 @@ export class TftpServer {
         this.port.send(emitError(TFTP_ERRORS.illegal, 'not a read request'), back)
       return
     }
-    const others = [...this.transfers.keys()].filter(({ remote }) => remote === from.remote)
+    const others = [...this.transfers].filter(([{ remote }, { isOver }]) => remote === from.remote && !isOver)
     // The client repeated its request; its transfer repeats the answer.
-    if (others.some(({ port }) => port === from.port)) return void counters.ignored++
+    if (others.some(([{ port, asked }]) => port === from.port && asked.equals(bytes)))
+      return void counters.ignored++
     if (this.transfers.size >= TRANSFERS_MAX || others.length >= TRANSFERS_PER_ADDRESS_MAX)
       return void counters.busy++
     const room = link.mtu - IPV4_HEADER_SIZE - UDP_HEADER_SIZE - TFTP_HEADER_BYTES
@@ -68,7 +72,7 @@ export class TftpServer {
 
   private async serve(
     request: TftpRead,
-    to: DatagramPath,
+    to: RequestPath,
     room: number,
   ): Promise<'sent' | 'given-up' | 'refused'> {
     const transfer = new TftpTransfer(this.runtime, to, this.counters)

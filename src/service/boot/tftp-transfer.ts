@@ -24,7 +24,9 @@ export class TftpTransfer {
     readonly count: number
     settle(block: number | null): void
   } | null = null
-  private isOver = false
+  private lastBlock = -1
+  /** True from the last acknowledgment on: the client's next request may come in the same turn. */
+  isOver = false
 
   /** @throws StackError if no port can be opened */
   constructor(runtime: Runtime, path: DatagramPath, counters: { repeats: number }) {
@@ -44,6 +46,7 @@ export class TftpTransfer {
       return false
     // The last block is shorter than the others, so it may be empty.
     const blocks = Math.floor(file.bytes / blockBytes) + 1
+    this.lastBlock = blocks
     let [piece, pieceAt] = [Buffer.alloc(0), 0]
     for (let done: number | null = 0; done !== blocks; ) {
       const first: number = done + 1
@@ -91,7 +94,9 @@ export class TftpTransfer {
     const { first, count, settle } = this.awaited
     // RFC 1123 §4.2.3.1: a repeated acknowledgment causes no data, or each block would be sent twice from then on.
     const ahead = (message.block - first) & 0xffff
-    if (ahead < count) settle(first + ahead)
+    if (ahead >= count) return
+    this.isOver ||= first + ahead === this.lastBlock
+    settle(first + ahead)
   }
 
   send(message: Buffer): void {
