@@ -8,12 +8,16 @@ import { sealCall, setPlainPeers } from '../socket/trusted.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { Stream } from '../streams/stream.ts'
 import type { ConnectionEnd } from '../transport/ends.ts'
-import { type PeerIdentity, type Seal, type SealOptions, setTrust } from '../transport/trust.ts'
+import { type Seal, type SealOptions, setTrust } from '../transport/trust.ts'
 
 /** The request of a connection that is answered when the node has completed the handshake. */
 export const SEAL_REQUEST = 'trust.seal'
 
-type Handshake = { readonly peer: PeerIdentity | null; readonly protocol: string | null }
+/** Shortest and longest use of a borrowed connection for new calls, in ms. */
+const FRESH_MS_MIN = 1_000
+const FRESH_MS_MAX = 86_400_000
+
+type Handshake = Pick<Seal, 'peer' | 'protocol'> & { readonly freshMs?: number }
 
 /** The node's side. After a failed handshake the connection ends with the reason, and the request is not answered. */
 export function sealForProgram({ stream, remote }: TcpConnection, argument: unknown): Promise<Handshake> {
@@ -22,7 +26,12 @@ export function sealForProgram({ stream, remote }: TcpConnection, argument: unkn
     const seal = sealCall(stream, remote.address, { serverName, protocols, needsTls13 })
     if (seal === null)
       throw new StackError('ERR_ACCESS', `the node has no TLS for calls to ${remote.address}`)
-    seal.onSealed = error => error === null && resolve({ peer: seal.peer, protocol: seal.protocol })
+    seal.onSealed = error => {
+      // The program does not see renewals, so it reconnects after half of the time that the certificates have left.
+      const freshMs = Math.min(((seal.untilMs ?? 0) - stream.runtime.wallMs()) / 2, FRESH_MS_MAX)
+      if (error === null)
+        resolve({ peer: seal.peer, protocol: seal.protocol, freshMs: Math.max(freshMs, FRESH_MS_MIN) })
+    }
   })
 }
 
@@ -34,16 +43,22 @@ export function borrowTrust(runtime: Runtime, plain: readonly string[]): void {
 }
 
 function sealInNode(stream: Stream, options: SealOptions): Seal {
+  const { wallMs } = stream.runtime
+  let staleMs = Number.POSITIVE_INFINITY
   const seal: Seal = {
     isSealed: false,
-    isStale: false,
+    get isStale() {
+      return wallMs() > staleMs
+    },
     peer: null,
     refusal: null,
     protocol: null,
     onSealed: null,
   }
   stream.ioctl(SEAL_REQUEST, options).then(
-    handshake => {
+    answer => {
+      const { freshMs = FRESH_MS_MAX, ...handshake } = answer as Handshake
+      staleMs = wallMs() + freshMs
       Object.assign(seal, handshake, { isSealed: true })
       if (!stream.isClosed) seal.onSealed?.(null)
     },

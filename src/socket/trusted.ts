@@ -28,6 +28,25 @@ export function trustFor(runtime: Runtime, address: string): Trust | null {
 export const sealCall = (stream: Stream, address: string, options: Omit<SealOptions, 'role'>): Seal | null =>
   trustFor(stream.runtime, address)?.seal(stream, { serverName: address, ...options, role: 'client' }) ?? null
 
+export interface TrustedConnectOptions extends TcpConnectOptions {
+  /** The name that was called, which the server's certificate must contain. Default: the address. */
+  readonly serverName?: string | undefined
+}
+
+/** As {@link sealCall}, for a new connection. It is reset if TLS cannot begin. */
+export function sealOrAbort(
+  tcp: TcpConnection,
+  { address, serverName = address }: Pick<TrustedConnectOptions, 'address' | 'serverName'>,
+  protocols: readonly string[],
+): Seal | null {
+  try {
+    return sealCall(tcp.stream, address, { protocols, serverName })
+  } catch (error) {
+    tcp.abort()
+    throw error
+  }
+}
+
 /**
  * Connects to a service: with TLS and the stack's certificate, if the stack has `trust`.
  * @param protocols - application protocols (ALPN)
@@ -35,16 +54,11 @@ export const sealCall = (stream: Stream, address: string, options: Omit<SealOpti
  */
 export function connectTrusted(
   runtime: Runtime,
-  options: TcpConnectOptions,
+  { serverName, ...options }: TrustedConnectOptions,
   protocols: readonly string[] = [],
 ): TcpConnection {
   const tcp = TcpConnection.connect(runtime, options)
-  try {
-    sealCall(tcp.stream, options.address, { protocols })
-  } catch (error) {
-    tcp.abort()
-    throw error
-  }
+  sealOrAbort(tcp, { address: options.address, serverName }, protocols)
   return tcp
 }
 

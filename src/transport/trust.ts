@@ -49,7 +49,13 @@ export interface SealOptions {
   readonly explainsRefusal?: boolean
 }
 
-/** The TLS state of one connection. */
+/** Decides each second whether an open connection's peer may stay, in place of the check of its certificate alone. */
+export interface PeerRule {
+  refusalOf(peer: PeerIdentity): StackError | null
+  onCut?(refusal: StackError): void
+}
+
+/** The TLS state of one connection. The connection is reset within a second once its peer is no longer trusted. */
 export interface Seal {
   /** Whether the handshake is complete. Data written earlier waits for it, and no data arrives before it. */
   readonly isSealed: boolean
@@ -61,6 +67,9 @@ export interface Seal {
    * connection keeps its first certificates, so a client sends further requests on a new one.
    */
   readonly isStale: boolean
+  /** End of the validity of the first of both certificates, in ms since 1970. */
+  readonly untilMs?: number
+  rule?: PeerRule | null
   /** The agreed application protocol. */
   readonly protocol: string | null
   /** Called once when the handshake ends, before any data arrives. After a failure the connection goes down. */

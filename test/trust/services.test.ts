@@ -264,6 +264,77 @@ describe('a service without code for trust', () => {
   })
 })
 
+describe('a revocation', () => {
+  /** Only `knowing` gets the list, so the other end does not cut. */
+  const revoke = (star: Star, node: Node, knowing: Node): void =>
+    void credentialsOf(knowing).replaceRevocations(
+      parseRevocationList(star.ca.revoke(credentialsOf(node).own!)),
+    )
+
+  it.each(['client', 'server'])(
+    'ends streams, watches and waiting calls once the %s knows of it',
+    async side => {
+      const star = await Star.open()
+      const { world } = star
+      const server = await star.start(1, { echo: true, store: { directory: '/s' }, etcd: true })
+      const client = await star.start(2)
+      const ends: string[] = []
+      connectTrusted(client.runtime, ECHO).onClosed = (_, error) => ends.push(`stream ${error?.code}`)
+      const etcd = await world.until(GrpcClient.connect(client, { address: addressOf(1), port: 2_379 }))
+      etcd
+        .open(watchMethods.watch, { onAnswer: () => {}, onEnd: () => ends.push('watch') })
+        .send({ createRequest: { key: 'k' } as never }, false)
+      const options = { ...place(1), transport: 'tcp', timeoutMs: MINUTE_MS } as const
+      const rpc = await world.until(RpcClient.connect(client, options))
+      new StoreV1Client(rpc)
+        .changes({ key: 'a', end: 'z', since: 1n, skip: 0, waitMs: 20_000 })
+        .catch(({ code }) => ends.push(`call ${code}`))
+      await world.run(3_000)
+      expect(ends).toEqual([])
+      const [revoked, knowing] = side === 'client' ? [server, client] : [client, server]
+      revoke(star, revoked, knowing)
+      await world.run(1_500)
+      const code = side === 'client' ? 'ERR_ACCESS' : 'ERR_CONN_RESET'
+      expect(ends.toSorted()).toEqual(['call ERR_ACCESS', `stream ${code}`, 'watch'])
+      expect(knowing.counters()['tls']).toMatchObject({ 'peers-cut': 3 })
+      rpc.close()
+      await world.end()
+    },
+  )
+
+  it("takes a backend out of a balancer's pool at once, and no request fails", async () => {
+    const star = await Star.open()
+    const backends = [await star.start(2), await star.start(3)]
+    for (const { runtime, name } of backends) {
+      const listener = TcpListener.open(runtime, { port: 80, service: 'web.site' })
+      listener.onConnection = () => {
+        for (let tcp = listener.accept(); tcp !== null; tcp = listener.accept())
+          tcp.onReadable = function (this: TcpConnection) {
+            if (this.fill(Buffer.alloc(1_024), 0, 1_024) > 0)
+              this.write(Buffer.from(`HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n${name}`))
+          }
+      }
+    }
+    const place = { address: '10.0.1.100', port: 80 }
+    const balancer = { ...place, protocol: 'http', backends: [2, 3].map(addressOf) }
+    const front = await star.start(1, { balancer }, { names: [place.address] })
+    const client = await star.start(4)
+    await star.world.run(5_000)
+    const tcp = connectTrusted(client.runtime, place)
+    const ask = async () => {
+      const answers = await star.talk(
+        tcp,
+        'POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 0\r\n\r\n'.repeat(4),
+      )
+      return answers.match(/(?<=\n)n\d/g)?.toSorted()
+    }
+    expect(await ask()).toEqual(['n2', 'n2', 'n3', 'n3'])
+    revoke(star, backends[0]!, front)
+    expect(await ask()).toEqual(['n3', 'n3', 'n3', 'n3'])
+    await star.world.end()
+  })
+})
+
 describe('the store', () => {
   const member = { store: { directory: '/store', replicated: true, electionMs: 2_000 }, etcd: true }
 

@@ -100,6 +100,8 @@ export class WebServer {
         return send(exchange, textReply(Number.parseInt(message.status, 10), message.why), true)
       }
       this.counters.requests++
+      // The only request is answered even if it revokes its own client, as a logout does.
+      if (seal !== undefined) seal.rule = { refusalOf: () => null }
       void this.answer({ ...message, address, localAddress, peer: seal?.peer ?? null }).then(reply =>
         (reply.file === undefined ? send : sendFile)(exchange, reply, message.method !== 'HEAD'),
       )

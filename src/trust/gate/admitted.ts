@@ -1,15 +1,11 @@
-/** Watches the admitted connections of a node, and resets those whose client was revoked or has expired. */
+/** Counts the connections that a node's gate admits, refuses and cuts, and logs the reasons. */
 import { makeCounters } from '../../base/counters.ts'
 import type { StackError } from '../../base/errors.ts'
-import { after, milliseconds } from '../../base/time.ts'
-import { Timer } from '../../base/timers.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { Stream } from '../../streams/stream.ts'
 import type { ConnectionEnd } from '../../transport/ends.ts'
-import type { PeerIdentity } from '../../transport/trust.ts'
+import type { PeerIdentity, Seal } from '../../transport/trust.ts'
 
-/** Interval of the checks, in ms. */
-const CHECK_MS = 1_000
 /** Shortest time between two warnings of one kind about one service, in ms. */
 const WARN_MS = 10_000
 
@@ -24,39 +20,19 @@ export interface PortRule {
 export class AdmittedConnections {
   readonly counters = makeCounters(COUNTERS)
   private readonly runtime: Runtime
-  private readonly open = new Map<Stream, { readonly peer: PeerIdentity; readonly rule: PortRule }>()
   private readonly warnedAtMs = new Map<string, number>()
-  private readonly timer = new Timer(() => this.check())
 
   constructor(runtime: Runtime) {
     this.runtime = runtime
   }
 
-  add(stream: Stream, peer: PeerIdentity | null, rule: PortRule): void {
+  /** The connection ends when the rule no longer admits its client. */
+  add(stream: Stream, seal: Seal, rule: PortRule): void {
     this.counters.admitted++
-    if (peer === null) return
-    // A byte stream has no calls between which a node could reconnect, so it outlives the certificate with which it
-    // began. People and hosts are revoked only by serial number, and an expired one is on no list.
-    const isNode = (peer.node ?? peer).kind === 'node'
-    const lasting = isNode ? { ...peer, untilMs: Number.POSITIVE_INFINITY } : peer
-    this.open.set(stream, { peer: lasting, rule })
-    if (!this.timer.armed) this.checkLater()
-  }
-
-  private checkLater(): void {
-    const { clock, timers } = this.runtime
-    timers.arm(this.timer, after(clock.now(), milliseconds(CHECK_MS)))
-  }
-
-  private check(): void {
-    for (const [stream, { peer, rule }] of this.open) {
-      const refusal = stream.isClosed ? null : rule.refusalOf(peer)
-      if (stream.isClosed || refusal !== null) this.open.delete(stream)
-      if (refusal === null) continue
-      this.noteRefusal(stream, rule, 'cut', refusal)
-      ;(stream.bottom.state as ConnectionEnd).abort()
+    seal.rule = {
+      refusalOf: rule.refusalOf,
+      onCut: refusal => this.noteRefusal(stream, rule, 'cut', refusal),
     }
-    if (this.open.size > 0) this.checkLater()
   }
 
   /** Counts a refusal, and logs its reason. */

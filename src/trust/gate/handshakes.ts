@@ -5,7 +5,7 @@ import type { Runtime } from '../../streams/runtime.ts'
 import type { Stream } from '../../streams/stream.ts'
 import type { ConnectionEnd } from '../../transport/ends.ts'
 import type { Admission, BacklogSource, SealedBacklog } from '../../transport/gate.ts'
-import type { PeerIdentity, Seal, Trust } from '../../transport/trust.ts'
+import type { Seal, Trust } from '../../transport/trust.ts'
 import type { AdmittedConnections, PortRule } from './admitted.ts'
 
 /** Most handshakes of one listener at a time. A new connection displaces the oldest, so idle ones cannot block the port. */
@@ -87,18 +87,19 @@ export class Handshakes implements SealedBacklog {
   }
 
   private notify(): void {
-    for (const [stream, { isSealed, peer }] of this.finished.splice(0)) {
+    for (const [stream, seal] of this.finished.splice(0)) {
       if (stream.isClosed) continue
-      if (isSealed) this.admit(stream, peer)
+      if (seal.isSealed) this.admit(stream, seal)
       else if ((stream.bottom.state as ConnectionEnd).reason !== null) this.drop(stream)
     }
     if (this.ready.length > 0) this.source.onReady()
   }
 
-  private admit(stream: Stream, peer: PeerIdentity | null): void {
+  private admit(stream: Stream, seal: Seal): void {
+    const { peer } = seal
     const { port, runtime } = this
     const refusal = port.refusalOf(peer)
-    if (refusal === null) this.admitted.add(stream, peer, port)
+    if (refusal === null) this.admitted.add(stream, seal, port)
     else this.admitted.noteRefusal(stream, port, 'refused', refusal)
     if (refusal !== null && !port.checksCalls) return this.drop(stream)
     this.pending.delete(stream)

@@ -18,6 +18,7 @@ import type { EngineMaker } from './engine.ts'
 import { tlsModule } from './module.ts'
 import { nodeEngine } from './node-engine.ts'
 import { HandshakePacer } from './pacer.ts'
+import { PeerWatch } from './peer-watch.ts'
 import {
   makeTlsCounters,
   type SessionSetup,
@@ -63,6 +64,7 @@ export class TlsTrust implements Trust {
   private readonly makeEngine: EngineMaker
   private readonly isSelf: TrustOptions['isSelf']
   private readonly pacer: HandshakePacer
+  private readonly watch: PeerWatch
   private rules: ServiceRules
   private own: CertifiedKey | null
   private openEngine: SessionSetup['openEngine']
@@ -76,6 +78,7 @@ export class TlsTrust implements Trust {
       })
     this.runtime = runtime
     this.pacer = new HandshakePacer(runtime)
+    this.watch = new PeerWatch(runtime)
     this.credentials = credentials
     this.isSelf = isSelf
     this.rules = new ServiceRules(allow)
@@ -110,6 +113,7 @@ export class TlsTrust implements Trust {
       own,
       openEngine: this.openEngine,
       pacer,
+      watch: this.watch,
       counters,
       onFault,
     }

@@ -12,11 +12,19 @@ import { qenable } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { ConnectionEnd } from '../../transport/ends.ts'
 import { makePrimitive, ORDREL_REQ } from '../../transport/primitives.ts'
-import { FORWARDED_PROTOCOL, type PeerIdentity, type Seal, type SealOptions } from '../../transport/trust.ts'
+import {
+  FORWARDED_PROTOCOL,
+  type PeerIdentity,
+  type PeerRule,
+  type Seal,
+  type SealOptions,
+} from '../../transport/trust.ts'
+import { parseCertificates } from '../certificates/certificate.ts'
 import type { CertifiedKey, Credentials } from '../credentials.ts'
 import type { CertificateAlert, EngineFacts, EngineOptions, TlsEngine } from './engine.ts'
 import { alertFor, engineError, handshakeTooSlow, oldVersion, renegotiating } from './errors.ts'
 import type { HandshakePacer } from './pacer.ts'
+import type { PeerWatch } from './peer-watch.ts'
 
 /** Longest handshake, from the moment that TCP is connected, in ms. */
 export const HANDSHAKE_MS = 10_000
@@ -32,6 +40,7 @@ const FAULTS = [
   'certificates-refused',
   'protocol-errors',
   'truncated',
+  'peers-cut',
 ] as const
 export type TlsFault = (typeof FAULTS)[number]
 export type TlsCounters = Counters<TlsFault | 'handshakes'>
@@ -45,6 +54,7 @@ export interface SessionSetup {
   readonly own: CertifiedKey | null
   readonly openEngine: (options: EngineOptions) => TlsEngine
   readonly pacer: HandshakePacer
+  readonly watch: PeerWatch
   /** Counters of all connections of the stack. */
   readonly counters: TlsCounters
   /** Called for each failure, for the log. */
@@ -59,6 +69,7 @@ export class TlsSession implements Seal {
   refusal: StackError | null = null
   protocol: string | null = null
   onSealed: ((error: StackError | null) => void) | null = null
+  rule: PeerRule | null = null
   /** The module's read queue. */
   readonly q: AnyQueue
   readonly runtime: Runtime
@@ -117,6 +128,20 @@ export class TlsSession implements Seal {
     return credentials.own !== own || (this.peer !== null && credentials.lapseOf(this.peer) !== null)
   }
 
+  get untilMs(): number {
+    const { own } = this.setup
+    const holders = [this.peer ?? [], own === null ? [] : parseCertificates(own.chain)].flat()
+    return Math.min(...holders.map(({ untilMs }) => untilMs))
+  }
+
+  checkPeer(peer: PeerIdentity): void {
+    const refusal = this.rule === null ? this.setup.credentials.lapseOf(peer) : this.rule.refusalOf(peer)
+    if (refusal === null || this.failure !== null) return
+    this.rule?.onCut?.(refusal)
+    this.fail('peers-cut', refusal)
+    this.connection.abort()
+  }
+
   /** Whether this connection may work on its handshake now. If not, its read side is enabled later. */
   takesTurn(): boolean {
     return this.setup.pacer.admits(this.q)
@@ -165,6 +190,7 @@ export class TlsSession implements Seal {
         ? { ...claimed, kind: 'balancer', groups: [], node: claimed }
         : claimed
     this.isSealed = true
+    if (this.peer !== null) this.setup.watch.add(this, this.peer)
     this.setup.counters.handshakes++
     this.runtime.watcher?.mark({
       kind: 'trust',
@@ -232,6 +258,7 @@ export class TlsSession implements Seal {
   /** Records that the program gets the end of the connection now. */
   end(): void {
     this.isOver = true
+    this.setup.watch.delete(this)
     this.runtime.timers.cancel(this.timer)
     qenable(this.q.other)
   }

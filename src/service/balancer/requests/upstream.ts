@@ -1,11 +1,11 @@
 /** Pooled connections to backends, reused for successive requests from any client. */
 import { after, milliseconds } from '../../../base/time.ts'
 import { Timer } from '../../../base/timers.ts'
-import type { TcpConnection } from '../../../socket/tcp-endpoint.ts'
-import { connectTrusted } from '../../../socket/trusted.ts'
+import { TcpConnection } from '../../../socket/tcp-endpoint.ts'
+import { sealOrAbort } from '../../../socket/trusted.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
-import { FORWARDED_PROTOCOL } from '../../../transport/trust.ts'
+import { FORWARDED_PROTOCOL, type Seal } from '../../../transport/trust.ts'
 import { Inlet } from './inlet.ts'
 import { Outlet } from './outlet.ts'
 import { type BackendTarget, backendPort } from './places.ts'
@@ -32,6 +32,7 @@ export class Upstream {
   readonly place: BackendTarget
   readonly port: number
   readonly tcp: TcpConnection
+  readonly seal: Seal | null
   readonly inlet: Inlet
   readonly outlet: Outlet
   user: UpstreamUser | null = null
@@ -45,20 +46,25 @@ export class Upstream {
   constructor(runtime: Runtime, place: BackendTarget, port: number, onUnused: (upstream: Upstream) => void) {
     this.place = place
     this.port = port
-    this.tcp = connectTrusted(
-      runtime,
-      { address: place.address, port: backendPort(place, port), settings: { noDelay: true } },
-      ['http/1.1', FORWARDED_PROTOCOL],
-    )
+    const { address } = place
+    this.tcp = TcpConnection.connect(runtime, {
+      address,
+      port: backendPort(place, port),
+      settings: { noDelay: true },
+    })
+    this.seal = sealOrAbort(this.tcp, { address }, ['http/1.1', FORWARDED_PROTOCOL])
     this.inlet = new Inlet(this.tcp)
     this.outlet = new Outlet(this.tcp)
     const move = (): void => (this.user === null ? onUnused(this) : this.user.move())
     this.tcp.onReadable = move
     this.tcp.onWritable = () => this.user?.move()
-    this.tcp.onConnect = () => {
+    const connected = (): void => {
       this.isConnected = true
       this.user?.move()
     }
+    // A backend whose certificate is refused has seen nothing of the request, so another backend may get it.
+    if (this.seal === null) this.tcp.onConnect = connected
+    else this.seal.onSealed = error => error === null && connected()
     this.tcp.onEnd = () => (this.user === null ? onUnused(this) : this.user.upstreamEnded())
     this.tcp.onClosed = () => (this.user === null ? onUnused(this) : this.user.upstreamLost())
   }
@@ -87,7 +93,7 @@ export class Upstreams {
   take(place: BackendTarget, port: number, isNew: boolean, user: UpstreamUser): Upstream {
     const waiting = this.idle.get(place) ?? []
     // Reuse the most recent connection: it is the warmest, and surplus ones can then expire.
-    const at = isNew ? -1 : waiting.findLastIndex(each => each.port === port)
+    const at = isNew ? -1 : waiting.findLastIndex(each => each.port === port && each.seal?.isStale !== true)
     const upstream =
       at >= 0
         ? waiting.splice(at, 1)[0]!
