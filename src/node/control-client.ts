@@ -279,8 +279,13 @@ export class ControlClient {
   }
 
   /** Makes remote calls one after the other; a failed call is yielded, not thrown. */
-  rpc(options: RpcOptions, signal?: AbortSignal): AsyncGenerator<RpcCallLine> {
-    return this.follow('POST', '/rpc', options, signal)
+  rpc(
+    { serverName, ...options }: RpcOptions & { serverName?: string | undefined },
+    signal?: AbortSignal,
+  ): AsyncGenerator<RpcCallLine> {
+    // Not in the body, where a node of 0.3.0 would refuse it.
+    const query = serverName === undefined ? '' : `?${new URLSearchParams({ serverName })}`
+    return this.follow('POST', `/rpc${query}`, options, signal)
   }
 
   /** A throughput test, or a server for them until `signal` is aborted. */

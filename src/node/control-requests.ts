@@ -155,9 +155,10 @@ export const tcpRequest = v.union(
       address: v.optional(text),
       timeoutMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(3_600_000))),
       trust: v.optional(v.literal('1')),
+      serverName: v.optional(v.pipe(text, v.maxLength(254))),
     }),
   ],
-  'must be {to, toPort, port, address, timeoutMs, trust} or {accept}',
+  'must be {to, toPort, port, address, timeoutMs, trust, serverName} or {accept}',
 )
 
 /** POST /tcp/listen */

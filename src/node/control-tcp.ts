@@ -88,6 +88,7 @@ async function connect(
         port: toPort,
         localPort: port,
         isTrusted,
+        serverName: request.serverName,
         ...(address === undefined ? {} : { localAddress: address }),
       },
       signal,

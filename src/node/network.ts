@@ -80,6 +80,8 @@ export interface StreamOptions {
   readonly localPort?: number
   /** Whether the connection uses TLS with the certificate of the node's `trust`. */
   readonly isTrusted?: boolean
+  /** The name that the server's certificate must then contain. Default: the address. */
+  readonly serverName?: string | undefined
 }
 
 export interface Network extends StreamNetwork {

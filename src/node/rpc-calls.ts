@@ -16,6 +16,8 @@ import type { ControlContext } from './control-context.ts'
 
 export interface RpcCallsRequest {
   readonly address: string
+  /** See `RpcConnectOptions.serverName`. */
+  readonly serverName?: string | undefined
   /** Server port. If omitted, it is looked up with rpcbind. */
   readonly port?: number | undefined
   readonly transport: 'tcp' | 'udp'
@@ -45,9 +47,10 @@ const SERVER_RULES = new Map([
 ])
 
 /** POST /rpc: remote calls on the node's own stack, each result a line of JSON. */
-export async function postRpc({ node, body, response, signal }: ControlContext): Promise<void> {
+export async function postRpc({ node, url, body, response, signal }: ControlContext): Promise<void> {
+  const serverName = url.searchParams.get('serverName') ?? undefined
   // Send the HTTP header only with the first result, so that a missing server can still get its own status code.
-  await rpcCalls({ runtime: node.runtime }, body as RpcCallsRequest, signal, line => {
+  await rpcCalls({ runtime: node.runtime }, { ...(body as RpcCallsRequest), serverName }, signal, line => {
     if (!response.headersSent) response.writeHead(200, { 'content-type': 'application/x-ndjson' })
     if (!response.destroyed) response.write(`${JSON.stringify(line)}\n`)
   })
@@ -94,6 +97,7 @@ export async function rpcCalls(
   const serverRule = SERVER_RULES.get(program)
   const client = await RpcClient.connect(host, {
     address,
+    serverName: request.serverName,
     transport,
     program,
     version,

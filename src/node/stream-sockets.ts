@@ -32,6 +32,7 @@ export function openStreamSocket(
       { runtime, service: isTrusted ? 'control' : null },
       {
         host: address,
+        serverName: options.serverName,
         port,
         allowHalfOpen: true,
         highWaterMark: HIGH_WATER_BYTES,

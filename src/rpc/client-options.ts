@@ -64,6 +64,8 @@ export interface RpcConnectOptions extends RpcClientOptions {
    * certificate for the address will do, also one that a host got by ACME.
    */
   readonly serverRule?: string
+  /** On a stack with `trust`: the name that the server's certificate must contain. Default: {@link address}. */
+  readonly serverName?: string | undefined
   /** Finds the port. Called again when the server is no longer there. */
   readonly lookup?: RpcLookup
   /** Whether to delay connecting until the first call. */

@@ -61,7 +61,7 @@ function openChannel(
       host,
       { address, port },
       { maxRecordBytes: maxMessageBytes },
-      { program, version, serverRule, serverName: options.address },
+      { program, version, serverRule, serverName: options.serverName ?? options.address },
     )
   const family = address.includes(':') ? 6 : 4
   return new DatagramChannel(host, { connect: { address, port }, family })

@@ -15,6 +15,8 @@ import type { NetSocketHandle } from './net-socket-handle.ts'
 /** As in later versions of node:net: addresses that must not be connected to. */
 export interface ConnectOptions extends TcpSocketConnectOpts {
   readonly blockList?: BlockList | undefined
+  /** With a node's TLS: the name that the server's certificate must contain. Default: `host`. */
+  readonly serverName?: string | undefined
 }
 
 /** Adds the stack's lookup to the options, since Node would otherwise use the host's resolver. */

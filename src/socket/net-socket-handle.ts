@@ -15,7 +15,7 @@ import { type HandleOwner, LATER, TcpHandle } from './net-handle.ts'
 import { extendJsStream, hasHttp2Session, JsStream } from './net-stream-base.ts'
 import { infoOf, nextBuffer, type OnRead } from './net-types.ts'
 import { TcpConnection } from './tcp-endpoint.ts'
-import { connectTrusted } from './trusted.ts'
+import { sealOrAbort } from './trusted.ts'
 
 /** Target chunk size for a flowing stream, in bytes. Other streams get `PIECE_BYTES`, no more than from node:net. */
 const FLOWING_BYTES = 256 * 1024
@@ -76,6 +76,8 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   userBuffer: OnRead | null = null
   /** The block list is applied here, since Node 20 does not support it. */
   blockList: BlockList | undefined
+  /** The name that was called, for the node's TLS. */
+  serverName: string | undefined
   /** Reasons why attempts failed, by address: Node only passes on error numbers. */
   failures: Map<string, unknown> | null = null
   hasConnected = false
@@ -154,8 +156,10 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     const bound = this.#bound
     const local = bound && { localAddress: bound.address, ...(bound.port ? { localPort: bound.port } : {}) }
     try {
-      const open = typeof this.#host.service === 'string' ? connectTrusted : TcpConnection.connect
-      this.#use(open(this.#host.runtime, { address, port, ...local }), true)
+      const connection = TcpConnection.connect(this.#host.runtime, { address, port, ...local })
+      if (typeof this.#host.service === 'string')
+        sealOrAbort(connection, { address, serverName: this.serverName }, [])
+      this.#use(connection, true)
       return 0
     } catch (error) {
       const code = errnoNameOf(error)

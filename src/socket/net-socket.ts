@@ -121,7 +121,9 @@ export class Socket extends NodeSocket {
     const { options, callback } = readCall<ConnectOptions>(args)
     this.#connecting = new Connecting(this.#host, options)
     super.connect(withLookup(this.#host, options), (callback ?? undefined) as () => void)
-    if (this._handle !== null) this._handle.blockList = options.blockList ?? this.blockList
+    if (this._handle === null) return this
+    this._handle.blockList = options.blockList ?? this.blockList
+    this._handle.serverName = options.serverName ?? (options.host || undefined)
     return this
   }
 

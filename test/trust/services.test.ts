@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from 'vitest'
 import { add as described } from '../../docs/examples/programs/counter.mjs'
+import { borrowTrust, sealForProgram } from '../../src/ipc/node-trust.ts'
 import { LabAuthority } from '../../src/lab/lab-authority.ts'
 import { parseLab, readLab } from '../../src/lab/lab-file.ts'
 import { describeAccess } from '../../src/node/access.ts'
@@ -301,6 +302,24 @@ describe('a revocation', () => {
       await world.end()
     },
   )
+
+  it("reaches a command's borrowed connection, which is also replaced before a certificate expires", async () => {
+    const star = await Star.open()
+    const server = await star.start(1, ['echo'])
+    const node = await star.start(2, {}, { lifetimeMs: MINUTE_MS })
+    const { runtime } = await star.start(3, {}, { as: null })
+    const tcp = TcpConnection.connect(node.runtime, ECHO)
+    borrowTrust(runtime, [])
+    const port = { runtime, ioctl: (_: string, options: unknown) => sealForProgram(tcp, options) }
+    const seal = trustOf(runtime)!.seal(port as never, { role: 'client' })
+    await star.world.run(20_000)
+    expect([seal.isSealed, seal.isStale]).toEqual([true, false])
+    await star.world.run(20_000)
+    expect([seal.isStale, await star.talk(tcp, 'a')]).toEqual([true, 'a'])
+    revoke(star, server, node)
+    expect(await star.talk(tcp, '')).toBe('ERR_ACCESS')
+    await star.world.end()
+  })
 
   it("takes a backend out of a balancer's pool at once, and no request fails", async () => {
     const star = await Star.open()

@@ -9,7 +9,7 @@ import { placeWithTicket } from '../../node/ticket-place.ts'
 import { CONSOLE_PORT, type ConsolePlace, shellAdvice } from '../../service/console/options.ts'
 import { kernelAddressOf } from '../../service/kernel-options.ts'
 import type { Invocation } from '../command.ts'
-import { addressFrom, resolveAddress } from '../remote/host-port.ts'
+import { addressFrom, calledName, resolveAddress } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { storeAddresses } from '../remote/store-address.ts'
 
@@ -18,6 +18,7 @@ const CONNECT_MS = 15_000
 
 interface ConsoleRoute {
   readonly address: string
+  readonly serverName?: string
   readonly port: number
   /** The local node whose stack connects; null for the sockets of this machine. */
   readonly through: ControlClient | null
@@ -44,7 +45,7 @@ async function routeOf(invocation: Invocation): Promise<ConsoleRoute> {
   if (given === undefined && through === null) return await managedRoute(invocation, null)
   const text = given?.address ?? name
   const address = await (through === null ? resolveAddress(text) : addressFrom(through, text))
-  return { address, port: given?.port ?? port, through }
+  return { address, port: given?.port ?? port, through, ...calledName(text) }
 }
 
 /** A node reports its own address, so the server there must prove its name. */
@@ -87,7 +88,10 @@ export async function connectConsole(invocation: Invocation): Promise<Duplex> {
       socket = connect({ host: address, port, noDelay: true })
       await once(socket, 'connect', { signal })
     } else {
-      const trust = ticket === null && (await hasTrust(through)) ? { trust: 1 } : {}
+      const trust =
+        ticket === null && (await hasTrust(through))
+          ? { trust: 1, ...calledName(route.serverName ?? address) }
+          : {}
       socket = (await through.openStream({ to: address, toPort: port, ...trust }, signal)).socket
     }
     socket.on('error', () => {})

@@ -5,12 +5,15 @@ import type { Duplex } from 'node:stream'
 import { connect, type TLSSocket } from 'node:tls'
 import { isLoopback, parseAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
+import { isLocalhost } from '../../base/hosts.ts'
 import type { TicketPlace } from '../../node/ticket-place.ts'
 import { peerChainOf } from '../../trust/tls/peer-chain.ts'
 import { readTicket } from '../remote/ticket.ts'
 
 interface ExpectedServer {
   readonly address: string
+  /** The name that was called, which the certificate must contain in place of the address. */
+  readonly serverName?: string
   /** The name of the node; without it, the certificate must contain the address. */
   readonly node?: string
 }
@@ -19,7 +22,7 @@ interface ExpectedServer {
 export async function sealWithTicket(
   socket: Duplex,
   place: TicketPlace,
-  { address, node }: ExpectedServer,
+  { address, node, serverName = address }: ExpectedServer,
   signal: AbortSignal,
 ): Promise<TLSSocket> {
   const { credentials } = readTicket(place)
@@ -33,9 +36,13 @@ export async function sealWithTicket(
       hint: 'you are logged in, so commands use only TLS; PUTNEXT_TICKET_DIR=none calls in plain text',
     })
   })
-  const parsed = parseAddress(address)
+  const parsed = parseAddress(isLocalhost(serverName) ? address : serverName)
   const needsAddress = node === undefined && (parsed === null || !isLoopback(parsed))
-  const { kind, name } = credentials.verify(peerChainOf(sealed), 'server', needsAddress ? address : undefined)
+  const { kind, name } = credentials.verify(
+    peerChainOf(sealed),
+    'server',
+    needsAddress ? serverName : undefined,
+  )
   if (kind === 'node' && name === (node ?? name)) return sealed
   const wanted = node === undefined ? 'a node' : `the node ${node}`
   throw new StackError('ERR_ACCESS', `the server at ${address} is the ${kind} ${name}, not ${wanted}`)

@@ -8,7 +8,7 @@ import { Files, type FilesPlace, readPlace, type WaitReason } from '../../servic
 import type { SocketHost } from '../../socket/host.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
-import { addressFrom, resolveAddress } from '../remote/host-port.ts'
+import { addressFrom, calledName, resolveAddress } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { useTicket } from '../remote/use-ticket.ts'
 
@@ -78,7 +78,7 @@ export class FileServers {
     const work = Files.connect(
       this.host,
       { host, port, path: '/' },
-      { ...known, patienceMs, onWaiting, signal },
+      { ...known, ...calledName(name), patienceMs, onWaiting, signal },
     )
     const connected = out.waitFor(`connecting to the file server at ${name}`, work)
     return node === undefined ? connected.catch(pointAtNode) : connected

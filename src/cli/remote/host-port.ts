@@ -61,6 +61,10 @@ export async function addressFrom(
 
 const unbracketed = (name: string): string => name.replace(/^\[(.*)\]$/, '$1')
 
+/** The option that makes TLS check the name that the user gave; none for an address. */
+export const calledName = (host: string): { serverName?: string } =>
+  isIP(unbracketed(host).replace(/%.*$/, '')) === 0 ? { serverName: host } : {}
+
 /** Resolves a name as the node's own sockets would, without falling back to this machine's resolver. */
 async function foundBy(
   client: ControlClient,

@@ -5,7 +5,7 @@ import type { ControlClient } from '../../node/control-client.ts'
 import type { RpcCallLine } from '../../node/rpc-calls.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import { addressFrom } from './host-port.ts'
+import { addressFrom, calledName } from './host-port.ts'
 
 /** The node's own address, as seen from its stack. */
 const HERE = '127.0.0.1'
@@ -36,6 +36,7 @@ export function throughNode(control: ControlClient, service: NodeService, signal
       const request = {
         ...{
           address: await addressFrom(control, service.address ?? HERE),
+          ...calledName(service.address ?? HERE),
           port: service.port,
           transport: 'tcp' as const,
         },

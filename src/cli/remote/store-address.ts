@@ -65,7 +65,11 @@ export function throughKernel(service: NodeService, signal: AbortSignal, env: Co
       ])
       const timeoutMs = service.timeoutMs?.(procedure.name) ?? CALL_MS
       const options = { address, port, timeoutMs, transport: 'tcp', lazy: true, persistent: false } as const
-      const client = await RpcClient.connect(host, { ...options, serverRule: RAFT_RULE })
+      const client = await RpcClient.connect(host, {
+        ...options,
+        serverRule: RAFT_RULE,
+        serverName: service.address,
+      })
       try {
         return await client.call(procedure, value, { signal })
       } catch (cause) {

@@ -8,7 +8,7 @@ import { programNumber } from '../../rpc/rpcbind/well-known.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
-import { addressFrom, resolveAddress } from '../remote/host-port.ts'
+import { addressFrom, calledName, resolveAddress } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { useTicket } from '../remote/use-ticket.ts'
 
@@ -95,7 +95,10 @@ function helpful(stack: string, make: CallMaker): CallMaker {
 }
 
 /** Fields common to all requests of a command: the server to call, and how. */
-export type CallBase = Pick<RpcCallsRequest, 'address' | 'port' | 'transport' | 'timeoutMs' | 'uid'>
+export type CallBase = Pick<
+  RpcCallsRequest,
+  'address' | 'serverName' | 'port' | 'transport' | 'timeoutMs' | 'uid'
+>
 
 /** @throws StackError `ERR_NOT_FOUND` if the host is unknown */
 export async function callBase(invocation: Invocation): Promise<CallBase> {
@@ -107,6 +110,7 @@ export async function callBase(invocation: Invocation): Promise<CallBase> {
     address: await (node === undefined
       ? resolveAddress(host)
       : addressFrom(nodeClient(invocation, node), host)),
+    ...calledName(host),
     transport: args.string('transport') === 'udp' ? 'udp' : 'tcp',
     timeoutMs: args.number('wait') ?? WAIT_MS,
     ...(port === undefined ? {} : { port }),

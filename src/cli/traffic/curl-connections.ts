@@ -4,7 +4,7 @@ import { connect as connectTls } from 'node:tls'
 import type { BridgedStream } from '../../node/bridged-stream.ts'
 import type { ControlClient } from '../../node/control-client.ts'
 import type { Invocation } from '../command.ts'
-import { addressFrom } from '../remote/host-port.ts'
+import { addressFrom, calledName } from '../remote/host-port.ts'
 import { readCertificates, readResolves, readUrl, zoneOf } from './curl-arguments.ts'
 import type { Connector, ConnectTarget } from './http-client.ts'
 
@@ -52,7 +52,7 @@ export class NodeConnections {
     const timeoutMs = args.number('connect-timeout') ?? CONNECT_TIMEOUT_MS
     const isTrusted = args.flag('trust')
     const { socket, local, remote } = await this.client.openStream(
-      { to: address, toPort: port, timeoutMs, ...(isTrusted ? { trust: 1 } : {}) },
+      { to: address, toPort: port, timeoutMs, ...(isTrusted ? { trust: 1, ...calledName(hostname) } : {}) },
       signal,
     )
     out.detail(

@@ -6,7 +6,7 @@ import type { BridgedStream } from '../../node/bridged-stream.ts'
 import type { ControlClient } from '../../node/control-client.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
-import { addressFrom, parsePort, portsOf } from '../remote/host-port.ts'
+import { addressFrom, calledName, parsePort, portsOf } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const SCAN_TIMEOUT_MS = 5_000
@@ -35,7 +35,7 @@ async function connect(invocation: Invocation, to: string, toPort: number): Prom
     to,
     toPort,
     ...(own === undefined ? {} : { port: own }),
-    ...(args.flag('trust') ? { trust: 1 } : {}),
+    ...(args.flag('trust') ? { trust: 1, ...calledName(args.list('WHERE')[0]!) } : {}),
     ...(wait === undefined || wait === 0 ? {} : { timeoutMs: wait }),
   }
   const { socket, local, remote } = await out.waitFor(

@@ -69,7 +69,7 @@ export class Files {
     options: FilesOptions = {},
   ): Promise<Files> {
     const { host: name, port, path } = typeof place === 'string' ? readPlace(place) : place
-    const link = new ServerLink(host, await addressOf(host, name), port, options)
+    const link = new ServerLink(host, await addressOf(host, name), port, { serverName: name, ...options })
     try {
       await link.caller()
     } catch (error) {

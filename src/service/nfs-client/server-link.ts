@@ -50,6 +50,8 @@ export interface FilesOptions {
    * because a file is locked. Called with `null` when the wait is over.
    */
   readonly onWaiting?: (reason: WaitReason | null) => void
+  /** With `trust`: the name that the server's certificate must contain. Default: the host that is called. */
+  readonly serverName?: string
   /** Aborts operations in progress. */
   readonly signal?: AbortSignal
 }
@@ -192,7 +194,7 @@ export class ServerLink {
         host,
         { address, port: at, ...own },
         { maxRecordBytes: RECORD_BYTES_MAX },
-        { program, version: 3 },
+        { program, version: 3, serverName: this.options.serverName },
       )
     }
   }

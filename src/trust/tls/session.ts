@@ -1,6 +1,7 @@
 /** The state of one TLS connection: its engine, the peer's identity, and how it fails. */
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
+import { isLocalhost } from '../../base/hosts.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import type { Timer } from '../../base/timers.ts'
 import { rethrow } from '../../socket/uncaught.ts'
@@ -115,8 +116,8 @@ export class TlsSession implements Seal {
       isServer: this.isServer,
       needsCertificate: !(this.isServer && allowsAnonymous),
       protocols: this.isServer && protocols.length > 0 ? [FORWARDED_PROTOCOL, ...protocols] : protocols,
-      // RFC 6066 §3: addresses are not allowed in SNI.
-      serverName: this.isServer || /:|^[\d.]*$/.test(serverName) ? '' : serverName,
+      // RFC 6066 §3: SNI has no addresses, and no final dot.
+      serverName: this.isServer || /:|^[\d.]*$/.test(serverName) ? '' : serverName.replace(/\.$/, ''),
       verify: chain => this.verify(chain),
     })
     this.timer = this.runtime.timer(q, () => this.timeIsUp())
@@ -157,7 +158,7 @@ export class TlsSession implements Seal {
     try {
       this.claimed = this.isServer
         ? credentials.verify(chain, 'client')
-        : verifyServer(credentials, chain, options.serverName)
+        : verifyServer(credentials, chain, options.serverName, this.connection.remote.address)
       return null
     } catch (cause) {
       this.refusal =
@@ -279,8 +280,9 @@ function verifyServer(
   credentials: Credentials,
   chain: readonly Uint8Array[],
   name: string | undefined,
+  address: string,
 ): PeerIdentity {
-  const local =
-    name !== undefined && /^(?:127(?:\.\d+){3}|::1)$/.test(name) ? credentials.verify(chain, 'server') : null
+  const isLocal = name !== undefined && /^(?:127(?:\.\d+){3}|::1)$/.test(isLocalhost(name) ? address : name)
+  const local = isLocal ? credentials.verify(chain, 'server') : null
   return local?.kind === 'node' ? local : credentials.verify(chain, 'server', name)
 }
