@@ -1,11 +1,10 @@
 /** Collects the files of a package: only those that run, and their licences. */
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { dirname, join, posix, relative } from 'node:path'
+import { dirname, join, posix, relative, sep } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 import { PACKAGE_FILES_MAX, UNPACKED_BYTES_MAX } from '../../service/centre/package/archive.ts'
-
-export type PackageManifest = Record<string, unknown>
+import { npmFiles, type PackageManifest } from './npm-files.ts'
 
 const RUNS = /(?<!\.d|\.test)\.(?:[cm]?[jt]s|json)$|^(?:licen[sc]e|copying|notice)\b/i
 const NEVER = /^\.|^(?:node_modules|package-lock\.json)$/
@@ -30,18 +29,13 @@ function installedFolder(name: string, from: string): string | null {
   return folder === undefined ? null : realpathSync(folder)
 }
 
-/** Tests a path against the list `files` of a package.json. The last matching pattern decides. */
-function isListed(patterns: readonly string[], path: string): boolean {
-  const matches = (pattern: string): boolean => {
-    const source = posix
-      .normalize(pattern.replace(/^!?\/?/, ''))
-      .replace(/\/$/, '')
-      .replace(/\*\*\/?|\*|[^\w/]/g, part =>
-        part === '*' ? '[^/]*' : part.startsWith('**') ? '.*' : `\\${part}`,
-      )
-    return new RegExp(`^${source}(?:/|$)`).test(path)
-  }
-  return patterns.findLast(matches)?.startsWith('!') === false
+/** The files that npm packs of a folder with sources. */
+function publishedIn(folder: string): Promise<Set<string>> {
+  const hasWorkspaces = (one: string) =>
+    existsSync(join(one, 'package.json')) && 'workspaces' in readManifest(one)
+  let root = dirname(folder)
+  while (root !== dirname(root) && !hasWorkspaces(root)) root = dirname(root)
+  return npmFiles(folder, readManifest(folder), hasWorkspaces(root) ? root : folder)
 }
 
 export class PackedFiles {
@@ -65,21 +59,25 @@ export class PackedFiles {
     this.files.set(path, Buffer.from(content))
   }
 
-  /** Adds a service or module with its dependencies. @param entry - its file, which npm includes without a listing too */
-  addProject(folder: string, entry: string): void {
-    const { files } = readManifest(folder)
-    const listed = Array.isArray(files) ? [...files.map(String), 'LICEN*', entry] : null
-    this.addFolder(folder, '', path => (listed === null ? !/^tests?\//.test(path) : isListed(listed, path)))
-    this.addDependencies(folder)
+  /** Adds a service or module with its dependencies. @param entry - its file, which needs no listing */
+  async addProject(folder: string, entry: string): Promise<void> {
+    const published = await publishedIn(folder)
+    const hasList = 'files' in readManifest(folder)
+    this.addFolder(
+      folder,
+      '',
+      path => path === entry || (published.has(path) && (hasList || !/^tests?\//.test(path))),
+    )
+    await this.addDependencies(folder)
   }
 
   /** Adds a built Putnext. */
-  addPutnext(folder: string): void {
+  async addPutnext(folder: string): Promise<void> {
     this.addFolder(join(folder, 'dist'), 'dist', () => true)
     this.addFolder(join(folder, 'prebuilds'), 'prebuilds', () => true, SHIM)
     for (const path of ['LICENSE', 'build/putnext.node'])
       if (existsSync(join(folder, path))) this.add(path, readFileSync(join(folder, path)))
-    this.addDependencies(folder)
+    await this.addDependencies(folder)
   }
 
   /**
@@ -87,7 +85,7 @@ export class PackedFiles {
    * @param paths - all files that the first one loads, without symbolic links
    * @returns the path of the first one in the package
    */
-  addImported(paths: readonly string[]): string {
+  async addImported(paths: readonly string[]): Promise<string> {
     const packageOf = (path: string) => /^.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(path) ?? []
     const own = paths.filter(
       path => packageOf(path)[0] === packageOf(paths[0]!)[0] || packageOf(path).length === 0,
@@ -96,7 +94,7 @@ export class PackedFiles {
     while (own.some(path => relative(root, path).startsWith('../'))) root = dirname(root)
     for (const path of own) this.add(relative(root, path), readFileSync(path))
     const names = paths.filter(path => !own.includes(path)).map(path => packageOf(path)[1]!)
-    this.addDependencies(dirname(paths[0]!), {
+    await this.addDependencies(dirname(paths[0]!), {
       optionalDependencies: Object.fromEntries(names.map(name => [name, ''])),
     })
     return relative(root, paths[0]!)
@@ -118,7 +116,7 @@ export class PackedFiles {
   }
 
   /** Places each dependency at the top, as npm does, or below its user if another version has that place. */
-  private addDependencies(root: string, manifest = readManifest(root)): void {
+  private async addDependencies(root: string, manifest = readManifest(root)): Promise<void> {
     const waiting = [{ folder: realpathSync(root), path: '.', manifest }]
     for (const { folder, path, manifest } of waiting) {
       const namesIn = (key: string): string[] => Object.keys(manifest[key] ?? {})
@@ -142,7 +140,9 @@ export class PackedFiles {
         if (found === null || visible === found) continue
         const place = posix.join(visible === undefined ? '.' : path, 'node_modules', name)
         this.placed.set(place, found)
-        this.addFolder(found, place, () => true)
+        // A linked dependency is a folder with sources: npm has not yet left anything out.
+        const published = found.split(sep).includes('node_modules') ? null : await publishedIn(found)
+        this.addFolder(found, place, file => published?.has(posix.relative(place, file)) ?? true)
         waiting.push({ folder: found, path: place, manifest: readManifest(found) })
       }
     }

@@ -1,6 +1,6 @@
 /** `upgrade pack`, and packages of npm and minisign. */
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
@@ -11,6 +11,7 @@ import { readRelease } from '../../service/centre/package/release.ts'
 import { formatPublicKey } from '../../trust/signatures/minisign.ts'
 import { formatSecretKey, newSigningKey } from '../../trust/signatures/secret-key.ts'
 import { COMMANDS, GROUPS } from '../commands.ts'
+import { PackedFiles } from './pack-files.ts'
 
 const MAIN = `${PACKAGE_ROOT}dist/cli/main.js`
 const why = existsSync(MAIN) ? '' : ' (skipped: dist is not built)'
@@ -112,6 +113,52 @@ describe.skipIf(why !== '')(`upgrade pack${why}`, () => {
     const line = `upgrade pack ${folder}/${words} --no-check --key ${folder}/a.key`
     const { code, stderr } = await runLine({ commands: COMMANDS, groups: GROUPS }, line)
     expect([code === 0, stderr]).toEqual([false, expect.stringContaining(message)])
+  })
+})
+
+describe('the files of a folder', () => {
+  const SOURCES =
+    'index.js lib/a.js lib/b.cjs lib/c.mjs lib/deep/d.json lib/deep/e.secret.json f.secret.json g.js'
+  const source = (name: string, fields: object, more = {}): void =>
+    write({
+      ...Object.fromEntries(SOURCES.split(' ').map(path => [`${name}/${path}`, '{}'])),
+      [`${name}/package.json`]: { name: name.split('/').at(-1), version: '1.0.0', ...fields },
+      ...more,
+    })
+  async function packed(name: string): Promise<string[]> {
+    const all = new PackedFiles()
+    await all.addProject(join(folder, name), 'index.js')
+    return [...all.files.keys()].sort()
+  }
+
+  it('are those that npm packs', async () => {
+    write({ 'all/package.json': { workspaces: ['*'] }, 'all/.gitignore': 'g.js' })
+    source('all/a', { files: ['index.js', 'lib/**/*.{js,json}', '!*.secret.json'] })
+    source('all/b', { files: ['index.js', 'lib/?.[cm]js'], bin: 'g.js' })
+    source('all/c', { files: ['*.js', 'lib'] }, { 'all/c/lib/.npmignore': 'deep' })
+    source('all/d', {}, { 'all/d/.gitignore': '*.secret.json' })
+    source('all/e', {}, { 'all/e/.gitignore': 'lib', 'all/e/.npmignore': '/f.*' })
+    const { stdout } = tool('npm', 'pack --prefix all --workspaces --dry-run --json --offline')
+    const packs = Object.values<{ name: string; files: { path: string }[] }>(JSON.parse(stdout))
+    expect(packs).toHaveLength(5)
+    for (const { name, files } of packs)
+      expect(await packed(`all/${name}`), name).toEqual(files.map(({ path }) => path).sort())
+  })
+
+  it('lack the secrets of a linked dependency', async () => {
+    source('linked', { files: ['index.js'] })
+    write({ 'user/package.json': { dependencies: { linked: '1' } }, 'user/node_modules/.keep': '' })
+    symlinkSync('../../linked', join(folder, 'user/node_modules/linked'))
+    expect(await packed('user')).toEqual([
+      'node_modules/linked/index.js',
+      'node_modules/linked/package.json',
+      'package.json',
+    ])
+  })
+
+  it('are not guessed from a malformed list', async () => {
+    source('malformed', { files: 'lib' })
+    await expect(packed('malformed')).rejects.toThrow('must be a list of patterns')
   })
 })
 

@@ -24,7 +24,8 @@ import { readSecretKey } from '../module/module-keys.ts'
 import { checkLoaded, Recording } from '../module/module-sign.ts'
 import { bytesText } from '../node/copies.ts'
 import { writeTree } from '../node/unpack-putnext.ts'
-import { type PackageManifest, PackedFiles, readManifest } from './pack-files.ts'
+import type { PackageManifest } from './npm-files.ts'
+import { PackedFiles, readManifest } from './pack-files.ts'
 
 /** Longest time for the trial start of a packed Putnext, in ms. */
 const TRY_MS = 120_000
@@ -38,11 +39,11 @@ async function collect(invocation: Invocation, packed: PackedFiles): Promise<Pac
   const real = realpathSync(path)
   if (statSync(real).isDirectory()) {
     const manifest = readManifest(real)
-    if (manifest['name'] === 'putnext') packed.addPutnext(real)
+    if (manifest['name'] === 'putnext') await packed.addPutnext(real)
     else {
       const entry = findModuleFile(real, '.')!
       if (checks) await tryImport(invocation, entry)
-      packed.addProject(real, relative(real, entry))
+      await packed.addProject(real, relative(real, entry))
     }
     return manifest
   }
@@ -59,7 +60,7 @@ async function collect(invocation: Invocation, packed: PackedFiles): Promise<Pac
     await tryImport(invocation, real)
     await importFile(real, '.', recording)
   }
-  const entry = packed.addImported([...recording.files.keys()])
+  const entry = await packed.addImported([...recording.files.keys()])
   return { name: parse(path).name, type: 'module', exports: `./${entry}` }
 }
 
