@@ -31,7 +31,7 @@ export interface PackageContents {
 }
 
 export interface ArchiveEntry {
-  readonly header: { readonly name: string; readonly type?: string }
+  readonly header: { readonly name: string; readonly type?: string; readonly linkname?: string }
   readonly data?: Uint8Array
 }
 
@@ -39,6 +39,8 @@ function refuse(problem: string, hint = 'make it with "putnext upgrade pack"'): 
   throw new StackError('ERR_BAD_CONFIG', `the package ${problem}`, { hint })
 }
 
+const refuseSize = (): never =>
+  refuse('has more than 256 MiB when unpacked', 'leave out files that do not run')
 const quoted = (value: unknown): string => String(JSON.stringify(value)).slice(0, 100)
 
 /** @throws StackError `ERR_BAD_CONFIG` */
@@ -53,8 +55,7 @@ export async function readArchive(archive: Uint8Array): Promise<PackageContents>
     const tar = gunzipSync(archive, { maxOutputLength: UNPACKED_BYTES_MAX })
     entries = await unpackTar(tar, { strict: true, filter })
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE')
-      refuse('has more than 256 MiB when unpacked', 'leave out files that do not run')
+    if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') refuseSize()
     refuse(`is not a .tgz archive: ${(error as Error).message}`)
   }
   return contentsOf(entries)
@@ -80,17 +81,34 @@ export function contentsOf(entries: readonly ArchiveEntry[]): PackageContents {
 function filesOf(entries: readonly ArchiveEntry[]): FilesInMemory {
   if (entries.length > PACKAGE_FILES_MAX) refuse(`has more than ${PACKAGE_FILES_MAX} files`, 'bundle them')
   const files = new Map<string, Uint8Array>()
+  // `tar -C FOLDER .` has the dot in place of the one folder.
+  const top = entries.some(({ header }) => header.name === './package.json') ? ['package'] : []
+  const partsOf = (name: string): string[] => [...top, ...name.split('/').filter(part => part !== '.')]
+  let bytes = 0
   for (const { header, data = new Uint8Array(0) } of entries) {
-    const parts = header.name.split('/')
+    const parts = partsOf(header.name)
+    // The tar of macOS stores the attributes of the folder beside it.
+    if (parts.length === 1 && parts[0]!.startsWith('._')) continue
     const isPlain = parts.every(
       part => !/^\.{0,2}$|[\p{Cc}\\]/u.test(part) && Buffer.byteLength(part) <= FILE_NAME_BYTES_MAX,
     )
     if (!isPlain || parts.length < 2 || Buffer.byteLength(header.name) > PATH_BYTES_MAX)
       refuse(`has the invalid path ${quoted(header.name)}`)
-    if (header.type !== 'file') refuse(`has ${quoted(header.name)}, which is not a regular file`)
+    const linked =
+      header.type === 'link'
+        ? files.get(
+            partsOf(header.linkname ?? '')
+              .slice(1)
+              .join('/'),
+          )
+        : undefined
+    if (header.type !== 'file' && linked === undefined)
+      refuse(`has ${quoted(header.name)}, which is not a regular file`)
     const path = parts.slice(1).join('/')
     if (files.has(path)) refuse(`has ${quoted(path)} twice`)
-    files.set(path, data)
+    bytes += (linked ?? data).length
+    if (bytes > UNPACKED_BYTES_MAX) refuseSize()
+    files.set(path, linked ?? data)
   }
   for (const path of files.keys())
     for (let end = path.indexOf('/'); end >= 0; end = path.indexOf('/', end + 1))

@@ -1,5 +1,9 @@
+import { execFileSync } from 'node:child_process'
+import { linkSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { StackError } from '../../../base/errors.ts'
 import { Prng } from '../../../base/prng.ts'
 import { newSigningKey } from '../../../trust/signatures/secret-key.ts'
@@ -14,6 +18,7 @@ const file = (name: string, text = '', type = 'file'): ArchiveEntry => ({
   header: { name, type },
   data: Buffer.from(text),
 })
+const link = (name: string, linkname: string): ArchiveEntry => ({ header: { name, type: 'link', linkname } })
 const manifest = (fields: object = {}): ArchiveEntry =>
   file('p/package.json', JSON.stringify({ name: 'a', version: '1.0.0', ...fields }))
 
@@ -47,6 +52,13 @@ describe('a package', () => {
     ['invalid path', [file('x')]],
     ['invalid path', [file(`p/${'x'.repeat(256)}`)]],
     ['not a regular file', [file('p/x', '', 'symlink')]],
+    ['not a regular file', [link('p/x', '/etc/passwd')]],
+    ['invalid path', [file('./p/../x')]],
+    ['twice', [file('p/x'), file('./p/./x')]],
+    [
+      'more than 256 MiB',
+      [file('p/x', 'x'.repeat(2 ** 20)), ...Array.from({ length: 256 }, (_, at) => link(`p/${at}`, 'p/x'))],
+    ],
     ['twice', [file('p/x'), file('q/x')]],
     ['as a file and as a folder', [file('p/x'), file('p/x/y')]],
     ['more than 20000 files', Array<ArchiveEntry>(PACKAGE_FILES_MAX + 1).fill(file('p/x'))],
@@ -58,6 +70,23 @@ describe('a package', () => {
   ])('is refused with "%s"', (message, entries) => {
     expect(() => contentsOf(entries)).toThrow(message)
   })
+
+  it.each(['._package package', './package', '-C package .'])(
+    'is read from "tar -cz %s", with hard links',
+    async words => {
+      const cwd = mkdtempSync(join(tmpdir(), 'putnext-tar-'))
+      onTestFinished(() => rmSync(cwd, { recursive: true }))
+      mkdirSync(join(cwd, 'package/lib'), { recursive: true })
+      writeFileSync(join(cwd, '._package'), '')
+      writeFileSync(join(cwd, 'package/package.json'), manifest().data!)
+      writeFileSync(join(cwd, 'package/index.js'), 'code')
+      linkSync(join(cwd, 'package/index.js'), join(cwd, 'package/lib/same.js'))
+      const { files } = await readArchive(execFileSync('tar', ['-czf', '-', ...words.split(' ')], { cwd }))
+      expect([...files.keys()].sort()).toEqual(['index.js', 'lib/same.js', 'package.json'])
+      for (const path of ['index.js', 'lib/same.js'])
+        expect(Buffer.from(files.get(path)!).toString()).toBe('code')
+    },
+  )
 
   it('is refused if it unpacks to more than 256 MiB', async () => {
     const bomb = Buffer.concat(Array<Buffer>(257).fill(gzipSync(Buffer.alloc(1024 * 1024))))
