@@ -4,7 +4,7 @@
  */
 import { existsSync, realpathSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { delimiter, dirname, join } from 'node:path'
+import { delimiter, dirname, isAbsolute, join } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 
 export type PackageManifest = Record<string, unknown>
@@ -15,7 +15,7 @@ function loadPacklist(): Packlist {
   const folders = [...(process.env['PATH'] ?? '').split(delimiter), dirname(process.execPath)]
   // Outside Windows, the program is a link into npm's folder.
   const places = folders.flatMap(one => [join(one, 'node_modules/npm/package.json'), join(one, 'npm')])
-  for (const place of places.filter(existsSync))
+  for (const place of places.filter(one => isAbsolute(one) && existsSync(one)))
     try {
       return createRequire(realpathSync(place))('npm-packlist')
     } catch {
@@ -26,24 +26,12 @@ function loadPacklist(): Packlist {
   })
 }
 
-/** @param root - the folder whose workspace this is; its ignore files apply too @throws StackError */
-export async function npmFiles(
-  folder: string,
-  manifest: PackageManifest,
-  root = folder,
-): Promise<Set<string>> {
+/** @param root - a folder with workspaces above it, whose ignore files apply too @throws StackError */
+export async function npmFiles(path: string, manifest: PackageManifest, root = path): Promise<Set<string>> {
   const { files = [], bin } = manifest
   if (!Array.isArray(files) || files.some(pattern => typeof pattern !== 'string'))
-    throw new StackError(
-      'ERR_BAD_CONFIG',
-      `"files" in ${join(folder, 'package.json')} must be a list of patterns`,
-    )
+    throw new StackError('ERR_BAD_CONFIG', `"files" in ${path}/package.json must be a list of patterns`)
   const fields = { ...manifest, bin: typeof bin === 'string' ? { bin } : bin, bundleDependencies: [] }
-  const options = root === folder ? {} : { prefix: root, workspaces: [folder] }
-  return new Set(
-    await loadPacklist()(
-      { path: folder, package: fields, isProjectRoot: true },
-      { path: folder, ...options },
-    ),
-  )
+  const options = root === path ? { path } : { path, prefix: root, workspaces: [path] }
+  return new Set(await loadPacklist()({ path, package: fields, isProjectRoot: true }, options))
 }
