@@ -1,13 +1,12 @@
 /** Finds the file of a module that a configuration or a command names: a path, the folder of a package, or an installed package. */
-import { readFileSync, statSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 import { StackError } from '../base/errors.ts'
 import type { PreparedImport } from '../trust/signatures/memory-import.ts'
+import { entryIn, manifestIn } from '../trust/signatures/memory-resolve.ts'
 import type { Transpiler } from './transpilers.ts'
 
-/** The conditions of `exports` that apply to an `import`. */
-const CONDITIONS = ['node', 'import', 'module-sync', 'default']
 /** Matches a package name such as `hop` or `@me/hop`, with an optional subpath as in `hop/fast`. */
 const PACKAGE = /^((?:@[^/\\]+\/)?[^./\\@][^/\\]*)(\/.+)?$/
 const FILE = /\.[cm]?[jt]s$/
@@ -32,53 +31,33 @@ export function findModuleFile(name: string, directory: string): string | null {
   const path = resolve(directory, name)
   const stat = statSync(path, { throwIfNoEntry: false })
   if (stat?.isFile() === true) return path
-  if (stat?.isDirectory() === true && isModulePath(name) && isPackage(path)) return entryOf(path, '.')
+  if (stat?.isDirectory() === true && isModulePath(name) && isPackage(path)) return entryOf(path)
   const [, owner, part = ''] = PACKAGE.exec(name) ?? []
   if (owner === undefined) return null
   const places = createRequire(join(resolve(directory), 'index.js')).resolve.paths(owner) ?? []
   const folder = places.map(place => join(place, owner)).find(isPackage)
-  return folder === undefined ? null : entryOf(folder, `.${part}`)
+  return folder === undefined ? null : entryOf(folder, part)
 }
 
-const isPackage = (folder: string): boolean =>
-  statSync(join(folder, 'package.json'), { throwIfNoEntry: false })?.isFile() === true
+const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile()
+const isPackage = (folder: string): boolean => isFile(join(folder, 'package.json'))
 
-/** @param part - `.` for the package itself */
-function entryOf(folder: string, part: string): string {
-  const { exports, main } = manifestOf(folder)
-  const target = exports === undefined ? (part === '.' ? (main ?? 'index.js') : part) : offered(exports, part)
-  const file = typeof target === 'string' ? join(folder, target) : null
-  if (file !== null && statSync(file, { throwIfNoEntry: false })?.isFile() === true) return file
+/** @param part - a subpath, as `/fast` */
+function entryOf(folder: string, part = ''): string {
+  const has = (path: string): boolean => isFile(join(folder, path))
+  const files = { has, get: (path: string) => (has(path) ? readFileSync(join(folder, path)) : undefined) }
+  if (manifestIn(files, '.') === null)
+    throw new StackError(
+      'ERR_BAD_CONFIG',
+      `${join(folder, 'package.json')} cannot be read: it is not a JSON object`,
+    )
+  const entry = entryIn(files, part)
+  if (entry !== null) return join(folder, entry)
   throw new StackError(
     'ERR_BAD_CONFIG',
-    `the package ${folder} offers no ${part === '.' ? 'module' : part}${file === null ? '' : `: there is no ${file}`}`,
-    { hint: 'its package.json names the file of the module: "exports": "./hop.mjs"' },
+    `the package ${folder} offers no ${part === '' ? 'module' : `.${part}`}`,
+    {
+      hint: 'its package.json must name a file that exists: "exports": "./hop.mjs"',
+    },
   )
 }
-
-function manifestOf(folder: string): { exports?: unknown; main?: unknown } {
-  const file = join(folder, 'package.json')
-  try {
-    return JSON.parse(new TextDecoder().decode(readFileSync(file))) as { exports?: unknown; main?: unknown }
-  } catch (cause) {
-    throw new StackError('ERR_BAD_CONFIG', `${file} cannot be read: ${(cause as Error).message}`, { cause })
-  }
-}
-
-/** The target in `exports` for a subpath of the package; patterns are not supported. */
-function offered(exports: unknown, part: string): unknown {
-  const hasParts = isRecord(exports) && Object.keys(exports).some(key => key.startsWith('.'))
-  if (hasParts) return conditional(exports[part])
-  return part === '.' ? conditional(exports) : undefined
-}
-
-function conditional(target: unknown): unknown {
-  if (Array.isArray(target)) return conditional(target[0])
-  if (!isRecord(target)) return target
-  // The first matching condition wins, in the order the package lists them.
-  const key = Object.keys(target).find(one => CONDITIONS.includes(one))
-  return key === undefined ? undefined : conditional(target[key])
-}
-
-const isRecord = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)

@@ -1,3 +1,4 @@
+import { isBuiltin } from 'node:module'
 import { assert } from '../../src/base/assert.ts'
 import { StackError } from '../../src/base/errors.ts'
 import { formatImage, parseImage } from '../../src/node/managed/image-file.ts'
@@ -36,7 +37,7 @@ export const targets: readonly FuzzTarget[] = [
         )
         for (const path of files.keys()) assert(!/^\/|(^|\/)\.\.(\/|$)/.test(path), 'paths stay inside')
         const found = resolveIn(files, name, entry, 'import')
-        assert(found === null || files.has(found), 'imports stay inside')
+        assert(found === null || files.has(found) || isBuiltin(found), 'imports stay inside')
       }),
   },
   {
@@ -57,7 +58,7 @@ export const targets: readonly FuzzTarget[] = [
           })),
         )
         const found = resolveIn(files, name, entry, 'import')
-        assert(found === null || files.has(found), 'imports stay inside')
+        assert(found === null || files.has(found) || isBuiltin(found), 'imports stay inside')
       }),
   },
   {

@@ -1,6 +1,6 @@
 /** Imports a module and all that it imports from bytes in memory. */
 import * as nodeModule from 'node:module'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { MessageChannel } from 'node:worker_threads'
 import { PACKAGE_ROOT } from '../../host/package-path.ts'
 import { MOUNT_ROOT, markOf, resolve, type ServedSource, type SourceAnswer } from './hooks.ts'
@@ -104,8 +104,12 @@ export function mountPackage(
   const source: VerifiedBytes = {
     bytesOf: path => (path.startsWith(root) ? files.get(path.slice(root.length)) : undefined),
     resolve(name, from, how) {
-      const found = resolveIn(files, name, from.slice(root.length), how)
-      if (found !== null) return root + found
+      const isUrl = how === 'import' && /^(?:\.{0,2}\/|file:\/\/\/)/.test(name)
+      const path = isUrl ? fileURLToPath(new URL(name, pathToFileURL(from))) : name
+      const found = path.startsWith(root)
+        ? resolveIn(files, `./${path.slice(root.length)}`, 'package.json', how)
+        : resolveIn(files, path, from.slice(root.length), how)
+      if (found !== null) return files.has(found) ? root + found : found
       const error = new Error(
         `the package ${label} lacks "${name}", which ${from.slice(root.length)} imports`,
       )

@@ -44,7 +44,8 @@ export class MemoryModules {
 
   /** The URL of a name that a package in memory imports. */
   locate(parentUrl: string, name: string): string {
-    return this.urlOf(this.source.resolve!(name, fileURLToPath(parentUrl), 'import'))
+    const id = this.source.resolve!(name, fileURLToPath(parentUrl), 'import')
+    return id.startsWith('node:') ? `${GUARDED_SCHEME}${id}?signed=${this.mark}` : this.urlOf(id)
   }
 
   /** The source for a marked URL, always that of an ES module. */

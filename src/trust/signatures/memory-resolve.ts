@@ -1,17 +1,28 @@
 /**
- * Resolves imports among the files of a package in memory, by Node's rules. Node's own resolver looks at the host's
- * disk, which does not have these files.
- * @see https://nodejs.org/api/esm.html#resolution-algorithm-specification
+ * Resolves imports among the files of a package, by Node's rules. Node's own resolver sees only the host's disk, and the
+ * libraries differ from it. Of 2,908 names in trees as the test beside this file draws them, enhanced-resolve 5.27 got 185
+ * wrong, @loaderkit/resolve 1.0 283 and bare-module-resolve 1.12 385; resolve.exports 2.0 and resolve-pkg-maps 1.0 miss a
+ * `default` after nested conditions. This one finds each file that Node finds. Stored packages need it to be more lenient:
+ * `import` adds endings as `require` does, and a target in `exports` may lack its `./`.
+ * @see https://nodejs.org/api/modules.html#all-together
  */
+import { isBuiltin } from 'node:module'
 import { posix } from 'node:path'
 
 /** Contents by path from the package's folder. */
 export type FilesInMemory = ReadonlyMap<string, Uint8Array>
 
+type Files = Pick<FilesInMemory, 'has' | 'get'>
 type Manifest = Readonly<Record<string, unknown>>
 type Condition = 'import' | 'require'
 
-const ENDINGS = ['', '.js', '.json', '/index.js', '/index.json']
+const AS_FILE = ['', '.js', '.json']
+const AS_FOLDER = ['/index.js', '/index.json']
+/** Signed code cannot require an ES module, so only `import` takes `module-sync`. */
+const CONDITIONS = {
+  import: ['node', 'import', 'module-sync', 'default'],
+  require: ['node', 'require', 'default'],
+}
 /** Deepest nesting of conditions in `exports`. */
 const DEPTH_MAX = 16
 
@@ -19,75 +30,91 @@ const isRecord = (value: unknown): value is Manifest =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
 
 /** @returns null if the folder has no package.json with an object in it */
-export function manifestIn(files: FilesInMemory, folder: string): Manifest | null {
+export function manifestIn(files: Files, folder: string): Manifest | null {
+  const bytes = files.get(posix.join(folder, 'package.json'))
   try {
-    const value: unknown = JSON.parse(new TextDecoder().decode(files.get(posix.join(folder, 'package.json'))))
+    const value: unknown = bytes && JSON.parse(new TextDecoder().decode(bytes))
     return isRecord(value) ? value : null
   } catch {
     return null
   }
 }
 
-/** The file that an import of the package itself loads. */
-export const entryIn = (files: FilesInMemory): string | null => exported(files, '.', '.', 'import')
+/** The file that an import of the package itself loads. @param part - a subpath, as `/fast` */
+export const entryIn = (files: Files, part = ''): string | null =>
+  hasExports(files, '.') ? exported(files, '.', part, 'import') : pathIn(files, '.', `.${part}`)
 
-/** @param from - path of the importing file @returns null if the package has no such file */
-export function resolveIn(files: FilesInMemory, name: string, from: string, how: Condition): string | null {
-  if (/^\.\.?(?:\/|$)/.test(name)) return fileAt(files, posix.join(posix.dirname(from), name))
-  const [, owner = '', part = ''] = /^((?:@[^/]+\/)?[^/]+)(\/.*)?$/.exec(name) ?? []
-  for (let folder = posix.dirname(from); ; folder = posix.dirname(folder)) {
-    const manifest = manifestIn(files, folder)
-    if (manifest !== null && name.startsWith('#'))
-      return mapped(files, folder, manifest['imports'], name, how)
-    if (manifest?.['name'] === owner && 'exports' in manifest) return exported(files, folder, `.${part}`, how)
-    const installed = posix.join(folder, 'node_modules', owner)
-    if (files.has(`${installed}/package.json`)) return exported(files, installed, `.${part}`, how)
-    if (folder === posix.dirname(folder)) return null
+/** @param from - path of the importing file @returns a path, or `node:NAME`; null if the package has no such file */
+export function resolveIn(files: Files, name: string, from: string, how: Condition): string | null {
+  if (/^\.\.?(?:\/|$)/.test(name)) return pathIn(files, posix.dirname(from), name)
+  const folders = from.split('/').map((_, at, parts) => posix.join('.', ...parts.slice(0, -at - 1)))
+  const scope = folders.find(one => isStore(one) || files.has(posix.join(one, 'package.json'))) ?? '.'
+  const manifest = manifestIn(files, scope)
+  if (name.startsWith('#')) {
+    const target = mapped(manifest?.['imports'], name, how)
+    if (target === null || target.startsWith('#')) return null
+    if (isBuiltin(target)) return target.replace(/^(?:node:)?/, 'node:')
+    return resolveIn(files, target, posix.join(scope, 'package.json'), how)
   }
-}
-
-const fileAt = (files: FilesInMemory, path: string): string | null =>
-  ENDINGS.map(ending => posix.normalize(path + ending)).find(one => files.has(one)) ?? null
-
-/** @param part - `.` for the package itself */
-function exported(files: FilesInMemory, folder: string, part: string, how: Condition): string | null {
-  const { exports, main } = manifestIn(files, folder) ?? {}
-  if (exports === undefined)
-    return fileAt(files, posix.join(folder, part === '.' && typeof main === 'string' ? main : part))
-  const hasParts = isRecord(exports) && Object.keys(exports).some(key => key.startsWith('.'))
-  return mapped(files, folder, hasParts ? exports : { '.': exports }, part, how)
-}
-
-/** Looks a name up in `exports` or `imports`. The pattern with the longest prefix wins. */
-function mapped(
-  files: FilesInMemory,
-  folder: string,
-  map: unknown,
-  name: string,
-  how: Condition,
-): string | null {
-  if (!isRecord(map)) return null
-  const patterns = Object.keys(map)
-    .map(key => key.split('*'))
-    .filter(([head, tail]) => tail !== undefined && name.startsWith(head!) && name.endsWith(tail))
-    .sort(([a], [b]) => b!.length - a!.length)
-  const [head = '', tail] = Object.hasOwn(map, name) ? [name] : (patterns[0] ?? [])
-  const target = conditional(map[tail === undefined ? head : `${head}*${tail}`], how, DEPTH_MAX)
-  if (target === null) return null
-  const path = posix.join(
-    folder,
-    target.split('*').join(name.slice(head.length, name.length - (tail?.length ?? 0))),
-  )
-  return files.has(path) ? path : null
-}
-
-function conditional(target: unknown, how: Condition, depthLeft: number): string | null {
-  if (typeof target === 'string') return target
-  if (typeof target !== 'object' || target === null || depthLeft === 0) return null
-  for (const [key, choice] of Object.entries(target)) {
-    const applies = Array.isArray(target) || ['node', how, 'default'].includes(key)
-    const found = applies ? conditional(choice, how, depthLeft - 1) : null
+  const [, owner, part = ''] = /^((?:@[^/]+\/)?[^/]+)(\/.*)?$/.exec(name) ?? []
+  if (owner === undefined) return null
+  if (manifest?.['name'] === owner && hasExports(files, scope)) return exported(files, scope, part, how)
+  for (const folder of folders.filter(one => how === 'import' || !isStore(one))) {
+    const store = posix.join(folder, 'node_modules')
+    if (hasExports(files, `${store}/${owner}`)) return exported(files, `${store}/${owner}`, part, how)
+    const found = pathIn(files, store, how === 'import' && part === '' ? `${name}/` : name)
     if (found !== null) return found
   }
   return null
+}
+
+const isStore = (folder: string): boolean => posix.basename(folder) === 'node_modules'
+const hasExports = (files: Files, folder: string): boolean => manifestIn(files, folder)?.['exports'] != null
+
+const firstOf = (files: Files, path: string, endings: readonly string[]): string | null =>
+  endings.map(ending => posix.normalize(path + ending)).find(one => files.has(one)) ?? null
+
+/** LOAD_AS_FILE, unless the name can only be a folder's; then LOAD_AS_DIRECTORY. */
+function pathIn(files: Files, folder: string, name: string): string | null {
+  const path = posix.join(folder, name)
+  const file = /(?:^|\/)\.{0,2}$/.test(name) ? null : firstOf(files, path, AS_FILE)
+  if (file !== null) return file
+  const main = manifestIn(files, path)?.['main']
+  const named =
+    typeof main === 'string' && main !== ''
+      ? firstOf(files, posix.join(path, main), [...AS_FILE, ...AS_FOLDER])
+      : null
+  return named ?? firstOf(files, path, AS_FOLDER)
+}
+
+function exported(files: Files, folder: string, part: string, how: Condition): string | null {
+  const { exports } = manifestIn(files, folder)!
+  const hasParts = isRecord(exports) && Object.keys(exports).some(key => key.startsWith('.'))
+  const target = mapped(hasParts ? exports : { '.': exports }, `.${part}`, how)
+  return target === null ? null : firstOf(files, posix.join(folder, target), [''])
+}
+
+/** Looks a name up in `exports` or `imports`. The pattern with the longest prefix wins, and then the longest one. */
+function mapped(map: unknown, name: string, how: Condition): string | null {
+  if (!isRecord(map)) return null
+  if (Object.hasOwn(map, name)) return conditional(map[name], how) ?? null
+  const fits = (key: string, [head, tail] = key.split('*')): boolean =>
+    tail !== undefined && name.length >= key.length && name.startsWith(head!) && name.endsWith(tail)
+  const [key] = Object.keys(map)
+    .filter(key => fits(key))
+    .sort((a, b) => b.indexOf('*') - a.indexOf('*') || b.length - a.length)
+  if (key === undefined) return null
+  const matched = name.slice(key.indexOf('*')).slice(0, name.length - key.length + 1)
+  return conditional(map[key], how)?.split('*').join(matched) ?? null
+}
+
+/** @returns null if the target is excluded, undefined if no condition applies */
+function conditional(target: unknown, how: Condition, depthLeft = DEPTH_MAX): string | null | undefined {
+  if (typeof target === 'string') return target
+  if (typeof target !== 'object' || target === null || depthLeft === 0) return null
+  const choices = Object.entries(target)
+    .filter(([key]) => Array.isArray(target) || CONDITIONS[how].includes(key))
+    .map(([, choice]) => conditional(choice, how, depthLeft - 1))
+  // In a list, an excluded choice gives way to a later one.
+  return (Array.isArray(target) ? choices.find(Boolean) : null) ?? choices.find(one => one !== undefined)
 }
