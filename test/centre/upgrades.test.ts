@@ -96,6 +96,44 @@ describe('upgrades', () => {
     },
   )
 
+  /** Version 1.1.0 of the shop, with a change in its code. */
+  const changedShop = (version: string, from: string, to: string) =>
+    shop(version, { source: '1.1.0', more: { 'shop.mjs': example('shop.mjs').toString().replace(from, to) } })
+
+  it('takes back a version that listens on another port, and not the next one', async () => {
+    const { site, world, send, ended } = await openShops(2)
+    let isCalling = true
+    const call = (): void => {
+      if (!isCalling) return
+      for (const name of site.names)
+        webCall(world.node('core'), new URL(`http://${site.addressOf(name)}:8080/`)).catch(() => {})
+      world.at(world.nowMs + 1_000, call)
+    }
+    call()
+    await world.run(7_000)
+    await send(await changedShop('1.0.1', '8080', '8081'))
+    expect(await ended()).toMatchObject({ reached: 1, reason: expect.stringMatching(/^n1 had calls until/) })
+    await send(await shop('1.1.0'))
+    expect(await ended()).toMatchObject({ state: 'done', hadCalls: true })
+    isCalling = false
+    await world.run(15_000)
+    await site.end()
+  })
+
+  it('takes back what only its probe shows', async () => {
+    const { site, send, ended } = await openShops(2)
+    const probe = 'http://{address}:8080/{node}'
+    for (const wrong of ['n1:8080', 'https://{node}/', 'http://me:secret@{node}/'])
+      await expect(send(await shop('1.1.0'), { probe: wrong })).rejects.toThrow('must be an http: URL')
+    await send(await changedShop('1.0.1', '8080', '8081'), { probe })
+    expect((await ended()).reason).toMatch(/^3 of 3 probes failed for n1: .*refused/)
+    await send(await changedShop('1.0.2', "'200 OK'", "counters.calls % 2 ? '200 OK' : '500 Oh'"), { probe })
+    expect((await ended()).reason).toMatch(/ probes failed for n1: status 500$/)
+    await send(await shop('1.1.0'), { probe })
+    expect(await ended()).toMatchObject({ state: 'done', reached: 2, hadCalls: true })
+    await site.end()
+  })
+
   it('refuses bad packages before any node changes', async () => {
     const { site, world, command, send, restarts } = await openShops(2)
     const good = await shop('1.1.0')

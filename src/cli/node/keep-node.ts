@@ -86,7 +86,7 @@ class ProcessKeeper {
       ? await this.liveInChild(unpacked ?? `${PACKAGE_ROOT}dist/cli/main.js`, control)
       : await runLife(this.plan, {
           signal: control.stop,
-          ...(await lifeOf(this.plan.config, images, control)),
+          ...(await lifeOf(this.plan.config, images, { ...control, memoryBytes: process.memoryUsage.rss })),
           onStarted: control.started,
           onReady: node =>
             this.ready(node.ipc?.path ?? null, (socket, port) => forwardConnection(socket, node, port)),

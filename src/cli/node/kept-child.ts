@@ -50,7 +50,11 @@ class KeptChild {
         ...(await lifeOf(
           plan.config,
           images,
-          { restart: reason => void send({ putnext: 'restart', reason }), crashes: this.crashes },
+          {
+            restart: reason => void send({ putnext: 'restart', reason }),
+            crashes: this.crashes,
+            memoryBytes: process.memoryUsage.rss,
+          },
           file => void send({ putnext: 'own', file }),
         )),
         onStarted: () => void send({ putnext: 'started' }),

@@ -15,6 +15,8 @@ const STAGES: Readonly<Record<string, OptionSpec>> = {
   ...WAITING,
   watch: { ...TIME, summary: 'how long each batch of nodes must be healthy', fallback: '30s' },
   timeout: { ...TIME, summary: 'longest wait for a node to run the package', fallback: '2m' },
+  probe: { type: 'string', value: 'URL', summary: 'test each upgraded node, as http://{address}/' },
+  'allow-idle': { type: 'flag', summary: 'go on if a busy node gets no more calls' },
   'all-at-once': { type: 'flag', summary: 'skip the stages; a second person must approve it' },
 }
 
@@ -22,7 +24,7 @@ const start: CommandSpec = {
   name: 'upgrade start',
   summary: 'roll out a signed package: one node, then a few, then all',
   description:
-    'Each stage waits until its nodes run the package, and their health checks and error rates are as before. Otherwise the centre takes the upgrade back. ' +
+    'Each stage waits until its nodes run the package, and their health checks, calls, error rates and memory are as before. Otherwise the centre takes the upgrade back. ' +
     `A package that no node runs yet is only stored. ${EXIT_CODES}`,
   arguments: [{ name: 'PACKAGE', summary: 'a .tgz file, with its signature in PACKAGE.minisig' }],
   options: {

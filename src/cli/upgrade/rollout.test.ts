@@ -86,7 +86,12 @@ it('upgrade start, status, approve, undo, stop and history', async () => {
     'bob',
   )
 
-  await expectLine('upgrade undo --watch 1h --no-wait', 0, /shop 1.1.0 -> 1.0.0: starting/)
+  await expectLine('upgrade undo --probe web1', 2, /the probe must be an http: URL/)
+  await expectLine(
+    'upgrade undo --watch 1h --probe http://{address}:8080/ --allow-idle --no-wait',
+    0,
+    /shop 1.1.0 -> 1.0.0: starting/,
+  )
   await expectLine('upgrade stop', 0, /taken back .*: stopped by .*alice/)
   await expectLine('upgrade stop', 1, /no upgrade runs/)
   await expectLine('lab fault stop web2', 0, /^/)

@@ -15,11 +15,12 @@ import { historyText, plain, stageText, statusText, upgradeText } from './rollou
 
 const POLL_MS = 250
 
-const stagesOf = ({ args }: Invocation): UpgradeRequest => ({
-  watchMs: args.number('watch'),
-  timeoutMs: args.number('timeout'),
-  isAllAtOnce: args.flag('all-at-once'),
-})
+async function stagesOf({ args }: Invocation, call: CentreCall): Promise<UpgradeRequest> {
+  const probe = args.string('probe')
+  if (probe !== undefined) await call('upgrade.check-probe', { probe })
+  const times = { watchMs: args.number('watch'), timeoutMs: args.number('timeout') }
+  return { ...times, isAllAtOnce: args.flag('all-at-once'), isIdleAllowed: args.flag('allow-idle'), probe }
+}
 
 /** Shows the progress of an upgrade until it ends. */
 async function waitForEnd(
@@ -86,7 +87,7 @@ export const upgradeStart: CommandRun = async invocation => {
   const signature = existsSync(`${file}.minisig`) ? readTextFile(`${file}.minisig`) : ''
   const release = await readRelease(archive, signature, null)
   const call = await openCentre(invocation)
-  const options = { ...stagesOf(invocation), isOlderAllowed: args.flag('allow-older') }
+  const options = { ...(await stagesOf(invocation, call)), isOlderAllowed: args.flag('allow-older') }
   const started = await out.waitFor(`sending ${file}`, sendPackage(call, { release, archive }, options))
   return exitCodeOf(invocation, await follow(invocation, call, started))
 }
@@ -95,7 +96,7 @@ export const upgradeUndo: CommandRun = async invocation => {
   const call = await openCentre(invocation)
   const started = await call<UpgradeStarted>('upgrade.undo', {
     name: invocation.args.optional('NAME'),
-    ...stagesOf(invocation),
+    ...(await stagesOf(invocation, call)),
   })
   return exitCodeOf(invocation, await follow(invocation, call, started))
 }

@@ -192,7 +192,7 @@ export class CentreFollower implements NodeFollower {
       applied: assignment?.id ?? null,
       packages: Object.fromEntries((assignment?.packages ?? []).map(({ name, digest }) => [name, digest])),
       serving: this.phase === 'serving',
-      health: healthOf(node, parts, problem === null ? [] : [problem]),
+      health: healthOf(node, parts, problem === null ? [] : [problem], this.keeper),
       crashes: recentCrashes(this.keeper.crashes ?? [], node.runtime.wallMs()),
     }
   }

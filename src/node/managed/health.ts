@@ -3,7 +3,7 @@ import { callTallies } from '../../rpc/call-tally.ts'
 import type { Health, RecentCrashes } from '../../service/centre/protocol/messages.ts'
 import { fallenOn } from '../../streams/fallen.ts'
 import { linkState } from '../link-status.ts'
-import type { Crash } from './image.ts'
+import type { Crash, Keeping } from './image.ts'
 import type { ManagedNode, NodeParts } from './node-parts.ts'
 
 const PROBLEMS_MAX = 16
@@ -22,7 +22,12 @@ export function recentCrashes(crashes: readonly Crash[], wallMs: number): Recent
 }
 
 /** @param known - problems that the caller knows of */
-export function healthOf(node: ManagedNode, { services }: NodeParts, known: readonly string[]): Health {
+export function healthOf(
+  node: ManagedNode,
+  { services }: NodeParts,
+  known: readonly string[],
+  keeper: Keeping,
+): Health {
   const { runtime } = node
   const { problems, ...ofServices } = services.health()
   for (const [name, link] of node.links) {
@@ -41,5 +46,6 @@ export function healthOf(node: ManagedNode, { services }: NodeParts, known: read
     problems: [...known, ...problems].slice(0, PROBLEMS_MAX).map(shortened),
     calls: Math.max(errors, ofServices.calls + ofServers.calls + faults),
     errors,
+    memoryBytes: keeper.memoryBytes?.(),
   }
 }

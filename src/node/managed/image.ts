@@ -53,6 +53,8 @@ export interface Keeping {
   readonly images: Images
   /** The last crashes that this keeper has seen, the oldest first. */
   readonly crashes?: readonly Crash[] | undefined
+  /** Measures the resident memory, if the node has a process of its own. */
+  readonly memoryBytes?: (() => number) | undefined
   /** Replaces the own file for the lives that follow: a lab has changed the node's links. */
   changeOwn?(file: NodeFile): void
   /** Ends the node in order, and starts it again from the current image. */

@@ -78,13 +78,13 @@ export function openImages(config: NodeConfig, directory: string, disk: Disk): P
 export async function lifeOf(
   ownConfig: NodeConfig,
   images: DiskImages,
-  { restart, crashes }: Pick<Keeping, 'restart' | 'crashes'>,
+  { restart, crashes, memoryBytes }: Pick<Keeping, 'restart' | 'crashes' | 'memoryBytes'>,
   changeOwn = (file: Keeping['own']): void => void withOwnFile(ownConfig, file),
 ): Promise<{ config: NodeConfig; keeper: Keeping }> {
   const own = ownFileOf(ownConfig)
   return {
     config: await managedConfig(own, images.current, images),
-    keeper: { own, images, restart, crashes, changeOwn },
+    keeper: { own, images, restart, crashes, memoryBytes, changeOwn },
   }
 }
 

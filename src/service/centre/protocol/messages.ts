@@ -47,6 +47,8 @@ export interface Health {
   readonly calls: number
   /** The part of `calls` that failed. */
   readonly errors: number
+  /** Resident memory. Missing if the node shares its process with others, or runs 0.3.0. */
+  readonly memoryBytes?: number | undefined
 }
 
 /** The crashes of a node in the last hour. They are no part of its health, so that no upgrade waits for them to age. */

@@ -48,7 +48,7 @@ const report = v.object({
   refused: v.nullable(sentence),
   serving: v.boolean(),
   isUrgent: v.optional(v.boolean()),
-  health: v.object({ problems: sentences, calls: count, errors: count }),
+  health: v.object({ problems: sentences, calls: count, errors: count, memoryBytes: v.optional(count) }),
   crashes: v.optional(v.object({ count, reason: sentence })),
 })
 

@@ -13,6 +13,7 @@ import { Archives } from './archives.ts'
 import { fleetBaseline } from './batches.ts'
 import { PUTNEXT, type UpgradeConfig, UpgradeFleet } from './fleet.ts'
 import { UpgradeLedger } from './ledger.ts'
+import { checkProbe } from './probe.ts'
 import { goBack } from './rollout.ts'
 import { UpgradeRunner } from './runner.ts'
 import { packageStatuses, upgradeProblems } from './status.ts'
@@ -25,10 +26,13 @@ const DAY_MS = 24 * 3_600_000
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 const duration = v.pipe(v.number(), v.minValue(1_000), v.maxValue(DAY_MS))
 const digest = v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/))
+const url = v.pipe(v.string(), v.maxLength(2_000))
 const OPTIONS = {
   watchMs: v.optional(duration, 30_000),
   timeoutMs: v.optional(duration, 120_000),
   isAllAtOnce: v.optional(v.boolean(), false),
+  isIdleAllowed: v.optional(v.boolean()),
+  probe: v.optional(url),
 }
 const UPLOAD = v.object({ digest, index: count, base64: v.string() })
 const START = v.object({
@@ -87,6 +91,11 @@ class Upgrades implements UpgradePart {
     // An upload changes nothing: it stays in memory until `upgrade.start` has verified it.
     'upgrade.upload': command(false, UPLOAD, ({ digest, index, base64 }, { by }) => {
       this.archives.receive(`${by} ${digest}`, index, Buffer.from(base64, 'base64'))
+      return {}
+    }),
+    // Clients ask first, because a centre of 0.3.0 would ignore the probe of an upgrade.
+    'upgrade.check-probe': command(false, v.object({ probe: url }), ({ probe }) => {
+      checkProbe(this.context, probe)
       return {}
     }),
     'upgrade.start': command(true, START, (request, asker) =>
@@ -217,6 +226,7 @@ class Upgrades implements UpgradePart {
 
   private async beginOrPropose(change: VersionChange, asker: AuditAsker): Promise<UpgradeStarted> {
     const { name, from, to, isAllAtOnce } = change
+    if (change.probe !== undefined) checkProbe(this.context, change.probe)
     const users = this.stagedUsers(change).length
     if (!isAllAtOnce || users <= 1) return this.begin(change, asker.by, null)
     const lines = [`${name} ${versionText(from)} -> ${versionText(to)}, on ${counted(users, 'node')} at once`]

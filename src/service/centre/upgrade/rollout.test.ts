@@ -187,7 +187,7 @@ describe('upgrade: going back', () => {
       'n00 fails its checks: no till',
       withNew(({ health }) => ({ health: { ...health, problems: ['no till'] } })),
     ],
-    ['6 of 20 calls failed on n00; before, 0 of 1020 did', withNew(failing(0.3))],
+    ['6 of 20 calls failed on n00; before, 0 of 1030 did', withNew(failing(0.3))],
     ['n00 does not serve with it after 20 s', withNew(() => ({ serving: false }))],
     ['n00 did not come back in 20 s', withNew(() => ({ isPresent: false }))],
     ['the nodes did not become stable', withNew(({ life }) => ({ life: life + 1 }))],
@@ -230,13 +230,46 @@ describe('upgrade: going back', () => {
     )
   })
 
-  it('watches three times as long if the calls have stopped', () => {
-    const fleet = new Fleet(10)
-    fleet.run(
-      withNew(() => ({ health: { ...HEALTHY, calls: 0 } })),
-      ({ passed }) => passed === 1,
-    )
-    expect(fleet.nowMs).toBe(118_000)
+  const noCalls = withNew(() => ({ health: { ...HEALTHY, calls: 0 } }))
+
+  it.each([
+    [1, false],
+    [10, false],
+    [10, true],
+  ])('if the calls stop with the package: %i nodes, all at once: %s', (count, isAllAtOnce) => {
+    expect(new Fleet(count, undefined, isAllAtOnce).run(noCalls)).toMatchObject({
+      ...{ state: 'taken-back', passed: 0 },
+      reason: 'n00 had calls until the upgrade, and none in 15 s with it',
+    })
+  })
+
+  it('if the calls stop on one node of a large batch', () => {
+    const upgrade = new Fleet(100).run((node, fleet) => node.name === 'n50' && noCalls(node, fleet))
+    expect(upgrade.reason).toMatch(/^n50 had calls/)
+  })
+
+  it('not if the calls had stopped before, may stop, or were those of a store', () => {
+    const idle: Behaviour = ({ digest }) => ({ health: { ...HEALTHY, calls: digest === 'old' ? 1_000 : 0 } })
+    const allowed = new Fleet(3)
+    allowed.upgrade = { ...allowed.upgrade, isIdleAllowed: true }
+    const stores = new Fleet(3, () => ({ roles: ['store'] }))
+    const ends = [new Fleet(3).run(idle), allowed.run(noCalls), stores.run(noCalls)]
+    expect(ends.map(({ state }) => state)).toEqual(['done', 'done', 'done'])
+  })
+
+  it.each<[string, number | undefined, (age: number, at: number) => number, string | null]>([
+    ['a leak', 80, age => 70 + 25 * age, 'the memory of n00 keeps growing: 520 MiB; before, 80 MiB'],
+    ['a slow leak', 80, age => 80 + 3 * age, 'the memory of n00 keeps growing: 185 MiB; before, 80 MiB'],
+    ['a cache that fills', 80, age => 70 + 25 * Math.min(age, 12), null],
+    ['a larger version', 80, () => 900, null],
+    ['garbage that is collected in turns', 80, (age, at) => 100 + 10 * ((age + at) % 12), null],
+    ['a node of 0.3.0', undefined, age => 70 + 25 * age, null],
+  ])('judges the memory of %s', (_, beforeMib, mibAt, reason) => {
+    const upgrade = new Fleet(40).run(({ name, digest, health }) => {
+      const mib = digest === 'old' ? beforeMib : mibAt(health.calls / 10, Number(name.slice(1)))
+      return { health: { ...health, memoryBytes: mib && mib * 2 ** 20 } }
+    })
+    expect(upgrade).toMatchObject(reason === null ? { state: 'done' } : { reason, passed: 0 })
   })
 
   it.each([true, false])('switches a silent node off and on once; it comes back: %s', comesBack => {

@@ -6,29 +6,35 @@
 import { counted } from '../../../base/counted.ts'
 import { chooseBatch, isVital, vitalRolesOf } from './batches.ts'
 import { BASELINE_CALLS_MIN, ERRORS_MIN, judgeRates, type RateSample } from './error-rates.ts'
+import { MemoryTrend } from './memory-trend.ts'
+import { Traffic } from './traffic.ts'
 import {
   type NodeBaseline,
   namesIn,
   namesText,
   type PackageUser,
   type PackageUsers,
+  type ProbeResult,
   runs,
   sumOf,
   type Upgrade,
   type UpgradeBatch,
+  WARM_UP_MS,
 } from './upgrade.ts'
 
 /** Longest wait for a new report from a chosen node, in ms. A node that was switched off may still count as present. */
 const ROLL_CALL_MS = 5_000
 /** Time that nodes get to find a new centre before it counts them as silent, or ends an upgrade without them, in ms. */
 const RECONNECT_MS = 30_000
-/** Shortest time for which a check may fail while a service warms up, in ms. */
-const WARM_UP_MS = 10_000
+/** A chosen node is listened to for as long as the watch, within these bounds, to see if it is busy, in ms. */
+const [LISTEN_MS_MIN, LISTEN_MS_MAX] = [10_000, 30_000]
 /** A batch with too few calls for a verdict is watched this many times longer. */
 const DOUBT_FACTOR = 3
 /** Share of the upgraded nodes that may vanish in the last stage, at least one: in a large fleet some always do. */
 const LOST_SHARE = 0.02
 const POWERING_MAX = 16
+/** A probe has no baseline: it is expected to succeed. */
+const UNPROBED = { calls: 0, errors: 0, failure: '', before: { calls: 0, errors: 0 } }
 
 /** Either the next record, or what the upgrade waits for. */
 export type RolloutStep = { readonly next: Upgrade } | { readonly waiting: string }
@@ -37,6 +43,7 @@ interface Observation {
   readonly condition: 'healthy' | 'unhealthy' | 'missing'
   readonly life: number
   readonly sinceMs: number
+  readonly memory: MemoryTrend
 }
 
 /** The nodes that were chosen for the next batch, until they have reported. */
@@ -45,6 +52,7 @@ interface RollCall {
   readonly sinceMs: number
   /** True if most nodes are broken, so that these may be too. */
   readonly isRepair: boolean
+  readonly traffic: Traffic
 }
 
 const seconds = (ms: number): string => `${ms / 1_000} s`
@@ -58,6 +66,7 @@ export const goBack = (upgrade: Upgrade, reason: string): Upgrade => ({
 
 export class Rollout {
   private readonly openedMs: number
+  private readonly probed: ReadonlyMap<string, ProbeResult>
   private readonly observed = new Map<string, Observation>()
   /** Times at which nodes missed a roll call. They are chosen again after their next report. */
   private readonly missed = new Map<string, number>()
@@ -65,9 +74,10 @@ export class Rollout {
   private phase = ''
   private phaseMs = 0
 
-  /** @param nowMs - time on any steady clock */
-  constructor(nowMs: number) {
+  /** @param nowMs - time on any steady clock @param probed - by node; the caller keeps it up to date */
+  constructor(nowMs: number, probed: ReadonlyMap<string, ProbeResult> = new Map()) {
     this.openedMs = nowMs
+    this.probed = probed
   }
 
   /** The nodes whose reports are needed every second. */
@@ -111,7 +121,7 @@ export class Rollout {
   private observe(node: PackageUser, condition: Observation['condition'], nowMs: number): Observation {
     const last = this.observed.get(node.name)
     if (last?.condition === condition && (condition === 'missing' || last.life === node.life)) return last
-    const observation = { condition, life: node.life, sinceMs: nowMs }
+    const observation = { condition, life: node.life, sinceMs: nowMs, memory: new MemoryTrend() }
     this.observed.set(node.name, observation)
     return observation
   }
@@ -130,11 +140,13 @@ export class Rollout {
         return back(`${name} refused it: ${refused}`)
       const isUp = isPresent && node.serving && runs(node, to)
       const isHealthy = health.problems.length <= baseline.problems
-      const { condition, sinceMs } = this.observe(
+      const { condition, sinceMs, memory } = this.observe(
         node,
         isUp ? (isHealthy ? 'healthy' : 'unhealthy') : 'missing',
         nowMs,
       )
+      const leak = isUp ? memory.look(node, baseline, watchMs) : null
+      if (leak !== null) return back(leak)
       if (condition === 'healthy') continue
       unready.push(name)
       if (condition === 'unhealthy' && nowMs - sinceMs >= Math.min(timeoutMs, Math.max(watchMs, WARM_UP_MS)))
@@ -170,20 +182,38 @@ export class Rollout {
   private watchBatch(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
     const batch = baselinesOf(upgrade.batches.slice(-1), nodes, upgrade)
     const samples = samplesOf(batch, upgrade)
-    const doubt = doubtAbout(samples)
+    const probes =
+      upgrade.probe === undefined
+        ? []
+        : batch.map(([{ name }]) => ({ name, ...UNPROBED, ...this.probed.get(name) }))
+    const doubt = doubtAbout(samples, probes)
     const neededMs = upgrade.watchMs * (doubt === null ? 1 : DOUBT_FACTOR)
-    const young = batch.filter(
-      ([node]) => node.reportedAtMs - this.observed.get(node.name)!.sinceMs < neededMs,
-    )
-    if (young.length === 0 && judgeRates(samples, true) === 'higher')
-      return { next: goBack(upgrade, rateText(samples)) }
-    if (young.length === 0) {
-      const { calls } = sumOf(samplesOf(baselinesOf(upgrade.batches, nodes, upgrade), upgrade))
-      return { next: { ...upgrade, passed: upgrade.given, hadCalls: upgrade.hadCalls === true || calls > 0 } }
-    }
+    const ageOf = (node: PackageUser): number => node.reportedAtMs - this.observed.get(node.name)!.sinceMs
+    const isWatched = batch.every(([node]) => ageOf(node) >= neededMs)
+    const back = (reason: string): RolloutStep => ({ next: goBack(upgrade, reason) })
+    const wait = (text: string): RolloutStep => this.unlessOverdue(upgrade, text, nowMs)
+
+    if (isWatched && judgeRates(samples, true) === 'higher') return back(rateText(samples))
+    const worst = probes.reduce((a, b) => (b.errors > a.errors ? b : a), { name: '', ...UNPROBED })
+    if ([probes, [worst]].some(some => judgeRates(some, isWatched) === 'higher'))
+      return back(
+        `${worst.errors} of ${counted(worst.calls, 'probe')} failed for ${worst.name}: ${worst.failure}`,
+      )
     const names = namesText(batch.map(([{ name }]) => name))
-    const why = doubt === null ? '' : `, because ${doubt}`
-    return this.unlessOverdue(upgrade, `watching ${names} for ${seconds(neededMs)}${why}`, nowMs)
+    if (!isWatched)
+      return wait(`watching ${names} for ${seconds(neededMs)}${doubt === null ? '' : `, because ${doubt}`}`)
+    if (probes.some(({ calls }) => calls < ERRORS_MIN)) return wait(`probing ${names}`)
+    for (const [at, [node, { name, silenceMs }]] of batch.entries()) {
+      if (!this.observed.get(name)!.memory.hasSettled)
+        return wait(`watching ${name}, because its memory grows`)
+      if (silenceMs === undefined || samples[at]!.calls > 0) continue
+      const limitMs =
+        Math.ceil(Math.max(silenceMs, DOUBT_FACTOR * upgrade.watchMs, WARM_UP_MS) / 1_000) * 1_000
+      if (ageOf(node) < limitMs) return wait(`waiting for a call to ${name}`)
+      return back(`${name} had calls until the upgrade, and none in ${seconds(limitMs)} with it`)
+    }
+    const { calls } = sumOf(samplesOf(baselinesOf(upgrade.batches, nodes, upgrade), upgrade))
+    return { next: { ...upgrade, passed: upgrade.given, hadCalls: upgrade.hadCalls === true || calls > 0 } }
   }
 
   /** Gives the package to the next batch, with baselines from reports that are new. */
@@ -203,15 +233,26 @@ export class Rollout {
       const partner = absentPartnerOf(batch[0]!, nodes)
       if (partner !== undefined && nowMs - this.phaseMs < upgrade.timeoutMs)
         return { waiting: `waiting for ${partner.name} to be back before ${batch[0]!.name} restarts` }
-      this.rollCall = { names: batch.map(({ name }) => name), sinceMs: nowMs, isRepair }
+      this.rollCall = {
+        names: batch.map(({ name }) => name),
+        sinceMs: nowMs,
+        isRepair,
+        traffic: new Traffic(),
+      }
     }
-    const { names, sinceMs, isRepair } = this.rollCall
+    const { names, sinceMs, isRepair, traffic } = this.rollCall
     const answered = names.flatMap(name => nodes.get(name) ?? []).filter(node => node.reportedAtMs > sinceMs)
     const waiting = this.unlessOverdue(upgrade, `asking ${namesText(names)} for a report`, nowMs)
+    const undecided = upgrade.isIdleAllowed === true ? [] : answered.filter(node => traffic.listen(node))
+    const listenMs = Math.min(LISTEN_MS_MAX, Math.max(LISTEN_MS_MIN, upgrade.watchMs))
     if (answered.length < names.length && nowMs - sinceMs < ROLL_CALL_MS) return waiting
+    if (undecided.length > 0 && nowMs - sinceMs < listenMs)
+      return this.unlessOverdue(upgrade, `counting the calls of ${namesText(names)}`, nowMs)
     this.rollCall = null
     for (const name of names) this.missed.set(name, sinceMs)
-    const baselines = answered.filter(node => this.isReady(node, isRepair)).map(baselineOf)
+    const baselines = answered
+      .filter(node => this.isReady(node, isRepair))
+      .map(node => baselineOf(node, traffic))
     if (baselines.length === 0) return waiting
     return {
       next: { ...upgrade, batches: [...batches, { stage, nodes: baselines }], given: batches.length + 1 },
@@ -264,12 +305,9 @@ export class Rollout {
 const isBroken = ({ refused, serving, health }: PackageUser): boolean =>
   refused !== null || (!serving && health.problems.length > 0)
 
-const baselineOf = ({ name, life, health: { calls, errors, problems } }: PackageUser): NodeBaseline => ({
-  name,
-  life,
-  calls,
-  errors,
-  problems: problems.length,
+const baselineOf = ({ name, life, health }: PackageUser, traffic: Traffic): NodeBaseline => ({
+  ...{ name, life, ...health, problems: health.problems.length },
+  silenceMs: traffic.silenceMs.get(name),
 })
 
 type Upgraded = readonly [PackageUser, NodeBaseline]
@@ -300,7 +338,8 @@ function samplesOf(all: readonly Upgraded[], { to, fleet }: Upgrade): NamedSampl
     }))
 }
 
-function doubtAbout(samples: readonly RateSample[]): string | null {
+function doubtAbout(samples: readonly RateSample[], probes: readonly RateSample[]): string | null {
+  if (judgeRates(probes) === 'doubtful') return 'some probes failed'
   if (judgeRates(samples) === 'doubtful') return 'some calls failed'
   const hadCalls = samples.some(({ before }) => before.calls >= BASELINE_CALLS_MIN)
   return hadCalls && sumOf(samples).calls < ERRORS_MIN ? 'there are hardly any calls' : null

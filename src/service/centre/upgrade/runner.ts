@@ -6,8 +6,9 @@ import type { CentreContext, KnownNode } from '../server/parts.ts'
 import type { UpgradeSummary } from './answers.ts'
 import type { UpgradeFleet } from './fleet.ts'
 import { summaryOf, type UpgradeLedger } from './ledger.ts'
+import { Probe } from './probe.ts'
 import { Rollout } from './rollout.ts'
-import { isOver, namesIn, namesText, type Upgrade, versionText } from './upgrade.ts'
+import { isOver, namesIn, namesText, runs, type Upgrade, versionText } from './upgrade.ts'
 
 /** Interval between the steps of the core, in ms. */
 const STEP_MS = 250
@@ -42,7 +43,7 @@ export class UpgradeRunner {
   private waiting: string | null = null
   private queue: Promise<unknown> = Promise.resolve()
   private isLooping = false
-  private rollout: { readonly id: number; readonly core: Rollout } | null = null
+  private rollout: { readonly id: number; readonly core: Rollout; readonly probe: Probe } | null = null
   private watch = { names: '', end: (): void => {} }
   /** Nodes that the last centre may have left switched off. */
   private leftOff: readonly string[]
@@ -145,7 +146,9 @@ export class UpgradeRunner {
   }
 
   private coreOf({ id }: Upgrade): Rollout {
-    if (this.rollout?.id !== id) this.rollout = { id, core: new Rollout(this.openedMs) }
+    if (this.rollout?.id === id) return this.rollout.core
+    const probe = new Probe(this.context)
+    this.rollout = { id, core: new Rollout(this.openedMs, probe.results), probe }
     return this.rollout.core
   }
 
@@ -153,7 +156,13 @@ export class UpgradeRunner {
     const { running } = this.ledger
     if (running === null || this.context.signal.aborted) return
     const core = this.coreOf(running)
-    const step = core.step(running, this.fleet.usersOf(running.name), this.fleet.nowMs)
+    const users = this.fleet.usersOf(running.name)
+    if (running.probe !== undefined && running.state === 'running') {
+      const batch = namesIn(running.batches.slice(running.passed)).flatMap(name => users.get(name) ?? [])
+      const up = batch.filter(node => node.isPresent && node.serving && runs(node, running.to))
+      void this.rollout!.probe.call(running.probe, up, this.fleet.nowMs)
+    }
+    const step = core.step(running, users, this.fleet.nowMs)
     this.watchOnly(core.watched(running))
     if ('next' in step) await this.save(step.next)
     else this.waiting = step.waiting

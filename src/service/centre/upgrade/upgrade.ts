@@ -1,6 +1,9 @@
 /** The record of an upgrade, and the facts about nodes from which its next step follows. */
 import type { Health, Release } from '../protocol/messages.ts'
 
+/** Shortest time for which a check may fail while a service warms up, in ms. */
+export const WARM_UP_MS = 10_000
+
 export interface CallCounts {
   readonly calls: number
   readonly errors: number
@@ -12,7 +15,13 @@ export interface NodeBaseline extends CallCounts {
   readonly life: number
   /** Number of checks that failed. */
   readonly problems: number
+  readonly memoryBytes?: number | undefined
+  /** Time without a call that shows that its calls have stopped, in ms. Missing if it was not busy. */
+  readonly silenceMs?: number | undefined
 }
+
+/** The calls of an upgrade's probe for one node, and the last reason why one failed. */
+export type ProbeResult = { calls: number; errors: number; failure: string }
 
 /** Nodes that get the package at the same time. */
 export interface UpgradeBatch {
@@ -27,6 +36,10 @@ export interface UpgradeOptions {
   /** Longest wait for a node to run the package, or to report again, in ms. */
   readonly timeoutMs: number
   readonly isAllAtOnce: boolean
+  /** True if a busy node may get no calls with the package. */
+  readonly isIdleAllowed?: boolean | undefined
+  /** A URL that must answer for each node with the package. It may have `{node}` and `{address}`. */
+  readonly probe?: string | undefined
 }
 
 export interface Upgrade extends UpgradeOptions {
