@@ -1,13 +1,13 @@
 /** The disks of a node that are full, for its status and its metrics. */
+import type { ServiceContext } from '../service/declaration.ts'
 import { SERVICES } from '../service/services.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { auditOf } from '../transport/audit.ts'
 import type { DiskUser } from './node-types.ts'
-import type { RunningServices } from './running-services.ts'
 
 export interface NodeWithDisks {
   readonly runtime: Runtime
-  readonly services: Pick<RunningServices, 'find'>
+  readonly services: Pick<ServiceContext, 'find'>
 }
 
 /** The parts whose last write failed for lack of room. A part leaves the list with its next successful write. */

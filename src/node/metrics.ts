@@ -16,8 +16,6 @@ export interface MetricFamily {
   readonly samples: readonly Sample[]
 }
 
-export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
-
 const escapeHelp = (text: string): string => text.replace(/\\/g, '\\\\').replace(/\n/g, '\\n')
 const escapeValue = (text: string): string => escapeHelp(text).replace(/"/g, '\\"')
 

@@ -1,7 +1,10 @@
 /** The metrics of one node: what `GET /metrics` answers. */
 import { addCounter } from '../base/counters.ts'
 import { lostLogLines } from '../host/process-log.ts'
+import { NODE_TROUBLES } from '../service/centre/protocol/overview.ts'
+import { SERVICES } from '../service/services.ts'
 import type { Runtime } from '../streams/runtime.ts'
+import { fullDisks, type NodeWithDisks } from './full-disks.ts'
 import { formatMetrics, type MetricFamily, type Sample } from './metrics.ts'
 import { describePlumbing, type StreamView } from './plumbing.ts'
 
@@ -12,6 +15,13 @@ interface MetricsSource {
   readonly name: string
   readonly version: string
   readonly uptimeSeconds: number
+  readonly gauges?: readonly MetricFamily[]
+}
+
+/** The parts of a node on whose state an operator sets alerts. */
+interface WatchedNode extends NodeWithDisks {
+  certificateUntilMs(): number | null
+  certificateProblem(): object | null
 }
 
 /** @param all - the {@link stackFamilies} of each processor, which are added up */
@@ -20,7 +30,7 @@ export function nodeMetrics(source: MetricsSource, all: readonly MetricFamily[][
     ...family,
     samples: unique(all.flatMap(families => families[at]!.samples)),
   }))
-  return formatMetrics([...processFamilies(source), ...stacks])
+  return formatMetrics([...processFamilies(source), ...(source.gauges ?? []), ...stacks])
 }
 
 /** The metrics that each processor has of its own. */
@@ -37,26 +47,58 @@ export function stackFamilies(runtime: Runtime, network: PartCounters): MetricFa
 
 const one = (value: number): Sample[] => [{ labels: {}, value }]
 
+/** @param value - undefined if the node lacks that part */
+function gauge(name: string, help: string, value: number | boolean | Sample[] | undefined): MetricFamily {
+  const samples = typeof value === 'object' ? value : value === undefined ? [] : one(Number(value))
+  return { name, help, type: 'gauge', samples }
+}
+
+export function stateGauges(node: WatchedNode): MetricFamily[] {
+  const untilMs = node.certificateUntilMs()
+  const server = node.services.find(SERVICES.store)?.running.server
+  const store = server !== undefined && 'leadership' in server ? server.leadership : undefined
+  const centre = node.services.find(SERVICES.centre)?.running
+  const { nodes, upgrade } = centre?.term?.fleet() ?? {}
+  const troubled = NODE_TROUBLES.map(trouble => ({
+    labels: { trouble },
+    value: nodes?.filter(({ troubles }) => troubles.some(each => each.trouble === trouble)).length ?? 0,
+  }))
+  return [
+    gauge(
+      'putnext_certificate_expiry_timestamp_seconds',
+      "First end of a certificate in the node's chain.",
+      untilMs === null ? [] : untilMs / 1_000,
+    ),
+    gauge(
+      'putnext_certificate_valid',
+      'Whether it is neither expired nor revoked.',
+      untilMs === null ? [] : node.certificateProblem() === null,
+    ),
+    gauge('putnext_disk_full', 'Whether the store or the audit log has no room.', fullDisks(node).length > 0),
+    gauge('putnext_store_has_leader', 'Whether this member knows a leader.', store?.hasLeader),
+    gauge('putnext_store_is_leader', 'Whether this member leads.', store?.isLeader),
+    gauge('putnext_centre_active', 'Whether this centre is the active one.', centre && centre.term !== null),
+    gauge('putnext_centre_nodes', 'Nodes that the centre knows.', nodes?.length),
+    gauge('putnext_centre_troubled_nodes', 'Nodes by their state in "centre status".', nodes && troubled),
+    gauge(
+      'putnext_upgrade_state',
+      'The upgrade that runs, or else the last one; always 1.',
+      upgrade ? [{ labels: { package: upgrade.name, state: upgrade.state }, value: 1 }] : [],
+    ),
+  ]
+}
+
 function processFamilies({ name, version, uptimeSeconds }: MetricsSource): MetricFamily[] {
   return [
-    {
-      name: 'putnext_node_info',
-      help: 'The node and its version; always 1.',
-      type: 'gauge',
-      samples: [{ labels: { node: name, version }, value: 1 }],
-    },
-    {
-      name: 'putnext_uptime_seconds',
-      help: 'Seconds since the node started.',
-      type: 'gauge',
-      samples: one(uptimeSeconds),
-    },
-    {
-      name: 'putnext_process_resident_bytes',
-      help: 'Memory of the process in the machine.',
-      type: 'gauge',
-      samples: one(process.memoryUsage.rss()),
-    },
+    gauge('putnext_node_info', 'The node and its version; always 1.', [
+      { labels: { node: name, version }, value: 1 },
+    ]),
+    gauge('putnext_uptime_seconds', 'Seconds since the node started.', uptimeSeconds),
+    gauge(
+      'putnext_process_resident_bytes',
+      'Memory of the process in the machine.',
+      process.memoryUsage.rss(),
+    ),
     {
       name: 'putnext_log_lost_lines_total',
       help: 'Lines of the log that could not be written.',
@@ -68,12 +110,7 @@ function processFamilies({ name, version, uptimeSeconds }: MetricsSource): Metri
 
 function runtimeFamilies(runtime: Runtime): MetricFamily[] {
   return [
-    {
-      name: 'putnext_process_heap_bytes',
-      help: 'JavaScript heap in use.',
-      type: 'gauge',
-      samples: one(process.memoryUsage().heapUsed),
-    },
+    gauge('putnext_process_heap_bytes', 'JavaScript heap in use.', process.memoryUsage().heapUsed),
     {
       name: 'putnext_service_runs_total',
       help: 'Service procedures that the scheduler ran.',
@@ -100,24 +137,17 @@ function arenaFamilies({ arena }: Runtime): MetricFamily[] {
     arena.classes.map(each => ({ labels: { class: each.name }, value: value(each) }))
   const places = Object.keys(arena.copies) as (keyof typeof arena.copies)[]
   return [
-    {
-      name: 'putnext_arena_bytes',
-      help: 'Size of the memory for packets.',
-      type: 'gauge',
-      samples: one(arena.bytes.length),
-    },
-    {
-      name: 'putnext_arena_blocks_in_use',
-      help: 'Blocks that hold something, by size class.',
-      type: 'gauge',
-      samples: byClass(({ inUse }) => inUse),
-    },
-    {
-      name: 'putnext_arena_blocks_peak',
-      help: 'The most blocks that were ever in use at once.',
-      type: 'gauge',
-      samples: byClass(({ peak }) => peak),
-    },
+    gauge('putnext_arena_bytes', 'Size of the memory for packets.', arena.bytes.length),
+    gauge(
+      'putnext_arena_blocks_in_use',
+      'Blocks that hold something, by size class.',
+      byClass(({ inUse }) => inUse),
+    ),
+    gauge(
+      'putnext_arena_blocks_peak',
+      'The most blocks that were ever in use at once.',
+      byClass(({ peak }) => peak),
+    ),
     {
       name: 'putnext_arena_exhausted_total',
       help: 'Requests that found no block of the size class.',
@@ -160,12 +190,7 @@ function plumbingFamilies(streams: readonly StreamView[], network: PartCounters)
       type: 'counter',
       samples: counters,
     },
-    {
-      name: 'putnext_queue_bytes',
-      help: 'Bytes that wait on the queues of a module.',
-      type: 'gauge',
-      samples: queued,
-    },
+    gauge('putnext_queue_bytes', 'Bytes that wait on the queues of a module.', queued),
   ]
 }
 

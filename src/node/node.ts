@@ -53,7 +53,7 @@ import type { ConfiguredParts } from './managed/apply-settings.ts'
 import type { NodeFollower } from './managed/node-parts.ts'
 import { nameServersOf } from './name-servers.ts'
 import type { Network } from './network.ts'
-import { nodeMetrics, type PartCounters, stackFamilies } from './node-metrics.ts'
+import { nodeMetrics, type PartCounters, stackFamilies, stateGauges } from './node-metrics.ts'
 import { nodeStatus } from './node-status.ts'
 import type { CertificateProblem, CloseReport, NodeOptions, NodeStatus, StartHooks } from './node-types.ts'
 import { OwnModules } from './own-modules.ts'
@@ -89,6 +89,8 @@ export class Node {
   audit: NodeAudit | null = null
   /** Returns the reason why peers refuse the node's certificate, or null. */
   certificateProblem: () => CertificateProblem | null = () => null
+  /** Returns the first end of a certificate in the node's chain, in ms since 1970; null without `trust`. */
+  certificateUntilMs: () => number | null = () => null
   /** Null unless the node is managed. */
   follower: NodeFollower | null = null
   /** Null unless the node has several processors. */
@@ -199,6 +201,7 @@ export class Node {
       const { certificateProblemOf, startTrust } = await import('./start-trust.ts')
       const credentials = startTrust(this, config.trust, this.machine, directory)
       this.certificateProblem = () => certificateProblemOf(credentials)
+      this.certificateUntilMs = () => credentials.ownUntilMs
       if (config.audit !== undefined) {
         const { NodeAudit } = await import('./audit/node-audit.ts')
         this.audit = await NodeAudit.start(this, config.audit, credentials, directory)
@@ -402,7 +405,7 @@ export class Node {
   metrics(): string {
     const { name, runtime, uptimeSeconds } = this
     const all = this.whole?.metrics() ?? [stackFamilies(runtime, this.counters())]
-    return nodeMetrics({ name, version: VERSION, uptimeSeconds }, all)
+    return nodeMetrics({ name, version: VERSION, uptimeSeconds, gauges: stateGauges(this) }, all)
   }
 
   /** The node's election server; null if none is configured. */

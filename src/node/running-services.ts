@@ -31,6 +31,8 @@ type ServicesHost = SocketHost &
     readonly disk: Disk
     readonly network: Network
     readonly processors?: Processors | null
+    readonly whole?: { during(topics: ['metrics'], read: () => string): Promise<string> } | null
+    metrics(): string
     openPrograms(path: string): Promise<{ readonly path: string }>
   }
 
@@ -252,6 +254,7 @@ export class RunningServices {
       machineSockets: async () => (await import('./machine-sockets.ts')).machineSockets(node.runtime),
       loadFileCheck: () => import('./file-mistakes.ts'),
       loadSelfView: async () => (await import('./watch/self-view.ts')).viewSelf.bind(null, node),
+      metrics: async () => node.whole?.during(['metrics'], () => node.metrics()) ?? node.metrics(),
       packageKeys: node.config.centre?.trusted ?? node.config.signing?.trusted,
       audit: auditOf(node.runtime),
       programEnvironment: async () => (await import('./program-environment.ts')).programEnvironment(node),

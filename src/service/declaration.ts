@@ -132,6 +132,8 @@ export interface ServiceContext {
   }>
   /** Loads the function with which the node watches itself, for its page. */
   loadSelfView(): Promise<(options: SelfViewOptions) => SelfView>
+  /** Reads the node's metrics, in the text format of Prometheus. */
+  metrics(): Promise<string>
   /** The public keys that sign packages, or their files, as the node file names them. */
   readonly packageKeys?: readonly string[] | undefined
   /** The node's audit log; null if it keeps none. */

@@ -13,6 +13,7 @@ import { iperf } from './iperf/declaration.ts'
 import { jobs } from './jobs/declaration.ts'
 import { mapreduce } from './mapreduce/declaration.ts'
 import { member } from './member/declaration.ts'
+import { metrics } from './metrics/declaration.ts'
 import { programs } from './moving/declaration.ts'
 import { names } from './naming/declaration.ts'
 import { dns } from './naming/dns/declaration.ts'
@@ -48,6 +49,7 @@ export const SERVICES = {
   console: consoleService,
   boot,
   view,
+  metrics,
   own,
   app,
 }

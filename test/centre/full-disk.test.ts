@@ -21,11 +21,13 @@ it('the write that meets a full store says so, and the status until a write succ
   settings.fault = operation => (operation === 'write' ? { kind: 'full' } : null)
   await expect(world.until(store.put('a', '1'))).rejects.toMatchObject({ reason: 'disk-full' })
   expect(world.node('store').status().fullDisks).toEqual(['store'])
+  expect(world.node('store').metrics()).toContain('\nputnext_disk_full 1\n')
   settings.fault = null
   await site.until(() => site.log.some(line => line.includes('store.opened')))
   expect(world.node('store').status().fullDisks).toEqual(['store'])
   await world.until(store.put('a', '2'))
   expect(world.node('store').status().fullDisks).toBeUndefined()
+  expect(world.node('store').metrics()).toContain('\nputnext_disk_full 0\n')
   rpc.close()
 })
 

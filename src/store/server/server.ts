@@ -262,6 +262,12 @@ export class StoreServer {
     return this.replicaSettings !== null
   }
 
+  /** Both are false while the store is closed after a disk error. */
+  get leadership(): { readonly hasLeader: boolean; readonly isLeader: boolean } {
+    const isLeader = this.store?.isLeading === true
+    return { isLeader, hasLeader: isLeader || this.replica?.log.core.missesLeader === false }
+  }
+
   /** This node's ID in a replicated store. @throws StoreRefusal `disk-full`, `reopening` */
   get memberId(): bigint {
     return this.member().id

@@ -128,6 +128,12 @@ export class HeldCredentials implements Credentials {
     return path === undefined ? null : (this.withdrawalOf(path) ?? validityError(path, this.wallMs()))
   }
 
+  /** The first end of a certificate in the own chain, in ms since 1970. */
+  get ownUntilMs(): number | null {
+    const path = this.ownChain()?.path
+    return path === undefined ? null : Math.min(...path.map(({ untilMs }) => untilMs))
+  }
+
   private ownChain(): VerifiedChain | null {
     const { own } = this
     if (own === null) return null

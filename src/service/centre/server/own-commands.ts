@@ -58,7 +58,12 @@ export function knownNode(nodes: ReadonlyMap<string, KnownNode>, name: string): 
   })
 }
 
-export function ownCommands(scope: CommandScope): Record<string, CentreCommand> {
+export interface OwnCommands {
+  readonly commands: Record<string, CentreCommand>
+  overviews(nodes: Iterable<KnownNode>): NodeOverview[]
+}
+
+export function ownCommands(scope: CommandScope): OwnCommands {
   const { runtime, store, table, records, parts } = scope
   const since = runtime.clock.now()
   const activeForMs = (): number => Math.round((runtime.clock.now() - since) / 1_000)
@@ -133,9 +138,10 @@ export function ownCommands(scope: CommandScope): Record<string, CentreCommand> 
     return { node }
   }
 
-  return {
+  const commands = {
     'centre.status': { changes: false, run: status },
     'centre.nodes': { changes: false, run: page },
     'centre.forget': { changes: true, run: forget },
   }
+  return { commands, overviews }
 }

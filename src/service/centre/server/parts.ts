@@ -8,6 +8,7 @@ import type { StoreClient } from '../../../store/client/client.ts'
 import type { AuditAsker } from '../../../transport/audit.ts'
 import type { SigningKey } from '../../../trust/signatures/minisign.ts'
 import type { Assignment, Labels, NodeFile, Release, Report } from '../protocol/messages.ts'
+import type { UpgradeSummary } from '../upgrade/answers.ts'
 
 /** A node that has reported to a centre at least once. */
 export interface KnownNode {
@@ -75,6 +76,7 @@ export interface ConfigPart extends CentrePart {
 }
 
 export interface UpgradePart extends CentrePart {
+  readonly runner: { readonly summary: UpgradeSummary | null }
   /** Nodes with the same packages get the same object. */
   packagesOf(node: KnownNode): Pick<Assignment, 'packages' | 'onTrial'>
   /** The version that nodes outside an upgrade run; null if the centre has no such package. */

@@ -3,14 +3,16 @@ import { StackError } from '../../../base/errors.ts'
 import type { RpcContext } from '../../../rpc/stub-types.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import { CentreOutcome, type CentreReply, type PackageOffset } from '../protocol/centre-types.ts'
+import type { NodeOverview } from '../protocol/overview.ts'
 import { doneReply } from '../protocol/replies.ts'
+import type { UpgradeSummary } from '../upgrade/answers.ts'
 import { Assignments } from './assignments.ts'
 import { Downloads } from './downloads.ts'
 import { type MachinesContext, NodeMachines } from './machine-commands.ts'
 import { NodeRecords } from './node-records.ts'
 import { NodeTable, type TableCounters } from './node-table.ts'
 import { type CentreParts, openParts } from './open-parts.ts'
-import { ownCommands } from './own-commands.ts'
+import { type OwnCommands, ownCommands } from './own-commands.ts'
 import type { CentreCommand, CentreContext } from './parts.ts'
 
 export interface TermLimits {
@@ -34,6 +36,7 @@ export class CentreTerm {
   private readonly ended = new AbortController()
   private commands = new Map<string, CentreCommand>()
   private parts!: CentreParts
+  private own!: OwnCommands
 
   /** @param store - refuses writes once the lease has ended */
   constructor(context: TermContext, store: StoreClient, limits: TermLimits, counters: TermCounters) {
@@ -76,7 +79,7 @@ export class CentreTerm {
     signal.throwIfAborted()
     this.parts = parts
     table.assignments = new Assignments(parts)
-    const own = ownCommands({
+    this.own = ownCommands({
       name: context.name,
       runtime: context.host.runtime,
       store,
@@ -84,9 +87,18 @@ export class CentreTerm {
       records,
       parts,
     })
+    const own = this.own.commands
     this.commands = new Map(
       Object.entries({ ...parts.config.commands, ...parts.upgrade.commands, ...machines.commands, ...own }),
     )
+  }
+
+  /** All nodes, and the upgrade that runs or else the last one. */
+  fleet(): { readonly nodes: readonly NodeOverview[]; readonly upgrade: UpgradeSummary | null } {
+    return {
+      nodes: this.own.overviews(this.table.nodes.values()),
+      upgrade: this.parts.upgrade.runner.summary,
+    }
   }
 
   /** @throws StackError `ERR_NOT_SUPPORTED` */
