@@ -4,6 +4,9 @@ import { lostLogLines } from '../host/process-log.ts'
 import { NODE_TROUBLES } from '../service/centre/protocol/overview.ts'
 import { SERVICES } from '../service/services.ts'
 import type { Runtime } from '../streams/runtime.ts'
+import { trustOf } from '../transport/trust.ts'
+import type { HeldCredentials } from '../trust/certificates/held-credentials.ts'
+import type { TlsTrust } from '../trust/tls/enable.ts'
 import { fullDisks, type NodeWithDisks } from './full-disks.ts'
 import { formatMetrics, type MetricFamily, type Sample } from './metrics.ts'
 import { describePlumbing, type StreamView } from './plumbing.ts'
@@ -20,7 +23,7 @@ interface MetricsSource {
 
 /** The parts of a node on whose state an operator sets alerts. */
 interface WatchedNode extends NodeWithDisks {
-  certificateUntilMs(): number | null
+  readonly config: { readonly trust?: object | undefined }
   certificateProblem(): object | null
 }
 
@@ -54,7 +57,8 @@ function gauge(name: string, help: string, value: number | boolean | Sample[] | 
 }
 
 export function stateGauges(node: WatchedNode): MetricFamily[] {
-  const untilMs = node.certificateUntilMs()
+  const trust = node.config.trust && (trustOf(node.runtime) as TlsTrust | null)
+  const untilMs = (trust?.credentials as HeldCredentials | undefined)?.ownUntilMs ?? null
   const server = node.services.find(SERVICES.store)?.running.server
   const store = server !== undefined && 'leadership' in server ? server.leadership : undefined
   const centre = node.services.find(SERVICES.centre)?.running

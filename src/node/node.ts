@@ -89,8 +89,6 @@ export class Node {
   audit: NodeAudit | null = null
   /** Returns the reason why peers refuse the node's certificate, or null. */
   certificateProblem: () => CertificateProblem | null = () => null
-  /** Returns the first end of a certificate in the node's chain, in ms since 1970; null without `trust`. */
-  certificateUntilMs: () => number | null = () => null
   /** Null unless the node is managed. */
   follower: NodeFollower | null = null
   /** Null unless the node has several processors. */
@@ -201,7 +199,6 @@ export class Node {
       const { certificateProblemOf, startTrust } = await import('./start-trust.ts')
       const credentials = startTrust(this, config.trust, this.machine, directory)
       this.certificateProblem = () => certificateProblemOf(credentials)
-      this.certificateUntilMs = () => credentials.ownUntilMs
       if (config.audit !== undefined) {
         const { NodeAudit } = await import('./audit/node-audit.ts')
         this.audit = await NodeAudit.start(this, config.audit, credentials, directory)
