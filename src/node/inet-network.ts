@@ -24,9 +24,9 @@ import type {
   EchoResult,
   Network,
   NetworkFactory,
+  PartCounters,
   StreamOptions,
 } from './network.ts'
-import type { PartCounters } from './node-metrics.ts'
 
 /**
  * Fraction of the fragment memory limit. Eviction reduces usage to this level, and one sender may use at most this

@@ -8,7 +8,9 @@ import type { StreamNetwork, StreamSocket } from '../socket/stream-listener.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { Stream } from '../streams/stream.ts'
 import type { NodeConfig, RouteConfig } from './config.ts'
-import type { PartCounters } from './node-metrics.ts'
+
+/** Counters of the parts of the network, by part and name. */
+export type PartCounters = Readonly<Record<string, Readonly<Record<string, number>>>>
 
 export type { ListenOptions, StreamListener } from '../socket/stream-listener.ts'
 

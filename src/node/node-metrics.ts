@@ -9,10 +9,8 @@ import type { HeldCredentials } from '../trust/certificates/held-credentials.ts'
 import type { TlsTrust } from '../trust/tls/enable.ts'
 import { fullDisks, type NodeWithDisks } from './full-disks.ts'
 import { formatMetrics, type MetricFamily, type Sample } from './metrics.ts'
+import type { PartCounters } from './network.ts'
 import { describePlumbing, type StreamView } from './plumbing.ts'
-
-/** Counters of the parts of the network, by part and name. */
-export type PartCounters = Readonly<Record<string, Readonly<Record<string, number>>>>
 
 interface MetricsSource {
   readonly name: string

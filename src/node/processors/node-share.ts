@@ -2,7 +2,7 @@
 import type { Stream } from '../../streams/stream.ts'
 import type { EventLog } from '../event-log.ts'
 import type { ConfiguredNode, ConfiguredParts } from '../managed/apply-settings.ts'
-import type { PartCounters } from '../node-metrics.ts'
+import type { PartCounters } from '../network.ts'
 import type { Processors } from './tasks.ts'
 
 export interface NodeShare extends ConfiguredParts {

@@ -17,7 +17,7 @@ import type {
 import { findFilter } from '../find-filter.ts'
 import { type Injected, injectPackets } from '../inject.ts'
 import type { MetricFamily } from '../metrics.ts'
-import type { PartCounters } from '../node-metrics.ts'
+import type { PartCounters } from '../network.ts'
 import type { NodeStatus, ProcessorStatus } from '../node-types.ts'
 import { findStream, type StreamView } from '../plumbing.ts'
 import type { PortAccess } from '../port-access.ts'
