@@ -1,6 +1,7 @@
 /** The stacks of several processors are one host, wherever packets arrive. */
 import { afterEach, describe, expect, it } from 'vitest'
 import { Prng } from '../src/base/prng.ts'
+import type { RuleFilter } from '../src/inet/filter/filter.ts'
 import { openDatagramEndpoint } from '../src/node/datagram-endpoint.ts'
 import { EchoClient } from '../src/node/echo-client.ts'
 import { UdpEndpoint } from '../src/socket/endpoint.ts'
@@ -169,6 +170,42 @@ describe.each([
     const isTcp = (frame: Uint8Array): boolean =>
       (frame[12] === 0x86 ? frame[20] : frame[13] === 0 && frame[23]) === 6
     expect(new Set(site.sent.filter(({ bytes }) => !isTcp(bytes)).map(({ by }) => by))).toEqual(new Set([0]))
+  })
+})
+
+describe.each([1, 2])('the usual rules of a host, with %i processors', count => {
+  const RULES = `table inet t {
+    chain i { type filter hook input priority 0; policy drop
+      ct state invalid drop; ct state established,related accept; iif lo accept; tcp dport 7 accept; }
+    chain o { type filter hook output priority 0; tcp dport 25 reject with tcp reset; }
+  }`
+
+  async function startFiltered(): Promise<RuleFilter[]> {
+    site = await SharedStacks.start(count)
+    const random = new Prng(7)
+    site.place = () => random.below(count)
+    const filters = await Promise.all(site.processors.map(({ stack }) => stack.filter(64)))
+    for (const filter of filters) filter.change(RULES, 'rules')
+    return filters
+  }
+
+  it('let calls through, and refusals on the loopback and by a rule', async () => {
+    await startFiltered()
+    echoOn(on(0))
+    const last = on(count - 1)
+    const talks = [
+      talk(site.peer.runtime, NODE[0]),
+      talk(last, '::1'),
+      talk(last, '127.0.0.1', 9),
+      talk(last, PEER[0], 25),
+    ]
+    site.run()
+    expect(talks.map(result => result())).toEqual([
+      'echoed',
+      'echoed',
+      'refused after 0 bytes',
+      'refused after 0 bytes',
+    ])
   })
 })
 

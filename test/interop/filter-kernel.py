@@ -47,7 +47,7 @@ table inet watch {
   }
   chain note { meta mark 1 accept; add @four { ip id }; add @six { ip6 flowlabel }; }
   chain arrived { type filter hook input priority 1000; jump note; }
-  chain left { type filter hook postrouting priority 1000; jump note; }
+  chain left { type filter hook postrouting priority 1000; oif != lo jump note; }
 }
 """)
 
@@ -76,7 +76,7 @@ def answers():
 answered = []
 for entry, texts in job["packets"]:
     packet = bytes.fromhex(texts[0])
-    if entry != "out":
+    if entry in devices:
         for text in texts:
             os.write(devices[entry], bytes.fromhex(text))
     else:

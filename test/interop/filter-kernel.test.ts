@@ -13,6 +13,13 @@ const EXAMPLES = '/usr/share/doc/nftables/examples'
 const SCRIPT = new URL('filter-kernel.py', import.meta.url).pathname
 const hasNftables = spawnSync('unshare', ['--net', 'nft', 'add', 'table', 'inet', 'probe']).status === 0
 
+const NEXT_HEADERS = `table ip6 headers { chain f {
+  type filter hook forward priority -100; ip6 nexthdr { tcp, udp } counter; ip6 nexthdr ipv6-frag counter
+}; }\n`
+const STATES = `table inet states { chain i {
+  type filter hook input priority -100; ${['new', 'established', 'related', 'invalid'].map(state => `ct state ${state} counter`).join('; ')}
+}; }\n`
+
 interface Outcome {
   readonly verdicts: readonly string[]
   readonly listing: string
@@ -90,14 +97,28 @@ describe.skipIf(!hasNftables)(
 
     for (const seed of seedsOf(8))
       it(`seed ${seed}, fragments: the same verdicts, answers and numbers of packets`, () => {
-        // Linux reassembles before its rules, while ours see the length and next header of a forwarded first fragment.
-        const rules = drawRules(seed, true).replace(/^.*(length|nexthdr).*$/gm, '')
+        // Linux reassembles before its rules, while ours see the length of a forwarded first fragment.
+        const rules = NEXT_HEADERS + drawRules(seed, true).replace(/^.*length.*$/gm, '')
         const packets = drawFragments(seed, drawPackets(seed, PACKETS))
         const { verdicts } = compare(rules, rules, packets, packetCountsOf)
         const ofFragments = verdicts.filter((_, i) => (packets[i]!.fragments?.length ?? 1) > 1)
         expect(ofFragments).toContain('accept')
         expect(ofFragments.some(verdict => verdict !== 'accept')).toBe(true)
       })
+
+    for (const seed of seedsOf(4))
+      it(`seed ${seed}, the loopback: the same verdicts and counters`, () => {
+        // In Linux, a packet from the loopback has its state even before the priority of connection tracking.
+        const rules =
+          STATES + drawRules(seed, true).replaceAll('prerouting priority -300', 'prerouting priority 1')
+        expect(compare(rules, rules, drawPackets(seed, PACKETS, true)).verdicts).toContain('accept')
+      })
+
+    it('the loopback, without a rule that drops: the same states', () => {
+      expect(countsOf(compare(STATES, STATES, drawPackets(0, PACKETS, true))).join()).not.toContain(
+        'packets 0 ',
+      )
+    })
 
     it('limits, meters and dynamic sets: the same verdicts', () => {
       const rules = `table inet t {

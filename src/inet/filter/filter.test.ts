@@ -116,6 +116,22 @@ describe.each([FOUR, SIX])('filter: connections of $from', ends => {
     expect(answer(ends, SYN), 'a closed connection lets no new one in').toBe('drop')
   })
 
+  it('lets no SYN in on the ports of an open connection, except that of a simultaneous open', () => {
+    forwarding(OUTWARD)
+    router.offer('a0', tcpOf(ends, SYN, 100))
+    expect([answer(ends, SYN), answer(ends, SYN)]).toEqual(['accept', 'accept'])
+    router.offer('a0', tcpOf(ends, SYN | ACK, 100, 502))
+    expect([answer(ends), answer(ends, SYN)]).toEqual(['accept', 'drop'])
+    router.offer('a0', tcpOf(ends, FIN | ACK, 101, 502))
+    expect(answer(ends, SYN)).toBe('drop')
+  })
+
+  it('passes the late answer to an earlier SYN', () => {
+    forwarding(OUTWARD)
+    for (const sequence of [100, 0x2000_0000]) router.offer('a0', tcpOf(ends, SYN, sequence))
+    expect(answer(ends, SYN | ACK)).toBe('accept')
+  })
+
   it('reads headers that are cut into blocks anywhere', () => {
     forwarding('tcp dport 81 drop; ct state new,related accept; drop')
     const closed = tcpOf({ ...ends, ports: [1, 81], headers: [paddingHeader(60, 3)] }, SYN)
@@ -230,6 +246,15 @@ describe('filter', () => {
     expect([from(2), from(3)]).toEqual([0, 2])
     router.wait(31_000)
     expect(from(2)).toBe(2)
+  })
+
+  it('keeps the element of a meter while its source goes on', () => {
+    forwarding('meter m { ip saddr timeout 5s limit rate 1/day burst 1 packets } accept; drop')
+    const later = (): string => {
+      router.wait(3_000)
+      return router.offer('a0', udpOf(FOUR))
+    }
+    expect(accepted(5, later)).toBe(1)
   })
 
   it('bounds its log and its answers', () => {

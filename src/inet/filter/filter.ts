@@ -10,6 +10,7 @@ import { Timer } from '../../base/timers.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
 import type { Runtime } from '../../streams/runtime.ts'
+import { MSG_STATE_SHIFT } from '../ip/filter-hooks.ts'
 import { mayAnswer } from './answer.ts'
 import { ACCEPT, DROP, FilterProgram, REJECT } from './compile.ts'
 import { TrackingTable } from './connection-table.ts'
@@ -64,9 +65,12 @@ export interface FilteredLink {
   /** Below 512, and unique among the links of one filter. 0 for no link. */
   readonly id: number
   readonly name: Int32Array
+  readonly isLoopback: boolean
 }
 
-export const filteredLink = (id: number, name: string): FilteredLink => ({ id, name: linkNameWords(name) })
+export function filteredLink(id: number, name: string, isLoopback = false): FilteredLink {
+  return { id, name: linkNameWords(name), isLoopback }
+}
 export const NO_LINK = filteredLink(0, '')
 
 export interface FilterListing {
@@ -210,13 +214,14 @@ export class RuleFilter {
 
   /**
    * Decides about a packet. Afterwards the caller calls {@link releaseFragments} if it may be a fragment.
+   * @param mp - borrowed
    * @param offset - position of the IP header in the message
    * @param size - length of the packet in bytes; the message has at least `offset + size`
    * @param notUnicast - the packet is a broadcast or goes to a group
    * @returns `ACCEPT`, `DROP`, `REJECT` if an answer is due, or {@link HOLD}
    */
   judge(
-    mp: BorrowedMblk,
+    mp: Mblk,
     offset: number,
     size: number,
     path: number,
@@ -226,13 +231,13 @@ export class RuleFilter {
   ): number {
     const way = path | (from.id << 2) | (to.id << 11)
     if (this.program.hasUntracked || !this.verdicts.acceptsPlain(mp, offset, size, way))
-      return this.read(mp, offset, size) ? this.decide(way, from, to, notUnicast) : DROP
+      return this.read(mp, offset, size) ? this.decide(mp, way, from, to, notUnicast) : DROP
     this.packet.fragment = NO_FRAGMENT
     return ACCEPTED
   }
 
-  private decide(way: number, from: FilteredLink, to: FilteredLink, notUnicast: boolean): number {
-    const { packet, program } = this
+  private decide(mp: Mblk, way: number, from: FilteredLink, to: FilteredLink, notUnicast: boolean): number {
+    const { packet, program, tracker } = this
     const path = way & PATH_BITS
     if (packet.fragment === LATER_FRAGMENT) return this.judgeFragment(way)
     const early = program.untracked[path]!
@@ -241,7 +246,11 @@ export class RuleFilter {
       const verdict = this.evaluation.run(program, early, path, packet.family, to.name)
       if (verdict !== ACCEPT) return this.conclude(verdict, way, false)
     }
-    const state = this.tracker.track(packet)
+    let state = tracker.track(packet)
+    // Linux looks a packet on the loopback up only once. A second time, the entry that it has removed is missing.
+    if (tracker.isAborted && to.isLoopback) mp.flag = state << MSG_STATE_SHIFT
+    else if (state === CT_INVALID && from.isLoopback && mp.flag >> MSG_STATE_SHIFT !== 0)
+      state = tracker.adopt(mp.flag >> MSG_STATE_SHIFT)
     if (packet.fragment === WHOLE && this.verdicts.accepts(packet, way, state)) return ACCEPT
     if (early.length === 0) this.load(from, notUnicast)
     return this.evaluate(state, way, to)
@@ -292,7 +301,7 @@ export class RuleFilter {
   private load(from: FilteredLink, notUnicast: boolean): void {
     const { evaluation } = this
     const { fields } = evaluation
-    loadFields(fields, this.packet, notUnicast)
+    loadFields(fields, this.packet, notUnicast, this.program.isStateful)
     for (let i = 0; i < 4; i++) fields[F_IN_LINK + i] = from.name[i]!
     fields[F_CT_STATE] = CT_INVALID
     fields[F_CT_DIRECTION] = NO_DIRECTION

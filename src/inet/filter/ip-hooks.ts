@@ -4,14 +4,14 @@ import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { DEST_INTERFACE, DEST_MTU, DEST_SOURCE, nextHopOf } from '../ip/destinations.ts'
-import type { FilterHooks } from '../ip/filter-hooks.ts'
+import { type FilterHooks, MSG_STATE_SHIFT } from '../ip/filter-hooks.ts'
 import { INTERFACES_MAX, type IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import { packetInput } from '../ip/module.ts'
 import { transmitUnfiltered } from '../ip/transmit.ts'
 import { makeAnswer } from './answer.ts'
 import { ACCEPT, PATH_FORWARD, PATH_INPUT, PATH_OUTPUT, REJECT } from './compile.ts'
-import { F_DESTINATION, F_SOURCE } from './fields.ts'
+import { CT_RELATED, F_DESTINATION, F_SOURCE } from './fields.ts'
 import { type FilteredLink, filteredLink, HOLD, NO_LINK, RuleFilter } from './filter.ts'
 
 export class IpFilter implements FilterHooks {
@@ -59,7 +59,7 @@ export class IpFilter implements FilterHooks {
     const { index } = link
     if (this.interfaces[index] !== link) {
       this.interfaces[index] = link
-      this.links[index] = filteredLink(index, link.name)
+      this.links[index] = filteredLink(index, link.name, link.loopback)
       this.filter.forgetVerdicts()
     }
     return this.links[index]!
@@ -92,6 +92,7 @@ export class IpFilter implements FilterHooks {
         ? makeAnswer(ip.arena, packet, rejection, table, way + DEST_SOURCE)
         : makeAnswer(ip.arena, packet, rejection, fields, F_DESTINATION)
     if (answer === null) return
+    if (out.loopback) answer.flag = CT_RELATED << MSG_STATE_SHIFT
     answer.nextHop = nextHopOf(table, way)
     transmitUnfiltered(ip, out, answer, packet.family, answer.wptr - answer.rptr, table[way + DEST_MTU]!)
   }

@@ -16,6 +16,7 @@ import {
   IPPROTO_TCP,
   IPPROTO_UDP,
   IPV6_HEADER_SIZE,
+  NH_FRAGMENT,
   TCP_FLAGS,
 } from '../../base/wire.ts'
 import { ipv4TimeToLive, ipv4TypeOfService } from '../wire/ipv4.ts'
@@ -58,8 +59,16 @@ import {
 } from './rules/value-types.ts'
 import { joinWords, valueText } from './rules/values.ts'
 
-/** Fills in all fields except the links and those of connection tracking. */
-export function loadFields(fields: Int32Array, packet: FilteredPacket, notUnicast: boolean): void {
+/**
+ * Fills in all fields except the links and those of connection tracking.
+ * @param isWhole - leave out the fragment header: Linux reassembles for rules that ask for a connection's state
+ */
+export function loadFields(
+  fields: Int32Array,
+  packet: FilteredPacket,
+  notUnicast: boolean,
+  isWhole: boolean,
+): void {
   const { bytes, at, ports, protocol } = packet
   const isV4 = packet.family === 4
   fields[F_NF_PROTOCOL] = isV4 ? NF_IPV4 : NF_IPV6
@@ -83,7 +92,8 @@ export function loadFields(fields: Int32Array, packet: FilteredPacket, notUnicas
   fields[F_PAYLOAD_LENGTH] = packet.size - IPV6_HEADER_SIZE
   fields[F_HOP_LIMIT] = isV4 ? ipv4TimeToLive(bytes, at) : ipv6HopLimit(bytes, at)
   fields[F_DSCP] = isV4 ? ipv4TypeOfService(bytes, at) >> 2 : (u16(bytes, at) >> 6) & 0x3f
-  fields[F_NEXT_HEADER] = isV4 ? protocol : ipv6NextHeader(bytes, at)
+  const next = isV4 ? protocol : ipv6NextHeader(bytes, at)
+  fields[F_NEXT_HEADER] = next === NH_FRAGMENT && isWhole && !isV4 ? bytes[at + IPV6_HEADER_SIZE]! : next
 }
 
 /** One line, as `in eth0 tcp 10.0.0.1:40000 > 10.0.0.2:22 syn, 60 bytes, new`. */

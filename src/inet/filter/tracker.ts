@@ -131,6 +131,13 @@ export class Tracker {
     return this.trackDatagram(packet, SHORT_SECONDS, UDP_STREAM_SECONDS)
   }
 
+  /** Gives the last packet the state with which it entered the loopback. Its connection has no entry. */
+  adopt(state: number): number {
+    this.direction = state === CT_NEW ? 0 : 1
+    this.isAborted = true
+    return state
+  }
+
   /**
    * Creates the connection of a packet that was new and had none. Only accepted packets get one, so dropped ones cost
    * no memory.
@@ -261,14 +268,15 @@ export class Tracker {
         table.remove(entry)
         return this.track(packet)
       }
-      if (phase !== SYN_SENT) return result
+      // Once the handshake is under way, the called side may only repeat the SYN of a simultaneous open.
+      const isRepeated = phase === SYN_RECEIVED && ((sequence + 1) | 0) === words[peer]
+      if (phase !== SYN_SENT) return direction === 0 || isRepeated ? result : CT_INVALID
       words[peer] = sequence + 1
       // A SYN from the other side is a simultaneous open.
       if (direction === 1) phase = SYN_RECEIVED
     } else if ((flags & RST) !== 0) {
       const isRefusal = phase === SYN_SENT && direction === 1
-      if (isRefusal ? !isExpected : !isWithin(sequence, words[peer]!, RESET_WINDOW))
-        return isRefusal ? CT_INVALID : result
+      if (isRefusal ? !isExpected : !isWithin(sequence, words[peer]!, RESET_WINDOW)) return result
       if ((state & REPLIED) === 0) {
         table.remove(entry)
         this.entry = 0
@@ -277,7 +285,8 @@ export class Tracker {
       }
       phase = CLOSED
     } else if ((flags & SYN) !== 0) {
-      if (phase === SYN_SENT && (direction === 0 || !isExpected)) return CT_INVALID
+      // The answer to an earlier SYN passes, so that the caller can reset it (RFC 9293 §3.5).
+      if (phase === SYN_SENT && (direction === 0 || !isExpected)) return direction === 0 ? CT_INVALID : result
       if (phase > SYN_RECEIVED || (direction === 0 && !isExpected)) return result
       words[peer] = sequence + 1
       phase = direction === 0 ? OPEN : SYN_RECEIVED

@@ -2,6 +2,9 @@
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { IpInterface } from './interfaces.ts'
 
+/** Position in `flag` of the `ct state` that a packet takes through the loopback, if no entry can tell it. */
+export const MSG_STATE_SHIFT = 8
+
 export interface FilterHooks {
   /** A complete datagram for this stack. */
   input(mp: Mblk, size: number, from: IpInterface, notUnicast: boolean): boolean

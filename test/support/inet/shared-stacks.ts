@@ -41,6 +41,8 @@ export class SharedStacks {
       site.processors.push({ ...one, share: await one.stack.share(memory, index) })
       site.attach(one, '02:00:00:00:00:02', index === 0 ? prefixes(NODE) : [])
     }
+    // A node with one processor passes nothing on.
+    if (count === 1) site.processors[0]!.share.close()
     site.newPeer('02:00:00:00:00:01')
     site.run(5_000)
     return site

@@ -85,7 +85,7 @@ describe('filter/rules', () => {
     ['add rule inet t c tcp dport 1 udp dport 1', /another protocol/],
     ['add rule inet t c ip saddr 10.0.0.1 icmpv6 type 1', /needs IPv6/],
     ['add rule inet t c accept counter', /no effect after "accept"/],
-    ['add rule inet t c ct state != new,related', /ambiguous/],
+    ['add rule inet t c tcp flags & syn|ack == syn', /f:1:34: .* parentheses/],
     ['add rule inet t c tcp dport @s', /holds ipv4_addr, but the key is inet_service/],
     ['add rule inet t c add @s { ip saddr }', /flags dynamic/],
     ['add rule inet t c tcp dport vmap { 1-5 : drop, 5 : accept }', /1-5 and 5 overlap/],

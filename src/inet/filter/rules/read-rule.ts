@@ -2,7 +2,7 @@
 import type { Family } from '../../../base/address.ts'
 import { IPPROTO_TCP } from '../../../base/wire.ts'
 import { DYNAMIC_SET_SIZE, DynamicSet } from '../dynamic-set.ts'
-import { F_NF_PROTOCOL, F_PROTOCOL, NF_IPV4, NF_IPV6 } from '../fields.ts'
+import { F_CT_DIRECTION, F_NF_PROTOCOL, F_PROTOCOL, NF_IPV4, NF_IPV6 } from '../fields.ts'
 import type { RateLimiter } from '../rate-limiter.ts'
 import { readCounts, readLimit, readLog, readRejection } from './read-actions.ts'
 import type { FilterRule, FilterTable, KeyPart, NamedSet, RuleStatement, SetReference } from './rule-set.ts'
@@ -42,6 +42,11 @@ export interface RuleContext {
 
 const only = (...range: ValueRange): SetElement[] => [{ ranges: [range], text: '' }]
 const typeNames = (types: readonly RuleValueType[]): string => types.map(({ name }) => name).join(' . ')
+
+function impliedMatch(word: number, type: RuleValueType, low: number, high = low): RuleStatement {
+  const set = only(BigInt(low), BigInt(high))
+  return { kind: 'match', key: [{ word, type, text: '' }], set, not: false, text: '' }
+}
 
 export function readRule(context: RuleContext, handle: number): FilterRule {
   return new RuleReader(context).read(handle)
@@ -138,17 +143,17 @@ class RuleReader {
         'remove it: this table has one family',
         token,
       )
-    for (const { family, protocol } of key) this.statements.push(...this.implied(family, protocol, token))
+    for (const { family, protocol, word, type } of key) {
+      this.statements.push(...this.implied(family, protocol, token))
+      // A packet without a connection has no direction, and so fails even a test for "not equal".
+      if (word === F_CT_DIRECTION) this.statements.push(impliedMatch(word, type, 0, 1))
+    }
     return key
   }
 
   /** Matches that make sure that a packet has a header, unless earlier ones did. */
   private implied(family: Family | undefined, protocol: number | undefined, at: RuleToken): RuleStatement[] {
     const matches: RuleStatement[] = []
-    const equal = (word: number, type: RuleValueType, value: number): void => {
-      const set = only(BigInt(value), BigInt(value))
-      matches.push({ kind: 'match', key: [{ word, type, text: '' }], set, not: false, text: '' })
-    }
     if (family !== undefined && family !== this.family) {
       if (this.family !== undefined)
         this.tokens.fail(
@@ -157,7 +162,7 @@ class RuleReader {
           at,
         )
       this.family = family
-      equal(F_NF_PROTOCOL, NF_PROTOCOL, family === 4 ? NF_IPV4 : NF_IPV6)
+      matches.push(impliedMatch(F_NF_PROTOCOL, NF_PROTOCOL, family === 4 ? NF_IPV4 : NF_IPV6))
     }
     if (protocol !== undefined && protocol !== this.protocol) {
       if (this.protocol !== undefined)
@@ -167,7 +172,7 @@ class RuleReader {
           at,
         )
       this.protocol = protocol
-      equal(F_PROTOCOL, PROTOCOL, protocol)
+      matches.push(impliedMatch(F_PROTOCOL, PROTOCOL, protocol))
     }
     return matches
   }
@@ -188,6 +193,16 @@ class RuleReader {
     const lead = not ? `${left} !=` : left
     if (operator !== '!' && (tokens.peek() === '{' || tokens.peek().startsWith('@'))) {
       const { set, text } = this.set(key, false)
+      // nft drops the braces round a single element, so `{ established | related }` asks for either.
+      const [one, more] = typeof set === 'string' || operator !== '' ? [] : set
+      if (one !== undefined && more === undefined && left === 'ct state')
+        return {
+          kind: 'match',
+          key: [{ ...part, mask: one.ranges[0]![0] }],
+          set: only(0n, 0n),
+          not: true,
+          text: `${lead} ${text}`,
+        }
       return { kind: 'match', key, set, not, text: `${lead} ${text}` }
     }
     if (key.length === 1 && part.type.isFlags) return this.flags(part, operator)
@@ -222,15 +237,13 @@ class RuleReader {
     }
   }
 
-  /** Without an operator, any of the flags must be set; with `!`, none. `a / a,b` compares under a mask. */
+  /** Without an operator or a mask, any of the flags must be set; with `!`, none. `a / a,b` compares under a mask. */
   private flags(part: KeyPart, operator: string): RuleStatement {
     const { tokens } = this
     const { type, mask = largestOf(type) } = part
-    const { token } = tokens
-    let isList = false
     const list = (): bigint => {
       let bits = readValue(tokens, type)
-      for (; tokens.take(','); isList = true) bits |= readValue(tokens, type)
+      while (tokens.take(',')) bits |= readValue(tokens, type)
       return bits
     }
     const commas = (bits: bigint): string => valueText(bits, type).replaceAll(' | ', ',')
@@ -241,7 +254,7 @@ class RuleReader {
       const text = `${part.text} ${not ? '!= ' : ''}${commas(value)} / ${commas(under)}`
       return { kind: 'match', key: [{ ...part, mask: mask & under }], set: only(value, value), not, text }
     }
-    if (operator === '' || operator === '!') {
+    if (operator === '!' || (operator === '' && part.mask === undefined)) {
       const text = `${part.text} ${operator === '' ? '' : '! '}${commas(value)}`
       return {
         kind: 'match',
@@ -251,13 +264,7 @@ class RuleReader {
         text,
       }
     }
-    if (isList)
-      tokens.fail(
-        `a list after "${operator}" is ambiguous`,
-        'write { a, b } for either, a | b for both',
-        token,
-      )
-    const text = `${part.text} ${operator} ${valueText(value, type)}`
+    const text = `${part.text} ${operator || '=='} ${valueText(value, type)}`
     return { kind: 'match', key: [part], set: only(value, value), not, text }
   }
 
@@ -332,6 +339,7 @@ class RuleReader {
     const lead = verb === 'meter' ? `meter ${name} size ${size}` : `${verb} @${name}`
     const timeout = timeoutMs === undefined ? '' : ` timeout ${durationText(timeoutMs)}`
     const text = `${lead} { ${selectorText(key)}${timeout}${limiter === null ? '' : ` limit ${limiter.text}`} }`
-    return { kind: verb === 'meter' ? 'add' : verb, key, set: name, timeoutMs, limiter, text }
+    const kind = verb !== 'meter' ? verb : timeoutMs === undefined ? 'add' : 'update'
+    return { kind, key, set: name, timeoutMs, limiter, text }
   }
 }

@@ -4,7 +4,7 @@ import * as field from '../fields.ts'
 import type { KeyPart } from './rule-set.ts'
 import type { RuleTokens } from './tokens.ts'
 import * as types from './value-types.ts'
-import { readValue, valueText } from './values.ts'
+import { readOperand, valueText } from './values.ts'
 
 type Fields = Readonly<Record<string, readonly [word: number, type: types.RuleValueType]>>
 type Header = Pick<KeyPart, 'family' | 'protocol'> & { readonly fields: Fields }
@@ -119,7 +119,8 @@ function readPart(tokens: RuleTokens): KeyPart {
   const text = /^[io]if/.test(name) ? name : `${header} ${name}`
   if (tokens.peek() === 'set') tokens.fail('this filter changes no packets', 'remove this statement')
   if (type.isInterface || !tokens.take('&', 'and')) return { ...needs, word, type, text }
-  const mask = readValue(tokens, type)
+  const mask = readOperand(tokens, type)
+  if (tokens.peek() === '|') tokens.fail('"&" binds more tightly than "|"', 'put the mask in parentheses')
   const shown = valueText(mask, type)
   return { ...needs, word, type, mask, text: `${text} & ${shown.includes('|') ? `(${shown})` : shown}` }
 }

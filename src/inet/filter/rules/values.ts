@@ -35,6 +35,14 @@ function literal(text: string, type: RuleValueType): bigint | null {
 
 /** Reads one value. Flags may be joined by `|`. */
 export function readValue(tokens: RuleTokens, type: RuleValueType, depth = 0): bigint {
+  let value = readOperand(tokens, type, depth)
+  while (type.isFlags && tokens.take('|')) value |= readOperand(tokens, type, depth)
+  return value
+}
+
+/** Reads a literal, a value in parentheses, or that of a variable, whose tokens all have one position. */
+export function readOperand(tokens: RuleTokens, type: RuleValueType, depth = 0): bigint {
+  const { at } = tokens.token
   let value = 0n
   do {
     if (depth < DEPTH_MAX && tokens.take('(')) {
@@ -44,7 +52,7 @@ export function readValue(tokens: RuleTokens, type: RuleValueType, depth = 0): b
       value |= literal(unquoted(tokens.peek()), type) ?? tokens.unexpected(type.example)
       tokens.next()
     }
-  } while (type.isFlags && tokens.take('|'))
+  } while (type.isFlags && tokens.token.at === at && tokens.take('|'))
   return value
 }
 

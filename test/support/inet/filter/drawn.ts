@@ -82,7 +82,8 @@ function drawMatch(dice: Dice, family: number, protocol: string, isStateful: boo
   const stateful = [
     () =>
       `ct state ${dice.of('new', 'established', 'established,related', 'invalid', '!= new', '{ new, untracked }', 'related')}`,
-    () => `ct ${dice.of('direction reply', 'direction original', 'state new', 'state established')}`,
+    () =>
+      `ct ${dice.of('direction reply', 'direction original', 'direction != reply', 'state new', 'state established', 'state { established | related }', 'state != established,related', 'state & (new | related) new')}`,
   ]
   const transport = [
     () => `${protocol} ${dice.of('sport', 'dport', 'dport')} ${ports()}`,
@@ -101,6 +102,11 @@ function drawMatch(dice: Dice, family: number, protocol: string, isStateful: boo
     '{ syn, ack }',
     '& (fin|rst) == 0',
     '!= ack / ack,psh',
+    '& (syn|ack) syn|ack',
+    '& (fin|ack) fin,ack',
+    '& $opening syn',
+    '== syn,ack',
+    '!= psh,ack',
   ]
   const own = {
     tcp: [
@@ -185,7 +191,7 @@ ${
 
 export function drawRules(seed: number, isStateful: boolean): string {
   const dice = new Dice(seed)
-  return `define web = { http, https, 8080 }\n${[0, 4, 6].map(family => drawTable(dice, family, isStateful)).join('')}`
+  return `define web = { http, https, 8080 }\ndefine opening = syn | ack\n${[0, 4, 6].map(family => drawTable(dice, family, isStateful)).join('')}`
 }
 
 export interface DrawnPacket {
@@ -198,6 +204,16 @@ export interface DrawnPacket {
 type PacketMaker = (ends: PacketEnds) => Uint8Array
 /** Each packet of a conversation: whether it is an answer, and how it is made. */
 type Conversation = (readonly [isAnswer: boolean, make: PacketMaker])[]
+
+/** An error about a packet of either direction, from the other end or from a router near it. */
+function drawError(dice: Dice, quoted: PacketMaker): Conversation[number] {
+  const [kind, isOfRouter] = [dice.of('port', 'size', 'hops'), dice.below(2) === 0] as const
+  const sender = (from: string): string => (isOfRouter ? from.replace(/[2-5]$/, '9') : from)
+  return [
+    dice.below(4) > 0,
+    one => errorOf({ ...one, from: sender(one.from) }, quoted({ ...reversed(one), headers: [] }), kind),
+  ]
+}
 
 function drawTcp(dice: Dice): Conversation {
   const next = [dice.below(2 ** 30), -dice.below(2 ** 30)]
@@ -218,7 +234,9 @@ function drawTcp(dice: Dice): Conversation {
     kind < 5
       ? [segment(0, FIN | ACK), segment(1, FIN | ACK), segment(0, ACK)]
       : [segment(dice.of(0, 1), RST | ACK)]
-  return [...opening, first, ...data, ...end]
+  const error = drawError(dice, ends => tcpOf(ends, ACK))
+  const strayed: Conversation[number] = [true, ends => tcpOf(ends, SYN, 77)]
+  return [...opening, first, ...data, ...dice.of([], [error], [strayed]), ...end]
 }
 
 function drawConversation(dice: Dice, ends: PacketEnds): Conversation {
@@ -230,9 +248,16 @@ function drawConversation(dice: Dice, ends: PacketEnds): Conversation {
   const id = ends.ports![0]
   switch (dice.below(10)) {
     case 0:
-      return some(isAnswer => one => echoOf(one, isAnswer, id))
+      return [
+        ...some(isAnswer => one => echoOf(one, isAnswer, id)),
+        drawError(dice, one => echoOf(one, false, id)),
+      ]
     case 1:
-      return [...some(() => one => udpOf(one)), [dice.below(4) > 0, one => errorOf(one, udpOf(ends))]]
+      return [
+        ...some(() => one => udpOf(one)),
+        [dice.below(4) > 0, one => errorOf(one, udpOf(ends))],
+        drawError(dice, udpOf),
+      ]
     case 2:
       return dice.of(
         some(() => one => ipOf(one, 50, new Uint8Array(12))),
@@ -246,8 +271,8 @@ function drawConversation(dice: Dice, ends: PacketEnds): Conversation {
   }
 }
 
-/** Conversations to, from and through the router, interleaved. Each packet has its number, from 1 on, as its id. */
-export function drawPackets(seed: number, count: number): DrawnPacket[] {
+/** Conversations to, from and through the router, or on its loopback, interleaved. Each packet has its number, from 1 on, as its id. */
+export function drawPackets(seed: number, count: number, isLooped = false): DrawnPacket[] {
   const dice = new Dice(seed + 1_000_000)
   let port = 30_000
   const begin = (): { ends: PacketEnds; entries: PacketEntry[]; left: Conversation } => {
@@ -255,11 +280,13 @@ export function drawPackets(seed: number, count: number): DrawnPacket[] {
     const side = dice.of(1, 2)
     const [near, far] = side === 1 ? (['a0', 'b0'] as const) : (['b0', 'a0'] as const)
     const [host, own] = [dice.host(family, side), family === 4 ? `10.${side}.0.1` : `fd00:${near[0]}::1`]
-    const [from, to, ...entries] = dice.of<[string, string, PacketEntry, PacketEntry]>(
-      [host, own, near, 'out'],
-      [own, host, 'out', near],
-      [host, dice.host(family, 3 - side), near, far],
-    )
+    const [from, to, ...entries] = isLooped
+      ? ([own, own, 'lo', 'lo'] as const)
+      : dice.of<[string, string, PacketEntry, PacketEntry]>(
+          [host, own, near, 'out'],
+          [own, host, 'out', near],
+          [host, dice.host(family, 3 - side), near, far],
+        )
     const ends = { from, to, ports: [port++, dice.of(...PORTS)] as const }
     return { ends, entries, left: drawConversation(dice, ends) }
   }

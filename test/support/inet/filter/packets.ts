@@ -72,10 +72,18 @@ export function echoOf(ends: PacketEnds, isReply: boolean, id: number): Uint8Arr
   return icmpOf(ends, types[Number(isReply)]!, 0, Uint8Array.of(id >> 8, id, 0, 1))
 }
 
-/** A Port Unreachable about `quoted`. */
-export function errorOf(ends: PacketEnds, quoted: Uint8Array): Uint8Array {
-  const [type, code] = familyOf(ends) === 4 ? [3, 3] : [1, 4]
-  return icmpOf(ends, type, code, Uint8Array.of(0, 0, 0, 0, ...quoted))
+/** Type and code in IPv4, then in IPv6. */
+const ERRORS = { port: [3, 3, 1, 4], size: [3, 4, 2, 0], hops: [11, 0, 3, 0] } as const
+
+/** An ICMP error about `quoted`. */
+export function errorOf(
+  ends: PacketEnds,
+  quoted: Uint8Array,
+  kind: keyof typeof ERRORS = 'port',
+): Uint8Array {
+  const [type, code] = ERRORS[kind].slice(familyOf(ends) === 4 ? 0 : 2)
+  const mtu = kind === 'size' ? [5, 120] : [0, 0]
+  return icmpOf(ends, type!, code!, Uint8Array.of(0, 0, ...mtu, ...quoted))
 }
 
 /** A packet of TCP or UDP as its header and fragments of `size` bytes of data. Other packets stay whole. */

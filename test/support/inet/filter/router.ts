@@ -14,8 +14,8 @@ export const ROUTER_ADDRESSES = {
   b0: ['10.2.0.1/16', 'fd00:b::1/32'],
 } as const
 
-/** The link on which a packet arrives, or `out` for one that the router sends. */
-export type PacketEntry = 'a0' | 'b0' | 'out'
+/** The link on which a packet arrives, or `out` for one that the router sends; `lo` if it does both. */
+export type PacketEntry = 'a0' | 'b0' | 'out' | 'lo'
 
 /** `reset`, or `icmp CODE`, for an answer of `reject`. */
 export function answerOf(packet: Uint8Array): string {
@@ -46,7 +46,8 @@ export class FilteringRouter extends IpFixture {
       },
       forward: (...given) => noted(hooks.forward(...given)),
       error: (...given) => hooks.error(...given),
-      output: (...given) => noted(hooks.output(...given)),
+      output: (mp, size, out) =>
+        out.loopback ? hooks.output(mp, size, out) : noted(hooks.output(mp, size, out)),
     }
     this.filter = hooks.filter
     this.filter.change(rules, 'rules')
@@ -57,7 +58,8 @@ export class FilteringRouter extends IpFixture {
     const { a0, b0 } = this.links
     const family = packet[0]! >> 4
     this.isAccepted = false
-    if (entry !== 'out') this.links[entry].bring(packet, places)
+    if (entry === 'lo') this.loopBack(packet)
+    else if (entry !== 'out') this.links[entry].bring(packet, places)
     else {
       const name = (family === 4 ? packet[17] === 1 : packet[27] === 0x0a) ? 'a0' : 'b0'
       const out = this.ip.interfaces.find(one => one?.name === name)!
@@ -73,6 +75,32 @@ export class FilteringRouter extends IpFixture {
     a0.take()
     b0.take()
     return isAccepted ? 'accept' : this.sent.length > 0 ? answerOf(this.sent[0]!) : 'drop'
+  }
+
+  private loopBack(packet: Uint8Array): void {
+    const { ip } = this
+    const { counters } = this.filter
+    const { accepted } = counters
+    transmit(
+      ip,
+      ip.loopback!,
+      chainOf(this.test.arena, packet, [], 64),
+      packet[0]! >> 4,
+      packet.length,
+      65_535,
+    )
+    if (counters.accepted === accepted) return
+    // Only the packet itself is judged on its way in, and no answer to it.
+    const hooks = ip.filter!
+    ip.filter = {
+      ...hooks,
+      input: (...given) => {
+        ip.filter = null
+        return hooks.input(...given)
+      },
+    }
+    this.test.settle()
+    ip.filter = hooks
   }
 
   wait(ms: number): void {
