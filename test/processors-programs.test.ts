@@ -153,6 +153,32 @@ describe.skipIf(reason !== '')(titled('programs on several processors', reason),
     expect(said).toEqual(['0 PORT 0 -v ENOTSUP', '1 PORT 1 -v ENOTSUP', 'bye', 'ends with 7', 'exit 7: '])
   })
 
+  it.each([1, 2])(
+    'a program sees a process, and the limit of a file is one, with %i processors',
+    async processors => {
+      const app = file(
+        'plain.mjs',
+        `import dgram from 'node:dgram'
+      import { isMainThread, parentPort, workerData } from 'node:worker_threads'
+      console.log(isMainThread, parentPort, workerData, typeof require, typeof module, typeof __dirname)
+      const socket = dgram.createSocket('udp4')
+      for (let i = 0; i < 5; i++) await new Promise(sent => socket.send('x', 9, '127.0.0.1', sent))
+      socket.close()`,
+      )
+      const filter =
+        'table ip t { chain o { type filter hook output priority 0; udp dport 9 limit rate 1/day burst 3 packets counter; }; }'
+      const said = await run(`
+      const node = await start({ processors: ${processors}, filter: '${filter}', services: { app: ${app} } })
+      const { rules } = (await node.network.filter()).list(false, await node.whole?.filterTallies())
+      console.log(/counter packets \\d+/.exec(rules)[0])
+      await node.close()`)
+      expect(said).toEqual([
+        ...new Array(processors).fill('true null null undefined undefined undefined'),
+        'counter packets 3',
+      ])
+    },
+  )
+
   it('an uncaught error of a further processor ends the process', async () => {
     const app = file(
       'throws.mjs',

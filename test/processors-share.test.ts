@@ -1,5 +1,6 @@
 /** The stacks of several processors are one host, wherever packets arrive. */
 import { afterEach, describe, expect, it } from 'vitest'
+import { sumCounters } from '../src/base/counters.ts'
 import { Prng } from '../src/base/prng.ts'
 import type { RuleFilter } from '../src/inet/filter/filter.ts'
 import { openDatagramEndpoint } from '../src/node/datagram-endpoint.ts'
@@ -206,6 +207,20 @@ describe.each([1, 2])('the usual rules of a host, with %i processors', count => 
       'refused after 0 bytes',
       'refused after 0 bytes',
     ])
+  })
+
+  it('judge an ICMP error once, and give it to all', async () => {
+    const filters = await startFiltered()
+    site.place = () => 0
+    const { endpoint, seen } = datagramsOn(on(count - 1), 4, 0, { address: PEER[0], port: 9 })
+    await endpoint.send(pattern(10), null)
+    site.run()
+    expect(seen).toEqual(['ERR_CONN_REFUSED'])
+    expect(sum(site.counted('ip', 'icmp-errors-in'))).toBe(count)
+    expect(sumCounters(filters.map(({ counters }) => counters))).toMatchObject({
+      accepted: 2,
+      'state-invalid': 0,
+    })
   })
 })
 

@@ -2,7 +2,7 @@
 import { type BigIntStats, chmodSync, lstatSync, mkdirSync, unlinkSync } from 'node:fs'
 import { connect, type Server } from 'node:net'
 import { dirname } from 'node:path'
-import { isMainThread } from 'node:worker_threads'
+import { threadId } from 'node:worker_threads'
 import { StackError } from '../base/errors.ts'
 
 /** sun_path of unix(7) holds 108 bytes with the ending zero. */
@@ -59,7 +59,7 @@ export async function makeSocketFile<T>(path: string, listen: () => T): Promise<
   await assertFree(path)
   removeSocketFile(path)
   // The umask affects only this synchronous call. Worker threads cannot set it.
-  const before = isMainThread ? process.umask(UMASK) : null
+  const before = threadId === 0 ? process.umask(UMASK) : null
   try {
     return listen()
   } finally {

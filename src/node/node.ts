@@ -173,18 +173,18 @@ export class Node {
     const { shim } = this.loop
     if (follows !== undefined) await follows(this).then(() => this.joinProcessors())
     if (config.links.some(isWireguard)) await loadWireguard()
-    // The rules come before the links, so that no packet passes without them.
-    if (config.filter !== undefined) await startFilter(this.network, config.filter, directory)
     const links = await this.own.setUp(config, directory)
-    if (follows !== undefined)
-      return this.services.start(config.services, this.directory, signal, this.own.signed)
     const count = processorCount(config, this.machine)
-    if (count > 1) {
+    if (follows === undefined && count > 1) {
       this.threads = new (await import('./processors/threads.ts')).ProcessorThreads(this, count)
       this.processors = this.threads.group
       await this.joinProcessors()
       await this.threads.start(this.directory)
     }
+    // The rules come after the processors, which share their state, and before the links, so that no packet evades them.
+    if (config.filter !== undefined) await startFilter(this.network, config.filter, directory)
+    if (follows !== undefined)
+      return this.services.start(config.services, this.directory, signal, this.own.signed)
     // Check for `abstractListen`, which an outdated shim binary in build/ lacks.
     if (shim?.abstractListen !== undefined && this.network.mirrorTo !== undefined)
       this.guard = new (await import('./guard/node-guard.ts')).NodeGuard(this, shim)

@@ -64,6 +64,8 @@ export class TrackingTable {
   count = 0
   /** 1 if the packet of the last {@link find} came from the higher end, else 0. */
   side = 0
+  /** With several processors: `Sharing.tracked`, and the number of this table's filter. */
+  shared: { readonly tracked: Int32Array; readonly filter: number } | null = null
   private readonly heads: Int32Array
   private readonly shift: number
   private readonly factors: Int32Array
@@ -176,6 +178,20 @@ export class TrackingTable {
     return differs === 0
   }
 
+  /** False if no processor has the key that the last {@link find} missed. */
+  get mayBeElsewhere(): boolean {
+    return this.countShared(this.key, 0, 0) > 0
+  }
+
+  /** Changes the number of entries that all processors have with the hash of a key. @returns the number before */
+  private countShared(words: Int32Array, entry: number, change: number): number {
+    const { tracked, filter } = this.shared!
+    let hash = filter ^ words[entry + KIND]!
+    for (let i = LOWER; i <= PORTS; i++)
+      hash = Math.imul(hash ^ (hash >>> 15) ^ words[entry + i]!, 0x2c1b3c6d)
+    return Atomics.add(tracked, hash >>> Math.clz32(tracked.length - 1), change)
+  }
+
   /** Adds the key that the last {@link find} missed. @returns 0 if there is no room */
   add(): number {
     const { words, key } = this
@@ -187,6 +203,7 @@ export class TrackingTable {
     this.link(entry)
     this.enqueue(entry)
     this.count++
+    if (this.shared !== null) this.countShared(words, entry, 1)
     this.counters['connections-created']++
     return entry
   }
@@ -218,6 +235,7 @@ export class TrackingTable {
     const { words } = this
     this.unlink(entry)
     this.dequeue(entry)
+    if (this.shared !== null) this.countShared(words, entry, -1)
     words[entry + KIND] = 0
     words[entry + NEXT] = this.free
     this.free = entry

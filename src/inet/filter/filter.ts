@@ -10,9 +10,10 @@ import { Timer } from '../../base/timers.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import { MSG_STATE_SHIFT } from '../ip/filter-hooks.ts'
+import { MSG_FILTERED, MSG_STATE_SHIFT } from '../ip/filter-hooks.ts'
+import { type FilterOffer, sharings } from '../ip/sharing.ts'
 import { mayAnswer } from './answer.ts'
-import { ACCEPT, DROP, FilterProgram, REJECT } from './compile.ts'
+import { ACCEPT, DROP, FilterProgram, PATH_INPUT, REJECT } from './compile.ts'
 import { TrackingTable } from './connection-table.ts'
 import { type FilterCounters, makeFilterCounters } from './counters.ts'
 import type { DynamicSet } from './dynamic-set.ts'
@@ -27,15 +28,15 @@ import {
   F_IN_LINK,
   linkNameWords,
 } from './fields.ts'
-import { FIRST_DROPPED, FIRST_UNSEEN, FragmentVerdicts } from './fragments.ts'
+import { FIRST_DROPPED, FIRST_PASSED_ON, FIRST_UNSEEN, FragmentVerdicts } from './fragments.ts'
 import { FIRST_FRAGMENT, FilteredPacket, LATER_FRAGMENT, READ_BYTES_MAX, WHOLE } from './packet.ts'
 import { fieldsText, loadFields } from './packet-fields.ts'
 import { RateLimiter } from './rate-limiter.ts'
-import { ruleSetText, ruleText } from './rules/print.ts'
+import { type ListedChain, listedChains, ruleSetText } from './rules/print.ts'
 import { type RuleChange, readCommands } from './rules/read-commands.ts'
 import type { RuleSet, RuleStatement } from './rules/rule-set.ts'
 import { type RuleTally, tallyOf } from './rules/tally.ts'
-import { shareLimits } from './shared-limits.ts'
+import { FilterRound, shareLimits } from './siblings.ts'
 import { type FilterTraceLine, FilterTraces } from './traces.ts'
 import { Tracker } from './tracker.ts'
 import { VerdictCache } from './verdict-cache.ts'
@@ -59,6 +60,8 @@ const ANSWERS = { rate: 1_000, seconds: 1, burst: 50 }
 const NO_DIRECTION = 0xff
 /** Bits of a packet's way that hold the path. The others hold both links. */
 const PATH_BITS = 3
+export const pathOf = (way: number): number => way & PATH_BITS
+export const inLinkOf = (way: number): number => (way >> 2) & 511
 
 /** A link as rules see it. */
 export interface FilteredLink {
@@ -76,13 +79,7 @@ export const NO_LINK = filteredLink(0, '')
 export interface FilterListing {
   /** The rule set in the syntax of nft. */
   readonly rules: string
-  readonly chains: readonly {
-    /** Family and name. */
-    readonly table: string
-    readonly chain: string
-    readonly hook: string | null
-    readonly rules: readonly { readonly handle: number; readonly rule: string }[]
-  }[]
+  readonly chains: readonly ListedChain[]
   readonly connections: { readonly tracked: number; readonly capacity: number }
   readonly counters: Readonly<FilterCounters>
 }
@@ -108,6 +105,7 @@ export class RuleFilter {
   private readonly logLimit = new RateLimiter(LOG_LINES)
   private readonly answerLimit = new RateLimiter(ANSWERS)
   private readonly timer = new Timer(() => this.tick())
+  private round: FilterRound | null = null
   private rules: RuleSet = new Map()
   private program = new FilterProgram(this.rules)
   private dynamicSets: readonly DynamicSet[] = []
@@ -188,14 +186,13 @@ export class RuleFilter {
   }
 
   chains(): FilterListing['chains'] {
-    return [...this.rules].flatMap(([table, { chains }]) =>
-      [...chains.values()].map(({ name, base, rules }) => ({
-        table,
-        chain: name,
-        hook: base?.hook ?? null,
-        rules: rules.map(rule => ({ handle: rule.handle, rule: ruleText(rule) })),
-      })),
-    )
+    return listedChains(this.rules)
+  }
+
+  /** Lets each packet be judged by the processor that tracks its connection, if the node has several. */
+  joinSiblings(offer: FilterOffer): void {
+    const sharing = sharings.get(this.runtime)
+    if (sharing !== undefined) this.round = new FilterRound(sharing, this.name, this.tracker, offer)
   }
 
   forgetVerdicts(): void {
@@ -203,6 +200,7 @@ export class RuleFilter {
   }
 
   close(): void {
+    this.round?.close()
     this.runtime.timers.cancel(this.timer)
     this.fragments.expire(Number.POSITIVE_INFINITY)
   }
@@ -239,7 +237,12 @@ export class RuleFilter {
   private decide(mp: Mblk, way: number, from: FilteredLink, to: FilteredLink, notUnicast: boolean): number {
     const { packet, program, tracker } = this
     const path = way & PATH_BITS
-    if (packet.fragment === LATER_FRAGMENT) return this.judgeFragment(way)
+    if (packet.fragment === LATER_FRAGMENT) return this.judgeFragment(mp, way)
+    if (this.round !== null) {
+      if (path === PATH_INPUT && mp.flag === MSG_FILTERED) return ACCEPT
+      if (program.isStateful && !from.isLoopback && this.round.seeksConnection(packet, mp, path, way))
+        return this.notePassedOn(way)
+    }
     const early = program.untracked[path]!
     if (early.length > 0) {
       this.load(from, notUnicast)
@@ -287,8 +290,17 @@ export class RuleFilter {
     return false
   }
 
-  private judgeFragment(way: number): number {
+  /** Sends the other fragments after a packet that another processor has got. @returns `DROP`, for the copy here */
+  private notePassedOn(way: number): number {
+    if (this.packet.fragment === WHOLE) return DROP
+    this.fragments.note(this.packet, way, this.tracker.nowSeconds, FIRST_PASSED_ON)
+    this.fragments.release()
+    return DROP
+  }
+
+  private judgeFragment(mp: BorrowedMblk, way: number): number {
     const first = this.fragments.find(this.packet, way, this.tracker.nowSeconds)
+    if (first === FIRST_PASSED_ON) return this.round!.passesOn(mp, way) ? DROP : HOLD
     if (first === FIRST_UNSEEN) return HOLD
     const isAccepted = first !== FIRST_DROPPED && this.packet.fragmentOffset >= first
     this.counters[
@@ -330,8 +342,8 @@ export class RuleFilter {
   private conclude(verdict: number, way: number, isFull: boolean): number {
     const { packet, evaluation, counters } = this
     if (evaluation.taken !== null) this.traces.report(evaluation, verdict, isFull, this.runtime.recent)
-    if (packet.fragment !== WHOLE)
-      this.fragments.note(packet, way, this.tracker.nowSeconds, verdict === ACCEPT)
+    const noted = verdict === ACCEPT ? packet.fragmentOffset : FIRST_DROPPED
+    if (packet.fragment !== WHOLE) this.fragments.note(packet, way, this.tracker.nowSeconds, noted)
     if (verdict === REJECT) return this.reject()
     if (verdict === ACCEPT) counters.accepted++
     else if (isFull) counters['connection-table-full']++

@@ -25,6 +25,7 @@ const SLOT_WORDS = 4
 /** Verdicts other than the offset at which the headers of an accepted datagram end. */
 export const FIRST_UNSEEN = -1
 export const FIRST_DROPPED = -2
+export const FIRST_PASSED_ON = -3
 
 interface WaitingFragment {
   readonly mp: Mblk
@@ -55,7 +56,7 @@ export class FragmentVerdicts {
     return isKnown && slots[at + EXPIRES]! > nowSeconds ? slots[at + VERDICT]! : FIRST_UNSEEN
   }
 
-  note(packet: FilteredPacket, way: number, nowSeconds: number, isAccepted: boolean): void {
+  note(packet: FilteredPacket, way: number, nowSeconds: number, verdict: number): void {
     const { slots } = this
     // A second first fragment with shorter headers must not expose those of the earlier one.
     const before = this.find(packet, way, nowSeconds)
@@ -63,7 +64,7 @@ export class FragmentVerdicts {
     slots[at + TAG] = this.tag
     slots[at + TAG + 1] = this.hasher.high
     slots[at + EXPIRES] = nowSeconds + VERDICT_SECONDS
-    slots[at + VERDICT] = isAccepted ? Math.max(before, packet.fragmentOffset) : FIRST_DROPPED
+    slots[at + VERDICT] = verdict < 0 ? verdict : Math.max(before, verdict)
   }
 
   /** Keeps the fragment of the last {@link find}. @param mp - consumed */

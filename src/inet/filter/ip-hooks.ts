@@ -5,6 +5,8 @@ import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { DEST_INTERFACE, DEST_MTU, DEST_SOURCE, nextHopOf } from '../ip/destinations.ts'
 import { type FilterHooks, MSG_STATE_SHIFT } from '../ip/filter-hooks.ts'
+import { input4 } from '../ip/input4.ts'
+import { input6 } from '../ip/input6.ts'
 import { INTERFACES_MAX, type IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import { packetInput } from '../ip/module.ts'
@@ -12,7 +14,7 @@ import { transmitUnfiltered } from '../ip/transmit.ts'
 import { makeAnswer } from './answer.ts'
 import { ACCEPT, PATH_FORWARD, PATH_INPUT, PATH_OUTPUT, REJECT } from './compile.ts'
 import { CT_RELATED, F_DESTINATION, F_SOURCE } from './fields.ts'
-import { type FilteredLink, filteredLink, HOLD, NO_LINK, RuleFilter } from './filter.ts'
+import { type FilteredLink, filteredLink, HOLD, inLinkOf, NO_LINK, RuleFilter } from './filter.ts'
 
 export class IpFilter implements FilterHooks {
   readonly filter: RuleFilter
@@ -24,6 +26,12 @@ export class IpFilter implements FilterHooks {
   constructor(ip: Ip, connections?: number) {
     this.ip = ip
     this.filter = new RuleFilter(ip.runtime, connections)
+    this.filter.joinSiblings((mp, way) => {
+      const from = ip.interfaces[inLinkOf(way)] ?? null
+      const input = mp.bytes[mp.rptr]! >> 4 === 4 ? input4 : input6
+      if (from !== null) input(ip, from, mp)
+      return from !== null
+    })
   }
 
   input(mp: Mblk, size: number, from: IpInterface, notUnicast: boolean): boolean {

@@ -26,7 +26,7 @@ import { canputnext, type Queue } from '../../streams/queue.ts'
 import { makeAnswer } from './answer.ts'
 import { ACCEPT, PATH_INPUT, PATH_OUTPUT, REJECT } from './compile.ts'
 import { F_DESTINATION } from './fields.ts'
-import { type FilteredLink, filteredLink, HOLD, NO_LINK, RuleFilter } from './filter.ts'
+import { type FilteredLink, filteredLink, HOLD, NO_LINK, pathOf, RuleFilter } from './filter.ts'
 
 const MAC_BYTES = 6
 const VLAN_TAGS_MAX = 4
@@ -67,6 +67,7 @@ export const filterModule: ModuleInfo<LinkFilter> = {
     const { rules = '', connections } = readOptions(options, ['rules', 'connections'])
     const filter = new RuleFilter(q.stream.runtime, connections, instanceName(q))
     filter.change(rules, 'rules')
+    filter.joinSiblings((mp, way) => offer(pathOf(way) === PATH_INPUT ? q : q.other, mp, pathOf(way)))
     return new LinkFilter(filter, q.stream.name)
   },
   close: q => q.state.filter.close(),
@@ -139,6 +140,12 @@ function judge(q: Queue<LinkFilter>, mp: Mblk, path: number): void {
   }
   if (verdict === REJECT && canputnext(q.other)) answer(q, mp, offset)
   freemsg(mp)
+}
+
+function offer(q: Queue<LinkFilter>, mp: Mblk, path: number): boolean {
+  if (!canputnext(q)) return false
+  judge(q, mp, path)
+  return true
 }
 
 function hold(q: Queue<LinkFilter>, mp: Mblk, path: number): void {

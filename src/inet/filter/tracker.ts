@@ -131,6 +131,13 @@ export class Tracker {
     return this.trackDatagram(packet, SHORT_SECONDS, UDP_STREAM_SECONDS)
   }
 
+  /** Whether a packet's connection is unknown here, while another processor may track it. */
+  mayBeElsewhere(packet: FilteredPacket): boolean {
+    const isError = packet.isIcmp && isIcmpError(packet)
+    if (isError && !this.readQuote(packet)) return false
+    return this.findAny(isError ? this.quote : packet) === 0 && this.table.mayBeElsewhere
+  }
+
   /** Gives the last packet the state with which it entered the loopback. Its connection has no entry. */
   adopt(state: number): number {
     this.direction = state === CT_NEW ? 0 : 1
@@ -211,14 +218,18 @@ export class Tracker {
 
   private trackIcmp(packet: FilteredPacket): number {
     const type = packet.ports >>> 24
-    if (isIcmpError(packet)) return this.isRelated(packet) ? CT_RELATED : CT_INVALID
+    if (isIcmpError(packet)) {
+      if (!this.readQuote(packet) || this.findAny(this.quote) === 0) return CT_INVALID
+      this.direction ^= 1
+      return CT_RELATED
+    }
     if (packet.family === 6 && isUntracked6(type)) return CT_UNTRACKED
     const state = this.trackDatagram(packet, SHORT_SECONDS, SHORT_SECONDS)
     return this.entry !== 0 || type === requestOf(packet.family, type) ? state : CT_INVALID
   }
 
-  /** Whether an ICMP error quotes a packet of a known connection, and goes to the sender of that packet. */
-  private isRelated(packet: FilteredPacket): boolean {
+  /** @returns whether an ICMP error quotes a packet, and goes to the sender of that packet */
+  private readQuote(packet: FilteredPacket): boolean {
     const { quote } = this
     const end = Math.min(packet.end, packet.at + packet.size)
     if (!quote.read(packet.bytes, packet.transport + ICMP_HEADER_SIZE, end, true)) return false
@@ -226,8 +237,6 @@ export class Tracker {
     if (quote.source !== packet.destination) return false
     for (let i = 0; i < 3 && packet.family === 6; i++)
       if (quote.sourceWord(i) !== packet.destinationWord(i)) return false
-    if (this.findAny(quote) === 0) return false
-    this.direction ^= 1
     return true
   }
 

@@ -2,6 +2,8 @@
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { IpInterface } from './interfaces.ts'
 
+/** `flag`: an ICMP error that the filter has accepted, on this processor or another. */
+export const MSG_FILTERED = 0x80
 /** Position in `flag` of the `ct state` that a packet takes through the loopback, if no entry can tell it. */
 export const MSG_STATE_SHIFT = 8
 

@@ -6,6 +6,8 @@ import { makeRingMemory, RecordRing } from './ring.ts'
 
 /** Words from one bell to the next, so that each has a cache line of its own. */
 const BELL_WORDS = 32
+/** Size of `Sharing.tracked`, a power of two. A collision costs the first packets of a connection a round. */
+const TRACKED_WORDS = 2 ** 20
 const AWAKE = 0
 const ASLEEP = 1
 
@@ -14,6 +16,7 @@ export interface MailMemory {
   /** By writer, then by reader. */
   readonly rings: readonly (readonly (SharedArrayBuffer | null)[])[]
   readonly bells: SharedArrayBuffer
+  readonly tracked: SharedArrayBuffer
 }
 
 export function makeMailMemory(count: number): MailMemory {
@@ -23,6 +26,7 @@ export function makeMailMemory(count: number): MailMemory {
   return {
     rings: all.map(from => all.map(to => (isUsed(from, to) ? makeRingMemory() : null))),
     bells: new SharedArrayBuffer(4 * BELL_WORDS * count),
+    tracked: new SharedArrayBuffer(4 * TRACKED_WORDS),
   }
 }
 

@@ -39,7 +39,7 @@ export class ShareOutbox {
   }
 
   /** Begins a record, which `mail.send` completes. @param mp - borrowed @returns its first word, or -1 */
-  begin(to: number, kind: number, link: IpInterface, mp: BorrowedMblk | null): number {
+  begin(to: number, kind: number, link: IpInterface | null, mp: BorrowedMblk | null): number {
     const ring = this.mail.to[to]!
     const at = ring.reserve(mp === null ? 0 : messageBytes(mp))
     if (at < 0) {
@@ -47,8 +47,8 @@ export class ShareOutbox {
       return at
     }
     ring.words[at + KIND] = kind
-    ring.words[at + LINK] = link.index
-    ring.words[at + ZONE] = link.zone
+    ring.words[at + LINK] = link?.index ?? 0
+    ring.words[at + ZONE] = link?.zone ?? 0
     if (mp !== null) writePacket(ring, at, mp)
     return at
   }

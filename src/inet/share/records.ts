@@ -16,6 +16,8 @@ export const DATAGRAM = 3
 export const WHO_HAS = 4
 /** From the first processor: the hardware address of a neighbour. */
 export const IS_AT = 5
+/** To the next processor: a packet or frame for a filter that may know its connection. It names no link. */
+export const UNJUDGED = 6
 
 /** Words of every record: its kind, and the number and zone of its link. */
 export const KIND = 1
@@ -33,6 +35,9 @@ export const PROTOCOL = 10
 export const OFFSET = 11
 export const NEXT_HEADER_AT = 12
 export const NOT_UNICAST = 13
+/** Words of {@link UNJUDGED}, besides {@link HOPS}: the arguments of `Sharing.passesToFilter`. */
+export const FILTER = 10
+export const WAY = 11
 /** Words of {@link IS_AT}. Confirmed means that the neighbour has just answered. */
 export const MAC_HIGH = 9
 export const MAC_LOW = 10

@@ -2,6 +2,7 @@
  * Joins the stack of one processor to those of the others. The kernel places packets by flow, which is nearly always
  * right. A datagram for which this stack has no connection, listener or endpoint goes to the next processor, and so
  * round the node. If none wants it, the one where it arrived answers with a reset or an ICMP error.
+ * A packet goes round in the same way to find the filter that tracks its connection.
  * Fragments, packets for groups and all that concerns neighbours go to the first processor.
  */
 import { isMulticastV4, isMulticastV6 } from '../../base/address.ts'
@@ -14,7 +15,8 @@ import {
   IPV6_HEADER_SIZE,
 } from '../../base/wire.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
-import type { Mblk } from '../../streams/mblk/mblk.ts'
+import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
+import { messageBytes } from '../../streams/mblk/message.ts'
 import type { AnyQueue, DriverInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { qenable, WR } from '../../streams/queue.ts'
@@ -23,11 +25,12 @@ import { portClaimsOf } from '../../transport/port-claims.ts'
 import { Ether } from '../ether/ether.ts'
 import { frameInput } from '../ether/input.ts'
 import { errorOfIcmp4, errorOfIcmp6 } from '../icmp/errors.ts'
+import { MSG_FILTERED } from '../ip/filter-hooks.ts'
 import { input4, isWhole, local4 } from '../ip/input4.ts'
 import { input6, isExtension, local6 } from '../ip/input6.ts'
 import type { IpInterface } from '../ip/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
-import type { Sharing } from '../ip/sharing.ts'
+import { type FilterOffer, type Sharing, sharings } from '../ip/sharing.ts'
 import type { Tcp } from '../tcp/tcp.ts'
 import type { Udp } from '../udp/state.ts'
 import { ICMP4_ECHO_REPLY, ICMP6_ECHO_REPLY, icmpCode, icmpType } from '../wire/icmp.ts'
@@ -47,6 +50,8 @@ const BURST_RECORDS = 64
 export class StackShare implements Sharing {
   /** The addresses, routes and groups that the processors have in common. */
   readonly tables: StackTables
+  readonly tracked: Int32Array
+  readonly filters = new Map<number, FilterOffer>()
   private readonly ip: Ip
   private readonly mail: Mail
   private readonly outbox: ShareOutbox
@@ -54,6 +59,8 @@ export class StackShare implements Sharing {
   private readonly stream: Stream
   /** Number of processors that the datagram in hand has passed. */
   private hops = 0
+  /** The same for the packet that a filter is offered, and that filter. */
+  private readonly offered = { hops: 0, filter: 0 }
   private isAsleep = false
 
   /** Call it before the stack has links. */
@@ -68,7 +75,9 @@ export class StackShare implements Sharing {
       ...udp.portShare,
       isClaimed: port => portClaimsOf(ip.runtime)?.has('tcp', port) === true,
     }
+    this.tracked = new Int32Array(memory.tracked)
     ip.sharing = this
+    sharings.set(ip.runtime, this)
     if (index > 0) {
       ip.runtime.registry.unregister('ether')
       ip.runtime.registry.register(followerModule(ip, this.outbox))
@@ -90,6 +99,7 @@ export class StackShare implements Sharing {
 
   close(): void {
     this.ip.sharing = null
+    sharings.delete(this.ip.runtime)
     this.stream.close()
     this.mail.ring(this.mail.index)
   }
@@ -118,6 +128,9 @@ export class StackShare implements Sharing {
     }
     // Any processor may have sent the packet that an error quotes, and each has to learn a path's MTU.
     const isForAll = isIcmpError(mp, protocol, offset)
+    if (isForAll && hops === 0 && this.ip.filter?.input(mp, messageBytes(mp), from, notUnicast) === false)
+      return true
+    if (isForAll) mp.flag = MSG_FILTERED
     if (isForAll ? hops + 1 === mail.count : this.isWanted(from, mp, protocol, offset, notUnicast))
       return false
     counters['passed-on']++
@@ -135,6 +148,22 @@ export class StackShare implements Sharing {
     }
     if (!isForAll) freemsg(mp)
     return !isForAll
+  }
+
+  passesToFilter(filter: number, way: number, mp: BorrowedMblk): boolean {
+    const { mail, offered } = this
+    const hops = filter === offered.filter ? offered.hops : 0
+    if (hops === mail.count) return false
+    this.counters['passed-on']++
+    const to = (mail.index + 1) % mail.count
+    const at = this.outbox.begin(to, record.UNJUDGED, null, mp)
+    if (at < 0) return true
+    const { words } = mail.to[to]!
+    words[at + record.HOPS] = hops + 1
+    words[at + record.FILTER] = filter
+    words[at + record.WAY] = way
+    mail.send(to)
+    return true
   }
 
   private isWanted(
@@ -201,19 +230,41 @@ export class StackShare implements Sharing {
     const link = ip.interfaces[words[at + record.LINK]!] ?? null
     const ether = link?.keeper instanceof Ether ? link.keeper : null
     const needsEther = kind !== record.PACKET && kind !== record.DATAGRAM
+    if (kind === record.UNJUDGED) return this.offer(ring, at)
     if (link === null || link.zone !== words[at + record.ZONE] || (needsEther && ether === null)) {
       counters['link-gone']++
       return
     }
     if (kind === record.WHO_HAS) return answerWhoHas(ether!, this.outbox, record.readNeighbour(words, at))
     if (kind === record.IS_AT) return learnNeighbour(ether!, words, at)
-    const mp = record.readPacket(ring, at, ip.arena)
-    counters[mp === null ? 'no-buffers' : 'received']++
+    const mp = this.take(ring, at)
     if (mp === null) return
     if (kind === record.FRAME) frameInput(ether!, ether!.out.other, mp)
     else if (kind === record.DATAGRAM) this.deliver(link, mp, words, at)
     else if (mp.bytes[mp.rptr]! >> 4 === 4) input4(ip, link, mp)
     else input6(ip, link, mp)
+  }
+
+  private take(ring: RecordRing, at: number): Mblk | null {
+    const mp = record.readPacket(ring, at, this.ip.arena)
+    this.counters[mp === null ? 'no-buffers' : 'received']++
+    return mp
+  }
+
+  private offer(ring: RecordRing, at: number): void {
+    const { offered } = this
+    const mp = this.take(ring, at)
+    if (mp === null) return
+    const way = ring.words[at + record.WAY]!
+    offered.filter = ring.words[at + record.FILTER]!
+    offered.hops = ring.words[at + record.HOPS]!
+    const offer = this.filters.get(offered.filter)
+    if (offer === undefined && this.passesToFilter(offered.filter, way, mp)) freemsg(mp)
+    else if (!offer?.(mp, way)) {
+      this.counters['no-buffers']++
+      freemsg(mp)
+    }
+    offered.hops = 0
   }
 
   private deliver(link: IpInterface, mp: Mblk, words: Int32Array, at: number): void {

@@ -1,6 +1,7 @@
 /** Decides if this processor's TCP or UDP has a use for a datagram. It only looks into their tables. */
 import { i32, u16 } from '../../base/bytes.ts'
 import { ACK, SYN, TCP_FLAGS, TCP_HEADER_SIZE, TCP_SEQUENCE, UDP_HEADER_SIZE } from '../../base/wire.ts'
+import { byteAt } from '../../streams/mblk/byte-at.ts'
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import {
@@ -75,10 +76,4 @@ export class Wanted {
     words[LOCAL + 3] = packet.destination3
     return true
   }
-}
-
-/** @param mp - a chain with more than `offset` bytes */
-function byteAt(mp: BorrowedMblk, offset: number): number {
-  const size = mp.wptr - mp.rptr
-  return offset < size ? mp.bytes[mp.rptr + offset]! : byteAt(mp.cont!, offset - size)
 }

@@ -1,4 +1,14 @@
 /** Makes `process` behave in the thread of a further processor as it does on the first. */
+import { syncBuiltinESMExports } from 'node:module'
+import threads from 'node:worker_threads'
+
+/** Hides our port, and the globals of `eval`. `threadId` stays, since libraries name their temporary files by it. */
+export function hideThread(): void {
+  Object.assign(threads, { isMainThread: true, parentPort: null, workerData: null })
+  syncBuiltinESMExports()
+  for (const name of ['require', 'module', 'exports', '__filename', '__dirname'])
+    Reflect.deleteProperty(globalThis, name)
+}
 
 /**
  * In a thread, Node's `process.exit` would end only that thread, and leave a node without one of its processors.

@@ -10,6 +10,7 @@ import { MEMORY_BYTES } from '../guard/plan.ts'
 import { SharedConnections } from '../guard/shared-connections.ts'
 import { Node } from '../node.ts'
 import { blameModules } from '../stray-faults.ts'
+import { hideThread } from './as-process.ts'
 import { sendableError } from './channel.ts'
 import { ProcessorGroup } from './group.ts'
 import { servePrograms } from './program-tasks.ts'
@@ -37,6 +38,7 @@ const WAITING_MAX = 512
 const { index, count } = workerData as { index: number; count: number }
 const group = new ProcessorGroup(count, index)
 group.connect(0, parentPort!)
+hideThread()
 // Until the first processor ends this thread.
 const alive = setInterval(() => {}, 2 ** 31 - 1)
 

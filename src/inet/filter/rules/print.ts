@@ -69,6 +69,24 @@ function tableLines(table: FilterTable, shown: ShownState, hasHandles: boolean):
   return block(`table ${table.family} ${table.name}`, lines.slice(1))
 }
 
+export interface ListedChain {
+  /** Family and name. */
+  readonly table: string
+  readonly chain: string
+  readonly hook: string | null
+  readonly rules: readonly { readonly handle: number; readonly rule: string }[]
+}
+
+export const listedChains = (tables: RuleSet): ListedChain[] =>
+  [...tables].flatMap(([table, { chains }]) =>
+    [...chains.values()].map(({ name, base, rules }) => ({
+      table,
+      chain: name,
+      hook: base?.hook ?? null,
+      rules: rules.map(rule => ({ handle: rule.handle, rule: ruleText(rule) })),
+    })),
+  )
+
 export function ruleSetText(
   rules: RuleSet,
   nowUs: number,

@@ -1,0 +1,57 @@
+/** Makes one filter of those that the processors of a node have under the same name. */
+import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
+import type { SiblingStacks } from '../../streams/runtime.ts'
+import type { FilterOffer, Sharing } from '../ip/sharing.ts'
+import { PATH_FORWARD, PATH_INPUT } from './compile.ts'
+import type { FilteredPacket } from './packet.ts'
+import type { RateLimiter } from './rate-limiter.ts'
+import type { RuleSet } from './rules/rule-set.ts'
+import { isIcmpError, type Tracker } from './tracker.ts'
+
+/** A connection is tracked where its first packet arrived. Packets that arrive elsewhere go round to find it. */
+export class FilterRound {
+  private readonly sharing: Sharing
+  private readonly tracker: Tracker
+  private readonly isOnLink: boolean
+  private readonly filter: number
+
+  /** @param name - empty for the filter in IP */
+  constructor(sharing: Sharing, name: string, tracker: Tracker, offer: FilterOffer) {
+    this.sharing = sharing
+    this.tracker = tracker
+    this.isOnLink = name !== ''
+    this.filter = [...name].reduce((hash, one) => Math.imul(hash ^ one.charCodeAt(0), 0x0100_0193), 1)
+    tracker.table.shared = { tracked: sharing.tracked, filter: this.filter }
+    sharing.filters.set(this.filter, offer)
+  }
+
+  /** @returns whether the packet was copied to the next processor */
+  seeksConnection(packet: FilteredPacket, mp: BorrowedMblk, path: number, way: number): boolean {
+    // IP has taken the other packets of this node to their socket's processor, which tracks both directions.
+    const mayBeAstray =
+      this.isOnLink || path === PATH_FORWARD || (path === PATH_INPUT && packet.isIcmp && isIcmpError(packet))
+    return mayBeAstray && this.tracker.mayBeElsewhere(packet) && this.passesOn(mp, way)
+  }
+
+  passesOn(mp: BorrowedMblk, way: number): boolean {
+    return this.sharing.passesToFilter(this.filter, way, mp)
+  }
+
+  close(): void {
+    this.sharing.filters.delete(this.filter)
+    this.tracker.table.sweep(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY)
+  }
+}
+
+/** Shares each `limit`, except those of sets and meters. @param filter - a name that only this filter has */
+export function shareLimits(rules: RuleSet, siblings: SiblingStacks, filter: string): void {
+  for (const [table, { limits, chains }] of rules) {
+    const share = (limiter: RateLimiter, place: string): void => {
+      if (!limiter.isShared) limiter.share(siblings.number(`filter ${filter} ${table} ${place}`).value)
+    }
+    for (const [name, limiter] of limits) share(limiter, `limit ${name}`)
+    for (const { handle, statements } of [...chains.values()].flatMap(chain => chain.rules))
+      for (const [at, one] of statements.entries())
+        if (one.kind === 'limit') share(one.limiter, `rule ${handle} ${at}`)
+  }
+}
