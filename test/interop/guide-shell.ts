@@ -101,7 +101,8 @@ export interface Page {
   readonly commandMs?: number
 }
 
-const COMMAND_MS = 120_000
+/** For what hangs, and below vitest's own limit. On a busy machine, an upgrade of a hundred nodes takes minutes. */
+const COMMAND_MS = 280_000
 
 /** On a machine that is very busy, members elect another leader at any time. */
 const whoeverLeads = (line: string): string => line.replace(/(?:leads|follows)$/, '...')

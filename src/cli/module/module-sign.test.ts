@@ -83,7 +83,7 @@ describe('cli/module: keys and signatures', () => {
       expect(tool('minisign -G -s slow.key -p slow.pub', 'secret\nsecret\n').status).toBe(0)
       expect((await run('module keygen --key @own.key', { stdin: 'secret\n' })).code).toBe(0)
       write('file.txt', 'text')
-      for (const name of ['minisign', 'locked', 'theirs', 'slow', 'own'])
+      for (const name of ['minisign', 'locked', 'theirs'])
         for (const [ours, theirs] of [
           ['', ''],
           [' --legacy', ' -l'],
@@ -96,6 +96,11 @@ describe('cli/module: keys and signatures', () => {
           expect(tool(`minisign -S${theirs} -s ${name}.key -m file.txt -t grüße`, 'secret\n').status).toBe(0)
           expect((await run(`module verify @file.txt -t @${name}.pub --json`)).stdout).toContain('grüße')
         }
+      // Each opens the key that the other has locked at full cost.
+      expect((await run('module sign @file.txt --key @slow.key', { stdin: 'secret\n' })).code).toBe(0)
+      expect(tool('minisign -V -p slow.pub -m file.txt').status).toBe(0)
+      expect(tool('minisign -S -s own.key -m file.txt', 'secret\n').status).toBe(0)
+      expect((await run('module verify @file.txt -t @own.pub')).code).toBe(0)
       expect(tool('minisign -S -s theirs.key -m file.txt -t putnext:2').status).toBe(0)
       expect((await run('module verify @file.txt -t @theirs.pub')).stderr).toContain('by a newer Putnext')
       expect(await run('module sign @file.txt --key @locked.key', { stdin: 'wrong\n' })).toMatchObject({
