@@ -6,6 +6,10 @@
  * processes agree on it.
  */
 
+import { i32, u16 } from './bytes.ts'
+import type { ReadonlyBytes } from './checksum.ts'
+import { IPV6_DESTINATION, IPV6_SOURCE } from './wire.ts'
+
 /** fe80::/32: the first word of every link-local address that a host may have. */
 export const LINK_LOCAL_WORD = 0xfe800000 | 0
 /** ff02::/32 and ff01::/32: link-local and interface-local multicast groups. */
@@ -85,3 +89,18 @@ export function zoneSum(words: Int32Array, at: number, other: number): number {
 }
 
 const halves = (word: number): number => (word >>> 16) + (word & 0xffff)
+
+/**
+ * The contribution of a header's two addresses to a checksum; below 2^20. Zones, which appear only on loopback, add
+ * nothing.
+ */
+export function addressSum6(bytes: ReadonlyBytes, at: number): number {
+  return addressSum(bytes, at + IPV6_SOURCE) + addressSum(bytes, at + IPV6_DESTINATION)
+}
+
+function addressSum(bytes: ReadonlyBytes, at: number): number {
+  const rest = i32(bytes, at) === LINK_LOCAL_WORD ? at + 8 : at + 4
+  let sum = u16(bytes, at) + u16(bytes, at + 2)
+  for (let i = rest; i < at + 16; i += 2) sum += u16(bytes, i)
+  return sum
+}

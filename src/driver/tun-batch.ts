@@ -266,9 +266,15 @@ export class TunBatch {
   /** True if a packet of this size may have lost its tail. Later exchanges then offer large blocks. */
   noteIfCut(size: number): boolean {
     if (size < HEAD_CAPACITY || this.desc[DESC_SPILL_COUNT] !== 0) return false
+    this.expectLong()
+    return true
+  }
+
+  /** Offers large blocks from the next exchange on. */
+  expectLong(): void {
+    if (this.spillsMax !== 0) return
     this.spillsMax = SPILL_BLOCKS
     this.blocks.reader = null
-    return true
   }
 
   /** Replaces the blocks that the last exchange consumed. @returns the number of packets that can be read */

@@ -222,6 +222,11 @@ export function watchDevice({ bottom: { state } }: Stream): CaptureWatch | null 
   return watchCaptures(state.host.shim, state.options.namespace ?? '', state.device.fd)
 }
 
+/** Tells a link's driver the MTU of its device, so that no longer packet is cut. */
+export function noteDeviceMtu({ bottom: { state } }: Stream, mtu: number): void {
+  if (state instanceof Tun && mtu > state.options.mtu) state.batch.expectLong()
+}
+
 function writePut(q: Queue<Tun>, mp: Mblk): void {
   switch (mp.type) {
     case M_DATA:

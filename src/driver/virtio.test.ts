@@ -98,6 +98,24 @@ describe('driver/virtio', () => {
     expect(verdict({ ...TCP4, gsoType: 0x81 }, 500).drop).toBeNull()
   })
 
+  it.each([
+    ['several segments', 100, OFFLOAD_GSO_TCP4],
+    ['one segment', 1_460, 0],
+  ])(
+    'a frame that a card has verified and merged from %s gets an unfinished checksum',
+    (_, gsoSize, kind) => {
+      const mp = packet({ flags: 2, gsoType: 1, gsoSize }, 514)
+      const { bytes } = mp.dblk
+      const ip = mp.rptr + VIRTIO_HEADER_SIZE + 14
+      bytes.set([0x45, 0, 1, 244, 0, 0, 0, 0, 64, 6, 0, 0, 10, 0, 0, 1, 10, 0, 0, 2], ip)
+      bytes[ip + 32] = 0x50
+      expect(readVirtioHeader(mp, VIRTIO_HEADER_SIZE + 514, 14)).toBeNull()
+      expect([mp.offload, mp.csumStart, mp.csumOffset]).toEqual([OFFLOAD_CSUM_NEEDED | kind, 34, 16])
+      expect(bytes[ip + 36]! * 256 + bytes[ip + 37]!).toBe(0x0a00 + 1 + 0x0a00 + 2 + 6 + 480)
+      freemsg(mp)
+    },
+  )
+
   it('a wrong hdr_len does no harm, it is not read', () => {
     for (const hdrLen of [0, 1, 500, 65_535]) expect(verdict({ ...TCP4, hdrLen }, 500).drop).toBeNull()
   })

@@ -4,9 +4,14 @@
  * supports. See linux/virtio_net.h and wireguard-go's checks of the same header.
  */
 
-import { viewOf } from '../base/bytes.ts'
+import { putU16, viewOf } from '../base/bytes.ts'
 import {
+  IPPROTO_TCP,
+  IPPROTO_UDP,
   IPV4_HEADER_SIZE,
+  IPV4_PROTOCOL,
+  IPV6_HEADER_SIZE,
+  IPV6_NEXT_HEADER,
   TCP_CSUM_OFFSET,
   TCP_HEADER_SIZE,
   UDP_CSUM_OFFSET,
@@ -22,6 +27,7 @@ import {
   OFFLOAD_GSO_TCP6,
   OFFLOAD_GSO_UDP,
 } from '../streams/mblk/mblk.ts'
+import { pseudoHeaderSum } from '../streams/mblk/segmentation.ts'
 
 const FLAGS = 0
 const GSO_TYPE = 1
@@ -79,7 +85,33 @@ export function readVirtioHeader(mp: Mblk, size: number, linkBytes = 0): VirtioD
   } else if ((flags & F_DATA_VALID) !== 0) {
     mp.offload = OFFLOAD_CSUM_VALID
   }
-  return gsoType === GSO_NONE ? null : readGso(mp, gsoType, view.getUint16(at + GSO_SIZE, true), packetBytes)
+  if (gsoType === GSO_NONE) return null
+  const isMerged = mp.offload === OFFLOAD_CSUM_VALID
+  if (isMerged && !reopenChecksum(mp, gsoType === GSO_UDP_L4, packetBytes, linkBytes))
+    return 'virtio-gso-header'
+  const drop = readGso(mp, gsoType, view.getUint16(at + GSO_SIZE, true), packetBytes)
+  // Some cards mark a single segment as merged.
+  return isMerged && drop === 'virtio-gso-size' ? null : drop
+}
+
+/**
+ * Turns segments that a card or the kernel has verified and merged into a super-packet like any other, whose checksum
+ * is unfinished. @returns false unless TCP or UDP follows the IP header
+ */
+function reopenChecksum(mp: Mblk, isUdp: boolean, packetBytes: number, linkBytes: number): boolean {
+  const { bytes } = mp.dblk
+  const at = mp.rptr + linkBytes
+  const isV4 = bytes[at]! >> 4 === 4
+  const start = linkBytes + (isV4 ? 4 * (bytes[at]! & 15) : IPV6_HEADER_SIZE)
+  const protocol = isUdp ? IPPROTO_UDP : IPPROTO_TCP
+  const offset = isUdp ? UDP_CSUM_OFFSET : TCP_CSUM_OFFSET
+  if (start < linkBytes + IPV4_HEADER_SIZE || mp.rptr + start + offset + 2 > mp.wptr) return false
+  if (bytes[at + (isV4 ? IPV4_PROTOCOL : IPV6_NEXT_HEADER)] !== protocol) return false
+  putU16(bytes, mp.rptr + start + offset, pseudoHeaderSum(bytes, at, protocol, packetBytes - start))
+  mp.offload = OFFLOAD_CSUM_NEEDED
+  mp.csumStart = start
+  mp.csumOffset = offset
+  return true
 }
 
 /** Derives the header length instead of reading hdr_len, which the kernel may set to the whole first packet. */
@@ -94,7 +126,7 @@ function readGso(mp: Mblk, gsoType: number, gsoSize: number, packetBytes: number
           ? OFFLOAD_GSO_UDP
           : 0
   if (kind === 0) return 'virtio-gso-type'
-  // A super-segment's checksum is never complete, so a header without NEEDS_CSUM is invalid.
+  // Nobody has verified such a super-segment, and its checksum covers none of its segments.
   if ((mp.offload & OFFLOAD_CSUM_NEEDED) === 0) return 'virtio-gso-csum'
   const udp = kind === OFFLOAD_GSO_UDP
   if (mp.csumOffset !== (udp ? UDP_CSUM_OFFSET : TCP_CSUM_OFFSET)) return 'virtio-gso-csum'

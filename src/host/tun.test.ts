@@ -72,9 +72,11 @@ describe('host/tun', () => {
   })
 
   it('no offload if none is wanted', () => {
-    const calls = fake({ tunOffload: () => expect.unreachable() })
+    const asked: number[] = []
+    const calls = fake({ tunOffload: (_fd, bits) => 0 * asked.push(bits) })
     expect(openTun(calls, { name: 't0', offload: false }).offloads).toBe(0)
     expect(openTun(calls, { name: 't0', vnetHeader: false }).vnetHeaderBytes).toBe(0)
+    expect(asked).toEqual([0, 0])
   })
 
   it.each([

@@ -175,6 +175,8 @@ export function openTun(
     if (typeof name === 'number') throw hostError(`read the name of the ${kindName(options)} device`, -name)
     if (vnetHeader) orThrow(shim.tunVnetHdrSize(fd, VNET_HEADER_SIZE), `set the virtio header of ${name}`)
     const offloads = vnetHeader && options.offload !== false ? probeOffload(shim, fd) : 0
+    // A persistent device still has the offloads of its last user.
+    if (offloads === 0) shim.tunOffload(fd, 0)
     return { fd, name, vnetHeaderBytes: vnetHeader ? VNET_HEADER_SIZE : 0, offloads }
   } catch (error) {
     shim.fdClose(fd)

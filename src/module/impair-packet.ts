@@ -1,11 +1,13 @@
-/** Packet helpers for impair: matching the other end's address, and flipping a bit. */
+/** Packet helpers for impair: counting segments, matching the other end's address, and flipping a bit. */
 
 import type { IpPrefix } from '../base/address-bytes.ts'
 import { putU16 } from '../base/bytes.ts'
 import { fold } from '../base/checksum.ts'
 import type { MacAddress } from '../base/mac.ts'
+import { partsOf } from '../base/parts.ts'
 import type { Random } from '../base/prng.ts'
 import {
+  ETHERNET_HEADER_SIZE,
   IPV4_DESTINATION,
   IPV4_SOURCE,
   IPV6_DESTINATION,
@@ -20,13 +22,25 @@ import {
   messageBytes,
   OFFLOAD_CSUM_NEEDED,
   OFFLOAD_CSUM_VALID,
+  OFFLOAD_GSO,
   pullupmsg,
   sumMessage,
   unshare,
 } from '../streams/index.ts'
 import { byteAt } from '../streams/mblk/byte-at.ts'
+import { segmentHeaderBytes } from '../streams/mblk/segmentation.ts'
 
 const FRAME_SOURCE = 6
+
+/** The number of packets on the wire that a message stands for. @param mp - borrowed */
+export function packetsIn(mp: BorrowedMblk): number {
+  if ((mp.offload & OFFLOAD_GSO) === 0 || (mp.offload & OFFLOAD_CSUM_NEEDED) === 0) return 1
+  const payload = messageBytes(mp) - mp.csumStart - segmentHeaderBytes(mp, mp.csumStart)
+  return Math.max(1, partsOf(payload, mp.gsoSize))
+}
+
+/** The size of a super-packet's link header. IP's headers are multiples of four bytes, and Ethernet's is none. */
+export const linkBytesOf = (mp: BorrowedMblk): number => (mp.csumStart % 4 === 0 ? 0 : ETHERNET_HEADER_SIZE)
 
 /** Whether the address at `offset` is in a prefix of its family. @param mp - borrowed */
 export function hasPrefix(mp: BorrowedMblk, offset: number, { address, length }: IpPrefix): boolean {

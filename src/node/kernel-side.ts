@@ -3,9 +3,20 @@
  * setup.
  */
 
-import { formatAddress, type Prefix, parsePrefix, prefixContains } from '../base/address.ts'
+import {
+  formatAddress,
+  formatPrefix,
+  network,
+  type Prefix,
+  parsePrefix,
+  prefixContains,
+} from '../base/address.ts'
 import { StackError } from '../base/errors.ts'
-import type { LinkControl } from '../host/links.ts'
+import { noteDeviceMtu } from '../driver/tun.ts'
+import { type WatchedLink, watchLink } from '../host/link-watch.ts'
+import { LinkControl } from '../host/links.ts'
+import type { Shim } from '../host/shim.ts'
+import type { Stream } from '../streams/index.ts'
 import type { DeviceLinkConfig } from './config.ts'
 
 /**
@@ -39,20 +50,7 @@ export function refuseSharedDevice(control: LinkControl, device: string): void {
     })
 }
 
-/** @param again - the device was configured this way before, so its addresses and routes may already exist */
-export function setUpKernelSide(
-  control: LinkControl,
-  device: string,
-  config: DeviceLinkConfig,
-  again = false,
-): void {
-  const add = (act: () => void): void => {
-    try {
-      act()
-    } catch (error) {
-      if (!(again && error instanceof StackError && error.code === 'ERR_ALREADY')) throw error
-    }
-  }
+export function setUpKernelSide(control: LinkControl, device: string, config: DeviceLinkConfig): void {
   const { txqueuelen } = config
   control.set(device, {
     mtu: config.mtu,
@@ -61,9 +59,67 @@ export function setUpKernelSide(
   })
   if ('bridge' in config.kernel && config.kernel.bridge !== undefined)
     joinBridge(control, device, config.kernel.bridge)
+  addAddressesAndRoutes(control, device, config)
+}
+
+/** A persistent device, or one that a guard has kept, may have them already. The kernel drops most when it goes down. */
+function addAddressesAndRoutes(control: LinkControl, device: string, config: DeviceLinkConfig): void {
+  const add = (act: () => void, isOurs = (): boolean => true): void => {
+    try {
+      act()
+    } catch (error) {
+      if (!(error instanceof StackError && error.code === 'ERR_ALREADY' && isOurs())) throw error
+    }
+  }
   for (const address of config.kernel.addresses) add(() => control.addAddress(device, address))
-  for (const { to, via } of config.kernel.routes)
-    add(() => control.addRoute({ to: prefixOf(to, via), device, ...(via === undefined ? {} : { via }) }))
+  for (const { to, via } of config.kernel.routes) {
+    const route = { to: prefixOf(to, via), device, ...(via === undefined ? {} : { via }) }
+    add(
+      () => control.addRoute(route),
+      () => leadsTo(control, device, route.to),
+    )
+  }
+}
+
+function leadsTo(control: LinkControl, device: string, to: string): boolean {
+  const { index } = control.get(device)
+  const plain = (text: string): string =>
+    prefixesOf([text])
+      .map(prefix => formatPrefix(network(prefix)))
+      .join()
+  return control.staticRoutes().some(route => route.link === index && plain(route.to) === plain(to))
+}
+
+/** Follows what others do to the device: a raised MTU, and down and up. @returns a function that ends this */
+export function followDevice(
+  shim: Shim,
+  watched: WatchedLink,
+  stream: Stream,
+  config: DeviceLinkConfig,
+): () => void {
+  const { runtime } = stream
+  let wasDown = false
+  return watchLink(shim, watched, link => {
+    noteDeviceMtu(stream, link?.mtu ?? Number.POSITIVE_INFINITY)
+    const isBack = wasDown && link?.up === true
+    wasDown = link?.up !== true
+    if (!isBack || (runtime.siblings?.index ?? 0) !== 0) return
+    try {
+      using control = new LinkControl(shim, watched.namespace)
+      addAddressesAndRoutes(control, link.name, config)
+      runtime.event(
+        'info',
+        'tun.restored',
+        `${config.name}: the device was down; the kernel has its addresses and routes again`,
+      )
+    } catch (error) {
+      runtime.event(
+        'warn',
+        'tun.not-restored',
+        `${config.name}: the device was down; ${(error as Error).message}`,
+      )
+    }
+  })
 }
 
 /**

@@ -17,7 +17,13 @@ import type {
   WireLinkConfig,
 } from './config.ts'
 import type { WireguardLinkConfig } from './config-schema.ts'
-import { refuseOtherDevice, refuseSharedDevice, setUpKernelSide, takenAddresses } from './kernel-side.ts'
+import {
+  followDevice,
+  refuseOtherDevice,
+  refuseSharedDevice,
+  setUpKernelSide,
+  takenAddresses,
+} from './kernel-side.ts'
 import { keepLease } from './lease-file.ts'
 import type { NodeLoop } from './loop.ts'
 import type { Network } from './network.ts'
@@ -214,8 +220,9 @@ export function deviceSetup(config: LinkConfig, multiQueue: boolean): string | n
 
 function openDeviceLink(
   config: DeviceLinkConfig,
-  { loop: { runtime, shim }, node, descriptor, multiQueue }: LinkSurroundings,
+  { loop, node, descriptor, multiQueue }: LinkSurroundings,
 ): NodeLink {
+  const { runtime, shim } = loop
   if (shim === null) throw noShim(`a ${config.driver.toUpperCase()} device`)
   const { device, namespace, options } = deviceOptions(config)
   using control = new LinkControl(shim, namespace)
@@ -228,14 +235,20 @@ function openDeviceLink(
     if (multiQueue === true && descriptor === undefined) refuseSharedDevice(control, device)
     if (config.driver === 'tap' && node.kind === 'host')
       pushEther(stream, config, config.mac ?? stableMac(namespace, device, node.name), node.name)
-    setUpKernelSide(control, device, config, descriptor !== undefined)
+    setUpKernelSide(control, device, config)
     for (const text of takenAddresses(control, device, config))
       runtime.event('warn', 'tun.subnet-shared', `${config.name}: ${text}`)
+    const watched = { namespace, index: control.get(device).index, arenaId: loop.arenaId }
+    const endWatch = followDevice(shim, watched, stream, config)
+    const close = (): void => {
+      endWatch()
+      stream.close()
+    }
+    return { config, stream, isJoined: always, close }
   } catch (error) {
     stream.close()
     throw error
   }
-  return { config, stream, isJoined: always, close: () => stream.close() }
 }
 
 /** Shares an interface with the kernel, which keeps its own addresses there. */

@@ -84,8 +84,13 @@ class Flow {
   private async ping(node: Node): Promise<boolean> {
     const sequence = this.report.sent
     const request = { address: this.address, sequence, bytes: PING_BYTES, timeoutMs: TIMEOUT_MS }
-    const result = await node.network.ping(request)
-    return result.kind === 'reply'
+    try {
+      return (await node.network.ping(request)).kind === 'reply'
+    } catch (error) {
+      // The node cannot send it: too many wait already, or no block is left.
+      if (error instanceof StackError) return false
+      throw error
+    }
   }
 
   private async call(node: Node): Promise<boolean> {

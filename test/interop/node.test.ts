@@ -1,4 +1,5 @@
-import { execFileSync, spawnSync } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { createNamespace, deleteNamespace } from '../../src/host/namespace.ts'
 import type { Shim } from '../../src/host/shim.ts'
@@ -60,7 +61,6 @@ describe.skipIf(reason !== '')(titled('a node on TUN devices', reason), () => {
 
   /** The kernel's ping; asynchronous, since the node that answers lives in this process. */
   async function kernelPing(address: string, count = 1, seconds = 60): Promise<number> {
-    const { spawn } = await import('node:child_process')
     const args = [
       'netns',
       'exec',
@@ -88,6 +88,39 @@ describe.skipIf(reason !== '')(titled('a node on TUN devices', reason), () => {
     expect(await ping('10.77.1.1')).toMatchObject({ kind: 'reply', from: '10.77.1.1', bytes: 56, ttl: 64 })
     expect(await ping('fd77:1::1', 8_000)).toMatchObject({ kind: 'reply', from: 'fd77:1::1', bytes: 8_000 })
     expect(await ping('10.99.0.1')).toMatchObject({ kind: 'error', reason: 'no route to the network' })
+  })
+
+  const routed = () => {
+    const plain = link('tun0', 1)
+    return { ...plain, kernel: { ...plain.kernel, routes: [{ to: '10.99.0.0/16' }] } }
+  }
+
+  it('starts twice on a persistent device, but not where another device has its route', async () => {
+    inside('ip', 'tuntap', 'add', 'tun0', 'mode', 'tun')
+    await (await start({ links: [routed()] })).close()
+    await start({ links: [routed()] })
+    expect(await kernelPing('10.77.1.2')).toBe(0)
+    await node!.close()
+    node = null
+    inside('ip', 'link', 'set', 'lo', 'up')
+    inside('ip', 'route', 'replace', '10.99.0.0/16', 'dev', 'lo', 'proto', 'static')
+    await expect(start({ links: [routed()] })).rejects.toThrow('10.99.0.0/16')
+  })
+
+  it('puts the kernel’s addresses and routes back after the device was down', async () => {
+    await start({ links: [routed()] })
+    for (const state of ['down', 'up']) inside('ip', 'link', 'set', 'tun0', state)
+    await until(() => node!.events.since().some(({ name }) => name === 'tun.restored'))
+    expect(inside('ip', 'route')).toContain('10.99.0.0/16')
+    expect(await kernelPing('fd77:1::2')).toBe(0)
+  })
+
+  it('without offload, no packet is cut after the MTU was raised', async () => {
+    await start({ links: [{ ...link('tun0', 1), offload: 'off' }] })
+    inside('ip', 'link', 'set', 'tun0', 'mtu', '9000')
+    expect(await kernelPing('10.77.1.2')).toBe(0)
+    const long = ['netns', 'exec', netns, 'ping', '-c1', '-W60', '-Mdo', '-s4000', '10.77.1.2']
+    expect(await once(spawn('ip', long, { stdio: 'ignore' }), 'exit')).toEqual([0, null])
   })
 
   it('a stream of the node to itself leaves timers and the device their turns', async () => {
@@ -147,8 +180,9 @@ describe.skipIf(reason !== '')(titled('a node on TUN devices', reason), () => {
   })
 
   it('all or nothing: when the second link cannot be had, the first is gone, and the error says which', async () => {
-    const twice = { ...link('tun1', 2), kernel: { addresses: ['10.77.2.1/24', '10.77.2.1/24'] } }
-    await expect(start({ links: [link('tun0', 1), twice] })).rejects.toMatchObject({
+    const routes = [{ to: '10.99.0.0/16', via: '192.0.2.9' }]
+    const astray = { ...link('tun1', 2), kernel: { addresses: ['10.77.2.1/24'], routes } }
+    await expect(start({ links: [link('tun0', 1), astray] })).rejects.toMatchObject({
       message: expect.stringContaining('link tun1: '),
     })
     expect(inside('ip', 'link')).not.toContain('tun0')
@@ -215,7 +249,6 @@ describe.skipIf(reason !== '')(titled('a node on TUN devices', reason), () => {
       endpoint.onDatagram = ({ data }) => resolve(Buffer.from(data).toString())
     })
     const echo = `const s=require('dgram').createSocket('udp4');s.on('message',(m,r)=>s.send(m,r.port,r.address,()=>s.close()));s.bind(9000,'10.77.1.1',()=>console.log('ready'))`
-    const { spawn } = await import('node:child_process')
     const child = spawn('ip', ['netns', 'exec', netns, process.execPath, '-e', echo], {
       stdio: ['ignore', 'pipe', 'inherit'],
     })

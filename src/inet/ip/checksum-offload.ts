@@ -6,8 +6,6 @@ import {
   IPPROTO_TCP,
   IPPROTO_UDP,
   TCP_CSUM_OFFSET,
-  TCP_DATA_OFFSET,
-  TCP_HEADER_SIZE,
   UDP_CSUM_OFFSET,
   UDP_HEADER_SIZE,
   UDP_SEGMENTS_MAX,
@@ -79,18 +77,4 @@ export function offloadFits(
     return protocol === IPPROTO_UDP && payload > 0 && payload <= mp.gsoSize * UDP_SEGMENTS_MAX
   }
   return protocol === IPPROTO_TCP && gso === (family === 4 ? OFFLOAD_GSO_TCP4 : OFFLOAD_GSO_TCP6)
-}
-
-/**
- * Returns the size in bytes of a super-packet's transport header.
- * @param mp - borrowed
- * @param headerBytes - offset of the transport header
- * @returns 0 if the header is invalid
- */
-export function segmentHeaderBytes(mp: BorrowedMblk, headerBytes: number): number {
-  if ((mp.offload & OFFLOAD_GSO) === OFFLOAD_GSO_UDP) return UDP_HEADER_SIZE
-  const at = headerBytes + TCP_DATA_OFFSET
-  if (at >= mp.wptr - mp.rptr) return 0
-  const size = (mp.bytes[mp.rptr + at]! >> 4) << 2
-  return size < TCP_HEADER_SIZE ? 0 : size
 }

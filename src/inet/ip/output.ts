@@ -22,6 +22,7 @@ import {
   type UniqueMblk,
 } from '../../streams/mblk/mblk.ts'
 import { messageBytes, prepend } from '../../streams/mblk/message.ts'
+import { segmentHeaderBytes } from '../../streams/mblk/segmentation.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { qreply } from '../../streams/putnext.ts'
 import { canputnext } from '../../streams/queue.ts'
@@ -67,7 +68,7 @@ import {
   KIND_UNREACHABLE,
   KIND_ZONE_UNKNOWN,
 } from './addresses.ts'
-import { makeWritable, segmentHeaderBytes } from './checksum-offload.ts'
+import { makeWritable } from './checksum-offload.ts'
 import {
   DEST_HOP,
   DEST_ID,

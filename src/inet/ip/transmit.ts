@@ -12,14 +12,14 @@ import {
   OFFLOAD_GSO_TCP6,
   OFFLOAD_GSO_UDP,
 } from '../../streams/mblk/mblk.ts'
+import { segment, segmentHeaderBytes } from '../../streams/mblk/segmentation.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { canputnext } from '../../streams/queue.ts'
 import { ipv4Id } from '../wire/ipv4.ts'
-import { finishChecksum, segmentHeaderBytes } from './checksum-offload.ts'
+import { finishChecksum } from './checksum-offload.ts'
 import { fragment } from './fragment.ts'
 import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
-import { segment } from './segmentation.ts'
 
 /** The link capability that a super-packet requires. */
 function gsoCapability(gso: number): number {
@@ -136,13 +136,13 @@ function finishFor(ip: Ip, out: IpInterface, mp: Mblk, size: number, always: boo
   return finished
 }
 
-function transmitSegments(ip: Ip, out: IpInterface, mp: Mblk, family: number, size: number): void {
+function transmitSegments(ip: Ip, out: IpInterface, mp: Mblk, _family: number, size: number): void {
   ip.counters['segmented-in-software']++
   const isBare = out.out.next?.next === null
   if ((out.capabilities & LINK_SPLITS) !== 0 && isBare && (mp.offload & OFFLOAD_GSO_UDP) === 0)
     return leaveToDriver(ip, out, mp, size)
   ip.pieceOut = out
-  if (segment(mp, family, size, ip.emitPiece) === 0) ip.counters['no-buffers']++
+  if (segment(mp, 0, size, ip.emitPiece) === 0) ip.counters['no-buffers']++
 }
 
 /** Sends a TCP super-segment that the driver splits, and counts its segments. */

@@ -1,6 +1,6 @@
 /** Sends frames out of a switch port, doing in software the offloads that the port's link lacks. */
 import { tagBytes } from '../../base/vlan.ts'
-import { ETHERNET_HEADER_SIZE, ETHERTYPE_IPV4 } from '../../base/wire.ts'
+import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
 import { LINK_CSUM, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import {
@@ -11,12 +11,12 @@ import {
   OFFLOAD_GSO_UDP,
 } from '../../streams/mblk/mblk.ts'
 import { messageBytes, prepend } from '../../streams/mblk/message.ts'
+import { segment } from '../../streams/mblk/segmentation.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { canputnext } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { finishChecksum } from '../ip/checksum-offload.ts'
-import { segment } from '../ip/segmentation.ts'
 import {
   destinationHigh,
   destinationLow,
@@ -105,5 +105,5 @@ function sendInParts(port: Port, mp: Mblk, size: number): boolean {
     emitEthernet(frame.dblk.bytes, frame.rptr, toHigh, toLow, fromHigh, fromLow, type)
     putnext(port.out, frame)
   }
-  return segment(mp, type === ETHERTYPE_IPV4 ? 4 : 6, size - ETHERNET_HEADER_SIZE, send) > 0
+  return segment(mp, 0, size - ETHERNET_HEADER_SIZE, send) > 0
 }

@@ -127,11 +127,3 @@ export function decrementTimeToLive(bytes: Uint8Array, at: number): void {
   putU16(bytes, at + TIME_TO_LIVE, after)
   putU16(bytes, at + IPV4_CHECKSUM, updateChecksum(u16(bytes, at + IPV4_CHECKSUM), before, after))
 }
-
-/** Sets a header's total length and identification, and updates the checksum. */
-export function setIpv4LengthAndId(bytes: Uint8Array, at: number, total: number, id: number): void {
-  const sum = updateChecksum(ipv4HeaderChecksum(bytes, at), ipv4TotalLength(bytes, at), total)
-  putU16(bytes, at + IPV4_CHECKSUM, updateChecksum(sum, ipv4Id(bytes, at), id))
-  putU16(bytes, at + IPV4_TOTAL_LENGTH, total)
-  putU16(bytes, at + IPV4_IDENTIFICATION, id)
-}

@@ -9,7 +9,8 @@ import {
   IPV6_PAYLOAD_LENGTH,
   IPV6_SOURCE,
 } from '../../base/wire.ts'
-import { LINK_LOCAL_WORD } from '../../base/zone.ts'
+
+export { addressSum6 } from '../../base/zone.ts'
 
 const HOP_LIMIT = 7
 
@@ -46,8 +47,6 @@ export const ipv6DestinationWord = (bytes: ReadonlyBytes, at: number, index: num
 export const setIpv6HopLimit = (bytes: Uint8Array, at: number, hopLimit: number): void => {
   bytes[at + HOP_LIMIT] = hopLimit
 }
-export const setIpv6PayloadLength = (bytes: Uint8Array, at: number, length: number): void =>
-  putU16(bytes, at + IPV6_PAYLOAD_LENGTH, length)
 
 /** Writes all header fields except the addresses. The flow label is 0. */
 export function emitIpv6(
@@ -91,19 +90,4 @@ function putWords(bytes: Uint8Array, at: number, w0: number, w1: number, w2: num
   putI32(bytes, at + 4, w1)
   putI32(bytes, at + 8, w2)
   putI32(bytes, at + 12, w3)
-}
-
-/**
- * The contribution of a header's two addresses to a checksum; below 2^20. Zones, which appear only on loopback, add
- * nothing.
- */
-export function addressSum6(bytes: ReadonlyBytes, at: number): number {
-  return addressSum(bytes, at + IPV6_SOURCE) + addressSum(bytes, at + IPV6_DESTINATION)
-}
-
-function addressSum(bytes: ReadonlyBytes, at: number): number {
-  const rest = i32(bytes, at) === LINK_LOCAL_WORD ? at + 8 : at + 4
-  let sum = u16(bytes, at) + u16(bytes, at + 2)
-  for (let i = rest; i < at + 16; i += 2) sum += u16(bytes, i)
-  return sum
 }

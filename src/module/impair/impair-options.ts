@@ -22,8 +22,9 @@ export interface ImpairSettings {
   readonly rate: number
   /** Burst size in bytes before the rate limit applies. A single packet always fits. */
   readonly burst: number
-  /** Limits on the packets and bytes in the delay queue. Excess packets are dropped and counted. */
+  /** Most packets that wait in front of the rate. Further ones are dropped and counted. */
   readonly limit: number
+  /** Most bytes that wait or are on their way. Beyond `limit` packets, each counts as a block of 2 KiB at least. */
   readonly limitBytes: number
   readonly partition: boolean
 }
@@ -68,6 +69,7 @@ export const IMPAIR_DEFAULTS: ImpairOptions = {
 
 const TIME_MAX_US = 3_600_000_000
 const LIMIT_MAX = 100_000
+const FULL_PACKET_BYTES = 1_500
 const MATCH_MAX = 256
 const TIMES: Units = { us: 1, ms: 1_000, s: 1_000_000 }
 const RATES: Units = { bit: 1, kbit: 1e3, mbit: 1e6, gbit: 1e9 }
@@ -209,11 +211,11 @@ export function parseImpairOptions(value: unknown, base: ImpairOptions = IMPAIR_
   if (direction !== 'in' && direction !== 'out' && direction !== 'both')
     throw bad('direction', direction, 'in, out or both')
   const common = readSettings('', record, TOP_KEYS)
-  const side = (name: 'out' | 'in'): ImpairSettings => ({
-    ...before[name],
-    ...(direction === name || direction === 'both' ? common : {}),
-    ...(record[name] === undefined ? {} : readSettings(`${name}.`, asRecord(name, record[name]), [])),
-  })
+  const side = (name: 'out' | 'in'): ImpairSettings =>
+    changed(before[name], {
+      ...(direction === name || direction === 'both' ? common : {}),
+      ...(record[name] === undefined ? {} : readSettings(`${name}.`, asRecord(name, record[name]), [])),
+    })
   const seed = record['seed'] === undefined ? before.seed : whole(0, 2 ** 32 - 1)(record['seed'])
   if (seed === undefined) throw bad('seed', record['seed'], 'a whole number below 2^32')
   return {
@@ -224,6 +226,19 @@ export function parseImpairOptions(value: unknown, base: ImpairOptions = IMPAIR_
     from: record['from'] === undefined ? before.from : readFrom(record['from']),
     seed: seed as number | null,
   }
+}
+
+/** A queue that holds a round trip lets TCP fill the link. */
+function usualLimit({ rate, delay }: ImpairSettings): number {
+  const packets = Math.ceil((rate * 2 * delay) / (8e6 * FULL_PACKET_BYTES))
+  return Math.min(LIMIT_MAX, Math.max(NO_IMPAIRMENT.limit, packets))
+}
+
+/** `limit` follows the rate and the delay until somebody names another. */
+function changed(before: ImpairSettings, change: Partial<ImpairSettings>): ImpairSettings {
+  const after = { ...before, ...change }
+  const isUsual = change.limit === undefined && before.limit === usualLimit(before)
+  return isUsual ? { ...after, limit: usualLimit(after) } : after
 }
 
 /** Whether packets pass unimpaired. */
@@ -265,11 +280,12 @@ export function withUnits(written: Readonly<Record<string, unknown>>): Record<st
 
 /** The settings that differ from a perfect link, in the syntax of {@link parseImpairOptions}. */
 function describeSettings(settings: ImpairSettings): Record<string, unknown> {
-  const changed = Object.entries(settings).filter(
-    ([key, value]) => value !== NO_IMPAIRMENT[key as keyof ImpairSettings],
+  const usual = { ...NO_IMPAIRMENT, limit: usualLimit(settings) }
+  const named = Object.entries(settings).filter(
+    ([key, value]) => value !== usual[key as keyof ImpairSettings],
   )
   return Object.fromEntries(
-    changed.map(([key, value]) => [key, TEXTS[key as keyof ImpairSettings]?.(value as number) ?? value]),
+    named.map(([key, value]) => [key, TEXTS[key as keyof ImpairSettings]?.(value as number) ?? value]),
   )
 }
 

@@ -14,13 +14,16 @@ import {
   freemsg,
   type Mblk,
   messageBytes,
+  OFFLOAD_CSUM_NEEDED,
   OFFLOAD_GSO,
   putnext,
   putq,
 } from '../../streams/index.ts'
-import { corruptPacket } from '../impair-packet.ts'
+import { FRAME_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
+import { segment } from '../../streams/mblk/segmentation.ts'
+import { corruptPacket, linkBytesOf, packetsIn } from '../impair-packet.ts'
 import { ImpairLine } from './impair-line.ts'
-import { type ImpairSettings, isHarmless } from './impair-options.ts'
+import { actsPerPacket, type ImpairSettings, isHarmless } from './impair-options.ts'
 
 /** Longest time in µs that a packet held for reordering waits for others to overtake it. */
 export const REORDER_WAIT_US = 50_000
@@ -51,6 +54,12 @@ export class ImpairSide {
   private settings: ImpairSettings
   /** When the rate-limited link will have finished sending its backlog. All processors of a node send over it. */
   private readonly sentAt: SharedNumber
+  /** When each of the last `limit` packets leaves the queue in front of the rate; a ring whose oldest is `oldest`. */
+  private leavesAt = new Float64Array(0)
+  private oldest = 0
+  /** The arrival of the super-packet that is being split. */
+  private splitAt = 0 as Instant
+  private readonly onSegment = (mp: Mblk): void => this.arrive(mp, this.splitAt)
   private held: Mblk | null = null
   private heldLeft = 0
   private heldUntil = 0 as Instant
@@ -58,11 +67,11 @@ export class ImpairSide {
   constructor(q: AnyQueue, settings: ImpairSettings, seed: number, sentAt = new SharedNumber()) {
     this.q = q
     this.sentAt = sentAt
-    this.forgetBacklog(q.stream.runtime.clock.now())
     this.line = new ImpairLine(`${q.holderName} delay line`)
     this.settings = settings
     this.harmless = isHarmless(settings)
     this.random = new Prng(seed)
+    this.forgetBacklog(q.stream.runtime.clock.now())
   }
 
   /** Whether no impairment is active and no packet is queued, so that packets pass straight through. */
@@ -86,12 +95,20 @@ export class ImpairSide {
   private forgetBacklog(now: Instant): void {
     const { value } = this.sentAt
     value[0] = Math.min(value[0]!, now)
+    this.leavesAt = new Float64Array(this.settings.rate > 0 ? this.settings.limit : 0)
+    this.oldest = 0
   }
 
   /** Applies the impairments to a new packet. @param mp - consumed: M_DATA */
   arrive(mp: Mblk, now: Instant): void {
     const { settings, random, counters } = this
-    counters.packets++
+    if (
+      (mp.offload & OFFLOAD_GSO) !== 0 &&
+      (mp.offload & OFFLOAD_CSUM_NEEDED) !== 0 &&
+      actsPerPacket(settings)
+    )
+      return this.split(mp, now)
+    counters.packets += packetsIn(mp)
     if (settings.partition) return this.drop(mp, 'partitioned')
     if (settings.loss > 0 && random.unit() < settings.loss) return this.drop(mp, 'lost')
     const twice = settings.duplicate > 0 && random.unit() < settings.duplicate ? dupmsg(mp) : null
@@ -100,6 +117,14 @@ export class ImpairSide {
     if (twice === null) return
     counters.duplicated++
     this.enter(twice, now)
+  }
+
+  private split(mp: Mblk, now: Instant): void {
+    const packets = packetsIn(mp)
+    this.splitAt = now
+    const missing = packets - segment(mp, linkBytesOf(mp), messageBytes(mp), this.onSegment)
+    this.counters.packets += missing
+    this.counters['dropped-no-buffers'] += missing
   }
 
   private corrupt(mp: Mblk, now: Instant): void {
@@ -116,15 +141,22 @@ export class ImpairSide {
   }
 
   private enter(mp: Mblk, now: Instant): void {
-    const { settings, line } = this
+    const { line } = this
     const size = messageBytes(mp)
-    if (line.packets >= settings.limit || line.bytes + size > settings.limitBytes)
-      return this.drop(mp, 'dropped-limit')
+    if (this.isFull(size, now)) return this.drop(mp, 'dropped-limit')
     this.counters.bytes += size
     const due = this.dueAt(size, now)
     if (due <= now && line.packets === 0 && bcanput(this.q, mp.band)) return this.release(mp, now)
-    this.counters.delayed++
+    this.counters.delayed += packetsIn(mp)
     line.add(mp, due)
+  }
+
+  private isFull(size: number, now: Instant): boolean {
+    const { settings, line } = this
+    if (settings.rate > 0 && this.leavesAt[this.oldest]! > now) return true
+    if (line.bytes + size > settings.limitBytes) return true
+    // A small packet holds a whole block, too.
+    return line.packets >= settings.limit && line.packets * FRAME_BLOCK_BYTES >= settings.limitBytes
   }
 
   private dueAt(size: number, now: Instant): Instant {
@@ -137,6 +169,8 @@ export class ImpairSide {
       sentAt.value[0] = Math.max(sentAt.value[0]!, now - credit) + (size * US_BITS) / settings.rate
       due = Math.max(now, sentAt.value[0])
       sentAt.unlock()
+      this.leavesAt[this.oldest] = due
+      this.oldest = (this.oldest + 1) % settings.limit
     }
     due += settings.delay
     if (settings.jitter > 0) due += settings.jitter * (2 * this.random.unit() - 1)
@@ -191,7 +225,11 @@ export class ImpairSide {
   /** Frees all queued packets. @returns the number freed */
   discard(): number {
     let count = 0
-    for (; this.line.packets > 0; count++) freemsg(this.line.shift())
+    while (this.line.packets > 0) {
+      const mp = this.line.shift()
+      count += packetsIn(mp)
+      freemsg(mp)
+    }
     if (this.held === null) return count
     freemsg(this.held)
     this.held = null
@@ -214,7 +252,7 @@ export class ImpairSide {
   }
 
   private drop(mp: Mblk, reason: CounterName): void {
-    this.counters[reason]++
+    this.counters[reason] += packetsIn(mp)
     freemsg(mp)
   }
 }

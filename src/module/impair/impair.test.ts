@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest'
+import { ipv4Packet } from '../../../test/support/inet/packets.ts'
 import { sumBytes } from '../../base/checksum.ts'
 import { milliseconds } from '../../base/time.ts'
 import { discardDriver } from '../../driver/null.ts'
@@ -18,6 +19,7 @@ import {
   Stream,
 } from '../../streams/index.ts'
 import {
+  chainOf,
   flat,
   makeTestRuntime,
   numberedPacket,
@@ -129,6 +131,63 @@ describe('driver/impair: time', () => {
     expect(numbers(link)).toEqual(upTo(20))
     expect(link.impair.out.counters['dropped-limit']).toBe(30)
   })
+
+  it('packets that are only on their way do not count against the limit', () => {
+    for (const options of [{ delay: '100ms' }, { delay: '100ms', rate: '1gbit' }]) {
+      const link = bad(options)
+      for (let ms = 0; ms < 100; ms++) {
+        send(link, 83, 83 * ms, 64)
+        link.test.advance(milliseconds(1))
+      }
+      link.test.advance(milliseconds(200))
+      expect(numbers(link)).toEqual(upTo(8_300))
+    }
+  })
+
+  it('the queue holds a round trip, unless a limit is named', () => {
+    const link = bad({ rate: '80mbit', delay: '300ms' })
+    const limitAfter = (options: object): number => {
+      impairModule.configure!(link.near.find('impair'), options)
+      return link.impair.options.out.limit
+    }
+    const changes = [{}, { delay: '1ms' }, { delay: '600ms' }, { limit: 1_000 }, { delay: '900ms' }]
+    expect(changes.map(limitAfter)).toEqual([4_000, 1_000, 8_000, 1_000, 1_000])
+  })
+
+  it('limitBytes bounds the delay line, also for small packets', () => {
+    const link = bad({ delay: '1s', limit: 10, limitBytes: '100kib' })
+    send(link, 80)
+    expect(link.impair.out.counters['dropped-limit']).toBe(30)
+  })
+
+  it.each([
+    [{ delay: '1ms' }, 0, { packets: 10, delayed: 10 }, 1],
+    [{ rate: '8mbit', limit: 4 }, 0, { packets: 10, 'dropped-limit': 6 }, 4],
+    [{ rate: '8mbit', limit: 4 }, 14, { packets: 10, 'dropped-limit': 6 }, 4],
+    [{ loss: '100%' }, 0, { packets: 10, lost: 10 }, 0],
+  ])(
+    'an incoming super-packet counts as its packets: %j, link header %i',
+    (options, linkBytes, counted, count) => {
+      const link = bad(options)
+      const sizes: number[] = []
+      link.near.onReadable = () => {
+        for (let mp = link.near.getmsg(); mp !== null; mp = link.near.getmsg()) {
+          const packet = Buffer.from(flat(mp).subarray(linkBytes))
+          expect([packet.readUInt16BE(2), sumBytes(packet, 0, 20)]).toEqual([packet.length, 0xffff])
+          sizes.push(packet.length)
+          freemsg(mp)
+        }
+      }
+      const whole = ipv4Packet(new Uint8Array(1_008))
+      const mp = chainOf(link.test.arena, Buffer.concat([Buffer.alloc(linkBytes), whole]))
+      Object.assign(mp, { offload: OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO_UDP, gsoSize: 100 })
+      Object.assign(mp, { csumStart: linkBytes + 20, csumOffset: 6 })
+      link.far.putmsg(mp)
+      link.test.advance(milliseconds(10))
+      expect(link.impair.in.counters).toMatchObject(counted)
+      expect(sizes).toEqual(Array(count).fill(count === 1 ? 1_028 : 128))
+    },
+  )
 
   it('lets a burst go at once', () => {
     const link = bad({ rate: '8mbit', burst: '5kb' })

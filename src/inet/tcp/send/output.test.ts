@@ -149,6 +149,20 @@ describe('tcp/output: pieces', () => {
     begin()
   })
 
+  it('RFC 7661: a wait for the peer’s window does not count as use of the congestion window', () => {
+    const peer = begin({ connection: { sendBytes: 1_000_000 } }, { mss: 1_000, window: 60_000 })
+    const { tcb } = peer
+    peer.send('A', { window: 60_000 })
+    Object.assign(tcb, { cwnd: 500_000, ssthresh: 60_000, srtt: 20_000, minRtt: 100 })
+    t.write(tcb, new Uint8Array(200_000))
+    t.take()
+    t.advance(14)
+    tcb.lastOutAt = t.tcp.nowMs
+    t.advance(1)
+    peer.send('A', { ack: peer.ack + 3_000, window: 60_000 })
+    expect([lengths(), tcb.flight!.cwndLimited]).toEqual([[], false])
+  })
+
   it('it does not wait if the next ACK is far', () => {
     expect(freed(3, 5)).toEqual([3_000])
     begin()

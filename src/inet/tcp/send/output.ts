@@ -221,7 +221,7 @@ function pieceLength(
   }
   length -= length % mss
   if (length < worthSending(tcb, most) && length < unsent && mayDefer(tcp, tcb, flight, length))
-    return BY_CONGESTION
+    return congestion < byWindow ? BY_CONGESTION : BY_SIZE
   return length
 }
 

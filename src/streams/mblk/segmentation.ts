@@ -1,0 +1,110 @@
+/**
+ * Software segmentation (GSO): splits a super-packet to fit the path when the link cannot. The payload is not copied:
+ * each packet is a copy of the headers followed by views of the payload.
+ */
+
+import { putU16, u16 } from '../../base/bytes.ts'
+import { fold, type ReadonlyBytes, sumBytes, updateChecksum } from '../../base/checksum.ts'
+import {
+  IPPROTO_TCP,
+  IPPROTO_UDP,
+  IPV4_CHECKSUM,
+  IPV4_HEADER_SIZE,
+  IPV4_IDENTIFICATION,
+  IPV4_SOURCE,
+  IPV4_TOTAL_LENGTH,
+  IPV6_HEADER_SIZE,
+  IPV6_PAYLOAD_LENGTH,
+  TCP_DATA_OFFSET,
+  TCP_HEADER_SIZE,
+  UDP_CSUM_OFFSET,
+  UDP_HEADER_SIZE,
+} from '../../base/wire.ts'
+import { addressSum6 } from '../../base/zone.ts'
+import { freemsg } from './alloc.ts'
+import { type BorrowedMblk, type Mblk, OFFLOAD_GSO, OFFLOAD_GSO_UDP, type UniqueMblk } from './mblk.ts'
+import { pullupmsg } from './pullup.ts'
+import { segmentOf } from './segments.ts'
+
+/**
+ * Returns the size in bytes of a super-packet's transport header.
+ * @param mp - borrowed
+ * @param headerBytes - offset of the transport header
+ * @returns 0 if the header is invalid
+ */
+export function segmentHeaderBytes(mp: BorrowedMblk, headerBytes: number): number {
+  if ((mp.offload & OFFLOAD_GSO) === OFFLOAD_GSO_UDP) return UDP_HEADER_SIZE
+  const at = headerBytes + TCP_DATA_OFFSET
+  if (at >= mp.wptr - mp.rptr) return 0
+  const size = (mp.bytes[mp.rptr + at]! >> 4) << 2
+  return size < TCP_HEADER_SIZE ? 0 : size
+}
+
+/**
+ * Splits a super-packet. The resulting packets' checksums are still unfinished.
+ * @param mp - consumed; a super-packet whose checksum field holds the pseudo-header's sum
+ * @param linkBytes - size of the link header in front of IP's
+ * @param size - packet size in bytes
+ * @param emit - receives each packet, owned, with its size
+ * @returns the number of packets emitted, which is too low if blocks ran out
+ */
+export function segment(
+  mp: Mblk,
+  linkBytes: number,
+  size: number,
+  emit: (mp: Mblk, size: number) => void,
+): number {
+  const { csumStart, gsoSize } = mp
+  const headerBytes = csumStart + segmentHeaderBytes(mp, csumStart)
+  const whole = headerBytes > csumStart && headerBytes <= size ? pullupmsg(mp, headerBytes) : null
+  if (whole === null) {
+    if (headerBytes <= csumStart || headerBytes > size) freemsg(mp)
+    return 0
+  }
+  let count = 0
+  for (let done = headerBytes; done < size; done += gsoSize) {
+    const part = Math.min(gsoSize, size - done)
+    const header = segmentOf(whole, headerBytes, done, part, size)
+    if (header === null) break
+    adapt(header, linkBytes, count, headerBytes - csumStart + part)
+    emit(header, headerBytes + part)
+    count++
+  }
+  freemsg(whole)
+  return count
+}
+
+/**
+ * Adjusts a copy of the super-packet's IP header and checksum for one segment.
+ * @param number - index of the segment, from 0
+ * @param length - bytes of transport header and payload
+ */
+function adapt(header: UniqueMblk, linkBytes: number, number: number, length: number): void {
+  const bytes = header.dblk.bytes
+  const at = header.rptr + linkBytes
+  const transport = header.rptr + header.csumStart
+  const total = transport - at + length
+  if (bytes[at]! >> 4 === 4) {
+    setIpv4Word(bytes, at, IPV4_TOTAL_LENGTH, total)
+    setIpv4Word(bytes, at, IPV4_IDENTIFICATION, (u16(bytes, at + IPV4_IDENTIFICATION) + number) & 0xffff)
+  } else putU16(bytes, at + IPV6_PAYLOAD_LENGTH, total - IPV6_HEADER_SIZE)
+  // Recompute the sum: the creator of the super-packet may have left its length out.
+  const protocol = header.csumOffset === UDP_CSUM_OFFSET ? IPPROTO_UDP : IPPROTO_TCP
+  putU16(bytes, transport + header.csumOffset, pseudoHeaderSum(bytes, at, protocol, length))
+}
+
+function setIpv4Word(bytes: Uint8Array, at: number, field: number, word: number): void {
+  putU16(
+    bytes,
+    at + IPV4_CHECKSUM,
+    updateChecksum(u16(bytes, at + IPV4_CHECKSUM), u16(bytes, at + field), word),
+  )
+  putU16(bytes, at + field, word)
+}
+
+/** The content of an unfinished checksum's field. @param at - offset of the IP header */
+export function pseudoHeaderSum(bytes: ReadonlyBytes, at: number, protocol: number, length: number): number {
+  const addresses =
+    bytes[at]! >> 4 === 4 ? sumBytes(bytes, at + IPV4_SOURCE, at + IPV4_HEADER_SIZE) : addressSum6(bytes, at)
+  return fold(addresses + protocol + length)
+}
