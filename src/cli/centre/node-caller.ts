@@ -10,6 +10,8 @@ import { placeWithTicket } from '../../node/ticket-place.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
 import { relay } from '../../socket/relay.ts'
 import type { Invocation } from '../command.ts'
+import { dialNode } from '../remote/dial.ts'
+import { findHost } from '../remote/host-port.ts'
 import { CALL_MS, type NodeService, throughNode } from '../remote/node-calls.ts'
 import { throughKernel } from '../remote/store-address.ts'
 
@@ -36,8 +38,13 @@ export function nodeCaller(invocation: Invocation, control: ControlClient, servi
 function asPerson({ signal, host }: Invocation, control: ControlClient, service: NodeService): RpcCaller {
   return {
     async call(procedure, value) {
-      const target = { to: service.address ?? LOOPBACK, toPort: service.port, timeoutMs: CALL_MS }
-      const { socket: far } = await control.openStream(target, signal)
+      const found = await findHost(control, service.address ?? LOOPBACK)
+      const { socket: far } = await dialNode(
+        control,
+        found,
+        { toPort: service.port, timeoutMs: CALL_MS },
+        signal,
+      )
       far.on('error', () => {})
       const server = createServer(near => {
         server.close()

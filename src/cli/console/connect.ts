@@ -1,6 +1,4 @@
 /** Connects to the console that a command line names. */
-import { once } from 'node:events'
-import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { StackError } from '../../base/errors.ts'
 import type { ControlClient } from '../../node/control-client.ts'
@@ -9,7 +7,8 @@ import { placeWithTicket } from '../../node/ticket-place.ts'
 import { CONSOLE_PORT, type ConsolePlace, shellAdvice } from '../../service/console/options.ts'
 import { kernelAddressOf } from '../../service/kernel-options.ts'
 import type { Invocation } from '../command.ts'
-import { addressFrom, calledName, resolveAddress } from '../remote/host-port.ts'
+import { dialKernel, dialNode } from '../remote/dial.ts'
+import { calledName, findHost } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { storeAddresses } from '../remote/store-address.ts'
 
@@ -17,8 +16,8 @@ import { storeAddresses } from '../remote/store-address.ts'
 const CONNECT_MS = 15_000
 
 interface ConsoleRoute {
+  /** An IP address or a name. */
   readonly address: string
-  readonly serverName?: string
   readonly port: number
   /** The local node whose stack connects; null for the sockets of this machine. */
   readonly through: ControlClient | null
@@ -43,9 +42,7 @@ async function routeOf(invocation: Invocation): Promise<ConsoleRoute> {
   if (through === null && isLocalNode(name, invocation)) return await localRoute(invocation)
   const [given] = storeAddresses(name, port, host.env) ?? []
   if (given === undefined && through === null) return await managedRoute(invocation, null)
-  const text = given?.address ?? name
-  const address = await (through === null ? resolveAddress(text) : addressFrom(through, text))
-  return { address, port: given?.port ?? port, through, ...calledName(text) }
+  return { address: given?.address ?? name, port: given?.port ?? port, through }
 }
 
 /** A node reports its own address, so the server there must prove its name. */
@@ -79,25 +76,21 @@ export async function connectConsole(invocation: Invocation): Promise<Duplex> {
   const route = await routeOf(invocation)
   const { address, port, through } = route
   const ticket = route.isPlain === true ? null : placeWithTicket(invocation.host.env)
+  const found = await findHost(through, address)
   const late = new AbortController()
   const timer = setTimeout(() => late.abort(), CONNECT_MS)
   const signal = AbortSignal.any([invocation.signal, late.signal])
   let socket: Duplex | null = null
   try {
-    if (through === null) {
-      socket = connect({ host: address, port, noDelay: true })
-      await once(socket, 'connect', { signal })
-    } else {
-      const trust =
-        ticket === null && (await hasTrust(through))
-          ? { trust: 1, ...calledName(route.serverName ?? address) }
-          : {}
-      socket = (await through.openStream({ to: address, toPort: port, ...trust }, signal)).socket
-    }
+    const trust = through !== null && ticket === null && (await hasTrust(through)) ? { trust: 1 } : {}
+    const made = await (through === null
+      ? dialKernel(found, port, signal)
+      : dialNode(through, found, { toPort: port, ...trust }, signal))
+    socket = made.socket
     socket.on('error', () => {})
-    return ticket === null
-      ? socket
-      : await (await import('./seal.ts')).sealWithTicket(socket, ticket, route, signal)
+    if (ticket === null) return socket
+    const server = { ...route, address: made.remote.address, ...calledName(address) }
+    return await (await import('./seal.ts')).sealWithTicket(socket, ticket, server, signal)
   } catch (cause) {
     socket?.destroy()
     invocation.signal.throwIfAborted()

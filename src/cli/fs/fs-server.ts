@@ -4,11 +4,13 @@ import { attach } from '../../ipc/index.ts'
 import { borrowTrust } from '../../ipc/node-trust.ts'
 import { kernelHost } from '../../kernel/index.ts'
 import { portPathBeside } from '../../node/state-dir.ts'
+import { NFS_PORT } from '../../service/nfs/port.ts'
 import { Files, type FilesPlace, readPlace, type WaitReason } from '../../service/nfs-client/index.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
-import { addressFrom, calledName, resolveAddress } from '../remote/host-port.ts'
+import { chooseAddress } from '../remote/dial.ts'
+import { calledName } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { useTicket } from '../remote/use-ticket.ts'
 
@@ -62,9 +64,8 @@ export class FileServers {
   private async connect({ host: name, port }: FilesPlace): Promise<Files> {
     const { args, out, signal } = this.invocation
     const node = args.string('node')
-    const host = await (node === undefined
-      ? resolveAddress(name)
-      : addressFrom(nodeClient(this.invocation, node), name))
+    const client = node === undefined ? null : nodeClient(this.invocation, node)
+    const host = await chooseAddress(client, name, port ?? NFS_PORT)
     const patienceMs = args.number('wait') ?? WAIT_MS
     const given = { uid: args.number('uid'), gid: args.number('gid'), mountPort: args.number('mount-port') }
     const known = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined))

@@ -5,7 +5,7 @@ import type { EchoResult } from '../../node/network.ts'
 import { PingStatistics, type PingSummary } from '../../node/ping-statistics.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
-import { addressFrom } from '../remote/host-port.ts'
+import { chooseAddress } from '../remote/dial.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const DEFAULT_BYTES = 56
@@ -24,7 +24,7 @@ export const ping: CommandRun = async invocation => {
   const client = nodeClient(invocation)
   // Fail early without a node: nothing was sent, so there is nothing to report.
   await client.status()
-  const address = await addressFrom(client, args.required('ADDRESS')).catch((error: StackError) => {
+  const address = await chooseAddress(client, args.required('ADDRESS'), null).catch((error: StackError) => {
     throw new UsageError(error.message, error.hint)
   })
   const statistics = new PingStatistics(address)

@@ -1,10 +1,12 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest'
 import type { ControlClient } from '../../node/control-client.ts'
-import { addressFrom } from './host-port.ts'
+import { findHost } from './host-port.ts'
 
 // The resolver of this host would ask servers outside.
 const lookup = vi.hoisted(() => vi.fn(() => Promise.reject(new Error('ENOTFOUND'))))
 vi.mock('node:dns/promises', () => ({ lookup }))
+
+const addressesOf = async (client: ControlClient, name: string) => (await findHost(client, name)).addresses
 
 describe('cli/host-port', () => {
   beforeEach(() => {
@@ -16,9 +18,9 @@ describe('cli/host-port', () => {
   } as unknown as ControlClient
 
   it('a name that nobody knows is likely one that the node knows', async () => {
-    expect(await addressFrom(client, 'alice')).toBe('10.77.1.2')
-    await expect(addressFrom(client, 'alicee')).rejects.toMatchObject({ hint: 'did you mean "alice"?' })
-    await expect(addressFrom(client, 'printer')).rejects.toMatchObject({
+    expect(await addressesOf(client, 'alice')).toEqual(['10.77.1.2'])
+    await expect(findHost(client, 'alicee')).rejects.toMatchObject({ hint: 'did you mean "alice"?' })
+    await expect(findHost(client, 'printer')).rejects.toMatchObject({
       hint: expect.stringMatching(/IP address.* a name that the node knows/),
     })
   })
@@ -29,13 +31,13 @@ describe('cli/host-port', () => {
       status: () => Promise.resolve({ hosts: { alice: ['10.77.1.2'] }, dns: { servers: ['10.77.1.2'] } }),
       findName: (name: string) => Promise.resolve(answers[name] ?? null),
     } as unknown as ControlClient
-    expect(await addressFrom(asking, 'web')).toBe('10.77.2.2')
-    expect(await addressFrom(asking, '[fd00::1]')).toBe('fd00::1')
-    await expect(addressFrom(asking, 'nosuch')).rejects.toMatchObject({
+    expect(await addressesOf(asking, 'web')).toEqual(['10.77.2.2'])
+    expect(await addressesOf(asking, '[fd00::1]')).toEqual(['fd00::1'])
+    await expect(findHost(asking, 'nosuch')).rejects.toMatchObject({
       code: 'ERR_NOT_FOUND',
       hint: 'it looks in its hosts, and asks 10.77.1.2',
     })
-    await expect(addressFrom(asking, 'silent')).rejects.toMatchObject({ code: 'ERR_TIMED_OUT' })
+    await expect(findHost(asking, 'silent')).rejects.toMatchObject({ code: 'ERR_TIMED_OUT' })
     expect(lookup).not.toHaveBeenCalled()
   })
 })

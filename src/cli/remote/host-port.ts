@@ -30,24 +30,40 @@ export function portsOf(text: string | undefined): number[] {
   return Array.from({ length: last - first + 1 }, (_, i) => first + i)
 }
 
+/** A host as the user gave it, and its addresses: at least one, the preferred one first. */
+export interface FoundHost {
+  readonly name: string
+  readonly addresses: readonly string[]
+}
+
 /**
- * Resolves a host name through a node, which may know more names, such as those of its lab's other nodes.
+ * @param client - a node, which may know more names, such as those of its lab; null for this machine's resolver
  * @throws StackError `ERR_NOT_FOUND`
  */
-export async function addressFrom(
-  client: ControlClient,
+export async function findHost(
+  client: ControlClient | null,
   name: string,
   family: 0 | 4 | 6 = 0,
-): Promise<string> {
+): Promise<FoundHost> {
   const bare = unbracketed(name)
-  if (isIP(bare.replace(/%.*$/, '')) !== 0) return bare
+  if (isIP(bare.replace(/%.*$/, '')) !== 0) return { name, addresses: [bare] }
+  return {
+    name,
+    addresses: await (client === null ? foundHere(name, family) : foundThrough(client, name, family)),
+  }
+}
+
+async function foundThrough(
+  client: ControlClient,
+  name: string,
+  family: 0 | 4 | 6,
+): Promise<readonly string[]> {
   const { hosts, dns } = await client.status()
-  const known = addressesOfHost(hosts ?? {}, name)
-  const [own] = known.filter(address => family === 0 || isIP(address) === family)
-  if (own !== undefined) return own
+  const own = addressesOfHost(hosts ?? {}, name).filter(address => family === 0 || isIP(address) === family)
+  if (own.length > 0) return own
   // Older nodes report no DNS servers of their own.
   const asks = dns !== undefined && dns.servers.length > 0
-  const found = asks ? foundBy(client, name, family, dns.servers) : resolveAddress(name, family)
+  const found = asks ? foundBy(client, name, family, dns.servers) : foundHere(name, family)
   return await found.catch((error: StackError) => {
     const near = error.code === 'ERR_NOT_FOUND' ? nearest(name, Object.keys(hosts ?? {})) : null
     if (near === null && asks) throw error
@@ -71,9 +87,9 @@ async function foundBy(
   name: string,
   family: 0 | 4 | 6,
   servers: readonly string[],
-): Promise<string> {
+): Promise<readonly string[]> {
   const found = await client.findName(name, family)
-  if (found?.[0] !== undefined) return found[0]
+  if (found?.[0] !== undefined) return found
   const asked = servers.join(', ')
   throw found === null
     ? new StackError('ERR_TIMED_OUT', `the node's DNS servers do not answer for ${name}: ${asked}`, {
@@ -84,15 +100,9 @@ async function foundBy(
       })
 }
 
-/**
- * Resolves a host name with this machine's resolver.
- * @throws StackError `ERR_NOT_FOUND`
- */
-export async function resolveAddress(name: string, family: 0 | 4 | 6 = 0): Promise<string> {
-  const bare = unbracketed(name)
-  if (isIP(bare) !== 0) return bare
+async function foundHere(name: string, family: 0 | 4 | 6): Promise<readonly string[]> {
   try {
-    return (await lookup(bare, { family })).address
+    return [...new Set((await lookup(name, { family, all: true })).map(({ address }) => address))]
   } catch (cause) {
     throw new StackError('ERR_NOT_FOUND', `there is no address for the name ${name}`, {
       cause,

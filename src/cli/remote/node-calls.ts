@@ -5,7 +5,8 @@ import type { ControlClient } from '../../node/control-client.ts'
 import type { RpcCallLine } from '../../node/rpc-calls.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import { addressFrom, calledName } from './host-port.ts'
+import { chooseAddress } from './dial.ts'
+import { calledName } from './host-port.ts'
 
 /** The node's own address, as seen from its stack. */
 const HERE = '127.0.0.1'
@@ -35,7 +36,7 @@ export function throughNode(control: ControlClient, service: NodeService, signal
     call: async ({ program, version, procedure, argument, result, name }, value) => {
       const request = {
         ...{
-          address: await addressFrom(control, service.address ?? HERE),
+          address: await chooseAddress(control, service.address ?? HERE, service.port),
           ...calledName(service.address ?? HERE),
           port: service.port,
           transport: 'tcp' as const,

@@ -7,7 +7,8 @@ import type { SocketHost } from '../../socket/host.ts'
 import { RAFT_RULE } from '../../store/protocol/port.ts'
 import type { CommandHost } from '../command-host.ts'
 import { UsageError } from '../exit-codes.ts'
-import { parsePort, resolveAddress } from './host-port.ts'
+import { chooseAddress } from './dial.ts'
+import { parsePort } from './host-port.ts'
 import { CALL_MS, type NodeService, UnansweredCall } from './node-calls.ts'
 import { useTicket } from './use-ticket.ts'
 
@@ -61,7 +62,7 @@ export function throughKernel(service: NodeService, signal: AbortSignal, env: Co
         callingHost(env),
         import('../../rpc/client.ts'),
         import('../../rpc/outcome.ts'),
-        resolveAddress(service.address!),
+        chooseAddress(null, service.address!, port),
       ])
       const timeoutMs = service.timeoutMs?.(procedure.name) ?? CALL_MS
       const options = { address, port, timeoutMs, transport: 'tcp', lazy: true, persistent: false } as const

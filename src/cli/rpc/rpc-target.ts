@@ -4,11 +4,12 @@ import { kernelHost } from '../../kernel/index.ts'
 import { ControlClient } from '../../node/control-client.ts'
 import { type CallMaker, type RpcCallLine, type RpcCallsRequest, rpcCalls } from '../../node/rpc-calls.ts'
 import { resolveNode } from '../../node/state-dir.ts'
-import { programNumber } from '../../rpc/rpcbind/well-known.ts'
+import { programNumber, RPCBIND_PORT } from '../../rpc/rpcbind/well-known.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
-import { addressFrom, calledName, resolveAddress } from '../remote/host-port.ts'
+import { chooseAddress } from '../remote/dial.ts'
+import { calledName } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { useTicket } from '../remote/use-ticket.ts'
 
@@ -106,12 +107,12 @@ export async function callBase(invocation: Invocation): Promise<CallBase> {
   const [host, node] = [args.required('HOST'), args.string('node')]
   const port = args.number('port')
   const uid = args.number('uid')
+  const client = node === undefined ? null : nodeClient(invocation, node)
+  const transport = args.string('transport') === 'udp' ? 'udp' : 'tcp'
   return {
-    address: await (node === undefined
-      ? resolveAddress(host)
-      : addressFrom(nodeClient(invocation, node), host)),
+    address: await chooseAddress(client, host, transport === 'udp' ? null : (port ?? RPCBIND_PORT)),
     ...calledName(host),
-    transport: args.string('transport') === 'udp' ? 'udp' : 'tcp',
+    transport,
     timeoutMs: args.number('wait') ?? WAIT_MS,
     ...(port === undefined ? {} : { port }),
     ...(uid === undefined ? {} : { uid }),

@@ -7,7 +7,8 @@ import { StackError } from '../../base/errors.ts'
 import { resetSocket } from '../../base/reset-socket.ts'
 import { serveProxy } from '../../service/socks/proxy.ts'
 import type { CommandRun } from '../command.ts'
-import { addressFrom } from '../remote/host-port.ts'
+import { dialNode } from '../remote/dial.ts'
+import { findHost } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { runChild } from './child.ts'
 import { socksAdvice, throughSocks } from './socks-programs.ts'
@@ -36,7 +37,7 @@ export const socks: CommandRun = async invocation => {
     void serveProxy(socket, async ({ host, port }) => {
       socket.setTimeout(0)
       asked++
-      const opened = await client.openStream({ to: await addressFrom(client, host), toPort: port }, signal)
+      const opened = await dialNode(client, await findHost(client, host), { toPort: port }, signal)
       const sent = finished(opened.socket, { readable: false }).catch(() => {})
       sending.add(sent)
       void sent.then(() => sending.delete(sent))

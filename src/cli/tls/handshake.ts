@@ -1,6 +1,5 @@
 /** Makes one TLS connection and records its bytes, for `tls explain` and `ca show HOST`. It sends no data. */
-import { once } from 'node:events'
-import { connect, isIP } from 'node:net'
+import { isIP } from 'node:net'
 import { Duplex } from 'node:stream'
 import { connect as connectTls, type TLSSocket } from 'node:tls'
 import { StackError } from '../../base/errors.ts'
@@ -11,7 +10,8 @@ import { type RecordedBytes, type TlsMessage, tlsMessages } from '../../trust/ex
 import { type HandshakeStory, handshakeStory } from '../../trust/explain/steps.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
-import { addressFrom, parsePort, resolveAddress } from '../remote/host-port.ts'
+import { dialKernel, dialNode } from '../remote/dial.ts'
+import { findHost, parsePort } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const TIMEOUT_MS = 5_000
@@ -48,21 +48,15 @@ function targetOf(text: string): { host: string; port: number } {
 
 async function dial(invocation: Invocation, host: string, port: number, timeoutMs: number): Promise<Duplex> {
   const node = invocation.args.string('node')
-  if (node !== undefined) {
-    const client = nodeClient(invocation, node)
-    const query = { to: await addressFrom(client, host), toPort: port, timeoutMs }
-    return (await client.openStream(query, invocation.signal)).socket
-  }
-  // An unknown name gets the usual message. Node then tries all addresses of a known one.
-  await resolveAddress(host)
-  const socket = connect({ host, port, autoSelectFamily: true })
+  const client = node === undefined ? null : nodeClient(invocation, node)
+  const found = await findHost(client, host)
+  if (client !== null)
+    return (await dialNode(client, found, { toPort: port, timeoutMs }, invocation.signal)).socket
   try {
-    await once(socket, 'connect', {
-      signal: AbortSignal.any([invocation.signal, AbortSignal.timeout(timeoutMs)]),
-    })
-    return socket
+    return (
+      await dialKernel(found, port, AbortSignal.any([invocation.signal, AbortSignal.timeout(timeoutMs)]))
+    ).socket
   } catch (cause) {
-    socket.destroy()
     invocation.signal.throwIfAborted()
     const { code } = cause as NodeJS.ErrnoException
     const isLate = code === 'ABORT_ERR'

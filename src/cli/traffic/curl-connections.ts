@@ -4,7 +4,8 @@ import { connect as connectTls } from 'node:tls'
 import type { BridgedStream } from '../../node/bridged-stream.ts'
 import type { ControlClient } from '../../node/control-client.ts'
 import type { Invocation } from '../command.ts'
-import { addressFrom, calledName } from '../remote/host-port.ts'
+import { dialNode } from '../remote/dial.ts'
+import { findHost } from '../remote/host-port.ts'
 import { readCertificates, readResolves, readUrl, zoneOf } from './curl-arguments.ts'
 import type { Connector, ConnectTarget } from './http-client.ts'
 
@@ -45,14 +46,14 @@ export class NodeConnections {
   private async connect({ hostname, port, isSecure }: ConnectTarget): Promise<Duplex> {
     const { args, out, signal } = this.invocation
     const began = performance.now()
-    const address =
-      this.resolves.get(`${hostname}:${port}`) ??
-      this.resolves.get(`*:${port}`) ??
-      (await this.addressOf(hostname))
+    const given = this.resolves.get(`${hostname}:${port}`) ?? this.resolves.get(`*:${port}`)
+    const addresses = given === undefined ? await this.addressesOf(hostname) : [given]
     const timeoutMs = args.number('connect-timeout') ?? CONNECT_TIMEOUT_MS
     const isTrusted = args.flag('trust')
-    const { socket, local, remote } = await this.client.openStream(
-      { to: address, toPort: port, timeoutMs, ...(isTrusted ? { trust: 1, ...calledName(hostname) } : {}) },
+    const { socket, local, remote } = await dialNode(
+      this.client,
+      { name: hostname, addresses },
+      { toPort: port, timeoutMs, ...(isTrusted ? { trust: 1 } : {}) },
       signal,
     )
     out.detail(
@@ -67,12 +68,12 @@ export class NodeConnections {
   }
 
   /** Resolves a host name. The host in the original URL gets that URL's zone. */
-  private async addressOf(hostname: string): Promise<string> {
-    const address = await addressFrom(this.client, hostname)
+  private async addressesOf(hostname: string): Promise<readonly string[]> {
+    const { addresses } = await findHost(this.client, hostname)
     const given = this.invocation.args.required('URL')
     const zone = zoneOf(given)
-    const isIt = zone !== null && readUrl(given).hostname.replace(/^\[(.*)\]$/, '$1') === address
-    return isIt ? `${address}%${zone}` : address
+    const isIt = zone !== null && readUrl(given).hostname.replace(/^\[(.*)\]$/, '$1') === addresses[0]
+    return isIt ? [`${addresses[0]}%${zone}`] : addresses
   }
 
   /** Closes open connections gracefully, TLS first, so that the server sees no reset. */

@@ -1,11 +1,12 @@
 /** `putnext iperf`: throughput of a node's own stack, against iperf3 or another node. */
+import { callName } from '../../base/call-name.ts'
 import type { IperfOptions } from '../../node/control-requests.ts'
 import type { EndLine, IntervalLine, IperfLine, StartLine } from '../../service/iperf/lines.ts'
 import { iperfDocument } from '../../service/iperf/report.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { packageVersion } from '../program.ts'
-import { addressFrom } from '../remote/host-port.ts'
+import { findHost } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { endText, intervalText, startText } from './iperf-text.ts'
 
@@ -30,14 +31,14 @@ export const iperf: CommandRun = async invocation => {
       'one of -s and -c HOST',
       'as server: putnext iperf NODE -s; as client: putnext iperf NODE -c HOST',
     )
-  const options = name === undefined ? serverOptions(invocation) : await clientOptions(invocation, name)
+  const options = name === undefined ? serverOptions(invocation) : clientOptions(invocation, name)
   if (name === undefined) await out.beginDaemon()
   const raw = args.flag('iperf3-json')
   const test = new ShownTest(invocation, raw)
   // Show a waiting message: the other side's results arrive some time after the last interval.
   let stopWaiting = out.waiting(name === undefined ? 'waiting for the node' : `waiting for ${name}`)
   try {
-    for await (const line of nodeClient(invocation).iperf(options, signal)) {
+    for await (const line of linesOf(invocation, options)) {
       stopWaiting()
       test.take(line)
       if (name !== undefined) stopWaiting = out.waiting(`waiting for ${name}`)
@@ -53,6 +54,20 @@ export const iperf: CommandRun = async invocation => {
   else if (name === undefined) out.report({ tests: documents })
   else out.report(document)
   return EXIT_DONE
+}
+
+/** A client tries one address at a time, since a server would take a second connection for a part of the test. */
+async function* linesOf(invocation: Invocation, options: IperfOptions): AsyncGenerator<IperfLine> {
+  const client = nodeClient(invocation)
+  if (options.role === 'server') return yield* client.iperf(options, invocation.signal)
+  const attempt = async (address: string) => {
+    const rest = client.iperf({ ...options, address }, invocation.signal)
+    return { first: await rest.next(), rest }
+  }
+  const { addresses } = await findHost(client, options.address)
+  const { first, rest } = await callName(addresses, { attempt }, invocation.signal)
+  if (first.done !== true) yield first.value
+  yield* rest
 }
 
 function serverOptions({ args }: Invocation): IperfOptions {
@@ -71,7 +86,7 @@ function common({ args }: Pick<Invocation, 'args'>): { port?: number; intervalSe
   }
 }
 
-async function clientOptions(invocation: Invocation, name: string): Promise<IperfOptions> {
+function clientOptions(invocation: Invocation, name: string): IperfOptions {
   const { args } = invocation
   if (args.flag('one-off')) throw new UsageError('-1 goes with -s')
   if (args.flag('reverse') && args.flag('bidir')) throw new UsageError('one of -R and --bidir')
@@ -91,7 +106,7 @@ async function clientOptions(invocation: Invocation, name: string): Promise<Iper
   const maxSegment = args.number('set-mss')
   return {
     role: 'client',
-    address: await addressFrom(nodeClient(invocation), name),
+    address: name,
     ...common({ args }),
     protocol: args.flag('udp') ? 'udp' : 'tcp',
     direction: args.flag('bidir') ? 'both' : args.flag('reverse') ? 'reverse' : 'forward',

@@ -6,7 +6,8 @@ import type { BridgedStream } from '../../node/bridged-stream.ts'
 import type { ControlClient } from '../../node/control-client.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
-import { addressFrom, calledName, parsePort, portsOf } from '../remote/host-port.ts'
+import { dialNode } from '../remote/dial.ts'
+import { type FoundHost, findHost, parsePort, portsOf } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const SCAN_TIMEOUT_MS = 5_000
@@ -23,24 +24,23 @@ export const ncTcp: CommandRun = async invocation => {
   if (words.length !== 2) throw new UsageError('give HOST and PORT, and nothing else')
   const ports = portsOf(words[1])
   if (!args.flag('scan') && ports.length > 1) throw new UsageError('a range of ports goes with -z')
-  const address = await addressFrom(nodeClient(invocation), words[0]!, args.flag('ipv6') ? 6 : 0)
-  return args.flag('scan') ? scan(invocation, address, ports) : connect(invocation, address, ports[0]!)
+  const to = await findHost(nodeClient(invocation), words[0]!, args.flag('ipv6') ? 6 : 0)
+  return args.flag('scan') ? scan(invocation, to, ports) : connect(invocation, to, ports[0]!)
 }
 
-async function connect(invocation: Invocation, to: string, toPort: number): Promise<number> {
+async function connect(invocation: Invocation, to: FoundHost, toPort: number): Promise<number> {
   const { args, out, signal } = invocation
   const wait = args.number('wait')
   const own = args.number('port')
   const query = {
-    to,
     toPort,
     ...(own === undefined ? {} : { port: own }),
-    ...(args.flag('trust') ? { trust: 1, ...calledName(args.list('WHERE')[0]!) } : {}),
+    ...(args.flag('trust') ? { trust: 1 } : {}),
     ...(wait === undefined || wait === 0 ? {} : { timeoutMs: wait }),
   }
   const { socket, local, remote } = await out.waitFor(
-    `connecting to ${to} port ${toPort}`,
-    nodeClient(invocation).openStream(query, signal),
+    `connecting to ${to.name} port ${toPort}`,
+    dialNode(nodeClient(invocation), to, query, signal),
   )
   out.detail(`connected from ${local.address} port ${local.port} to ${remote.address} port ${remote.port}`)
   const counts = await converse(invocation, socket, true)
@@ -153,18 +153,20 @@ interface Found {
   readonly milliseconds: number
 }
 
-async function scan(invocation: Invocation, to: string, ports: readonly number[]): Promise<number> {
+async function scan(invocation: Invocation, host: FoundHost, ports: readonly number[]): Promise<number> {
   const { args, out, signal } = invocation
   const client = nodeClient(invocation)
   const timeoutMs = args.number('wait') || SCAN_TIMEOUT_MS
   const found: Found[] = []
+  let to = host.addresses[0]!
   for (const port of ports) {
     if (signal.aborted) break
     const began = performance.now()
-    const state = await out.waitFor(
+    const [state, address = to] = await out.waitFor(
       `waiting for ${to} port ${port}`,
-      probePort(client, { to, toPort: port, timeoutMs }, signal),
+      probePort(dialNode(client, host, { toPort: port, timeoutMs }, signal)),
     )
+    to = address
     found.push({ port, state, milliseconds: Math.round((performance.now() - began) * 1_000) / 1_000 })
     const text = `${to} port ${port}: ${state}`
     if (state === 'open') out.line(text)
@@ -183,22 +185,18 @@ async function scan(invocation: Invocation, to: string, ports: readonly number[]
   return open.length > 0 ? EXIT_DONE : EXIT_FAILED
 }
 
-async function probePort(
-  client: ControlClient,
-  query: Record<string, string | number>,
-  signal: AbortSignal,
-): Promise<Found['state']> {
+async function probePort(opening: ReturnType<typeof dialNode>): Promise<[Found['state'], address?: string]> {
   try {
-    const { socket } = await client.openStream(query, signal)
+    const { socket, remote } = await opening
     socket.on('error', () => {})
     await new Promise(resolve => socket.on('close', resolve).destroy())
-    return 'open'
+    return ['open', remote.address]
   } catch (error) {
     if (!(error instanceof StackError)) throw error
-    if (error.code === 'ERR_CONN_REFUSED' || error.code === 'ERR_CONN_RESET') return 'refused'
-    if (error.code === 'ERR_TIMED_OUT') return 'silent'
+    if (error.code === 'ERR_CONN_REFUSED' || error.code === 'ERR_CONN_RESET') return ['refused']
+    if (error.code === 'ERR_TIMED_OUT') return ['silent']
     if (error.code === 'ERR_HOST_UNREACHABLE' || error.code === 'ERR_NETWORK_UNREACHABLE')
-      return 'unreachable'
+      return ['unreachable']
     throw error
   }
 }

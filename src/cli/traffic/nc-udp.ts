@@ -4,7 +4,8 @@ import type { Duplex } from 'node:stream'
 import { DatagramReader, frameDatagram } from '../../node/datagram-frames.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, UsageError } from '../exit-codes.ts'
-import { addressFrom, parsePort } from '../remote/host-port.ts'
+import { chooseAddress } from '../remote/dial.ts'
+import { parsePort } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const SILENCE_MS = 1_000
@@ -70,7 +71,7 @@ async function queryOf(invocation: Invocation): Promise<Record<string, string | 
   }
   if (words.length !== 2) throw new UsageError('give HOST and PORT, and nothing else')
   const own = args.number('port')
-  const to = await addressFrom(nodeClient(invocation), words[0]!, args.flag('ipv6') ? 6 : 0)
+  const to = await chooseAddress(nodeClient(invocation), words[0]!, null, args.flag('ipv6') ? 6 : 0)
   return { to, toPort: parsePort(words[1]), ...(own === undefined ? {} : { port: own }) }
 }
 

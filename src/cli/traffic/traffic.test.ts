@@ -6,7 +6,9 @@ import { PassThrough } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { until } from '../../../test/support/until.ts'
 import { ControlClient } from '../../node/control-client.ts'
+import { resolveNode } from '../../node/state-dir.ts'
 import { COMMANDS, GROUPS } from '../commands.ts'
+import { chooseAddress } from '../remote/dial.ts'
 import { amountOf } from './iperf.ts'
 // Before a test begins: on a busy machine this takes as long as a test may.
 import '../node/node-run.ts'
@@ -34,6 +36,7 @@ beforeEach(async () => {
   writeFileSync(
     file,
     'version: 1\nname: n1\narena: {size: 16MiB}\nservices: {echo: true, discard: true, iperf: true, files: {directory: www}}\n' +
+      'hosts: {far: [10.9.9.9, "fd00::1"], slow: [10.0.0.77, "fd00::1"]}\n' +
       'links: [{name: w0, driver: wire, wire: lan, addresses: [10.0.0.1/24, "fd00::1/64"]}]\n',
   )
   stop = new AbortController()
@@ -47,6 +50,28 @@ afterEach(async () => {
   expect(stderr).toContain('the arena is whole')
   expect(code).toBe(0)
   rmSync(directory, { recursive: true })
+})
+
+describe('cli: a name whose first address has no route, or does not answer', () => {
+  it.each([
+    ['nc n1 slow 7', 'hello'],
+    ['nc -z n1 far 7', 'fd00::1 port 7: open'],
+    ['nc -u n1 far 7 -w 100ms --json', '"sent":1'],
+    ['curl n1 http://slow/file.txt', TEXT],
+    ['ping n1 far -c 1', 'from fd00::1'],
+    ['iperf n1 -c far -n 1K', 'fd00::1'],
+  ])('%s reaches the second', async (line, wanted) => {
+    expect(await run(line, { stdin: 'hello' })).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining(wanted),
+    })
+  })
+
+  it('protocols that connect by themselves get the address that answers', async () => {
+    const client = new ControlClient(resolveNode('n1', { PUTNEXT_STATE_DIR: directory }))
+    expect(await chooseAddress(client, 'far', 7)).toBe('fd00::1')
+    expect((await run('nc n1 far 8')).stderr).toContain('nothing listens on fd00::1 port 8')
+  })
 })
 
 describe('cli/nc on TCP', () => {
