@@ -1,8 +1,12 @@
 /** Resets a TCP socket of Node or of a stack, in any state. A stream that knows no reset is destroyed. */
-import type { Duplex } from 'node:stream'
 
-interface Resettable extends Duplex {
+interface Resettable {
+  readonly destroyed: boolean
   readonly connecting?: boolean
+  readonly writableEnded: boolean
+  readonly writableFinished: boolean
+  readonly writableLength: number
+  destroy(): unknown
   resetAndDestroy?(reason?: Error): unknown
 }
 
