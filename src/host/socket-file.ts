@@ -43,6 +43,14 @@ export function makeStateDirectory(path: string): void {
   }
 }
 
+export function checkSocketPath(path: string): void {
+  if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX)
+    throw new StackError(
+      'ERR_BAD_CONFIG',
+      `the socket path ${path} is longer than ${SOCKET_PATH_BYTES_MAX} bytes`,
+    )
+}
+
 /**
  * Creates a socket file.
  * @param listen - must create the file synchronously
@@ -50,11 +58,7 @@ export function makeStateDirectory(path: string): void {
  * `ERR_BAD_CONFIG` if the path is too long
  */
 export async function makeSocketFile<T>(path: string, listen: () => T): Promise<T> {
-  if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX)
-    throw new StackError(
-      'ERR_BAD_CONFIG',
-      `the socket path ${path} is longer than ${SOCKET_PATH_BYTES_MAX} bytes`,
-    )
+  checkSocketPath(path)
   makeStateDirectory(dirname(path))
   await assertFree(path)
   removeSocketFile(path)

@@ -111,7 +111,11 @@ export class InprocLab implements LiveLab {
     const sockets = this.options.sockets?.(node.name) ?? null
     const file = inprocConfigOf(this.topology, node, this.wires, sockets)
     const trust = node.trust ? this.authority!.configOf(node) : sockets && joinedTrust(node, sockets.control)
-    const config = checkNodeConfig({ ...file, ...(trust && { trust }) })
+    const config = checkNodeConfig({
+      ...file,
+      ...(trust && { trust }),
+      ...(node.audit && { audit: node.audit }),
+    })
     const signer = () => ({ ...this.authority!.signer, directory: this.folderFor('trust', sockets?.control) })
     const added = { ...(trust && { trust }), ...(node.audit && { audit: node.audit }), hosts: this.hosts }
     const attach = async (started: Node): Promise<ControlPort | null> => {

@@ -2,7 +2,7 @@
 
 import { isAbsolute } from 'node:path'
 import { checkModules } from '../node/check-modules.ts'
-import { importFile, trialCode } from '../node/module-loader.ts'
+import { importFile, prepareFile, trialCode } from '../node/module-loader.ts'
 import { serviceFiles } from './service-places.ts'
 import { type LabModule, type LabNode, linksOf, type Topology } from './topology.ts'
 
@@ -24,7 +24,13 @@ export async function checkModuleFiles(topology: Topology, nodes: readonly LabNo
     // After a lab file is read, its paths are absolute. Anything else is a module name.
     if (node.kind !== 'linux')
       await checkModules(node.load ?? [], { [`node ${node.name}`]: pushed }, '/', node.signing)
+    // To load the program of `app` would run it.
+    const imported = serviceFiles({ ...node, services: { ...node.services, app: false } })
     for (const file of serviceFiles(node).filter(isAbsolute))
-      await importFile(file, '/', await trialCode(node.signing, '/'))
+      await (imported.includes(file) ? importFile : prepareFile)(
+        file,
+        '/',
+        await trialCode(node.signing, '/'),
+      )
   }
 }

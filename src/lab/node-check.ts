@@ -7,8 +7,10 @@ import { ROUTES_MAX } from '../inet/ip/routes.ts'
 import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { checkNodeConfig } from '../node/config.ts'
 import { LINKS_MAX, type NodeConfig, type NodeConfigInput } from '../node/config-schema.ts'
+import { DECLARED } from '../node/config-services.ts'
 import { ConfigError } from '../node/yaml-reader.ts'
 import type { Complaint } from './complaints.ts'
+import { ethernetConfigOf } from './ethernet.ts'
 import { inprocConfigOf, wiresOf } from './inproc-wiring.ts'
 import { nodeConfigOf } from './node-file.ts'
 import { type LabNode, linksOf, type Topology } from './topology.ts'
@@ -43,9 +45,28 @@ export function checkNodes(topology: Topology): Complaint[] {
   })
 }
 
+/** Yields the configuration of each stack, without the certificates that the lab issues only when it comes up. */
+export function* trialConfigs(topology: Topology): Generator<NodeConfig> {
+  const wires = topology.mode === 'netns' ? null : wiresOf(topology)
+  const inNamespace = topology.ethernet ? ethernetConfigOf : nodeConfigOf
+  for (const node of topology.nodes.filter(({ kind }) => kind !== 'linux' || wires !== null)) {
+    const input = wires ? inprocConfigOf(topology, node, wires, null) : inNamespace(topology, node, SOCKETS)
+    const { trust, audit, ...config } = checkNodeConfig(withTrust(node, input))
+    const leftOut = DECLARED.filter(([name, info]) =>
+      name === 'authority' ? trust : topology.mode === 'sim' && info.needsRealTime,
+    )
+    yield {
+      ...config,
+      services: { ...config.services, ...Object.fromEntries(leftOut.map(([name]) => [name, null])) },
+    }
+  }
+}
+
 /** Some services check whether their node has `trust`. Its files exist only once the lab is up. */
-const withTrust = ({ trust }: LabNode, input: NodeConfigInput): NodeConfigInput =>
-  trust === undefined ? input : { ...input, trust: { root: 'root', certificate: 'certificate', key: 'key' } }
+const withTrust = ({ trust, audit }: LabNode, input: NodeConfigInput): NodeConfigInput =>
+  trust === undefined
+    ? input
+    : { ...input, ...(audit && { audit }), trust: { root: 'root', certificate: 'certificate', key: 'key' } }
 
 /** Maximum wires per node. One link is reserved for the node's own address. */
 const WIRES_MAX = LINKS_MAX - 1

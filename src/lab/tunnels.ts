@@ -1,8 +1,7 @@
 /** The key `wireguard` of a lab's node: one more link. The topology holds only the path, since the file has a private key. */
 import { resolve } from 'node:path'
 import { StackError } from '../base/errors.ts'
-import { parseConf } from '../driver/wireguard/conf.ts'
-import { readTextFile } from '../host/text-file.ts'
+import { readLinkConf } from '../node/wireguard-link.ts'
 import type { LabMode, LabNode } from './topology.ts'
 
 /**
@@ -17,7 +16,6 @@ export function tunnelFileOf(node: LabNode, file: string, directory: string, mod
     throw new StackError('ERR_BAD_CONFIG', "a simulation has none of the host's sockets for WireGuard", {
       hint: 'use mode inproc or netns',
     })
-  const path = resolve(directory, file)
-  parseConf(readTextFile(path), file)
-  return path
+  readLinkConf({ file, addresses: [] }, directory)
+  return resolve(directory, file)
 }

@@ -32,6 +32,9 @@ export interface Machine {
   /** True while the machine holds back its callbacks. Machines that cannot pause omit it. */
   readonly isPaused?: boolean
 
+  /** True in a dry run: wires stand for all links, and services leave the host alone. */
+  readonly isDryRun?: boolean
+
   /** Processor usage of this process so far; null where computing takes no time. */
   readonly processorUsage: (() => ProcessorUsage) | null
 

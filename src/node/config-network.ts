@@ -104,7 +104,7 @@ function checkAddresses({ links }: NodeConfig, say: Say): Subnet[] {
       const address = formatAddress(prefix.address)
       // Link-local addresses such as fe80::1 need to be unique only per link.
       const key = hasZone(prefix.address.words[0]) ? `${address}%${link.name}` : address
-      const fault = addressFault(prefix, false)
+      const fault = addressFault(prefix, false, link.driver === 'wireguard')
       if (fault !== null) say(path, `${text} cannot be an address of a link: ${fault}`)
       else if (owners.has(key)) say(path, `${address} is an address of ${owners.get(key)} already`)
       if (++count === ADDRESSES_MAX + 1)

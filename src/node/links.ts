@@ -1,8 +1,10 @@
 /** Opening the links of a node: the device, the kernel's side of it, the modules on it. */
+
 import { resolve } from 'node:path'
 import { formatPrefix, isLinkLocal, network, parsePrefix } from '../base/address.ts'
 import { type ErrorCode, StackError } from '../base/errors.ts'
 import { formatMac, macOfName } from '../base/mac.ts'
+import { MTU_MAX } from '../base/wire.ts'
 import { LinkControl } from '../host/links.ts'
 import { netnsPath } from '../host/namespace.ts'
 import { shimHint } from '../host/shim.ts'
@@ -16,6 +18,7 @@ import type {
   NodeConfig,
   WireLinkConfig,
 } from './config.ts'
+import { hasFrames } from './config-network.ts'
 import type { WireguardLinkConfig } from './config-schema.ts'
 import {
   followDevice,
@@ -27,7 +30,7 @@ import {
 import { keepLease } from './lease-file.ts'
 import type { NodeLoop } from './loop.ts'
 import type { Network } from './network.ts'
-import type { ImportedSettings, openTunnel } from './wireguard-link.ts'
+import type { ImportedSettings } from './wireguard-link.ts'
 import type { Wires } from './wires.ts'
 
 export const ETHER = 'ether'
@@ -59,13 +62,13 @@ interface LinkSurroundings {
   readonly descriptor?: number | undefined
 }
 
-let openWireguard: typeof openTunnel | null = null
+let wireguard: typeof import('./wireguard-link.ts') | null = null
 
 export const isWireguard = (link: LinkConfig): link is WireguardLinkConfig => link.driver === 'wireguard'
 
 /** Loads the driver "wireguard", which most nodes never need. */
 export async function loadWireguard(): Promise<void> {
-  openWireguard = (await import('./wireguard-link.ts')).openTunnel
+  wireguard = await import('./wireguard-link.ts')
 }
 
 /** Puts an open link below the network, with its addresses and routes, on all processors. Cleans up on failure. */
@@ -77,7 +80,7 @@ export function attachLink(
   const { config, stream, imported } = link
   const { name, silent } = config
   const addresses = [...new Set([...config.addresses, ...(imported?.addresses ?? [])])]
-  network.attach(stream, { name, addresses, silent })
+  network.attach(stream, { name, addresses, silent, isTunnel: isWireguard(config) })
   try {
     for (const to of imported?.routes ?? []) unless('ERR_ALREADY', () => network.addRoute({ to, link: name }))
     others?.addLink(link)
@@ -105,7 +108,7 @@ export function openLink(config: LinkConfig, surroundings: LinkSurroundings): No
     const link = openDriver(config, surroundings)
     try {
       pushModules(link.stream, config.modules)
-      if ('dhcp' in config && config.leaseFile !== undefined)
+      if ('dhcp' in config && config.leaseFile !== undefined && !surroundings.loop.machine.isDryRun)
         keepLease(link.stream, resolve(surroundings.directory, config.leaseFile), surroundings.loop.runtime)
     } catch (error) {
       link.close()
@@ -136,6 +139,7 @@ function pushModules(stream: Stream, modules: LinkConfig['modules']): void {
 }
 
 function openDriver(config: LinkConfig, surroundings: LinkSurroundings): NodeLink {
+  if (surroundings.loop.machine.isDryRun && config.driver !== 'wire') return openStandIn(config, surroundings)
   switch (config.driver) {
     case 'wire':
       return openWireLink(config, surroundings)
@@ -294,6 +298,7 @@ function wireMac({ name, wire }: WireLinkConfig, node: string): string {
 function openWireLink(
   config: WireLinkConfig,
   { loop: { runtime }, wires, node }: LinkSurroundings,
+  driver = 'wire',
 ): NodeLink {
   const end: DriverInfo = wires.take(config.wire, { mtu: config.mtu, frames: config.ethernet })
   let stream: Stream | null = null
@@ -302,7 +307,7 @@ function openWireLink(
     wires.giveBack(config.wire, end)
   }
   try {
-    stream = Stream.open(runtime, end, { name: config.name })
+    stream = Stream.open(runtime, driver === 'wire' ? end : { ...end, name: driver }, { name: config.name })
     if (config.ethernet && node.kind === 'host')
       pushEther(stream, config, config.mac ?? wireMac(config, node.name), node.name)
     return { config, stream, isJoined: () => wires.isJoined(config.wire), close }
@@ -312,11 +317,24 @@ function openWireLink(
   }
 }
 
+/** A wire that leads nowhere, with the settings and the autopush modules of a device or tunnel. */
+function openStandIn(config: LinkConfig, surroundings: LinkSurroundings): NodeLink {
+  const tunnel = isWireguard(config)
+    ? wireguard!.readTunnel(config, surroundings.loop, surroundings.directory)
+    : null
+  const wire = { ...config, wire: `/${config.name}`, ethernet: hasFrames(config), mtu: config.mtu ?? MTU_MAX }
+  return {
+    ...openWireLink(wire as WireLinkConfig, surroundings, config.driver),
+    config,
+    ...(tunnel && { imported: tunnel.imported }),
+  }
+}
+
 function openWireguardLink(config: WireguardLinkConfig, { loop, directory }: LinkSurroundings): NodeLink {
-  if (openWireguard === null)
+  if (wireguard === null)
     throw new StackError('ERR_NOT_SUPPORTED', 'the driver wireguard is not loaded', {
       hint: 'list a link of this driver in the configuration that the node starts with',
     })
-  const { stream, imported } = openWireguard(config, loop, directory)
+  const { stream, imported } = wireguard.openTunnel(config, loop, directory)
   return { config, stream, imported, isJoined: always, close: () => stream.close() }
 }

@@ -86,7 +86,7 @@ export class NodeLoop {
    * its queue.
    */
   readonly pollers: Set<() => boolean>
-  private readonly machine: Machine
+  readonly machine: Machine
   private readonly deadline: Deadline
   private readonly busyPoll: BusyPoll
   private held = 0

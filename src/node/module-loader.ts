@@ -57,9 +57,7 @@ export async function importFile(
   code: CodeSource | null = null,
   onImport?: () => void,
 ): Promise<ImportedFile & { /** How stacks name it. */ readonly names: readonly string[] }> {
-  const path = findModuleFile(file, directory)
-  if (path === null) throw noModuleFile(file, directory)
-  const { url, run } = await prepare(path, code)
+  const { path, url, run } = await prepareFile(file, directory, code)
   onImport?.()
   try {
     const exported = await run()
@@ -75,6 +73,13 @@ export async function importFile(
     const where = line === null ? path : `${path}:${line}`
     throw new StackError('ERR_BAD_CONFIG', `the module file ${where} does not load: ${text}`, { cause })
   }
+}
+
+/** Finds a file and verifies its signature, but does not run it. @throws StackError as {@link importFile} */
+export async function prepareFile(file: string, directory: string, code: CodeSource | null) {
+  const path = findModuleFile(file, directory)
+  if (path === null) throw noModuleFile(file, directory)
+  return { path, ...(await prepare(path, code)) }
 }
 
 const realPathOf = (path: string): string => (mounted.has(path) ? path : realpathSync(path))

@@ -20,6 +20,7 @@ export interface AttachOptions {
   readonly addresses: readonly string[]
   /** Addresses for which the node accepts packets, while another node answers neighbour requests for them. */
   readonly silent?: readonly string[] | undefined
+  readonly isTunnel?: boolean
 }
 
 export interface EchoRequest {

@@ -195,6 +195,8 @@ export class RunningServices {
   private async startOne(unit: ServiceUnit, signal?: AbortSignal): Promise<void> {
     const { name, hosted, info, options } = unit
     const uses = new Set<object>()
+    if (this.machine.isDryRun && (info.dryRun || info.needsRealTime || info.loadsCode))
+      return void (await info.dryRun?.(options, this.contextOf(name, uses)))
     const start = async () => info.start(options, this.contextOf(name, uses, signal))
     await this.machine.atRest?.()
     if (this.isEnded) return

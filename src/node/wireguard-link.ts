@@ -1,6 +1,7 @@
 /** Opens a link `driver: wireguard` from its `.conf` file. Only nodes with such a link load this file. */
+
 import { statSync } from 'node:fs'
-import { basename, resolve } from 'node:path'
+import { basename, dirname, resolve } from 'node:path'
 import { formatPrefix, type Prefix, prefixContains } from '../base/address.ts'
 import { StackError } from '../base/errors.ts'
 import { HostRandom } from '../base/host-random.ts'
@@ -10,6 +11,7 @@ import { wireguardDriver } from '../driver/wireguard/driver.ts'
 import { tunnelHost } from '../driver/wireguard/host.ts'
 import { readTextFile } from '../host/text-file.ts'
 import type { NameServers } from '../inet/ether/link-configurer.ts'
+import { addressFault } from '../inet/ip/addresses.ts'
 import { ROUTES_MAX } from '../inet/ip/routes.ts'
 import { Stream } from '../streams/stream.ts'
 import type { NodeConfigInput, WireguardLinkConfig } from './config-schema.ts'
@@ -31,11 +33,23 @@ export interface ImportedSettings {
  * @param directory - the folder of the node's file
  * @throws StackError `ERR_BAD_CONFIG`, `ERR_NOT_FOUND`, `ERR_ACCESS`
  */
-export function readLinkConf(link: WireguardLinkConfig, directory: string): WireguardConf {
+export function readLinkConf(
+  link: Pick<WireguardLinkConfig, 'file' | 'mtu' | 'addresses'>,
+  directory: string,
+): WireguardConf {
   const file = resolve(directory, link.file)
   const text = readAlready.get(file) ?? readTextFile(file)
   readAlready.delete(file)
-  const conf = parseConf(text, link.file)
+  const conf = parseConf(text, link.file, {
+    addressFault: prefix => addressFault(prefix, false, true),
+    readKeyFile(path) {
+      try {
+        return readTextFile(resolve(dirname(file), path.replaceAll('%i', basename(file, '.conf'))))
+      } catch {
+        return null
+      }
+    },
+  })
   const refuse = (problem: string, hint: string): never => {
     throw new StackError('ERR_BAD_CONFIG', `${link.file}: ${problem}`, { hint })
   }
@@ -77,16 +91,20 @@ export function openTunnel(
         hint: 'join simulated nodes with "driver: wire"',
       },
     )
+  const { conf, imported } = readTunnel(config, loop, directory)
+  const host = tunnelHost(loop.shim, loop.arenaId, () => loop.run())
+  return { stream: Stream.open(runtime, wireguardDriver(host, conf), { name: config.name }), imported }
+}
+
+export function readTunnel(config: WireguardLinkConfig, { runtime }: NodeLoop, directory: string) {
   const conf = readLinkConf(config, directory)
   for (const text of conf.warnings) runtime.event('warn', 'wireguard.conf', text)
-  const host = tunnelHost(loop.shim, loop.arenaId, () => loop.run())
-  const stream = Stream.open(runtime, wireguardDriver(host, conf), { name: config.name })
-  const imported = {
+  const imported: ImportedSettings = {
     addresses: conf.addresses.map(formatPrefix),
     routes: routesOf(conf).map(formatPrefix),
     dns: { servers: conf.servers, search: conf.search },
   }
-  return { stream, imported }
+  return { conf, imported }
 }
 
 /**

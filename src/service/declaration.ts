@@ -158,6 +158,7 @@ export interface NodeOutline {
   readonly forwarding: boolean
   readonly cluster?: ClusterConfig | undefined
   readonly trust?: object | undefined
+  readonly audit?: object | undefined
   readonly services: Readonly<Record<string, unknown>>
 }
 
@@ -248,6 +249,11 @@ export interface ServiceInfo<
   /** Fills in the service's options from the `cluster` key of the node file. */
   inCluster?(options: NoInfer<Options>, cluster: ClusterConfig): NoInfer<Options>
   check?(options: NoInfer<Options>, node: NodeOutline): OptionProblem | null
+  /**
+   * Makes the checks of `start` in a dry run, and changes nothing on the host. Without it, a dry run starts the service
+   * on a simulated machine, unless it has `needsRealTime` or `loadsCode`.
+   */
+  dryRun?(options: NoInfer<Options>, context: ServiceContext): unknown
   /** @throws StackError; the node then closes the services that run already */
   start(options: Options, context: ServiceContext): Running | Promise<Running>
   /**

@@ -42,7 +42,10 @@ const nodeRun: CommandSpec = {
       max: 1_023,
       summary: 'write a line of JSON to this descriptor when ready, and close it',
     },
-    'dry-run': { type: 'flag', summary: 'only check FILE, and load the files of its modules' },
+    'dry-run': {
+      type: 'flag',
+      summary: 'only check FILE: start the node and its modules on a simulated machine',
+    },
   },
   examples: [
     { command: 'node run docs/examples/nodes/n1.yaml', text: 'as root, or where the device may be opened' },

@@ -7,14 +7,13 @@ import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
 import { parseJson } from '../../base/json.ts'
 import { KEEPER_VARIABLE } from '../../host/processes.ts'
-import { assertFree } from '../../host/socket-file.ts'
+import { assertFree, checkSocketPath } from '../../host/socket-file.ts'
 import { readTextFile } from '../../host/text-file.ts'
 import { checkOwnServices } from '../../node/check-own-services.ts'
 import { collectLessOften } from '../../node/collect-less.ts'
 import { compileSooner } from '../../node/compile-sooner.ts'
 import type { NodeConfig } from '../../node/config.ts'
 import { ownFileOf, validNodeConfig, withOwnFile } from '../../node/config-meaning.ts'
-import { checkNodeFiles } from '../../node/dry-run.ts'
 import { EventLog, type NodeEvent } from '../../node/event-log.ts'
 import {
   controlSocketPath,
@@ -42,8 +41,11 @@ export const nodeRun: CommandRun = async invocation => {
     const { ConfigFile } = await import('../../node/yaml-reader.ts')
     new ConfigFile(file, text).refuse(mistakes)
   }
+  const control = controlPath(config, args.string('control'), host.env)
   if (args.flag('dry-run')) {
-    for (const warning of await checkNodeFiles(config, dirname(file))) out.warn(warning)
+    for (const path of [control, config.ipc?.path]) checkSocketPath(path ?? '')
+    const { tryStart } = await import('./try-start.ts')
+    for (const warning of await tryStart(config, dirname(file))) out.warn(warning)
     out.report(
       { file, config: withoutSecrets(config) },
       `${file}: node ${config.name}, ${counted(config.links.length, 'link')}: nothing wrong`,
@@ -55,7 +57,6 @@ export const nodeRun: CommandRun = async invocation => {
   if (config.services.store !== null) collectLessOften()
   const events = new EventLog()
   events.listen(event => printEvent(invocation, event))
-  const control = controlPath(config, args.string('control'), host.env)
   if (control !== null) await assertFree(control)
   if (config.ipc !== undefined) await assertFree(config.ipc.path)
   const state = stateDirectory(host.env)

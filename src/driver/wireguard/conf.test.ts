@@ -51,6 +51,32 @@ describe('wireguard/conf', () => {
     expect(parseConf(decodeText(bytes), 'wg0.conf')).toEqual(parseConf(FULL, 'wg0.conf'))
   })
 
+  it('accepts empty settings, an address twice and a peer twice, as wg-quick does', () => {
+    const conf = parseConf(
+      `${FULL}[Peer]\nPublicKey = ${publicKeyOf(2)}\nAllowedIPs = 10.2.0.0/16\n[Interface]\nMTU =\nTable =\nAddress = 10.9.0.1/16`,
+      'f',
+    )
+    expect(conf).toMatchObject({
+      mtu: null,
+      makesRoutes: true,
+      peers: [{ keepaliveSeconds: 25, endpoint: { port: 51_820 } }],
+    })
+    expect(conf.addresses.map(formatPrefix)).toEqual(['10.9.0.1/16', 'fd09::1/128', '10.8.0.1/32'])
+    expect(conf.peers[0]!.allowedIps.map(formatPrefix)).toEqual(['10.2.0.0/16'])
+    expect(conf.warnings).toEqual([
+      expect.stringContaining('f:17: this peer replaces settings of that in line 10'),
+    ])
+  })
+
+  it.each(['/etc/%i.key', '"/etc/%i.key"', '<(cat /etc/%i.key)'])(
+    'reads the key of the hook "private-key %s"',
+    word => {
+      const readKeyFile = (path: string) => (path === '/etc/%i.key' ? `${SECRET}\n` : null)
+      const conf = parseConf(`[Interface]\nPostUp = wg set %i private-key ${word}`, 'f', { readKeyFile })
+      expect(conf.privateKey).toEqual(parseConf(FULL, 'f').privateKey)
+    },
+  )
+
   it('reports the lines that have no effect, without their values', () => {
     const text = confText(
       1,
@@ -95,7 +121,14 @@ describe('wireguard/conf', () => {
       confText(1, '[Peer]', `PublicKey = ${privateKeyOf(0)}`),
       "f:4: this peer's PublicKey belongs to no private key",
     ],
-    [confText(1, peerSection(2), peerSection(2)), 'f:8: this peer has the PublicKey of that in line 4'],
+    [
+      '[Interface]\nPostUp = wg set %i private-key <(pass wg/%i)',
+      'f:2: there is no PrivateKey, and this command is not run',
+    ],
+    [
+      '[Interface]\nPostUp = wg set %i private-key /gone',
+      'f:2: there is no PrivateKey, and its file cannot be read',
+    ],
     [confText(1, peerSection(2, 'Endpoint = vpn.example')), 'f:7: Endpoint must be a host and a port'],
     [confText(1, peerSection(2, 'AllowedIPs = 10.0.0.0/33')), 'f:7: AllowedIPs must be'],
   ])('refuses mistake %#, with file and line and without the key', (text, expected) => {

@@ -11,6 +11,7 @@ import {
   type Prefix,
   parseAddress,
   parsePrefix,
+  sameAddress,
 } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { MTU_MIN } from '../../base/wire.ts'
@@ -20,6 +21,9 @@ export const PEERS_MAX = 4_096
 /** The largest packet whose message fits a UDP datagram over IPv6. */
 export const TUNNEL_MTU_MAX = 65_455
 const PROBLEMS_MAX = 20
+/** The usual hook for a key that is kept apart. Group 1 is its file, unless only a shell could find the key. */
+const KEY_HOOK =
+  /^p(?:re|ost)up\s*=\s*wg +set +\S+ +private-key +(?:(?:<\(cat +)?["']?([\w%./@+-]+)["']?\)?$)?/i
 const DOMAIN = /^(?=.{1,254}$)[a-z0-9_][a-z0-9_-]{0,62}(?:\.[a-z0-9_][a-z0-9_-]{0,62})*\.?$/i
 
 export interface EndpointConf {
@@ -54,6 +58,14 @@ export interface WireguardConf {
   peers: PeerConf[]
   /** Warnings about lines that have no effect here, each with file and line. */
   readonly warnings: string[]
+}
+
+/** Parts of the node that the reader uses. */
+export interface ConfHelpers {
+  /** Returns the reason why a tunnel cannot have an address, or null. */
+  addressFault?(prefix: Prefix): string | null
+  /** @param path - may contain `%i` @returns null if the file cannot be read */
+  readKeyFile?(path: string): string | null
 }
 
 /** A mistake in one value. Its message completes a sentence that begins with the setting's name. */
@@ -93,7 +105,7 @@ function endpointOf(text: string): EndpointConf {
 }
 
 /** Applies a value. @returns a warning, or nothing */
-type Setter<Section> = (section: Section, value: string) => unknown
+type Setter<Section> = (section: Section, value: string, helpers: ConfHelpers) => unknown
 
 const hook = (): string => 'is not run: Putnext never runs commands from this file'
 const forApps = (): string =>
@@ -102,9 +114,17 @@ const forApps = (): string =>
 const INTERFACE: Readonly<Record<string, Setter<WireguardConf>>> = {
   PrivateKey: (conf, value) => Object.assign(conf, { privateKey: keyOf(value) }),
   ListenPort: (conf, value) => Object.assign(conf, { listenPort: integerOf(value, 0, 65_535) }),
-  MTU: (conf, value) => Object.assign(conf, { mtu: integerOf(value, MTU_MIN, TUNNEL_MTU_MAX) }),
-  Address: (conf, value) => {
-    for (const item of itemsOf(value)) conf.addresses.push(prefixOf(item))
+  MTU: (conf, value) =>
+    Object.assign(conf, { mtu: value === '' ? null : integerOf(value, MTU_MIN, TUNNEL_MTU_MAX) }),
+  Address: ({ addresses }, value, { addressFault }) => {
+    for (const prefix of itemsOf(value).map(prefixOf)) {
+      const fault = addressFault?.(prefix)
+      if (fault) bad(`cannot be used: ${fault}`)
+      // Of two subnets with the same address, the wider one contains the other.
+      const at = addresses.findIndex(({ address }) => sameAddress(address, prefix.address))
+      if (at < 0) addresses.push(prefix)
+      else if (prefix.length < addresses[at]!.length) addresses[at] = prefix
+    }
   },
   DNS: (conf, value) => {
     for (const item of itemsOf(value)) {
@@ -117,7 +137,7 @@ const INTERFACE: Readonly<Record<string, Setter<WireguardConf>>> = {
   },
   Table: (conf, value) => {
     conf.makesRoutes = value.toLowerCase() !== 'off'
-    return /^(?:off|auto|main)$/i.test(value) ? null : 'is ignored: a node has one routing table'
+    return /^(?:off|auto|main|)$/i.test(value) ? null : 'is ignored: a node has one routing table'
   },
   FwMark: (_, value) => (/^(?:off|0)$/i.test(value) ? null : "is ignored: the host's routes are not changed"),
   SaveConfig: (_, value) => (/^false$/i.test(value) ? null : 'is ignored: Putnext never writes this file'),
@@ -152,8 +172,11 @@ class ConfReader {
   private section: PeerConf | 'interface' | 'unknown' | null = null
   private interfaceLine = 0
   private line = 0
+  private keyHook: { readonly line: number; readonly path: string | undefined } | null = null
+  private readonly helpers: ConfHelpers
 
-  constructor(file: string) {
+  constructor(file: string, helpers: ConfHelpers) {
+    this.helpers = helpers
     const lists = { addresses: [], servers: [], search: [], peers: [], warnings: [] }
     this.conf = { file, privateKey: NO_KEY, listenPort: 0, mtu: null, makesRoutes: true, ...lists }
   }
@@ -163,7 +186,9 @@ class ConfReader {
     const text = written.split('#', 1)[0]!.trim()
     if (text === '') return
     if (text.startsWith('[')) return this.begin(text.replace(/\s/g, '').toLowerCase())
-    const { section } = this
+    const { section, line } = this
+    const hook = section === 'interface' ? KEY_HOOK.exec(text) : null
+    if (hook !== null) this.keyHook = { line, path: hook[1] }
     const equals = text.indexOf('=')
     if (equals < 0) return this.refuse('expected "Name = value", a [section], or a comment after "#"')
     const [name, value] = [text.slice(0, equals).trim(), text.slice(equals + 1).trim()]
@@ -197,7 +222,7 @@ class ConfReader {
     const name = nameIn(table, written)
     if (name === undefined) return this.refuse(unknownSetting(written, table))
     try {
-      const warning = table[name]!(section, value)
+      const warning = table[name]!(section, value, this.helpers)
       if (typeof warning === 'string') this.warn(`${name} ${warning}`)
     } catch (error) {
       if (!(error instanceof BadValue)) throw error
@@ -209,24 +234,43 @@ class ConfReader {
   finish(): void {
     const { conf } = this
     if (this.interfaceLine === 0) return this.refuse('there is no [Interface]: is this a WireGuard file?', 1)
-    if (conf.privateKey === NO_KEY)
-      return this.refuse('[Interface] has no PrivateKey: "putnext wg genkey" makes one', this.interfaceLine)
+    if (conf.privateKey === NO_KEY && !this.readKeyFile()) return
     const own = new KeyPair(conf.privateKey)
-    const lines = new Map<string, number>()
-    conf.peers = conf.peers.filter(({ publicKey, line }) => {
+    const known = new Map<string, PeerConf>()
+    conf.peers = conf.peers.filter(peer => {
+      const { publicKey, line } = peer
       const key = formatKey(publicKey)
       if (publicKey === NO_KEY) this.refuse('[Peer] has no PublicKey', line)
-      else if (lines.has(key))
-        this.refuse(`this peer has the PublicKey of that in line ${lines.get(key)}`, line)
       else if (own.agree(publicKey) === null)
         this.refuse("this peer's PublicKey belongs to no private key", line)
-      lines.set(key, line)
+      const first = known.get(key)
+      if (first !== undefined) {
+        // As in wg(8), the later section replaces AllowedIPs, and the other settings that it has.
+        this.warn(`this peer replaces settings of that in line ${first.line}, which has its PublicKey`, line)
+        Object.assign(first, Object.fromEntries(Object.entries(peer).filter(([, value]) => value)))
+        return false
+      }
+      known.set(key, peer)
       // All members of a mesh may have the same list of peers.
       const isOwn = key === formatKey(own.publicKey)
       if (isOwn) this.warn('this peer is ignored: its PublicKey is that of [Interface]', line)
       return !isOwn
     })
     this.settleAllowedIps()
+  }
+
+  /** Reads the file that a hook would give to wg(8). @returns false if there is no key */
+  private readKeyFile(): boolean {
+    const { line = this.interfaceLine, path } = this.keyHook ?? {}
+    const key = path === undefined ? null : parseKey(this.helpers.readKeyFile?.(path)?.trim() ?? '')
+    const why = path === undefined ? 'this command is not run' : 'its file cannot be read, or has no key'
+    if (key !== null) {
+      this.conf.privateKey = key
+      this.warn("the private key is read from this command's file", line)
+    } else if (this.keyHook === null)
+      this.refuse('[Interface] has no PrivateKey: "putnext wg genkey" makes one', line)
+    else this.refuse(`there is no PrivateKey, and ${why}: write the key as "PrivateKey = KEY"`, line)
+    return key !== null
   }
 
   /** As in wg(8), a prefix belongs to the last peer that lists it. */
@@ -269,8 +313,8 @@ function unknownSetting(written: string, table: object): string {
  * @param file - its name, for messages
  * @throws StackError `ERR_BAD_CONFIG` with the file and line of each mistake
  */
-export function parseConf(text: string, file: string): WireguardConf {
-  const reader = new ConfReader(file)
+export function parseConf(text: string, file: string, helpers: ConfHelpers = {}): WireguardConf {
+  const reader = new ConfReader(file, helpers)
   for (const line of text.split(/\r\n|\r|\n/)) reader.read(line)
   if (reader.problems.length === 0) reader.finish()
   if (reader.problems.length > 0) throw new StackError('ERR_BAD_CONFIG', reader.problems.join('\n'))

@@ -64,14 +64,19 @@ export interface OwnAddress {
 }
 
 /** Why an interface cannot have an address; null if it can. */
-export function addressFault({ address, length }: Prefix, isOnLoopback: boolean): string | null {
+export function addressFault(
+  { address, length }: Prefix,
+  isOnLoopback: boolean,
+  isTunnel = false,
+): string | null {
   if (isUnspecified(address) || isMulticast(address)) return 'it is not a unicast address'
   if (isLoopback(address) !== isOnLoopback) return 'loopback addresses belong on the loopback interface, only'
   const [w0, w1, w2, w3] = address.words
   if (address.family === 6) return isMapped(w0, w1, w2) ? 'it is an IPv4 address; write it as one' : null
   if (isThisNetworkV4(w3) || isReservedV4(w3) || w3 === LIMITED_BROADCAST) return 'it is reserved'
-  if (length < 31 && (w3 & ~maskWord(length)) === 0) return 'it is the address of the subnet'
-  return length < 31 && (w3 | maskWord(length)) === -1 ? 'it is the broadcast of the subnet' : null
+  if (length > 30 || isTunnel) return null
+  if ((w3 & ~maskWord(length)) === 0) return 'it is the address of the subnet'
+  return (w3 | maskWord(length)) === -1 ? 'it is the broadcast of the subnet' : null
 }
 
 export class AddressTable {
@@ -87,7 +92,7 @@ export class AddressTable {
   add(owner: IpInterface, prefix: Prefix, role: AddressRole = 'own'): OwnAddress {
     const { address } = prefix
     const text = formatPrefix(prefix)
-    const fault = addressFault(prefix, owner.loopback)
+    const fault = addressFault(prefix, owner.loopback, owner.isTunnel)
     if (fault !== null)
       throw new StackError('ERR_BAD_ADDRESS', `${text} cannot be an address of ${owner.name}: ${fault}`)
     const [w0] = address.words
@@ -150,7 +155,7 @@ export class AddressTable {
   subnetOf(word: number): OwnAddress | null {
     for (const own of this.list) {
       const { address, length } = own.prefix
-      if (address.family !== 4 || length > 30 || own.interface.loopback) continue
+      if (address.family !== 4 || length > 30 || own.interface.loopback || own.interface.isTunnel) continue
       const mask = maskWord(length)
       if (((word ^ address.words[3]) & mask) !== 0) continue
       if ((word & ~mask) === 0 || (word | mask) === -1) return own

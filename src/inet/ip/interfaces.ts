@@ -27,6 +27,8 @@ export interface InterfaceOptions {
   readonly mtu?: number
   /** Packets on this link come from this stack, so our own source addresses are not martians. */
   readonly loopback?: boolean
+  /** A tunnel has no broadcasts, so the first and last address of its subnet are ordinary ones. */
+  readonly isTunnel?: boolean
 }
 
 /** A module that announces a link's addresses to the neighbours on that link. */
@@ -56,6 +58,7 @@ export class IpInterface {
   /** Zone number that this link's link-local addresses carry (`../../base/zone.ts`). */
   readonly zone: number
   readonly loopback: boolean
+  readonly isTunnel: boolean
   /** Write queue of the multiplexor's lower side: `putnext(out, mp)` sends. */
   readonly out: AnyQueue
   /** Largest packet to send: the link's or the configured MTU, whichever is less. */
@@ -75,6 +78,7 @@ export class IpInterface {
     this.name = options.name
     this.zone = linkZone(options.name)
     this.loopback = options.loopback ?? false
+    this.isTunnel = options.isTunnel === true
     this.out = out
     this.mtuLimit = options.mtu ?? MTU_MAX
     this.mtu = Math.min(this.mtuLimit, MTU_DEFAULT)

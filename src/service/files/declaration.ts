@@ -60,6 +60,7 @@ export const files = declareService({
   processors: () => 'all',
   errorRate: { done: ['files-answered'], failed: ['files-failed', 'files-refused-full'] },
   underTrust: { protocols: ['http/1.1'], checksCalls: true },
+  dryRun: async (given, context): Promise<unknown> => (await files.start(given, context)).release(),
   async start(given, { network, path, warn }) {
     const { startFileService } = await import('./file-service.ts')
     const service = await startFileService(network, {

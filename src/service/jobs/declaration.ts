@@ -62,5 +62,6 @@ export const jobs = declareService({
   ports: onTcp,
   // A job can do all that its node can.
   underTrust: { rules: { jobs: ['node:*'] } },
+  dryRun() {},
   start: async (given, context) => (await import('./start.ts')).startJobs(given, context),
 })

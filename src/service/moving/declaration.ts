@@ -66,5 +66,9 @@ export const programs = declareService({
   inLab: { '*': 'module', '*.module': 'module' },
   underTrust: { hosted: Object.keys },
   needs: { names: 'clients find them by name: add {names: true}' },
+  async dryRun(given, { importFile }) {
+    const { ProgramFile } = await import('./program-file.ts')
+    for (const { module } of Object.values(given)) await ProgramFile.load(() => importFile(module))
+  },
   start: async (given, context) => (await import('./start.ts')).startPrograms(given, context),
 })

@@ -118,5 +118,12 @@ export const nfs = declareService({
     kernel === true && virtualAddress !== undefined
       ? { key: 'virtualAddress', message: 'a virtual address is one of the node: leave out {kernel: true}' }
       : null,
+  async dryRun({ exports, store, address, port }, { network, path }) {
+    // With a store, the server begins only when its turn has come.
+    if (store !== undefined) return
+    const { realDirectory } = await import('../files/served-directory.ts')
+    for (const { directory } of Object.values(exports)) realDirectory(path(directory))
+    await network.listenStreams({ port, ...(address && { address }) })
+  },
   start: async (given, context) => (await import('./start.ts')).startNfs(given, context),
 })

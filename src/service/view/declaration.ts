@@ -34,12 +34,15 @@ export const view = declareService({
   needsRealTime: true,
   // The page shows the heads of all packets, so the default rule is empty.
   underTrust: { protocols: ['http/1.1'], rules: { view: [] } },
-  check: ({ address, ticket }, { trust }) =>
-    address !== undefined && ticket === undefined && trust === undefined
-      ? {
-          key: 'address',
-          message: 'other machines need a ticket: add {ticket: SECRET}, or give the node trust',
-        }
-      : null,
+  dryRun: ({ port, address }, { network }) => address && network.listenStreams({ port, address }),
+  check: ({ address, ticket, plumb }, { trust, audit }) =>
+    plumb && audit
+      ? { key: 'plumb', message: 'changes by the page would not be in the audit log: use putnext plumb' }
+      : address !== undefined && ticket === undefined && trust === undefined
+        ? {
+            key: 'address',
+            message: 'other machines need a ticket: add {ticket: SECRET}, or give the node trust',
+          }
+        : null,
   start: async (given, context) => (await import('./service.ts')).startView(given, context),
 })

@@ -1,5 +1,4 @@
 /** Serves a node's own page. The node is watched only while a browser asks. */
-import { StackError } from '../../base/errors.ts'
 import type { RunningService, ServiceContext } from '../declaration.ts'
 import type { PageAccess } from './access.ts'
 import { LOOPBACK, listenOnHost, listenOnNode } from './listen.ts'
@@ -17,14 +16,6 @@ interface ViewConfig {
 
 export async function startView(config: ViewConfig, context: ServiceContext): Promise<RunningService> {
   const { port, address, ticket, plumb } = config
-  if (plumb && context.audit)
-    throw new StackError(
-      'ERR_BAD_CONFIG',
-      'services.view: changes by the page would not be in the audit log',
-      {
-        hint: 'leave out "plumb", and use putnext plumb',
-      },
-    )
   const viewSelf = await context.loadSelfView()
   let view: SelfView | null = null
   const forget = (): void => {
