@@ -1,4 +1,4 @@
-/** The checks of `putnext node run --dry-run` that need the node's files. A managed node runs them on each assignment. */
+/** The first checks of `--dry-run`, which need the node's files. A managed node runs them on each assignment. */
 import { checkModules } from './check-modules.ts'
 import type { NodeConfig } from './config.ts'
 import { checkFilter } from './config-filter.ts'

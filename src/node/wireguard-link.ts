@@ -39,7 +39,6 @@ export function readLinkConf(
 ): WireguardConf {
   const file = resolve(directory, link.file)
   const text = readAlready.get(file) ?? readTextFile(file)
-  readAlready.delete(file)
   const conf = parseConf(text, link.file, {
     addressFault: prefix => addressFault(prefix, false, true),
     readKeyFile(path) {
@@ -98,6 +97,7 @@ export function openTunnel(
 
 export function readTunnel(config: WireguardLinkConfig, { runtime }: NodeLoop, directory: string) {
   const conf = readLinkConf(config, directory)
+  readAlready.delete(resolve(directory, config.file))
   for (const text of conf.warnings) runtime.event('warn', 'wireguard.conf', text)
   const imported: ImportedSettings = {
     addresses: conf.addresses.map(formatPrefix),

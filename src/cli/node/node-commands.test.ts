@@ -122,7 +122,10 @@ describe('cli/node run', () => {
     expect(await node('autopush: {tcp: [impiar]}\n')).toMatchObject(refusal('did you mean "impair"?'))
     expect(await node(link('./none.mjs'))).toMatchObject(refusal('there is no module file'))
     expect(await lab('hpo')).toMatchObject(refusal('node a: no module named "hpo"'))
-    for (const text of [`modules: [hop.mjs]\n${link('hop')}`, link('./hop.mjs, hop, ether, impair')])
+    for (const text of [
+      `modules: [hop.mjs]\n${link('hop')}`,
+      link('./hop.mjs, hop, ether, impair').replace('wire: lan', '$&, ethernet: true'),
+    ])
       expect(await node(text)).toMatchObject({ code: 0 })
     expect(await lab('hop')).toMatchObject({ code: 0 })
   })

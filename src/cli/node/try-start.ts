@@ -42,8 +42,7 @@ function onItsOwn({ centre, ipc, ...config }: NodeConfig): NodeConfig {
 export async function tryStart(config: NodeConfig, directory: string): Promise<string[]> {
   const alone = onItsOwn(config)
   const { name, services, signing } = alone
-  // The versions of signed code are on the real disk.
-  if (signing !== undefined) await checkNodeFiles(config, directory)
+  const warnings = await checkNodeFiles(config, directory)
   if (services.app !== null)
     await prepareFile(services.app.module, directory, await trialCode(signing, directory))
   const world = new World()
@@ -57,5 +56,5 @@ export async function tryStart(config: NodeConfig, directory: string): Promise<s
   }
   const node = await world.still(Node.start(alone, { machine, directory, onCreated }))
   await world.still(node.kill())
-  return node.events.since().flatMap(event => (event.name === 'wireguard.conf' ? event.text : []))
+  return warnings
 }
