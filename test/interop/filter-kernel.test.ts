@@ -4,8 +4,11 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { titled } from '../../src/host/testing/requirements.ts'
+import { ruleSetText } from '../../src/inet/filter/rules/print.ts'
+import { readCommands } from '../../src/inet/filter/rules/read-commands.ts'
 import { type DrawnPacket, drawFragments, drawPackets, drawRules } from '../support/inet/filter/drawn.ts'
 import { FilteringRouter, ROUTER_ADDRESSES } from '../support/inet/filter/router.ts'
+import { SPELLINGS } from '../support/inet/filter/samples.ts'
 import { seedsOf } from '../support/run-size.ts'
 
 const PACKETS = 500
@@ -53,6 +56,18 @@ function inOurs(rules: string, drawn: readonly DrawnPacket[]): Outcome {
   const { rules: listing } = router.filter.list()
   router.finish()
   return { verdicts, listing }
+}
+
+/** nft's listing is a normal form: two texts that mean the same get the same one. */
+function listedByNft(input: string): string {
+  const script = 'ip tuntap add a0 mode tun && nft -f - && nft list ruleset'
+  const listing = execFileSync('unshare', ['--net', 'sh', '-c', script], { input, encoding: 'utf8' })
+  // nft keeps the braces round an address that was written twice.
+  return listing.replace(/\{ ([\da-f.:]+) \}/g, '$1')
+}
+
+function compareListings(rules: string): void {
+  expect(listedByNft(ruleSetText(readCommands(rules, 'f').rules, 0, false))).toBe(listedByNft(rules))
 }
 
 const countsOf = ({ listing }: Outcome): string[] => listing.match(/counter packets \d+ bytes \d+/g) ?? []
@@ -121,6 +136,14 @@ describe.skipIf(!hasNftables)(
       expect(countsOf(compare(STATES, STATES, drawPackets(0, PACKETS, true))).join()).not.toContain(
         'packets 0 ',
       )
+    })
+
+    for (const seed of seedsOf(8))
+      it(`seed ${seed}: nft lists our listing as it lists the file`, () =>
+        compareListings(drawRules(seed, true)))
+
+    it('rarer spellings: nft lists our listing as it lists the file', () => {
+      for (const [text] of SPELLINGS) compareListings(text)
     })
 
     it('limits, meters and dynamic sets: the same verdicts', () => {

@@ -24,7 +24,7 @@ import {
 } from './compile.ts'
 import type { FilterCounters } from './counters.ts'
 import { BUCKET, TIME_WORDS } from './dynamic-set.ts'
-import { F_HOP_LIMIT, F_LENGTH, F_OUT_LINK, FIELD_WORDS, KEY_WORDS_MAX, SIGN } from './fields.ts'
+import { F_HOP_LIMIT, F_LENGTH, F_OUT_LINK, F_VERSIONS, FIELD_WORDS, KEY_WORDS_MAX, SIGN } from './fields.ts'
 import type { Rejection, RuleStatement } from './rules/rule-set.ts'
 
 /** Most counters that a cached verdict can add to. Their numbers take 16 bits each. */
@@ -55,6 +55,7 @@ export class Evaluation {
 
   /** @param now - holds the time in µs */
   constructor(now: Float64Array, counters: FilterCounters, log: (statement: RuleStatement) => void) {
+    this.fields.set([4, 6], F_VERSIONS)
     this.now = now
     this.counters = counters
     this.log = log

@@ -23,7 +23,9 @@ export const F_PAYLOAD_LENGTH = 28
 export const F_HOP_LIMIT = 29
 export const F_DSCP = 30
 export const F_NEXT_HEADER = 31
-export const FIELD_WORDS = 32
+/** Two words that always hold 4 and 6: a rule names the version together with its family. */
+export const F_VERSIONS = 32
+export const FIELD_WORDS = 34
 
 export const NF_IPV4 = 2
 export const NF_IPV6 = 10

@@ -257,6 +257,17 @@ describe('filter', () => {
     expect(accepted(5, later)).toBe(1)
   })
 
+  it('adds to a set that is not declared dynamic, and keeps its elements', () => {
+    forwarding('ip saddr @s drop; add @s { ip saddr }', 'set s { type ipv4_addr; elements = { 10.1.0.3 } }')
+    const verdicts = [3, 2, 2].map(host => router.offer('a0', udpOf({ ...FOUR, from: `10.1.0.${host}` })))
+    expect(verdicts).toEqual(['drop', 'accept', 'drop'])
+  })
+
+  it('knows the version of a packet', () => {
+    forwarding('ip version != 4 drop; ip6 version 6 drop')
+    expect([FOUR, SIX].map(ends => router.offer('a0', udpOf(ends)))).toEqual(['accept', 'drop'])
+  })
+
   it('bounds its log and its answers', () => {
     forwarding('log prefix "no:" reject')
     const verdicts = Array.from({ length: 80 }, () => router.offer('a0', udpOf(FOUR)))

@@ -37,7 +37,7 @@ function readMatches(text: string): readonly FilterStep[] {
   const tokens = new RuleTokens(text, 'trace')
   const { token } = tokens
   const table = makeTable('inet', 'trace')
-  const rule = readRule({ tokens, table, onTarget: () => {} }, 0)
+  const rule = readRule({ tokens, table, onTarget: () => {}, defer: () => {} }, 0)
   if (tokens.peek() !== '' || rule.statements.some(({ kind }) => kind !== 'match'))
     tokens.fail('a trace takes only matches', 'write them as in a rule: tcp dport 22', token)
   return new FilterProgram(new Map()).rule(table, rule).steps

@@ -68,27 +68,36 @@ export function readLimit(tokens: RuleTokens): RateLimiter {
   })
 }
 
+/** Reads the `counter` and `limit` of a set's element. Its counts are not kept. */
+export function readElementState(tokens: RuleTokens): RateLimiter | null {
+  if (tokens.take('counter')) readCounts(tokens)
+  const limiter = tokens.take('limit') ? readLimit(tokens) : null
+  if (tokens.take('counter')) readCounts(tokens)
+  return limiter
+}
+
 export function readLog(tokens: RuleTokens): RuleStatement {
-  let prefix = ''
+  let [prefix, flags] = ['', '']
   let level: keyof typeof LEVELS = 'warn'
   for (;;) {
-    if (tokens.take('prefix')) prefix = tokens.string()
+    if (tokens.take('prefix')) prefix = tokens.expand(tokens.string())
     else if (tokens.take('level')) level = keyOf(tokens, LEVELS)
-    else if (tokens.take('flags')) skipLogFlags(tokens)
+    else if (tokens.take('flags')) flags += ` flags ${readLogFlags(tokens)}`
     else if (tokens.peek() === 'group')
       tokens.fail('"group" is not supported', "remove it: the log is the node's events")
     else break
   }
   const text = `log${prefix === '' ? '' : ` prefix "${prefix}"`}${level === 'warn' ? '' : ` level ${level}`}`
-  return { kind: 'log', prefix, level: LEVELS[level], text }
+  return { kind: 'log', prefix, level: LEVELS[level], text: text + flags }
 }
 
 /** The flags choose details of the kernel's log line. Ours has one form. */
-function skipLogFlags(tokens: RuleTokens): void {
+function readLogFlags(tokens: RuleTokens): string {
   const group = tokens.expect('all', 'tcp', 'ip', 'skuid', 'ether')
-  if (group !== 'tcp' && group !== 'ip') return
-  do tokens.expect('sequence', 'options')
-  while (tokens.take(','))
+  if (group !== 'tcp' && group !== 'ip') return group
+  const details = [tokens.expect('sequence', 'options')]
+  while (tokens.take(',')) details.push(tokens.expect('sequence', 'options'))
+  return `${group} ${details.join(',')}`
 }
 
 /** @returns the statement, and the family that its answer needs */

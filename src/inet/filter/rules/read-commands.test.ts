@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { ROUTER_RULES } from '../../../../test/support/inet/filter/samples.ts'
+import { ROUTER_RULES, SPELLINGS } from '../../../../test/support/inet/filter/samples.ts'
 import type { StackError } from '../../../base/errors.ts'
 import { ruleSetText } from './print.ts'
 import { readCommands } from './read-commands.ts'
@@ -47,6 +47,27 @@ describe('filter/rules', () => {
     expect(listed(text)).toBe(text)
   })
 
+  it.each(SPELLINGS)('reads spelling %# of nft, and its own listing of that', (text, part) => {
+    expect(listed(text)).toContain(part)
+    expect(listed(listed(text))).toBe(listed(text))
+  })
+
+  it('destroys what exists, and passes over what does not', () => {
+    const text = `destroy table inet t; ${BASE}; destroy set inet t other; destroy chain ip t c`
+    expect(listed(`${text}; destroy table inet t; ${text}`)).toBe(listed(BASE))
+  })
+
+  it('reads the elements of sets with counters and limits, as nft lists them', () => {
+    const set = (properties: string, element: string): string =>
+      `table t { set s { type ipv4_addr; ${properties}; elements = { 10.0.0.1 ${element} }; }; }`
+    const { deferred } = readCommands(
+      set('timeout 1m', 'limit rate over 9/minute timeout 1m expires 5s'),
+      'f',
+    )
+    expect(deferred).toHaveLength(1)
+    expect(listed(set('counter', 'counter packets 1 bytes 2'))).toContain('elements = { 10.0.0.1 }')
+  })
+
   it('places rules as nft does, and keeps their handles', () => {
     const { rules } = readCommands(
       `add table t; add chain t c; add rule t c tcp dport 1; add rule t c tcp dport 2; insert rule t c tcp dport 3
@@ -87,7 +108,20 @@ describe('filter/rules', () => {
     ['add rule inet t c accept counter', /no effect after "accept"/],
     ['add rule inet t c tcp flags & syn|ack == syn', /f:1:34: .* parentheses/],
     ['add rule inet t c tcp dport @s', /holds ipv4_addr, but the key is inet_service/],
-    ['add rule inet t c add @s { ip saddr }', /flags dynamic/],
+    [
+      'add set inet t r { type ipv4_addr; flags interval; }; add rule inet t c add @r { ip saddr }',
+      /cannot change r/,
+    ],
+    [
+      'add set inet t r { type ipv4_addr; flags interval,timeout; elements = { 10.0.0.0/8 timeout 1h } }',
+      /r has no timeouts/,
+    ],
+    ['add set inet t r { type ipv4_addr; elements = { 10.0.0.1 limit rate 1/second } }', /only a rule/],
+    ['create chain inet t d', /exists already/],
+    ['define a = 1; table t { define a = 2; }', /defined already/],
+    ['add rule inet t c tcp dport { }', /this set is empty/],
+    ['add rule inet t c iif 2', /name of a link/],
+    ['table t { set s { type ipv4_addr; }', /the table t has no end/],
     ['add rule inet t c tcp dport vmap { 1-5 : drop, 5 : accept }', /1-5 and 5 overlap/],
     ['add rule inet t c tcp dport $x', /\$x is not defined/],
     ['add rule inet t c jump e', /f:1:24: there is no chain e/],

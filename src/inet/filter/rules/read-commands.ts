@@ -21,6 +21,7 @@ const OBJECTS_MAX = 4_096
 /** Most elements that all dynamic sets together may hold. */
 const DYNAMIC_ELEMENTS_MAX = 2 ** 22
 const DECLARATIONS = ['chain', 'set', 'map', 'counter', 'limit'] as const
+const OBJECTS = { chain: 'chains', set: 'sets', map: 'sets', counter: 'counters', limit: 'limits' } as const
 const FAMILIES = ['ip', 'ip6', 'inet'] as const
 
 export interface RuleChange {
@@ -87,6 +88,8 @@ class CommandReader {
     if (readVariable(tokens)) return
     if (tokens.take('flush')) return this.flush()
     if (tokens.take('delete')) return this.delete()
+    if (tokens.take('destroy')) return this.exists() ? this.delete() : tokens.skipStatement()
+    if (tokens.take('create') && this.exists()) tokens.fail('this exists already', 'use "add"')
     const verb = ['insert', 'replace'].find(word => tokens.take(word))
     if (verb !== undefined) {
       tokens.take('rule')
@@ -103,6 +106,16 @@ class CommandReader {
       tokens,
       isAdded ? 'table, chain, rule, set or element' : 'a command, as "table inet filter { … }"',
     )
+  }
+
+  /** Whether the object that the next words name exists. */
+  private exists(): boolean {
+    const { tokens } = this
+    return tokens.ahead(() => {
+      const kind = tokens.expect('table', ...DECLARATIONS)
+      const table = this.rules.get(`${this.family() ?? 'ip'} ${tokens.name('a table')}`)
+      return table !== undefined && (kind === 'table' || table[OBJECTS[kind]].has(tokens.name(`a ${kind}`)))
+    })
   }
 
   private context(table: FilterTable): SetContext {
@@ -146,15 +159,26 @@ class CommandReader {
     const start = tokens.token
     table.isDormant = false
     if (!tokens.take('{')) return
+    // Rules may use the sets, counters and limits that are declared behind them.
+    tokens.ahead(() => this.tableBody(table, false))
+    if (!tokens.inBlock(() => this.tableBody(table, true)))
+      tokens.fail(`the table ${name} has no end`, 'close it with "}"', start)
+  }
+
+  /** Reads either the chains or the other declarations. @returns false if the text ends before the table */
+  private tableBody(table: FilterTable, readsChains: boolean): boolean {
+    const { tokens } = this
     for (tokens.skip('\n', ';'); !tokens.take('}'); tokens.skip('\n', ';')) {
       const kind = DECLARATIONS.find(word => tokens.take(word))
-      if (kind !== undefined) this.declare(kind, table)
+      if (kind !== undefined && (kind === 'chain') === readsChains) this.declare(kind, table)
+      else if (kind !== undefined) tokens.skipStatement()
       else if (tokens.take('comment')) table.comment = tokens.string()
       else if (tokens.take('flags')) table.isDormant = tokens.expect('dormant') === 'dormant'
-      else if (tokens.peek() === '') tokens.fail(`the table ${name} has no end`, 'close it with "}"', start)
+      else if (tokens.peek() === '') return false
       else if (tokens.take('ct') || !readVariable(tokens))
         refuseWord(tokens, `${DECLARATIONS.join(', ')} or "}"`)
     }
+    return true
   }
 
   private declare(kind: (typeof DECLARATIONS)[number], table: FilterTable): void {
@@ -170,7 +194,7 @@ class CommandReader {
     if (kind === 'chain') {
       if (!chains.has(name))
         chains.set(name, { name, handle: ++table.lastHandle, base: null, policy: 'accept', rules: [] })
-      if (tokens.peek() === '{') readChainBody(this.context(table), chains.get(name)!)
+      if (tokens.peek() === '{') tokens.inBlock(() => readChainBody(this.context(table), chains.get(name)!))
       return
     }
     const hasBraces = tokens.take('{')
@@ -251,19 +275,12 @@ class CommandReader {
       chain.rules.splice(this.position(chain), 1)
       return dropUnusedMeters(table)
     }
-    const { chains, sets, counters, limits } = table
-    const among: Map<string, unknown> = {
-      chain: chains,
-      set: sets,
-      map: sets,
-      counter: counters,
-      limit: limits,
-    }[kind]
+    const among: Map<string, unknown> = table[OBJECTS[kind]]
     const { token } = tokens
     const name = unquoted(token.text)
     if (kind === 'chain') this.mention(table)
     this.find(kind, among)
-    if (namesInUse(table).has(`${among === sets ? 'set' : kind} ${name}`))
+    if (namesInUse(table).has(`${kind === 'map' ? 'set' : kind} ${name}`))
       tokens.fail(`a rule uses the ${kind} ${name}`, 'delete that rule first', token)
     among.delete(name)
   }

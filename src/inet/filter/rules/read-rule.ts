@@ -3,8 +3,7 @@ import type { Family } from '../../../base/address.ts'
 import { IPPROTO_TCP } from '../../../base/wire.ts'
 import { DYNAMIC_SET_SIZE, DynamicSet } from '../dynamic-set.ts'
 import { F_CT_DIRECTION, F_NF_PROTOCOL, F_PROTOCOL, NF_IPV4, NF_IPV6 } from '../fields.ts'
-import type { RateLimiter } from '../rate-limiter.ts'
-import { readCounts, readLimit, readLog, readRejection } from './read-actions.ts'
+import { readCounts, readElementState, readLimit, readLog, readRejection } from './read-actions.ts'
 import type { FilterRule, FilterTable, KeyPart, NamedSet, RuleStatement, SetReference } from './rule-set.ts'
 import { isSelector, readSelector, refuseWord, selectorText } from './selectors.ts'
 import { type RuleVerdict, type SetElement, type ValueRange, verdictText } from './set-element.ts'
@@ -38,6 +37,8 @@ export interface RuleContext {
   readonly table: FilterTable
   /** Called when the next token names a chain, which may be declared later. */
   readonly onTarget: () => void
+  /** Postpones a change of live state until the whole text is known to be right. */
+  readonly defer: (change: (nowUs: number) => void) => void
 }
 
 const only = (...range: ValueRange): SetElement[] => [{ ranges: [range], text: '' }]
@@ -284,6 +285,7 @@ class RuleReader {
     }
     const types = key.map(({ type }) => type)
     const set = readElements(tokens, { types, verdict: isMap ? () => readMapped(this.context) : undefined })
+    if (set.length === 0) tokens.fail('this set is empty', 'give it an element, or use a named set', token)
     const conflict = conflictOf(set, types)
     if (conflict !== null) tokens.fail(...conflict, token)
     return { set, text: `{ ${[...new Set(set.map(elementText))].join(', ')} }` }
@@ -310,6 +312,16 @@ class RuleReader {
       )
   }
 
+  /** A set that a rule changes needs no `flags dynamic`. */
+  private makeDynamic(set: NamedSet): DynamicSet {
+    const isSized = set.declaration.some(line => line.startsWith('size'))
+    const size = isSized ? set.size : Math.max(DYNAMIC_SET_SIZE, set.elements.size)
+    const dynamic = new DynamicSet(set.types, size, 0, false)
+    for (const one of set.elements.values()) this.context.defer(nowUs => dynamic.addElement(one, nowUs))
+    this.context.table.sets.set(set.name, { ...set, size, dynamic, elements: new Map() })
+    return dynamic
+  }
+
   /** `add|update|delete @SET { KEY [timeout T] [limit …] }`, or the same with `meter NAME [size N]`. */
   private setChange(): RuleStatement {
     const { tokens } = this
@@ -321,7 +333,7 @@ class RuleReader {
     tokens.expect('{')
     const key = this.selector()
     const timeoutMs = tokens.take('timeout') ? readDuration(tokens) : undefined
-    const limiter: RateLimiter | null = tokens.take('limit') ? readLimit(tokens) : null
+    const limiter = readElementState(tokens)
     if (tokens.take('ct') || !tokens.take('}')) refuseWord(tokens, '"timeout", "limit" or "}"')
     if (verb === 'meter') {
       if (sets.has(name)) tokens.fail(`the name ${name} is in use`, 'give each meter its own name', token)
@@ -331,9 +343,10 @@ class RuleReader {
       sets.set(name, { ...fixed, name, types, size, dynamic })
     }
     const set = sets.get(name)!
-    if (set.dynamic === null)
-      return tokens.fail(`rules cannot change ${name}`, 'declare it with "flags dynamic"', token)
-    if (timeoutMs !== undefined && !set.dynamic.hasTimeouts)
+    if (set.isInterval || set.data !== null)
+      tokens.fail(`rules cannot change ${name}`, 'use a set of single values', token)
+    const { hasTimeouts } = set.dynamic ?? this.makeDynamic(set)
+    if (timeoutMs !== undefined && !hasTimeouts)
       tokens.fail(`${name} has no timeouts`, 'declare it with "flags dynamic,timeout"', token)
     this.checkTypes(set, key, token)
     const lead = verb === 'meter' ? `meter ${name} size ${size}` : `${verb} @${name}`

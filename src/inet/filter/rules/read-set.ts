@@ -1,5 +1,6 @@
 /** Reads the declarations of named sets and maps, and changes to their elements. */
 import { DYNAMIC_SET_SIZE, DynamicSet } from '../dynamic-set.ts'
+import { readElementState } from './read-actions.ts'
 import { type RuleContext, readMapped } from './read-rule.ts'
 import type { NamedSet } from './rule-set.ts'
 import { checkKeyLength, readSelector, refuseWord, selectorText } from './selectors.ts'
@@ -11,8 +12,6 @@ import { conflictOf, durationText, readDuration, readElements } from './values.t
 const ELEMENTS_MAX = 2 ** 20
 
 export interface SetContext extends RuleContext {
-  /** Postpones a change of live state until the whole text is known to be right. */
-  readonly defer: (change: (nowUs: number) => void) => void
   /** True if other processors have dynamic sets of their own, which may hold elements that these lack. */
   readonly hasSiblings: boolean
 }
@@ -67,7 +66,7 @@ function readProperty(tokens: RuleTokens, draft: SetDraft, isMap: boolean): void
     draft.size = tokens.integer(1, ELEMENTS_MAX)
     lines.set(word, `size ${draft.size}`)
   } else if (tokens.take('comment')) lines.set(word, `comment "${tokens.string()}"`)
-  else if (tokens.take('auto-merge')) lines.set(word, word)
+  else if (tokens.take('auto-merge', 'counter')) lines.set(word, word)
   else if (tokens.take('policy')) tokens.expect('performance', 'memory')
   else if (tokens.take('gc-interval')) readDuration(tokens)
   else refuseWord(tokens, 'type, flags, timeout, size, elements or "}"')
@@ -84,8 +83,8 @@ export function readSet(context: SetContext, isMap: boolean): void {
     if (types.length === 0)
       tokens.fail(`${name} has no type`, 'begin it with "type ipv4_addr" or another', token)
     const hasTimeouts = timeoutMs > 0 || flags.has('timeout')
-    const isDynamic = hasTimeouts || flags.has('dynamic')
     const isInterval = flags.has('interval')
+    const isDynamic = timeoutMs > 0 || flags.has('dynamic') || (hasTimeouts && !isInterval)
     if (isDynamic && (isInterval || isMap))
       tokens.fail(
         'a dynamic set, or one with timeouts, holds single values',
@@ -108,7 +107,12 @@ export function readSet(context: SetContext, isMap: boolean): void {
     if (draft.types.length > 0 && tokens.take('elements')) {
       tokens.expect('=')
       const verdict = isMap ? () => readMapped(context) : undefined
-      elements = readElements(tokens, { types: draft.types, verdict, hasTimeouts: true })
+      elements = readElements(tokens, {
+        types: draft.types,
+        verdict,
+        hasTimeouts: true,
+        state: one => (readElementState(tokens) === null ? one : { ...one, hasLimit: true }),
+      })
     } else if (elements.length > 0 && tokens.peek().startsWith('type')) tokens.unexpected('"}"')
     else readProperty(tokens, draft, isMap)
   }
@@ -121,13 +125,15 @@ export function readSet(context: SetContext, isMap: boolean): void {
 
 type Mistake = readonly [message: string, hint: string] | null
 
-function mistakeOf(set: NamedSet, { ranges, text, timeoutMs, expiresMs }: SetElement): Mistake {
+function mistakeOf(set: NamedSet, { ranges, text, timeoutMs, expiresMs, hasLimit }: SetElement): Mistake {
   if (set.data !== null && set.data !== 'verdict')
     return ['only maps of verdicts can have elements', 'remove them']
   if (!set.isInterval && ranges.some(([low, high]) => low !== high))
     return [`${set.name} cannot hold the range ${text}`, 'declare it with "flags interval"']
   if ((timeoutMs ?? expiresMs) !== undefined && set.dynamic?.hasTimeouts !== true)
-    return [`${set.name} has no timeouts`, 'declare it with "flags timeout"']
+    return [`${set.name} has no timeouts`, 'declare it with "flags timeout", and without "interval"']
+  if (hasLimit && set.dynamic === null)
+    return ['only a rule can give an element a limit', 'use "update @SET { KEY limit … }"']
   return null
 }
 

@@ -13,6 +13,7 @@ const PORTS: Fields = {
   sport: [field.F_SOURCE_PORT, types.SERVICE],
   dport: [field.F_DESTINATION_PORT, types.SERVICE],
 }
+const NIBBLE = types.integerType(4)
 const BYTE = types.integerType(8)
 const SHORT = types.integerType(16)
 
@@ -23,6 +24,7 @@ const HEADERS: Readonly<Record<string, Header>> = {
       saddr: [field.F_SOURCE + 3, types.IPV4_ADDRESS],
       daddr: [field.F_DESTINATION + 3, types.IPV4_ADDRESS],
       protocol: [field.F_PROTOCOL, types.PROTOCOL],
+      version: [field.F_VERSIONS, NIBBLE],
       ttl: [field.F_HOP_LIMIT, BYTE],
       length: [field.F_LENGTH, SHORT],
       dscp: [field.F_DSCP, types.DSCP],
@@ -33,6 +35,7 @@ const HEADERS: Readonly<Record<string, Header>> = {
     fields: {
       saddr: [field.F_SOURCE, types.IPV6_ADDRESS],
       daddr: [field.F_DESTINATION, types.IPV6_ADDRESS],
+      version: [field.F_VERSIONS + 1, NIBBLE],
       nexthdr: [field.F_NEXT_HEADER, types.PROTOCOL],
       hoplimit: [field.F_HOP_LIMIT, BYTE],
       length: [field.F_PAYLOAD_LENGTH, SHORT],
@@ -107,14 +110,25 @@ export function refuseWord(tokens: RuleTokens, wanted: string): never {
     : tokens.fail(`"${word}" is not supported`, advice[1])
 }
 
-export const isSelector = (word: string): boolean => Object.hasOwn(HEADERS, word) || BARE.includes(word)
+export const isSelector = (word: string): boolean =>
+  Object.hasOwn(HEADERS, word) || BARE.includes(word) || word === '@th'
+
+/** Reads `@th,OFFSET,16`, as older versions of nft name the ports. */
+function readRawPort(tokens: RuleTokens): string {
+  for (const word of ['@th', ',']) tokens.expect(word)
+  const name = tokens.expect('0', '16') === '0' ? 'sport' : 'dport'
+  for (const word of [',', '16']) tokens.expect(word)
+  return name
+}
 
 function readPart(tokens: RuleTokens): KeyPart {
   if (!isSelector(tokens.peek())) refuseWord(tokens, 'a field, as "ip saddr" or "tcp dport"')
-  const header = BARE.includes(tokens.peek()) ? 'meta' : tokens.next().text
+  const port = tokens.peek() === '@th' ? readRawPort(tokens) : null
+  const header = port !== null ? 'th' : BARE.includes(tokens.peek()) ? 'meta' : tokens.next().text
   const { fields, ...needs } = HEADERS[header]!
-  if (!Object.hasOwn(fields, tokens.peek())) refuseWord(tokens, `one of ${Object.keys(fields).join(', ')}`)
-  const name = tokens.next().text
+  if (!Object.hasOwn(fields, port ?? tokens.peek()))
+    refuseWord(tokens, `one of ${Object.keys(fields).join(', ')}`)
+  const name = port ?? tokens.next().text
   const [word, type] = fields[name]!
   const text = /^[io]if/.test(name) ? name : `${header} ${name}`
   if (tokens.peek() === 'set') tokens.fail('this filter changes no packets', 'remove this statement')

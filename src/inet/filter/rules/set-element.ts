@@ -15,6 +15,7 @@ export interface SetElement {
   readonly verdict?: RuleVerdict
   readonly timeoutMs?: number
   readonly expiresMs?: number
+  readonly hasLimit?: true
   readonly comment?: string
 }
 

@@ -17,7 +17,7 @@ const BLANK = /(?:[ \t\r\uFEFF]|\\\r?\n|#[^\n]*){1,1000}/y
 const TOKEN = new RegExp(
   [
     /"[^"\p{Cc}]*"/u,
-    /[0-9a-fA-F]{0,4}:[0-9a-fA-F]{0,4}:[0-9a-fA-F:.]*/,
+    /[0-9a-fA-F]{0,4}:[0-9a-fA-F]{0,4}:[0-9a-fA-F:.]*|\[[0-9a-fA-F:.]+\]/,
     /\d[\w.]*/,
     /[$@]?[A-Za-z_][\w.-]*\*?/,
     /==|!=|<=|>=|[\n{}(),;:./&|=<>!+*@-]/,
@@ -30,12 +30,19 @@ const TOKEN = new RegExp(
 export const isName = (text: string): boolean => /^[A-Za-z_][\w.-]{0,254}$/.test(text)
 export const unquoted = (text: string): string => (text.startsWith('"') ? text.slice(1, -1) : text)
 
+const ENDS = ['\n', ';', '}', '']
+const nestingOf = (text: string): number => (text === '{' ? 1 : text === '}' ? -1 : 0)
+
 export class RuleTokens {
   private readonly text: string
   private readonly source: string
   private readonly variables = new Map<string, readonly RuleToken[]>()
+  /** For each definition in the open blocks, the value that it hides. */
+  private readonly hidden: [name: string, value: readonly RuleToken[] | undefined][] = []
+  /** Variables whose block has ended. They may be defined again, and keep their value until then. */
+  private readonly ended = new Set<string>()
   /** Tokens that were read ahead or come from a variable, the next one last. */
-  private readonly pending: RuleToken[] = []
+  private pending: RuleToken[] = []
   private position = 0
   private expanded = 0
 
@@ -106,29 +113,78 @@ export class RuleTokens {
   }
 
   get isAtEndOfStatement(): boolean {
-    return ['\n', ';', '}', ''].includes(this.peek())
+    return ENDS.includes(this.peek())
   }
 
   skip(...words: readonly string[]): void {
     while (this.take(...words));
   }
 
+  /** Skips the rest of a statement, with its block. Variables are not expanded. */
+  skipStatement(): void {
+    for (let depth = 0; ; ) {
+      const token = this.pending.pop() ?? this.scan()
+      if (token.text === '' || (depth === 0 && ENDS.includes(token.text)))
+        return void this.pending.push(token)
+      depth += nestingOf(token.text)
+      if (depth === 0 && token.text === '}') return
+    }
+  }
+
+  /** Reads ahead, and goes back. */
+  ahead<Result>(read: () => Result): Result {
+    const [position, pending] = [this.position, [...this.pending]]
+    const result = this.inBlock(read)
+    this.position = position
+    this.pending = pending
+    return result
+  }
+
+  /** Reads a block, whose definitions end with it. */
+  inBlock<Result>(read: () => Result): Result {
+    const { length } = this.hidden
+    const result = read()
+    for (const [name, value] of this.hidden.splice(length).reverse())
+      if (value === undefined) this.ended.add(name)
+      else this.variables.set(name, value)
+    return result
+  }
+
   /** Reads `NAME = VALUE`. */
   define(mayExist: boolean): void {
     const { token } = this
     const name = this.name('a variable')
-    if (!mayExist && this.variables.has(name))
-      this.fail(`$${name} is defined already`, 'use "redefine"', token)
+    if (this.hide(name) && !mayExist) this.fail(`$${name} is defined already`, 'use "redefine"', token)
     this.expect('=')
     const value: RuleToken[] = []
     for (let depth = 0; depth > 0 ? this.peek() !== '' : !this.isAtEndOfStatement; value.push(this.next()))
-      depth += this.peek() === '{' ? 1 : this.peek() === '}' ? -1 : 0
+      depth += nestingOf(this.peek())
     if (value.length === 0) this.unexpected('a value')
     this.variables.set(name, value)
   }
 
   undefine(): void {
-    this.variables.delete(this.name('a variable'))
+    const name = this.name('a variable')
+    this.hide(name)
+    this.variables.delete(name)
+  }
+
+  /** @returns whether the variable is in force */
+  private hide(name: string): boolean {
+    const value = this.ended.delete(name) ? undefined : this.variables.get(name)
+    this.hidden.push([name, value])
+    return value !== undefined
+  }
+
+  /** Replaces each `$NAME` in a text by its value. */
+  expand(text: string): string {
+    const textOf = (all: string, name: string): string =>
+      this.variables
+        .get(name)
+        ?.map(one => one.text)
+        .join('')
+        .replace(/["\n]/g, '') ?? all
+    return text.replace(/\$(\w+)/g, textOf).slice(0, 128)
   }
 
   unexpected(wanted: string): never {

@@ -3,7 +3,14 @@ import { formatV4Word, formatV6Words, parseAddress } from '../../../base/address
 import { linkNameWords } from '../fields.ts'
 import { type RuleVerdict, type SetElement, type ValueRange, verdictText } from './set-element.ts'
 import { type RuleTokens, unquoted } from './tokens.ts'
-import { INTERFACE_NAME, largestOf, type RuleValueType, SERVICE, wordsOf } from './value-types.ts'
+import {
+  INTERFACE_INDEX,
+  INTERFACE_NAME,
+  largestOf,
+  type RuleValueType,
+  SERVICE,
+  wordsOf,
+} from './value-types.ts'
 
 /** Deepest nesting of braces and parentheses in a value. */
 const DEPTH_MAX = 16
@@ -22,10 +29,13 @@ export function splitWords(value: bigint, count: number): number[] {
 }
 
 function literal(text: string, type: RuleValueType): bigint | null {
-  if (type.isInterface) return /^[A-Za-z_][\w.-]{0,14}$/.test(text) ? joinWords(linkNameWords(text)) : null
+  // For nft, a number behind `iif` is the index of a link.
+  if (type === INTERFACE_INDEX && /^\d+$/.test(text)) return null
+  if (type.isInterface) return /^\w[\w.@+-]{0,14}$/.test(text) ? joinWords(linkNameWords(text)) : null
   if (type.family !== undefined) {
     // The stack reads a mapped address as IPv4, but a rule for IPv6 means all 128 bits.
-    const address = text.includes(':') === (type.family === 6) ? parseAddress(text) : null
+    const address =
+      text.includes(':') === (type.family === 6) ? parseAddress(text.replace(/^\[(.*)\]$/, '$1')) : null
     return address === null ? null : joinWords(address.words.slice(-wordsOf(type)))
   }
   // A leading zero is refused, since nft reads such a number as octal.
@@ -139,39 +149,41 @@ export interface ElementSyntax {
   /** Present for a verdict map. */
   readonly verdict?: (() => RuleVerdict | undefined) | undefined
   readonly hasTimeouts?: boolean
+  /** Reads the counter and the limit of an element, which nft lists before or behind its timeout. */
+  readonly state?: (element: SetElement) => SetElement
   /** Returns the mistake in an element and its remedy, or null. */
   readonly check?: (element: SetElement) => readonly [string, string] | null
 }
 
 /** Reads `{ a, b }`. Sets inside it, which come from variables, are flattened. */
-export function readElements(
-  tokens: RuleTokens,
-  syntax: ElementSyntax,
-  into: SetElement[] = [],
-  depth = 0,
-): SetElement[] {
+export function readElements(tokens: RuleTokens, syntax: ElementSyntax, depth = 0): SetElement[] {
+  const parts: SetElement[][] = []
   tokens.expect('{')
   do {
     tokens.skip('\n')
-    if (tokens.peek() === '}' && into.length > 0) break
-    if (tokens.peek() === '{' && depth < DEPTH_MAX) readElements(tokens, syntax, into, depth + 1)
-    else into.push(readElement(tokens, syntax))
+    if (tokens.peek() === '}') break
+    const isNested = tokens.peek() === '{' && depth < DEPTH_MAX
+    const part = isNested ? readElements(tokens, syntax, depth + 1) : [readElement(tokens, syntax)]
+    // A verdict follows an element, or an inner set for all its elements.
+    const isDue = tokens.peek() === ':' || (depth === 0 && part.some(one => one.verdict === undefined))
+    const verdict = isDue ? syntax.verdict?.() : undefined
+    parts.push(verdict === undefined ? part : part.map(one => ({ verdict, ...one })))
     tokens.skip('\n')
   } while (tokens.take(','))
   if (!tokens.take('}')) tokens.unexpected('"," or "}"')
-  return into
+  return parts.flat()
 }
 
 function readElement(tokens: RuleTokens, syntax: ElementSyntax): SetElement {
   const { token } = tokens
   let element = readKey(tokens, syntax.types)
+  element = syntax.state?.(element) ?? element
   if (tokens.peek() === 'timeout' && !syntax.hasTimeouts)
     tokens.fail('this set has no timeouts', 'declare it with "flags timeout"')
   if (tokens.take('timeout')) element = { ...element, timeoutMs: readDuration(tokens) }
   if (syntax.hasTimeouts && tokens.take('expires')) element = { ...element, expiresMs: readDuration(tokens) }
+  element = syntax.state?.(element) ?? element
   if (tokens.take('comment')) element = { ...element, comment: tokens.string() }
-  const verdict = syntax.verdict?.()
-  if (verdict !== undefined) element = { ...element, verdict }
   const mistake = syntax.check?.(element) ?? null
   return mistake === null ? element : tokens.fail(...mistake, token)
 }

@@ -46,3 +46,36 @@ table inet router {
   }
 }
 `
+
+const inChain = (rules: string, before = ''): string => `${before}\ntable inet t { chain c { ${rules}; }; }\n`
+
+/** Files that nft 1.0.6 loads, each with a part of our listing. */
+export const SPELLINGS: readonly (readonly [text: string, listed: string])[] = [
+  [
+    'table ip t { chain c { ip saddr @s counter name n; }; set s { type ipv4_addr; }; counter n { }; }\n',
+    'ip saddr @s counter name "n"',
+  ],
+  [
+    'table ip t { chain a { define p = 1; tcp dport $p; }; chain b { define p = 2; tcp dport $p; }; }\n',
+    'tcp dport 2',
+  ],
+  [inChain('tcp dport $p', 'define p = 1; table inet t { redefine p = 2; }'), 'tcp dport 1'],
+  [
+    inChain('tcp dport vmap { $web : accept, 9 : drop }', 'define web = { 80, 443 }'),
+    '443 : accept, 9 : drop',
+  ],
+  [inChain('tcp dport { $none, 1, 2 }', 'define none = { }'), 'tcp dport { 1, 2 }'],
+  [inChain('tcp flags & (syn|ack) syn,ack'), 'tcp flags & (syn | ack) == syn | ack'],
+  [inChain('ct state != established,related'), 'ct state != established | related'],
+  [inChain('iifname "6in4" ip6 saddr [fd00::1]'), 'iifname "6in4" ip6 saddr fd00::1'],
+  [
+    inChain('log prefix "$who: " flags tcp options', 'define who = "web"'),
+    'log prefix "web: " flags tcp options',
+  ],
+  [inChain('@th,16,16 53 ip6 version 6'), 'th dport 53 ip6 version 6'],
+  [inChain('counter', 'create table inet t'), 'counter'],
+  [
+    'table ip t { set s { type ipv4_addr; flags interval,timeout; elements = { 10.0.0.0/8 }; }; }\n',
+    '10.0.0.0/8',
+  ],
+]
