@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { until } from '../../../test/support/until.ts'
 import { ControlClient } from '../../node/control-client.ts'
 import { resolveNode } from '../../node/state-dir.ts'
@@ -69,7 +69,8 @@ describe('cli: a name whose first address has no route, or does not answer', () 
 
   it('protocols that connect by themselves get the address that answers', async () => {
     const client = new ControlClient(resolveNode('n1', { PUTNEXT_STATE_DIR: directory }))
-    expect(await chooseAddress(client, 'far', 7)).toBe('fd00::1')
+    const limit = vi.spyOn(AbortSignal, 'timeout').mockImplementation(() => new AbortController().signal)
+    expect(await chooseAddress(client, 'slow', 7).finally(() => limit.mockRestore())).toBe('fd00::1')
     expect((await run('nc n1 far 8')).stderr).toContain('nothing listens on fd00::1 port 8')
   })
 })
