@@ -31,11 +31,12 @@ function shop(
   return makePackage({ kind: 'service', name: 'shop', version, files }, by)
 }
 
-async function openShops(nodes: number, centres = 1) {
+async function openShops(nodes: number, centres = 1, trust = false) {
   const trusted = [publicKeyWord(key)]
   const site = await CentreSite.open({
     nodes,
     centres,
+    trust,
     centre: { trusted },
     own: () => ({ centre: { trusted } }),
   })
@@ -61,8 +62,8 @@ async function openShops(nodes: number, centres = 1) {
   }
   expect(await send(await shop('1.0.0'))).toMatchObject({ upgrade: { state: 'stored' } })
   const values = [['services.own.shop', 'package:shop']]
-  const { proposal } = await command<{ proposal: string }>('config.set', { target: 'all', values })
-  await command('config.approve', { id: proposal }, 'bob')
+  const { proposal } = await command<{ proposal: string | null }>('config.set', { target: 'all', values })
+  if (proposal !== null) await command('config.approve', { id: proposal }, 'bob')
   await allOn('1.0.0')
   site.log.length = 0
   const restarts = () =>
@@ -131,6 +132,13 @@ describe('upgrades', () => {
     expect((await ended()).reason).toMatch(/ probes failed for n1: status 500$/)
     await send(await shop('1.1.0'), { probe })
     expect(await ended()).toMatchObject({ state: 'done', reached: 2, hadCalls: true })
+    await site.end()
+  })
+
+  it('probes with its certificate', async () => {
+    const { site, send, ended } = await openShops(1, 1, true)
+    await send(await shop('1.1.0'), { probe: 'https://{address}:8080/' })
+    expect(await ended()).toMatchObject({ state: 'done', hadCalls: true })
     await site.end()
   })
 

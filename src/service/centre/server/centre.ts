@@ -2,11 +2,13 @@
 import { StackError } from '../../../base/errors.ts'
 import { RpcServer } from '../../../rpc/server.ts'
 import type { Awaitable, RpcContext } from '../../../rpc/stub-types.ts'
+import type { SocketHost } from '../../../socket/host.ts'
 import { isAway } from '../../../store/client/away.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import { type AuditAsker, networkAsker, recordedAskers } from '../../../transport/audit.ts'
 import { trustOf } from '../../../transport/trust.ts'
 import { readPublicKey } from '../../../trust/signatures/signed-files.ts'
+import type { TlsTrust } from '../../../trust/tls/enable.ts'
 import type { RunningService, ServiceContext } from '../../declaration.ts'
 import { type KernelPlace, kernelAddressOf } from '../../kernel-options.ts'
 import { store as ownStore } from '../../store/declaration.ts'
@@ -38,6 +40,14 @@ export interface CentreOptions extends TermLimits, KernelPlace {
   readonly trusted?: readonly string[] | undefined
 }
 
+async function outsideOf(options: CentreOptions, context: ServiceContext): Promise<SocketHost> {
+  if (kernelAddressOf(options) === null) return context.host
+  const [host, trust] = [await context.machineSockets(), trustOf(context.host.runtime) as TlsTrust | null]
+  if (trust !== null)
+    (await import('../../../trust/tls/enable.ts')).enableTrust(host.runtime, trust.credentials)
+  return host
+}
+
 export class Centre implements RunningService {
   private readonly totals = {
     reports: 0,
@@ -62,9 +72,11 @@ export class Centre implements RunningService {
       readPublicKey(key, context.path('.')),
     )
     const runsPower = options.power ?? !context.signedCode
+    let opened: Promise<SocketHost> | undefined
+    const outside = () => (opened ??= outsideOf(options, context))
     const centre = new Centre(
       options,
-      { ...context, keys, runsPower, ...(await context.loadFileCheck()) },
+      { ...context, keys, runsPower, outside, ...(await context.loadFileCheck()) },
       store,
     )
     try {

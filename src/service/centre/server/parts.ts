@@ -27,6 +27,8 @@ export interface KnownNode {
 /** The services of the server for the other parts. */
 export interface CentreContext {
   readonly host: SocketHost
+  /** The sockets for calls of the centre: the kernel's, if it listens there. */
+  outside(): Promise<SocketHost>
   /** Writes fail once the centre has lost its lease. */
   readonly store: StoreClient
   /** The keys that this centre trusts for packages. */

@@ -24,7 +24,8 @@ export interface TermCounters extends TableCounters {
   'package-bytes': number
 }
 
-export type TermContext = MachinesContext & Pick<CentreContext, 'mistakesOf' | 'restartKeysOf' | 'keys'>
+export type TermContext = MachinesContext &
+  Pick<CentreContext, 'mistakesOf' | 'restartKeysOf' | 'keys' | 'outside'>
 
 export class CentreTerm {
   readonly table: NodeTable
@@ -74,6 +75,7 @@ export class CentreTerm {
       mistakesOf: context.mistakesOf,
       restartKeysOf: context.restartKeysOf,
       keys: context.keys,
+      outside: context.outside,
       power: (name, action) => machines.power(name, action),
     })
     signal.throwIfAborted()

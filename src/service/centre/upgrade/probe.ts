@@ -58,7 +58,8 @@ export class Probe {
   }
 
   private async failureOf(probe: string, name: string): Promise<string | null> {
-    const { host, nodes, signal } = this.context
+    const { nodes, signal, outside } = this.context
+    const host = await outside()
     const address = nodes.get(name)?.report.address ?? ''
     if (probe.includes('{address}') && isIP(address) === 0) return 'the node has reported no address'
     const trust = trustOf(host.runtime)
