@@ -281,7 +281,7 @@ export function drawPackets(seed: number, count: number, isLooped = false): Draw
     const [near, far] = side === 1 ? (['a0', 'b0'] as const) : (['b0', 'a0'] as const)
     const [host, own] = [dice.host(family, side), family === 4 ? `10.${side}.0.1` : `fd00:${near[0]}::1`]
     const [from, to, ...entries] = isLooped
-      ? ([own, own, 'lo', 'lo'] as const)
+      ? ([own, family === 4 ? `10.${3 - side}.0.1` : `fd00:${far[0]}::1`, 'lo', 'lo'] as const)
       : dice.of<[string, string, PacketEntry, PacketEntry]>(
           [host, own, near, 'out'],
           [own, host, 'out', near],
