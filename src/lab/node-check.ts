@@ -4,7 +4,6 @@
 
 import { TEXT_BYTES_MAX } from '../host/text-file.ts'
 import { ROUTES_MAX } from '../inet/ip/routes.ts'
-import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import { checkNodeConfig } from '../node/config.ts'
 import { LINKS_MAX, type NodeConfig, type NodeConfigInput } from '../node/config-schema.ts'
 import { DECLARED } from '../node/config-services.ts'
@@ -107,7 +106,8 @@ class NodeLimit extends Error {}
 function checkNode(node: LabNode, check: () => NodeConfig): Complaint[] {
   const path = ['nodes', node.name]
   try {
-    return checkModules(check(), path)
+    check()
+    return []
   } catch (error) {
     if (error instanceof NodeLimit) return [{ path, message: `${node.name} ${error.message}` }]
     if (!(error instanceof ConfigError)) throw error
@@ -123,19 +123,4 @@ function checkNode(node: LabNode, check: () => NodeConfig): Complaint[] {
       }
     })
   }
-}
-
-/** Checks only "impair" options. Modules from files check their own options when they are pushed. */
-function checkModules({ autopush }: NodeConfig, nodePath: readonly string[]): Complaint[] {
-  return Object.values(autopush)
-    .flat()
-    .filter(({ module }) => module === 'impair')
-    .flatMap(({ options }) => {
-      try {
-        parseImpairOptions(options)
-        return []
-      } catch (error) {
-        return [{ path: [...nodePath, 'autopush'], message: (error as Error).message }]
-      }
-    })
 }

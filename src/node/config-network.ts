@@ -77,18 +77,19 @@ function checkLinks({ autopush, kind, links }: NodeConfig, say: Say): void {
     const modules = written + own + (autopush[link.driver]?.length ?? 0)
     if (modules > MODULES_MAX)
       say(at('modules'), `the link needs ${modules} modules, and takes ${MODULES_MAX}`)
-    for (const [j, { module, options }] of link.modules.entries())
-      if (module === 'impair') checkImpair(options, message => say(at('modules', j), message))
+    checkImpair(link.modules, at('modules'), say)
   }
+  for (const [driver, modules] of Object.entries(autopush)) checkImpair(modules, ['autopush', driver], say)
 }
 
-function checkImpair(options: unknown, say: (message: string) => void): void {
-  try {
-    parseImpairOptions(options)
-  } catch (error) {
-    if (!(error instanceof StackError)) throw error
-    say(error.message)
-  }
+function checkImpair(modules: LinkConfig['modules'], path: ConfigPath, say: Say): void {
+  for (const [j, { module, options }] of modules.entries())
+    try {
+      if (module === 'impair') parseImpairOptions(options)
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error
+      say([...path, j], error.message)
+    }
 }
 
 /** @returns the subnets of the node */

@@ -1,4 +1,5 @@
 /** `putnext job`: programs that a cluster runs. */
+
 import { existsSync } from 'node:fs'
 import { basename } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -12,6 +13,7 @@ import type { Sending } from '../../service/jobs/send-file.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_FAILED, ExitError, UsageError } from '../exit-codes.ts'
 import { tableText } from '../output.ts'
+import { pairOf } from '../parse.ts'
 import { throughNode } from '../remote/node-calls.ts'
 import { inLine } from '../remote/node-store.ts'
 import { nodeClient } from '../remote/node-target.ts'
@@ -72,7 +74,7 @@ export const jobSubmit: CommandRun = async invocation => {
     ...given('timeout', 'timeoutMs'),
     ...given('memory'),
     files: withSignature(args.strings('file'), args.rest[0]!),
-    environment: Object.fromEntries(args.strings('env').map(variableOf)),
+    environment: Object.fromEntries(args.strings('env').map(word => pairOf(word, 'NAME=VALUE'))),
     onStack: args.flag('on-stack'),
     isFollowed: args.flag('wait'),
   })
@@ -154,12 +156,6 @@ async function reportWait({ out }: Invocation, jobs: Jobs, id: number, begun: Ab
     if (stateOf(job) !== 'waiting') return out.progressDone()
     if (waitsFor !== '') out.progress(`job ${id} waits: ${waitsFor}`)
   }
-}
-
-function variableOf(text: string): [name: string, value: string] {
-  const at = text.indexOf('=')
-  if (at > 0) return [text.slice(0, at), text.slice(at + 1)]
-  throw new UsageError(`${inLine(text)} sets no variable`, 'write: --env NAME=VALUE')
 }
 
 /** Prints a job's output. With `--json`, stdout is reserved for the command's report. */
