@@ -3,6 +3,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { sumCounters } from '../src/base/counters.ts'
 import { Prng } from '../src/base/prng.ts'
 import type { RuleFilter } from '../src/inet/filter/filter.ts'
+import { filterModule } from '../src/inet/filter/module.ts'
 import { openDatagramEndpoint } from '../src/node/datagram-endpoint.ts'
 import { EchoClient } from '../src/node/echo-client.ts'
 import { UdpEndpoint } from '../src/socket/endpoint.ts'
@@ -247,6 +248,32 @@ describe('several processors', () => {
     stack.removeRoute({ prefix: '10.8.0.0/16' })
     site.run()
     expect(tables()).toEqual([before, before, before])
+  })
+
+  it('an answer that another processor filters goes to its gateway, whose number differs there', async () => {
+    await start(true)
+    site.place = () => 1
+    const rules = 'table ip t { chain o { type filter hook output priority 0; ct state invalid drop; }; }'
+    for (const { link } of site.processors) link.stream.push(filterModule, { rules, connections: 16 })
+    const { stack } = site.processors[0]!
+    stack.addRoute({ prefix: '10.7.0.0/16', gateway: '10.0.0.77' })
+    stack.addRoute({ prefix: '10.8.0.0/16', gateway: PEER[0] })
+    stack.removeRoute({ prefix: '10.7.0.0/16' })
+    site.peer.stack.addAddress('eth0', '10.8.0.1/32')
+    site.run(5_000)
+    const server = datagramsOn(on(0), 4, 53)
+    const client = openDatagramEndpoint(
+      site.peer.runtime,
+      { family: 4, address: '10.8.0.1', port: 9 },
+      () => {},
+    )
+    const answers: number[] = []
+    client.onDatagram = ({ data }) => answers.push(data.length)
+    await client.send(pattern(10), { address: NODE[0], port: 53 })
+    site.run()
+    await server.endpoint.send(pattern(20), { address: '10.8.0.1', port: 9 })
+    site.run()
+    expect([server.seen, answers]).toEqual([[10], [20]])
   })
 
   it('never choose the same ephemeral port', async () => {

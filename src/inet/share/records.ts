@@ -3,6 +3,7 @@ import type { AddressWords } from '../../base/address.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageFrom, readMessage } from '../../streams/mblk/pullup.ts'
+import type { Gateways } from '../ip/gateways.ts'
 import type { PacketAddresses } from '../ip/packet-addresses.ts'
 import { LENGTH, packetAt, type RecordRing } from './ring.ts'
 
@@ -87,6 +88,19 @@ export function readAddresses(words: Int32Array, at: number, packet: PacketAddre
   packet.destination1 = words[at + ADDRESS + 5]!
   packet.destination2 = words[at + ADDRESS + 6]!
   packet.destination3 = words[at + ADDRESS + 7]!
+}
+
+/** Writes the address of a packet's gateway, since each processor has its own numbers for them. */
+export function writeGateway(words: Int32Array, at: number, gateways: Gateways, nextHop: number): void {
+  for (let i = 0; i < 4; i++) words[at + ADDRESS + i] = gateways.words[4 * nextHop + i]!
+}
+
+const gateway: [number, number, number, number] = [0, 0, 0, 0]
+
+/** @returns its number here; 0 if no route has it */
+export function readGateway(words: Int32Array, at: number, gateways: Gateways): number {
+  for (let i = 0; i < 4; i++) gateway[i] = words[at + ADDRESS + i]!
+  return gateways.find(gateway)
 }
 
 export const writeNeighbour = (words: Int32Array, at: number, address: AddressWords): void =>

@@ -162,6 +162,7 @@ export class StackShare implements Sharing {
     words[at + record.HOPS] = hops + 1
     words[at + record.FILTER] = filter
     words[at + record.WAY] = way
+    if (mp.nextHop > 0) record.writeGateway(words, at, this.ip.routes.gateways, mp.nextHop)
     mail.send(to)
     return true
   }
@@ -255,6 +256,7 @@ export class StackShare implements Sharing {
     const { offered } = this
     const mp = this.take(ring, at)
     if (mp === null) return
+    if (mp.nextHop > 0) mp.nextHop = record.readGateway(ring.words, at, this.ip.routes.gateways)
     const way = ring.words[at + record.WAY]!
     offered.filter = ring.words[at + record.FILTER]!
     offered.hops = ring.words[at + record.HOPS]!
