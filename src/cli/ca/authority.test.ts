@@ -54,7 +54,10 @@ it('a join that cannot write its results does not use the code; the joined node 
   mkdirSync(at('n2'))
   writeFileSync(at('n2/root.crt'), new TestAuthority().roots)
   writeFileSync(at('bad.yaml'), 'trust: [')
-  writeFileSync(at('n2/n2.yaml'), '# mine\nversion: 1\nname: n2\ntrust:\n  allow: { echo: [anyone] }\n')
+  writeFileSync(
+    at('n2/n2.yaml'),
+    '# mine\nversion: 1\nname: n2\ntrust:\n  allow: { echo: [anyone] }\nseed: 007\n',
+  )
   expect((await run(`${line} -o @/n2`)).stderr).toContain('holds another root')
   expect((await run(`${line} -f @/bad.yaml`)).stderr).toContain('"trust" cannot be added')
   expect((await run(`${line} -o @/bad.yaml/x`)).stderr).toContain('bad.yaml/x')
@@ -66,6 +69,7 @@ it('a join that cannot write its results does not use the code; the joined node 
   )
   expect(statSync(at('n2/n2.key')).mode & 0o777).toBe(0o600)
   expect(readFileSync(at('n2/n2.yaml'), 'utf8')).toMatch(/^# mine\n.*allow: \{ echo: \[ ?anyone/s)
+  expect(readFileSync(at('n2/n2.yaml'), 'utf8')).toContain('seed: 007')
 
   const serialNow = (): string => readCertificates(at('n2/n2.crt'))[0]!.serial
   const first = serialNow()

@@ -81,6 +81,26 @@ describe('putnext wg', () => {
 })
 
 describe('putnext node run FILE.conf', () => {
+  it('joins the first and the last address of a subnet, with keys in files of their own', async () => {
+    const start = (n: number, last: number, peer: string): Promise<Node> => {
+      write(`edge${n}.key`, `${privateKeyOf(n)}\n`)
+      write(
+        `edge${n}.conf`,
+        `[Interface]\nPostUp = wg set %i private-key %i.key\nAddress = 10.9.0.${last}/24\n${peer}`,
+      )
+      return Node.start(checkNodeConfig(nodeOfConf(`edge${n}.conf`)), { directory })
+    }
+    await using first = await start(1, 0, peerSection(2, 'AllowedIPs = 10.9.0.255'))
+    const { port } = (first.links.get('edge1')!.stream.bottom.state as { carrier: { port: number } }).carrier
+    await using last = await start(
+      2,
+      255,
+      peerSection(1, 'AllowedIPs = 10.9.0.0', `Endpoint = 127.0.0.1:${port}`),
+    )
+    const ping = { address: '10.9.0.0', sequence: 1, bytes: 56, timeoutMs: 25_000 }
+    expect(await last.network.ping(ping)).toMatchObject({ kind: 'reply' })
+  })
+
   const routes = Array.from({ length: 1_100 }, (_, i) => `11.${i >> 8}.${i & 255}.0/24`)
 
   it.each([
