@@ -267,9 +267,10 @@ const inYamlWords = (types: string): string =>
     word === 'Object' ? 'a mapping' : word === 'Array' ? 'a list' : word,
   )
 
-/** Returns advice to append to a message about a string found where a mapping, a list or a keyword is expected. */
-function adviceFor({ input, expected }: v.BaseIssue<unknown>): string {
-  if (expected === 'string' && typeof input !== 'object') return '; put it in quotes'
+/** Returns advice to append to a message about a value of the wrong type. */
+function adviceFor(issue: v.BaseIssue<unknown>): string {
+  const { input, expected } = issue
+  if (expected === 'string' && typeof input !== 'object' && isStandard(issue)) return '; put it in quotes'
   if (typeof input !== 'string' || expected === null) return ''
   const slip = /Object|Array/.test(expected) ? slipIn(input) : null
   if (slip !== null) return `; ${slip}`
