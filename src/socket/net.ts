@@ -7,6 +7,7 @@ import net from 'node:net'
 import { boundClass } from './bound-class.ts'
 import type { SocketHost } from './host.ts'
 import { readCall } from './net-arguments.ts'
+import type { ConnectOptions } from './net-connect.ts'
 import { Server } from './net-server.ts'
 import { Socket } from './net-socket.ts'
 import { checkStack } from './net-stack.ts'
@@ -24,7 +25,7 @@ export { connectTrusted } from './trusted.ts'
 
 /** Arguments of node:net's `connect`, with the options of {@link Socket}. */
 export type ConnectArguments =
-  | [options: net.NetConnectOpts & SocketOptions, listener?: () => void]
+  | [options: net.NetConnectOpts & SocketOptions & Pick<ConnectOptions, 'serverName'>, listener?: () => void]
   | [port: number, host?: string, listener?: () => void]
   | [port: number, listener?: () => void]
   | [path: string, listener?: () => void]

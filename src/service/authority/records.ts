@@ -47,7 +47,7 @@ export interface AccountRecord {
   readonly boundBy: 'code' | 'certificate' | null
 }
 
-export interface CertificateRecord extends PeerIdentity, NodeGrant {
+export interface CertificateRecord extends Omit<PeerIdentity, 'names'>, NodeGrant {
   /** ID of the account that ordered it. */
   readonly account: string | null
   revoked: { readonly atMs: number; readonly reason: number } | null
