@@ -11,7 +11,7 @@ export interface NameCaller<T> {
   /** @param signal - also aborted when another attempt has won */
   attempt(address: string, signal: AbortSignal): Promise<T>
   /** Closes the result of an attempt that succeeded second. */
-  discard?(extra: T): void
+  discard?(extra: NoInfer<T>): void
   /** A delay on the caller's clock. Without it, an attempt begins only when the one before has failed. */
   wait?(ms: number): Promise<unknown>
 }
