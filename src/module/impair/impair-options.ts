@@ -234,7 +234,7 @@ function usualLimit({ rate, delay }: ImpairSettings): number {
   return Math.min(LIMIT_MAX, Math.max(NO_IMPAIRMENT.limit, packets))
 }
 
-/** `limit` follows the rate and the delay until somebody names another. */
+/** `limit` follows the rate and the delay until the options name another. */
 function changed(before: ImpairSettings, change: Partial<ImpairSettings>): ImpairSettings {
   const after = { ...before, ...change }
   const isUsual = change.limit === undefined && before.limit === usualLimit(before)
