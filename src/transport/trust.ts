@@ -16,7 +16,7 @@ export interface PeerIdentity {
   readonly kind: 'node' | 'person' | 'host' | 'balancer'
   readonly name: string
   /** For a host with several DNS names or addresses: all of them. A rule may name any. */
-  readonly names?: readonly string[]
+  readonly hostNames?: readonly string[]
   readonly groups: readonly string[]
   /** Serial number of the certificate, in hexadecimal. */
   readonly serial: string

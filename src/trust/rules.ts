@@ -41,7 +41,7 @@ class Callers {
     }
   }
 
-  admits({ kind, name, names: hostNames, groups }: PeerIdentity): boolean {
+  admits({ kind, name, hostNames, groups }: PeerIdentity): boolean {
     const { names } = this
     if (names[kind].has('*') || names[kind].has(name)) return true
     if (kind === 'host' && hostNames?.some(one => names.host.has(one))) return true

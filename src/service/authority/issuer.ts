@@ -57,12 +57,15 @@ export interface JoinCode extends NodeGrant {
   readonly eabHmacKey: string
 }
 
-const recordOf = (certificate: Certificate, account: string | null): CertificateRecord => ({
-  ...identityOf(certificate),
-  names: [...certificate.dnsNames, ...certificate.addresses],
-  account,
-  revoked: null,
-})
+const recordOf = (certificate: Certificate, account: string | null): CertificateRecord => {
+  const { hostNames: _, ...identity } = identityOf(certificate)
+  return {
+    ...identity,
+    names: [...certificate.dnsNames, ...certificate.addresses],
+    account,
+    revoked: null,
+  }
+}
 
 export class Issuer {
   readonly setup: IssuerSetup

@@ -162,8 +162,8 @@ export function identityOf(certificate: Certificate): PeerIdentity {
   const { subject, serial, untilMs, uris } = certificate
   const claim = uris.map(uri => /^putnext:(node|person):(.+)$/.exec(uri)).find(match => match !== null)
   const kind = (claim?.[1] ?? 'host') as PeerIdentity['kind']
-  const names = [...certificate.dnsNames, ...certificate.addresses]
-  const more = kind === 'host' && names.length > 1 ? { names } : {}
+  const hostNames = [...certificate.dnsNames, ...certificate.addresses]
+  const more = kind === 'host' && hostNames.length > 1 ? { hostNames } : {}
   return {
     kind,
     name: claim?.[2] ?? hostNameOf(certificate),
