@@ -126,7 +126,7 @@ function readGso(mp: Mblk, gsoType: number, gsoSize: number, packetBytes: number
           ? OFFLOAD_GSO_UDP
           : 0
   if (kind === 0) return 'virtio-gso-type'
-  // Nobody has verified such a super-segment, and its checksum covers none of its segments.
+  // Such a super-segment is not verified, and its checksum covers none of its segments.
   if ((mp.offload & OFFLOAD_CSUM_NEEDED) === 0) return 'virtio-gso-csum'
   const udp = kind === OFFLOAD_GSO_UDP
   if (mp.csumOffset !== (udp ? UDP_CSUM_OFFSET : TCP_CSUM_OFFSET)) return 'virtio-gso-csum'
