@@ -1,6 +1,6 @@
 /**
  * Resolves imports among the files of a package, by Node's rules. Node's own resolver sees only the host's disk, and the
- * libraries differ from it. Of 2,908 names in trees as the test beside this file draws them, enhanced-resolve 5.27 got 185
+ * libraries differ from it. Among 2,908 names in trees as the test beside this file draws them, enhanced-resolve 5.27 got 185
  * wrong, @loaderkit/resolve 1.0 283 and bare-module-resolve 1.12 385; resolve.exports 2.0 and resolve-pkg-maps 1.0 miss a
  * `default` after nested conditions. This one finds each file that Node finds. Stored packages need it to be more lenient:
  * `import` adds endings as `require` does, and a target in `exports` may lack its `./`.

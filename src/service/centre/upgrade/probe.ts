@@ -4,7 +4,7 @@ import { StackError } from '../../../base/errors.ts'
 import { trustOf } from '../../../transport/trust.ts'
 import { webCall } from '../../http1/client.ts'
 import type { CentreContext } from '../server/parts.ts'
-import { type PackageUser, type ProbeResult, WARM_UP_MS } from './upgrade.ts'
+import { type PackageUser, type UpgradeProbeCounts, WARM_UP_MS } from './upgrade.ts'
 
 const AT_ONCE_MAX = 16
 
@@ -27,8 +27,11 @@ export function checkProbe({ host }: CentreContext, probe: string): void {
   )
 }
 
-export class Probe {
-  readonly results = new Map<string, ProbeResult & { readonly life: number; readonly sinceMs: number }>()
+export class UpgradeProbe {
+  readonly results = new Map<
+    string,
+    UpgradeProbeCounts & { readonly life: number; readonly sinceMs: number }
+  >()
   private readonly context: CentreContext
   private isCalling = false
 

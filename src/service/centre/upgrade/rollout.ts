@@ -7,18 +7,18 @@ import { counted } from '../../../base/counted.ts'
 import { chooseBatch, isVital, vitalRolesOf } from './batches.ts'
 import { BASELINE_CALLS_MIN, ERRORS_MIN, judgeRates, type RateSample } from './error-rates.ts'
 import { MemoryTrend } from './memory-trend.ts'
-import { Traffic } from './traffic.ts'
+import { BusyNodes } from './traffic.ts'
 import {
   type NodeBaseline,
   namesIn,
   namesText,
   type PackageUser,
   type PackageUsers,
-  type ProbeResult,
   runs,
   sumOf,
   type Upgrade,
   type UpgradeBatch,
+  type UpgradeProbeCounts,
   WARM_UP_MS,
 } from './upgrade.ts'
 
@@ -52,7 +52,7 @@ interface RollCall {
   readonly sinceMs: number
   /** True if most nodes are broken, so that these may be too. */
   readonly isRepair: boolean
-  readonly traffic: Traffic
+  readonly traffic: BusyNodes
 }
 
 const seconds = (ms: number): string => `${ms / 1_000} s`
@@ -66,7 +66,7 @@ export const goBack = (upgrade: Upgrade, reason: string): Upgrade => ({
 
 export class Rollout {
   private readonly openedMs: number
-  private readonly probed: ReadonlyMap<string, ProbeResult>
+  private readonly probed: ReadonlyMap<string, UpgradeProbeCounts>
   private readonly observed = new Map<string, Observation>()
   /** Times at which nodes missed a roll call. They are chosen again after their next report. */
   private readonly missed = new Map<string, number>()
@@ -75,7 +75,7 @@ export class Rollout {
   private phaseMs = 0
 
   /** @param nowMs - time on any steady clock @param probed - by node; the caller keeps it up to date */
-  constructor(nowMs: number, probed: ReadonlyMap<string, ProbeResult> = new Map()) {
+  constructor(nowMs: number, probed: ReadonlyMap<string, UpgradeProbeCounts> = new Map()) {
     this.openedMs = nowMs
     this.probed = probed
   }
@@ -237,7 +237,7 @@ export class Rollout {
         names: batch.map(({ name }) => name),
         sinceMs: nowMs,
         isRepair,
-        traffic: new Traffic(),
+        traffic: new BusyNodes(),
       }
     }
     const { names, sinceMs, isRepair, traffic } = this.rollCall
@@ -305,7 +305,7 @@ export class Rollout {
 const isBroken = ({ refused, serving, health }: PackageUser): boolean =>
   refused !== null || (!serving && health.problems.length > 0)
 
-const baselineOf = ({ name, life, health }: PackageUser, traffic: Traffic): NodeBaseline => ({
+const baselineOf = ({ name, life, health }: PackageUser, traffic: BusyNodes): NodeBaseline => ({
   ...{ name, life, ...health, problems: health.problems.length },
   silenceMs: traffic.silenceMs.get(name),
 })

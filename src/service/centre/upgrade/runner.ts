@@ -6,7 +6,7 @@ import type { CentreContext, KnownNode } from '../server/parts.ts'
 import type { UpgradeSummary } from './answers.ts'
 import type { UpgradeFleet } from './fleet.ts'
 import { summaryOf, type UpgradeLedger } from './ledger.ts'
-import { Probe } from './probe.ts'
+import { UpgradeProbe } from './probe.ts'
 import { Rollout } from './rollout.ts'
 import { isOver, namesIn, namesText, runs, type Upgrade, versionText } from './upgrade.ts'
 
@@ -43,7 +43,7 @@ export class UpgradeRunner {
   private waiting: string | null = null
   private queue: Promise<unknown> = Promise.resolve()
   private isLooping = false
-  private rollout: { readonly id: number; readonly core: Rollout; readonly probe: Probe } | null = null
+  private rollout: { readonly id: number; readonly core: Rollout; readonly probe: UpgradeProbe } | null = null
   private watch = { names: '', end: (): void => {} }
   /** Nodes that the last centre may have left switched off. */
   private leftOff: readonly string[]
@@ -147,7 +147,7 @@ export class UpgradeRunner {
 
   private coreOf({ id }: Upgrade): Rollout {
     if (this.rollout?.id === id) return this.rollout.core
-    const probe = new Probe(this.context)
+    const probe = new UpgradeProbe(this.context)
     this.rollout = { id, core: new Rollout(this.openedMs, probe.results), probe }
     return this.rollout.core
   }

@@ -8,7 +8,7 @@ import type { PackageUser } from './upgrade.ts'
 const BUSY_CALLS = 6
 const SILENCE_FACTOR = 4
 
-export class Traffic {
+export class BusyNodes {
   /** For each busy node, the time without a call that shows that its calls have stopped, in ms. */
   readonly silenceMs = new Map<string, number>()
   private readonly first = new Map<string, PackageUser>()

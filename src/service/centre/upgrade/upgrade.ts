@@ -21,7 +21,7 @@ export interface NodeBaseline extends CallCounts {
 }
 
 /** The calls of an upgrade's probe for one node, and the last reason why one failed. */
-export type ProbeResult = { calls: number; errors: number; failure: string }
+export type UpgradeProbeCounts = { calls: number; errors: number; failure: string }
 
 /** Nodes that get the package at the same time. */
 export interface UpgradeBatch {
