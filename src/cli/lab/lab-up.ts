@@ -11,7 +11,6 @@ import { RunningLab } from '../../lab/running-lab.ts'
 import { isHealthy, labStatus } from '../../lab/status.ts'
 import type { Topology } from '../../lab/topology.ts'
 import { bringUp } from '../../lab/up.ts'
-import { withContext } from '../../node/links.ts'
 import type { IperfReport } from '../../sim/lab-iperf.ts'
 import { beliefLine, commitLine, countLine, trafficLine } from '../../sim/lab-results.ts'
 import type { CommandRun, Invocation } from '../command.ts'
@@ -40,9 +39,7 @@ export const labUp: CommandRun = async invocation => {
   await checkOwnOptions(file, topology)
   if (args.flag('dry-run')) {
     await checkModuleFiles(topology, topology.nodes)
-    const { tryStart } = await import('../node/try-start.ts')
-    for (const config of trialConfigs(topology))
-      await tryStart(config, '/').catch(error => Promise.reject(withContext(`node ${config.name}`, error)))
+    await (await import('../node/try-start.ts')).tryStartAll(trialConfigs(topology))
     const isChange = args.flag('reconfigure') && topology.mode === 'netns'
     const isUp = isChange && new LabDirectory(topology.name).exists
     const change = isUp ? previewChange(new RunningLab(topology.name, loadShim()), topology) : null

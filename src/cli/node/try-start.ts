@@ -6,6 +6,7 @@ import { makeCaptureModule } from '../../module/capture/capture.ts'
 import type { NodeConfig } from '../../node/config.ts'
 import { checkNodeFiles } from '../../node/dry-run.ts'
 import { isGiven } from '../../node/given-addresses.ts'
+import { withContext } from '../../node/links.ts'
 import { openImages } from '../../node/managed/keeper.ts'
 import { prepareFile, trialCode } from '../../node/module-loader.ts'
 import { Node } from '../../node/node.ts'
@@ -57,4 +58,10 @@ export async function tryStart(config: NodeConfig, directory: string): Promise<s
   const node = await world.still(Node.start(alone, { machine, directory, onCreated }))
   await world.still(node.kill())
   return warnings
+}
+
+/** @param configs - the nodes of a lab, whose paths are absolute */
+export async function tryStartAll(configs: Iterable<NodeConfig>): Promise<void> {
+  for (const config of configs)
+    await tryStart(config, '/').catch(error => Promise.reject(withContext(`node ${config.name}`, error)))
 }

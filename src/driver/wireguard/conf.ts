@@ -120,7 +120,7 @@ const INTERFACE: Readonly<Record<string, Setter<WireguardConf>>> = {
     for (const prefix of itemsOf(value).map(prefixOf)) {
       const fault = addressFault?.(prefix)
       if (fault) bad(`cannot be used: ${fault}`)
-      // Of two subnets with the same address, the wider one contains the other.
+      // If an address comes twice, its wider subnet contains the other.
       const at = addresses.findIndex(({ address }) => sameAddress(address, prefix.address))
       if (at < 0) addresses.push(prefix)
       else if (prefix.length < addresses[at]!.length) addresses[at] = prefix
