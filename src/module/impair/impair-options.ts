@@ -248,9 +248,11 @@ export function isHarmless(settings: ImpairSettings): boolean {
 }
 
 /** Whether the effect differs from packet to packet, so that a super-packet must not be treated as a single packet. */
-export function actsPerPacket(settings: ImpairSettings): boolean {
-  const { jitter, loss, duplicate, reorder, corrupt, rate } = settings
-  return jitter + loss + duplicate + reorder + corrupt + rate > 0
+export const actsPerPacket = (settings: ImpairSettings): boolean =>
+  actsByChance(settings) || settings.rate > 0
+
+export function actsByChance({ jitter, loss, duplicate, reorder, corrupt }: ImpairSettings): boolean {
+  return jitter + loss + duplicate + reorder + corrupt > 0
 }
 
 const percent = (share: number): string => `${Number((100 * share).toPrecision(12))}%`

@@ -14,16 +14,15 @@ import {
   freemsg,
   type Mblk,
   messageBytes,
-  OFFLOAD_CSUM_NEEDED,
   OFFLOAD_GSO,
   putnext,
   putq,
 } from '../../streams/index.ts'
 import { FRAME_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
-import { segment } from '../../streams/mblk/segmentation.ts'
+import { segment, segmentHeaderBytes } from '../../streams/mblk/segmentation.ts'
 import { corruptPacket, linkBytesOf, packetsIn } from '../impair-packet.ts'
 import { ImpairLine } from './impair-line.ts'
-import { actsPerPacket, type ImpairSettings, isHarmless } from './impair-options.ts'
+import { actsByChance, type ImpairSettings, isHarmless } from './impair-options.ts'
 
 /** Longest time in µs that a packet held for reordering waits for others to overtake it. */
 export const REORDER_WAIT_US = 50_000
@@ -102,13 +101,10 @@ export class ImpairSide {
   /** Applies the impairments to a new packet. @param mp - consumed: M_DATA */
   arrive(mp: Mblk, now: Instant): void {
     const { settings, random, counters } = this
-    if (
-      (mp.offload & OFFLOAD_GSO) !== 0 &&
-      (mp.offload & OFFLOAD_CSUM_NEEDED) !== 0 &&
-      actsPerPacket(settings)
-    )
-      return this.split(mp, now)
-    counters.packets += packetsIn(mp)
+    const packets = packetsIn(mp)
+    if (packets > 1 && (actsByChance(settings) || !this.hasRoom(packets, now)))
+      return this.split(mp, packets, now)
+    counters.packets += packets
     if (settings.partition) return this.drop(mp, 'partitioned')
     if (settings.loss > 0 && random.unit() < settings.loss) return this.drop(mp, 'lost')
     const twice = settings.duplicate > 0 && random.unit() < settings.duplicate ? dupmsg(mp) : null
@@ -119,8 +115,7 @@ export class ImpairSide {
     this.enter(twice, now)
   }
 
-  private split(mp: Mblk, now: Instant): void {
-    const packets = packetsIn(mp)
+  private split(mp: Mblk, packets: number, now: Instant): void {
     this.splitAt = now
     const missing = packets - segment(mp, linkBytesOf(mp), messageBytes(mp), this.onSegment)
     this.counters.packets += missing
@@ -128,7 +123,7 @@ export class ImpairSide {
   }
 
   private corrupt(mp: Mblk, now: Instant): void {
-    // Drop a super-packet instead of corrupting it: its receiver would split it into packets with valid checksums,
+    // Drop a super-packet that was not split instead of corrupting it: its receiver would split it into packets with valid checksums,
     // hiding the damage.
     if ((mp.offload & OFFLOAD_GSO) !== 0) return this.drop(mp, 'dropped-corrupt-super')
     const broken = corruptPacket(mp, this.random)
@@ -145,21 +140,29 @@ export class ImpairSide {
     const size = messageBytes(mp)
     if (this.isFull(size, now)) return this.drop(mp, 'dropped-limit')
     this.counters.bytes += size
-    const due = this.dueAt(size, now)
+    const packets = packetsIn(mp)
+    const repeated = packets === 1 ? 0 : (packets - 1) * (mp.csumStart + segmentHeaderBytes(mp, mp.csumStart))
+    const due = this.dueAt(size + repeated, packets, now)
     if (due <= now && line.packets === 0 && bcanput(this.q, mp.band)) return this.release(mp, now)
-    this.counters.delayed += packetsIn(mp)
+    this.counters.delayed += packets
     line.add(mp, due)
+  }
+
+  /** Whether so many packets fit into the queue in front of the rate. */
+  private hasRoom(packets: number, now: Instant): boolean {
+    const { rate, limit } = this.settings
+    return rate === 0 || (packets <= limit && this.leavesAt[(this.oldest + packets - 1) % limit]! <= now)
   }
 
   private isFull(size: number, now: Instant): boolean {
     const { settings, line } = this
-    if (settings.rate > 0 && this.leavesAt[this.oldest]! > now) return true
+    if (!this.hasRoom(1, now)) return true
     if (line.bytes + size > settings.limitBytes) return true
     // A small packet holds a whole block, too.
     return line.packets >= settings.limit && line.packets * FRAME_BLOCK_BYTES >= settings.limitBytes
   }
 
-  private dueAt(size: number, now: Instant): Instant {
+  private dueAt(size: number, packets: number, now: Instant): Instant {
     const { settings } = this
     let due = now as number
     if (settings.rate > 0) {
@@ -169,8 +172,10 @@ export class ImpairSide {
       sentAt.value[0] = Math.max(sentAt.value[0]!, now - credit) + (size * US_BITS) / settings.rate
       due = Math.max(now, sentAt.value[0])
       sentAt.unlock()
-      this.leavesAt[this.oldest] = due
-      this.oldest = (this.oldest + 1) % settings.limit
+      for (let i = 0; i < packets; i++) {
+        this.leavesAt[this.oldest] = due
+        this.oldest = (this.oldest + 1) % settings.limit
+      }
     }
     due += settings.delay
     if (settings.jitter > 0) due += settings.jitter * (2 * this.random.unit() - 1)

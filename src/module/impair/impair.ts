@@ -3,8 +3,9 @@
  * a bounded queue, or a partition. It applies to either direction or both, and to all packets or only certain remote
  * addresses. Randomness is seeded, so the same packets at the same times get the same treatment.
  *
- * A super-packet counts as the packets that it stands for. It is delayed as a whole, and split for any other impairment.
- * While such a one applies to outgoing packets, the module hides TSO and USO from the link's capabilities.
+ * A super-packet counts as the packets that it stands for. It is delayed as a whole, and split if chance decides or
+ * only a part fits the queue. While an impairment other than delay applies to outgoing packets, the module hides TSO and
+ * USO from the link's capabilities.
  *
  * On a node with several processors, the instances on one link share its rate. Each has a queue of its own, and draws
  * other random numbers from the same seed.
