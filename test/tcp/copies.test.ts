@@ -6,6 +6,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { impairModule } from '../../src/driver/index.ts'
 import type { TcpConnection } from '../../src/socket/tcp-endpoint.ts'
 import { freemsg } from '../../src/streams/mblk/alloc.ts'
+import { countSplitCopies } from '../support/split-copies.ts'
 import { blockAt, checkMessage } from './bytes.ts'
 import { TcpStacks } from './stacks.ts'
 
@@ -30,7 +31,7 @@ const LINKS: readonly Link[] = [
     offload: false,
     impair: { loss: '1%', delay: '10ms', jitter: '5ms', jitterReorder: true, duplicate: '2%' },
   },
-  // Coming in, a super-segment is lost as a whole; going out there would be none.
+  // Coming in, the link splits super-segments; going out there would be none.
   {
     title: 'super-segments, 2 % lost',
     offload: true,
@@ -90,6 +91,7 @@ function drain(to: TcpConnection): { received: number; ended: boolean } {
 
 describe('socket/tcp-endpoint: putmsg to getmsg on a bad link', () => {
   it.each(LINKS)('copies nothing, retransmissions included: $title', ({ offload, impair }) => {
+    const split = countSplitCopies()
     t = new TcpStacks('wire', {
       arena: { poison: false, sizeBytes: 64 * MIB },
       wire: offload ? {} : { capabilities: 0 },
@@ -118,7 +120,8 @@ describe('socket/tcp-endpoint: putmsg to getmsg on a bad link', () => {
     expect([retransmitted > 5, outOfOrder > 5]).toEqual([true, true])
     const { bytes, calls } = t.arena.copies.stack
     // Without offload each segment of a super-segment gets the headers that were made for it; no payload is moved.
-    expect(bytes).toBe(offload ? 0 : calls * HEADER_BYTES)
+    expect(bytes).toBe(calls * HEADER_BYTES)
+    expect(split.bytes).toBe(offload ? bytes : 0)
     expect(t.arena.copies.edge.bytes).toBe(0)
   })
 })

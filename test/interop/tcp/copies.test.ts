@@ -4,6 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { titled } from '../../../src/host/testing/requirements.ts'
 import { type TcpConnection, TcpListener } from '../../../src/socket/tcp-endpoint.ts'
 import { type Arena, freemsg, type Mblk } from '../../../src/streams/index.ts'
+import { countSplitCopies } from '../../support/split-copies.ts'
 import { blockAt } from '../../tcp/bytes.ts'
 import { KernelPeer } from './kernel-peer.ts'
 import { lacking, ON_KERNEL, type SiteOptions, STACK4, TcpSite } from './site.ts'
@@ -95,6 +96,7 @@ describe.skipIf(reason !== '')(titled('copies between the device and a program',
   ]
 
   it.each(links)('both ways at once: $title', async ({ title: _, bytes, ...options }) => {
+    const split = countSplitCopies()
     site = await TcpSite.open(options)
     const { runtime } = site.side.node!
     const listener = TcpListener.open(runtime, { port: 0 })
@@ -112,7 +114,8 @@ describe.skipIf(reason !== '')(titled('copies between the device and a program',
     const { stack, edge } = runtime.arena.copies
     expect([counters['condensed'] ?? 0, edge.bytes]).toEqual([0, 0])
     // Without offload the headers of each segment are written here; no payload is moved.
-    expect(stack.bytes).toBe(options.offload === 'off' ? stack.calls * HEADER_BYTES : 0)
+    expect(stack.bytes).toBe(options.offload === 'off' ? stack.calls * HEADER_BYTES : split.bytes)
+    expect(split.bytes).toBeLessThan(bytes / 10)
     connection.close()
     listener.close()
   })
