@@ -123,7 +123,7 @@ export class NodeStoreCaller implements RpcCaller {
     return { call: (_, act) => act(api), back, close: () => {} }
   }
 
-  /** Whether a store answers at this address within {@link SILENT_MS}. A denial is an answer too. */
+  /** True if a store at this address replies within {@link SILENT_MS}, also with a denial. */
   answers({ address, port }: { readonly address: string; readonly port: number }): Promise<boolean> {
     return this.at({ ...STORE, address, port }, AbortSignal.timeout(SILENT_MS))
       .call(storeV1Procedures.leader, undefined)

@@ -131,7 +131,7 @@ export class Tracker {
     return this.trackDatagram(packet, SHORT_SECONDS, UDP_STREAM_SECONDS)
   }
 
-  /** Whether a packet's connection is unknown here, while another processor may track it. */
+  /** True if this processor does not track the packet's connection, and another one may. */
   mayBeElsewhere(packet: FilteredPacket): boolean {
     const isError = packet.isIcmp && isIcmpError(packet)
     if (isError && !this.readQuote(packet)) return false

@@ -123,8 +123,8 @@ export class ImpairSide {
   }
 
   private corrupt(mp: Mblk, now: Instant): void {
-    // Drop a super-packet that was not split instead of corrupting it: its receiver would split it into packets with valid checksums,
-    // hiding the damage.
+    // Drop a super-packet that is still whole: its receiver would split it into packets with valid checksums, and so
+    // hide the damage.
     if ((mp.offload & OFFLOAD_GSO) !== 0) return this.drop(mp, 'dropped-corrupt-super')
     const broken = corruptPacket(mp, this.random)
     if (broken === null) {
@@ -148,7 +148,7 @@ export class ImpairSide {
     line.add(mp, due)
   }
 
-  /** Whether so many packets fit into the queue in front of the rate. */
+  /** True if the queue in front of the rate has room for `packets` more. */
   private hasRoom(packets: number, now: Instant): boolean {
     const { rate, limit } = this.settings
     return rate === 0 || (packets <= limit && this.leavesAt[(this.oldest + packets - 1) % limit]! <= now)

@@ -58,7 +58,7 @@ export class SubnetLeases {
     return this.byMac.has(mac) || this.fixed.has(mac)
   }
 
-  /** Whether a client has a fixed address here, and no other holds it. While one does, the client uses the pools. */
+  /** True if the client has a fixed address that no other client holds. Otherwise it gets one from a pool. */
   isHomeOf(mac: string, nowMs: number): boolean {
     return this.fixed.has(mac) && this.isFreeFor(mac, this.fixed.get(mac)!, nowMs)
   }

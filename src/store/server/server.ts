@@ -232,7 +232,7 @@ export class StoreServer {
     return this.replica?.log.journal.durableIndex ?? this.store?.applied.index ?? 0
   }
 
-  /** Whether the last write failed for lack of room. Reopening needs no room, so it proves nothing. */
+  /** True if the last write found the disk full. Only a successful write clears it: reopening needs no room. */
   get isDiskFull(): boolean {
     return this.isFull && this.written <= this.openedAt
   }
