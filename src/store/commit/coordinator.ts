@@ -150,7 +150,10 @@ export class Coordinator {
       }),
     )
     const refusal = answers.find(answer => answer !== '')
-    if (refusal !== undefined) throw new StoreRefusal(refusal)
+    if (refusal === undefined) return
+    const no = new StoreRefusal(refusal)
+    // Even if that store has prepared its part, nothing is committed, so the client may start over.
+    throw no.mayHaveRun && no.code === 'ERR_BUSY' ? new StoreRefusal('aborted') : no
   }
 
   private get watcher(): MarkTarget['watcher'] | undefined {

@@ -53,7 +53,8 @@ export async function commitAmong(
 }
 
 /**
- * Runs one atomic transaction across several stores, and retries it on conflicts or locked keys.
+ * Runs one atomic transaction across several stores, and retries it on conflicts or locked keys, but never after a
+ * commit that may have been done.
  * @param steps - gets a transaction for each store. May run several times, so it must have no other side effects
  * @param holder - holder of a lease in the first store, on which the commit is conditional
  * @throws StackError `ERR_CONFLICT` or `ERR_BUSY` after a hundred attempts; any error from {@link commitTogether}
@@ -66,14 +67,16 @@ export async function transactTogether<T>(
   const [first] = stores
   for (let attempt = 1; ; attempt++) {
     const shares = stores.map((store): Share => [store, store.begin(store === first ? holder : null)])
+    let isSent = false
     try {
       const result = await steps(...shares.map(([, txn]) => txn))
+      isSent = true
       await commitTogether(...(shares as [Share, ...Share[]]))
       return result
     } catch (error) {
       const isOfOthers =
         error instanceof StoreRefusal && (error.code === 'ERR_CONFLICT' || error.code === 'ERR_BUSY')
-      if (!isOfOthers || attempt === ATTEMPTS_MAX) throw error
+      if (!isOfOthers || (isSent && error.mayHaveRun) || attempt === ATTEMPTS_MAX) throw error
       await first.api.pause?.(attempt)
     }
   }
