@@ -156,18 +156,19 @@ describe.skipIf(reason !== '')(titled('certificates and OpenSSL', reason), () =>
   it('RFC 5280 §5.2.5: we obey a list with a distribution point, unless it is one of several parts', () => {
     theirs('step', P256, null, CA)
     theirs('erin', P256, 'step', '-sha256')
-    writeFileSync(at('step.txt'), '')
     const listWith = (point: string): string => {
+      writeFileSync(at('step.txt'), '')
       const head = '[ca]\ndefault_ca=c\n[c]\ndatabase=step.txt\ndefault_md=sha256\ndefault_crl_days=1\n'
       const tail = `[e]\nissuingDistributionPoint=critical,@p\n[p]\nfullname=URI:http://ca.example/crl\n${point}\n`
       writeFileSync(at('step.cnf'), head + tail)
       const asStep = 'ca -config step.cnf -cert step.crt -keyfile step.key'
-      openssl(`${asStep} -revoke erin.crt`)
+      if (point !== 'onlyCA=TRUE') openssl(`${asStep} -revoke erin.crt`)
       return openssl(`${asStep} -gencrl -crlexts e`)
     }
     const credentials = readCredentials({ root: at('step.crt') }, Date.now)
     const users = listWith('onlyuser=TRUE')
     applyRevocationFile(credentials, users)
+    expect(() => applyRevocationFile(credentials, listWith('onlyCA=TRUE'))).toThrow('other certificates')
     expect(() => credentials.verify(derOf(readCertificates(at('erin.crt'))), 'client')).toThrow('was revoked')
     expect(() => applyRevocationFile(credentials, users + listWith('onlyCA=TRUE'))).toThrow('partial lists')
     for (const point of ['indirectCRL=TRUE', 'onlysomereasons=keyCompromise'])

@@ -90,7 +90,7 @@ export class HeldCredentials implements Credentials {
    * Applies a list in place of its issuer's earlier one. It stays in force after its next update was due.
    * @param authorities - certificates of the list's issuer and above, unless they are roots or in the own chain
    * @returns false if a newer list is in force already
-   * @throws StackError `ERR_ACCESS` if no trusted authority signed it
+   * @throws StackError `ERR_ACCESS` if no trusted authority signed it, or it has another scope
    */
   replaceRevocations(list: RevocationList, authorities: readonly Certificate[] = []): boolean {
     const known = [...authorities, ...(this.own === null ? [] : parseCertificates(this.own.chain).slice(1))]
@@ -105,6 +105,15 @@ export class HeldCredentials implements Credentials {
       )
     trustedPath([signer, ...known.slice(0, CHAIN_LENGTH_MAX - 1)], this.rootCertificates)
     const last = this.lists.get(signer.keyHash)
+    // RFC 5280 §5.2.5: a list for another part would cancel the revocations in force.
+    if (last !== undefined && list.scope !== '' && list.scope !== last.scope)
+      throw new StackError(
+        'ERR_ACCESS',
+        'this revocation list covers other certificates than the one in force',
+        {
+          hint: "give the authority's complete list; or restart, if its distribution point has changed",
+        },
+      )
     if (
       last !== undefined &&
       (list.number === last.number ? list.fromMs < last.fromMs : list.number < last.number)
