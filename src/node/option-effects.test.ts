@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { nodeFileOf, OWN_KEYS } from '../service/centre/config/node-file.ts'
 import type { TreePath } from '../service/centre/config/tree.ts'
 import { OPTION_EFFECTS, withoutSecrets } from '../service/option-effects.ts'
+import { SERVICES } from '../service/services.ts'
 import { isDriver } from '../streams/module.ts'
 import { LAZY_MODULES } from './builtin-modules.ts'
 import { checkNodeConfig } from './config.ts'
@@ -63,8 +64,10 @@ const isIn = (path: TreePath, key: TreePath) => key.every((word, at) => word ===
 describe('the effects of options', () => {
   it('are declared in option-effects.ts, or listed here as harmless, for each that accepts a path', () => {
     const harmless = Object.values(HARMLESS).flat()
+    const { runs, writes, serves, foreign } = OPTION_EFFECTS
+    const declared = [...runs, ...writes, ...serves, ...foreign, ...OWN_KEYS]
     const undeclared = OPTIONS.filter(({ takesPath }) => takesPath)
-      .filter(({ path }) => ![...DECLARED, ...OWN_KEYS].some(key => isIn(path, key)))
+      .filter(({ path }) => !declared.some(key => isIn(path, key)))
       .map(({ path }) => path.join('.'))
       .filter(key => !harmless.some(one => key === one || key === `${one}.*`))
     expect(undeclared).toEqual([])
@@ -72,8 +75,15 @@ describe('the effects of options', () => {
 
   it('are declared only for options that exist', () => {
     const known = OPTIONS.map(({ path }) => path.join('.'))
-    const keys = DECLARED.map(key => key.join('.').replace(/(capture|bypass)\.\w+$|(?<=allow\.)\w+$/, '*'))
+    const keys = DECLARED.map(key => key.join('.').replace(/(capture|bypass)\.\w+$|(?<=allow\.)[\w-]+$/, '*'))
     expect(keys.filter(key => !known.includes(key))).toEqual([])
+  })
+
+  it("are declared for each service that takes a cluster's work", () => {
+    const workers = Object.entries(SERVICES).filter(([, { needs = {} }]) => 'member' in needs)
+    expect(OPTION_EFFECTS.takesWork).toEqual(
+      expect.arrayContaining(workers.map(([name]) => ['services', name])),
+    )
   })
 
   it('are known for each module of Putnext', async () => {
@@ -110,6 +120,34 @@ describe('a node with modules.trusted', () => {
   ])('ignores %j from the centre', values => {
     expect(configOf(own, values)).toEqual(configOf(own))
     expect(configOf(unsigned, values)).not.toEqual(configOf(unsigned))
+  })
+
+  const member = true
+  it.each([
+    { member, mapreduce: true },
+    { member, jobs: { directory } },
+    { nfs: { exports: { a: { directory } }, store: true } },
+    { centre: { power: true } },
+  ])('keeps the store from which %j takes work, and who may write there', services => {
+    const working = { ...own, services }
+    const idle = { ...own, services: { member, centre: { power: false } } }
+    for (const values of [
+      { cluster: { store: '10.0.0.9' } },
+      { cluster: { name: 'b', port: 7380 } },
+      { services: { member: { store: '10.0.0.9' } } },
+      { services: { store: 'etcd://10.0.0.9:2379', etcd: true } },
+      { trust: { plain: ['10.0.0.9'] } },
+      { trust: { allow: { store: ['node:c1'], jobs: ['node:c1'], centre: ['node:c1'] } } },
+    ]) {
+      expect(configOf(working, values)).toEqual(configOf(working))
+      expect(nodeFileOf(idle, { values, local: [] })).not.toEqual(idle)
+    }
+  })
+
+  it('takes the size of its jobs, but not their submitters', () => {
+    const working = { ...own, services: { member, jobs: { directory } } }
+    const { jobs } = configOf(working, { services: { jobs: { cpus: 3, submitters: ['10.0.0.9'] } } }).services
+    expect(jobs).toMatchObject({ cpus: 3, submitters: [] })
   })
 
   it('takes the other options of a service with its own directory, which the centre may turn off', () => {

@@ -2,7 +2,9 @@
  * Declares what options of a node file may do, or hold, beyond plain settings. `*` stands for any key or item of a list.
  * A test fails for each option that accepts a path and is not declared.
  */
+import { CENTRE_KEYS_RULE, RAFT_RULE } from '../store/protocol/port.ts'
 import { isTree, type TreePath } from './centre/config/tree.ts'
+import { COMMANDS_RULE } from './centre/protocol/settings.ts'
 
 const keys = (...texts: string[]): TreePath[] => texts.map(text => text.split('.'))
 /** Keys below the two lists of modules to push. */
@@ -21,6 +23,14 @@ export const OPTION_EFFECTS = {
   ),
   /** Options that choose files for clients to read, which may be the node's key. */
   serves: keys('services.files.directory', 'services.files.hidden', 'services.files.symlinks'),
+  /** Options with which a node takes programs, their arguments or access to files from a store. */
+  takesWork: keys('services.jobs', 'services.mapreduce', 'services.nfs.store', 'services.centre.power'),
+  /** Options that choose that store, or who may put work into it. */
+  choosesWork: keys(
+    ...['cluster', 'services.member', 'services.jobs.submitters', 'trust.plain'],
+    ...['store', 'etcd'].flatMap(withRule),
+    ...['jobs', RAFT_RULE, COMMANDS_RULE, CENTRE_KEYS_RULE].map(rule => `trust.allow.${rule}`),
+  ),
   secret: keys('services.view.ticket'),
   /** Maps of options for a module or a user's service. They have no schema here, so a secret is known by its name. */
   foreign: keys(...pushed('*'), 'services.own.*'),

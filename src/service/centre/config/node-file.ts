@@ -28,7 +28,9 @@ export function ownKeysOf(own: NodeFile, values: NodeFile): readonly TreePath[] 
   if (!runsOnlySigned(own)) return OWN_KEYS
   const lower = longForm(own)
   const file = overridden(lower, longForm(values))
-  const found = UNSIGNED_ACCESS.flatMap(option => [...keysOf(file, option), ...keysOf(lower, option)])
+  const takesWork = OPTION_EFFECTS.takesWork.some(option => valueAt(lower, option))
+  const options = takesWork ? [...UNSIGNED_ACCESS, ...OPTION_EFFECTS.choosesWork] : UNSIGNED_ACCESS
+  const found = options.flatMap(option => [...keysOf(file, option), ...keysOf(lower, option)])
   const keys = found.flatMap(path => {
     const entry = path.slice(0, -1)
     // The centre may still remove a link, or turn off a service that only has such an option.
