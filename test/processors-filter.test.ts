@@ -6,6 +6,8 @@ import type { RuleFilter } from '../src/inet/filter/filter.ts'
 import { filterModule, type LinkFilter } from '../src/inet/filter/module.ts'
 import { makeMailMemory } from '../src/inet/share/mail.ts'
 import { InetStack } from '../src/inet/stack.ts'
+import { makeNumberTable } from '../src/node/processors/shared-numbers.ts'
+import { SharedState } from '../src/node/processors/shared-state.ts'
 import { Lockstep } from '../src/streams/lockstep.ts'
 import { Arena } from '../src/streams/mblk/arena.ts'
 import { drawFragments, drawPackets } from './support/inet/filter/drawn.ts'
@@ -30,18 +32,43 @@ const PACKETS = drawFragments(
   drawPackets(1, 900).filter(({ bytes }) => isForwarded(bytes)),
 )
 
-async function route(count: number, place: keyof typeof RULES): Promise<{ sent: string[]; rules: string }> {
+/** Bans a sender after ten packets, and lets only its FINs through. */
+const BANS = `table inet bans {
+  set banned { type ipv4_addr; flags dynamic; }
+  chain f {
+    type filter hook forward priority -1
+    tcp flags fin delete @banned { ip saddr }
+    ip saddr @banned counter drop
+    meter each { ip saddr limit rate over 1/day burst 10 packets } add @banned { ip saddr } counter
+  }
+}`
+
+async function route(
+  count: number,
+  place: keyof typeof RULES,
+  more = '',
+): Promise<{ sent: string[]; rules: string }> {
   const time = new Lockstep(new Arena({ sizeBytes: 8 * 1024 * 1024, poison: true }))
   const memory = makeMailMemory(count)
+  const numbers = makeNumberTable()
+  const states = Array.from({ length: count }, (_, index) => new SharedState(numbers, index))
   const start = async (index: number) => {
     const runtime = time.add(index + 1)
+    const state = states[index]!
+    if (count > 1)
+      runtime.siblings = {
+        index,
+        number: state.number.bind(state),
+        memory: state.memory.bind(state),
+        onFault: () => {},
+      }
     const stack = new InetStack(runtime)
     const share = count === 1 ? null : await stack.share(memory, index)
     const links = { a0: new TestLink(runtime), b0: new TestLink(runtime) }
     if (place !== 'IP') links.b0.stream.push(filterModule, { connections: 512 })
     const filter: RuleFilter =
       place === 'IP' ? await stack.filter(512) : (links.b0.stream.find('filter').state as LinkFilter).filter
-    filter.change(RULES[place], 'rules')
+    filter.change(`${RULES[place]}\n${more}`, 'rules')
     for (const name of ['a0', 'b0'] as const)
       stack.attachLink(links[name].stream, { name, addresses: ROUTER_ADDRESSES[name] })
     stack.setForwarding(true)
@@ -67,6 +94,7 @@ async function route(count: number, place: keyof typeof RULES): Promise<{ sent: 
     all.slice(1).map(({ filter }) => filter.tally()),
   )
   for (const { stack } of all) stack.close()
+  for (const state of states) state.close()
   time.finish()
   return { sent, rules }
 }
@@ -77,5 +105,11 @@ describe('the filter of a router with several processors', () => {
     expect(alone.rules).not.toMatch(/related counter packets 0 /)
     expect(await route(2, place)).toEqual(alone)
     expect(await route(3, place)).toEqual(alone)
+  })
+
+  it('dynamic sets and meters', async () => {
+    const alone = await route(1, 'IP', BANS)
+    expect(alone.rules).toMatch(/@banned counter packets [1-9]/)
+    expect(await route(3, 'IP', BANS)).toEqual(alone)
   })
 })

@@ -229,7 +229,7 @@ export class Node {
 
   private async joinProcessors(): Promise<void> {
     const { joinProcessors } = await import('./processors/whole-node.ts')
-    this.whole = await joinProcessors({ ...this.parts, node: this, processors: this.processors! })
+    this.whole = joinProcessors({ ...this.parts, node: this, processors: this.processors! })
   }
 
   private async startServices(signal?: AbortSignal): Promise<void> {

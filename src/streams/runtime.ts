@@ -49,6 +49,8 @@ export interface SiblingStacks {
   readonly index: number
   /** Returns the number that all processors share under a name. It begins at 0. */
   number(name: string): SharedNumber
+  /** Returns zeroed memory that the other processors get too when they ask for it. A second call gives new memory. */
+  memory(name: string, bytes: number): SharedArrayBuffer
   /** Called before a module that threw is taken off. @param read - its read queue */
   onFault(read: AnyQueue): void
 }

@@ -248,8 +248,9 @@ describe.skipIf(reason !== '')(titled('two processors are one node', reason), ()
     await request('POST', '/filter', { commands: 'flush ruleset' })
   })
 
-  it('a limit of the filter is one for all processors', async () => {
-    const rule = 'udp dport 97 limit rate over 1/day burst 4 packets counter drop; udp dport 97 counter;'
+  const LIMIT = 'limit rate over 1/day burst 4 packets'
+  it.each([LIMIT, `meter m { ip saddr ${LIMIT} }`])('"%s" is one for all processors', async limit => {
+    const rule = `udp dport 97 ${limit} counter drop; udp dport 97 counter;`
     await request('POST', '/filter', {
       commands: `table ip t { chain in { type filter hook input priority 0; ${rule} }; }`,
     })

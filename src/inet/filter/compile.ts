@@ -212,6 +212,7 @@ export class FilterProgram {
       const types = key.map(({ type }) => type)
       step.ranges =
         (named && rangeTables.get(named.elements)) ?? new RangeTable(elementsOf(table, set), types)
+      if (step.ranges.endsUs !== null) step.isVolatile = true
       if (named !== null) rangeTables.set(named.elements, step.ranges)
     }
   }

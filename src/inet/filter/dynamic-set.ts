@@ -17,11 +17,22 @@ const TIMEOUT_MS = 1
 export const BUCKET = 2
 export const TIME_WORDS = 4
 
+/** Words of the table's state. `USED` is the highest element so far, `HAND` the one that was swept last. */
+const LOCK = 0
+const COUNT = 1
+const USED = 2
+const FREE = 3
+const HAND = 4
+const HASH_KEY = 5
+const STATE_WORDS = 9
+
+/** A processor spins for the lock, then naps. After five seconds of naps its holder has ended, and it takes over. */
+const LOCK_SPINS = 1_000
+const LOCK_NAPS = 50_000
+const NAP_MS = 0.1
+
 /** Elements are numbered from 1; 0 means none. Keys are words with {@link SIGN} flipped. */
 export class DynamicSet {
-  readonly hasTimeouts: boolean
-  /** Number of elements, including expired ones that are not removed yet. */
-  count = 0
   times = new Float64Array(0)
   private readonly types: readonly RuleValueType[]
   private readonly width: number
@@ -32,35 +43,51 @@ export class DynamicSet {
   private next = new Int32Array(0)
   private hashes = new Int32Array(0)
   private keys = new Int32Array(0)
-  private used = 0
-  private free = 0
-  private hand = 0
+  private state = new Int32Array(STATE_WORDS)
+  private isShared = false
 
   /** @param timeoutMs - timeout of elements that have none of their own; 0 for never */
-  constructor(types: readonly RuleValueType[], size: number, timeoutMs: number, hasTimeouts: boolean) {
+  constructor(types: readonly RuleValueType[], size: number, timeoutMs: number) {
     this.types = types
     this.width = types.reduce((sum, type) => sum + wordsOf(type), 0)
     this.size = size
     this.timeoutMs = timeoutMs
-    this.hasTimeouts = hasTimeouts
   }
 
-  /** Allocates the table, unless it exists. Until then the set is empty, so checking rules takes no memory. */
-  open(random: Random): void {
+  /** Number of elements, including expired ones that are not removed yet. */
+  get count(): number {
+    return this.state[COUNT]!
+  }
+
+  /**
+   * Allocates the table, unless it exists. Until then the set is empty, so checking rules takes no memory.
+   * @param allocate - may return memory that the same set on other processors has too
+   */
+  open(random: Random, allocate: (bytes: number) => ArrayBufferLike): void {
     if (this.hasher !== null) return
-    this.hasher = new SipHash(Int32Array.from({ length: 4 }, () => random.int32()))
-    this.heads = new Int32Array(2 ** (32 - Math.clz32(this.size)))
-    this.next = new Int32Array(this.size + 1)
-    this.hashes = new Int32Array(this.size + 1)
-    this.keys = new Int32Array((this.size + 1) * this.width)
-    this.times = new Float64Array((this.size + 1) * TIME_WORDS)
+    const [slots, rows] = [2 ** (32 - Math.clz32(this.size)), this.size + 1]
+    const memory = allocate(8 * rows * TIME_WORDS + 4 * (STATE_WORDS + slots + rows * (2 + this.width)))
+    this.isShared = !(memory instanceof ArrayBuffer)
+    this.times = new Float64Array(memory, 0, rows * TIME_WORDS)
+    const behind = (last: ArrayBufferView, words: number): Int32Array =>
+      new Int32Array(memory, last.byteOffset + last.byteLength, words)
+    this.state = behind(this.times, STATE_WORDS)
+    this.heads = behind(this.state, slots)
+    this.next = behind(this.heads, rows)
+    this.hashes = behind(this.next, rows)
+    this.keys = behind(this.hashes, rows * this.width)
+    // The first processor to write a word of the key decides it.
+    for (let at = HASH_KEY; at < STATE_WORDS; at++)
+      Atomics.compareExchange(this.state, at, 0, random.int32() | 1)
+    this.hasher = new SipHash(this.state, HASH_KEY)
   }
 
   find(key: Int32Array, now: Float64Array): number {
-    const element = this.lookUp(key)
-    if (element === 0 || this.times[element * TIME_WORDS + EXPIRES]! > now[0]!) return element
-    this.remove(element)
-    return 0
+    if (this.count === 0) return 0
+    const slot = this.lock(key)
+    const element = this.lookUpLive(key, slot, now)
+    this.unlock()
+    return element
   }
 
   /**
@@ -70,36 +97,40 @@ export class DynamicSet {
    * @returns 0 if the set is full
    */
   add(key: Int32Array, now: Float64Array, timeoutMs: number, restarts: boolean): number {
-    const known = this.find(key, now)
-    const element = known !== 0 ? known : this.insert(key, now)
-    if (element === 0 || (known !== 0 && !restarts)) return element
-    const ms = timeoutMs === 0 ? this.timeoutMs : timeoutMs
-    this.times[element * TIME_WORDS + TIMEOUT_MS] = ms
-    this.times[element * TIME_WORDS + EXPIRES] = ms === 0 ? Number.POSITIVE_INFINITY : now[0]! + ms * 1_000
+    const slot = this.lock(key)
+    const known = this.lookUpLive(key, slot, now)
+    const element = known !== 0 ? known : this.insert(key, slot, now)
+    if (element !== 0 && (known === 0 || restarts)) {
+      const ms = timeoutMs === 0 ? this.timeoutMs : timeoutMs
+      this.times[element * TIME_WORDS + TIMEOUT_MS] = ms
+      this.times[element * TIME_WORDS + EXPIRES] = ms === 0 ? Number.POSITIVE_INFINITY : now[0]! + ms * 1_000
+    }
+    this.unlock()
     return element
   }
 
   delete(key: Int32Array): void {
-    const element = this.lookUp(key)
+    const element = this.lookUp(key, this.lock(key))
     if (element !== 0) this.remove(element)
+    this.unlock()
   }
 
   clear(): void {
+    this.lock(null)
     this.heads.fill(0)
-    this.count = this.used = this.free = this.hand = 0
+    this.state.fill(0, COUNT, HASH_KEY)
+    this.unlock()
   }
 
   /** Removes the expired ones among the next `count` elements. */
   sweep(now: Float64Array, count: number): void {
-    for (let left = Math.min(count, this.used); left > 0; left--) {
-      this.hand = this.hand >= this.used ? 1 : this.hand + 1
-      const expires = this.times[this.hand * TIME_WORDS + EXPIRES]!
-      if (expires !== 0 && expires <= now[0]!) this.remove(this.hand)
-    }
+    this.lock(null)
+    this.removeExpired(now, count)
+    this.unlock()
   }
 
-  hasElement(element: SetElement): boolean {
-    return this.lookUp(this.keyOf(element)) !== 0
+  hasElement(element: SetElement, nowUs: number): boolean {
+    return this.find(this.keyOf(element), Float64Array.of(nowUs)) !== 0
   }
 
   addElement(element: SetElement, nowUs: number): void {
@@ -112,10 +143,10 @@ export class DynamicSet {
     this.delete(this.keyOf(element))
   }
 
-  /** The elements that have not expired, for display. */
+  /** The elements that have not expired, for display. It follows no chain, and so needs no lock. */
   elements(nowUs: number): SetElement[] {
     const found: SetElement[] = []
-    for (let element = 1; element <= this.used; element++) {
+    for (let element = 1; element <= this.state[USED]!; element++) {
       const expires = this.times[element * TIME_WORDS + EXPIRES]!
       const timeoutMs = this.times[element * TIME_WORDS + TIMEOUT_MS]!
       if (expires === 0 || expires <= nowUs) continue
@@ -136,14 +167,41 @@ export class DynamicSet {
     return Int32Array.from(words, word => word ^ SIGN)
   }
 
-  private slotOf(key: Int32Array): number {
-    return this.hasher!.hash(key, this.width) & (this.heads.length - 1)
+  /** @returns the slot of the key, which is hashed before, so that the lock is held briefly */
+  private lock(key: Int32Array | null): number {
+    const slot = key === null || this.hasher === null ? 0 : this.hasher.hash(key, this.width)
+    for (let left = this.isShared ? LOCK_SPINS + LOCK_NAPS : 0; left > 0; left--) {
+      if (Atomics.exchange(this.state, LOCK, 1) === 0) break
+      if (left <= LOCK_NAPS) Atomics.wait(this.state, LOCK, 1, NAP_MS)
+    }
+    return slot & (this.heads.length - 1)
   }
 
-  private lookUp(key: Int32Array): number {
+  private unlock(): void {
+    if (this.isShared) Atomics.store(this.state, LOCK, 0)
+  }
+
+  private removeExpired(now: Float64Array, count: number): void {
+    const { state } = this
+    for (let left = Math.min(count, state[USED]!); left > 0; left--) {
+      const hand = state[HAND]! >= state[USED]! ? 1 : state[HAND]! + 1
+      const expires = this.times[hand * TIME_WORDS + EXPIRES]!
+      state[HAND] = hand
+      if (expires !== 0 && expires <= now[0]!) this.remove(hand)
+    }
+  }
+
+  private lookUpLive(key: Int32Array, slot: number, now: Float64Array): number {
+    const element = this.lookUp(key, slot)
+    if (element === 0 || this.times[element * TIME_WORDS + EXPIRES]! > now[0]!) return element
+    this.remove(element)
+    return 0
+  }
+
+  private lookUp(key: Int32Array, slot: number): number {
     if (this.count === 0) return 0
     const { keys, width } = this
-    for (let element = this.heads[this.slotOf(key)]!; element !== 0; element = this.next[element]!) {
+    for (let element = this.heads[slot]!; element !== 0; element = this.next[element]!) {
       let i = 0
       while (i < width && keys[element * width + i] === key[i]) i++
       if (i === width) return element
@@ -151,24 +209,24 @@ export class DynamicSet {
     return 0
   }
 
-  private insert(key: Int32Array, now: Float64Array): number {
-    if (this.count === this.size) this.sweep(now, SWEEP_ELEMENTS)
+  private insert(key: Int32Array, slot: number, now: Float64Array): number {
+    const { state } = this
+    if (this.count === this.size) this.removeExpired(now, SWEEP_ELEMENTS)
     if (this.count === this.size) return 0
-    const element = this.free !== 0 ? this.free : ++this.used
-    if (element === this.free) this.free = this.next[element]!
-    const slot = this.slotOf(key)
+    const element = state[FREE] !== 0 ? state[FREE]! : ++state[USED]!
+    if (element === state[FREE]) state[FREE] = this.next[element]!
     for (let i = 0; i < this.width; i++) this.keys[element * this.width + i] = key[i]!
     this.times[element * TIME_WORDS + BUCKET] = Number.NEGATIVE_INFINITY
     this.times[element * TIME_WORDS + BUCKET + 1] = 0
     this.hashes[element] = slot
     this.next[element] = this.heads[slot]!
     this.heads[slot] = element
-    this.count++
+    state[COUNT]!++
     return element
   }
 
   private remove(element: number): void {
-    const { heads, next } = this
+    const { heads, next, state } = this
     const slot = this.hashes[element]!
     if (heads[slot] === element) heads[slot] = next[element]!
     else {
@@ -177,8 +235,8 @@ export class DynamicSet {
       next[before] = next[element]!
     }
     this.times[element * TIME_WORDS + EXPIRES] = 0
-    next[element] = this.free
-    this.free = element
-    this.count--
+    next[element] = state[FREE]!
+    state[FREE] = element
+    state[COUNT]!--
   }
 }

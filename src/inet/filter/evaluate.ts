@@ -149,7 +149,7 @@ export class Evaluation {
   /** @returns the index of the element that holds the packet's key, or -1 */
   private find(step: FilterStep): number {
     const key = this.load(step)
-    return step.ranges !== null ? step.ranges.find(key) : step.dynamic!.find(key, this.now) - 1
+    return step.ranges !== null ? step.ranges.find(key, this.now) : step.dynamic!.find(key, this.now) - 1
   }
 
   /** Runs a statement that has an effect. @returns whether the rule goes on */

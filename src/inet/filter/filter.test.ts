@@ -248,6 +248,25 @@ describe('filter', () => {
     expect(from(2)).toBe(2)
   })
 
+  it('lets the ranges of a set and the keys of a map expire, also for a known connection', () => {
+    forwarding(
+      'udp dport vmap @ports; ip saddr != @guests drop',
+      `set guests { type ipv4_addr; flags interval; timeout 20s; elements = { 10.1.0.0/24, 10.1.1.0/24 timeout 1h } }
+      map ports { type inet_service : verdict; flags timeout; elements = { 80 timeout 5s : drop } }`,
+    )
+    const both = (): string[] =>
+      ['10.1.0.2', '10.1.1.2'].map(from => router.offer('a0', udpOf({ ...FOUR, from })))
+    expect(both()).toEqual(['drop', 'drop'])
+    router.wait(5_000)
+    expect(both()).toEqual(['accept', 'accept'])
+    expect(router.filter.list().rules).toContain('10.1.0.0/24 timeout 20s expires 15s')
+    router.wait(15_000)
+    expect(both()).toEqual(['drop', 'accept'])
+    expect(router.filter.list().rules).not.toContain('10.1.0.0/24')
+    router.filter.change('add element inet t guests { 10.1.0.0/25 }', 'f')
+    expect(both()).toEqual(['accept', 'accept'])
+  })
+
   it('keeps the element of a meter while its source goes on', () => {
     forwarding('meter m { ip saddr timeout 5s limit rate 1/day burst 1 packets } accept; drop')
     const later = (): string => {

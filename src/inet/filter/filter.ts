@@ -36,7 +36,7 @@ import { type ListedChain, listedChains, ruleSetText } from './rules/print.ts'
 import { type RuleChange, readCommands } from './rules/read-commands.ts'
 import type { RuleSet, RuleStatement } from './rules/rule-set.ts'
 import { type RuleTally, tallyOf } from './rules/tally.ts'
-import { FilterRound, shareLimits } from './siblings.ts'
+import { FilterRound, openSets, shareLimits } from './siblings.ts'
 import { type FilterTraceLine, FilterTraces } from './traces.ts'
 import { Tracker } from './tracker.ts'
 import { VerdictCache } from './verdict-cache.ts'
@@ -112,7 +112,7 @@ export class RuleFilter {
 
   /**
    * @param connections - capacity of the connection table
-   * @param name - the filters of this name on the node's other processors share their limits with it
+   * @param name - the filters of this name on the node's other processors share their limits and dynamic sets with it
    * @throws StackError `ERR_BAD_CONFIG`
    */
   constructor(runtime: Runtime, connections: number = CONNECTIONS_DEFAULT, name = '') {
@@ -142,12 +142,7 @@ export class RuleFilter {
 
   /** Checks commands as {@link change} does. @returns a function that lets them take effect; it must be the next change */
   prepare(text: string, source: string, replaces: boolean): () => void {
-    const change = readCommands(
-      text,
-      source,
-      replaces ? new Map() : this.rules,
-      this.runtime.siblings !== null,
-    )
+    const change = readCommands(text, source, replaces ? new Map() : this.rules, this.runtime.clock.now())
     const program = new FilterProgram(change.rules)
     return () => this.install(change, program)
   }
@@ -156,10 +151,7 @@ export class RuleFilter {
     this.program = program
     this.rules = rules
     if (this.runtime.siblings !== null) shareLimits(rules, this.runtime.siblings, this.name)
-    this.dynamicSets = [...rules.values()].flatMap(({ sets }) =>
-      [...sets.values()].flatMap(set => set.dynamic ?? []),
-    )
-    for (const set of this.dynamicSets) set.open(this.runtime.identity)
+    this.dynamicSets = openSets(rules, this.runtime, this.name)
     for (const change of deferred) change(this.runtime.clock.now())
     this.forgetVerdicts()
     this.tick()
@@ -177,7 +169,7 @@ export class RuleFilter {
 
   tally(): FilterTally {
     const { connections, counters } = this
-    return { ...tallyOf(this.rules, this.runtime.clock.now()), connections, counters }
+    return { ...tallyOf(this.rules), connections, counters }
   }
 
   private get connections(): FilterListing['connections'] {

@@ -23,6 +23,8 @@ export class RangeTable {
   /** The element that each range or box stands for. */
   private readonly elements: Int32Array
   private readonly rangeCount: number
+  /** When each range or box expires, in µs. Null if none does. */
+  readonly endsUs: Float64Array | null
 
   constructor(elements: readonly SetElement[], types: readonly RuleValueType[]) {
     this.partWords = Int32Array.from(types, wordsOf)
@@ -48,10 +50,13 @@ export class RangeTable {
     this.highs = ends(1)
     this.elements = Int32Array.from([...ranges, ...boxes], ({ index }) => index)
     this.rangeCount = ranges.length
+    this.endsUs = elements.some(({ endsUs }) => endsUs !== undefined)
+      ? Float64Array.from(this.elements, index => elements[index]!.endsUs ?? Number.POSITIVE_INFINITY)
+      : null
   }
 
   /** @param key - words with {@link SIGN} flipped @returns the index of an element that holds the key, or -1 */
-  find(key: Int32Array): number {
+  find(key: Int32Array, now: Float64Array): number {
     const { width, lows, highs, elements } = this
     let low = 0
     for (let high = this.rangeCount; low < high; ) {
@@ -59,10 +64,15 @@ export class RangeTable {
       if (compare(key, 0, lows, middle * width, width) < 0) high = middle
       else low = middle + 1
     }
-    if (low > 0 && compare(key, 0, highs, (low - 1) * width, width) <= 0) return elements[low - 1]!
+    if (low > 0 && compare(key, 0, highs, (low - 1) * width, width) <= 0 && this.isLive(low - 1, now))
+      return elements[low - 1]!
     for (let box = this.rangeCount; box < elements.length; box++)
-      if (this.isInBox(key, box)) return elements[box]!
+      if (this.isInBox(key, box) && this.isLive(box, now)) return elements[box]!
     return -1
+  }
+
+  private isLive(at: number, now: Float64Array): boolean {
+    return this.endsUs === null || this.endsUs[at]! > now[0]!
   }
 
   private isInBox(key: Int32Array, box: number): boolean {

@@ -37,7 +37,7 @@ function needsOf(table: FilterTable, { statements }: FilterRule): Map<number, re
     const isSmall =
       named === null
         ? one.set.length <= ELEMENTS_MAX
-        : named.dynamic === null && named.elements.size <= ELEMENTS_MAX
+        : named.dynamic === null && named.timeoutMs === null && named.elements.size <= ELEMENTS_MAX
     const elements = isSmall ? elementsOf(table, one.set) : []
     for (const [i, { word, type, mask }] of isSmall ? one.key.entries() : []) {
       if (word >= F_VOLATILE) continue

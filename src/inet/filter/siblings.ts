@@ -1,8 +1,9 @@
 /** Makes one filter of those that the processors of a node have under the same name. */
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
-import type { SiblingStacks } from '../../streams/runtime.ts'
+import type { Runtime, SiblingStacks } from '../../streams/runtime.ts'
 import type { FilterOffer, Sharing } from '../ip/sharing.ts'
 import { PATH_FORWARD, PATH_INPUT } from './compile.ts'
+import type { DynamicSet } from './dynamic-set.ts'
 import type { FilteredPacket } from './packet.ts'
 import type { RateLimiter } from './rate-limiter.ts'
 import type { RuleSet } from './rules/rule-set.ts'
@@ -43,7 +44,18 @@ export class FilterRound {
   }
 }
 
-/** Shares each `limit`, except those of sets and meters. @param filter - a name that only this filter has */
+/** Gives new dynamic sets and meters their memory, which all processors share. @returns the old ones too */
+export function openSets(rules: RuleSet, { identity, siblings }: Runtime, filter: string): DynamicSet[] {
+  return [...rules].flatMap(([table, { sets }]) =>
+    [...sets.values()].flatMap(({ name, size, dynamic }) => {
+      const place = `filter ${filter} ${table} set ${name} ${size}`
+      dynamic?.open(identity, bytes => siblings?.memory(place, bytes) ?? new ArrayBuffer(bytes))
+      return dynamic ?? []
+    }),
+  )
+}
+
+/** Shares each `limit` that is not in a set. @param filter - a name that only this filter has */
 export function shareLimits(rules: RuleSet, siblings: SiblingStacks, filter: string): void {
   for (const [table, { limits, chains }] of rules) {
     const share = (limiter: RateLimiter, place: string): void => {

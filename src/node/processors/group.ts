@@ -2,11 +2,14 @@
 import type { MessagePort, Transferable, Worker } from 'node:worker_threads'
 import { StackError } from '../../base/errors.ts'
 import { TaskChannel, type TaskHandlers } from './channel.ts'
+import type { SharedState } from './shared-state.ts'
 import type { Processors, ProcessorTask } from './tasks.ts'
 
 export class ProcessorGroup implements Processors {
   readonly count: number
   readonly index: number
+  /** Set on all processors before a node starts on any but the first. */
+  shared!: SharedState
   private readonly handlers: TaskHandlers = new Map()
   private readonly channels = new Map<number, TaskChannel>()
 

@@ -8,6 +8,7 @@ import type { CloseReport } from '../node-types.ts'
 import type { SentError } from './channel.ts'
 import { processorTask } from './tasks.ts'
 
+export const SHARE = processorTask<SharedArrayBuffer>('share')
 export const START = processorTask<{ config: NodeConfig; directory: string; mail: MailMemory }>('start')
 /** The other processor owns the descriptor from then on. */
 export const ADD_LINK = processorTask<{ link: LinkConfig; descriptor?: number }>('add-link')

@@ -1,5 +1,6 @@
 /** How the processors of a node ask each other to do something. This is no way for packets: each call is a message. */
 import type { Transferable } from 'node:worker_threads'
+import type { SharedState } from './shared-state.ts'
 
 /** The name of a piece of work, with its types. Arguments and results are cloned, as by `postMessage`. */
 export interface ProcessorTask<Argument, Result> {
@@ -19,6 +20,7 @@ export interface Processors {
   readonly count: number
   /** Number of this processor. The first is 0: it runs on the thread that started the node, and owns what must be one. */
   readonly index: number
+  readonly shared: SharedState
   /**
    * Runs a task on another processor. The first can call all others, and they can call only the first. Tasks begin
    * in the order of their calls.

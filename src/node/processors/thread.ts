@@ -14,6 +14,7 @@ import { hideThread } from './as-process.ts'
 import { sendableError } from './channel.ts'
 import { ProcessorGroup } from './group.ts'
 import { servePrograms } from './program-tasks.ts'
+import { SharedState } from './shared-state.ts'
 import {
   ADD_LINK,
   CLOSE_SERVICES,
@@ -26,6 +27,7 @@ import {
   LOG,
   REMOVE_LINK,
   RUN_OUT,
+  SHARE,
   START,
   THROW,
 } from './stack-tasks.ts'
@@ -59,6 +61,9 @@ events.listen(({ level, name, text }) => {
   void group.call(0, LOG, { level, name, text }).finally(() => eventsWaiting--)
 })
 
+group.handle(SHARE, numbers => {
+  group.shared = new SharedState(numbers, index)
+})
 group.handle(START, async ({ config, directory, mail }) => {
   await Node.start(config, { directory, events, follows: node => follows(node, mail) })
 })

@@ -15,6 +15,8 @@ import { ProcessorGroup } from './group.ts'
 import type { ProgramNode } from './program-tasks.ts'
 import { leadPrograms } from './programs.ts'
 import { followersLink, openQueues } from './queues.ts'
+import { makeNumberTable } from './shared-numbers.ts'
+import { SharedState } from './shared-state.ts'
 import {
   ADD_LINK,
   CLOSE_SERVICES,
@@ -28,6 +30,7 @@ import {
   LOG,
   REMOVE_LINK,
   RUN_OUT,
+  SHARE,
   START,
   THROW,
 } from './stack-tasks.ts'
@@ -64,6 +67,7 @@ export class ProcessorThreads {
   constructor(node: FirstNode, count: number) {
     this.node = node
     this.group = new ProcessorGroup(count, 0)
+    this.group.shared = new SharedState(makeNumberTable(), 0)
   }
 
   /** Call it before the node has links. @throws StackError as the start of a node does */
@@ -89,9 +93,12 @@ export class ProcessorThreads {
     })
     group.handle(JOIN_GROUPS, (members, from) => tables.joinFor(from, members))
     for (let index = 1; index < group.count; index++) this.spawn(index)
-    await group.callOthers(START, { config: node.config, directory, mail }).catch(error => {
-      throw this.failure ?? error
-    })
+    await group
+      .callOthers(SHARE, group.shared.numbers)
+      .then(() => group.callOthers(START, { config: node.config, directory, mail }))
+      .catch(error => {
+        throw this.failure ?? error
+      })
     await leadPrograms(node)
   }
 
@@ -194,6 +201,7 @@ export class ProcessorThreads {
   async close(delivers: boolean): Promise<CloseReport[]> {
     const reports = await this.endingStep(END, delivers)
     await Promise.all(this.workers.map(worker => worker.terminate()))
+    this.group.shared.close()
     return reports.filter(report => report !== null)
   }
 

@@ -22,7 +22,6 @@ import { JointChanges } from './changes.ts'
 import { JointCaptures } from './joint-captures.ts'
 import { asJson, isCommon, type NodeShare } from './node-share.ts'
 import { serveReadings } from './readings.ts'
-import { sharedNumber } from './shared-numbers.ts'
 import { processorTask } from './tasks.ts'
 
 interface ModuleFileRequest {
@@ -45,7 +44,6 @@ interface ConfigChange {
   readonly keys: readonly string[]
 }
 
-export const NUMBER_TABLE = processorTask<void, SharedArrayBuffer>('view.numbers')
 export const INJECT = processorTask<InjectRequest, Injected | null>('view.inject')
 export const FILTER_TALLY = processorTask<string | undefined, FilterTally>('view.filter-tally')
 export const TRACE_LINE = processorTask<{ id: number; line: FilterTraceLine }>('view.trace-line')
@@ -64,14 +62,15 @@ const instancesOf = (stream: Stream, module: string): ReturnType<Stream['instanc
  * Sets up this processor's part, before it opens a link.
  * @returns the changes that the first processor can start
  */
-export function serveView(share: NodeShare, numbers: SharedArrayBuffer) {
+export function serveView(share: NodeShare) {
   const { node, processors } = share
   const { runtime } = node
   const changes = new JointChanges(share)
   const captures = new JointCaptures(share)
   runtime.siblings = {
     index: processors.index,
-    number: name => sharedNumber(numbers, name),
+    number: name => processors.shared.number(name),
+    memory: (name, bytes) => processors.shared.memory(name, bytes),
     onFault: followFaults(share, changes),
   }
   if (node.config.centre !== undefined) callTallies.set(runtime, new CallTally())

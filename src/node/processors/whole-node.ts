@@ -28,14 +28,12 @@ import { bounded, type ChangeResults } from './changes.ts'
 import { JointWatch, serveWatches } from './joint-watch.ts'
 import type { NodeShare } from './node-share.ts'
 import { OtherReadings, type ProcessorReadings, type ReadingTopic, readOwn } from './readings.ts'
-import { makeNumberTable } from './shared-numbers.ts'
 import type { ProcessorTask } from './tasks.ts'
 import { uniteNetworks, uniteParts, uniteStream, uniteStreams } from './unite.ts'
 import {
   FILTER_TALLY,
   INJECT,
   LINK_NAMES,
-  NUMBER_TABLE,
   SETTINGS,
   serveView,
   streamNamed,
@@ -44,10 +42,9 @@ import {
 } from './view-tasks.ts'
 
 /** Called on each processor before it opens a link. @returns null on all but the first */
-export async function joinProcessors(share: NodeShare): Promise<WholeNode | null> {
-  const { processors } = share
-  if (processors.index === 0) return new WholeNode(share)
-  serveView(share, await processors.call(0, NUMBER_TABLE, undefined))
+export function joinProcessors(share: NodeShare): WholeNode | null {
+  if (share.processors.index === 0) return new WholeNode(share)
+  serveView(share)
   serveWatches(share)
   return null
 }
@@ -60,11 +57,9 @@ export class WholeNode {
   private nextId = 1
 
   constructor(share: NodeShare) {
-    const numbers = makeNumberTable()
     this.share = share
     this.readings = new OtherReadings(share)
-    this.view = serveView(share, numbers)
-    share.processors.handle(NUMBER_TABLE, () => numbers)
+    this.view = serveView(share)
     share.processors.handle(TRACE_LINE, ({ id, line }) => this.traces.get(id)?.(line))
   }
 

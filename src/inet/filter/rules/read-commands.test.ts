@@ -113,8 +113,12 @@ describe('filter/rules', () => {
       /cannot change r/,
     ],
     [
-      'add set inet t r { type ipv4_addr; flags interval,timeout; elements = { 10.0.0.0/8 timeout 1h } }',
+      'add set inet t r { type ipv4_addr; flags interval; elements = { 10.0.0.0/8 timeout 1h } }',
       /r has no timeouts/,
+    ],
+    [
+      'add set inet t r { type ipv4_addr; flags interval; timeout 1h; elements = { 10.0.0.0/8, 10.1.0.0/16 } }',
+      /overlap; give each key one timeout/,
     ],
     ['add set inet t r { type ipv4_addr; elements = { 10.0.0.1 limit rate 1/second } }', /only a rule/],
     ['create chain inet t d', /exists already/],

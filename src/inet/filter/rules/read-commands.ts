@@ -32,28 +32,28 @@ export interface RuleChange {
 
 /**
  * @param source - name of the text in messages
- * @param hasSiblings - see {@link SetContext.hasSiblings}
+ * @param nowUs - the time from which the timeouts of elements count
  * @throws StackError `ERR_BAD_CONFIG` with line and column; `rules` is never changed
  */
 export function readCommands(
   text: string,
   source: string,
   rules: RuleSet = new Map(),
-  hasSiblings = false,
+  nowUs = 0,
 ): RuleChange {
-  return new CommandReader(new RuleTokens(text, source), copyRuleSet(rules), hasSiblings).read()
+  return new CommandReader(new RuleTokens(text, source), copyRuleSet(rules, nowUs), nowUs).read()
 }
 
 class CommandReader {
   private readonly tokens: RuleTokens
   private readonly rules: RuleSet
-  private readonly hasSiblings: boolean
+  private readonly nowUs: number
   private readonly deferred: ((nowUs: number) => void)[] = []
   /** The last mention of each chain as a target, by `FAMILY TABLE CHAIN`, for the place of an error. */
   private readonly mentions = new Map<string, RuleToken>()
 
-  constructor(tokens: RuleTokens, rules: RuleSet, hasSiblings: boolean) {
-    this.hasSiblings = hasSiblings
+  constructor(tokens: RuleTokens, rules: RuleSet, nowUs: number) {
+    this.nowUs = nowUs
     this.tokens = tokens
     this.rules = rules
   }
@@ -119,9 +119,9 @@ class CommandReader {
   }
 
   private context(table: FilterTable): SetContext {
-    const { tokens, hasSiblings } = this
+    const { tokens, nowUs } = this
     const onTarget = (): void => this.mention(table)
-    return { tokens, table, onTarget, hasSiblings, defer: change => void this.deferred.push(change) }
+    return { tokens, table, onTarget, nowUs, defer: change => void this.deferred.push(change) }
   }
 
   private mention({ family, name }: FilterTable): void {

@@ -313,13 +313,12 @@ class RuleReader {
   }
 
   /** A set that a rule changes needs no `flags dynamic`. */
-  private makeDynamic(set: NamedSet): DynamicSet {
+  private makeDynamic(set: NamedSet): void {
     const isSized = set.declaration.some(line => line.startsWith('size'))
     const size = isSized ? set.size : Math.max(DYNAMIC_SET_SIZE, set.elements.size)
-    const dynamic = new DynamicSet(set.types, size, 0, false)
+    const dynamic = new DynamicSet(set.types, size, 0)
     for (const one of set.elements.values()) this.context.defer(nowUs => dynamic.addElement(one, nowUs))
     this.context.table.sets.set(set.name, { ...set, size, dynamic, elements: new Map() })
-    return dynamic
   }
 
   /** `add|update|delete @SET { KEY [timeout T] [limit …] }`, or the same with `meter NAME [size N]`. */
@@ -338,15 +337,15 @@ class RuleReader {
     if (verb === 'meter') {
       if (sets.has(name)) tokens.fail(`the name ${name} is in use`, 'give each meter its own name', token)
       const types = key.map(({ type }) => type)
-      const dynamic = new DynamicSet(types, size, 0, true)
+      const dynamic = new DynamicSet(types, size, 0)
       const fixed = { data: null, isInterval: false, declaration: [], elements: new Map(), isMeter: true }
-      sets.set(name, { ...fixed, name, types, size, dynamic })
+      sets.set(name, { ...fixed, name, types, size, dynamic, timeoutMs: 0 })
     }
     const set = sets.get(name)!
     if (set.isInterval || set.data !== null)
       tokens.fail(`rules cannot change ${name}`, 'use a set of single values', token)
-    const { hasTimeouts } = set.dynamic ?? this.makeDynamic(set)
-    if (timeoutMs !== undefined && !hasTimeouts)
+    if (set.dynamic === null) this.makeDynamic(set)
+    if (timeoutMs !== undefined && set.timeoutMs === null)
       tokens.fail(`${name} has no timeouts`, 'declare it with "flags dynamic,timeout"', token)
     this.checkTypes(set, key, token)
     const lead = verb === 'meter' ? `meter ${name} size ${size}` : `${verb} @${name}`

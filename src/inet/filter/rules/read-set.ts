@@ -12,8 +12,7 @@ import { conflictOf, durationText, readDuration, readElements } from './values.t
 const ELEMENTS_MAX = 2 ** 20
 
 export interface SetContext extends RuleContext {
-  /** True if other processors have dynamic sets of their own, which may hold elements that these lack. */
-  readonly hasSiblings: boolean
+  readonly nowUs: number
 }
 
 class SetDraft {
@@ -84,21 +83,26 @@ export function readSet(context: SetContext, isMap: boolean): void {
       tokens.fail(`${name} has no type`, 'begin it with "type ipv4_addr" or another', token)
     const hasTimeouts = timeoutMs > 0 || flags.has('timeout')
     const isInterval = flags.has('interval')
-    const isDynamic = timeoutMs > 0 || flags.has('dynamic') || (hasTimeouts && !isInterval)
+    const isDynamic = flags.has('dynamic') || (hasTimeouts && !isInterval && !isMap)
     if (isDynamic && (isInterval || isMap))
-      tokens.fail(
-        'a dynamic set, or one with timeouts, holds single values',
-        'put ranges or verdicts into a second set',
-        token,
-      )
+      tokens.fail('a dynamic set holds single values', 'put ranges or verdicts into a second set', token)
     const declaration = [...draft.lines.values()]
     const known = table.sets.get(name)
     if (known !== undefined && known.declaration.toSorted().join() !== declaration.toSorted().join())
       tokens.fail(`${name} is declared differently already`, 'delete it first, or choose another name', token)
     if (known !== undefined) return known
     const size = draft.size || (isDynamic ? DYNAMIC_SET_SIZE : ELEMENTS_MAX)
-    const dynamic = isDynamic ? new DynamicSet(types, size, timeoutMs, hasTimeouts) : null
-    return { name, types, data, isInterval, declaration, size, elements: new Map(), dynamic, isMeter: false }
+    const dynamic = isDynamic ? new DynamicSet(types, size, timeoutMs) : null
+    const declared = {
+      name,
+      types,
+      data,
+      isInterval,
+      declaration,
+      size,
+      timeoutMs: hasTimeouts ? timeoutMs : null,
+    }
+    return { ...declared, elements: new Map(), dynamic, isMeter: false }
   }
   // Flags may follow the elements, so these are checked at the end.
   let elements: SetElement[] = []
@@ -130,19 +134,20 @@ function mistakeOf(set: NamedSet, { ranges, text, timeoutMs, expiresMs, hasLimit
     return ['only maps of verdicts can have elements', 'remove them']
   if (!set.isInterval && ranges.some(([low, high]) => low !== high))
     return [`${set.name} cannot hold the range ${text}`, 'declare it with "flags interval"']
-  if ((timeoutMs ?? expiresMs) !== undefined && set.dynamic?.hasTimeouts !== true)
-    return [`${set.name} has no timeouts`, 'declare it with "flags timeout", and without "interval"']
+  if ((timeoutMs ?? expiresMs) !== undefined && set.timeoutMs === null)
+    return [`${set.name} has no timeouts`, 'declare it with "flags timeout"']
   if (hasLimit && set.dynamic === null)
     return ['only a rule can give an element a limit', 'use "update @SET { KEY limit … }"']
   return null
 }
 
-function addElements({ defer }: SetContext, set: NamedSet, elements: readonly SetElement[]): Mistake {
+function addElements({ defer, nowUs }: SetContext, set: NamedSet, elements: readonly SetElement[]): Mistake {
   const { dynamic } = set
   const full: Mistake = [`${set.name} holds at most ${set.size} elements`, 'declare it with a larger "size"']
   if (dynamic !== null) {
-    if (dynamic.count + elements.filter(one => !dynamic.hasElement(one)).length > set.size) return full
-    for (const one of elements) defer(nowUs => dynamic.addElement(one, nowUs))
+    const added = elements.filter(one => !dynamic.hasElement(one, nowUs))
+    if (dynamic.count + added.length > set.size) return full
+    for (const one of elements) defer(atUs => dynamic.addElement(one, atUs))
     return null
   }
   const all = new Map(set.elements)
@@ -150,7 +155,10 @@ function addElements({ defer }: SetContext, set: NamedSet, elements: readonly Se
     const known = all.get(one.text)
     if (known !== undefined && JSON.stringify(known.verdict) !== JSON.stringify(one.verdict))
       return [`${one.text} has another verdict already`, 'delete that element first']
-    all.set(one.text, one)
+    const timeoutMs = one.timeoutMs ?? set.timeoutMs ?? 0
+    const leftMs = one.expiresMs ?? timeoutMs
+    const timed = { ...one, timeoutMs: timeoutMs || leftMs, endsUs: nowUs + leftMs * 1_000 }
+    all.set(one.text, leftMs === 0 ? one : timed)
   }
   set.elements = all
   return all.size > set.size ? full : conflictOf([...all.values()], set.types)
@@ -162,7 +170,7 @@ export function changeElements(context: SetContext, set: NamedSet, isAdded: bool
   const { token } = tokens
   const { types, dynamic } = set
   const isThere = (one: SetElement): boolean =>
-    dynamic === null ? set.elements.has(one.text) : context.hasSiblings || dynamic.hasElement(one)
+    dynamic === null ? set.elements.has(one.text) : dynamic.hasElement(one, context.nowUs)
   const elements = readElements(tokens, {
     types,
     hasTimeouts: true,

@@ -2,7 +2,7 @@
 import type { Family } from '../../../base/address.ts'
 import type { DynamicSet } from '../dynamic-set.ts'
 import type { RateLimiter } from '../rate-limiter.ts'
-import type { RuleVerdict, SetElement } from './set-element.ts'
+import { elementsAt, type RuleVerdict, type SetElement } from './set-element.ts'
 import type { RuleValueType } from './value-types.ts'
 
 export const FILTER_HOOKS = ['prerouting', 'input', 'forward', 'output', 'postrouting'] as const
@@ -93,9 +93,11 @@ export interface NamedSet {
   /** Lines of the declaration, without the elements. */
   readonly declaration: readonly string[]
   readonly size: number
+  /** Timeout of elements that name none: 0 for never, and null if the set has no timeouts. */
+  readonly timeoutMs: number | null
   /** Elements by their text. Empty if the set is dynamic. */
   elements: ReadonlyMap<string, SetElement>
-  /** The elements of a set that rules or timeouts change. */
+  /** The elements of a set of single values that rules or timeouts change. */
   readonly dynamic: DynamicSet | null
   /** Declared by a `meter` statement, and so not listed by itself. */
   readonly isMeter: boolean
@@ -121,13 +123,20 @@ export function makeTable(family: TableFamily, name: string): FilterTable {
   return { family, name, isDormant: false, chains, sets, counters, limits, lastHandle: 0 }
 }
 
-export function copyRuleSet(rules: RuleSet): RuleSet {
+function copySet(set: NamedSet, nowUs: number): NamedSet {
+  const left = set.timeoutMs === null ? null : elementsAt(set.elements.values(), nowUs)
+  const isSame = left === null || left.length === set.elements.size
+  return { ...set, elements: isSame ? set.elements : new Map(left.map(one => [one.text, one])) }
+}
+
+/** Leaves out the elements that have expired. */
+export function copyRuleSet(rules: RuleSet, nowUs: number): RuleSet {
   const each = <T>(map: Map<string, T>, copy: (value: T) => T): Map<string, T> =>
     new Map([...map].map(([name, value]) => [name, copy(value)]))
   return each(rules, table => ({
     ...table,
     chains: each(table.chains, chain => ({ ...chain, rules: [...chain.rules] })),
-    sets: each(table.sets, set => ({ ...set })),
+    sets: each(table.sets, set => copySet(set, nowUs)),
     counters: new Map(table.counters),
     limits: new Map(table.limits),
   }))

@@ -228,10 +228,14 @@ export function conflictOf(
 ): readonly [string, string] | null {
   if (elements.filter(isBox).length > BOXES_MAX)
     return [`more than ${BOXES_MAX} elements have a range before their last part`, 'use a set for each part']
-  if (elements[0]?.verdict === undefined) return null
+  const isMap = elements[0]?.verdict !== undefined
+  if (!isMap && elements.every(({ endsUs }) => endsUs === undefined)) return null
   const sorted = sortedRanges(elements, types)
   const at = sorted.findIndex(({ low }, i) => i > 0 && low <= sorted[i - 1]!.high)
   if (at < 0) return null
   const [first, second] = [at - 1, at].map(i => elements[sorted[i]!.index]!.text)
-  return [`${first} and ${second} overlap`, 'give each key of a map one verdict']
+  return [
+    `${first} and ${second} overlap`,
+    isMap ? 'give each key of a map one verdict' : 'give each key one timeout',
+  ]
 }
