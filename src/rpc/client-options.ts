@@ -50,7 +50,10 @@ export type RpcLookup = (program: number, version: number, transport: 'tcp' | 'u
 
 /** The server's location, in addition to the options of any client. */
 export interface RpcConnectOptions extends RpcClientOptions {
-  /** An IP address, or a name that this host can resolve. A name is resolved again for each connection. */
+  /**
+   * An IP address, or a name that this host can resolve. For each connection, a name is resolved again and its
+   * addresses are tried (RFC 8305); over UDP with a NULL call.
+   */
   readonly address: string
   /** Server port. If omitted, {@link lookup} finds it. */
   readonly port?: number

@@ -1,5 +1,6 @@
 /** Channels over TCP: a connection with `rpcmod` pushed on it, and the listener that accepts such connections. */
 import { StackError } from '../base/errors.ts'
+import { type AddressRace, connectFirst } from '../socket/connect-name.ts'
 import type { SocketHost } from '../socket/host.ts'
 import {
   TcpConnection,
@@ -63,20 +64,36 @@ export class StreamChannel implements RpcChannel {
     target: ProbeTarget = {},
   ): StreamChannel {
     const channel = new StreamChannel(TcpConnection.connect(host.runtime, atOnce(options)), limits, false)
-    const trust = trustFor(host.runtime, options.address)
+    return channel.secured(target, options.address)
+  }
+
+  /** As {@link connect}, to the first of several addresses that accepts the connection. */
+  static async connectFirst(
+    host: SocketHost,
+    race: AddressRace,
+    limits: RpcmodOptions,
+    target: ProbeTarget,
+  ): Promise<StreamChannel> {
+    const connection = await connectFirst(host.runtime, atOnce(race))
+    return new StreamChannel(connection, limits, true).secured(target, connection.remote.address)
+  }
+
+  private secured(target: ProbeTarget, address: string): this {
+    const trust = trustFor(this.runtime, address)
     try {
-      if (trust !== null) channel.probe(trust, target, options.address)
+      if (trust !== null) this.probe(trust, target, address)
     } catch (error) {
-      channel.abort()
+      this.abort()
       throw error
     }
-    return channel
+    return this
   }
 
   private probe(trust: Trust, target: ProbeTarget, address: string): void {
     const { connection, runtime } = this
     const xid = runtime.identity.int32()
     this.held = { onReadable: null, onWritable: null }
+    this.isOpen = false
     connection.onConnect = null
     connection.putmsg(makeProbe(runtime.arena, xid, target))
     connection.onReadable = () => {
@@ -216,6 +233,6 @@ export class ChannelListener {
 }
 
 /** Disables Nagle's algorithm by default. Calls and replies are already batched here, so Nagle would only add delay. */
-function atOnce<T extends TcpConnectOptions | TcpListenOptions>(options: T): T {
+function atOnce<T extends TcpConnectOptions | TcpListenOptions | AddressRace>(options: T): T {
   return { ...options, settings: { noDelay: true, ...options.settings } }
 }

@@ -49,11 +49,16 @@ export function serverRefusal(
   )
 }
 
-/** @returns an owned message @throws XdrError `xdr-no-buffers` */
-export function makeProbe(arena: Arena, xid: number, { program = 0, version = 0 }: ProbeTarget): Mblk {
+/**
+ * @param flavor - with `AUTH_NONE`, it is a plain NULL call
+ * @returns an owned message
+ * @throws XdrError `xdr-no-buffers`
+ */
+export function makeProbe(arena: Arena, xid: number, target: ProbeTarget, flavor = AUTH_TLS): Mblk {
+  const { program = 0, version = 0 } = target
   const xdr = new XdrEncoder(arena)
   xdr.start()
-  writeCall(xdr, xid, program, version, 0, { flavor: AUTH_TLS, body: NO_AUTH.body })
+  writeCall(xdr, xid, program, version, 0, { flavor, body: NO_AUTH.body })
   return xdr.finish()
 }
 

@@ -3,6 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
+import { callName } from '../../base/call-name.ts'
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 import { replaceFile } from '../../host/replace-file.ts'
 import { joinAuthority } from '../../service/authority/client/join.ts'
@@ -68,12 +69,16 @@ async function findAnswer(
   needsCode: boolean,
 ): Promise<BootAnswer | null> {
   if (given.boot === undefined && given.centre.length > 0) return null
-  const place = given.boot ?? (site.offered || (await addressesOf(site, BOOT_HOST_NAME))[0])
-  if (place === undefined) return null
-  const url = bootServiceUrl(place)
-  const answer = await askBootService(site.host, url, { mac: given.mac, needsCode }, site.signal).catch(
-    at(`the boot service at ${url.host}`),
-  )
+  const named = given.boot ?? site.offered
+  const places = named ? [named] : await addressesOf(site, BOOT_HOST_NAME)
+  if (places.length === 0) return null
+  const attempt = async (place: string) => {
+    const url = bootServiceUrl(place)
+    const asked = askBootService(site.host, url, { mac: given.mac, needsCode }, site.signal)
+    return { url, answer: await asked.catch(at(`the boot service at ${url.host}`)) }
+  }
+  // One address after the other, since each answer may use up a code.
+  const { url, answer } = await callName(places, { attempt }, site.signal)
   site.note(`the boot service at ${url.host} knows ${given.mac} as ${answer.name}`)
   if (given.root === undefined || given.root === answer.root) return answer
   throw new StackError(

@@ -1,6 +1,7 @@
 /** An HTTP and HTTPS client for small requests, one on each connection. */
 import { isIP } from 'node:net'
 import { StackError } from '../../base/errors.ts'
+import { connectFirst, resolveName } from '../../socket/connect-name.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { TcpConnection } from '../../socket/tcp-endpoint.ts'
 import type { Trust } from '../../transport/trust.ts'
@@ -8,8 +9,6 @@ import { HttpExchange, messageBytesOf, type OutgoingContent } from './exchange.t
 import type { ResponseHead } from './http-head.ts'
 import { parseResponseHead, type WholeMessage, WholeMessageReader } from './whole-message.ts'
 
-/** Most addresses of one name that are tried. */
-const ADDRESSES_MAX = 4
 const ANSWER_MS = 10_000
 const BODY_BYTES_MAX = 4 * 1024 * 1024
 
@@ -28,31 +27,26 @@ export interface WebCall extends OutgoingContent {
 /** The name or address in a URL, without the brackets of IPv6. */
 export const hostOfUrl = (url: URL): string => url.hostname.replace(/^\[(.*)\]$/, '$1')
 
+/** ACME tells a failure of DNS, also a silent name server, from that of a connection by this code. */
+function notFound(cause: Error): never {
+  throw new StackError('ERR_NOT_FOUND', cause.message, { cause })
+}
+
 /**
- * Sends a request. Each address of the server has 10 s to answer.
+ * Sends a request. The server has 10 s to answer; with several addresses, each has 10 s to connect before that.
  * @throws StackError `ERR_NOT_FOUND` for an unknown name, `ERR_PROTOCOL`, or the error of the connection or of TLS
  */
 export async function webCall(host: SocketHost, url: URL, call: WebCall = {}): Promise<WebResponse> {
   const name = hostOfUrl(url)
-  const addresses = isIP(name) === 0 ? ((await host.findName?.(name, 0)) ?? []) : [name]
-  let failure: unknown = new StackError('ERR_NOT_FOUND', `there is no address for the name ${name}`)
-  for (const address of addresses.slice(0, ADDRESSES_MAX)) {
-    call.signal?.throwIfAborted()
-    const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80))
-    let isConnected = false
-    try {
-      const tcp = TcpConnection.connect(host.runtime, { address, port })
-      tcp.onConnect = () => {
-        isConnected = true
-      }
-      return await callOn(tcp, url, call)
-    } catch (error) {
-      // The server may have acted on the request, so it is not sent again.
-      if (isConnected) throw error
-      failure = error
-    }
-  }
-  throw failure
+  const { signal } = call
+  const addresses = isIP(name) === 0 ? await resolveName(host, name).catch(notFound) : [name]
+  const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80))
+  signal?.throwIfAborted()
+  const tcp =
+    addresses.length === 1
+      ? TcpConnection.connect(host.runtime, { address: addresses[0]!, port })
+      : await connectFirst(host.runtime, { addresses, port, limitMs: ANSWER_MS, signal })
+  return callOn(tcp, url, call)
 }
 
 function callOn(tcp: TcpConnection, url: URL, call: WebCall): Promise<WebResponse> {

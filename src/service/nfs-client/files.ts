@@ -2,8 +2,8 @@
 import { StackError } from '../../base/errors.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
 import type { XdrOpaque } from '../../rpc/xdr/opaque.ts'
+import { resolveName } from '../../socket/connect-name.ts'
 import type { SocketHost } from '../../socket/host.ts'
-import { lookupIn } from '../../socket/lookup.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { fromWireName, toWireName } from '../nfs/protocol/names.ts'
 import { type Fattr3, Ftype3, Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
@@ -69,14 +69,8 @@ export class Files {
     options: FilesOptions = {},
   ): Promise<Files> {
     const { host: name, port, path } = typeof place === 'string' ? readPlace(place) : place
-    const link = new ServerLink(host, await addressOf(host, name), port, { serverName: name, ...options })
-    try {
-      await link.caller()
-    } catch (error) {
-      link.close()
-      throw error
-    }
-    return new Files(link, path)
+    const addresses = await resolveName(host, name)
+    return new Files(await ServerLink.open(host, addresses, port, { serverName: name, ...options }), path)
   }
 
   get runtime(): Runtime {
@@ -296,20 +290,4 @@ export class Files {
   private full(path: string): string {
     return path.startsWith('/') ? path : `${this.base}/${path}`
   }
-}
-
-function addressOf(host: SocketHost, name: string): Promise<string> {
-  const lookup = host.lookup ?? lookupIn(host.hosts)
-  return new Promise((resolve, reject) => {
-    lookup(name, {}, (error, address) => {
-      if (error === null && typeof address === 'string') resolve(address)
-      else
-        reject(
-          new StackError('ERR_NOT_FOUND', `there is no address for the name ${name}`, {
-            cause: error,
-            hint: 'give an IP address',
-          }),
-        )
-    })
-  })
 }

@@ -1,4 +1,6 @@
 /** The connection to one file server: its programs' ports, and the source ports and user for calls. */
+import { callName } from '../../base/call-name.ts'
+import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import { sysAuth } from '../../rpc/auth.ts'
 import { RpcClient } from '../../rpc/client.ts'
@@ -67,13 +69,31 @@ export class ServerLink {
   /** Connections, keyed by whether they use a privileged port. */
   private readonly callers = new Map<boolean, Promise<PatientCaller>>()
 
-  constructor(host: SocketHost, address: string, port: number | null, options: FilesOptions) {
+  private constructor(host: SocketHost, address: string, port: number | null, options: FilesOptions) {
     this.host = host
     this.address = address
     this.port = port
     this.options = options
     this.isSecure = options.securePort ?? false
     this.nextPort = SECURE_PORT_MIN + host.runtime.random.below(SECURE_PORT_MAX - SECURE_PORT_MIN)
+  }
+
+  /** Connects to the first address at which a file server answers, and stays with it. @throws StackError */
+  static open(
+    host: SocketHost,
+    addresses: readonly string[],
+    port: number | null,
+    options: FilesOptions,
+  ): Promise<ServerLink> {
+    const discard = (link: ServerLink): void => link.close()
+    const attempt = async (address: string, lost: AbortSignal): Promise<ServerLink> => {
+      const link = new ServerLink(host, address, port, options)
+      lost.addEventListener('abort', () => discard(link))
+      await link.caller()
+      return link
+    }
+    const wait = (ms: number): Promise<void> => delay(host.runtime, ms)
+    return callName(addresses, { attempt, discard, wait }, new AbortController().signal)
   }
 
   /** The server's name, for messages. */
