@@ -1,5 +1,5 @@
 /** Reports the changes of a kernel's interface as they happen. @see rtnetlink(7) */
-import { orThrow } from './host-error.ts'
+import { ERRNO, orThrow } from './host-error.ts'
 import { NETLINK_ROUTE, parseMessages } from './netlink.ts'
 import { type KernelLink, parseLink } from './rtnetlink.ts'
 import { DESC_WORDS, POLL_READABLE, type PortId, type Shim } from './shim.ts'
@@ -7,6 +7,8 @@ import { DESC_WORDS, POLL_READABLE, type PortId, type Shim } from './shim.ts'
 const SOL_NETLINK = 270
 const NETLINK_ADD_MEMBERSHIP = 1
 const RTNLGRP_LINK = 1
+/** More reports than a socket's buffer holds. */
+const QUEUED_MAX = 65_536
 const REQUEST = new Uint8Array(0)
 const REPLY = new Uint8Array(32_768)
 
@@ -32,10 +34,13 @@ export function watchLink(
   const fd = orThrow(shim.netlinkOpen(namespace, NETLINK_ROUTE), doing)
   const read = (status: number): void => {
     const length = shim.netlinkTalk(fd, REQUEST, REPLY)
-    if (status < 0) {
+    if (status < 0 || length === -ERRNO.ENOBUFS) {
+      // The kernel drops further reports, and says nothing, until the queue is empty.
+      for (let left = QUEUED_MAX; left > 0 && shim.netlinkTalk(fd, REQUEST, REPLY) !== -ERRNO.EAGAIN; left--);
       // libuv stops polling at an error, which here is an overflow.
       shim.pollStart(port, POLL_READABLE)
       onChange(null)
+      return
     }
     for (const message of parseMessages(REPLY.slice(0, Math.max(0, length)))) {
       const link = parseLink(message)

@@ -62,11 +62,16 @@ export function setUpKernelSide(control: LinkControl, device: string, config: De
   addAddressesAndRoutes(control, device, config)
 }
 
-/** A persistent device, or one that a guard has kept, may have them already. The kernel drops most when it goes down. */
-function addAddressesAndRoutes(control: LinkControl, device: string, config: DeviceLinkConfig): void {
+/**
+ * A persistent device, or one that a guard has kept, may have them already. The kernel drops most when it goes down.
+ * @returns whether any was missing
+ */
+function addAddressesAndRoutes(control: LinkControl, device: string, config: DeviceLinkConfig): boolean {
+  let wasMissing = false
   const add = (act: () => void, isOurs = (): boolean => true): void => {
     try {
       act()
+      wasMissing = true
     } catch (error) {
       if (!(error instanceof StackError && error.code === 'ERR_ALREADY' && isOurs())) throw error
     }
@@ -79,6 +84,7 @@ function addAddressesAndRoutes(control: LinkControl, device: string, config: Dev
       () => leadsTo(control, device, route.to),
     )
   }
+  return wasMissing
 }
 
 function leadsTo(control: LinkControl, device: string, to: string): boolean {
@@ -101,12 +107,14 @@ export function followDevice(
   let wasDown = false
   return watchLink(shim, watched, link => {
     noteDeviceMtu(stream, link?.mtu ?? Number.POSITIVE_INFINITY)
-    const isBack = wasDown && link?.up === true
+    const mayBeBack = link === null || (wasDown && link.up)
     wasDown = link?.up !== true
-    if (!isBack || (runtime.siblings?.index ?? 0) !== 0) return
+    if (!mayBeBack || (runtime.siblings?.index ?? 0) !== 0) return
     try {
       using control = new LinkControl(shim, watched.namespace)
-      addAddressesAndRoutes(control, link.name, config)
+      const now = link ?? control.list().find(({ index }) => index === watched.index)
+      wasDown = now?.up !== true
+      if (now?.up !== true || (!addAddressesAndRoutes(control, now.name, config) && link === null)) return
       runtime.event(
         'info',
         'tun.restored',

@@ -107,13 +107,19 @@ describe.skipIf(reason !== '')(titled('a node on TUN devices', reason), () => {
     await expect(start({ links: [routed()] })).rejects.toThrow('10.99.0.0/16')
   })
 
-  it('puts the kernel’s addresses and routes back after the device was down', async () => {
-    await start({ links: [routed()] })
-    for (const state of ['down', 'up']) inside('ip', 'link', 'set', 'tun0', state)
-    await until(() => node!.events.since().some(({ name }) => name === 'tun.restored'))
-    expect(inside('ip', 'route')).toContain('10.99.0.0/16')
-    expect(await kernelPing('fd77:1::2')).toBe(0)
-  })
+  it.each([0, 2_000])(
+    'puts the kernel’s addresses and routes back after the device was down, behind %d other reports',
+    async reports => {
+      await start({ links: [routed()] })
+      // The node reads nothing meanwhile, so its netlink socket overflows.
+      const input = Array.from({ length: reports }, (_, i) => `link set tun0 alias a${i}\n`).join('')
+      execFileSync('ip', ['-n', netns, '-batch', '-'], { input })
+      for (const state of ['down', 'up']) inside('ip', 'link', 'set', 'tun0', state)
+      await until(() => node!.events.since().some(({ name }) => name === 'tun.restored'))
+      expect(inside('ip', 'route')).toContain('10.99.0.0/16')
+      expect(await kernelPing('fd77:1::2')).toBe(0)
+    },
+  )
 
   it('without offload, no packet is cut after the MTU was raised', async () => {
     await start({ links: [{ ...link('tun0', 1), offload: 'off' }] })

@@ -102,7 +102,7 @@ export function transmitWithRoom(
       mp.offload &= ~OFFLOAD_GSO
       mp.gsoSize = 0
     } else if ((out.capabilities & gsoCapability(gso)) !== 0) return sendOut(ip, out, mp)
-    else return transmitSegments(ip, out, mp, family, size)
+    else return transmitSegments(ip, out, mp, size)
   }
   const finished = finishFor(ip, out, mp, size, size > mtu)
   if (finished === null) return
@@ -136,7 +136,7 @@ function finishFor(ip: Ip, out: IpInterface, mp: Mblk, size: number, always: boo
   return finished
 }
 
-function transmitSegments(ip: Ip, out: IpInterface, mp: Mblk, _family: number, size: number): void {
+function transmitSegments(ip: Ip, out: IpInterface, mp: Mblk, size: number): void {
   ip.counters['segmented-in-software']++
   const isBare = out.out.next?.next === null
   if ((out.capabilities & LINK_SPLITS) !== 0 && isBare && (mp.offload & OFFLOAD_GSO_UDP) === 0)
