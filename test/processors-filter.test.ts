@@ -107,6 +107,14 @@ describe('the filter of a router with several processors', () => {
     expect(await route(3, place)).toEqual(alone)
   })
 
+  it.each(['IP', 'a link'] as const)('in %s: the length of datagrams in fragments', async place => {
+    const chains = ['forward', 'input'].map(
+      hook => `chain ${hook} { type filter hook ${hook} priority 1; meta length > 70 counter drop; }`,
+    )
+    const lengths = `table inet lengths { ${chains.join('; ')}; }`
+    expect(await route(3, place, lengths)).toEqual(await route(1, place, lengths))
+  })
+
   it('dynamic sets and meters', async () => {
     const alone = await route(1, 'IP', BANS)
     expect(alone.rules).toMatch(/@banned counter packets [1-9]/)

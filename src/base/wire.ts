@@ -60,6 +60,7 @@ export const FRAGMENT_HEADER_SIZE = 8
 export const FRAGMENT_OFFSET = 2
 export const FRAGMENT_IDENTIFICATION = 4
 export const FRAGMENT_OFFSET_MASK = 0xfff8
+export const FRAGMENT_MORE = 1
 
 /** Congestion Experienced, in the two ECN bits of either header (RFC 3168 §5). */
 export const ECN_CE = 3

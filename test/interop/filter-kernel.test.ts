@@ -71,14 +71,8 @@ function compareListings(rules: string): void {
 }
 
 const countsOf = ({ listing }: Outcome): string[] => listing.match(/counter packets \d+ bytes \d+/g) ?? []
-const packetCountsOf = ({ listing }: Outcome): string[] => listing.match(/counter packets \d+/g) ?? []
 
-function compare(
-  rules: string,
-  forKernel: string,
-  packets: readonly DrawnPacket[],
-  counts = countsOf,
-): Outcome {
+function compare(rules: string, forKernel: string, packets: readonly DrawnPacket[]): Outcome {
   const kernel = inKernel(forKernel, packets)
   const ours = inOurs(rules, packets)
   const shown = ({ verdicts }: Outcome): string[] =>
@@ -86,7 +80,7 @@ function compare(
       ({ entry, bytes }, i) => `${i} ${entry} ${Buffer.from(bytes).toString('hex')}: ${verdicts[i]}`,
     )
   expect(shown(ours)).toEqual(shown(kernel))
-  expect(counts(ours)).toEqual(counts(kernel))
+  expect(countsOf(ours)).toEqual(countsOf(kernel))
   return ours
 }
 
@@ -111,11 +105,12 @@ describe.skipIf(!hasNftables)(
     }
 
     for (const seed of seedsOf(8))
-      it(`seed ${seed}, fragments: the same verdicts, answers and numbers of packets`, () => {
-        // Linux reassembles before its rules, while ours see the length of a forwarded first fragment.
-        const rules = NEXT_HEADERS + drawRules(seed, true).replace(/^.*length.*$/gm, '')
+      it(`seed ${seed}, fragments: the same verdicts, answers and counters`, () => {
+        // Only rules that read a length make a first fragment wait for the last.
+        const drawn = drawRules(seed, true)
+        const rules = NEXT_HEADERS + (seed % 2 === 0 ? drawn : drawn.replace(/^.*length.*$/gm, ''))
         const packets = drawFragments(seed, drawPackets(seed, PACKETS))
-        const { verdicts } = compare(rules, rules, packets, packetCountsOf)
+        const { verdicts } = compare(rules, rules, packets)
         const ofFragments = verdicts.filter((_, i) => (packets[i]!.fragments?.length ?? 1) > 1)
         expect(ofFragments).toContain('accept')
         expect(ofFragments.some(verdict => verdict !== 'accept')).toBe(true)

@@ -1,6 +1,6 @@
 /** Turns a rule set into the steps that `evaluate.ts` runs. */
 import type { DynamicSet } from './dynamic-set.ts'
-import { F_CT_DIRECTION, F_CT_STATE, F_TCP_FLAGS, F_VOLATILE } from './fields.ts'
+import { F_CT_DIRECTION, F_CT_STATE, F_LENGTH, F_PAYLOAD_LENGTH, F_TCP_FLAGS, F_VOLATILE } from './fields.ts'
 import { RangeTable } from './range-table.ts'
 import type { RateLimiter } from './rate-limiter.ts'
 import { INDEX_RULES, RuleIndex } from './rule-index.ts'
@@ -131,6 +131,8 @@ export class FilterProgram {
   /** The TCP flags that rules look at. */
   flagMask = 0
   isStateful = false
+  /** Whether a verdict may depend on the length of a packet. */
+  readsLength = false
   private readonly compiled = new Map<FilterChain, CompiledChain>()
 
   constructor(rules: RuleSet) {
@@ -187,6 +189,7 @@ export class FilterProgram {
     if ('key' in statement) this.lookUp(step, table, statement.key, statement.set)
     if ('not' in statement) step.not = statement.not
     if ('limiter' in statement) step.limiter = statement.limiter
+    if (step.limiter?.isBytes) this.readsLength = true
     if ('timeoutMs' in statement) step.timeoutMs = statement.timeoutMs ?? 0
     if (statement.kind === 'counter') step.counter = this.counters.push(statement.counter) - 1
     if (statement.kind === 'vmap')
@@ -198,6 +201,7 @@ export class FilterProgram {
     for (const { word, mask = 0xffn } of key) {
       if (word >= F_VOLATILE) step.isVolatile = true
       if (word === F_TCP_FLAGS) this.flagMask |= Number(mask)
+      if (word === F_LENGTH || word === F_PAYLOAD_LENGTH) this.readsLength = true
       if (word === F_CT_STATE || word === F_CT_DIRECTION) this.isStateful = true
     }
     step.key = Int32Array.from(

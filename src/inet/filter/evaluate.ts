@@ -42,6 +42,8 @@ export class Evaluation {
   isVolatile = false
   /** Numbers of the counters that the packet was added to; 0 behind the last. */
   readonly counted = new Int32Array(CACHED_COUNTERS)
+  /** Gets the number of each counter that a first fragment is added to. */
+  onCount: ((counter: number) => void) | null = null
   isByPolicy = false
   rejection: Rejection = 'reset'
   /** Collects the rules that match, while a trace runs. */
@@ -160,6 +162,7 @@ export class Evaluation {
         const counter = this.program!.counters[step.counter]!
         counter.packets++
         counter.bytes += bytes
+        this.onCount?.(step.counter)
         if (this.countedLength === CACHED_COUNTERS || step.counter > 0xffff) this.isVolatile = true
         else this.counted[this.countedLength++] = step.counter
         return true

@@ -144,11 +144,11 @@ describe.each([FOUR, SIX])('filter: connections of $from', ends => {
 })
 
 describe.each([FOUR, SIX])('filter: fragments of $from', ends => {
-  const piece = (port: number, start: number, end: number, id = port): Uint8Array => {
+  const piece = (port: number, start: number, end: number, id = port, more = end < 64): Uint8Array => {
     const data = tcpOf({ ...ends, ports: [1, port] }, SYN, 0, 0, 44)
       .slice(-64)
       .slice(start, end)
-    if (ends === SIX) return ipOf({ ...ends, headers: [fragmentHeader(start, end < 64, id)] }, 6, data)
+    if (ends === SIX) return ipOf({ ...ends, headers: [fragmentHeader(start, more, id)] }, 6, data)
     const [source, destination] = [octetsOf(ends.from), octetsOf(ends.to)]
     return ipv4Packet(data, {
       source,
@@ -156,7 +156,7 @@ describe.each([FOUR, SIX])('filter: fragments of $from', ends => {
       protocol: 6,
       identification: id,
       offset: start,
-      more: end < 64,
+      more,
     })
   }
   const passed = (...pieces: Uint8Array[]): number =>
@@ -167,7 +167,15 @@ describe.each([FOUR, SIX])('filter: fragments of $from', ends => {
     expect(passed(piece(80, 0, 24), piece(80, 24, 48), piece(80, 48, 64))).toBe(3)
     expect(passed(piece(81, 48, 64), piece(81, 24, 48), piece(81, 0, 24))).toBe(3)
     expect(passed(piece(22, 48, 64), piece(22, 0, 24), piece(22, 24, 48))).toBe(0)
-    expect(router.filter.counters['fragment-of-dropped']).toBe(1)
+    expect(router.filter.counters['fragment-of-dropped']).toBe(2)
+  })
+
+  it('are as long as their datagram, and none reaches beyond the last', () => {
+    forwarding(`ct state invalid drop; tcp dport 22 meta length ${ends === SIX ? 104 : 84} drop`)
+    expect(passed(piece(80, 0, 24), piece(80, 24, 48), piece(80, 48, 64))).toBe(3)
+    expect(passed(piece(22, 0, 24), piece(22, 24, 48), piece(22, 48, 64))).toBe(0)
+    expect(passed(piece(80, 0, 24), piece(80, 24, 64)), 'the same identification again').toBe(2)
+    expect(passed(piece(81, 0, 24), piece(81, 24, 32, 81, false), piece(81, 32, 64))).toBe(2)
   })
 
   it('RFC 1858: cannot split or overwrite the headers', () => {

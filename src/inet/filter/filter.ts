@@ -41,7 +41,7 @@ import { type FilterTraceLine, FilterTraces } from './traces.ts'
 import { Tracker } from './tracker.ts'
 import { VerdictCache } from './verdict-cache.ts'
 
-/** Result of {@link RuleFilter.judge} for a fragment that has to wait for the first of its datagram. */
+/** Result of {@link RuleFilter.judge} for a fragment that has to wait for another of its datagram. */
 export const HOLD = -1
 
 // Local constants, as in `packet.ts`.
@@ -154,6 +154,7 @@ export class RuleFilter {
     this.dynamicSets = openSets(rules, this.runtime, this.name)
     for (const change of deferred) change(this.runtime.clock.now())
     this.forgetVerdicts()
+    this.fragments.forgetCounters()
     this.tick()
   }
 
@@ -235,9 +236,11 @@ export class RuleFilter {
       if (program.isStateful && !from.isLoopback && this.round.seeksConnection(packet, mp, path, way))
         return this.notePassedOn(way)
     }
+    const size = packet.fragment === WHOLE ? packet.size : this.datagramSize(way)
+    if (size === HOLD) return HOLD
     const early = program.untracked[path]!
     if (early.length > 0) {
-      this.load(from, notUnicast)
+      this.load(from, notUnicast, size)
       const verdict = this.evaluation.run(program, early, path, packet.family, to.name)
       if (verdict !== ACCEPT) return this.conclude(verdict, way, false)
     }
@@ -247,7 +250,7 @@ export class RuleFilter {
     else if (state === CT_INVALID && from.isLoopback && mp.flag >> MSG_STATE_SHIFT !== 0)
       state = tracker.adopt(mp.flag >> MSG_STATE_SHIFT)
     if (packet.fragment === WHOLE && this.verdicts.accepts(packet, way, state)) return ACCEPT
-    if (early.length === 0) this.load(from, notUnicast)
+    if (early.length === 0) this.load(from, notUnicast, size)
     return this.evaluate(state, way, to)
   }
 
@@ -290,10 +293,32 @@ export class RuleFilter {
     return DROP
   }
 
+  /** Linux reassembles for rules that ask for a state. @returns the length that a first fragment stands for, or `HOLD` */
+  private datagramSize(way: number): number {
+    const { packet, program, fragments, tracker } = this
+    if (!program.isStateful) return packet.size
+    if (program.readsLength) {
+      const end = fragments.takeEnd(packet, way, tracker.nowSeconds)
+      return end === 0 ? HOLD : packet.sizeUpTo(Math.max(end, packet.fragmentEnd))
+    }
+    this.evaluation.onCount = fragments.recordCounters(packet, way, tracker.nowSeconds)
+    return packet.sizeUpTo(packet.fragmentEnd)
+  }
+
   private judgeFragment(mp: BorrowedMblk, way: number): number {
-    const first = this.fragments.find(this.packet, way, this.tracker.nowSeconds)
-    if (first === FIRST_PASSED_ON) return this.round!.passesOn(mp, way) ? DROP : HOLD
-    if (first === FIRST_UNSEEN) return HOLD
+    const { packet, program, fragments, tracker } = this
+    const first = fragments.find(packet, way, tracker.nowSeconds)
+    if (first === FIRST_PASSED_ON && this.round!.passesOn(mp, way)) return DROP
+    if (program.isStateful && program.readsLength) {
+      const end = fragments.judgedEnd(packet, way, tracker.nowSeconds)
+      if (end === 0) return HOLD
+      if (packet.fragmentEnd > end) {
+        this.counters.malformed++
+        return DROP
+      }
+    }
+    if (first === FIRST_UNSEEN || first === FIRST_PASSED_ON) return HOLD
+    fragments.count(program.counters, packet.fragmentBytes)
     const isAccepted = first !== FIRST_DROPPED && this.packet.fragmentOffset >= first
     this.counters[
       isAccepted ? 'accepted' : first === FIRST_DROPPED ? 'fragment-of-dropped' : 'fragment-overlaps-header'
@@ -302,10 +327,10 @@ export class RuleFilter {
   }
 
   /** Prepares a run of the rules over the packet, which has no connection yet. */
-  private load(from: FilteredLink, notUnicast: boolean): void {
+  private load(from: FilteredLink, notUnicast: boolean, size: number): void {
     const { evaluation } = this
     const { fields } = evaluation
-    loadFields(fields, this.packet, notUnicast, this.program.isStateful)
+    loadFields(fields, this.packet, notUnicast, this.program.isStateful, size)
     for (let i = 0; i < 4; i++) fields[F_IN_LINK + i] = from.name[i]!
     fields[F_CT_STATE] = CT_INVALID
     fields[F_CT_DIRECTION] = NO_DIRECTION
@@ -334,6 +359,7 @@ export class RuleFilter {
   private conclude(verdict: number, way: number, isFull: boolean): number {
     const { packet, evaluation, counters } = this
     if (evaluation.taken !== null) this.traces.report(evaluation, verdict, isFull, this.runtime.recent)
+    evaluation.onCount = null
     const noted = verdict === ACCEPT ? packet.fragmentOffset : FIRST_DROPPED
     if (packet.fragment !== WHOLE) this.fragments.note(packet, way, this.tracker.nowSeconds, noted)
     if (verdict === REJECT) return this.reject()

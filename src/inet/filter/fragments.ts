@@ -1,6 +1,7 @@
 /**
  * Lets the fragments of a datagram share the verdict of the first, which has the headers, without reassembling them.
  * A fragment that overtakes the first waits for it. One that would overwrite the headers is dropped (RFC 1858 §4).
+ * If rules need the datagram's length, the first fragment waits for the last.
  */
 import type { Random } from '../../base/prng.ts'
 import { SipHash } from '../../base/siphash.ts'
@@ -8,6 +9,7 @@ import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { FilterCounters } from './counters.ts'
 import type { FilteredPacket } from './packet.ts'
+import type { RuleCounter } from './rules/rule-set.ts'
 
 /** Verdicts that are kept. A new one replaces the one in its slot. */
 const SLOTS = 4_096
@@ -16,11 +18,16 @@ const VERDICT_SECONDS = 30
 const WAITING_MAX = 64
 const WAITING_SECONDS = 2
 
-/** Words of a slot: 64 bits of a keyed hash in place of the key, the expiry, and the verdict. */
+/** Words of a slot: 64 bits of a keyed hash in place of the key, the expiry, the verdict, and the datagram's end. */
 const TAG = 0
 const EXPIRES = 2
 const VERDICT = 3
-const SLOT_WORDS = 4
+/** The offset at which the last fragment ends, or 0. It is negated when the first is judged. */
+const END = 4
+/** The number of counters that the first fragment was added to. The others add their bytes to so many at most. */
+const COUNTERS = 5
+const COUNTERS_MAX = 16
+const SLOT_WORDS = 6
 
 /** Verdicts other than the offset at which the headers of an accepted datagram end. */
 export const FIRST_UNSEEN = -1
@@ -36,12 +43,16 @@ interface WaitingFragment {
 
 export class FragmentVerdicts {
   private readonly slots = new Int32Array(SLOTS * SLOT_WORDS)
+  /** For each slot, the numbers of its counters. */
+  private counted = new Int32Array(0)
   private readonly key = new Int32Array(11)
   private readonly hasher: SipHash
   private readonly counters: FilterCounters
   private waiting: WaitingFragment[] = []
   /** Lower half of the hash of the last fragment. */
   private tag = 0
+  /** Set when the last fragment that was seen has told the length of its datagram. */
+  private isEndNew = false
 
   constructor(random: Random, counters: FilterCounters) {
     this.hasher = new SipHash(Int32Array.from({ length: 4 }, () => random.int32()))
@@ -50,21 +61,52 @@ export class FragmentVerdicts {
 
   /** @param way - the path and the links, so that a verdict holds only for fragments that come the same way */
   find(packet: FilteredPacket, way: number, nowSeconds: number): number {
-    const { slots } = this
     const at = this.slotOf(packet, way)
-    const isKnown = slots[at + TAG] === this.tag && slots[at + TAG + 1] === this.hasher.high
-    return isKnown && slots[at + EXPIRES]! > nowSeconds ? slots[at + VERDICT]! : FIRST_UNSEEN
+    return this.isKnown(at, nowSeconds) ? this.slots[at + VERDICT]! : FIRST_UNSEEN
   }
 
   note(packet: FilteredPacket, way: number, nowSeconds: number, verdict: number): void {
     const { slots } = this
-    // A second first fragment with shorter headers must not expose those of the earlier one.
-    const before = this.find(packet, way, nowSeconds)
-    const at = (this.tag & (SLOTS - 1)) * SLOT_WORDS
-    slots[at + TAG] = this.tag
-    slots[at + TAG + 1] = this.hasher.high
+    const at = this.claim(packet, way, nowSeconds)
     slots[at + EXPIRES] = nowSeconds + VERDICT_SECONDS
-    slots[at + VERDICT] = verdict < 0 ? verdict : Math.max(before, verdict)
+    // A second first fragment with shorter headers must not expose those of the earlier one.
+    slots[at + VERDICT] = verdict < 0 ? verdict : Math.max(slots[at + VERDICT]!, verdict)
+  }
+
+  /** For a first fragment. @returns the offset at which its datagram ends; 0 if it has to wait for the last */
+  takeEnd(packet: FilteredPacket, way: number, nowSeconds: number): number {
+    const at = this.claim(packet, way, nowSeconds)
+    // An end that was taken before is that of an earlier datagram with the same identification.
+    const end = packet.isLastFragment ? packet.fragmentEnd : Math.max(0, this.slots[at + END]!)
+    this.slots[at + END] = -end
+    return end
+  }
+
+  /** For a later fragment. @returns the end with which the first was judged; 0 until then */
+  judgedEnd(packet: FilteredPacket, way: number, nowSeconds: number): number {
+    const at = this.claim(packet, way, nowSeconds)
+    this.isEndNew = packet.isLastFragment && this.slots[at + END] === 0
+    if (this.isEndNew) this.slots[at + END] = packet.fragmentEnd
+    return Math.max(0, -this.slots[at + END]!)
+  }
+
+  /** Begins the list of the counters of a first fragment. @returns the function that adds one */
+  recordCounters(packet: FilteredPacket, way: number, nowSeconds: number): (counter: number) => void {
+    this.slots[this.claim(packet, way, nowSeconds) + COUNTERS] = 0
+    if (this.counted.length === 0) this.counted = new Int32Array(SLOTS * COUNTERS_MAX)
+    return this.addCounter
+  }
+
+  /** Adds bytes to the counters of the datagram of the last {@link find}. */
+  count(counters: readonly (RuleCounter | null)[], bytes: number): void {
+    const slot = this.tag & (SLOTS - 1)
+    for (let i = 0; i < this.slots[slot * SLOT_WORDS + COUNTERS]!; i++)
+      counters[this.counted[slot * COUNTERS_MAX + i]!]!.bytes += bytes
+  }
+
+  /** Call it when the counters get new numbers. */
+  forgetCounters(): void {
+    for (let at = COUNTERS; at < this.slots.length; at += SLOT_WORDS) this.slots[at] = 0
   }
 
   /** Keeps the fragment of the last {@link find}. @param mp - consumed */
@@ -73,6 +115,9 @@ export class FragmentVerdicts {
     // Without a holder, the message is not freed if the module that passed it fails.
     mp.at = null
     this.waiting.push({ mp, tag: this.tag, expires: nowSeconds + WAITING_SECONDS, resume })
+    if (!this.isEndNew) return
+    this.isEndNew = false
+    this.release()
   }
 
   /** Offers again the fragments that waited for the datagram of the last {@link note}. */
@@ -83,6 +128,34 @@ export class FragmentVerdicts {
   /** Drops the fragments that have waited too long. */
   expire(nowSeconds: number): void {
     while (this.waiting.length > 0 && this.waiting[0]!.expires <= nowSeconds) this.dropOldest()
+  }
+
+  private readonly addCounter = (counter: number): void => {
+    const slot = this.tag & (SLOTS - 1)
+    const at = slot * SLOT_WORDS + COUNTERS
+    if (this.slots[at]! < COUNTERS_MAX) this.counted[slot * COUNTERS_MAX + this.slots[at]!++] = counter
+  }
+
+  /** @returns the position of the datagram's slot, which is emptied if it held another */
+  private claim(packet: FilteredPacket, way: number, nowSeconds: number): number {
+    const { slots } = this
+    const at = this.slotOf(packet, way)
+    if (this.isKnown(at, nowSeconds)) return at
+    slots[at + TAG] = this.tag
+    slots[at + TAG + 1] = this.hasher.high
+    slots[at + EXPIRES] = nowSeconds + WAITING_SECONDS
+    slots[at + VERDICT] = FIRST_UNSEEN
+    slots[at + END] = slots[at + COUNTERS] = 0
+    return at
+  }
+
+  private isKnown(at: number, nowSeconds: number): boolean {
+    const { slots } = this
+    return (
+      slots[at + TAG] === this.tag &&
+      slots[at + TAG + 1] === this.hasher.high &&
+      slots[at + EXPIRES]! > nowSeconds
+    )
   }
 
   private resumeAll(tag: number): void {

@@ -46,7 +46,7 @@ export class IpFilter implements FilterHooks {
     const verdict = filter.judge(mp, 0, size, PATH_FORWARD, this.linkOf(from), this.linkOf(out), false)
     if (verdict === HOLD) this.hold(mp, from)
     else if (verdict !== ACCEPT) this.refuse(mp, verdict, from, true)
-    else filter.releaseFragments()
+    if (verdict !== HOLD) filter.releaseFragments()
     return verdict === ACCEPT
   }
 

@@ -140,6 +140,7 @@ function judge(q: Queue<LinkFilter>, mp: Mblk, path: number): void {
   }
   if (verdict === REJECT && canputnext(q.other)) answer(q, mp, offset)
   freemsg(mp)
+  filter.releaseFragments()
 }
 
 function offer(q: Queue<LinkFilter>, mp: Mblk, path: number): boolean {

@@ -62,12 +62,14 @@ import { joinWords, valueText } from './rules/values.ts'
 /**
  * Fills in all fields except the links and those of connection tracking.
  * @param isWhole - leave out the fragment header: Linux reassembles for rules that ask for a connection's state
+ * @param size - length of the packet, or of the datagram that it stands for
  */
 export function loadFields(
   fields: Int32Array,
   packet: FilteredPacket,
   notUnicast: boolean,
   isWhole: boolean,
+  size: number,
 ): void {
   const { bytes, at, ports, protocol } = packet
   const isV4 = packet.family === 4
@@ -88,8 +90,8 @@ export function loadFields(
   const isGroup = isV4 ? isMulticastV4(packet.destination) : isMulticastV6(fields[F_DESTINATION]!)
   const isBroadcast = notUnicast || (isV4 && packet.destination === LIMITED_BROADCAST)
   fields[F_PACKET_TYPE] = isGroup ? TO_MULTICAST : isBroadcast ? TO_BROADCAST : TO_HOST
-  fields[F_LENGTH] = packet.size
-  fields[F_PAYLOAD_LENGTH] = packet.size - IPV6_HEADER_SIZE
+  fields[F_LENGTH] = size
+  fields[F_PAYLOAD_LENGTH] = size - IPV6_HEADER_SIZE
   fields[F_HOP_LIMIT] = isV4 ? ipv4TimeToLive(bytes, at) : ipv6HopLimit(bytes, at)
   fields[F_DSCP] = isV4 ? ipv4TypeOfService(bytes, at) >> 2 : (u16(bytes, at) >> 6) & 0x3f
   const next = isV4 ? protocol : ipv6NextHeader(bytes, at)

@@ -8,6 +8,7 @@ import { HEADERS_BYTES_MAX, HEADERS_MAX } from '../ip/extension-headers.ts'
 const {
   FRAGMENT_HEADER_SIZE,
   FRAGMENT_IDENTIFICATION,
+  FRAGMENT_MORE,
   FRAGMENT_OFFSET,
   FRAGMENT_OFFSET_MASK,
   IPPROTO_ICMP,
@@ -62,6 +63,10 @@ export class FilteredPacket {
   fragmentId = 0
   /** Offset in bytes: at which a later fragment begins, or at which the headers of a first one end. */
   fragmentOffset = 0
+  /** Of a fragment: the bytes of its data, and the offset at which they end. */
+  fragmentBytes = 0
+  fragmentEnd = 0
+  isLastFragment = false
 
   /** The memory that most packets are in, and a view of it that reads a word in one step. */
   private readonly usual: ReadonlyBytes
@@ -79,6 +84,11 @@ export class FilteredPacket {
 
   get isIcmp(): boolean {
     return this.protocol === (this.family === 4 ? IPPROTO_ICMP : IPPROTO_ICMPV6)
+  }
+
+  /** The length of a first fragment's datagram after reassembly. @param end - offset at which its data end */
+  sizeUpTo(end: number): number {
+    return this.size - this.fragmentBytes + end - (this.family === 6 ? FRAGMENT_HEADER_SIZE : 0)
   }
 
   /** One of the first three words of an IPv6 address. */
@@ -112,6 +122,7 @@ export class FilteredPacket {
       if (field !== 0)
         this.noteFragment(
           (field & IPV4_OFFSET_MASK) << 3,
+          (field & IPV4_MF) === 0,
           u16(bytes, at + IPV4_IDENTIFICATION),
           this.transport,
         )
@@ -128,7 +139,10 @@ export class FilteredPacket {
   }
 
   /** @param data - position at which the data of the fragment begins */
-  private noteFragment(offset: number, id: number, data: number): void {
+  private noteFragment(offset: number, isLast: boolean, id: number, data: number): void {
+    this.fragmentBytes = this.size - (data - this.at)
+    this.fragmentEnd = offset + this.fragmentBytes
+    this.isLastFragment = isLast
     this.fragment = offset === 0 ? FIRST_FRAGMENT : LATER_FRAGMENT
     this.fragmentOffset = offset === 0 ? 0 - data : offset
     this.fragmentId = id
@@ -148,8 +162,9 @@ export class FilteredPacket {
       if (next === NH_FRAGMENT) {
         if (this.fragment !== WHOLE) return false
         length = FRAGMENT_HEADER_SIZE
-        const offset = u16(bytes, header + FRAGMENT_OFFSET) & FRAGMENT_OFFSET_MASK
-        this.noteFragment(offset, this.word(header + FRAGMENT_IDENTIFICATION), header + length)
+        const field = u16(bytes, header + FRAGMENT_OFFSET)
+        const id = this.word(header + FRAGMENT_IDENTIFICATION)
+        this.noteFragment(field & FRAGMENT_OFFSET_MASK, (field & FRAGMENT_MORE) === 0, id, header + length)
       }
       next = bytes[header]!
       header += length

@@ -15,8 +15,8 @@ export interface RateLimiterOptions {
 
 export class RateLimiter {
   readonly text: string
+  readonly isBytes: boolean
   private readonly isOver: boolean
-  private readonly isBytes: boolean
   /** Time in which one packet or byte is earned, in µs. */
   private readonly costUs: number
   private readonly burst: number

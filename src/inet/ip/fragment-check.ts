@@ -8,6 +8,7 @@ import type { ReadonlyBytes } from '../../base/checksum.ts'
 import {
   FRAGMENT_HEADER_SIZE,
   FRAGMENT_IDENTIFICATION,
+  FRAGMENT_MORE,
   FRAGMENT_OFFSET,
   IPPROTO_TCP,
   IPV4_FRAGMENT,
@@ -149,7 +150,7 @@ export function readFragment6(mp: BorrowedMblk, fields: FragmentFields): Fragmen
   fields.codepoint = (bytes[rptr + 1]! >> 4) & 3
   fields.start = offset & 0xfff8
   fields.end = fields.start + total - fields.headerBytes
-  fields.more = (offset & 1) !== 0
+  fields.more = (offset & FRAGMENT_MORE) !== 0
   // RFC 6946 §4: an atomic fragment is complete and is processed independently of other fragments.
   if (fields.start === 0 && !fields.more) return (mp.offload & OFFLOAD_GSO) !== 0 ? 'fragment-offload' : null
   const fault = checkExtent(mp, fields, fields.fragmentHeaderAt - IPV6_HEADER_SIZE)
