@@ -51,7 +51,7 @@ export class FragmentVerdicts {
   private waiting: WaitingFragment[] = []
   /** Lower half of the hash of the last fragment. */
   private tag = 0
-  /** Set when the last fragment that was seen has told the length of its datagram. */
+  /** Set if the fragment that was just judged gave the length of its datagram. */
   private isEndNew = false
 
   constructor(random: Random, counters: FilterCounters) {

@@ -63,7 +63,7 @@ export class FilteredPacket {
   fragmentId = 0
   /** Offset in bytes: at which a later fragment begins, or at which the headers of a first one end. */
   fragmentOffset = 0
-  /** Of a fragment: the bytes of its data, and the offset at which they end. */
+  /** The bytes of the data of a fragment, and the offset at which they end. */
   fragmentBytes = 0
   fragmentEnd = 0
   isLastFragment = false
