@@ -13,6 +13,7 @@ import {
 import { join } from 'node:path'
 import { StackError } from '../base/errors.ts'
 import { NETNS_DIRECTORY } from '../host/namespace.ts'
+import { replaceFile } from '../host/replace-file.ts'
 import { MEMORY_DIRECTORY } from '../host/shared-memory.ts'
 import { makeStateDirectory, SOCKET_PATH_BYTES_MAX } from '../host/socket-file.ts'
 import { PORT_SUFFIX, stateDirectory } from '../node/state-dir.ts'
@@ -125,13 +126,14 @@ export class LabDirectory {
   }
 
   writeTopology(topology: Topology): void {
+    // Written in place: running programs have these files mounted.
     writeFileSync(join(this.path, HOSTS), hostsText(topology), { mode: 0o644 })
     for (const { dns, name } of topology.nodes) {
       const { resolv } = this.namesOf(name)
       if (dns === undefined) rmSync(resolv, { force: true })
       else writeFileSync(resolv, resolvText(dns), { mode: 0o644 })
     }
-    writeFileSync(join(this.path, TOPOLOGY), `${JSON.stringify(topology, null, 2)}\n`, { mode: 0o600 })
+    replaceFile(join(this.path, TOPOLOGY), `${JSON.stringify(topology, null, 2)}\n`, 0o600)
   }
 
   /** @returns null if the lab was abandoned before its topology was written */

@@ -13,17 +13,20 @@ function unlessMissing(error: unknown): null {
   throw error
 }
 
-/** @returns the first `bytesMax` bytes; null if there is no such file */
-export async function readWhole(disk: Disk, path: string, bytesMax: number): Promise<Buffer | null> {
-  const file = await disk.open(path, 'read').catch(unlessMissing)
-  if (file === null) return null
+/** @returns the first `bytesMax` bytes */
+export async function readWhole(disk: Disk, path: string, bytesMax = Infinity): Promise<Uint8Array> {
+  const file = await disk.open(path, 'read')
   try {
-    const bytes = Buffer.alloc(Math.min(await file.size(), bytesMax))
+    const bytes = new Uint8Array(Math.min(await file.size(), bytesMax))
     return bytes.subarray(0, await file.read(bytes, 0))
   } finally {
     await file.close()
   }
 }
+
+/** As {@link readWhole}. @returns null if there is no such file */
+export const readIfThere = (disk: Disk, path: string, bytesMax: number): Promise<Buffer | null> =>
+  readWhole(disk, path, bytesMax).then(bytes => Buffer.from(bytes.buffer, 0, bytes.length), unlessMissing)
 
 /**
  * Removes the leftovers of a failure, which would waste space on a full disk. If this fails too, the next attempt

@@ -3,8 +3,7 @@
 import { crc32c } from '../base/crc32c.ts'
 import { StackError } from '../base/errors.ts'
 import type { Disk, DiskLock } from '../machine/disk.ts'
-import { removeRest, replaceWhole, temporaryName } from '../machine/whole-file.ts'
-import { readWhole } from '../store/journal/files.ts'
+import { readWhole, removeRest, replaceWhole, temporaryName } from '../machine/whole-file.ts'
 
 /** Tables that `JSON.stringify` can write. Code that changes them increments `changes`. */
 interface CountedState {

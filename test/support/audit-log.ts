@@ -2,7 +2,7 @@
 
 import { Prng } from '../../src/base/prng.ts'
 import type { Instant } from '../../src/base/time.ts'
-import { readWhole } from '../../src/machine/whole-file.ts'
+import { readIfThere } from '../../src/machine/whole-file.ts'
 import { VirtualDisk } from '../../src/sim/disk.ts'
 import type { AuditAction, AuditAsker } from '../../src/transport/audit.ts'
 import { firstEntryOf } from '../../src/trust/audit/entry.ts'
@@ -67,7 +67,7 @@ export class AuditMachine {
     const copy: AuditCopy = {}
     for (const name of await disk.list('/audit'))
       if (firstEntryOf(name) !== null)
-        copy[name] = (await readWhole(disk, `/audit/${name}`, 2 ** 24))!.toString('latin1')
+        copy[name] = (await readIfThere(disk, `/audit/${name}`, 2 ** 24))!.toString('latin1')
     return copy
   }
 }

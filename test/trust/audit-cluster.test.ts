@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { StackError } from '../../src/base/errors.ts'
 import { Prng } from '../../src/base/prng.ts'
-import { readWhole } from '../../src/machine/whole-file.ts'
+import { readIfThere } from '../../src/machine/whole-file.ts'
 import { checkNodeConfig } from '../../src/node/config.ts'
 import { callSigners } from '../../src/rpc/call-audit.ts'
 import { RpcClient } from '../../src/rpc/index.ts'
@@ -46,7 +46,7 @@ function start(number: number, more: object) {
 /** Verifies a node's log. @returns a line for each entry */
 async function logOf(number: number): Promise<string> {
   const name = fileNameOf(1)
-  const bytes = (await world.until(readWhole(world.node(`n${number}`).disk, `/audit/${name}`, 2 ** 24)))!
+  const bytes = (await world.until(readIfThere(world.node(`n${number}`).disk, `/audit/${name}`, 2 ** 24)))!
   expect(verifyAudit([{ name, read: () => bytes }], { roots: ca.root.chain, isWhole: true }).fault).toBeNull()
   return [...linesIn(bytes)]
     .map(line => parseEntry(line)!.entry)

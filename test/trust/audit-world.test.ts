@@ -1,7 +1,7 @@
 /** The audit log of a node in virtual time. */
 
 import { expect, it } from 'vitest'
-import { readWhole } from '../../src/machine/whole-file.ts'
+import { readIfThere } from '../../src/machine/whole-file.ts'
 import { checkNodeConfig } from '../../src/node/config.ts'
 import { World } from '../../src/sim/world.ts'
 import { connectStore } from '../../src/store/index.ts'
@@ -42,7 +42,7 @@ it('has an entry for every key in the store, after a kill and a loss of power in
   }
   await world.until(store.close())
   const name = fileNameOf(1)
-  const bytes = (await world.until(readWhole(world.node('n1').disk, `/audit/${name}`, 2 ** 24)))!
+  const bytes = (await world.until(readIfThere(world.node('n1').disk, `/audit/${name}`, 2 ** 24)))!
   expect(
     verifyAudit([{ name, read: () => bytes }], { roots: authority.root.chain, isWhole: true }).fault,
   ).toBeNull()

@@ -29,7 +29,7 @@ export const benchReport: CommandRun = async ({ args, out }) => {
   }
   const to = args.string('output')
   const page = await copiesPageOf(report)
-  if (to !== undefined) await writePage(to, page)
+  if (to !== undefined) replaceFile(to, page)
   out.report({ file: to ?? null, bytes: Buffer.byteLength(page) }, to === undefined ? page.trimEnd() : '')
   if (to !== undefined) out.note(`report: ${to}`)
 }
@@ -65,9 +65,6 @@ export async function assertWritable(file: string): Promise<void> {
     throw writeError(file, error)
   }
 }
-
-/** @throws StackError if it cannot be written */
-export const writePage = async (file: string, page: string): Promise<void> => replaceFile(file, page)
 
 function readJson(file: string): unknown {
   const text = readTextFile(file, { maxBytes: REPORT_BYTES_MAX })

@@ -3,6 +3,7 @@ import { moduleCost } from '../../bench/module-cost.ts'
 import { runOf } from '../../bench/run.ts'
 import type { BenchReport } from '../../bench/saved.ts'
 import { runText } from '../../bench/tables.ts'
+import { replaceFile } from '../../host/replace-file.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 
@@ -64,7 +65,7 @@ const bench =
       signal,
       onProgress: text => out.progress(text),
     })
-    if (report.kind === 'copies') await pages?.writePage(file!, await pages.copiesPageOf(report))
+    if (report.kind === 'copies' && pages !== null) replaceFile(file!, await pages.copiesPageOf(report))
     out.progressDone()
     const cost = report.kind === 'copies' ? moduleCost(report) : null
     out.report(report, () => [runText(runOf(report)), ...(cost === null ? [] : [cost])].join('\n\n'))

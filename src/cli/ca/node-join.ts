@@ -1,6 +1,6 @@
 /** `putnext node join`. A code works only once, so all that can fail here is checked before it is sent. */
 
-import { accessSync, constants, existsSync, mkdirSync, realpathSync } from 'node:fs'
+import { accessSync, constants, existsSync, mkdirSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { type Document, isMap, parseDocument } from 'yaml'
 import { StackError } from '../../base/errors.ts'
@@ -107,7 +107,7 @@ function readNodeFile(file: string): Document {
 }
 
 function checkWritable(directory: string, file: string | undefined): void {
-  for (const path of file === undefined ? [directory] : [directory, file, dirname(realpathSync(file))])
+  for (const path of file === undefined ? [directory] : [directory, file])
     try {
       mkdirSync(directory, { recursive: true })
       accessSync(path, constants.W_OK)

@@ -30,7 +30,7 @@ const folderOf = (path: string): string =>
 export const journalVerify: CommandRun = async ({ args, out }) => {
   const folder = folderOf(args.required('FOLDER'))
   try {
-    await refuseIncomplete(DISK, folder)
+    refuseIncomplete(folder, await DISK.list(folder))
     const found = await recover(DISK, folder, null)
     if (found.segments.length === 0) throw new StackError('ERR_DAMAGED', `${folder} has no log`)
     let snapshotBytes = 0

@@ -60,7 +60,7 @@ export async function* allKeys(
 
 /**
  * Makes a backup, which gets its name only when it is complete. A killed process leaves FOLDER.partial, which no
- * command accepts, and which the next attempt replaces.
+ * command or node accepts, and which the next attempt replaces.
  * @throws StackError `ERR_ALREADY`; `ERR_BUSY` if another process is making it
  */
 export async function makeBackup<T>(folder: string, fill: (copy: StoreClient) => Promise<T>): Promise<T> {
@@ -112,7 +112,7 @@ export async function openBackup(path: string): Promise<Backup> {
   const found = statSync(path, { throwIfNoEntry: false })
   if (found === undefined) throw new StackError('ERR_NOT_FOUND', `there is no ${path}`)
   if (found.isFile()) return openSnapshot(path)
-  if (found.isDirectory()) await refuseIncomplete(DISK, path)
+  if (found.isDirectory()) refuseIncomplete(path, await DISK.list(path))
   // Opening any other folder would create a new store there, which would look like an empty backup.
   if (!found.isDirectory() || !readdirSync(path).some(isOfJournal))
     throw new StackError('ERR_NOT_FOUND', `${path} is not a copy of a store`, { hint: HINT })

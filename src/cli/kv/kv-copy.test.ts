@@ -92,6 +92,12 @@ it('the folder of a killed kv save is refused, and replaced by the next one', as
   const incomplete = expect.stringContaining('incomplete backup')
   expect(await run(['kv', 'load', 'n1', left, '--replace'])).toMatchObject({ code: 1, stderr: incomplete })
   expect(await run(['journal', 'verify', left])).toMatchObject({ code: 3, stdout: incomplete })
+  const file = join(node.directory, 'other.yaml')
+  writeFileSync(
+    file,
+    `{version: 1, name: store, arena: {size: 16MiB}, services: {store: {directory: ${left}}}}`,
+  )
+  expect((await run(['node', 'run', file])).stderr).toEqual(incomplete)
   expect((await run(['kv', 'save', 'n1', join(node.directory, 'killed')])).stdout).toContain('1 key saved')
   expect(namesLike('killed')).toEqual(['killed'])
   expect(await run(['journal', 'verify', join(node.directory, 'killed')])).toMatchObject({ code: 0 })

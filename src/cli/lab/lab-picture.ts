@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
+import { replaceFile } from '../../host/replace-file.ts'
 import { loadShim } from '../../host/shim.ts'
 import { similarFileHint } from '../../host/text-file.ts'
 import { type AskedLab, pingAllPairs, type Reached } from '../../lab/all-pairs.ts'
@@ -13,7 +14,6 @@ import { runInLab } from '../../lab/privileges.ts'
 import { noSuchLab, RunningLab } from '../../lab/running-lab.ts'
 import { labNameOf } from '../../lab/targets.ts'
 import { isInOneProcess } from '../../lab/topology.ts'
-import { writePage } from '../bench/bench-report.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { tableText } from '../output.ts'
@@ -44,7 +44,7 @@ export const labNew: CommandRun = async ({ args, out }) => {
   const file = `${name}.yaml`
   if (existsSync(file) && !args.flag('force'))
     throw new StackError('ERR_ALREADY', `${file} is there already`, { hint: '--force overwrites it' })
-  await writePage(file, firstLab(name))
+  replaceFile(file, firstLab(name))
   out.report({ name, file }, file)
   out.note(`next: putnext lab up ${file}; putnext lab ping ${name}`)
 }
@@ -61,7 +61,7 @@ export const labDraw: CommandRun = async ({ args, out }) => {
   const picture = drawLab(topology)
   const file = args.string('output')
   if (file === undefined) return out.report({ name: topology.name, picture }, picture.trimEnd())
-  await writePage(file, picture)
+  replaceFile(file, picture)
   out.report({ name: topology.name, file }, file)
 }
 

@@ -1,8 +1,9 @@
 /** `putnext rpcgen`: compiles interface files with the compiler in src/rpc/idl and writes the result. */
 
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { counted } from '../../base/counted.ts'
+import { replaceFiles } from '../../host/replace-file.ts'
 import { readTextFile } from '../../host/text-file.ts'
 import { writeError } from '../../host/write-error.ts'
 import { analyze, type InterfaceText } from '../../rpc/idl/analyze.ts'
@@ -99,8 +100,8 @@ function errorText(problems: readonly Problem[], count: number): string {
 function write(directory: string, files: ReadonlyMap<string, string>): void {
   try {
     mkdirSync(directory, { recursive: true })
-    for (const [name, text] of files) writeFileSync(join(directory, name), text)
   } catch (error) {
     throw writeError(directory, error)
   }
+  replaceFiles([...files].map(([name, text]) => [join(directory, name), text]))
 }

@@ -1,6 +1,7 @@
 /** `putnext sim run LAB`, `sim replay`, `sim shrink`: campaigns of faults over a simulated lab. */
 import { setImmediate } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
+import { replaceFile } from '../../host/replace-file.ts'
 import { eventText } from '../../lab/events.ts'
 import { readLab } from '../../lab/lab-file.ts'
 import type { LabEvent, Topology } from '../../lab/topology.ts'
@@ -8,7 +9,7 @@ import { drawFaults } from '../../sim/campaign/faults.ts'
 import { type CampaignResult, runCampaign } from '../../sim/campaign/run.ts'
 import { shrink } from '../../sim/campaign/shrink.ts'
 import { formatHistory } from '../../sim/checkers/history.ts'
-import { assertWritable, writePage } from '../bench/bench-report.ts'
+import { assertWritable } from '../bench/bench-report.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
@@ -80,7 +81,7 @@ export async function runLab(
     await setImmediate()
   }
   out.progressDone()
-  if (path !== undefined && kept !== null) await writePage(path, formatHistory(kept.history))
+  if (path !== undefined && kept !== null) replaceFile(path, formatHistory(kept.history))
   if (failed > 0) rememberFailure(host, campaign)
   if (failed > 0) out.failed({ code: 'ERR_CHECK_FAILED', message: `${failed} of ${runs} runs failed` })
   out.report({ runs, failed })
@@ -155,7 +156,7 @@ export const simReplay: CommandRun = async invocation => {
     `running seed ${seed}`,
     unlessAborted(runCampaign(topology, seed, { seconds, faults, say }), invocation.signal),
   )
-  if (path !== undefined) await writePage(path, formatHistory(result.history))
+  if (path !== undefined) replaceFile(path, formatHistory(result.history))
   printResult(out, result)
   if (args.flag('view')) await showReplay(invocation, campaign, result)
   if (result.problems.length === 0) return EXIT_DONE

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { stringify } from 'yaml'
 import { callName } from '../../base/call-name.ts'
 import { type ErrorCode, StackError } from '../../base/errors.ts'
-import { replaceFile } from '../../host/replace-file.ts'
+import { replaceFile, replaceFiles } from '../../host/replace-file.ts'
 import { joinAuthority } from '../../service/authority/client/join.ts'
 import { BOOT_HOST_NAME, type BootAnswer } from '../../service/boot/contract.ts'
 import type { SocketHost } from '../../socket/host.ts'
@@ -150,9 +150,11 @@ export async function enrol(given: Enrolment, site: EnrolmentSite): Promise<void
       const joined = await joinAuthority(site.host, { authority, root: root!, code }, site.signal).catch(
         at(`the authority at ${authority}`),
       )
-      replaceFile(path(TRUST_FILES.root), joined.root, 0o644)
-      replaceFile(path(TRUST_FILES.key), joined.key, 0o600)
-      replaceFile(path(TRUST_FILES.certificate), joined.chain, 0o644)
+      replaceFiles([
+        [path(TRUST_FILES.root), joined.root, 0o644],
+        [path(TRUST_FILES.key), joined.key, 0o600],
+        [path(TRUST_FILES.certificate), joined.chain, 0o644],
+      ])
     }
     const { name } = identityOf(parseCertificates(readFileSync(path(TRUST_FILES.certificate), 'utf8'))[0]!)
     Object.assign(file, { name, trust: { ...TRUST_FILES, authority } })

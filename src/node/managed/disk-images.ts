@@ -6,7 +6,7 @@
 import { join } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 import type { Disk } from '../../machine/disk.ts'
-import { readWhole, replaceWhole } from '../../machine/whole-file.ts'
+import { readIfThere, replaceWhole } from '../../machine/whole-file.ts'
 import { ARCHIVE_BYTES_MAX, type PackageContents } from '../../service/centre/package/archive.ts'
 import { openRelease } from '../../service/centre/package/release.ts'
 import type { Assignment, Release } from '../../service/centre/protocol/messages.ts'
@@ -83,7 +83,7 @@ export class DiskImages implements Images {
       if (state !== 'good' && number !== this.lastNumber && !stays) continue
       const path = this.pathOf({ number, state })
       try {
-        const { assignment, reason } = parseImage((await readWhole(this.disk, path, IMAGE_BYTES_MAX))!)
+        const { assignment, reason } = parseImage((await readIfThere(this.disk, path, IMAGE_BYTES_MAX))!)
         if (state !== 'failed') for (const release of assignment.packages) await this.load(release)
         this.images.push({ number, state, assignment, reason })
       } catch (error) {
@@ -115,7 +115,7 @@ export class DiskImages implements Images {
 
   private async load(release: Release): Promise<void> {
     if (this.has(release)) return
-    const archive = await readWhole(this.disk, this.archiveOf(release), ARCHIVE_BYTES_MAX)
+    const archive = await readIfThere(this.disk, this.archiveOf(release), ARCHIVE_BYTES_MAX)
     if (archive === null) throw new StackError('ERR_NOT_FOUND', `its package ${release.name} is missing`)
     this.verified.set(keyOf(release), await openRelease({ release, archive }, this.keys))
   }

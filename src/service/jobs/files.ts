@@ -115,6 +115,8 @@ export class JobFiles {
         hint: 'it changed while it was sent: send it again',
       })
     }
+    // The name vouches for the content, also after a crash.
+    await withFile(part, 'r+', file => file.datasync())
     await rename(part, path)
     return size
   }

@@ -2,9 +2,10 @@
  * A job whose tasks find everything in a folder shared by all machines. For batch engines, which start each task as a
  * separate program.
  */
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { StackError } from '../../base/errors.ts'
+import { replaceFile } from '../../host/replace-file.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StuckAt } from './current-record.ts'
 import { publishFolder } from './host-output.ts'
@@ -32,7 +33,7 @@ export class FolderJob {
   static make(folder: string, spec: JobSpec): FolderJob {
     mkdirSync(join(folder, OUTPUT), { recursive: true })
     const job = new FolderJob(folder, spec)
-    writeFileSync(join(folder, SPEC), job.xdr.encode(jobSpecXdr, spec))
+    replaceFile(join(folder, SPEC), job.xdr.encode(jobSpecXdr, spec))
     return job
   }
 
@@ -62,10 +63,7 @@ export class FolderJob {
     const draft = join(this.folder, `draft-${attempt}`)
     const order = { kind: 'map', spec, ...split, skip: [], isLast, into: draft, isShared: true } as const
     const { parts } = await this.run<MapResult>(order)
-    if (!isOutput) {
-      writeFileSync(`${draft}.index`, this.xdr.encode(mapIndexXdr, { parts }))
-      renameSync(`${draft}.index`, join(this.folder, `${name}.index`))
-    }
+    if (!isOutput) replaceFile(join(this.folder, `${name}.index`), this.xdr.encode(mapIndexXdr, { parts }))
     renameSync(draft, join(this.folder, name))
   }
 

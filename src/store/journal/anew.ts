@@ -5,8 +5,8 @@
  */
 
 import type { Disk } from '../../machine/disk.ts'
-import { isTemporaryFile, replaceWhole } from '../../machine/whole-file.ts'
-import { ANEW, DAMAGED, fileName, isOfJournal, MARK, MARK_ANEW, numbersOf, readWhole } from './files.ts'
+import { isTemporaryFile, readWhole, replaceWhole } from '../../machine/whole-file.ts'
+import { ANEW, DAMAGED, fileName, isOfJournal, MARK, MARK_ANEW, numbersOf } from './files.ts'
 import { readHeader, type Vote, writeHeader } from './header.ts'
 import { ENTRY_HEAD_BYTES, type LogEnd } from './log-index.ts'
 import { writeMark } from './mark.ts'

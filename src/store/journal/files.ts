@@ -1,6 +1,5 @@
 /** Names and files of a journal's folder. */
 import { StackError } from '../../base/errors.ts'
-import type { Disk } from '../../machine/disk.ts'
 
 const DIGITS = 16
 
@@ -27,9 +26,9 @@ export const DAMAGED = '.damaged'
 /** A backup has a file of this name until all its keys are written. */
 export const INCOMPLETE = 'incomplete'
 
-/** @throws StackError `ERR_DAMAGED` if the folder is a backup that was not finished */
-export async function refuseIncomplete(disk: Disk, folder: string): Promise<void> {
-  if ((await disk.list(folder)).includes(INCOMPLETE))
+/** @param names - the folder's files @throws StackError `ERR_DAMAGED` if it is a backup that was not finished */
+export function refuseIncomplete(folder: string, names: readonly string[]): void {
+  if (names.includes(INCOMPLETE))
     throw new StackError('ERR_DAMAGED', `${folder} is an incomplete backup: its "kv save" has not finished`, {
       hint: 'use an earlier backup, or save again',
     })
@@ -42,14 +41,4 @@ export function numbersOf(kind: JournalFileKind, names: readonly string[]): numb
     const found = pattern.exec(name)
     return found === null ? [] : [Number(found[1])]
   })
-}
-
-export async function readWhole(disk: Disk, path: string): Promise<Uint8Array> {
-  const file = await disk.open(path, 'read')
-  try {
-    const bytes = new Uint8Array(await file.size())
-    return bytes.subarray(0, await file.read(bytes, 0))
-  } finally {
-    await file.close()
-  }
 }

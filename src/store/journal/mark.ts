@@ -3,7 +3,8 @@
  * flush from an incomplete one, and shows a member which entries it has lost.
  */
 import type { Disk } from '../../machine/disk.ts'
-import { fileName, MARK, numbersOf, readWhole } from './files.ts'
+import { readWhole } from '../../machine/whole-file.ts'
+import { fileName, MARK, numbersOf } from './files.ts'
 import { type FileHeader, readHeader, writeHeader } from './header.ts'
 import { KIND_MARK, putU64, RECORD_HEADER_BYTES, readRecord, recordBytes, sealRecord, u64 } from './record.ts'
 

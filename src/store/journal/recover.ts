@@ -4,8 +4,9 @@
  */
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 import type { Disk } from '../../machine/disk.ts'
+import { readWhole } from '../../machine/whole-file.ts'
 import { type Finding, RECOVERY_CASES, type RecoveryId } from './cases.ts'
-import { fileName, numbersOf, readWhole } from './files.ts'
+import { fileName, numbersOf } from './files.ts'
 import { type FileHeader, readHeader } from './header.ts'
 import { LogIndex } from './log-index.ts'
 import { type JournalMark, readMark } from './mark.ts'

@@ -2,7 +2,7 @@
 
 import { StackError } from '../../base/errors.ts'
 import type { Disk, DiskFile } from '../../machine/disk.ts'
-import { replaceWhole, temporaryName } from '../../machine/whole-file.ts'
+import { replaceWhole } from '../../machine/whole-file.ts'
 import { fileName } from './files.ts'
 import { type FileHeader, readHeader, writeHeader } from './header.ts'
 import {
@@ -37,11 +37,7 @@ export async function saveSnapshot(
   header: FileHeader,
   parts: SnapshotParts,
 ): Promise<void> {
-  const name = fileName('snapshot', header.index)
-  // Remove the leftover of an earlier, incomplete attempt by this process.
-  if ((await disk.list(folder)).includes(temporaryName(name)))
-    await disk.remove(`${folder}/${temporaryName(name)}`)
-  await replaceWhole(disk, `${folder}/${name}`, async file => {
+  await replaceWhole(disk, `${folder}/${fileName('snapshot', header.index)}`, async file => {
     const head = writeHeader(header)
     await file.write(head, 0)
     const out = new PartWriter(file, head.length, header.salt)

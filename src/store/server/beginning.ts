@@ -4,14 +4,14 @@
  */
 import { StackError } from '../../base/errors.ts'
 import type { Disk } from '../../machine/disk.ts'
-import { ANEW, isOfJournal } from '../journal/files.ts'
+import { ANEW, isOfJournal, refuseIncomplete } from '../journal/files.ts'
 
 /** The first file that a journal creates. If it is the only file, a new store may start in the folder. */
 const LOCK = 'lock'
 
 const hasStore = (names: readonly string[]): boolean => names.some(name => isOfJournal(name) || name === ANEW)
 
-/** @returns false if the folder has a store @throws StackError `ERR_NOT_FOUND` J1 */
+/** @returns false if the folder has a store @throws StackError `ERR_NOT_FOUND` J1; `ERR_DAMAGED` */
 export async function mayBegin(disk: Disk, folder: string): Promise<boolean> {
   let names: string[]
   try {
@@ -20,6 +20,7 @@ export async function mayBegin(disk: Disk, folder: string): Promise<boolean> {
     if (error instanceof StackError && error.code === 'ERR_NOT_FOUND') return true
     throw error
   }
+  refuseIncomplete(folder, names)
   if (hasStore(names)) return false
   if (names.includes(LOCK)) return true
   throw new StackError(

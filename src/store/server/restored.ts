@@ -67,7 +67,7 @@ export interface Survivor extends Pick<StoreClient, 'look'> {
  * @throws StackError `ERR_DAMAGED`, `ERR_NOT_FOUND`
  */
 export async function readSurvivor(disk: Disk, folder: string): Promise<Survivor> {
-  await refuseIncomplete(disk, folder)
+  refuseIncomplete(folder, await disk.list(folder))
   const found = await recover(disk, folder, null)
   const { snapshot, index: log } = found
   const parts = () => readSnapshot(disk, `${folder}/${fileName('snapshot', snapshot!.index)}`)

@@ -2,7 +2,7 @@
 
 import { StackError } from '../../base/errors.ts'
 import type { Disk, DiskFile, DiskLock } from '../../machine/disk.ts'
-import { readWhole } from '../../machine/whole-file.ts'
+import { readIfThere } from '../../machine/whole-file.ts'
 import { AUDIT_FILE_BYTES_MAX, fileNameOf, firstEntryOf, lineBefore, wholeLength } from './entry.ts'
 
 /** Ignores one kind of error. */
@@ -46,7 +46,7 @@ export class AuditFiles {
     let droppedBytes = 0
     for (let first = firsts.at(-1); first !== undefined; first = firsts.at(-1)) {
       const path = this.pathOf(first)
-      const bytes = (await readWhole(disk, path, AUDIT_FILE_BYTES_MAX))!
+      const bytes = (await readIfThere(disk, path, AUDIT_FILE_BYTES_MAX))!
       this.size = wholeLength(bytes, first)
       droppedBytes += bytes.length - this.size
       if (this.size > 0) return { last: { line: lineBefore(bytes, this.size), path }, droppedBytes }

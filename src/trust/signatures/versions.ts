@@ -3,7 +3,7 @@
 import { dirname } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 import type { Disk } from '../../machine/disk.ts'
-import { readWhole, replaceWhole } from '../../machine/whole-file.ts'
+import { readIfThere, replaceWhole } from '../../machine/whole-file.ts'
 import { compareVersions } from './claims.ts'
 import type { SignedFiles } from './signed-files.ts'
 
@@ -72,7 +72,7 @@ export class LoadedVersions {
   }
 
   private async read(): Promise<LoadedVersion[]> {
-    const bytes = await readWhole(this.disk, this.path, FILE_BYTES_MAX)
+    const bytes = await readIfThere(this.disk, this.path, FILE_BYTES_MAX)
     return bytes === null ? [] : parseVersions(bytes.toString(), this.path)
   }
 
