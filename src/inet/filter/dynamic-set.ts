@@ -33,17 +33,17 @@ const NAP_MS = 0.1
 
 /** Elements are numbered from 1; 0 means none. Keys are words with {@link SIGN} flipped. */
 export class DynamicSet {
-  times = new Float64Array(0)
+  times: Float64Array = new Float64Array(0)
   private readonly types: readonly RuleValueType[]
   private readonly width: number
   private readonly size: number
   private readonly timeoutMs: number
   private hasher: SipHash | null = null
-  private heads = new Int32Array(0)
-  private next = new Int32Array(0)
-  private hashes = new Int32Array(0)
-  private keys = new Int32Array(0)
-  private state = new Int32Array(STATE_WORDS)
+  private heads: Int32Array = new Int32Array(0)
+  private next: Int32Array = new Int32Array(0)
+  private hashes: Int32Array = new Int32Array(0)
+  private keys: Int32Array = new Int32Array(0)
+  private state: Int32Array = new Int32Array(STATE_WORDS)
   private isShared = false
 
   /** @param timeoutMs - timeout of elements that have none of their own; 0 for never */
