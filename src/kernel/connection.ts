@@ -6,6 +6,7 @@
 import type { Socket } from 'node:net'
 import { StackError } from '../base/errors.ts'
 import { resetSocket } from '../base/reset-socket.ts'
+import { onOrderlyEnd } from '../socket/missed-reset.ts'
 import { esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
@@ -117,7 +118,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
         loop.leave()
       }
     })
-    socket.on('end', () => loop.within(() => this.ended()))
+    onOrderlyEnd(socket, () => loop.within(() => this.ended()))
     socket.on('error', error => {
       this.error ??= kernelError(error)
     })

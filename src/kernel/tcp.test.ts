@@ -216,6 +216,21 @@ describe('what goes wrong', () => {
     connection.close()
   })
 
+  it('a reset that arrives together with the last data is no orderly end', async () => {
+    let far: net.Socket | undefined
+    const port = await plain.listen('127.0.0.1', socket => (far = socket))
+    const connection = TcpConnection.connect(host.runtime, { address: '127.0.0.1', port })
+    await until(() => far !== undefined && connection.state === 'ESTABLISHED')
+    let text = ''
+    connection.onReadable = () => (text += textOf(connection))
+    connection.onEnd = () => connection.shutdown()
+    far!.write('half')
+    far!.resetAndDestroy()
+    const [reason] = await fate(connection)
+    expect([text, connection.ended, reason]).toEqual(['half', false, 'reset'])
+    connection.close()
+  })
+
   it('abort resets the peer at once, whatever it has not taken', async () => {
     const errors: unknown[] = []
     const port = await plain.listen('127.0.0.1', socket => {

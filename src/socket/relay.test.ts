@@ -7,6 +7,7 @@ import { relay } from './relay.ts'
 
 const opened: Socket[] = []
 afterEach(() => {
+  vi.useRealTimers()
   for (const socket of opened.splice(0)) socket.destroy()
 })
 
@@ -71,6 +72,20 @@ describe.each(['first', 'second'])('socket/relay: with the sender at its %s stre
     await until(() => to.destroyed || to.writableEnded)
     expect([to.bytesWritten, to.writableEnded, reset.mock.calls.length]).toEqual([4, false, 1])
     await done
+  })
+
+  it('passes on a reset that follows the end of the data, while the receiver is idle', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
+    const { sender, receiver, reset, done } = await joined()
+    sender.end('question')
+    expect(await outcome(receiver)).toEqual(['question', 'end'])
+    vi.advanceTimersByTime(5_000)
+    receiver.write('still open')
+    await once(sender, 'data')
+    await once(sender.resetAndDestroy(), 'close')
+    await until(() => vi.advanceTimersByTime(1_000) && reset.mock.calls.length > 0)
+    await done
+    expect(vi.getTimerCount()).toBe(0)
   })
 
   it('stops reading while the receiver does not, and loses nothing', async () => {

@@ -4,8 +4,6 @@ import { StackError } from '../../base/errors.ts'
 import { ERRNO } from '../../host/host-error.ts'
 import type { News, RelayData, RelayRequest } from './messages.ts'
 
-const { answers, answerCount } = workerData as RelayData
-
 export const post = (news: News): void => parentPort!.postMessage(news)
 
 export const codeOf = (error: Error): string =>
@@ -17,6 +15,7 @@ export async function reply({ number, blocks }: RelayRequest, result: Promise<un
     error => ({ status: -(ERRNO[codeOf(error) as keyof typeof ERRNO] ?? ERRNO.EIO), value: null }),
   )
   if (!blocks) return post({ kind: 'answer', number, ...answer })
+  const { answers, answerCount } = workerData as RelayData
   answers.postMessage({ number, ...answer })
   Atomics.add(answerCount, 0, 1)
   Atomics.notify(answerCount, 0)

@@ -1,12 +1,13 @@
 /**
  * The relay's TCP connections. Each connection on the node is joined to an in-process socket pair, whose other end the
- * program holds.
+ * program holds. Such a pair knows no reset, so `relay` does not fit: resets travel as messages.
  */
 import kernelNet from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isLoopback, isUnspecified, parseAddress } from '../../base/address.ts'
 import { orThrow } from '../../host/host-error.ts'
 import { loadShim } from '../../host/shim.ts'
+import { onOrderlyEnd } from '../../socket/missed-reset.ts'
 import { Socket } from '../../socket/net-socket.ts'
 import type { IpcClient } from '../interface.ts'
 import { codeOf, errnoError, post } from './answers.ts'
@@ -33,6 +34,11 @@ export class ConnectionRelay {
   /** Each connection's position in the order of announcements to the program, from 0. */
   private readonly announced = new WeakMap<FarEnd, number>()
   private announcedCount = 0
+  private readonly post: typeof post
+
+  constructor(toProgram = post) {
+    this.post = toProgram
+  }
 
   get(id: number): FarEnd | undefined {
     return this.all.get(id)
@@ -40,15 +46,15 @@ export class ConnectionRelay {
 
   connect(client: IpcClient | null, order: Connect): void {
     const { id, to } = order
-    if (client === null) return post({ kind: 'broken', id, code: 'ENETDOWN' })
+    if (client === null) return this.post({ kind: 'broken', id, code: 'ENETDOWN' })
     this.reach(client, order).then(
       socket => {
         const fd = this.join(id, socket)
-        post({ kind: 'connected', id, fd, local: localOf(socket), remote: remoteOf(socket, to) })
+        this.post({ kind: 'connected', id, fd, local: localOf(socket), remote: remoteOf(socket, to) })
       },
       error => {
         this.all.delete(id)
-        post({ kind: 'broken', id, code: codeOf(error) })
+        this.post({ kind: 'broken', id, code: codeOf(error) })
       },
     )
   }
@@ -89,7 +95,7 @@ export class ConnectionRelay {
     this.all.set(id, socket)
     const fd = this.join(id, socket)
     const remote = remoteOf(socket, { address: '', port: 0 })
-    post({ kind: 'accepted', listener, id, fd, local: localOf(socket), remote })
+    this.post({ kind: 'accepted', listener, id, fd, local: localOf(socket), remote })
   }
 
   /** @returns the descriptor of the program's end */
@@ -101,7 +107,7 @@ export class ConnectionRelay {
     socket.on('error', error => {
       if (this.given.has(socket)) return void own.destroy()
       this.failed.set(id, own)
-      post({ kind: 'broken', id, code: codeOf(error), isConnection: true })
+      this.post({ kind: 'broken', id, code: codeOf(error), isConnection: true })
     })
     // The program closed its end while the peer is still sending. As with the kernel, the peer still gets the written
     // data.
@@ -118,7 +124,8 @@ export class ConnectionRelay {
       this.all.delete(id)
       if (!this.failed.has(id) && !own.writableEnded) own.destroy()
     })
-    socket.pipe(own)
+    socket.pipe(own, { end: false })
+    onOrderlyEnd(socket, () => own.end())
     own.pipe(socket)
     return ends[1]!
   }

@@ -105,6 +105,12 @@ describe('service/socks: the HTTP proxy', () => {
     },
   )
 
+  it('answers a client that has ended its side, and passes that end on', async () => {
+    const client = say('GET http://a/ HTTP/1.1|Host: a||').end()
+    expect(await text(client)).toMatch(/^HTTP\/1.1 200 [\s\S]*<GET \/ Host a/)
+    expect(upstream.writableEnded).toBe(true)
+  })
+
   it('resets a client that could not see otherwise that chunks are missing', async () => {
     const client = say('GET http://a/events HTTP/1.0||')
     await once(client, 'data')

@@ -13,6 +13,7 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { resetSocket } from '../../base/reset-socket.ts'
+import { onOrderlyEnd, watchHalfClosed } from '../../socket/missed-reset.ts'
 import { relay } from '../../socket/relay.ts'
 import { endToEnd, readAuthority, readTarget } from './http-targets.ts'
 import type { Dialer } from './socks5.ts'
@@ -26,6 +27,9 @@ const TEXT = 'text/plain; charset=utf-8'
 export function serveHttpProxy(client: Duplex, open: Dialer): void {
   const server = createServer({ requireHostHeader: false, maxHeaderSize: HEAD_BYTES_MAX })
   server.keepAliveTimeout = KEEP_ALIVE_MS
+  // A client may end its side after a request. Without this, Node drops the answer.
+  Object.assign(server, { httpAllowHalfOpen: true })
+  onOrderlyEnd(client, () => watchHalfClosed(client))
   server.on('connect', (request: IncomingMessage, _: Duplex, early: Buffer) => {
     if (early.length > 0) client.unshift(early)
     void tunnel(request.url ?? '', client, open)
@@ -61,30 +65,37 @@ async function tunnel(authority: string, client: Duplex, open: Dialer): Promise<
   await relay(client, there)
 }
 
+function fieldsOf({ headers, rawHeaders, method }: IncomingMessage, authority: string): string[] {
+  const isFramed = headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined
+  return [
+    // Keep a Host that differs from the URL, as a tunnel would. That is how users reach a virtual host by its address.
+    ...(headers.host === undefined ? ['Host', authority] : []),
+    ...endToEnd(rawHeaders),
+    // Node would send an empty body in chunks, which old servers refuse.
+    ...(isFramed || method === 'GET' || method === 'HEAD' ? [] : ['Content-Length', '0']),
+  ]
+}
+
 async function forward(request: IncomingMessage, response: ServerResponse, open: Dialer): Promise<void> {
   const target = readTarget(request.url ?? '')
   if (target === null)
     return refuse(response, 400, 'this is a proxy: ask for a whole http:// URL, or use CONNECT')
   const there = await open(target.to)
   // A response queued behind another gets no `close` event, so watch the connection instead.
-  const { socket, headers, method = 'GET' } = request
+  const { socket, method = 'GET' } = request
   const abort = (): void => void (socket.errored === null ? there.destroy() : resetSocket(there))
   if (socket.destroyed) return abort()
   socket.setMaxListeners(0).once('close', abort)
+  let isSent = false
+  const passEnd = (): void => {
+    if (isSent && socket.readableEnded && socket.errored === null) there.end()
+  }
+  socket.once('end', passEnd)
   // Node takes a reset for the end of an answer that has no length, so look first whether the answer was complete.
   let begun: IncomingMessage | undefined
   let wasReset = false
   there.on('error', () => (wasReset = begun?.complete !== true))
   try {
-    const isFramed = headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined
-    const fields = [
-      // Keep a Host that differs from the URL, as a tunnel would. That is how users reach a virtual host by its
-      // address.
-      ...(headers.host === undefined ? ['Host', target.authority] : []),
-      ...endToEnd(request.rawHeaders),
-      // Node would send an empty body in chunks, which old servers refuse.
-      ...(isFramed || method === 'GET' || method === 'HEAD' ? [] : ['Content-Length', '0']),
-    ]
     const answer = await new Promise<IncomingMessage>((resolve, reject) => {
       const options = {
         method,
@@ -92,10 +103,16 @@ async function forward(request: IncomingMessage, response: ServerResponse, open:
         maxHeaderSize: HEAD_BYTES_MAX,
         createConnection: () => there as Socket,
       }
-      const asked = send({ ...options, headers: fields as never }, resolve).on('error', reject)
+      const asked = send({ ...options, headers: fieldsOf(request, target.authority) as never }, resolve).on(
+        'error',
+        reject,
+      )
       asked.on('response', head => (begun = head))
       asked.on('close', () => reject(new Error('the server closed the connection without an answer')))
-      request.pipe(asked)
+      request.pipe(asked).on('finish', () => {
+        isSent = true
+        passEnd()
+      })
     })
     // Node has decoded the chunks, and chooses the framing that this client can read.
     const isChunked = answer.headers['transfer-encoding']?.toLowerCase() === 'chunked'
@@ -113,7 +130,7 @@ async function forward(request: IncomingMessage, response: ServerResponse, open:
     const showsCut = !wasReset && (response.chunkedEncoding || 'content-length' in answer.headers)
     response.write('', () => (showsCut ? socket.destroy() : resetSocket(socket)))
   } finally {
-    socket.off('close', abort)
+    socket.off('close', abort).off('end', passEnd)
     there.destroy()
     request.unpipe().resume()
   }
