@@ -89,7 +89,8 @@ export function startKernelCapture(options: KernelCaptureOptions): KernelCapture
     socket.close()
     try {
       write()
-      sink.write(statisticsBlock(0, Date.now() * 1_000, totals.seen, totals.notRecorded))
+      if (totals.failure === undefined)
+        sink.write(statisticsBlock(0, Date.now() * 1_000, totals.seen, totals.notRecorded))
       sink.close?.()
       settle(totals)
     } catch (error) {
@@ -101,6 +102,7 @@ export function startKernelCapture(options: KernelCaptureOptions): KernelCapture
     try {
       write()
     } catch (error) {
+      totals.failure = (error as Error).message
       fail(error)
       stop()
     }

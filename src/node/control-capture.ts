@@ -12,10 +12,9 @@ import type { CaptureRequest } from './control-requests.ts'
 const WAITING_BYTES_MAX = 64 * 1024 * 1024
 
 export async function postCapture({ captures, node, body, response, signal }: ControlContext): Promise<void> {
-  const sink = new ResponseSink(response, () => {
-    node.events.add('warn', 'capture.slow-reader', 'the reader of a capture was too slow: it ended')
-    capture.end()
-  })
+  const sink = new ResponseSink(response, () =>
+    node.events.add('warn', 'capture.slow-reader', 'the reader of a capture was too slow: it ended'),
+  )
   const capture = await captures.start(body as CaptureRequest, sink)
   response.writeHead(200, {
     'content-type': 'application/x-pcapng',
@@ -37,7 +36,6 @@ class ResponseSink implements CaptureSink {
   private readonly onSlow: () => void
   /** Chunks written before the response head was sent; null afterwards. */
   private early: Uint8Array[] | null = []
-  private slow = false
 
   constructor(response: ServerResponse, onSlow: () => void) {
     this.response = response
@@ -58,13 +56,14 @@ class ResponseSink implements CaptureSink {
   }
 
   write(bytes: Uint8Array): void {
+    if (this.response.writableLength > WAITING_BYTES_MAX) {
+      this.onSlow()
+      throw new Error('its reader was too slow')
+    }
     // The bytes are the capture's own memory, and valid during this call only.
     const copy = new Uint8Array(bytes)
     if (this.early !== null) this.early.push(copy)
-    else if (!this.slow && !this.response.destroyed) this.response.write(copy)
-    if (this.slow || this.response.writableLength <= WAITING_BYTES_MAX) return
-    this.slow = true
-    setImmediate(this.onSlow)
+    else if (!this.response.destroyed) this.response.write(copy)
   }
 }
 

@@ -27,11 +27,18 @@ export const capture: CommandRun = async invocation => {
   const totals = args.flag('kernel')
     ? await captureKernel(invocation, file)
     : await captureNode(invocation, file)
+  if (totals.failure !== undefined) throw brokeOff(totals.failure)
   out.report({ file, ...totals })
   out.note(
     `${counted(totals.recorded, 'packet')} recorded, ${totals.bytes} bytes${totals.notRecorded === 0 ? '' : `, ${totals.notRecorded} lost for lack of memory`}`,
   )
 }
+
+const brokeOff = (reason: string, cause?: unknown): StackError =>
+  new StackError('ERR_HOST', `the capture broke off: ${reason}`, {
+    cause,
+    hint: 'the output is incomplete, and has no closing statistics block',
+  })
 
 async function captureNode(invocation: Invocation, file: string): Promise<CaptureTotals> {
   const { args, out, signal } = invocation
@@ -57,10 +64,11 @@ async function captureNode(invocation: Invocation, file: string): Promise<Captur
     await pipeline(response, sink, { end: file !== '-' })
   } catch (cause) {
     response.destroy()
-    throw new StackError('ERR_HOST', `the capture broke off: ${(cause as Error).message}`, { cause })
+    const { syscall, message } = cause as NodeJS.ErrnoException
+    throw brokeOff(syscall === 'write' && file !== '-' ? writeError(file, cause).message : message, cause)
   }
   const reported = response.trailers[CAPTURE_TOTALS_TRAILER]
-  if (reported === undefined) throw new StackError('ERR_HOST', 'the capture broke off: the node has ended')
+  if (reported === undefined) throw brokeOff('the node has ended')
   return JSON.parse(reported) as CaptureTotals
 }
 

@@ -13,6 +13,8 @@ const FILE_BYTES_MAX = 64 * 1024 * 1024
 /** Link types that mean raw IP, including the numbers other systems use. */
 const RAW_TYPES = [LINKTYPE_RAW, 12, 14, 228, 229]
 const IP_TYPES = [ETHERTYPE_IPV4, ETHERTYPE_IPV6]
+const CUT = 'ends in the middle of a packet, which is left out'
+const UNFINISHED = 'has no closing statistics block: its capture broke off, or still runs'
 
 export interface Joint {
   readonly direction: 'up' | 'down'
@@ -32,8 +34,8 @@ interface Recorded {
 export interface Sendable {
   /** Packets that are complete and were not recorded in the opposite direction. */
   readonly packets: readonly Uint8Array[]
-  /** The file ends in the middle of a packet. */
-  readonly isCut: boolean
+  /** How the file shows that it is incomplete; null if it does not. */
+  readonly flaw: string | null
 }
 
 /**
@@ -42,13 +44,13 @@ export interface Sendable {
  */
 export function packetsOf(file: string, joint: Joint): Sendable {
   const other = joint.direction === 'up' ? FLAG_OUTBOUND : FLAG_INBOUND
-  const { recorded, isCut } = recordedIn(file, readBytes(file))
+  const { recorded, flaw } = recordedIn(file, readBytes(file))
   const packets = recorded.flatMap(({ linkType, original, bytes, flags }) => {
     if (bytes.length < original || (flags & 3) === other) return []
     const packet = asJointHas(bytes, linkType, joint.hasFrames)
     return packet === null || packet.length === 0 ? [] : [packet]
   })
-  return { packets, isCut }
+  return { packets, flaw }
 }
 
 function readBytes(file: string): Uint8Array {
@@ -66,18 +68,19 @@ function readBytes(file: string): Uint8Array {
   })
 }
 
-function recordedIn(file: string, bytes: Uint8Array): { recorded: Recorded[]; isCut: boolean } {
+function recordedIn(file: string, bytes: Uint8Array): { recorded: Recorded[]; flaw: string | null } {
   if (isPcap(bytes)) {
     const { linkType, packets, isCut } = readPcap(bytes)
-    return { recorded: packets.map(packet => ({ ...packet, linkType, flags: 0 })), isCut }
+    return { recorded: packets.map(packet => ({ ...packet, linkType, flags: 0 })), flaw: isCut ? CUT : null }
   }
   if (!isPcapng(bytes))
     throw new StackError('ERR_PROTOCOL', `${file} is ${bytes.length === 0 ? 'empty' : 'no capture'}`, {
       hint: 'name a pcapng or pcap file, not compressed, as "putnext capture NODE -w FILE" and "tcpdump -w FILE" write it',
     })
-  const { interfaces, packets, isCut } = readPcapng(bytes)
+  const { interfaces, packets, isCut, isUnfinished } = readPcapng(bytes)
+  const flaw = isCut ? CUT : isUnfinished ? UNFINISHED : null
   const linkTypeOf = (id: number): number => interfaces[id]?.linkType ?? -1
-  return { recorded: packets.map(packet => ({ ...packet, linkType: linkTypeOf(packet.interfaceId) })), isCut }
+  return { recorded: packets.map(packet => ({ ...packet, linkType: linkTypeOf(packet.interfaceId) })), flaw }
 }
 
 /**

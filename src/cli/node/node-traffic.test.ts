@@ -128,6 +128,11 @@ describe('cli/capture', () => {
     const { packets, statistics } = readPcapng(readFileSync(file))
     expect(packets.length).toBeGreaterThan(0)
     expect(statistics).toHaveLength(1)
+    expect((await run(`inject n1 ${file} --at lo --down`)).stderr).not.toContain('broke off')
+    // As after a kill, the file ends between two blocks.
+    const bytes = readFileSync(file)
+    writeFileSync(file, bytes.subarray(0, -bytes.readUInt32LE(bytes.length - 4)))
+    expect((await run(`inject n1 ${file} --at lo --down`)).stderr).toContain('its capture broke off')
   })
 
   it.each([
@@ -136,6 +141,7 @@ describe('cli/capture', () => {
     ['capture n1 -w FILE --at w0/wire', 1, 'nothing goes below wire'],
     ['capture n1 -w FILE --filter colour', 78, 'capture: filter'],
     ['capture --kernel lo --at w0 -w FILE', 2, 'the kernel has one joint'],
+    ['capture n1 -w /dev/full', 1, 'broke off: cannot write /dev/full: the disk is full'],
     ['capture n1 -w /nonexistent/x', 1, 'cannot write /nonexistent/x: there is no folder /nonexistent'],
   ])('%s: exit code %i', async (line, code, text) => {
     const said = await run(line.replace('FILE', join(directory, 'x.pcapng')))

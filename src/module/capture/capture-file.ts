@@ -1,7 +1,8 @@
 /** Captures that go to files. */
 
-import { closeSync, openSync, writeSync } from 'node:fs'
+import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { StackError } from '../../base/errors.ts'
+import { writeError } from '../../host/write-error.ts'
 import { makeCaptureModule } from './capture.ts'
 import type { CaptureSink } from './capture-options.ts'
 
@@ -15,7 +16,11 @@ export function openCaptureFile(path: string): CaptureSink {
     startedAtUs: Date.now() * 1_000,
     wallClockUs: () => Date.now() * 1_000,
     write(bytes) {
-      for (let at = 0; at < bytes.length && fd >= 0; ) at += writeSync(fd, bytes, at)
+      try {
+        if (fd >= 0) writeFileSync(fd, bytes)
+      } catch (error) {
+        throw writeError(path, error)
+      }
     },
     close() {
       if (fd >= 0) closeSync(fd)

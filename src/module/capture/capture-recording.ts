@@ -38,6 +38,8 @@ export interface CaptureTotals {
   bytes: number
   /** Matching packets that were not recorded because the buffer was full. */
   notRecorded: number
+  /** Why a write failed. The file then lacks its closing statistics block, and some of the recorded packets. */
+  failure?: string
 }
 
 /** The longest that a packet waits before it is written. */
@@ -171,8 +173,9 @@ export class CaptureRecording {
     return totals
   }
 
-  /** Writes to the sink. A failure such as a full disk ends the capture, not the module. */
+  /** A failure such as a full disk ends the capture, not the module. No later write may make the file look complete. */
   private write(bytes: Uint8Array): void {
+    if (this.totals.failure !== undefined) return
     try {
       this.sink.write(bytes)
     } catch (error) {
@@ -184,8 +187,13 @@ export class CaptureRecording {
     this.full = true
     // Fire the timer now, so that the module ends the capture.
     if (!this.stopped) this.runtime.timers.arm(this.timer, this.runtime.clock.now())
-    this.runtime.event('error', 'capture.sink-failed', error instanceof Error ? error.message : String(error))
+    noteFailure(this.runtime, this.totals, error)
   }
+}
+
+export function noteFailure(runtime: Runtime, totals: CaptureTotals, error: unknown): void {
+  totals.failure ??= error instanceof Error ? error.message : String(error)
+  runtime.event('error', 'capture.sink-failed', `the capture is incomplete: ${totals.failure}`)
 }
 
 function commentFor(mp: BorrowedMblk): Uint8Array | null {

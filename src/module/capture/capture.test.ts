@@ -242,6 +242,22 @@ describe('driver/capture', () => {
     expect(packet!.comment).toContain('checksum')
   })
 
+  it('leaves out the closing block after a failed write, even if the disk has room again', () => {
+    const sink = memorySink()
+    const link = rig({ sink })
+    const { write } = sink
+    exchange(link, 1)
+    sink.write = () => {
+      sink.write = write
+      throw new Error('no space left')
+    }
+    link.test.advance(milliseconds(30))
+    const { info, state } = link.near.find('capture')
+    expect(info.counters!(state)).toMatchObject({ 'write-failed': 1 })
+    expect(info.describe!(state)).toMatchObject({ recording: false, failure: 'no space left' })
+    expect(sink.file()).toMatchObject({ isCut: false, isUnfinished: true })
+  })
+
   it('ends the capture and nothing else when its sink fails', () => {
     const sink = memorySink()
     const link = rig({ sink })

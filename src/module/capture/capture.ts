@@ -69,11 +69,12 @@ export function makeCaptureModule(openFile: OpenCaptureFile | null = null): Modu
 
 const noTotals = (): CaptureTotals => ({ seen: 0, recorded: 0, bytes: 0, notRecorded: 0 })
 
-const asCounters = ({ seen, recorded, bytes, notRecorded }: CaptureTotals): Counters => ({
+const asCounters = ({ seen, recorded, bytes, notRecorded, failure }: CaptureTotals): Counters => ({
   seen,
   recorded,
   bytes,
   'not-recorded': notRecorded,
+  'write-failed': failure === undefined ? 0 : 1,
 })
 
 function readPut(q: Queue<Capture>, mp: Mblk): void {

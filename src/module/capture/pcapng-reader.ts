@@ -1,6 +1,7 @@
 /** Reads the files that {@link pcapng.ts} writes, and the same subset of other pcapng files in either byte order. */
 import { StackError } from '../../base/errors.ts'
 import {
+  APPLICATION,
   PCAPNG_INTERFACE,
   PCAPNG_MAGIC,
   PCAPNG_PACKET,
@@ -40,6 +41,8 @@ export interface PcapngFile {
   readonly statistics: readonly PcapngStatistics[]
   /** The file ends in the middle of a block, which is left out. */
   readonly isCut: boolean
+  /** Putnext wrote the file, and it lacks the closing statistics block: the capture broke off, or still runs. */
+  readonly isUnfinished: boolean
 }
 
 export function isPcapng(bytes: Uint8Array): boolean {
@@ -62,6 +65,7 @@ export function readPcapng(bytes: Uint8Array): PcapngFile {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const file = {
     comment: '',
+    isUnfinished: false,
     interfaces: [] as PcapngInterface[],
     packets: [] as PcapngPacket[],
     statistics: [] as PcapngStatistics[],
@@ -93,6 +97,7 @@ function check(good: boolean, at: number): void {
 function readBlock(
   file: {
     comment: string
+    isUnfinished: boolean
     interfaces: PcapngInterface[]
     packets: PcapngPacket[]
     statistics: PcapngStatistics[]
@@ -103,10 +108,13 @@ function readBlock(
 ): void {
   const u32 = (at: number): number => body.getUint32(at, little)
   switch (type) {
-    case PCAPNG_SECTION:
+    case PCAPNG_SECTION: {
       check(body.byteLength >= SECTION_FIXED, body.byteOffset)
-      file.comment = text(options(body, SECTION_FIXED, little).get(1))
+      const found = options(body, SECTION_FIXED, little)
+      file.comment = text(found.get(1))
+      file.isUnfinished = text(found.get(4)) === APPLICATION
       return
+    }
     case PCAPNG_INTERFACE: {
       check(body.byteLength >= INTERFACE_FIXED, body.byteOffset)
       const found = options(body, INTERFACE_FIXED, little)
@@ -145,6 +153,7 @@ function readBlock(
       const count = (code: number): number =>
         Number(atLeast(found.get(code), 8)?.getBigUint64(0, little) ?? 0n)
       file.statistics.push({ interfaceId: u32(0), received: count(4), dropped: count(5) })
+      file.isUnfinished = false
       return
     }
     default:

@@ -33,6 +33,9 @@ export const PACKET_HEADER_BYTES = 28
 /** Size in bytes of the trailer: epb_flags, end of options, and the repeated total length. */
 const PACKET_TRAILER_BYTES = 8 + 4 + 4
 
+/** The writer's name in our files. Each of them ends with a statistics block, unless its capture broke off. */
+export const APPLICATION = 'putnext'
+
 const encoder = new TextEncoder()
 
 export const padded = (length: number): number => (length + 3) & ~3
@@ -136,7 +139,7 @@ export function sectionBlock(comment = ''): Uint8Array {
   put16(body, 4, 1)
   // The length of the section is not known: -1 (section 4.1).
   body.fill(0xff, 8, 16)
-  const application: [number, Uint8Array] = [SHB_USER_APPLICATION, encoder.encode('putnext')]
+  const application: [number, Uint8Array] = [SHB_USER_APPLICATION, encoder.encode(APPLICATION)]
   return block(
     PCAPNG_SECTION,
     body,

@@ -22,7 +22,7 @@ export interface CaptureAnswer {
 }
 
 export class CaptureMerge {
-  private readonly totals: CaptureTotals = { seen: 0, recorded: 0, bytes: 0, notRecorded: 0 }
+  readonly totals: CaptureTotals = { seen: 0, recorded: 0, bytes: 0, notRecorded: 0 }
   private readonly sink: CaptureSink
   private readonly startUs: number
   /** Time of day minus the runtime's clock. */
@@ -80,16 +80,17 @@ export class CaptureMerge {
       ? totals.recorded + totals.notRecorded
       : counts.reduce((sum, one) => sum + one.seen, 0)
     if (this.headers.size === 0)
-      this.sink.write(statisticsBlock(0, nowUs + this.offsetUs, totals.seen, totals.notRecorded))
+      this.put(statisticsBlock(0, nowUs + this.offsetUs, totals.seen, totals.notRecorded))
   }
 
-  get result(): CaptureTotals {
-    return { ...this.totals }
+  /** After a failure, no write may make the file look complete. */
+  private put(bytes: Uint8Array): void {
+    if (this.totals.failure === undefined) this.sink.write(bytes)
   }
 
   private read(chunk: Uint8Array): void {
     for (const { type, block } of blocksOf(chunk)) {
-      if (this.headers.delete(type)) this.sink.write(block)
+      if (this.headers.delete(type)) this.put(block)
       if (type !== PCAPNG_PACKET) continue
       const timeUs = block.readUInt32LE(TIME_AT) * 2 ** 32 + block.readUInt32LE(TIME_AT + 4)
       // Older packets belong to a former capture into the same file.
@@ -110,6 +111,6 @@ export class CaptureMerge {
       totals.bytes += block.readUInt32LE(CAPTURED_AT)
     }
     this.waiting = this.isFull ? [] : waiting.slice(blocks.length)
-    if (blocks.length > 0) this.sink.write(Buffer.concat(blocks))
+    if (blocks.length > 0) this.put(Buffer.concat(blocks))
   }
 }

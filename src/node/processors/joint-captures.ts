@@ -5,7 +5,7 @@
 import { makeCaptureModule } from '../../module/capture/capture.ts'
 import { openCaptureFile } from '../../module/capture/capture-file.ts'
 import type { CaptureSink } from '../../module/capture/capture-options.ts'
-import type { CaptureTotals } from '../../module/capture/capture-recording.ts'
+import { type CaptureTotals, noteFailure } from '../../module/capture/capture-recording.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { CapturePoint } from '../capture-point.ts'
 import { type CaptureAnswer, CaptureMerge } from './capture-merge.ts'
@@ -129,7 +129,7 @@ class JointCapture implements CapturePoint {
     clearTimeout(this.ending ?? undefined)
     this.guarded(() => this.merge.finish(this.runtime.clock.now()))
     this.guarded(() => this.sink.close?.())
-    this.settle(this.merge.result)
+    this.settle(this.merge.totals)
   }
 
   private async round(): Promise<void> {
@@ -141,21 +141,19 @@ class JointCapture implements CapturePoint {
     if (answers === null) return this.finish()
     this.state = 'idle'
     merge.align(this.runtime.clock.now())
-    const isWritten = this.guarded(() => merge.add(answers))
+    this.guarded(() => merge.add(answers))
     if (answers.every(({ piece }) => piece?.hasEnded ?? true)) this.finish()
-    else if (!isWritten || merge.isFull) this.end()
+    else if (merge.totals.failure !== undefined || merge.isFull) this.end()
     else if (this.isWanted) this.wake()
     else if (merge.holdsPackets) setTimeout(() => this.wake(), AGAIN_MS).unref()
   }
 
   /** A failure such as a full disk ends the capture, not the node. */
-  private guarded(write: () => void): boolean {
+  private guarded(write: () => void): void {
     try {
       write()
-      return true
     } catch (error) {
-      this.runtime.event('error', 'capture.sink-failed', (error as Error).message)
-      return false
+      noteFailure(this.runtime, this.merge.totals, error)
     }
   }
 }

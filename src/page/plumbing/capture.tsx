@@ -3,7 +3,7 @@ import { computed, signal } from '@preact/signals'
 import type { VNode } from 'preact'
 import { bytesText, counted } from '../format.ts'
 import { problem, request, withQuestion } from '../server.ts'
-import { wholeBlocks } from './pcapng.ts'
+import { CLOSING_BLOCK, wholeBlocks } from './pcapng.ts'
 
 /** Size at which a capture stops by itself. */
 const CAPTURE_BYTES_MAX = 64 * 1024 * 1024
@@ -57,7 +57,8 @@ export async function captureJoint(at: JointName): Promise<void> {
   if (bytes >= CAPTURE_BYTES_MAX) ending = 'It stopped at its limit; "putnext capture" has none.'
   const all = new Blob(chunks)
   const whole = wholeBlocks(await all.arrayBuffer())
-  const url = URL.createObjectURL(all.slice(0, whole.bytes, 'application/x-pcapng'))
+  const parts = [all.slice(0, whole.bytes), stop.signal.aborted && whole.packets > 0 ? CLOSING_BLOCK : '']
+  const url = URL.createObjectURL(new Blob(parts, { type: 'application/x-pcapng' }))
   capture.value = { at, bytes: whole.bytes, stop, file: { url, packets: whole.packets, ending } }
 }
 

@@ -17,3 +17,6 @@ export function wholeBlocks(file: ArrayBuffer): { readonly bytes: number; readon
   }
   return { bytes, packets }
 }
+
+/** An empty statistics block, little-endian. It marks a capture that the user stopped as complete. */
+export const CLOSING_BLOCK = Uint8Array.from([5, 24, 0, 0, 0, 24].flatMap(word => [word, 0, 0, 0]))
