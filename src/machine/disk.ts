@@ -58,4 +58,6 @@ export interface Disk {
   syncFolder(path: string): Promise<void>
   /** @throws StackError `ERR_BUSY` if the lock is already held */
   lock(path: string): Promise<DiskLock>
+  /** Free space for a folder, in bytes; 0 if unknown. */
+  freeBytes?(folder: string): number
 }

@@ -101,6 +101,15 @@ export class HostDisk implements Disk {
     })
   }
 
+  freeBytes(folder: string): number {
+    try {
+      const { bavail, bsize } = fs.statfsSync(folder)
+      return bavail * bsize
+    } catch {
+      return 0
+    }
+  }
+
   lock(path: string): Promise<DiskLock> {
     return asked(`lock ${path}`, async () => {
       const file = await lockFile(path, FILE_MODE, this.shim ?? tryShim())

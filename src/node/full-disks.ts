@@ -10,7 +10,7 @@ export interface NodeWithDisks {
   readonly services: Pick<ServiceContext, 'find'>
 }
 
-/** The parts whose last write failed for lack of room. A part leaves the list with its next successful write. */
+/** The parts whose last write failed for lack of room, unless there is room again. */
 export function fullDisks({ runtime, services }: NodeWithDisks): DiskUser[] {
   const parts: DiskUser[] = []
   const server = services.find(SERVICES.store)?.running.server

@@ -199,6 +199,10 @@ class ProgramDisk implements Disk {
     return this.whole('sync-folder', path, () => this.disk.platter.syncFolder(path))
   }
 
+  freeBytes(): number {
+    return this.disk.settings.sizeBytes - this.disk.platter.bytes
+  }
+
   lock(path: string): Promise<DiskLock> {
     return this.whole('lock', path, () => {
       if (this.locks.has(path)) throw new StackError('ERR_BUSY', `cannot lock ${path}: it is locked already`)

@@ -31,6 +31,24 @@ it('the write that meets a full store says so, and the status until a write succ
   rpc.close()
 })
 
+it('the warning about a full store ends without a write, once a segment fits', async () => {
+  site = await CentreSite.open({ nodes: 0, centres: 0 })
+  const { world } = site
+  const place = { address: site.addressOf('store'), port: STORE_PORT, transport: 'tcp' } as const
+  const rpc = await world.until(RpcClient.connect(world.node('core'), place))
+  const { settings, platter } = world.machine('store').disk
+  settings.sizeBytes = platter.bytes
+  settings.fault = operation => (operation === 'write' ? { kind: 'full' } : null)
+  const put = new StoreClient(new StoreV1Client(rpc)).put('a', '1')
+  await expect(world.until(put)).rejects.toMatchObject({ reason: 'disk-full' })
+  settings.fault = null
+  settings.sizeBytes += 2 ** 20
+  expect(world.node('store').status().fullDisks).toEqual(['store'])
+  settings.sizeBytes += 2 ** 24
+  expect(world.node('store').status().fullDisks).toBeUndefined()
+  rpc.close()
+})
+
 it('a store on a small disk says how much it needs', async () => {
   site = await CentreSite.open({ nodes: 0, centres: 0 })
   await site.world.stop('store')
@@ -51,8 +69,11 @@ it('the status names a full audit disk', async () => {
   await expect(record()).rejects.toMatchObject({ code: 'ERR_DISK_FULL' })
   expect(node.status().fullDisks).toEqual(['audit'])
   world.machine('c1').disk.settings.sizeBytes = Number.POSITIVE_INFINITY
-  await record()
   expect(node.status().fullDisks).toBeUndefined()
+  await record()
+  world.machine('c1').disk.settings.sizeBytes = 0
+  expect(node.status().fullDisks).toBeUndefined()
+  world.machine('c1').disk.settings.sizeBytes = Number.POSITIVE_INFINITY
 })
 
 it('a node tries a change again that it refused for its full disk', async () => {

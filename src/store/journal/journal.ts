@@ -43,7 +43,7 @@ export interface JournalOptions {
   readonly timers?: Timers | undefined
 }
 
-const SEGMENT_BYTES = 16 * 1024 * 1024
+export const SEGMENT_BYTES = 16 * 1024 * 1024
 /** Largest entry, with room for a whole transaction. */
 export const ENTRY_BYTES_MAX = 8 * 1024 * 1024
 

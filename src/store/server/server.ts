@@ -3,12 +3,14 @@ import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import type { Disk } from '../../machine/disk.ts'
+import { watchFullDisk } from '../../machine/full-disk.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { Coordinator } from '../commit/coordinator.ts'
 import { Participant } from '../commit/participant.ts'
 import { CommitPeers } from '../commit/peers.ts'
 import { StoreSites, type StoreSitesOptions } from '../commit/store-sites.ts'
+import { SEGMENT_BYTES } from '../journal/journal.ts'
 import { RAFT_RULE, STORE_PORT } from '../protocol/port.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import { type MembersTold, storeV1Service } from '../protocol/store-types.ts'
@@ -74,8 +76,8 @@ export class StoreServer {
   /** Serializes opening and closing, so that one store is closed before the next is opened. */
   private last: Promise<void> = Promise.resolve()
   private isClosed = false
-  /** Whether the last disk error was a full disk. */
-  private isFull = false
+  /** Set if the last disk error was a full disk. */
+  private isStillFull: (() => boolean) | null = null
   /** Index of the last durable entry when the store was opened. */
   private openedAt = 0
 
@@ -224,7 +226,7 @@ export class StoreServer {
 
   /** The refusal for requests that arrive before the store is open again. */
   private refusal(): StoreRefusal {
-    return diskRefusal(this.isFull)
+    return diskRefusal(this.isStillFull !== null)
   }
 
   /** Index of the last durable entry; 0 while the store is closed. */
@@ -232,9 +234,14 @@ export class StoreServer {
     return this.replica?.log.journal.durableIndex ?? this.store?.applied.index ?? 0
   }
 
-  /** True if the last write found the disk full. Only a successful write clears it: reopening needs no room. */
+  /** True from a write that found the disk full until one succeeds, or a segment fits. Reopening needs no room. */
   get isDiskFull(): boolean {
-    return this.isFull && this.written <= this.openedAt
+    return this.written <= this.openedAt && this.isStillFull?.() === true
+  }
+
+  private noteDiskError(error: unknown): void {
+    const { disk, folder, segmentBytes = SEGMENT_BYTES } = this.options
+    this.isStillFull = isDiskFull(error) ? watchFullDisk(disk, folder, segmentBytes) : null
   }
 
   /** Whether this node is a member of a replicated store, and knows no leader. */
@@ -300,14 +307,14 @@ export class StoreServer {
    */
   private ended(error: StackError): void {
     this.logEvent('error', 'store.ended', error)
-    this.isFull = isDiskFull(error)
+    this.noteDiskError(error)
     this.shut()
     this.arm(this.retry, REOPEN_MS)
   }
 
   /** Reopens the store, because its directory now holds another log. */
   private anew(): void {
-    this.isFull = false
+    this.isStillFull = null
     this.shut()
     this.inTurn(() => this.reopen())
   }
@@ -329,7 +336,7 @@ export class StoreServer {
       if (this.store !== null) this.host.runtime.event('info', 'store.opened', 'the store goes on')
     } catch (error) {
       this.logEvent('error', 'store.closed', error)
-      this.isFull = isDiskFull(error)
+      this.noteDiskError(error)
       this.arm(this.retry, REOPEN_MS)
     }
   }

@@ -1,6 +1,7 @@
 /** Writes a node's audit log. Entries that arrive during a write share the next one. */
 import { StackError } from '../../base/errors.ts'
 import type { Disk } from '../../machine/disk.ts'
+import { watchFullDisk } from '../../machine/full-disk.ts'
 import type { Audit, AuditAction, AuditAsker, RequestSignature } from '../../transport/audit.ts'
 import type { Credentials } from '../credentials.ts'
 import {
@@ -64,7 +65,6 @@ interface Batch {
 export class AuditLog implements Audit {
   /** The last durable entry. */
   head: AuditHead = { number: 0, hash: '', line: '' }
-  isDiskFull = false
   private readonly options: AuditLogOptions
   private readonly files: AuditFiles
   private readonly itself: AuditAsker
@@ -76,6 +76,8 @@ export class AuditLog implements Audit {
   /** Number of entries that could not be written since the last one that was. */
   private unwritten = 0
   private isFailing = false
+  /** Set if the last write found the disk full. */
+  private isStillFull: (() => boolean) | null = null
   private isClosed = false
 
   private constructor(options: AuditLogOptions) {
@@ -96,6 +98,10 @@ export class AuditLog implements Audit {
       await log.files.close()
       throw error
     }
+  }
+
+  get isDiskFull(): boolean {
+    return this.isStillFull?.() === true
   }
 
   record(action: AuditAction, asker = this.itself): Promise<number> {
@@ -154,7 +160,8 @@ export class AuditLog implements Audit {
     this.chains = batch.chains
     this.unwritten -= unwritten
     if (this.isFailing) this.options.onEvent('info', 'audit.resumed', 'the audit log is written again')
-    this.isFailing = this.isDiskFull = false
+    this.isFailing = false
+    this.isStillFull = null
     for (const [at, { resolve }] of taken.entries()) resolve(firstTaken + at)
     if (isNewFile)
       await files
@@ -198,7 +205,7 @@ export class AuditLog implements Audit {
   }
 
   private lose(entries: readonly PendingEntry[], cause: unknown): void {
-    const { whenFull, directory, onEvent } = this.options
+    const { whenFull, disk, directory, onEvent } = this.options
     const code = cause instanceof StackError ? cause.code : 'ERR_HOST'
     const text = `the audit log cannot be written: ${(cause as Error).message}`
     if (!this.isFailing)
@@ -208,7 +215,7 @@ export class AuditLog implements Audit {
         `${text}; changes are ${whenFull === 'refuse' ? 'refused' : 'not recorded'}`,
       )
     this.isFailing = true
-    this.isDiskFull = code === 'ERR_DISK_FULL'
+    this.isStillFull = code === 'ERR_DISK_FULL' ? watchFullDisk(disk, directory, BATCH_BYTES) : null
     this.unwritten += entries.length
     const hint = `make room for ${directory}, or set audit.whenFull to continue`
     for (const { resolve, reject } of entries)
