@@ -30,6 +30,14 @@ export function checkIsNew(node: string, reported: MembersTold, before: readonly
   })
 }
 
+/** @throws StackError `ERR_NOT_SUPPORTED` if the node has only its own loopback, where others would reach themselves */
+export function checkHasAddress(node: string, { address }: MembersTold): void {
+  if (address !== '127.0.0.1') return
+  throw new StackError('ERR_NOT_SUPPORTED', `${node} has no address at which other members can reach it`, {
+    hint: 'give it a link with an address, and start it again: "kernel: true" serves only clients',
+  })
+}
+
 export const hasItAlone = (node: string): StackError =>
   new StackError('ERR_NOT_SUPPORTED', `${node} has its store alone`, {
     hint: 'write "replicated: true" and a new directory in services.store of its configuration, and start it again',

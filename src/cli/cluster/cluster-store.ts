@@ -8,7 +8,7 @@ import type { CommandRun, Invocation } from '../command.ts'
 import { storeCallerOf } from '../remote/node-store.ts'
 import { NodeStoreCaller } from '../remote/node-store-caller.ts'
 import { nodeClient } from '../remote/node-target.ts'
-import { checkIsNew, checkWaits, hasItAlone, ofVotes } from './cluster-founders.ts'
+import { checkHasAddress, checkIsNew, checkWaits, hasItAlone, ofVotes } from './cluster-founders.ts'
 import { placeOfDevice, refusedAt } from './quorum-device.ts'
 
 const STAGES: Readonly<Record<MemberStage, string>> = {
@@ -44,6 +44,7 @@ export const clusterFound: CommandRun = async invocation => {
     const place = reported[index]!
     checkWaits(node, place, first)
     checkIsNew(node, place, places)
+    if (others.length > 0) checkHasAddress(node, place)
     places.push(place)
   }
   const group = groupOf(invocation, first)
@@ -56,6 +57,7 @@ export const clusterAdd: CommandRun = async invocation => {
   const node = invocation.args.required('NEW')
   const place = await groupAt(invocation, node, invocation.args.required('NODE')).here()
   if (place.stage === MemberStage.ALONE) throw hasItAlone(node)
+  checkHasAddress(node, place)
   await changed(invocation, group => group.add(place))
 }
 

@@ -32,6 +32,14 @@ async function startMember(name: string): Promise<() => Promise<unknown>> {
   return stop
 }
 
+it('nodes without links are not told that they share a store', async () => {
+  await Promise.all(['lone1', 'lone2'].map(startMember))
+  const refused = (name: string) => ({ code: 1, stderr: expect.stringContaining(`${name} has no address`) })
+  expect(await node.run('cluster found lone1 lone2')).toMatchObject(refused('lone1'))
+  expect(await node.run('cluster found lone1')).toMatchObject({ code: 0 })
+  expect(await node.run('cluster add lone1 lone2')).toMatchObject(refused('lone2'))
+})
+
 it('kv save --survivor has the snapshot, the log behind it and the groups of a member', async () => {
   const stop = await startMember('m1')
   const [directory, folder] = [join(node.directory, 'm1-data'), join(node.directory, 'rescue')]
