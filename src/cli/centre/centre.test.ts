@@ -103,6 +103,18 @@ describe('putnext centre', () => {
     expect(local.stderr).toContain('calling as the node')
   })
 
+  it('writes NODE in a reason only if several nodes share it', () => {
+    const reasonsOf = (...names: string[]): string[] =>
+      groupTroubles(
+        names.map(name => ({
+          ...{ ...REPORT, name, reportedMs: 0, isPresent: true },
+          troubles: [{ trouble: 'refused', reason: `there is no file /srv/${name}/rules.nft` }],
+        })),
+      ).map(({ reason }) => reason)
+    expect(reasonsOf('web1')).toEqual(['there is no file /srv/web1/rules.nft'])
+    expect(reasonsOf('web1', 'web2')).toEqual(['there is no file /srv/NODE/rules.nft'])
+  })
+
   it('keeps the status of 10,000 nodes with troubles of their own on one screen', () => {
     const nodes = Array.from({ length: 10_000 }, (_, n) => ({
       ...{ ...REPORT, name: `n${n}`, reportedMs: 0, isPresent: true },

@@ -56,6 +56,7 @@ export function troublesOf(
 export function groupTroubles(nodes: readonly NodeOverview[]): TroubleGroup[] {
   return NODE_TROUBLES.flatMap(trouble => {
     const byReason = new Map<string, string[]>()
+    const asReported = new Map<string, string>()
     for (const { name, troubles } of nodes)
       for (const one of troubles) {
         if (one.trouble !== trouble) continue
@@ -64,6 +65,7 @@ export function groupTroubles(nodes: readonly NodeOverview[]): TroubleGroup[] {
         const names = byReason.get(reason) ?? []
         names.push(name)
         byReason.set(reason, names)
+        asReported.set(reason, names.length === 1 ? one.reason : reason)
       }
     const groups = [...byReason].sort((a, b) => b[1].length - a[1].length)
     if (groups.length > REASONS_MAX) {
@@ -72,7 +74,7 @@ export function groupTroubles(nodes: readonly NodeOverview[]): TroubleGroup[] {
     }
     return groups.map(([reason, names]) => ({
       trouble,
-      reason,
+      reason: asReported.get(reason) ?? reason,
       count: names.length,
       nodes: names.slice(0, NAMES_MAX),
     }))
