@@ -168,12 +168,13 @@ function takeOption(
   values.set(token.name, readValue(token.rawName, spec, text))
 }
 
-const DURATION = /^([0-9]+(?:\.[0-9]+)?)(us|ms|s|m|h|d)?$/
+const DURATION = /^([0-9]+(?:\.[0-9]+)?)(us|ms|s|m|min|h|d)?$/
 const UNIT_MS: Readonly<Record<string, number>> = {
   us: 0.001,
   ms: 1,
   s: 1_000,
   m: 60_000,
+  min: 60_000,
   h: 3_600_000,
   d: 86_400_000,
 }

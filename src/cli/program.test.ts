@@ -176,6 +176,7 @@ describe('cli/parse', () => {
     expect(['2', '500ms', '1.5s', '2m', '10us'].map(parseDuration)).toEqual([
       2_000, 500, 1_500, 120_000, 0.01,
     ])
+    expect(parseDuration('2min')).toBe(120_000)
     expect(['', 's', '-1s', '1 s', '1w'].map(parseDuration)).toEqual([null, null, null, null, null])
   })
 })
