@@ -50,9 +50,20 @@ export function openStreamSocket(
     }
     const failed = (error: Error): void => settle(() => reject(socketError(error, address, port)))
     socket.on('error', failed)
-    socket.on('connect', () => settle(() => resolve(socket)))
+    socket.on('connect', () => {
+      if (isTrusted) explainFailures(socket)
+      settle(() => resolve(socket))
+    })
     signal?.addEventListener('abort', giveUp, { once: true })
     if (signal?.aborted === true) giveUp()
+  })
+}
+
+/** TLS may fail after the connection was made. Its reason then replaces a message such as "read EACCES". */
+function explainFailures(socket: Socket): void {
+  const tcp = socket._handle?.tcp
+  socket.on('error', error => {
+    if (tcp?.error) error.message = [tcp.error.message, tcp.error.hint].filter(Boolean).join('; ')
   })
 }
 

@@ -60,7 +60,8 @@ export class TcpHandle extends AsyncResource {
   private writable = false
   private ended = false
   private over = false
-  private error: StackError | null = null
+  /** Why the connection failed. A socket's error has only its errno name. */
+  error: StackError | null = null
 
   private writeDone: WriteDone | null = null
   private shutdownDone: (() => void) | null = null

@@ -58,6 +58,13 @@ it.each([
   expect(outcomes).toEqual([true, false, true])
 })
 
+it.each(['curl n1 --trust https://payroll.example/', 'nc n1 --trust payroll.example 7'])(
+  '%s gives the reason',
+  async line => {
+    expect((await run(line)).stderr).toMatch(/the certificate of "n1" .*payroll.example/)
+  },
+)
+
 it("a service's sockets", async () => {
   const node = await Node.start(checkNodeConfig({ ...config, control: false, services: { echo: true } }))
   const call = async (host: string): Promise<string> => {
