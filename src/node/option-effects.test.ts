@@ -181,3 +181,23 @@ it('only options of modules and own services are secrets by their name', () => {
     db: { passwords: ['(secret)'] },
   })
 })
+
+it.each([
+  [
+    { password: 123456, passwords: [7] },
+    { password: '(secret)', passwords: ['(secret)'] },
+  ],
+  ['postgres://shop:p@ss:w@db:5432/a@b', 'postgres://shop:(secret)@db:5432/a@b'],
+  ['redis://:pw@a,redis://me@example:pw@b', 'redis://:(secret)@a,redis://me@example:(secret)@b'],
+  ['https://a/b?api_key=k&page=2&token=t#top', 'https://a/b?api_key=(secret)&page=2&token=(secret)#top'],
+  ['ssh://git@[fd00::1]:22/a?publicKey=k', 'ssh://git@[fd00::1]:22/a?publicKey=k'],
+  ['http://[fd00::1]:80?from=a@b', 'http://[fd00::1]:80?from=a@b'],
+])('shows %j as %j', (given, shown) => {
+  expect(withoutSecrets(given, ['services', 'own', 'shop'])).toEqual(shown)
+})
+
+it('shows the program of a command, but not its arguments', () => {
+  expect(withoutSecrets({ power: { on: ['ipmitool', '-Pa'], timeoutMs: 5 } })).toEqual({
+    power: { on: ['ipmitool', '(secret)'], timeoutMs: 5 },
+  })
+})

@@ -1,27 +1,66 @@
 /** Plants a marked secret in each place that takes one, and searches all that commands, ports and pages give out. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { request } from 'node:http'
+import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { afterAll, expect, it } from 'vitest'
 import { COMMANDS, GROUPS } from '../../src/cli/commands.ts'
+import { tryShim } from '../../src/host/shim.ts'
 import { ROUTES } from '../../src/node/control-routes.ts'
+import type { TreePath } from '../../src/service/centre/config/tree.ts'
+import { OPTION_EFFECTS } from '../../src/service/option-effects.ts'
 import { certifiedKeyOf } from '../../src/trust/certificates/issue.ts'
 import { runLine, type Said } from '../support/cli/run-line.ts'
 import { freePort } from '../support/free-port.ts'
+import { MAIN } from '../support/kept-process.ts'
 import { TestAuthority } from '../support/trust.ts'
 import { until } from '../support/until.ts'
 
 /** Secrets of files stay on their machine. Those that the centre hands out are in its store and its export. */
 const [OF_FILE, OF_CENTRE] = ['MARKEDinFile0123456789', 'MARKEDatCentre0123456789']
-const MARK = /.{0,80}(?:MARKED|PRIVATE KEY).{0,20}/
+const NUMBER = 918_273_645_546_372
+const CODE = 'c0dec0de-c0dec0de-c0dec0de-c0dec0de'
+const MARK = new RegExp(`.{0,80}(?:MARKED|PRIVATE KEY|${NUMBER}|${CODE}).{0,20}`)
+
+/** Commands that do not run here, by their name or their group's. */
+const NOT_RUN = {
+  'load no node or lab file, and ask no node for its options': [
+    ...['course', 'module', 'rpcgen', 'tcp script', 'journal', 'bench', 'completion', 'mapreduce-filter'],
+    ...['ca init', 'ca issue', 'kv init', 'wg pubkey', 'upgrade pack', 'lab new', 'lab prune', 'boot image'],
+  ],
+  'print secrets, as they are asked to': ['wg genkey', 'wg genpsk', 'ca code', 'config export'],
+  'pass on the packets, files or output of others': [
+    ...['capture', 'inject', 'ping', 'nc', 'curl', 'serve', 'iperf', 'run', 'socks', 'rpc', 'fs', 'job'],
+    ...['mapreduce', 'tls explain', 'lab exec', 'lab ping'],
+  ],
+  "show and change a store's data, as its permissions allow": [
+    ...['kv', 'lease', 'name', 'txn', 'group', 'cluster', 'service'],
+  ],
+  'show the state of a service that has no secret option': ['election', 'farm', 'boot leases'],
+  'need a lab in namespaces, and show the status and log of its nodes, which are searched here': [
+    ...['lab down', 'lab status', 'lab logs', 'lab fault'],
+  ],
+  'name nodes, packages and outcomes only': [
+    ...['upgrade start', 'upgrade stop', 'upgrade undo', 'upgrade approve', 'upgrade remove', 'sim'],
+    ...['config approve', 'config reject', 'config restart', 'centre forget', 'ca revoke', 'node stop'],
+  ],
+  'take a password or code, not an option': ['login', 'logout', 'whoami', 'user', 'node boot'],
+  'examines this machine; its questions to nodes are routes that are searched here': ['doctor'],
+}
 
 const folder = mkdtempSync(join(tmpdir(), 'putnext-secrets-'))
 const at = (name: string): string => join(folder, name)
 const env = { PUTNEXT_STATE_DIR: folder, PUTNEXT_TICKET_DIR: 'none', PUTNEXT_CENTRE: 'c1' }
 const stop = new AbortController()
-const running: Promise<Said>[] = []
+const running: Promise<unknown>[] = []
 const leaks: string[] = []
+const linesRun: string[] = []
+/** The options in which a node file has the mark. */
+const planted: TreePath[] = []
 
 afterAll(async () => {
   stop.abort()
@@ -37,8 +76,19 @@ function search(place: string, text: string, mark = MARK): void {
 async function run(line: string, more: object = {}): Promise<Said> {
   const program = { commands: COMMANDS, groups: GROUPS }
   const said = await runLine(program, line.replaceAll('@', `${folder}/`), { env, ...more })
+  linesRun.push(line)
   search(line, said.stdout + said.stderr)
   return said
+}
+
+/** As {@link run}, in a process of its own. */
+function runApart(line: string): { pid: number; ended: Promise<void> } {
+  const words = line.replaceAll('@', `${folder}/`).split(' ')
+  const child = spawn(process.execPath, [MAIN, ...words], { cwd: folder, env })
+  stop.signal.addEventListener('abort', () => child.kill())
+  linesRun.push(line)
+  const said = Promise.all([text(child.stdout), text(child.stderr)])
+  return { pid: child.pid!, ended: said.then(texts => search(line, texts.join())) }
 }
 
 /** Runs commands for people and for programs. One that fails would hide nothing by printing nothing. */
@@ -65,6 +115,11 @@ const get = (socketPath: string, path: string): Promise<string> =>
       .end()
   })
 
+function markedPaths(value: unknown, path: TreePath = []): TreePath[] {
+  if (typeof value !== 'object' || value === null) return value === OF_FILE ? [path] : []
+  return Object.entries(value).flatMap(([key, one]) => markedPaths(one, [...path, key]))
+}
+
 async function startNodes(): Promise<{ pagePort: number }> {
   const ca = new TestAuthority()
   const [port, pagePort] = [await freePort(), await freePort()]
@@ -72,7 +127,11 @@ async function startNodes(): Promise<{ pagePort: number }> {
   const own = ca.config('n1', { names: ['127.0.0.1'] })
   const modules = [{ integrity: { secret: OF_FILE } }]
   const wire = (address: string) => ({ name: 'w', driver: 'wire', wire: 'w', addresses: [address], modules })
+  const command = ['true', '-P', OF_FILE]
+  const db = { apiKey: OF_FILE, password: NUMBER, url: `postgres://shop:${OF_FILE}@db/shop` }
   mkdirSync(at('ca'))
+  writeFileSync(at('app.mjs'), '')
+  writeFileSync(at('root.crt'), own.root)
   writeFileSync(at('shop.mjs'), 'export default { start: () => ({}) }')
   writeFileSync(at('wg.conf'), `[Interface]\nPrivateKey = ${`A${OF_FILE}`.padEnd(43, 'A')}=\n`, {
     mode: 0o600,
@@ -84,20 +143,29 @@ async function startNodes(): Promise<{ pagePort: number }> {
       services: { store: { directory: 'data' }, centre: { port, kernel: true, leaseMs: 600_000 } },
     },
     n1: {
-      ...{ centre: `127.0.0.1:${port}`, trust: { ...own, certificate: own.certificate + own.key } },
+      ...{
+        centre: `127.0.0.1:${port}`,
+        trust: { ...own, certificate: own.certificate + own.key, allow: { console: ['node:*'] } },
+      },
       links: [wire('10.0.0.2/24'), { name: 'wg', driver: 'wireguard', file: 'wg.conf' }],
-      autopush: { tun: modules },
+      ...{ autopush: { tun: modules }, power: { on: command, off: command, state: command } },
+      audit: { directory: 'n1-audit' },
       services: {
         authority: { directory: 'ca', certificate: signer.chain, key: signer.key },
         view: { port: pagePort, ticket: OF_FILE },
-        own: { shop: { module: './shop.mjs', password: OF_FILE, db: { apiKey: OF_FILE } } },
+        own: { shop: { module: './shop.mjs', password: OF_FILE, db } },
+        console: { terminals: { bmc: { command } } },
       },
     },
+    app: { services: { app: { module: './app.mjs', args: [OF_FILE] } } },
   }
   for (const [name, file] of Object.entries(files)) {
     writeFileSync(at(`${name}.yaml`), JSON.stringify({ version: 1, name, arena: { size: '8MiB' }, ...file }))
+    planted.push(...markedPaths(file))
     await runAll(`node run @${name}.yaml --dry-run`)
-    running.push(run(`node run @${name}.yaml`, { signal: stop.signal }))
+    // A program takes over the sockets of its process.
+    const line = `node run @${name}.yaml`
+    running.push(name === 'app' ? runApart(line).ended : run(line, { signal: stop.signal }))
     await until(async () => (await run(`node status ${name}`)).code === 0)
   }
   await runAll('centre status --nodes 1 --wait 100s')
@@ -112,21 +180,46 @@ async function searchNodes(): Promise<void> {
       if (method === 'GET') search(path, await get(at(`${node}.sock`), path))
     search('services', await get(at(`${node}.sock`), '/status?only=services'))
   }
-  await runAll('wg show n1', 'ca list --node n1', 'audit show @audit')
+  await runAll(
+    'node status app --events',
+    'wg show n1',
+    'ca list --node n1',
+    'audit show @audit',
+    'audit head c1',
+    'filter n1',
+  )
+  await runAll(
+    'audit verify @audit --root @root.crt',
+    'ca show @root.crt',
+    'copies n1 --count 1',
+    'node power @n1.yaml state',
+  )
+  await runAll('console n1 list', 'console n1 log', 'console n1 plumbing')
+  // Its transcript goes to the audit log's folder. Only the shim has terminals.
+  expect((await run('console n1 bmc')).code === 0).toBe(tryShim()?.terminalRaw !== undefined)
 }
 
 async function searchCentre(): Promise<void> {
   const values = `services.own.shop.token=${OF_CENTRE} autopush.tap=[{"integrity":{"secret":"${OF_CENTRE}"}}]`
   await runAll(`config set n1 ${values} --dry-run`, `config set n1 ${values} --wait`)
   await runAll(`config set role=web services.view.ticket=${OF_CENTRE}`)
+  await runAll(`config set n1 power.on=[test,${OF_CENTRE}]`, 'node power n1 on')
+  await runAll('config unset n1 power.on --dry-run', 'config local n1 power --dry-run')
+  await runAll(
+    'config label n1 role=web --dry-run',
+    'config own-labels --dry-run',
+    'config group web --select role=web --dry-run',
+  )
   await runAll('config get n1', 'config get n1 services.view.ticket', 'config get role=web', 'config why n1')
   await runAll('config diff n1', 'config diff n1 role=web', 'config diff --since 0', 'config groups')
   await runAll('config history', 'config history --change 1', 'config proposals', 'config undo --dry-run')
-  await runAll('centre status', 'centre nodes', 'upgrade status')
+  await runAll('centre status', 'centre nodes', 'upgrade status', 'upgrade history')
   // The centre can still check a file without its secrets.
   expect((await run('config set n1 services.echo.port=7443')).stderr).toContain('port 7443 is')
   const exported = await runLine({ commands: COMMANDS, groups: GROUPS }, 'config export', { env })
   expect(exported.stdout).toContain(OF_CENTRE)
+  writeFileSync(at('site.yaml'), exported.stdout.replaceAll(OF_CENTRE, `${OF_CENTRE}b`))
+  await runAll('config apply @site.yaml --dry-run')
 }
 
 async function searchLab(): Promise<void> {
@@ -156,6 +249,34 @@ async function searchBrowser(): Promise<void> {
   expect(() => statSync(argument)).toThrow('ENOENT')
 }
 
+/** A silent server keeps the command waiting, while its arguments are read as `ps` reads them. */
+async function searchJoin(): Promise<void> {
+  const server = createServer().listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const authority = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const { pid, ended } = runApart(
+    `node join ${authority} --root ${'0'.repeat(64)} --code ${CODE} --output @new`,
+  )
+  const [socket] = await Promise.race([once(server, 'connection'), ended.then(() => [])])
+  search('the arguments', readFileSync(`/proc/${pid}/cmdline`, 'latin1'))
+  server.close()
+  socket.destroy()
+  await ended
+}
+
+function expectNothingLeftOut(): void {
+  const excused = Object.values(NOT_RUN).flat()
+  const begins = (line: string, words: string): boolean => `${line} `.startsWith(`${words} `)
+  const names = COMMANDS.map(({ name }) => name)
+  const notRun = names.filter(name => !linesRun.some(line => begins(line, name)))
+  expect(notRun.filter(name => !excused.some(words => begins(name, words)))).toEqual([])
+  expect(excused.filter(words => !notRun.some(name => begins(name, words)))).toEqual([])
+  const { secret, commands, foreign } = OPTION_EFFECTS
+  const isPlanted = (key: TreePath) =>
+    planted.some(path => key.every((word, at) => word === '*' || word === path[at]))
+  expect([...secret, ...commands, ...foreign].filter(key => !isPlanted(key))).toEqual([])
+}
+
 it('no output shows a secret', async () => {
   const { pagePort } = await startNodes()
   await searchCentre()
@@ -169,14 +290,17 @@ it('no output shows a secret', async () => {
   }
   await searchLab()
   await searchBrowser()
+  await searchJoin()
   stop.abort()
   await Promise.all(running)
   for (const [name, mark] of [
-    ['data', /MARKEDinFile|PRIVATE KEY/],
+    ['data', new RegExp(`MARKEDinFile|PRIVATE KEY|${NUMBER}`)],
     ['audit', MARK],
+    ['n1-audit', MARK],
   ] as const)
     for (const file of readdirSync(at(name), { recursive: true, encoding: 'utf8' }))
       if (statSync(join(at(name), file)).isFile())
         search(file, readFileSync(join(at(name), file), 'latin1'), mark)
   expect(leaks).toEqual([])
-}, 120_000)
+  expectNothingLeftOut()
+}, 240_000)

@@ -1,10 +1,11 @@
 /** The sessions of a node: starts them, finds them by name, and keeps its serial devices open. */
 import { randomBytes } from 'node:crypto'
 import { StackError } from '../../base/errors.ts'
-import { Terminal, type TerminalProgram } from '../../host/terminal.ts'
+import { Terminal, type TerminalEvents, type TerminalProgram } from '../../host/terminal.ts'
 import type { AuditDetail } from '../../transport/audit.ts'
 import { shortText } from '../../transport/audit-details.ts'
 import type { ServiceContext } from '../declaration.ts'
+import { withoutSecrets } from '../option-effects.ts'
 import type { ConsoleClient } from './client.ts'
 import type { ConsoleConfig } from './options.ts'
 import { PipedCommand } from './piped-command.ts'
@@ -125,8 +126,10 @@ export class ConsoleSessions {
     const kind = terminal !== undefined ? 'program' : request.command === undefined ? 'shell' : 'command'
     const program = this.program(name, command, request.term ?? 'xterm')
     const size = request.size ?? DEFAULT_SIZE
+    const shown = withoutSecrets(terminal?.command, ['services', 'console', 'terminals', name, 'command'])
+    const open = (events: TerminalEvents) => Terminal.ofProgram(program, size, events)
     const session = new SharedSession(
-      { name, kind, command, owner: client.peer, open: events => Terminal.ofProgram(program, size, events) },
+      { name, kind, command: shown ?? command, owner: client.peer, open },
       this.recorder,
     )
     return this.share(name, session)
