@@ -136,6 +136,23 @@ describe('cli/curl: connections and answers', () => {
     expect(asked).toEqual(['POST /', 'POST /page'])
   })
 
+  it.each([
+    ['no length', 'HTTP/1.0 200 OK\r\n\r\nhalf', 1],
+    ['a length that is not reached', 'HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nhalf', 1],
+    ['a length that is reached', page('half'), 0],
+  ])('RFC 9112 §8: a reset after an answer with %s', async (_, answer, code) => {
+    let peer: Socket
+    await serve(socket => {
+      peer = socket
+      socket.write(answer)
+    })
+    const stdout = new PassThrough().once('data', () => peer.resetAndDestroy())
+    const host = { stdin: new PassThrough(), stdout, stderr: new PassThrough(), env: {} }
+    const words = ['curl', port.path, 'http://10.0.0.1/']
+    expect(await runCli(PROGRAM, words, host, new AbortController().signal)).toBe(code)
+    expect(String(host.stderr.read())).not.toContain('https')
+  })
+
   it('a field that comes twice is shown twice', async () => {
     await serve(socket => socket.write(page('', 'set-cookie: a=1\r\nvia: x\r\nvia: y\r\n')))
     const { stdout } = await run('curl FAR -I http://10.0.0.1/')

@@ -224,8 +224,8 @@ async function deliver(
     ])
   } else {
     if (head !== '' && !out.json) await out.bytes(Buffer.from(head))
-    answer.body.pipe(count)
-    answer.body.on('error', error => count.destroy(error))
+    // The loop gets the error, also that of a body which has failed already.
+    pipeline(answer.body, count).catch(() => {})
     for await (const chunk of count as AsyncIterable<Buffer>) if (!out.json) await out.bytes(chunk)
   }
   if (target !== null)

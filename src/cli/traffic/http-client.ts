@@ -97,9 +97,15 @@ export class HttpClient {
     }
     return new Promise((resolve, reject) => {
       const asked = request(options)
-      asked.on('response', answer =>
-        resolve({ statusCode: answer.statusCode ?? 0, headers: fieldsOf(answer), body: answer }),
-      )
+      asked.on('response', answer => {
+        // RFC 9112 §8: Node would take a reset for the end of a body that has no length.
+        asked.on('error', cause => {
+          if (answer.complete) return
+          const message = `${url.href}: the answer broke off: ${cause.message}`
+          answer.destroy(cause instanceof StackError ? cause : new StackError('ERR_HOST', message, { cause }))
+        })
+        resolve({ statusCode: answer.statusCode ?? 0, headers: fieldsOf(answer), body: answer })
+      })
       asked.on('timeout', () =>
         asked.destroy(new StackError('ERR_TIMED_OUT', `${url.href}: silent for ${SILENCE_MS / 1_000} s`)),
       )
