@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -38,6 +38,14 @@ describe('cli/rpcgen', () => {
     expect((await runLine(program, ['rpcgen', from, '-o', out, '--wireshark'])).stdout).toContain('calc.lua')
     expect(read()).toEqual(before)
     expect(before[4]).toContain('sum(a: number, b: number, options?: RpcCallOptions): Promise<number>')
+  })
+
+  it('replaces no file if one cannot be written', async () => {
+    const old = file('calc-types.ts', 'old')
+    mkdirSync(join(directory, 'calc-server.ts'))
+    const said = await runLine(program, ['rpcgen', file('calc.x', SUM), '-o', directory])
+    expect(said).toMatchObject({ code: 1, stderr: expect.stringContaining('calc-server.ts') })
+    expect(readFileSync(old, 'utf8')).toBe('old')
   })
 
   it('--one-file leaves out the files that only export names again', async () => {
