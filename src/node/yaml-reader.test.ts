@@ -45,6 +45,11 @@ describe('node/yaml-reader: values', () => {
     expect(refusal('key: !secret')).toContain('begins with ! as a tag: put the text in quotes')
   })
 
+  it('a number that cannot hold its digits is text where the schema does not say', () => {
+    const file = new ConfigFile('f.yaml', '[12345678901234567890, 12e3456, 0.10, 1e21, .inf]')
+    expect(file.check(v.unknown())).toEqual(['12345678901234567890', '12e3456', 0.1, 1e21, Infinity])
+  })
+
   it('merge keys: own keys win wherever they stand, earlier sources win over later ones, order stays', () => {
     const text = 'x-a: &a {p: 1, q: 1}\nx-b: &b {q: 2, r: 2}\nc: {o: 0, <<: [*a, *b], p: 3}\n"<<": word\n'
     const value = read(text) as { c: object }

@@ -37,6 +37,12 @@ class SpelledValue {
     this.value = value
     this.text = source!
   }
+
+  /** True if a number cannot hold the digits, as those of a long identifier or of the digest `12e3456`. */
+  get overflows(): boolean {
+    if (/^[+-]?\d+$/.test(this.text)) return !Number.isSafeInteger(this.value)
+    return /\d/.test(this.text) && !Number.isFinite(this.value)
+  }
 }
 
 /** Most values that all aliases in a file may expand to. Settings shared by 256 nodes need a few thousand. */
@@ -93,7 +99,8 @@ export function plainValue(read: unknown, schema: unknown, path: KeyPath, prefer
     // A label takes all three types, and makes text of them.
     const isLabel = ['string', 'number', 'boolean'].every(type => types.includes(type))
     const isText =
-      isLabel || (!types.includes(typeof read.value) && (prefersText || types.includes('string')))
+      isLabel ||
+      (!types.includes(typeof read.value) && (prefersText || read.overflows || types.includes('string')))
     return isText ? read.text : read.value
   }
   if (typeof read !== 'object' || read === null) return read
