@@ -98,8 +98,10 @@ export class RuleTokens {
     return unquoted(this.next().text)
   }
 
+  /** As in nft, a leading 0 makes it octal. */
   integer(min: number, max: number): number {
-    const value = /^\d+$/.test(this.peek()) ? Number(this.peek()) : Number.NaN
+    const text = this.peek()
+    const value = /^\d+$/.test(text) ? Number.parseInt(text, /^0[0-7]+$/.test(text) ? 8 : 10) : Number.NaN
     if (!(value >= min && value <= max)) this.unexpected(`a number from ${min} to ${max}`)
     this.next()
     return value

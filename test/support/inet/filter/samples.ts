@@ -73,6 +73,7 @@ export const SPELLINGS: readonly (readonly [text: string, listed: string])[] = [
     'log prefix "web: " flags tcp options',
   ],
   [inChain('@th,16,16 53 ip6 version 6'), 'th dport 53 ip6 version 6'],
+  [inChain('ip saddr 10.0.0.0/020 limit rate 010/second'), '10.0.0.0/16 limit rate 8/second'],
   [inChain('counter', 'create table inet t'), 'counter'],
   [
     'table ip t { set s { type ipv4_addr; flags interval,timeout; elements = { 10.0.0.0/8 }; }; }\n',
