@@ -12,6 +12,7 @@ import { parseImpairOptions } from '../../module/impair/impair-options.ts'
 import { parseNodeConfig } from '../../node/config.ts'
 import { valueAt } from '../../service/centre/config/tree.ts'
 import { COMMANDS, GROUPS } from '../commands.ts'
+import { firstLab } from '../lab/lab-picture.ts'
 import { optionsOf } from '../plumb/plumb.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'putnext-text-'))
@@ -135,6 +136,10 @@ describe("users' text", () => {
       `{version: 1, name: l, nodes: {${name}: {}, b: {}}, links: [{endpoints: [${name}, b]}]}`,
     )
     expect([nodes[0]!.name, links[0]!.ends[0]!.node]).toEqual([name, name])
+  })
+
+  it.each(['80', '007', 'true', 'null', 'office'])('%s is the name in the file of lab new', name => {
+    expect(parseLab('f', firstLab(name)).name).toBe(name)
   })
 
   it('stays in the options of plumb, and impair still reads its numbers', () => {

@@ -21,8 +21,8 @@ import { tableText } from '../output.ts'
 /** Most nodes in a table. Wider tables are hard to read, so larger labs list only the failures. */
 const TABLE_NODES = 12
 
-const firstLab = (name: string): string => `version: 1
-name: ${name}
+export const firstLab = (name: string): string => `version: 1
+name: ${/^(?:\d|true$|false$|null$)/.test(name) ? `"${name}"` : name}
 
 nodes:
   a: { services: [echo] }
