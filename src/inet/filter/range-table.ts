@@ -6,12 +6,14 @@ import { isBox, sortedRanges, splitWords } from './rules/values.ts'
 
 /** Whether `count` words of a key from `from` on are less than (-1), equal to or greater than (1) those at `at`. */
 function compare(key: Int32Array, from: number, words: Int32Array, at: number, count: number): number {
-  for (let i = 0; i < count; i++) {
-    const own = key[from + i]!
-    const other = words[at + i]!
-    if (own !== other) return own < other ? -1 : 1
+  // Most keys have one word, so the first is compared outside the loop.
+  let own = key[from]!
+  let other = words[at]!
+  for (let i = 1; i < count && own === other; i++) {
+    own = key[from + i]!
+    other = words[at + i]!
   }
-  return 0
+  return own < other ? -1 : +(own > other)
 }
 
 export class RangeTable {
