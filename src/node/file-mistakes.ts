@@ -1,6 +1,7 @@
 /** Checks the file of another node, as far as that is possible without its disk. */
 
 import { readCommands } from '../inet/filter/rules/read-commands.ts'
+import { kernelSideMistakes } from './check-kernel-side.ts'
 import { checkNodeConfig } from './config.ts'
 import { rulesOf } from './config-filter.ts'
 import { validNodeConfig } from './config-meaning.ts'
@@ -10,9 +11,10 @@ import { ConfigError } from './yaml-reader.ts'
 /** @returns one line for each mistake, which begins with its key */
 export function mistakesOf(file: unknown): string[] {
   try {
-    const { filter } = checkNodeConfig(file)
+    const config = checkNodeConfig(file)
+    const { filter } = config
     if (filter !== undefined && filter.file === undefined) readCommands(...rulesOf(filter, '.'))
-    return []
+    return kernelSideMistakes(config)
   } catch (error) {
     if (!(error instanceof ConfigError)) return [`filter: ${(error as Error).message}`]
     return error.problems.map(({ where, message }) => (where === '' ? message : `${where}: ${message}`))

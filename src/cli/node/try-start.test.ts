@@ -18,6 +18,8 @@ const FILES = {
     export const picky = { name: 'picky', hiwat: 2, lowat: 1, close() {}, read: side, write: side,
       open() { throw new Error('picky takes no such option') } }`,
   'writes.mjs': `import { writeFileSync } from 'node:fs'\nwriteFileSync(new URL('ran', import.meta.url), '')`,
+  'none.mjs': 'export default { processors: 0, start() {} }',
+  'throws.mjs': 'export default { start() { throw new Error("started") } }',
   'old.pcapng': 'kept',
   'wg.conf': confText(1, peerSection(2, 'AllowedIPs = 10.50.0.0/16')),
   'zero.conf': confText(1, 'Address = 10.13.13.0/24, 10.14.0.255/24, 10.14.0.255/25'),
@@ -92,11 +94,23 @@ describe('--dry-run', () => {
       serving({ store: { directory: '../data' }, names: true, programs: { a: './picky.mjs' } }),
     ],
     ['gone.mjs', serving({ app: './gone.mjs' })],
+    ['"processors" is 0', serving({ own: { a: './none.mjs' } })],
+    ['old.pcapng', serving({ store: { directory: 'old.pcapng/data' } })],
   ])('refuses as the start does: %s', async (reason, keys) => {
     const file = write(keys)
     const refusal = { code: expect.toSatisfy(code => code !== 0), stderr: expect.stringContaining(reason) }
     expect(await run(['node', 'run', file, '--dry-run'])).toMatchObject(refusal)
     expect(await start(file)).toMatchObject(refusal)
+  })
+
+  it("refuses a program's syntax error, a file in place of the folder of jobs, and a kernel's route", async () => {
+    const refusal = async (keys: object) => (await run(['node', 'run', write(keys), '--dry-run'])).stderr
+    writeFileSync(join(folder, 'broken.mjs'), 'const = 1')
+    expect(await refusal(serving({ app: './broken.mjs' }))).toContain('broken.mjs does not load')
+    const jobs = { store: { directory: 'data' }, member: true, jobs: { directory: 'old.pcapng' } }
+    expect(await refusal(serving(jobs, { cluster: { name: 'c' } }))).toContain('services.jobs.directory')
+    const kernel = { addresses: ['10.1.0.1/24'], routes: [{ to: 'default', via: '10.2.0.2' }] }
+    expect(await refusal({ links: [{ name: 't0', driver: 'tun', kernel }] })).toContain('on no subnet')
   })
 
   it('passes a tunnel with the first and last address of a subnet, which starts', async () => {
@@ -120,6 +134,7 @@ describe('--dry-run', () => {
         ...{ mapreduce: true, centre: true, console: true, view: true, app: './writes.mjs' },
         files: { directory: '.', address: '192.0.2.7' },
         store: { directory: 'data', kernel: true, replicated: true },
+        own: { mine: './throws.mjs' },
         witness: { directory: 'witness' },
         election: { members: { n: '10.1.0.1' } },
         nfs: { exports: { a: { directory: '.' } } },
@@ -140,7 +155,9 @@ describe('--dry-run', () => {
     expect((await lab({ services: { files: { directory: 'gone' } } })).stderr).toContain(
       'node a: there is no directory',
     )
-    expect(await lab({ services: { app: './writes.mjs' } })).toMatchObject({ code: 0 })
+    expect(await lab({ services: { app: './writes.mjs', own: { mine: './throws.mjs' } } })).toMatchObject({
+      code: 0,
+    })
     expect(readdirSync(folder)).not.toContain('ran')
   })
 })

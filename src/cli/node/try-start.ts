@@ -1,9 +1,13 @@
 /** `--dry-run`: starts a node on a simulated machine, whose disk is in memory and whose links lead nowhere. */
 
-import { accessSync, constants, existsSync } from 'node:fs'
+import { spawnSync } from 'node:child_process'
+import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
+import { StackError } from '../../base/errors.ts'
 import { makeCaptureModule } from '../../module/capture/capture.ts'
+import { kernelSideMistakes } from '../../node/check-kernel-side.ts'
 import type { NodeConfig } from '../../node/config.ts'
+import { configured } from '../../node/config-services.ts'
 import { checkNodeFiles } from '../../node/dry-run.ts'
 import { isGiven } from '../../node/given-addresses.ts'
 import { withContext } from '../../node/links.ts'
@@ -39,13 +43,36 @@ function onItsOwn({ centre, ipc, ...config }: NodeConfig): NodeConfig {
   return { ...config, arena: { size: ARENA_BYTES }, routes, services: Object.fromEntries(services) }
 }
 
+/** The simulated disk is empty, so look at the host's for a file where the node will make a folder. */
+function folderMistakes({ services, audit }: NodeConfig, directory: string): string[] {
+  const folders = configured(services)
+    .filter(({ info }) => info.inLab?.['directory'] === 'own-folder')
+    .map(({ name, options }) => [`services.${name}`, (options as { directory?: string }).directory])
+  return [...folders, ['audit', audit?.directory]].flatMap(([key, folder]) => {
+    let path = resolve(directory, folder ?? '/')
+    while (!existsSync(path) && path !== dirname(path)) path = dirname(path)
+    return statSync(path).isDirectory() ? [] : `${key}.directory: ${path} is a file`
+  })
+}
+
+/** Finds the program and checks its signature or its syntax, but does not run it. */
+async function checkApp(module: string, directory: string, signing: NodeConfig['signing']): Promise<void> {
+  const { path } = await prepareFile(module, directory, await trialCode(signing, directory))
+  if (signing !== undefined || !/\.[cm]?js$/.test(path)) return
+  const { status, stderr } = spawnSync(process.execPath, ['--check', path], { encoding: 'utf8' })
+  const [, why] = (status === 1 && /^SyntaxError: (.*)/m.exec(stderr)) || []
+  if (why !== undefined)
+    throw new StackError('ERR_BAD_CONFIG', `the module file ${path} does not load: ${why}`)
+}
+
 /** @returns warnings @throws StackError as starting the node would */
 export async function tryStart(config: NodeConfig, directory: string): Promise<string[]> {
   const alone = onItsOwn(config)
   const { name, services, signing } = alone
+  const mistakes = [...kernelSideMistakes(config, true), ...folderMistakes(config, directory)]
+  if (mistakes.length > 0) throw new StackError('ERR_BAD_CONFIG', mistakes.join('\n'))
   const warnings = await checkNodeFiles(config, directory)
-  if (services.app !== null)
-    await prepareFile(services.app.module, directory, await trialCode(signing, directory))
+  if (services.app !== null) await checkApp(services.app.module, directory, signing)
   const world = new World()
   const machine = Object.assign(world.machine(name), { isDryRun: true })
   machine.wallErrorMs = Date.now() - machine.wallMs()

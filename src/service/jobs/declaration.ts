@@ -62,6 +62,7 @@ export const jobs = declareService({
   ports: onTcp,
   // A job can do all that its node can.
   underTrust: { rules: { jobs: ['node:*'] } },
+  // Only its port and its directory can fail, and a dry run checks those of every service.
   dryRun() {},
   start: async (given, context) => (await import('./start.ts')).startJobs(given, context),
 })

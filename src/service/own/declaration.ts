@@ -5,7 +5,7 @@
 import * as v from 'valibot'
 import { declareService } from '../declaration.ts'
 import { byName } from '../options.ts'
-import { type OwnServices, startOwn } from './start.ts'
+import { checkOwn, type OwnServices, startOwn } from './start.ts'
 
 const OWN_MAX = 64
 
@@ -63,5 +63,6 @@ export const own = declareService({
   split: all => Object.fromEntries(Object.entries(all).map(([name, given]) => [name, { [name]: given }])),
   processors: (_options, running) => running.processors,
   loadsCode: true,
+  dryRun: checkOwn,
   start: startOwn,
 })

@@ -100,10 +100,17 @@ export async function startOwn(
   }
 }
 
+/** Makes the checks of {@link startOwn}, but calls no `start`. */
+export function checkOwn(one: OwnServices, context: ServiceContext): Promise<unknown> {
+  const [name, given] = Object.entries(one)[0]!
+  return startOne(name, given, context, true)
+}
+
 async function startOne(
   name: string,
   given: OwnServices[string],
   context: ServiceContext,
+  isDryRun = false,
 ): Promise<{ service: RunningService; processors: ProcessorCount }> {
   const { file, service, options, problems } = await loadOwn(given, context.importFile)
   if (problems.length > 0) {
@@ -114,7 +121,7 @@ async function startOne(
   }
   try {
     const processors = processorsOf(service, options)
-    return { service: (await service.start(options, context)) ?? {}, processors }
+    return { service: isDryRun ? {} : ((await service.start(options, context)) ?? {}), processors }
   } catch (cause) {
     const text = `the service ${name} does not start: ${file.whereThrown(cause)}: ${cause instanceof Error ? cause.message : cause}`
     throw new StackError(cause instanceof StackError ? cause.code : 'ERR_BAD_CONFIG', text, { cause })
