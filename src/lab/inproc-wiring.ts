@@ -3,6 +3,7 @@
  * between each pair of its members. With no kernel between them, the stacks forward packets themselves.
  */
 import { SELF_LINK } from '../base/hosts.ts'
+import { parseImpairOptions } from '../module/impair/impair-options.ts'
 import type { NodeConfigInput } from '../node/config-schema.ts'
 import { asHostRoute } from './addressing.ts'
 import { endModules } from './ethernet.ts'
@@ -48,12 +49,15 @@ export function wireLinkName(wires: readonly PlannedWire[], wire: PlannedWire, n
   return `${name.slice(0, LINK_NAME_MAX - number.length)}${number}`
 }
 
-/**
- * Arena size per node. Simulations get the minimum: their links carry little, and each restarted node allocates a new
- * arena.
- */
-function arenaBytes({ nodes, mode }: Topology): number {
-  const share = mode === 'sim' ? 0 : Math.floor(ARENAS_BYTES / nodes.length)
+/** Whether a full link holds more data than the smallest arena has room for. */
+function isLongAndFast({ impair }: LabLink): boolean {
+  const { out, in: back } = parseImpairOptions(impair)
+  return [out, back].some(({ rate, delay }) => (rate * delay) / 8e6 > ARENA_BYTES_MIN / 8)
+}
+
+/** Arena size per node. Most simulations get the minimum, since each restarted node allocates a new arena. */
+function arenaBytes({ nodes, links, mode }: Topology): number {
+  const share = mode === 'sim' && !links.some(isLongAndFast) ? 0 : Math.floor(ARENAS_BYTES / nodes.length)
   return Math.max(ARENA_BYTES_MIN, Math.min(ARENA_BYTES_MAX, share))
 }
 
