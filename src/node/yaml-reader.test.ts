@@ -34,6 +34,11 @@ describe('node/yaml-reader: values', () => {
     expect(file.check(schema)).toEqual({ names: { 'x-ray': {} } })
   })
 
+  it('a date is text, also in a file that asks for YAML 1.1', () => {
+    const file = new ConfigFile('f.yaml', '%YAML 1.1\n---\nday: 2026-01-02')
+    expect(file.check(v.strictObject({ day: v.string() }))).toEqual({ day: '2026-01-02' })
+  })
+
   it('a word that YAML would change is text where text is expected, and a number where a number is', () => {
     const schema = v.strictObject({
       text: v.string(),

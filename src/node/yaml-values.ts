@@ -82,6 +82,8 @@ export function readValues(parsed: Document): {
       report(offsetOf(node), 'a character here is not readable: save the file as UTF-8')
     if (['number', 'boolean'].includes(typeof value) && !tag && String(value) !== source)
       node.value = new SpelledValue(node)
+    // YAML 1.1 has dates, and no setting is one.
+    if (value instanceof Date) node.value = source
   }
   return { value: faults.length > 0 ? null : document.toJS(), faults }
 }
