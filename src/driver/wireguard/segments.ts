@@ -1,19 +1,11 @@
 /** Writes the packets of the wire from a packet of the stack: a whole one, or one segment of a TCP super-packet. */
 import { putU16, u16 } from '../../base/bytes.ts'
-import { fold, sumBytes } from '../../base/checksum.ts'
-import {
-  IPV4_CHECKSUM,
-  IPV4_HEADER_SIZE,
-  IPV4_IDENTIFICATION,
-  IPV4_TOTAL_LENGTH,
-  IPV6_HEADER_SIZE,
-  IPV6_PAYLOAD_LENGTH,
-  TCP_DATA_OFFSET,
-  UDP_CSUM_OFFSET,
-} from '../../base/wire.ts'
+import { fold } from '../../base/checksum.ts'
+import { TCP_DATA_OFFSET, UDP_CSUM_OFFSET } from '../../base/wire.ts'
 import { byteAt } from '../../streams/mblk/byte-at.ts'
 import { type BorrowedMblk, OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
+import { adaptIp } from '../../streams/mblk/segmentation.ts'
 import { adaptTcp } from '../../streams/mblk/segments.ts'
 
 /** Bytes of the IP and TCP headers of a super-packet. */
@@ -43,15 +35,7 @@ export function writeSegment(
   const length = headerBytes + part
   readMessage(mp, 0, bytes, at, headerBytes, 'stack')
   readMessage(mp, start, bytes, at + headerBytes, part, 'stack')
-  if (bytes[at]! >> 4 === 6) putU16(bytes, at + IPV6_PAYLOAD_LENGTH, length - IPV6_HEADER_SIZE)
-  else {
-    const end = at + Math.max(IPV4_HEADER_SIZE, 4 * (bytes[at]! & 15))
-    const id = u16(bytes, at + IPV4_IDENTIFICATION) + (start - headerBytes) / mp.gsoSize
-    putU16(bytes, at + IPV4_TOTAL_LENGTH, length)
-    putU16(bytes, at + IPV4_IDENTIFICATION, id)
-    putU16(bytes, at + IPV4_CHECKSUM, 0)
-    putU16(bytes, at + IPV4_CHECKSUM, ~fold(sumBytes(bytes, at, end)))
-  }
+  adaptIp(bytes, at, length, (start - headerBytes) / mp.gsoSize)
   adaptTcp(bytes, at + mp.csumStart, start - headerBytes, start + part === size)
   // The field holds the sum of a pseudo-header with the super-packet's length.
   const field = at + mp.csumStart + mp.csumOffset

@@ -83,14 +83,18 @@ function adapt(header: UniqueMblk, linkBytes: number, number: number, length: nu
   const bytes = header.dblk.bytes
   const at = header.rptr + linkBytes
   const transport = header.rptr + header.csumStart
-  const total = transport - at + length
+  adaptIp(bytes, at, transport - at + length, number)
+  // Recompute the sum: the creator of the super-packet may have left its length out.
+  const protocol = header.csumOffset === UDP_CSUM_OFFSET ? IPPROTO_UDP : IPPROTO_TCP
+  putU16(bytes, transport + header.csumOffset, pseudoHeaderSum(bytes, at, protocol, length))
+}
+
+/** Gives a copy of a super-packet's IP header the `total` bytes of its segment. @param number - of the segment, from 0 */
+export function adaptIp(bytes: Uint8Array, at: number, total: number, number: number): void {
   if (bytes[at]! >> 4 === 4) {
     setIpv4Word(bytes, at, IPV4_TOTAL_LENGTH, total)
     setIpv4Word(bytes, at, IPV4_IDENTIFICATION, (u16(bytes, at + IPV4_IDENTIFICATION) + number) & 0xffff)
   } else putU16(bytes, at + IPV6_PAYLOAD_LENGTH, total - IPV6_HEADER_SIZE)
-  // Recompute the sum: the creator of the super-packet may have left its length out.
-  const protocol = header.csumOffset === UDP_CSUM_OFFSET ? IPPROTO_UDP : IPPROTO_TCP
-  putU16(bytes, transport + header.csumOffset, pseudoHeaderSum(bytes, at, protocol, length))
 }
 
 function setIpv4Word(bytes: Uint8Array, at: number, field: number, word: number): void {
