@@ -10,6 +10,9 @@ export interface TicketPlace {
   readonly root: string
   /** The authority's address and the user's name, for the next login. */
   readonly login: string
+  /** The authority's revocation list, and the time of the last attempt to fetch it. */
+  readonly revoked: string
+  readonly fetched: string
 }
 
 /** @returns null if tickets are switched off, or the user has no folder */
@@ -19,7 +22,13 @@ export function ticketPlace(env: UserEnvironment): TicketPlace | null {
   const given = env['PUTNEXT_TICKET_DIR'] || (config && join(config, 'putnext'))
   if (given === '' || given === 'none') return null
   const file = (name: string): string => resolve(given, name)
-  return { ticket: file('ticket.pem'), root: file('root.crt'), login: file('login.json') }
+  return {
+    ticket: file('ticket.pem'),
+    root: file('root.crt'),
+    login: file('login.json'),
+    revoked: file('revoked.pem'),
+    fetched: file('fetched.json'),
+  }
 }
 
 /** @returns null if the user is not logged in */

@@ -69,7 +69,7 @@ const add = (name: string, ...roles: string[]) =>
   change({ kind: Kind.ADD_USER, user: { name, password, roles } })
 
 async function login(name: string, more = {}): Promise<CertifiedKey> {
-  const server = loginServer(world.node('router'), authorityUrl('10.0.1.2'), ca.root.chain)
+  const server = loginServer(world.node('router'), authorityUrl('10.0.1.2'), ca.credentials(null))
   return certifiedKeyOf(
     await world.until(logIn(server, ca.root.chain, { name, password: 'secret', ...more })),
   )

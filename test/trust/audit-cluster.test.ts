@@ -114,7 +114,7 @@ it('records a login with its person, and gives no ticket that it cannot record',
   const command = peopleCommand(random, { kind: PeopleChangeKind.ADD_USER, user })
   expect(await world.until(new StoreV1Client(client).changePeople(command))).toBe('')
   client.close()
-  const server = loginServer(desk(), authorityUrl(addressOf(4)), ca.root.chain)
+  const server = loginServer(desk(), authorityUrl(addressOf(4)), ca.credentials(null))
   const login = () => world.until(logIn(server, ca.root.chain, { name: 'bob', password: 'hunter2' }))
   await login()
   const authority = world.node('n4').authority!

@@ -1,13 +1,15 @@
 /** RFC 9525 §6.1.1: a client checks the name that it called, not the address that the name led to. */
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { get } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Agent, fetch } from 'undici'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { COMMANDS, GROUPS } from '../../src/cli/commands.ts'
 import { checkNodeConfig } from '../../src/node/config.ts'
 import { Node } from '../../src/node/node.ts'
-import { connect } from '../../src/socket/net.ts'
+import { connect, createAgent, createUndiciConnector } from '../../src/socket/net.ts'
 import { runLine, type Said } from '../support/cli/run-line.ts'
 import { TestAuthority } from '../support/trust.ts'
 import { until } from '../support/until.ts'
@@ -65,15 +67,31 @@ it.each(['curl n1 --trust https://payroll.example/', 'nc n1 --trust payroll.exam
   },
 )
 
-it("a service's sockets", async () => {
-  const node = await Node.start(checkNodeConfig({ ...config, control: false, services: { echo: true } }))
-  const call = async (host: string): Promise<string> => {
-    const socket = connect({ runtime: node.runtime, hosts: config.hosts, service: 'own' }, { host, port: 7 })
+it("a service's sockets, and node:http and fetch over them", async () => {
+  const services = { echo: true, files: { directory: '.', port: 80 } }
+  const node = await Node.start(checkNodeConfig({ ...config, control: false, services }), { directory })
+  const stack = { runtime: node.runtime, hosts: config.hosts, service: 'own' }
+  const dispatcher = new Agent({ connect: createUndiciConnector(stack) })
+  const echo = async (host: string): Promise<string> => {
+    const socket = connect(stack, { host, port: 7 })
     socket.write('hello')
     const answer = await once(socket, 'data').then(String, ({ code }) => code)
     socket.destroy()
     return answer
   }
-  expect([await call('shop.example'), await call('payroll.example')]).toEqual(['hello', 'EACCES'])
+  const viaHttp = (host: string) =>
+    once(get(`http://${host}/n1.yaml`, { agent: createAgent(stack) }), 'response').then(
+      ([response]) => response.resume().statusCode,
+      ({ code }) => code,
+    )
+  const viaFetch = (host: string) =>
+    fetch(`http://${host}/n1.yaml`, { dispatcher, method: 'HEAD' }).then(
+      ({ status }) => status,
+      ({ cause }) => cause.code,
+    )
+  const call = (host: string) => Promise.all([echo(host), viaHttp(host), viaFetch(host)])
+  expect(await call('shop.example')).toEqual(['hello', 200, 200])
+  expect(await call('payroll.example')).toEqual(['EACCES', 'EACCES', 'EACCES'])
+  await dispatcher.destroy()
   await node.close()
 })

@@ -8,6 +8,7 @@ import { StackError } from '../../base/errors.ts'
 import { isLocalhost } from '../../base/hosts.ts'
 import type { TicketPlace } from '../../node/ticket-place.ts'
 import { peerChainOf } from '../../trust/tls/peer-chain.ts'
+import { KeptRevocations } from '../remote/kept-revocations.ts'
 import { readTicket } from '../remote/ticket.ts'
 
 interface ExpectedServer {
@@ -26,6 +27,9 @@ export async function sealWithTicket(
   signal: AbortSignal,
 ): Promise<TLSSocket> {
   const { credentials } = readTicket(place)
+  const ending = new AbortController()
+  socket.on('close', () => ending.abort())
+  await KeptRevocations.load(place, credentials).follow(ending.signal)
   const { key, chain: cert } = credentials.own!
   // The chain is verified below, by the same rules as everywhere else, before anything is sent.
   const sealed = connect({ socket, key, cert, rejectUnauthorized: false })
@@ -38,11 +42,13 @@ export async function sealWithTicket(
   })
   const parsed = parseAddress(isLocalhost(serverName) ? address : serverName)
   const needsAddress = node === undefined && (parsed === null || !isLoopback(parsed))
-  const { kind, name } = credentials.verify(
-    peerChainOf(sealed),
-    'server',
-    needsAddress ? serverName : undefined,
-  )
+  const peer = credentials.verify(peerChainOf(sealed), 'server', needsAddress ? serverName : undefined)
+  credentials.onRevocations = () => {
+    // A node's stream outlives its certificate.
+    const lapse = credentials.lapseOf({ ...peer, untilMs: Number.POSITIVE_INFINITY })
+    if (lapse !== null) sealed.destroy(lapse)
+  }
+  const { kind, name } = peer
   if (kind === 'node' && name === (node ?? name)) return sealed
   const wanted = node === undefined ? 'a node' : `the node ${node}`
   throw new StackError('ERR_ACCESS', `the server at ${address} is the ${kind} ${name}, not ${wanted}`)

@@ -1,12 +1,10 @@
 /** `putnext login`, `whoami` and `logout`. */
 
-import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
-import * as v from 'valibot'
 import { StackError } from '../../base/errors.ts'
 import { replaceFile } from '../../host/replace-file.ts'
 import { writeError } from '../../host/write-error.ts'
-import { machineSockets } from '../../node/machine-sockets.ts'
 import { placeWithTicket, type TicketPlace, ticketPlace } from '../../node/ticket-place.ts'
 import { fetchRoot } from '../../service/authority/client/join.ts'
 import { logIn, loginServer } from '../../service/authority/client/login.ts'
@@ -18,37 +16,17 @@ import {
   identityOf,
   timeText,
 } from '../../trust/certificates/certificate.ts'
-import { applyRevocationFile, readCertificates } from '../../trust/certificates/files.ts'
+import { readCertificates } from '../../trust/certificates/files.ts'
+import { HeldCredentials } from '../../trust/certificates/held-credentials.ts'
 import { certifiedKeyOf } from '../../trust/certificates/issue.ts'
 import { enableTrust } from '../../trust/tls/enable.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
+import { KeptRevocations } from '../remote/kept-revocations.ts'
+import { askAuthority, lastLogin, onSockets } from '../remote/last-login.ts'
 import { isRootFile } from '../remote/root-option.ts'
 import { type CheckedTicket, readTicket } from '../remote/ticket.ts'
 import { readPassword, readPasswordChange } from './password.ts'
-
-/** Longest wait for the authority in `whoami` and `logout`, which also work without it, in ms. */
-const ASK_MS = 5_000
-
-const LAST_LOGIN = v.object({ version: v.literal(1), authority: v.string(), user: v.string() })
-
-function lastLogin(place: TicketPlace): v.InferOutput<typeof LAST_LOGIN> | null {
-  try {
-    return v.parse(LAST_LOGIN, JSON.parse(readFileSync(place.login, 'utf8')))
-  } catch {
-    // The file only supplies defaults.
-    return null
-  }
-}
-
-async function onSockets<T>(act: (sockets: SocketHost) => Promise<T>): Promise<T> {
-  const sockets = machineSockets()
-  try {
-    return await act(sockets)
-  } finally {
-    await sockets[Symbol.asyncDispose]()
-  }
-}
 
 const groupsText = (groups: readonly string[]): string => groups.join(', ') || 'none'
 
@@ -66,20 +44,25 @@ export const login: CommandRun = async invocation => {
   const name = args.string('user') ?? last?.user ?? host.env['USER']
   if (name === undefined) throw new UsageError('--user is missing')
 
-  const { roots, holder } = await onSockets(async sockets => {
+  const { roots, holder, revocations } = await onSockets(async sockets => {
     const roots = await rootsOf(invocation, place, sockets, url)
-    const server = loginServer(sockets, url, roots, signal)
-    // Verify the server first, so that no password is typed in vain.
-    await server.get('/root.crt')
+    const credentials = new HeldCredentials({ roots, wallMs: Date.now })
+    const revocations = KeptRevocations.load(place, credentials)
+    const server = loginServer(sockets, url, credentials, signal)
+    // A server at another address might hide its own revocation.
+    if (authority !== last?.authority) await revocations.fetch(signal)
+    // This verifies the server, so that no password is typed in vain.
+    revocations.applyCurrent(await server.revocations())
     const lifetimeMs = args.number('lifetime')
     const prompt = `Password of ${name} at ${authority}: `
     const passwords = args.flag('new-password')
       ? await readPasswordChange(invocation, prompt, name)
       : { password: await readPassword(invocation, prompt) }
-    return { roots, holder: await logIn(server, roots, { name, ...passwords, lifetimeMs }) }
+    return { roots, revocations, holder: await logIn(server, roots, { name, ...passwords, lifetimeMs }) }
   })
   const { key, chain } = certifiedKeyOf(holder)
   replaceFile(place.root, certificatesPem(roots), 0o644)
+  revocations.save()
   replaceFile(place.ticket, key + chain, 0o600)
   replaceFile(place.login, `${JSON.stringify({ version: 1, authority, user: name })}\n`, 0o600)
   const { groups, serial, untilMs } = identityOf(holder.chain[0]!)
@@ -117,32 +100,8 @@ async function rootsOf(
   return isRootFile(root) ? readCertificates(root) : [await fetchRoot(sockets, url, root, signal)]
 }
 
-/** Calls the authority of the last login. @returns the reason if that fails */
-async function askAuthority(
-  { signal }: Invocation,
-  place: TicketPlace,
-  act: (sockets: SocketHost, url: URL, signal: AbortSignal) => Promise<unknown>,
-): Promise<string | null> {
-  const last = lastLogin(place)
-  if (last === null) return 'the address of the authority is not known'
-  const patience = new AbortController()
-  const timer = setTimeout(() => patience.abort(), ASK_MS)
-  try {
-    await onSockets(sockets =>
-      act(sockets, authorityUrl(last.authority), AbortSignal.any([signal, patience.signal])),
-    )
-    return null
-  } catch (error) {
-    if (patience.signal.aborted) return `the authority at ${last.authority} does not answer`
-    if (error instanceof StackError) return error.message
-    throw error
-  } finally {
-    clearTimeout(timer)
-  }
-}
-
 export const whoami: CommandRun = async invocation => {
-  const { host, out } = invocation
+  const { host, out, signal } = invocation
   const place = placeWithTicket(host.env)
   if (place === null)
     throw new StackError('ERR_NOT_FOUND', 'you are not logged in', {
@@ -150,11 +109,9 @@ export const whoami: CommandRun = async invocation => {
     })
   const ticket = readTicket(place)
   const { identity, credentials } = ticket
-  const unchecked = await askAuthority(invocation, place, async (sockets, url, signal) => {
-    const { pem } = await loginServer(sockets, url, credentials.rootCertificates, signal).revocations()
-    if (!pem.includes('-----BEGIN ')) throw new StackError('ERR_PROTOCOL', 'the revocation list is not PEM')
-    applyRevocationFile(credentials, pem)
-  })
+  const revocations = KeptRevocations.load(place, credentials)
+  const unchecked = await revocations.fetch(signal)
+  revocations.save()
   const lapse = credentials.lapseOf(identity)
   if (lapse !== null)
     throw new StackError('ERR_ACCESS', lapse.message, {
@@ -199,11 +156,13 @@ function explained({ identity, chain }: CheckedTicket, place: TicketPlace): stri
 }
 
 export const logout: CommandRun = async invocation => {
-  const { host, out } = invocation
+  const { host, out, signal } = invocation
   const place = placeWithTicket(host.env)
   if (place === null) return out.report({ revoked: false }, 'you were not logged in')
-  const failure = await askAuthority(invocation, place, (sockets, url, signal) => {
-    const trust = enableTrust(sockets.runtime, readTicket(place).credentials)
+  const failure = await askAuthority(place, signal, (sockets, url, signal) => {
+    const { credentials } = readTicket(place)
+    KeptRevocations.load(place, credentials)
+    const trust = enableTrust(sockets.runtime, credentials)
     return new RemoteAuthority(sockets, url, trust, signal).postJson('/logout', {})
   })
   try {

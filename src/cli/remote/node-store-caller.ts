@@ -202,7 +202,11 @@ export class NodeStoreCaller implements RpcCaller {
       AbortSignal.timeout(isRenewal && !isAlone ? SILENT_RENEWAL_MS : SILENT_MS),
     )
       .call(storeV1Procedures.leader, undefined)
-      .catch(() => null)
+      .catch(error => {
+        if (home === place && isAlone && error instanceof StackError && error.code === 'ERR_ACCESS')
+          leave.abort(error)
+        return null
+      })
     if (reported === null && !isAlone) this.isFound = false
     if (reported === null && (home === place || !isAlone))
       leave.abort(new StackError('ERR_CONN_ABORTED', 'the store does not answer', { hint: home.hint }))

@@ -13,6 +13,7 @@ import { HeldCredentials } from '../../trust/certificates/held-credentials.ts'
 import { certifiedKeyOf } from '../../trust/certificates/issue.ts'
 import { isSamePair } from '../../trust/certificates/keys.ts'
 import { enableTrust } from '../../trust/tls/enable.ts'
+import { KeptRevocations } from './kept-revocations.ts'
 
 export interface CheckedTicket {
   readonly identity: PeerIdentity
@@ -59,16 +60,27 @@ export function readTicket(place: TicketPlace): CheckedTicket {
   }
 }
 
-/** The version of the ticket's file that each stack uses. */
-const applied = new WeakMap<Runtime, string>()
+interface AppliedTicket {
+  /** Changes with the ticket's file. */
+  readonly version: string
+  readonly ready: Promise<void>
+  readonly ending: AbortController
+}
+
+const applied = new WeakMap<Runtime, AppliedTicket>()
 
 /** Call this before each connection, so that a long-running command picks up the ticket of a later login. */
-export function applyTicket(runtime: Runtime, place: TicketPlace): void {
+export function applyTicket(runtime: Runtime, place: TicketPlace): Promise<void> {
   const { ino, ctimeMs } = statSync(place.ticket)
   const version = `${ino} ${ctimeMs}`
-  if (applied.get(runtime) === version) return
+  const last = applied.get(runtime)
+  if (last?.version === version) return last.ready
   const { credentials } = readTicket(place)
   enableTrust(runtime, credentials)
   signCalls(runtime, credentials, knownCall)
-  applied.set(runtime, version)
+  last?.ending.abort()
+  const ending = new AbortController()
+  const ready = KeptRevocations.load(place, credentials).follow(ending.signal)
+  applied.set(runtime, { version, ready, ending })
+  return ready
 }

@@ -9,5 +9,5 @@ import type { Runtime } from '../../streams/runtime.ts'
  */
 export async function useTicket(runtime: Runtime, env: UserEnvironment): Promise<void> {
   const place = placeWithTicket(env)
-  if (place !== null) (await import('./ticket.ts')).applyTicket(runtime, place)
+  if (place !== null) await (await import('./ticket.ts')).applyTicket(runtime, place)
 }

@@ -3,7 +3,7 @@ import { StackError } from '../../../base/errors.ts'
 import type { SocketHost } from '../../../socket/host.ts'
 import { type Certificate, parseCertificates } from '../../../trust/certificates/certificate.ts'
 import { trustedPath } from '../../../trust/certificates/chain.ts'
-import { HeldCredentials } from '../../../trust/certificates/held-credentials.ts'
+import type { HeldCredentials } from '../../../trust/certificates/held-credentials.ts'
 import type { KeyHolder } from '../../../trust/certificates/issue.ts'
 import { newKey } from '../../../trust/certificates/keys.ts'
 import { toPem } from '../../../trust/certificates/pem.ts'
@@ -16,10 +16,9 @@ import { RemoteAuthority } from './remote-authority.ts'
 export function loginServer(
   host: SocketHost,
   url: URL,
-  roots: readonly Certificate[],
+  credentials: HeldCredentials,
   signal?: AbortSignal,
 ): RemoteAuthority {
-  const credentials = new HeldCredentials({ roots, wallMs: host.runtime.wallMs })
   const trust = anonymousTrust(host, {
     roots: credentials.roots,
     lapseOf: peer => credentials.lapseOf(peer),

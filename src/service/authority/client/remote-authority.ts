@@ -5,6 +5,7 @@ import * as v from 'valibot'
 import { StackError } from '../../../base/errors.ts'
 import type { Certificate } from '../../../trust/certificates/certificate.ts'
 import type { KeyHolder } from '../../../trust/certificates/issue.ts'
+import { isPem } from '../../../trust/certificates/pem.ts'
 import { makeRequest } from '../../../trust/certificates/request.ts'
 import { httpField } from '../../http1/http-head.ts'
 import type { CodeBinding } from '../codes.ts'
@@ -48,7 +49,10 @@ export class RemoteAuthority extends AcmeClient implements CertificateSource {
   async revocations(): Promise<{ readonly pem: string; readonly refreshMs: number }> {
     const { body, fields } = await this.get('/crl.pem')
     const seconds = Number(/max-age=([0-9]+)/.exec(httpField(fields, 'cache-control'))?.[1])
-    return { pem: body.toString(), refreshMs: Math.min(seconds * 1_000 || REFRESH_MS, REFRESH_MS_MAX) }
+    const pem = body.toString()
+    // Any other text would be taken for the path of a file.
+    if (!isPem(pem)) throw new StackError('ERR_PROTOCOL', 'the authority sent no revocation list')
+    return { pem, refreshMs: Math.min(seconds * 1_000 || REFRESH_MS, REFRESH_MS_MAX) }
   }
 
   private accountOf({ key, chain }: KeyHolder): Promise<AcmeClientAccount> {

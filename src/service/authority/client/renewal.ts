@@ -9,7 +9,6 @@ import { applyRevocationFile, readKeyHolder } from '../../../trust/certificates/
 import type { HeldCredentials } from '../../../trust/certificates/held-credentials.ts'
 import { BACKDATE_MS, certifiedKeyOf, type KeyHolder } from '../../../trust/certificates/issue.ts'
 import { isSamePair } from '../../../trust/certificates/keys.ts'
-import { isPem } from '../../../trust/certificates/pem.ts'
 import type { CertifiedKey } from '../../../trust/credentials.ts'
 
 /** Pause after a failure, in ms. It doubles with each further one. */
@@ -162,8 +161,6 @@ export class Renewal {
   private async fetchList(): Promise<number> {
     const { pem, refreshMs } = await this.source.revocations()
     if (pem !== this.lastList) {
-      // Any other text would be taken for the path of a file.
-      if (!isPem(pem)) throw new StackError('ERR_PROTOCOL', 'the authority sent no revocation list')
       applyRevocationFile(this.credentials, pem)
       this.lastList = pem
       this.save(files => files.saveRevocations(pem))
