@@ -85,7 +85,7 @@ export class AuthorityRecords {
   readonly codes: Map<string, CodeRecord>
   readonly accounts: Map<string, AccountRecord>
   readonly certificates: Map<string, CertificateRecord>
-  /** By name. */
+  /** By name. Each also has a record in {@link certificates}, so {@link CERTIFICATES_PER_KIND_MAX} bounds them. */
   readonly nodes: Map<string, NodeRecord>
   /** The chain of each authority that has run with these tables, as PEM. */
   readonly signers: Set<string>

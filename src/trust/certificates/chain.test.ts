@@ -168,6 +168,23 @@ describe('a chain of certificates', () => {
     expect(errorOf(derOf([...ca.holder('n1').chain, crossed]))).toBeNull()
   })
 
+  it('tries a higher authority again after a path through it has failed', () => {
+    const root = made(null, 'root', AUTHORITY)
+    verifier.replaceRoots(root.chain)
+    const upper = made(root, 'upper', AUTHORITY)
+    const lower = made(upper, 'lower', AUTHORITY)
+    const content = { subject: lower.chain[0]!.subject.encoded, key: lower.key, extensions: [AUTHORITY] }
+    const notYetValid = signCertificate(upper, content, { ...options, nowMs: NOW_MS + DAY_MS / 2 }, DAY_MS)
+    expect(errorOf(derOf([host(lower).chain[0]!, notYetValid, lower.chain[0]!, upper.chain[0]!]))).toBeNull()
+  })
+
+  it('is refused if its authorities only sign each other', () => {
+    const first = made(null, 'ring', AUTHORITY)
+    const content = { subject: first.chain[0]!.subject.encoded, key: first.key, extensions: [AUTHORITY] }
+    const ring = Array.from({ length: 7 }, () => signCertificate(first, content, options, DAY_MS))
+    expect(errorOf(derOf([host(first).chain[0]!, ...ring]))?.fault).toBe('unknown-root')
+  })
+
   it("RFC 5280 §6.1.4: does not count an authority's own change of key against the path length", () => {
     const next = made(ca.authority, ca.authority.chain[0]!.subject.commonName!, AUTHORITY)
     expect(errorOf(derOf([host(next).chain[0]!, ...next.chain]))).toBeNull()

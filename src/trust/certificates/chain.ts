@@ -11,6 +11,8 @@ import { isSignedBy } from './signature.ts'
 
 /** Largest number of certificates that a peer may send. */
 export const CHAIN_LENGTH_MAX = 8
+/** Most offered certificates that one search follows. Without a bound, a peer could make it take exponential time. */
+const STEPS_MAX = 100
 
 /** A holder's certificate, each issuer in turn, and a trusted root last. */
 export type CertificatePath = readonly Certificate[]
@@ -36,8 +38,10 @@ export function trustedPath(
   if (chain.length > CHAIN_LENGTH_MAX) throw certificateError('too-long', CHAIN_LENGTH_MAX)
   const isRoot = (one: Certificate) => roots.some(root => root.fingerprint === one.fingerprint)
   // Roots first; among renewals of one authority, the one that lasts longest.
-  let unused = [roots, offered].flatMap(some => some.toSorted((a, b) => b.untilMs - a.untilMs))
+  const all = [roots, offered].flatMap(some => some.toSorted((a, b) => b.untilMs - a.untilMs))
+  const issuersOf = new Map<Certificate, Certificate[]>()
   const errors: unknown[] = []
+  let steps = 0
   const pathsAbove = (path: CertificatePath): CertificatePath[] => {
     const last = path.at(-1)!
     try {
@@ -46,12 +50,15 @@ export function trustedPath(
         for (let at = 1; at < path.length; at++) checkAuthority(path[at]!, path.slice(0, at))
         return [path]
       }
-      const others = unused.filter(one => one.fingerprint !== last.fingerprint)
-      const issuers = others.filter(one => hasIssued(one, last))
+      const others = all.filter(one => path.every(({ fingerprint }) => fingerprint !== one.fingerprint))
+      if (!issuersOf.has(last))
+        issuersOf.set(
+          last,
+          all.filter(one => hasIssued(one, last)),
+        )
+      const issuers = issuersOf.get(last)!.filter(one => others.includes(one))
       if (issuers.length === 0) throw missingIssuer(last, others, path.length === 1)
-      // Each offered certificate is followed only once, or a peer could make the search take exponential time.
-      unused = unused.filter(one => isRoot(one) || !issuers.includes(one))
-      return issuers.flatMap(one => pathsAbove([...path, one]))
+      return issuers.flatMap(one => (isRoot(one) || steps++ < STEPS_MAX ? pathsAbove([...path, one]) : []))
     } catch (error) {
       errors.push(error)
       return []
