@@ -20,10 +20,9 @@ import type { AuthorityService } from '../service/authority/service.ts'
 import { hostOfUrl } from '../service/http1/client.ts'
 import type { SocketHost } from '../socket/host.ts'
 import { trustOf } from '../transport/trust.ts'
-import { writeCertificates } from '../trust/certificates/authority-files.ts'
-import { applyRevocationFile } from '../trust/certificates/files.ts'
+import { applyRevocationFile, readPemOrDer } from '../trust/certificates/files.ts'
 import type { HeldCredentials } from '../trust/certificates/held-credentials.ts'
-import { isPem } from '../trust/certificates/pem.ts'
+import { isPem, type PemBlock, pemBlocks, toPem } from '../trust/certificates/pem.ts'
 import type { TlsTrust } from '../trust/tls/enable.ts'
 import type { NodeConfig } from './config.ts'
 
@@ -104,10 +103,21 @@ function filesOf(
     runtime.event('warn', 'trust.no-revocations', `${list} is ignored: ${(error as Error).message}`)
   }
   return {
-    saveCertificate: chain =>
-      path === resolve(directory, key)
-        ? replaceFile(path, credentials.own!.key + credentials.own!.chain, 0o600)
-        : writeCertificates(path, chain),
+    saveCertificate: () => saveOwn(path, path === resolve(directory, key), credentials),
     saveRevocations: pem => replaceFile(list, pem, 0o644),
   }
+}
+
+/** The file keeps what else it holds, such as a root, a revocation list or parameters for another program. */
+function saveOwn(path: string, isKeyFile: boolean, { own, rootCertificates }: HeldCredentials): void {
+  const old = existsSync(path) ? readPemOrDer(path) : ''
+  const blocks = typeof old === 'string' ? pemBlocks(old, path) : []
+  const isKey = ({ label }: PemBlock): boolean => label.endsWith('PRIVATE KEY')
+  const isRoot = ({ der }: PemBlock): boolean => rootCertificates.some(root => der.equals(root.der))
+  const others = blocks
+    .filter(block => (block.label === 'CERTIFICATE' ? isRoot(block) : !isKey(block)))
+    .map(({ label, der }) => toPem(label, der))
+  const text = own!.chain + others.filter(pem => !own!.chain.includes(pem)).join('')
+  if (isKeyFile || blocks.some(isKey)) replaceFile(path, own!.key + text, 0o600)
+  else replaceFile(path, text, 0o644)
 }

@@ -1,5 +1,5 @@
 /** A node keeps its renewed certificate and the revocations for its next start, or says that it cannot. */
-import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
@@ -8,17 +8,19 @@ import { checkNodeFiles } from '../../src/node/dry-run.ts'
 import { Node } from '../../src/node/node.ts'
 import { readKeyHolder } from '../../src/trust/certificates/files.ts'
 import { certifiedKeyOf, DAY_MS } from '../../src/trust/certificates/issue.ts'
+import { toPem } from '../../src/trust/certificates/pem.ts'
 import { TestAuthority } from '../support/trust.ts'
 import { until } from '../support/until.ts'
 
 const base = { version: 1, name: 'n1', arena: { size: '8MiB' } }
 
-it('one file with key and certificate is renewed, and stays private', async () => {
+it('one file with key and certificate is renewed, stays private, and keeps its other blocks', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-renewal-'))
   const ca = new TestAuthority(() => Date.now() - 0.9 * DAY_MS)
   const { root, certificate, key } = ca.config('n1')
   const file = join(directory, 'n1.pem')
-  writeFileSync(file, key + certificate, { mode: 0o600 })
+  const others = root + toPem('DH PARAMETERS', Buffer.from('for another program'))
+  writeFileSync(file, key + certificate + others, { mode: 0o600 })
   const { serial } = readKeyHolder(file).chain[0]!
   const signer = certifiedKeyOf(ca.authority)
   const services = { authority: { directory: '.', certificate: signer.chain, key: signer.key } }
@@ -30,6 +32,7 @@ it('one file with key and certificate is renewed, and stays private', async () =
   })
   await until(() => readKeyHolder(file).chain[0]!.serial !== serial && existsSync(`${file}.revoked`))
   expect(statSync(file).mode & 0o77).toBe(0)
+  expect(readFileSync(file, 'utf8')).toContain(others)
 })
 
 it('a dry run warns that PEM text cannot be renewed for good', async () => {

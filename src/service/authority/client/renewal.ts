@@ -29,7 +29,8 @@ export interface CertificateSource {
 
 /** Writes the files that the node reads at its next start. */
 export interface RenewalFiles {
-  saveCertificate(chain: readonly Certificate[]): void
+  /** Writes the certificate that the credentials now have. */
+  saveCertificate(): void
   saveRevocations(pem: string): void
 }
 
@@ -155,7 +156,7 @@ export class Renewal {
     this.credentials.own = certifiedKeyOf(holder)
     this.registered.chain = this.credentials.own.chain
     this.runtime.event('info', 'trust.renewed', `certified until ${timeText(untilMs)}`)
-    this.save(files => files.saveCertificate(holder.chain))
+    this.save(files => files.saveCertificate())
   }
 
   private async fetchList(): Promise<number> {
