@@ -17,6 +17,7 @@ import { kvMethods } from '../../src/service/etcd/messages/kv.ts'
 import { watchMethods } from '../../src/service/etcd/messages/watch.ts'
 import { connectEtcd } from '../../src/service/etcd-client/connect.ts'
 import { GrpcClient } from '../../src/service/grpc/client.ts'
+import { WebServer } from '../../src/service/http1/server.ts'
 import { connectJobs } from '../../src/service/jobs/client.ts'
 import { callByName } from '../../src/service/moving/follow.ts'
 import { moveService } from '../../src/service/moving/move.ts'
@@ -321,6 +322,19 @@ describe('a revocation', () => {
     await star.world.end()
   })
 
+  it('ends a download from the server for small requests', async () => {
+    const star = await Star.open()
+    const [server, client] = [await star.start(1), await star.start(2)]
+    const file = { bytes: 1, read: () => new Promise<number>(() => {}), close: async () => {} }
+    const { runtime } = server
+    new WebServer(runtime, { port: 443, service: null }, trustOf(runtime), () => ({ status: 200, file }))
+    const tcp = connectTrusted(client.runtime, { address: addressOf(1), port: 443 })
+    expect(await star.talk(tcp, 'GET / HTTP/1.1\r\nhost: a\r\n\r\n')).toContain('200 OK')
+    revoke(star, client, server)
+    expect(await star.talk(tcp, '')).toBe('ERR_CONN_RESET')
+    await star.world.end()
+  })
+
   it("takes a backend out of a balancer's pool at once, and no request fails", async () => {
     const star = await Star.open()
     const backends = [await star.start(2), await star.start(3)]
@@ -350,6 +364,13 @@ describe('a revocation', () => {
     expect(await ask()).toEqual(['n2', 'n2', 'n3', 'n3'])
     revoke(star, backends[0]!, front)
     expect(await ask()).toEqual(['n3', 'n3', 'n3', 'n3'])
+    const conditions = async () => {
+      await star.world.run(3_000)
+      return front.balancer!.status().farms[0]!.backends.map(({ state }) => state)
+    }
+    expect(await conditions()).toEqual(['ill', 'well'])
+    credentialsOf(backends[0]!).own = star.ca.issue('n2', { names: [addressOf(2)] })
+    expect(await conditions()).toEqual(['well', 'well'])
     await star.world.end()
   })
 })

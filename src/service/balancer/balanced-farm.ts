@@ -94,6 +94,8 @@ export class BalancedFarm {
   private readonly asked = new Set<string>()
   /** Backends being checked because they seem unresponsive. */
   private readonly suspected = new Set<string>()
+  /** Backends whose certificate was refused. Until one is accepted, a check by TCP includes the costly handshake. */
+  private readonly refused = new Set<string>()
   private readonly nextCheck = new Timer(() => this.checkAll())
   private readonly nextStep = new Timer(() => this.apply())
   private readonly endWatch: () => void
@@ -113,7 +115,10 @@ export class BalancedFarm {
           hint: 'add services: {names: true}, or list the backends',
         },
       )
-    packets.onSilent = (address, port) => void this.suspect(address, port)
+    packets.onSilent = (address, port, isRefused) => {
+      if (!isRefused) void this.suspect(address, port)
+      else if (config.check.kind === 'tcp') this.refused.add(keyOf({ address, port }))
+    }
     this.endWatch =
       service === null || names === null ? () => {} : names.watch(service, found => this.named(found))
     if (backends !== null) this.setBackends(backends)
@@ -207,6 +212,8 @@ export class BalancedFarm {
     const { clock, timers } = this.host.runtime
     timers.arm(this.nextCheck, after(clock.now(), milliseconds(checkMs)))
     if (this.gone.size > 0) this.forgetGone()
+    for (const key of this.refused)
+      if (!this.backends.some(each => keyOf(each) === key)) this.refused.delete(key)
     for (const backend of this.backends) if (!this.asked.has(keyOf(backend))) void this.ask(backend)
   }
 
@@ -215,8 +222,10 @@ export class BalancedFarm {
     const key = keyOf(backend)
     const place = { address: backend.address, port: backend.port || ports[0]! }
     this.asked.add(key)
-    const finding = await examine(this.host, check, place, checkMs).catch((): CheckResult => 'silent')
+    const chosen: Check = this.refused.has(key) ? { kind: 'tcp', isSealed: true } : check
+    const finding = await examine(this.host, chosen, place, checkMs).catch((): CheckResult => 'silent')
     this.asked.delete(key)
+    if (finding === 'well' && chosen !== check) this.refused.delete(key)
     if (!this.isClosed) this.answered(backend, finding)
   }
 

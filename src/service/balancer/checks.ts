@@ -8,11 +8,13 @@ import { nullProcedure } from '../../rpc/client-call.ts'
 import type { RpcError } from '../../rpc/outcome.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { TcpConnection } from '../../socket/tcp-connection.ts'
-import { connectTrusted } from '../../socket/trusted.ts'
+import { sealOrAbort } from '../../socket/trusted.ts'
+import type { Seal } from '../../transport/trust.ts'
 
 export type Check =
   | { readonly kind: 'none' }
-  | { readonly kind: 'tcp' }
+  /** With `isSealed`, a TLS handshake must succeed too. */
+  | { readonly kind: 'tcp'; readonly isSealed?: boolean }
   | { readonly kind: 'http'; readonly path: string }
   | {
       readonly kind: 'rpc'
@@ -44,7 +46,7 @@ export function examine(
     case 'rpc':
       return answersCall(host, check, place, timeoutMs)
     default:
-      return answers(host, place, timeoutMs, check.kind === 'http' ? check.path : null)
+      return answers(host, place, timeoutMs, check)
   }
 }
 
@@ -70,18 +72,19 @@ async function answersCall(
   }
 }
 
-/** @param path - path of a page that must exist; null if connecting is enough */
 function answers(
   { runtime }: SocketHost,
   place: CheckedPlace,
   timeoutMs: number,
-  path: string | null,
+  check: Extract<Check, { kind: 'tcp' | 'http' }>,
 ): Promise<CheckResult> {
+  const path = check.kind === 'http' ? check.path : null
   return new Promise(resolve => {
     let connection: TcpConnection
+    let seal: Seal | null = null
     try {
-      connection =
-        path === null ? TcpConnection.connect(runtime, place) : connectTrusted(runtime, place, ['http/1.1'])
+      connection = TcpConnection.connect(runtime, place)
+      if (check.kind === 'http' || check.isSealed) seal = sealOrAbort(connection, place, ['http/1.1'])
     } catch {
       resolve('silent')
       return
@@ -95,6 +98,10 @@ function answers(
     const timer = new Timer(() => end('silent'))
     runtime.timers.arm(timer, after(runtime.clock.now(), milliseconds(timeoutMs)))
     connection.onClosed = (_, error) => end(error === null || isRefusal(error) ? 'unwell' : 'silent')
+    if (path === null && seal !== null) {
+      seal.onSealed = error => end(error === null ? 'well' : 'unwell')
+      return
+    }
     connection.onConnect = () => {
       if (path === null) return end('well')
       const name = place.address.includes(':') ? `[${place.address}]` : place.address

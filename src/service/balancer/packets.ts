@@ -36,8 +36,8 @@ export interface PacketService {
   /** @throws StackError; nothing has changed then */
   set(members: readonly PacketMember[]): void
   describe(): readonly PacketMemberView[]
-  /** Called with a backend that does not answer, so that it gets a health check. */
-  onSilent: (address: string, port: number) => void
+  /** Called with a backend that does not answer, or whose certificate is refused, so that it gets a health check. */
+  onSilent: (address: string, port: number, isRefused?: boolean) => void
 }
 
 /** Default of a farm's `idleMs`. */

@@ -102,9 +102,12 @@ export class WebServer {
       this.counters.requests++
       // The only request is answered even if it revokes its own client, as a logout does.
       if (seal !== undefined) seal.rule = { refusalOf: () => null }
-      void this.answer({ ...message, address, localAddress, peer: seal?.peer ?? null }).then(reply =>
-        (reply.file === undefined ? send : sendFile)(exchange, reply, message.method !== 'HEAD'),
-      )
+      void this.answer({ ...message, address, localAddress, peer: seal?.peer ?? null }).then(reply => {
+        if (reply.file === undefined) return send(exchange, reply, message.method !== 'HEAD')
+        // Only a file makes a connection live longer than CONNECTION_MS.
+        if (seal !== undefined) seal.rule = null
+        return sendFile(exchange, reply, message.method !== 'HEAD')
+      })
     }
   }
 

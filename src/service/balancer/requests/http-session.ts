@@ -267,7 +267,7 @@ export class HttpSession implements UpstreamUser {
   upstreamLost(): void {
     const { request, upstream } = this
     if (request === null || upstream === null) return
-    const { isConnected, isUsed, place } = upstream
+    const { isConnected, isUsed, place, seal } = upstream
     if (this.answer !== null || (this.phase === 'tunnel' && isConnected)) {
       // The client has a partial response. Reset, so that it is not mistaken for a complete one.
       this.client.abort()
@@ -278,7 +278,7 @@ export class HttpSession implements UpstreamUser {
     // Blame the backend only if the connection was new: a reused idle connection may close at any time.
     if (!isUsed) {
       request.tried.push(place)
-      this.farm.places.onSilent(place.address, place.port)
+      this.farm.places.onSilent(place.address, place.port, seal !== null && seal.refusal !== null)
     }
     if (!isConnected || request.isRepeatable) {
       this.ask(request)

@@ -26,7 +26,7 @@ export interface BackendTarget {
 export class BackendTargets implements PacketService {
   /** Called for a backend that is dead or suspected to be. */
   onTrouble: (place: BackendTarget) => void = () => {}
-  onSilent: (address: string, port: number) => void = () => {}
+  onSilent: PacketService['onSilent'] = () => {}
   /** Requests whose client got a backend's answer, and those for which no backend had one. */
   readonly requests = { answered: 0, failed: 0 }
   private all: readonly BackendTarget[] = []
