@@ -9,6 +9,7 @@ import { webCall } from '../../src/service/http1/client.ts'
 import { textReply, WebServer } from '../../src/service/http1/server.ts'
 import { Files } from '../../src/service/nfs-client/index.ts'
 import { World } from '../../src/sim/world.ts'
+import { trustOf } from '../../src/transport/trust.ts'
 import { TestAuthority } from '../support/trust.ts'
 
 /** Without a route, silent, refusing (unless the server listens on all addresses), and the server's. */
@@ -24,6 +25,9 @@ function start(more: object = {}): Promise<Node> {
   return world.start(checkNodeConfig({ version: 1, name: 'n1', control: false, hosts, links, ...more }))
 }
 
+const trustOfFar = () =>
+  new TestAuthority(() => new World().machine('n1').wallMs()).config('n1', { names: ['far'] })
+
 /** TCP has one stream of its own. */
 const openConnections = ({ runtime }: Node): number =>
   [...runtime.streams].filter(({ driver }) => driver.name === 'tcp').length - 1
@@ -33,8 +37,7 @@ it.each([
   ['udp', false],
   ['tcp', true],
 ] as const)('an RPC client over %s (TLS: %s)', async (transport, hasTls) => {
-  const trust = new TestAuthority(() => new World().machine('n1').wallMs()).config('n1', { names: ['far'] })
-  const node = await start(hasTls ? { trust } : {})
+  const node = await start(hasTls ? { trust: trustOfFar() } : {})
   const server = new RpcServer(node)
   await world.until(server.listen(PLACE))
   const client = await world.until(RpcClient.connect(node, { address: 'far', port: 700, transport }), 1_000)
@@ -70,6 +73,16 @@ it('an HTTP call, which gives each address 10 s', async () => {
   const server = new WebServer(node.runtime, PLACE, null, () => textReply(200, 'found'))
   expect((await world.until(webCall(node, new URL('http://far:700/')), 1_000)).status).toBe(200)
   await expect(world.until(webCall(node, new URL('http://silent/')), 11_000)).rejects.toThrow('within 10 s')
+  server.close()
+})
+
+it('an HTTPS call', async () => {
+  const node = await start({ trust: trustOfFar() })
+  const trust = trustOf(node.runtime)!
+  const server = new WebServer(node.runtime, { ...PLACE, service: null }, trust, () =>
+    textReply(200, 'found'),
+  )
+  expect((await world.until(webCall(node, new URL('https://far:700/'), { trust }), 1_000)).status).toBe(200)
   server.close()
 })
 
