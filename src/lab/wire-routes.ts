@@ -1,9 +1,10 @@
 /** The routes of a stack whose links are wires to its neighbours. */
-import { asHostRoute, cidrAddress, familyOf } from './addressing.ts'
+import { asHostRoute, cidrAddress, familyOf, isCidr, numberPrefix, overlaps } from './addressing.ts'
 import { type RouteDestination, RouteTree } from './route-tree.ts'
 import { type Hop, pathsFrom, prefixesOf } from './routes.ts'
 import { asRouted } from './switched.ts'
 import { type LabLink, type LabNode, linksOf, type Topology } from './topology.ts'
+import { announcedAddresses } from './virtual-addresses.ts'
 
 /** An address in the lab, and the node that owns it. */
 interface WireDestination extends RouteDestination {
@@ -22,7 +23,20 @@ export function carriesFrames({ ethernet, mode }: Topology, { kind }: LabLink): 
 
 const trees = new WeakMap<Topology, RouteTree<WireDestination>>()
 
-function routeTree(topology: Topology): RouteTree<WireDestination> {
+/** Virtual addresses in the subnet of a link. A namespace has a route to the whole subnet. */
+function virtualDestinations(lab: Topology, node: LabNode): WireDestination[] {
+  return announcedAddresses(node)
+    .map(asHostRoute)
+    .filter(isCidr)
+    .flatMap(prefix => {
+      const holds = (subnet: string): boolean => overlaps(numberPrefix(subnet), numberPrefix(prefix))
+      const link = linksOf(asRouted(lab), node.name).find(({ subnets }) => subnets.some(holds))
+      return link === undefined || isSegment(lab, link) ? [] : { prefix, node: node.name, link }
+    })
+}
+
+function routeTree(lab: Topology): RouteTree<WireDestination> {
+  const topology = asRouted(lab)
   let tree = trees.get(topology)
   if (tree === undefined) {
     const ofNodes = topology.nodes.flatMap(node =>
@@ -33,7 +47,11 @@ function routeTree(topology: Topology): RouteTree<WireDestination> {
         end.addresses.map(address => ({ prefix: asHostRoute(address), node: end.node, link })),
       ),
     )
-    tree = new RouteTree([...ofNodes, ...onLinks])
+    const all: WireDestination[] = [...ofNodes, ...onLinks]
+    for (const virtual of topology.nodes.flatMap(node => virtualDestinations(lab, node)))
+      if (!all.some(({ prefix }) => overlaps(numberPrefix(prefix), numberPrefix(virtual.prefix))))
+        all.push(virtual)
+    tree = new RouteTree(all)
     trees.set(topology, tree)
   }
   return tree
@@ -67,7 +85,7 @@ export function wireRoutes(
   }
   // A node on the same subnet needs no route: the other end of a pair, and all behind the same switches.
   const near = new Set(linksOf(topology, node.name).filter(link => !isSegment(lab, link)))
-  const routes = routeTree(topology).routes(({ prefix, node: to, link }) => {
+  const routes = routeTree(lab).routes(({ prefix, node: to, link }) => {
     const hop = paths.get(to)?.[0]
     if (hop === undefined || (link !== null && near.has(link))) return null
     let way = ways.get(hop)
