@@ -19,6 +19,9 @@ export function labMark(lab: string, id: string): string {
   return `putnext:${lab}:${id}`
 }
 
+/** @returns null if the text is no mark */
+export const labOfMark = (text: string): string | null => /^putnext:([^:]+):/.exec(text)?.[1] ?? null
+
 function readProc(pid: number, file: string): string | null {
   try {
     return readFileSync(`/proc/${pid}/${file}`, 'latin1')

@@ -17,6 +17,7 @@ import type { Shim } from '../host/shim.ts'
 import { setSysctl } from '../host/sysctl.ts'
 import { macOfEnd } from './end-mac.ts'
 import type { Journal } from './journal.ts'
+import { labOfMark } from './marks.ts'
 import { type CableEnd, cableEnds, type LabPiece } from './pieces.ts'
 import { FABRIC, namespaceName, type Topology } from './topology.ts'
 
@@ -72,11 +73,15 @@ function create(site: NamespaceSite, name: string): string {
 /** @throws StackError `ERR_ALREADY` if any namespace of that name exists */
 function makeNamespace(site: NamespaceSite, journal: Journal, name: string): void {
   if (namespaceExists(name, site.directory)) {
+    const lab = ownerOf(site, name) === 'other' ? labOfMark(using(site, name, loopbackAlias)) : null
     throw new StackError(
       'ERR_ALREADY',
       `there is a network namespace ${name} already, and it is not this lab's`,
       {
-        hint: `if it is not needed: ip netns delete ${name}`,
+        hint:
+          lab === null
+            ? `if it is not needed: ip netns delete ${name}`
+            : `it belongs to the lab ${lab}: rename the node, or run "putnext lab down ${lab}"`,
       },
     )
   }
@@ -242,6 +247,8 @@ export function removeLink(site: NamespaceSite, namespace: string, name: string)
   unlessGone(() => using(site, namespace, control => control.remove(name)))
 }
 
+const loopbackAlias = (control: LinkControl): string => control.find('lo')?.alias ?? ''
+
 /** The owner of a namespace, judged by the alias of its loopback. */
 type NamespaceOwner = 'ours' | 'unmarked' | 'not a namespace' | 'other' | 'gone'
 
@@ -250,7 +257,7 @@ function ownerOf(site: NamespaceSite, name: string): NamespaceOwner {
   try {
     return using(site, name, control => {
       const links = control.list()
-      const alias = links.find(link => link.name === 'lo')?.alias ?? ''
+      const alias = loopbackAlias(control)
       if (alias === site.mark) return 'ours'
       // An unused, unmarked namespace is left over from a command that was killed before it could set the mark.
       const untouched = alias === '' && links.length === 1 && !links[0]!.up

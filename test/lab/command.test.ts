@@ -146,6 +146,16 @@ describe.skipIf(reason !== '')(titled('lab commands: interrupted', reason), () =
     expect(after).toEqual(before)
   })
 
+  it('a namespace of another lab is named as that', () => {
+    const other = join(state.path, 'other.yaml')
+    writeFileSync(other, 'version: 1\nname: pncmd-a\nnodes: {b: {kind: linux}}')
+    write('nodes: {a-b: {kind: linux}}')
+    expect(putnext('lab', 'up', other).code).toBe(0)
+    const { text } = putnext('lab', 'up', file())
+    expect(putnext('lab', 'down', 'pncmd-a').code).toBe(0)
+    expect(text).toContain('it belongs to the lab pncmd-a')
+  })
+
   it('SIGINT during lab up takes all back: exit code 130', async () => {
     const lab = await starting(/namespaces and/, file())
     lab.child.kill('SIGINT')
