@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { SharedStore } from '../cluster/late-store.ts'
 import type { Disk } from '../machine/disk.ts'
 import type { Machine } from '../machine/machine.ts'
+import type { ServiceCalls } from '../rpc/call-tally.ts'
 import { NO_CLUSTER } from '../service/cluster-options.ts'
 import type { ObservedNode, RunningService, ServiceContext, ServiceInfo } from '../service/declaration.ts'
 import type { SocketHost } from '../socket/host.ts'
@@ -56,6 +57,8 @@ export interface ServicesHealth {
   readonly problems: string[]
   readonly calls: number
   readonly errors: number
+  /** A name may come several times. */
+  readonly services: ServiceCalls[]
 }
 
 /** A service that runs on the first processor. */
@@ -297,12 +300,12 @@ export class RunningServices {
 
   /** The results of the services' health checks, and the calls that they have counted since the node started. */
   health(): ServicesHealth {
-    const sum = { problems: [] as string[], ...this.stopped }
+    const sum = { problems: [] as string[], services: [] as ServiceCalls[], ...this.stopped }
     for (const service of this.started) {
       const { name, hosted, running } = service
       let problem: unknown
       try {
-        count(sum, service)
+        sum.services.push({ name: hosted ?? name, calls: count(sum, service) })
         problem = running.health?.() ?? null
       } catch (error) {
         problem = `health() threw: ${error instanceof Error ? error.message : error}`
@@ -313,6 +316,7 @@ export class RunningServices {
     }
     for (const other of this.spread?.health ?? []) {
       sum.problems.push(...other.problems)
+      sum.services.push(...other.services)
       sum.calls += other.calls
       sum.errors += other.errors
     }
@@ -354,14 +358,20 @@ export class RunningServices {
 }
 
 /** Adds a service's calls and errors. A user's service may have anything under their names. */
-function count(sum: { calls: number; errors: number }, { info, running: { counters = {} } }: Started): void {
+/** @returns the service's calls */
+function count(
+  sum: { calls: number; errors: number },
+  { info, running: { counters = {} } }: Started,
+): number {
   const total = (names: readonly string[]): number =>
     names
       .map(name => counters[name]!)
       .reduce((all, n) => (Number.isSafeInteger(n) && n > 0 ? all + n : all), 0)
   const { done = [], failed = [] } = info.errorRate ?? {}
-  sum.calls += total(['calls', ...done, ...failed])
+  const calls = total(['calls', ...done, ...failed])
+  sum.calls += calls
   sum.errors += total(['errors', ...failed])
+  return calls
 }
 
 /** Views of a node whose sockets follow the rule of one service, and share its ports with other processors. */

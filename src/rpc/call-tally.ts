@@ -16,12 +16,18 @@ const FAILURES: readonly ServerCounter[] = [
   'shed-replies-full',
 ]
 
+/** The calls that one service or RPC program has handled since it started. */
+export interface ServiceCalls {
+  readonly name: string
+  readonly calls: number
+}
+
 export class CallTally {
-  private readonly servers = new Set<ServerCounters>()
+  private readonly servers = new Map<ServerCounters, () => ServiceCalls[]>()
   private readonly ended = { calls: 0, errors: 0 }
 
-  add(server: ServerCounters): void {
-    this.servers.add(server)
+  add(server: ServerCounters, programs: () => ServiceCalls[]): void {
+    this.servers.set(server, programs)
   }
 
   /** Keeps the counts of a server that has stopped. */
@@ -31,8 +37,12 @@ export class CallTally {
 
   get sum(): { calls: number; errors: number } {
     const sum = { ...this.ended }
-    for (const server of this.servers) count(sum, server)
+    for (const server of this.servers.keys()) count(sum, server)
     return sum
+  }
+
+  get programs(): ServiceCalls[] {
+    return [...this.servers.values()].flatMap(programs => programs())
   }
 }
 

@@ -115,7 +115,12 @@ export class RpcServer {
     this.runtime = runtime
     this.options = options
     this.settings = settings
-    callTallies.get(runtime)?.add(this.counters)
+    callTallies.get(runtime)?.add(this.counters, () =>
+      this.services.map(({ program, handlers }) => ({
+        name: `RPC program ${program}`,
+        calls: handlers.reduce((sum, one) => sum + this.metricsTable.of(one.procedure).counters.calls, 0),
+      })),
+    )
     this.channels = new ServerChannels(runtime, settings.maxConnections, this.counters)
     this.queue = new ServiceQueue(options.service)
     const keptBytes = Math.min(settings.maxKeptBytes, runtime.arena.bytes.length * KEPT_SHARE)

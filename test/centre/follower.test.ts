@@ -392,11 +392,18 @@ it("reports the services' health and error rate to the centre", async () => {
   await expect(
     site.world.until(client.call(centreV1Procedures.fetch, { digest: '', offset: 0, bytes: 0 })),
   ).rejects.toThrow()
+  await site.world.run(10_000)
+  const program = { name: `RPC program ${centreV1Procedures.follow.program}`, calls: 2 }
+  expect(knownNode().report.health.services).toContainEqual(program)
   await site.world.until(Promise.all([client.close(), server.close()]))
   await site.world.run(10_000)
   expect(knownNode().report.health).toEqual({
     problems: ['the service a is unhealthy: no database'],
     calls: 10 + 20 + 5 + 2,
     errors: 3 + 3 + 1,
+    services: [
+      { name: 'a', calls: 20 },
+      { name: 'b', calls: 5 },
+    ],
   })
 })

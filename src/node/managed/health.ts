@@ -1,6 +1,6 @@
 /** The health that a managed node reports. An upgrade compares it before and after each stage. */
-import { callTallies } from '../../rpc/call-tally.ts'
-import type { Health, RecentCrashes } from '../../service/centre/protocol/messages.ts'
+import { callTallies, type ServiceCalls } from '../../rpc/call-tally.ts'
+import { type Health, type RecentCrashes, SERVICES_MAX } from '../../service/centre/protocol/messages.ts'
 import { fallenOn } from '../../streams/fallen.ts'
 import { linkState } from '../link-status.ts'
 import type { Crash, Keeping } from './image.ts'
@@ -38,7 +38,7 @@ export function healthOf(
   }
   const certificate = node.certificateProblem()
   if (certificate !== null) problems.push(certificate.message)
-  const ofServers = callTallies.get(runtime)!.sum
+  const { sum: ofServers, programs } = callTallies.get(runtime)!
   // A module that throws on a connection resets it, which is a failed call for the client.
   const faults = runtime.counters['module-faults']
   const errors = ofServices.errors + ofServers.errors + faults
@@ -46,6 +46,15 @@ export function healthOf(
     problems: [...known, ...problems].slice(0, PROBLEMS_MAX).map(shortened),
     calls: Math.max(errors, ofServices.calls + ofServers.calls + faults),
     errors,
+    services: busiest([...ofServices.services, ...programs]),
     memoryBytes: keeper.memoryBytes?.(),
   }
+}
+
+/** Sums the calls by name, and keeps the names with the most. */
+function busiest(all: readonly ServiceCalls[]): ServiceCalls[] {
+  const sums = new Map<string, number>()
+  for (const { name, calls } of all) if (calls > 0) sums.set(name, (sums.get(name) ?? 0) + calls)
+  const sorted = [...sums].sort(([, a], [, b]) => b - a)
+  return sorted.slice(0, SERVICES_MAX).map(([name, calls]) => ({ name, calls }))
 }

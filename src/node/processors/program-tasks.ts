@@ -77,10 +77,11 @@ export function servePrograms(node: ProgramNode): void {
 }
 
 function healthOf({ runtime, services }: ProgramNode): ServicesHealth {
-  const { problems, calls, errors } = services.health()
+  const { calls, errors, ...own } = services.health()
   const ofServers = callTallies.get(runtime)?.sum ?? { calls: 0, errors: 0 }
   const faults = runtime.counters['module-faults']
-  return { problems, calls: calls + ofServers.calls + faults, errors: errors + ofServers.errors + faults }
+  own.services.push(...(callTallies.get(runtime)?.programs ?? []))
+  return { ...own, calls: calls + ofServers.calls + faults, errors: errors + ofServers.errors + faults }
 }
 
 /** The first processor needs the answer at once when it writes a report, so changes are sent unasked. */

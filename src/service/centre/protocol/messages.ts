@@ -40,6 +40,9 @@ export interface Assignment {
   readonly isBlank?: boolean | undefined
 }
 
+/** Most services whose calls a report lists. */
+export const SERVICES_MAX = 32
+
 export interface Health {
   /** One sentence for each check that fails. */
   readonly problems: readonly string[]
@@ -47,6 +50,8 @@ export interface Health {
   readonly calls: number
   /** The part of `calls` that failed. */
   readonly errors: number
+  /** The calls of each running service and RPC program that has had some. Missing if the node runs 0.3.0. */
+  readonly services?: readonly { readonly name: string; readonly calls: number }[] | undefined
   /** Resident memory. Missing if the node shares its process with others, or runs 0.3.0. */
   readonly memoryBytes?: number | undefined
 }

@@ -3,7 +3,7 @@
 import * as v from 'valibot'
 import { StackError } from '../../../base/errors.ts'
 import { byName } from '../../options.ts'
-import type { Assignment, Report } from './messages.ts'
+import { type Assignment, type Report, SERVICES_MAX } from './messages.ts'
 import { isNodeName } from './settings.ts'
 
 /** A longer sentence or list of a report is cut, so that a node with much trouble still reports. */
@@ -21,6 +21,11 @@ const sentence = v.pipe(
 const sentences = v.pipe(
   v.array(sentence),
   v.transform(list => list.slice(0, SENTENCES_MAX)),
+)
+
+const serviceCalls = v.pipe(
+  v.array(v.object({ name: sentence, calls: count })),
+  v.transform(list => list.slice(0, SERVICES_MAX)),
 )
 
 const isShallow = (value: unknown, depth: number): boolean =>
@@ -48,7 +53,13 @@ const report = v.object({
   refused: v.nullable(sentence),
   serving: v.boolean(),
   isUrgent: v.optional(v.boolean()),
-  health: v.object({ problems: sentences, calls: count, errors: count, memoryBytes: v.optional(count) }),
+  health: v.object({
+    problems: sentences,
+    calls: count,
+    errors: count,
+    services: v.optional(serviceCalls),
+    memoryBytes: v.optional(count),
+  }),
   crashes: v.optional(v.object({ count, reason: sentence })),
 })
 

@@ -243,6 +243,20 @@ describe('upgrade: going back', () => {
     })
   })
 
+  it.each<[string, (calls: number) => number | null, string | null]>([
+    ['stop', () => 0, 'till on n00 had calls until the upgrade, and none in 24 s with it'],
+    ['go on', calls => calls, null],
+    ['are not reported, as by 0.3.0', () => null, null],
+  ])('if the calls of one service %s beside those of a busier one', (_, afterwards, reason) => {
+    const upgrade = new Fleet(3).run(({ digest, health }) => {
+      const calls = digest === 'old' ? health.calls / 10 : afterwards(health.calls / 10)
+      const till = calls ? [{ name: 'till', calls }] : []
+      const services = calls === null ? undefined : [{ name: 'shelf', calls: health.calls }, ...till]
+      return { health: { ...health, services } }
+    })
+    expect(upgrade).toMatchObject(reason === null ? { state: 'done' } : { reason, passed: 0 })
+  })
+
   it('if the calls stop on one node of a large batch', () => {
     const upgrade = new Fleet(100).run((node, fleet) => node.name === 'n50' && noCalls(node, fleet))
     expect(upgrade.reason).toMatch(/^n50 had calls/)

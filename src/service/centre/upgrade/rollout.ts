@@ -7,7 +7,7 @@ import { counted } from '../../../base/counted.ts'
 import { chooseBatch, isVital, vitalRolesOf } from './batches.ts'
 import { BASELINE_CALLS_MIN, ERRORS_MIN, judgeRates, type RateSample } from './error-rates.ts'
 import { MemoryTrend } from './memory-trend.ts'
-import { BusyNodes } from './traffic.ts'
+import { BusyNodes, silentPartOf } from './traffic.ts'
 import {
   type NodeBaseline,
   namesIn,
@@ -203,14 +203,16 @@ export class Rollout {
     if (!isWatched)
       return wait(`watching ${names} for ${seconds(neededMs)}${doubt === null ? '' : `, because ${doubt}`}`)
     if (probes.some(({ calls }) => calls < ERRORS_MIN)) return wait(`probing ${names}`)
-    for (const [at, [node, { name, silenceMs }]] of batch.entries()) {
+    for (const [node, baseline] of batch) {
+      const { name } = node
       if (!this.observed.get(name)!.memory.hasSettled)
         return wait(`watching ${name}, because its memory grows`)
-      if (silenceMs === undefined || samples[at]!.calls > 0) continue
+      const silent = silentPartOf(node, baseline)
+      if (silent === null) continue
       const limitMs =
-        Math.ceil(Math.max(silenceMs, DOUBT_FACTOR * upgrade.watchMs, WARM_UP_MS) / 1_000) * 1_000
-      if (ageOf(node) < limitMs) return wait(`waiting for a call to ${name}`)
-      return back(`${name} had calls until the upgrade, and none in ${seconds(limitMs)} with it`)
+        Math.ceil(Math.max(silent.silenceMs, DOUBT_FACTOR * upgrade.watchMs, WARM_UP_MS) / 1_000) * 1_000
+      if (ageOf(node) < limitMs) return wait(`waiting for a call to ${silent.text}`)
+      return back(`${silent.text} had calls until the upgrade, and none in ${seconds(limitMs)} with it`)
     }
     const { calls } = sumOf(samplesOf(baselinesOf(upgrade.batches, nodes, upgrade), upgrade))
     return { next: { ...upgrade, passed: upgrade.given, hadCalls: upgrade.hadCalls === true || calls > 0 } }
@@ -305,10 +307,11 @@ export class Rollout {
 const isBroken = ({ refused, serving, health }: PackageUser): boolean =>
   refused !== null || (!serving && health.problems.length > 0)
 
-const baselineOf = ({ name, life, health }: PackageUser, traffic: BusyNodes): NodeBaseline => ({
-  ...{ name, life, ...health, problems: health.problems.length },
-  silenceMs: traffic.silenceMs.get(name),
-})
+function baselineOf(node: PackageUser, traffic: BusyNodes): NodeBaseline {
+  const { name, life, health } = node
+  const { problems, calls, errors, memoryBytes } = health
+  return { name, life, calls, errors, memoryBytes, problems: problems.length, ...traffic.baselineOf(node) }
+}
 
 type Upgraded = readonly [PackageUser, NodeBaseline]
 

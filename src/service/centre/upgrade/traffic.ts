@@ -1,27 +1,59 @@
 /**
- * Finds the nodes that get calls just before they are upgraded. Their totals cannot tell: those calls may be weeks old.
+ * Finds the nodes and services that get calls just before they are upgraded, and none afterwards. Their totals cannot
+ * tell: those calls may be weeks old.
  */
 import { isVital } from './batches.ts'
-import type { PackageUser } from './upgrade.ts'
+import type { NodeBaseline, PackageUser } from './upgrade.ts'
 
 /** After so many calls, chance explains a silence this many times as long as they took in 1 of 15,000 cases. */
 const BUSY_CALLS = 6
 const SILENCE_FACTOR = 4
 
-export class BusyNodes {
-  /** For each busy node, the time without a call that shows that its calls have stopped, in ms. */
-  readonly silenceMs = new Map<string, number>()
-  private readonly first = new Map<string, PackageUser>()
+/** Stands for all services of a node together. */
+const ALL = ''
 
-  /** Takes a new report. @returns true if later reports may still show that the node is busy */
+const callsOf = ({ health }: PackageUser, service: string): number =>
+  service === ALL ? health.calls : (health.services?.find(({ name }) => name === service)?.calls ?? 0)
+
+export class BusyNodes {
+  /** By node and busy service: the time without a call that shows that its calls have stopped, in ms. */
+  private readonly heard = new Map<string, { first: PackageUser; silenceMs: Map<string, number> }>()
+
+  /** Takes a new report. @returns true if later reports may still show that the node or one of its services is busy */
   listen(node: PackageUser): boolean {
-    const { name, health, reportedAtMs } = node
     // The callers of a store or centre move to another one when it restarts, and stay there.
-    if (this.silenceMs.has(name) || health.calls < BUSY_CALLS || isVital(node)) return false
-    const first = this.first.get(name) ?? node
-    this.first.set(name, first)
-    if (health.calls - first.health.calls < BUSY_CALLS) return true
-    this.silenceMs.set(name, SILENCE_FACTOR * (reportedAtMs - first.reportedAtMs))
-    return false
+    if (isVital(node)) return false
+    if (!this.heard.has(node.name)) this.heard.set(node.name, { first: node, silenceMs: new Map() })
+    const { first, silenceMs } = this.heard.get(node.name)!
+    let isUndecided = false
+    for (const { name, calls } of [
+      { name: ALL, calls: node.health.calls },
+      ...(node.health.services ?? []),
+    ]) {
+      if (silenceMs.has(name) || calls < BUSY_CALLS) continue
+      if (calls - callsOf(first, name) < BUSY_CALLS) isUndecided = true
+      else silenceMs.set(name, SILENCE_FACTOR * (node.reportedAtMs - first.reportedAtMs))
+    }
+    return isUndecided
   }
+
+  baselineOf(node: PackageUser): Pick<NodeBaseline, 'silenceMs' | 'busy'> {
+    const found = this.heard.get(node.name)?.silenceMs ?? new Map<string, number>()
+    const busy = [...found]
+      .filter(([name]) => name !== ALL)
+      .map(([name, silenceMs]) => ({ name, calls: callsOf(node, name), silenceMs }))
+    return { silenceMs: found.get(ALL), ...(busy.length === 0 ? {} : { busy }) }
+  }
+}
+
+/** @returns the node, or else one of its services, if that was busy and has had no call with the new package */
+export function silentPartOf(
+  node: PackageUser,
+  { life, calls, silenceMs, busy = [] }: NodeBaseline,
+): { readonly text: string; readonly silenceMs: number } | null {
+  const isSilent = (name: string, before: number): boolean =>
+    [0, node.life === life ? before : 0].includes(callsOf(node, name))
+  if (silenceMs !== undefined && isSilent(ALL, calls)) return { text: node.name, silenceMs }
+  const service = node.health.services && busy.find(one => isSilent(one.name, one.calls))
+  return service ? { text: `${service.name} on ${node.name}`, silenceMs: service.silenceMs } : null
 }

@@ -18,6 +18,8 @@ export interface NodeBaseline extends CallCounts {
   readonly memoryBytes?: number | undefined
   /** Time without a call that shows that its calls have stopped, in ms. Missing if it was not busy. */
   readonly silenceMs?: number | undefined
+  /** The same for each of its services that was busy, with the calls of that service. */
+  readonly busy?: readonly { readonly name: string; readonly calls: number; readonly silenceMs: number }[]
 }
 
 /** The calls of an upgrade's probe for one node, and the last reason why one failed. */
