@@ -21,7 +21,12 @@ export const replaceFile = (...file: FileReplacement): void => replaceFiles([fil
 export function replaceFiles(files: readonly FileReplacement[]): void {
   // Not named after the file, whose name may already have the greatest length.
   const draftOf = (target: string): string => `${dirname(target)}/.putnext-${crypto.randomUUID()}.tmp`
-  const drafts: [draft: string | null, ...FileReplacement][] = []
+  const drafts: [
+    draft: string | null,
+    target: string,
+    content: string | Uint8Array,
+    mode: number | undefined,
+  ][] = []
   let current = ''
   try {
     for (const [path, content, mode] of files) {

@@ -2,7 +2,6 @@
 
 import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { StackError } from '../../base/errors.ts'
-import { writeError } from '../../host/write-error.ts'
 import { makeCaptureModule } from './capture.ts'
 import type { CaptureSink } from './capture-options.ts'
 
@@ -16,11 +15,7 @@ export function openCaptureFile(path: string): CaptureSink {
     startedAtUs: Date.now() * 1_000,
     wallClockUs: () => Date.now() * 1_000,
     write(bytes) {
-      try {
-        if (fd >= 0) writeFileSync(fd, bytes)
-      } catch (error) {
-        throw writeError(path, error)
-      }
+      if (fd >= 0) writeFileSync(fd, bytes)
     },
     close() {
       if (fd >= 0) closeSync(fd)
