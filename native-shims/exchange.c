@@ -224,6 +224,8 @@ static int32_t read_all(struct exchange *x, int32_t rx_max) {
     rx[count++] = (int32_t)got;
     bytes += got;
     if ((size_t)got > iov[0].iov_len && ++used >= spills) break;
+    /* The packet may have been cut: let the caller offer spill blocks for the next. */
+    if (spills == 0 && (size_t)got == iov[0].iov_len) break;
   }
   d[DESC_SPILL_USED] = used;
   d[DESC_RX_ERRNO] = error;

@@ -184,6 +184,16 @@ describe.skipIf(reason !== '')(titled('host/shim exchange over two TUNs of one n
     expect(b.desc[DESC_RX_BYTES]).toBe(a.desc[DESC_TX_BYTES])
   })
 
+  it('without spill blocks, a packet that was cut ends the batch, so the next arrives whole', () => {
+    const long = 'x'.repeat(HEAD)
+    const links = new LinkControl(shim, namespace)
+    links.setMtu('b0', 9_000)
+    links.close()
+    expect(a.send(['short', long, long].map(datagram))).toBe(0)
+    expect([b.receive(8, 0, 500_000), b.desc[RX + 1]]).toEqual([2, HEAD])
+    expect([b.receive(8, 1, 500_000), b.desc[RX]]).toEqual([1, VNET_HEADER_SIZE + 28 + HEAD])
+  })
+
   it('gathers a super-segment from arena and pinned memory and reads it into head and spill', () => {
     const payload = new Uint8Array(1460 * 44).map((_, i) => (i * 7) & 0xff)
     const headers = superSegmentHeaders(payload.length)
