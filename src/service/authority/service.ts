@@ -246,7 +246,7 @@ export class AuthorityService implements CertificateSource {
     if (chosen.length > 0)
       throw new StackError('ERR_ALREADY', `${isPem(target) ? 'the certificate' : target} is revoked already`)
     throw new StackError('ERR_NOT_FOUND', `the authority knows no certificate or code of ${target}`, {
-      hint: '"putnext ca list" shows them; for a certificate that was issued by hand, give its file',
+      hint: '"putnext ca list" shows them; for one that was issued by hand, or after a restored backup was made, give its file',
     })
   }
 
