@@ -5,6 +5,7 @@ import { counted } from '../../base/counted.ts'
 import { StackError } from '../../base/errors.ts'
 import { ACTIVE_KEY, CANDIDATES, LOADING_KEY, STORE_IS_LOADING } from '../../service/centre/server/keys.ts'
 import { StoreClient } from '../../store/client/client.ts'
+import { CENTRE_MARK } from '../../store/people/centre-keys.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import {
   CompareTarget,
@@ -173,7 +174,7 @@ async function jump(store: StoreClient, backup: Backup, out: Output): Promise<bi
   return own
 }
 
-/** Removes the keys that have no lease and were not written after `revision`. */
+/** Removes the keys that have no lease and were not written after `revision`. A centre's keys stay reserved. */
 async function removeOlder(store: StoreClient, revision: bigint): Promise<void> {
   const removal = ({ key, modRevision }: KeyValue) => ({
     compares: [
@@ -191,7 +192,7 @@ async function removeOlder(store: StoreClient, revision: bigint): Promise<void> 
   })
   const older: KeyValue[] = []
   for await (const found of allKeys(store, { keysOnly: true }))
-    if (found.lease === 0n && found.modRevision <= revision) older.push(found)
+    if (found.lease === 0n && found.modRevision <= revision && found.key !== CENTRE_MARK) older.push(found)
   for (let at = 0; at < older.length; at += TXN_KEYS)
     await change(
       store,

@@ -1,9 +1,10 @@
 /** Losing a store: the rescue from one member, and a centre whose store is restored. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, it } from 'vitest'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { StoreNode } from '../../../test/support/cli/store-node.ts'
 import { until } from '../../../test/support/until.ts'
+import { CENTRE_MARK } from '../../store/people/centre-keys.ts'
 import { openStore } from '../../store/server/open.ts'
 
 let node: StoreNode
@@ -14,6 +15,7 @@ beforeEach(() => {
 afterEach(async () => {
   for (const stop of stops.splice(0)) await stop()
   await node.end()
+  vi.unstubAllEnvs()
 })
 
 /** @returns a function that stops it */
@@ -81,4 +83,46 @@ it('a centre reads a restored store again, and not before the load is complete',
 
   expect(await node.run(['kv', 'load', 'n1', folder, '--replace'])).toMatchObject({ code: 0 })
   await until(async () => (await ask('config export')).stdout.includes('ttl: 33'))
+})
+
+it.each([
+  ['its own store', '{ directory: data }'],
+  ['a store in etcd', '"etcd://10.5.0.9:2379"'],
+])('under trust, a centre with %s follows a load, which an ordinary node may not make', async (_, store) => {
+  const [file, folder] = [join(node.directory, 'lab.yaml'), join(node.directory, 'copy')]
+  const db = 'trust: false, centre: false, services: { store: { directory: etcd }, etcd: true }'
+  writeFileSync(
+    file,
+    `{ version: 1, name: shop, ethernet: true, trust: { plain: [10.5.0.9] }, centre: c1,
+      links: [db -- switch, c1 -- switch, n1 -- switch],
+      nodes: { switch: { kind: switch }, db: { addresses: [10.5.0.9/24], ${db} }, n1: { addresses: [10.5.0.2/24] },
+        c1: { addresses: [10.5.0.1/24], services: { store: ${store}, centre: { leaseMs: 3000 } } } } }`,
+  )
+  const env = { PUTNEXT_STATE_DIR: node.directory, PUTNEXT_CENTRE: 'shop/c1', PUTNEXT_TICKET_DIR: 'none' }
+  const ask = (line: string) => node.run(line, { env })
+  const abort = new AbortController()
+  // Labs take their folder from the process.
+  vi.stubEnv('PUTNEXT_STATE_DIR', node.directory)
+  const ended = node.run(['lab', 'up', file, '--mode', 'inproc'], { env, signal: abort.signal })
+  stops.push(() => {
+    abort.abort()
+    return ended
+  })
+  await until(async () => (await ask('config set role=web limits.ttl=33')).code === 0)
+  await until(async () => (await ask(`kv save shop/c1 ${folder}`)).code === 0)
+  await until(async () => (await ask('config set role=web limits.ttl=44')).code === 0)
+  const refused = await ask(`kv load 10.5.0.1 ${folder} --replace --node shop/n1`)
+  expect(refused.stderr).toContain('permission denied')
+  await until(async () => (await ask('config export')).stdout.includes('ttl: 44'))
+  expect(await ask(`kv load shop/c1 ${folder} --replace`)).toMatchObject({ code: 0 })
+  await until(async () => (await ask('config export')).stdout.includes('ttl: 33'))
+})
+
+it("a copy from before the site had a centre leaves the centre's keys reserved", async () => {
+  await node.start()
+  const folder = join(node.directory, 'early')
+  await node.run(['kv', 'save', 'n1', folder])
+  await node.run(['kv', 'put', 'n1', CENTRE_MARK, 'set'])
+  expect(await node.run(['kv', 'load', 'n1', folder, '--replace'])).toMatchObject({ code: 0 })
+  expect((await node.run(['kv', 'get', 'n1', CENTRE_MARK])).stdout).toBe('set\n')
 })
