@@ -8,8 +8,7 @@ import { StackError } from '../../base/errors.ts'
 import { isLocalhost } from '../../base/hosts.ts'
 import type { TicketPlace } from '../../node/ticket-place.ts'
 import { peerChainOf } from '../../trust/tls/peer-chain.ts'
-import { KeptRevocations } from '../remote/kept-revocations.ts'
-import { readTicket } from '../remote/ticket.ts'
+import { KeptRevocations, readTicket } from '../remote/ticket.ts'
 
 interface ExpectedServer {
   readonly address: string
