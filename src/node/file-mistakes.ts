@@ -1,10 +1,10 @@
 /** Checks the file of another node, as far as that is possible without its disk. */
 
 import { readCommands } from '../inet/filter/rules/read-commands.ts'
-import { kernelSideMistakes } from './check-kernel-side.ts'
 import { checkNodeConfig } from './config.ts'
 import { rulesOf } from './config-filter.ts'
 import { validNodeConfig } from './config-meaning.ts'
+import { kernelSideMistakes } from './kernel-side.ts'
 import { changedKeys } from './managed/live-keys.ts'
 import { ConfigError } from './yaml-reader.ts'
 

@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { createNamespace, deleteNamespace } from '../../src/host/namespace.ts'
 import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
-import { kernelSideMistakes } from '../../src/node/check-kernel-side.ts'
 import { checkNodeConfig } from '../../src/node/config.ts'
+import { kernelSideMistakes } from '../../src/node/kernel-side.ts'
 import { Node } from '../../src/node/node.ts'
 
 const reason = missing('shim', 'namespaces', 'tun')
