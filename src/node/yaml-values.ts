@@ -83,7 +83,7 @@ export function readValues(parsed: Document): {
     if (['number', 'boolean'].includes(typeof value) && !tag && String(value) !== source)
       node.value = new SpelledValue(node)
     // YAML 1.1 has dates, and no setting is one.
-    if (value instanceof Date) node.value = source
+    if (typeof value === 'object' && value !== null && !tag) node.value = source
   }
   return { value: faults.length > 0 ? null : document.toJS(), faults }
 }
