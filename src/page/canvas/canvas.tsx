@@ -48,54 +48,12 @@ export function Canvas({ label, size, spots, hint, backdrop, children }: CanvasP
   const press = useRef<{ at: CanvasPoint; camera: Camera; isDrag: boolean } | null>(null)
   /** Null while the whole drawing is shown. */
   const chosen = useSignal<Camera | null>(null)
-  /** The drawing waits for its scale, since another one would lay out all of its texts again. */
-  const isMeasured = useSignal(false)
   const lens = new Lens(size, frame.value, frame.value.type)
   const camera = lens.bounded(chosen.value ?? lens.whole)
   const look = (to: Camera): void => void (chosen.value = to.scale > lens.whole.scale * 1.001 ? to : null)
   const zoom = (factor: number, fixed?: CanvasPoint): void => look(lens.zoomed(camera, factor, fixed))
-
-  useLayoutEffect(() => {
-    const element = holder.current!
-    const observer = new ResizeObserver(() => measure(element))
-    observer.observe(element)
-    measure(element)
-    isMeasured.value = true
-    return () => {
-      observer.disconnect()
-      openedSpot.value = null
-    }
-  }, [])
-
-  // A spot may vanish, as a module that was removed does. The keyboard then goes on at the nearest one.
-  const last = useRef<Spot | undefined>(undefined)
-  useLayoutEffect(() => {
-    const has = (id: string | null): boolean => spots.some(spot => spot.id === id)
-    const gone = last.current
-    if (!has(focusedSpot.peek())) {
-      const distance = ({ x, y }: Spot): number => (gone ? Math.hypot(x - gone.x, y - gone.y) : 0)
-      focusedSpot.value = spots.toSorted((a, b) => distance(a) - distance(b))[0]?.id ?? null
-      if (gone && document.activeElement === document.body)
-        elementOf(focusedSpot.peek())?.focus({ preventScroll: true })
-    }
-    if (!has(openedSpot.peek())) openedSpot.value = null
-  }, [spots])
-
-  function onKeyDown(event: KeyboardEvent): void {
-    const at = spots.findIndex(({ id }) => id === spotIdOf(event))
-    const [from, direction, factor] = [spots[at], DIRECTIONS[event.key], ZOOMS[event.key]]
-    if (from === undefined || event.ctrlKey || event.metaKey || event.altKey) return
-    if (direction !== undefined) {
-      const inOrder = spots.at((at + direction.x + direction.y) % spots.length)!
-      const to = event.shiftKey ? inOrder : nextSpot(spots, from, direction)
-      elementOf(to.id)?.focus({ preventScroll: true })
-      look(lens.showing(camera, to))
-    } else if (factor !== undefined) look(lens.showing(lens.zoomed(camera, factor), from))
-    else if (event.key === 'Enter' || event.key === ' ') openedSpot.value = from.id
-    else return
-    event.preventDefault()
-    event.stopPropagation()
-  }
+  const isMeasured = useMeasured(holder)
+  const onFocusIn = useFocus(spots)
 
   function onWheel(event: WheelEvent): void {
     // In a narrow window the wheel has to scroll the page.
@@ -121,11 +79,6 @@ export function Canvas({ label, size, spots, hint, backdrop, children }: CanvasP
     press.current = null
   }
 
-  function onFocusIn(event: FocusEvent): void {
-    last.current = spots.find(({ id }) => id === spotIdOf(event))
-    if (last.current !== undefined) focusedSpot.value = last.current.id
-  }
-
   return (
     <>
       {/* Chromium makes a tab stop of any SVG element that listens for the focus. */}
@@ -144,30 +97,98 @@ export function Canvas({ label, size, spots, hint, backdrop, children }: CanvasP
           onPointerDown={event =>
             (press.current = { at: { x: event.clientX, y: event.clientY }, camera, isDrag: false })
           }
-          {...{ onKeyDown, onWheel, onPointerMove, onClick }}
+          onKeyDown={event => stepByKey(event, spots, lens, camera, look)}
+          onWheel={onWheel}
+          onPointerMove={onPointerMove}
+          onClick={onClick}
         >
-          {isMeasured.value && children}
+          {isMeasured && children}
         </svg>
       </div>
-      <div class="canvas-foot">
-        <span class="hint">{hint}</span>
-        <span class="group last">
-          <button
-            type="button"
-            aria-label="Zoom out"
-            disabled={!chosen.value}
-            onClick={() => zoom(1 / ZOOM_STEP)}
-          >
-            −
-          </button>
-          <button type="button" aria-label="Zoom in" onClick={() => zoom(ZOOM_STEP)}>
-            +
-          </button>
-          <button type="button" disabled={!chosen.value} onClick={() => zoom(0)}>
-            Fit
-          </button>
-        </span>
-      </div>
+      <Foot hint={hint} isZoomed={chosen.value !== null} zoom={zoom} />
     </>
   )
+}
+
+/** The drawing waits for its scale, since another one would lay out all of its texts again. */
+function useMeasured(holder: { readonly current: HTMLDivElement | null }): boolean {
+  const isMeasured = useSignal(false)
+  useLayoutEffect(() => {
+    const element = holder.current!
+    const observer = new ResizeObserver(() => measure(element))
+    observer.observe(element)
+    measure(element)
+    isMeasured.value = true
+    return () => {
+      observer.disconnect()
+      openedSpot.value = null
+    }
+  }, [])
+  return isMeasured.value
+}
+
+/** A spot may vanish, as a module that was removed does. The keyboard then goes on at the nearest one. */
+function useFocus(spots: readonly Spot[]): (event: FocusEvent) => void {
+  const last = useRef<Spot | undefined>(undefined)
+  useLayoutEffect(() => {
+    const has = (id: string | null): boolean => spots.some(spot => spot.id === id)
+    const gone = last.current
+    if (!has(focusedSpot.peek())) {
+      const distance = ({ x, y }: Spot): number => (gone ? Math.hypot(x - gone.x, y - gone.y) : 0)
+      focusedSpot.value = spots.toSorted((a, b) => distance(a) - distance(b))[0]?.id ?? null
+      if (gone && document.activeElement === document.body)
+        elementOf(focusedSpot.peek())?.focus({ preventScroll: true })
+    }
+    if (!has(openedSpot.peek())) openedSpot.value = null
+  }, [spots])
+  return event => {
+    last.current = spots.find(({ id }) => id === spotIdOf(event))
+    if (last.current !== undefined) focusedSpot.value = last.current.id
+  }
+}
+
+interface FootProps extends Pick<CanvasProps, 'hint'> {
+  readonly isZoomed: boolean
+  readonly zoom: (factor: number) => void
+}
+
+function Foot({ hint, isZoomed, zoom }: FootProps): VNode {
+  return (
+    <div class="canvas-foot">
+      <span class="hint">{hint}</span>
+      <span class="group last">
+        <button type="button" aria-label="Zoom out" disabled={!isZoomed} onClick={() => zoom(1 / ZOOM_STEP)}>
+          −
+        </button>
+        <button type="button" aria-label="Zoom in" onClick={() => zoom(ZOOM_STEP)}>
+          +
+        </button>
+        <button type="button" disabled={!isZoomed} onClick={() => zoom(0)}>
+          Fit
+        </button>
+      </span>
+    </div>
+  )
+}
+
+function stepByKey(
+  event: KeyboardEvent,
+  spots: readonly Spot[],
+  lens: Lens,
+  camera: Camera,
+  look: (to: Camera) => void,
+): void {
+  const at = spots.findIndex(({ id }) => id === spotIdOf(event))
+  const [from, direction, factor] = [spots[at], DIRECTIONS[event.key], ZOOMS[event.key]]
+  if (from === undefined || event.ctrlKey || event.metaKey || event.altKey) return
+  if (direction !== undefined) {
+    const inOrder = spots.at((at + direction.x + direction.y) % spots.length)!
+    const to = event.shiftKey ? inOrder : nextSpot(spots, from, direction)
+    elementOf(to.id)?.focus({ preventScroll: true })
+    look(lens.showing(camera, to))
+  } else if (factor !== undefined) look(lens.showing(lens.zoomed(camera, factor), from))
+  else if (event.key === 'Enter' || event.key === ' ') openedSpot.value = from.id
+  else return
+  event.preventDefault()
+  event.stopPropagation()
 }

@@ -108,28 +108,7 @@ export function NodeCard({ node, moment }: { readonly node: OutlineNode; readonl
     <Card title={name} note={[KIND_TEXTS[kind], state, groupText(moment, name)].filter(Boolean).join(', ')}>
       <Facts facts={facts} />
       <PastNote />
-      <div class="actions">
-        {state === 'dead' && (
-          <Action what={`start ${name}`} kind="mends">
-            Start
-          </Action>
-        )}
-        {state === 'paused' && (
-          <Action what={`continue ${name}`} kind="mends">
-            Continue
-          </Action>
-        )}
-        {state === 'runs' && <Action what={`pause ${name}`}>Pause</Action>}
-        {state !== 'dead' && (
-          <Action what={`kill ${name}`} kind="harms">
-            Kill
-          </Action>
-        )}
-        <PartitionActions node={name} moment={moment} />
-        {at?.pings?.map(peer => (
-          <Action key={peer} what={`stop-ping ${name} ${peer}`}>{`Stop pinging ${peer}`}</Action>
-        ))}
-      </div>
+      <NodeActions name={name} moment={moment} />
       <div class="actions">
         {(kind !== 'linux' || lab.outline.mode !== 'netns') && (
           <button type="button" onClick={() => (plumbed.value = name)}>
@@ -156,6 +135,35 @@ export function NodeCard({ node, moment }: { readonly node: OutlineNode; readonl
   )
 }
 
+function NodeActions({ name, moment }: { readonly name: string; readonly moment: Moment }): VNode {
+  const at = moment.nodes[name]
+  const state = at?.state ?? 'runs'
+  return (
+    <div class="actions">
+      {state === 'dead' && (
+        <Action what={`start ${name}`} kind="mends">
+          Start
+        </Action>
+      )}
+      {state === 'paused' && (
+        <Action what={`continue ${name}`} kind="mends">
+          Continue
+        </Action>
+      )}
+      {state === 'runs' && <Action what={`pause ${name}`}>Pause</Action>}
+      {state !== 'dead' && (
+        <Action what={`kill ${name}`} kind="harms">
+          Kill
+        </Action>
+      )}
+      <PartitionActions node={name} moment={moment} />
+      {at?.pings?.map(peer => (
+        <Action key={peer} what={`stop-ping ${name} ${peer}`}>{`Stop pinging ${peer}`}</Action>
+      ))}
+    </div>
+  )
+}
+
 interface LinkCardProps {
   readonly link: OutlineLink
   /** The member of a segment whose cable was clicked. */
@@ -166,17 +174,11 @@ interface LinkCardProps {
 export function LinkCard({ link, member, moment }: LinkCardProps): VNode {
   const { name, kind } = link
   const state = moment.links[name]
-  const impair = state?.impair ?? {}
   const ends = link.ends.map(({ node }) => node)
   const listed = member === null ? ends.slice(0, MEMBERS_LISTED) : [member]
   const isPair = kind === 'pair'
   const parted = (isPair || member !== null) && isParted({ link, nodes: [listed[0]!, null] }, moment)
   const note = `${isPair ? 'link' : `segment of ${ends.length} nodes`}, ${parted ? 'cut by a partition' : linkStateText(state)}`
-  const submit = async (values: Readonly<Record<string, string>>): Promise<void> => {
-    const words = wordsOf({ ...impair, ...values })
-    if (words === '' && !state?.impair) throw new Error('Fill in a field, such as 50ms for the delay.')
-    await happen(words === '' ? `clear ${name}` : `impair ${name} ${words}`)
-  }
   return (
     <Card title={name} note={note}>
       <Facts
@@ -214,6 +216,21 @@ export function LinkCard({ link, member, moment }: LinkCardProps): VNode {
           ))}
       </div>
       {member !== null && can('impair') && <h4>For all nodes of {name}</h4>}
+      <Impairments name={name} moment={moment} />
+    </Card>
+  )
+}
+
+function Impairments({ name, moment }: { readonly name: string; readonly moment: Moment }): VNode {
+  const state = moment.links[name]
+  const impair = state?.impair ?? {}
+  const submit = async (values: Readonly<Record<string, string>>): Promise<void> => {
+    const words = wordsOf({ ...impair, ...values })
+    if (words === '' && !state?.impair) throw new Error('Fill in a field, such as 50ms for the delay.')
+    await happen(words === '' ? `clear ${name}` : `impair ${name} ${words}`)
+  }
+  return (
+    <>
       <div class="actions">
         <Action what={`impair ${name} ${wordsOf({ ...impair, delay: '100ms', rate: '1mbit' })}`}>
           Slow down
@@ -240,6 +257,6 @@ export function LinkCard({ link, member, moment }: LinkCardProps): VNode {
           ))}
         </CardForm>
       )}
-    </Card>
+    </>
   )
 }

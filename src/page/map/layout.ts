@@ -190,7 +190,7 @@ export function layOutMap(outline: Outline, aspect: number): MapLayout {
 function layOutWith(outline: Outline, aspect: number, rackAspect: number): MapLayout {
   const isCompact = outline.nodes.length > ROOMY_MAX
   const measures = isCompact ? compactMeasures(outline) : ROOMY
-  const { tile, cell, segment } = measures
+  const { tile, segment } = measures
   const wires = outline.links.flatMap(wiresOf)
   const segments = new Set(wires.flatMap(({ nodes, ids }) => (nodes[1] === null ? ids[1] : [])))
   const ids = [...outline.nodes.map(({ name }) => nodeId(name)), ...segments]
@@ -203,30 +203,7 @@ function layOutWith(outline: Outline, aspect: number, rackAspect: number): MapLa
     const count = leaves.get(id)?.length
     return count && bestRack(count, core.length > 1 || !segments.has(id), measures, rackAspect)
   })
-  const cells = core.map((id, i) => {
-    const { width, height } = racks[i] || sizeOf(id)
-    return { width: (width - tile.width) / cell.width + 1, height: (height - tile.height) / cell.height + 1 }
-  })
-  const edges = wires
-    .map(({ ids }): GraphEdge => [core.indexOf(ids[0]), core.indexOf(ids[1])])
-    .filter(edge => !edge.includes(-1))
-  const aisle = alongAisle(cells)
-  const middles =
-    aisle ?? (core.length === 0 ? [] : arrange(cells, edges, (aspect * cell.height) / cell.width))
-
-  const found = new Map<string, CanvasPoint & { readonly barY?: number }>()
-  for (const [i, id] of core.entries()) {
-    const [x, y, rack] = [middles[i]!.x * cell.width, middles[i]!.y * cell.height, racks[i]]
-    // A rack's hub faces the aisle, or else its neighbours.
-    const pull = edges.reduce(
-      (sum, [a, b]) => sum + (a === i || b === i ? middles[a + b - i]!.y - middles[i]!.y : 0),
-      0,
-    )
-    const flip = (aisle === null ? pull > 0.5 : y < 0) ? -1 : 1
-    found.set(id, { x, y: y + (rack ? flip * rack.hub.y : 0) })
-    for (const [at, leaf] of (rack ? rack.leaves : []).entries())
-      found.set(leaves.get(id)![at]!, { x: x + leaf.x, y: y + flip * leaf.y, barY: y + flip * leaf.barY })
-  }
+  const found = placeAll(core, { racks, leaves, wires, measures, aspect, sizeOf })
   const bounds =
     ids.length === 0
       ? { x: 0, y: 0, ...tile }
@@ -269,4 +246,44 @@ function layOutWith(outline: Outline, aspect: number, rackAspect: number): MapLa
     ...{ width: bounds.width + 2 * MARGIN, height: bounds.height + 2 * MARGIN },
     trunks: new Map([...leaves].map(([hub, its]) => [hub, trunkOf(places.get(hub)!, its.map(footOf))])),
   }
+}
+
+interface Floor {
+  /** For each part of the core; none if it has no leaves. */
+  readonly racks: readonly (ReturnType<typeof bestRack> | 0 | undefined)[]
+  readonly leaves: ReturnType<typeof leavesByHub>
+  readonly wires: readonly Wire[]
+  readonly measures: typeof ROOMY
+  readonly aspect: number
+  readonly sizeOf: (id: string) => CanvasSize
+}
+
+/** The middle of each part, and for a leaf the height of its rack's bar. */
+function placeAll(core: readonly string[], { racks, leaves, wires, measures, aspect, sizeOf }: Floor) {
+  const { tile, cell } = measures
+  const cells = core.map((id, i) => {
+    const { width, height } = racks[i] || sizeOf(id)
+    return { width: (width - tile.width) / cell.width + 1, height: (height - tile.height) / cell.height + 1 }
+  })
+  const edges = wires
+    .map(({ ids }): GraphEdge => [core.indexOf(ids[0]), core.indexOf(ids[1])])
+    .filter(edge => !edge.includes(-1))
+  const aisle = alongAisle(cells)
+  const middles =
+    aisle ?? (core.length === 0 ? [] : arrange(cells, edges, (aspect * cell.height) / cell.width))
+
+  const found = new Map<string, CanvasPoint & { readonly barY?: number }>()
+  for (const [i, id] of core.entries()) {
+    const [x, y, rack] = [middles[i]!.x * cell.width, middles[i]!.y * cell.height, racks[i]]
+    // A rack's hub faces the aisle, or else its neighbours.
+    const pull = edges.reduce(
+      (sum, [a, b]) => sum + (a === i || b === i ? middles[a + b - i]!.y - middles[i]!.y : 0),
+      0,
+    )
+    const flip = (aisle === null ? pull > 0.5 : y < 0) ? -1 : 1
+    found.set(id, { x, y: y + (rack ? flip * rack.hub.y : 0) })
+    for (const [at, leaf] of (rack ? rack.leaves : []).entries())
+      found.set(leaves.get(id)![at]!, { x: x + leaf.x, y: y + flip * leaf.y, barY: y + flip * leaf.barY })
+  }
+  return found
 }

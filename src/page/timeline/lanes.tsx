@@ -118,27 +118,16 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
   const active = events.find(({ relation }) => relation === 'selected')
   const hasPackets = events.some(({ kind, relation }) => kind === 'packet' && relation !== 'selected')
   const scrolling = useMemo(() => new Scrolling(), [])
-  const width = useSignal(innerWidth / 2)
   const inView = useInView(lines, form === 'crowded', scrolling)
   const isDrawn = (event: PlacedEvent): boolean => event === active || (inView?.has(event.id) ?? true)
   const drawn = events.filter(isDrawn)
   const lanes = lanesOf(lab.outline.nodes, chosen, drawn)
-  const step =
-    form === 'crowded' && lanes.length * SIGNED_PX > width.value ? Math.ceil(lanes.length / UPRIGHT_MAX) : 1
   // Drawing the lines that came into view moves nothing.
   useMemo(() => scrolling.remember(), [answer, chosen])
   useLayoutEffect(() => scrolling.restore(), [answer, chosen])
-  useLayoutEffect(() => {
-    const observer = new ResizeObserver(([entry]) => {
-      width.value = entry!.contentRect.width
-      scrolling.resized()
-    })
-    observer.observe(scrolling.box!)
-    return () => {
-      observer.disconnect()
-      isPointedAt.value = isScrolledAway.value = false
-    }
-  }, [scrolling])
+  const width = useWidth(scrolling)
+  const step =
+    form === 'crowded' && lanes.length * SIGNED_PX > width ? Math.ceil(lanes.length / UPRIGHT_MAX) : 1
   return (
     <div
       class="lanes"
@@ -164,38 +153,59 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
           onClick={chooseClicked}
         >
           <span class="gutter" aria-hidden="true" />
-          <svg
-            class="lifelines"
-            aria-hidden="true"
-            viewBox={`0 0 ${lanes.length} 1`}
-            preserveAspectRatio="none"
-          >
-            <path d={lanes.map((_, at) => (isNamed(at, step) ? `M${at + 0.5} 0v1` : '')).join('')} />
-          </svg>
+          <Lifelines lanes={lanes} step={step} />
           <Arrows events={drawn} hasPackets={hasPackets} avoidsCards={form !== 'crowded'} lanes={lanes} />
           {lines.flatMap((inLine, at) => [
             inLine.some(isDrawn) && <Margin key={`time ${inLine[0]!.id}`} events={inLine} line={at + 1} />,
-            ...inLine.filter(isDrawn).map(event => {
-              const lane = lanes.indexOf(event.lane)
-              return (
-                <Card
-                  key={event.id}
-                  event={event}
-                  line={at + 1}
-                  column={lane < 0 ? 0 : lane + 2}
-                  isDot={
-                    form === 'crowded' &&
-                    lane >= 0 &&
-                    (step > 1 || (event.kind === 'packet' && !event.isLost))
-                  }
-                  room={form === 'narrow' ? roomOf(lane, lanes, inLine) : undefined}
-                />
-              )
-            }),
+            ...inLine.filter(isDrawn).map(event => cardOf(event, inLine, at + 1, { form, lanes, step })),
           ])}
         </div>
         {hasLater && <More label="Later events" around={events.at(-1)!.id} />}
       </div>
     </div>
+  )
+}
+
+/** The width of the box that scrolls, in pixels. */
+function useWidth(scrolling: Scrolling): number {
+  const width = useSignal(innerWidth / 2)
+  useLayoutEffect(() => {
+    const observer = new ResizeObserver(([entry]) => {
+      width.value = entry!.contentRect.width
+      scrolling.resized()
+    })
+    observer.observe(scrolling.box!)
+    return () => {
+      observer.disconnect()
+      isPointedAt.value = isScrolledAway.value = false
+    }
+  }, [scrolling])
+  return width.value
+}
+
+function Lifelines({ lanes, step }: { readonly lanes: readonly string[]; readonly step: number }): VNode {
+  return (
+    <svg class="lifelines" aria-hidden="true" viewBox={`0 0 ${lanes.length} 1`} preserveAspectRatio="none">
+      <path d={lanes.map((_, at) => (isNamed(at, step) ? `M${at + 0.5} 0v1` : '')).join('')} />
+    </svg>
+  )
+}
+
+function cardOf(
+  event: PlacedEvent,
+  inLine: readonly PlacedEvent[],
+  line: number,
+  { form, lanes, step }: { form: ReturnType<typeof formOf>; lanes: readonly string[]; step: number },
+): VNode {
+  const lane = lanes.indexOf(event.lane)
+  return (
+    <Card
+      key={event.id}
+      event={event}
+      line={line}
+      column={lane < 0 ? 0 : lane + 2}
+      isDot={form === 'crowded' && lane >= 0 && (step > 1 || (event.kind === 'packet' && !event.isLost))}
+      room={form === 'narrow' ? roomOf(lane, lanes, inLine) : undefined}
+    />
   )
 }
