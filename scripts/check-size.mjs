@@ -1,38 +1,65 @@
-// Checks that a file stays readable in one sitting: above 400 lines a warning, above 500 a failure.
-// Usage: node scripts/check-size.mjs [ROOT]
+// Checks that a function fits on a screen. A file may be as long as its one job needs. Usage: node scripts/check-size.mjs [ROOT]
 
+import { parseAst } from 'rolldown/parseAst'
 import { filesUnder, isMain, readSource, report } from './project/source-text.mjs'
 
-export const WARN_LINES = 400
-export const FAIL_LINES = 500
+const LINES_MAX = 70
+
+/**
+ * Functions that may be longer, by file and name, each with its reason.
+ * @type {Readonly<Record<string, string>>}
+ */
+const EXCEPTIONS = {
+  'src/cli/module/module-template.ts: moduleText': 'the text of a file',
+  'src/inet/filter/verdict-cache.ts: acceptsPlain': 'the path of every packet through the filter',
+  'src/service/etcd/auth-service.ts: authService': 'a table of methods',
+  'src/store/server/guarded.ts: guarded': 'a table of calls and the rights that they need',
+}
+
+/** @typedef {{ type?: string, start: number, end: number, id?: { name: string } | null, key?: { name?: string } }} SyntaxNode */
+
+/**
+ * @param {unknown} tree
+ * @param {string} name of the nearest declaration around it
+ * @returns {Generator<{ name: string, start: number, end: number }>}
+ */
+function* functionsIn(tree, name) {
+  if (typeof tree !== 'object' || tree === null) return
+  const { type = '', start, end, id, key } = /** @type {SyntaxNode} */ (tree)
+  const own = id?.name ?? key?.name ?? name
+  if (/Function(Declaration|Expression)$/.test(type)) yield { name: own, start, end }
+  for (const child of Object.values(tree)) yield* functionsIn(child, own)
+}
+
+/** @param {string} root @param {string} path @returns {{ place: string, lines: number }[]} */
+function longFunctions(root, path) {
+  const source = readSource(root, path)
+  const tree = parseAst(source, { lang: path.endsWith('x') ? 'tsx' : 'ts' })
+  return [...functionsIn(tree, 'a function')]
+    .map(({ name, start, end }) => ({
+      place: `${path}: ${name}`,
+      lines: source.slice(start, end).split('\n').length,
+    }))
+    .filter(({ lines }) => lines > LINES_MAX)
+}
 
 /**
  * @param {string} root of the tree to check
- * @returns {{ files: number, warnings: string[], problems: string[] }}
+ * @returns {{ files: number, problems: string[] }}
  */
-export function checkSize(root) {
-  const files = [...filesUnder(root, 'src', /\.tsx?$/), ...filesUnder(root, 'native-shims', /\.[ch]$/)]
-  const long = files
-    .map(path => ({ path, text: readSource(root, path) }))
-    // A generated file may be long: its source is checked.
-    .filter(({ text }) => !text.startsWith('// Made from '))
-    .map(({ path, text }) => ({ path, lines: text.split('\n').length - 1 }))
-    .filter(({ lines }) => lines > WARN_LINES)
-    .sort((a, b) => b.lines - a.lines)
-  const tell = (/** @type {{ path: string, lines: number }} */ one) => `${one.path}: ${one.lines} lines`
-  return {
-    files: files.length,
-    warnings: long.filter(one => one.lines <= FAIL_LINES).map(tell),
-    problems: long.filter(one => one.lines > FAIL_LINES).map(tell),
-  }
+export function checkSize(root, exceptions = EXCEPTIONS) {
+  const files = filesUnder(root, 'src', /(?<!\.test)\.tsx?$/)
+  const long = files.flatMap(path => longFunctions(root, path))
+  const tooLong = long
+    .filter(({ place }) => !Object.hasOwn(exceptions, place))
+    .map(({ place, lines }) => `${place} has ${lines} lines, more than ${LINES_MAX}`)
+  const needless = Object.keys(exceptions)
+    .filter(place => !long.some(one => one.place === place))
+    .map(place => `${place} needs no exception: remove it from scripts/check-size.mjs`)
+  return { files: files.length, problems: [...tooLong, ...needless] }
 }
 
 if (isMain(import.meta.url)) {
-  const { files, warnings, problems } = checkSize(process.argv[2] ?? '.')
-  for (const warning of warnings) console.error(`warning: ${warning}, more than ${WARN_LINES}`)
-  report(
-    'size',
-    problems.map(problem => `${problem}, more than ${FAIL_LINES}`),
-    `${files} files`,
-  )
+  const { files, problems } = checkSize(process.argv[2] ?? '.')
+  report('size', problems, `${files} files`)
 }

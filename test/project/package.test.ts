@@ -117,19 +117,19 @@ describe('the published types', () => {
 })
 
 describe('scripts/check-size', () => {
-  it('warns above 400 lines and fails above 500', () => {
-    const lines = (count: number): string => '\n'.repeat(count)
+  it('fails for a function of more than 70 lines, unless it is listed, and for a needless exception', () => {
+    const body = (lines: number): string => `{${'\n'.repeat(lines - 1)}}`
     using tree = new Tree({
-      'src/a.ts': lines(400),
-      'src/b.ts': lines(401),
-      'src/c.ts': lines(500),
-      'native-shims/d.c': lines(501),
+      'src/a.ts': `function fits() ${body(70)}\nfunction listed() ${body(90)}${'\n'.repeat(1_000)}`,
+      'src/b.tsx': `const arrow = () => ${body(71)}\nclass C { method() ${body(72)} }`,
     })
-    expect(checkSize(tree.root)).toEqual({
-      files: 4,
-      warnings: ['src/c.ts: 500 lines', 'src/b.ts: 401 lines'],
-      problems: ['native-shims/d.c: 501 lines'],
-    })
+    expect(
+      checkSize(tree.root, { 'src/a.ts: listed': 'a table', 'src/a.ts: fits': 'a table' }).problems,
+    ).toEqual([
+      'src/b.tsx: arrow has 71 lines, more than 70',
+      'src/b.tsx: method has 72 lines, more than 70',
+      'src/a.ts: fits needs no exception: remove it from scripts/check-size.mjs',
+    ])
   })
 })
 
