@@ -3,7 +3,7 @@ import { after, type Clock, milliseconds } from './time.ts'
 import { Timer, type Timers } from './timers.ts'
 
 /** A node's `runtime`, or anything else with a clock and timers. */
-interface TimeSource {
+export interface TimeSource {
   readonly clock: Clock
   readonly timers: Timers
 }
@@ -12,19 +12,23 @@ interface TimeSource {
 export const delay = ({ clock, timers }: TimeSource, ms: number): Promise<void> =>
   new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(ms))))
 
-/** Resolves after `ms`, or when the signal aborts. */
-export const pause = ({ clock, timers }: TimeSource, ms: number, signal: AbortSignal): Promise<void> =>
+/** Resolves after `ms`, or when the signal aborts. It never rejects. */
+export const pause = ({ clock, timers }: TimeSource, ms: number, signal?: AbortSignal): Promise<void> =>
   new Promise(resolve => {
-    if (signal.aborted) return resolve()
+    if (signal?.aborted) return resolve()
     const done = (): void => {
       timers.cancel(timer)
-      signal.removeEventListener('abort', done)
+      signal?.removeEventListener('abort', done)
       resolve()
     }
     const timer = new Timer(done)
-    signal.addEventListener('abort', done)
+    signal?.addEventListener('abort', done)
     timers.arm(timer, after(clock.now(), milliseconds(ms)))
   })
+
+/** Exponential backoff: `first`, doubled for each earlier failure, and at most `max`. The caller adds any jitter. */
+export const backoff = (first: number, max: number, earlierFailures: number): number =>
+  Math.min(max, first * 2 ** earlierFailures)
 
 /**
  * Repeats a call until it succeeds, with a pause after each failure.

@@ -2,12 +2,13 @@
  * Writes a member's decisions. The master writes views (member lists) and assigns work. A delegate assigns the work of
  * its groups. A successor takes over from a missing master.
  */
+
+import { Again } from '../base/again.ts'
 import { between, type Instant } from '../base/time.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../store/client/client.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
 import type { Operation } from '../store/protocol/store-types.ts'
-import { Again } from './again.ts'
 import type { AssignmentRule } from './assign.ts'
 import type { Cluster } from './cluster.ts'
 import { assignmentMark, proposalMark } from './marks.ts'

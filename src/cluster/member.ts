@@ -1,11 +1,12 @@
 /** A program's membership in a cluster. It rejoins automatically after dropping out. */
+
+import { anyAborted } from '../base/again.ts'
 import { delay } from '../base/delay.ts'
 import { StackError } from '../base/errors.ts'
 import { XdrBytes } from '../rpc/xdr/bytes.ts'
 import { checkOptions, need } from '../store/client/arguments.ts'
 import type { StoreClient } from '../store/client/client.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
-import { anyAborted } from './again.ts'
 import { type AssignmentRule, balanced } from './assign.ts'
 import { Cluster } from './cluster.ts'
 import { Decider } from './decider.ts'

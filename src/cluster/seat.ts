@@ -3,11 +3,12 @@
  * short "pulse" lease shows other members that this member is healthy. While the long "life" lease lasts, no other
  * member gets this member's work.
  */
+
+import { anyAborted } from '../base/again.ts'
 import { delay } from '../base/delay.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../store/client/client.ts'
 import { KeptLease, type LeaseTime } from '../store/lease/lease.ts'
-import { anyAborted } from './again.ts'
 import { type Latency, measured, UNKNOWN } from './health.ts'
 import { type Presence, presenceXdr } from './member-types.ts'
 import type { ClusterKeys } from './names.ts'

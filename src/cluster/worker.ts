@@ -1,9 +1,10 @@
 /** Runs a member's pieces of work: starts them, stops them, and hands each to its next owner once it has stopped. */
+
+import { Again } from '../base/again.ts'
 import { delay } from '../base/delay.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
 import type { Operation } from '../store/protocol/store-types.ts'
-import { Again } from './again.ts'
 import type { Cluster, KnownPiece } from './cluster.ts'
 import { startMark } from './marks.ts'
 import { pieceXdr } from './member-types.ts'

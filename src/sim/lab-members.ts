@@ -2,7 +2,7 @@
  * Programs on the nodes of a simulated lab that share work as members of a cluster, and report which member does which
  * piece.
  */
-import { anyAborted } from '../cluster/again.ts'
+import { anyAborted } from '../base/again.ts'
 import type { Piece } from '../cluster/piece.ts'
 import type { InprocLab } from '../lab/inproc-lab.ts'
 import type { Node } from '../node/node.ts'

@@ -69,7 +69,7 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'a member that was lost while it came waits for ever',
-    file: 'cluster/again.ts',
+    file: 'base/again.ts',
     right: 'if (signal.aborted) resolve()',
     wrong: '',
   },

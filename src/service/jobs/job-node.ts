@@ -3,11 +3,12 @@
  * assigns the tasks. All nodes share the state in the store, where a change succeeds only if no other node changed that
  * state first.
  */
+
+import { Again } from '../../base/again.ts'
 import { delay, untilAnswered } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import { Again } from '../../cluster/again.ts'
 import type { Member } from '../../cluster/member.ts'
 import { Mirror } from '../../cluster/mirror.ts'
 import { clusterKeys } from '../../cluster/names.ts'

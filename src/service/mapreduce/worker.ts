@@ -1,7 +1,8 @@
 /** Runs tasks for job masters, and serves the output of its map tasks. */
+
+import { Again } from '../../base/again.ts'
 import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
-import { Again } from '../../cluster/again.ts'
 import type { Member } from '../../cluster/member.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'

@@ -3,9 +3,10 @@
  * store, under a lease. The state is saved to the store in the same step that releases the key, so the next instance
  * always gets the complete state.
  */
+
+import { Again, within } from '../../base/again.ts'
 import { untilAnswered } from '../../base/delay.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
-import { Again, within } from '../../cluster/again.ts'
 import { Mirror } from '../../cluster/mirror.ts'
 import { doIf, ifUnchanged, madeAt, put, remove, unchanged } from '../../cluster/steps.ts'
 import type { SavedSession } from '../../rpc/saved-sessions.ts'

@@ -1,6 +1,7 @@
 /** Services by name: a registered instance can be found by all other programs as long as it lives. */
+
+import { within } from '../../base/again.ts'
 import { StackError } from '../../base/errors.ts'
-import { within } from '../../cluster/again.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { NameCache, type NamesTime } from './cache.ts'

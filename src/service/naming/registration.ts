@@ -2,9 +2,10 @@
  * An instance that this program has registered. It stays in the store while its lease lasts, and is registered again if
  * the lease is lost.
  */
+
+import { anyAborted } from '../../base/again.ts'
 import { delay } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
-import { anyAborted } from '../../cluster/again.ts'
 import { doIf, madeAt, put, remove, unchanged } from '../../cluster/steps.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'

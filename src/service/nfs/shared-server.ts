@@ -3,10 +3,11 @@
  * next one takes over. Handles stay valid if both use the same file system, and clients resend data that the first had
  * not committed.
  */
+
+import { anyAborted } from '../../base/again.ts'
 import { delay } from '../../base/delay.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import { anyAborted } from '../../cluster/again.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { type Lease, Leases } from '../../store/lease/index.ts'

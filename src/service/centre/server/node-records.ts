@@ -1,6 +1,7 @@
 /** The records of known nodes in the store, from which the next centre knows what each node runs. */
+
+import { Again } from '../../../base/again.ts'
 import { StackError } from '../../../base/errors.ts'
-import { Again } from '../../../cluster/again.ts'
 import { doIf, put, remove } from '../../../cluster/steps.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import type { Operation } from '../../../store/protocol/store-types.ts'

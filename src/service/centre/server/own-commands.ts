@@ -1,8 +1,8 @@
 /** The commands `centre.status`, `centre.nodes` and `centre.forget`. */
 
 import * as v from 'valibot'
+import { within } from '../../../base/again.ts'
 import { StackError } from '../../../base/errors.ts'
-import { within } from '../../../cluster/again.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
 import { byName } from '../../options.ts'

@@ -1,6 +1,7 @@
 /** Decides which of the centres of one store is active: the holder of a lease. */
+
+import { Again, anyAborted, within } from '../../../base/again.ts'
 import { delay } from '../../../base/delay.ts'
-import { Again, anyAborted, within } from '../../../cluster/again.ts'
 import { isAway } from '../../../store/client/away.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import type { Lease } from '../../../store/lease/lease.ts'

@@ -1,10 +1,10 @@
 /** A repeatable task that never runs concurrently with itself. If triggered while running, it runs once more. */
-import { after, milliseconds } from '../base/time.ts'
-import { Timer } from '../base/timers.ts'
-import type { LeaseTime } from '../store/lease/lease.ts'
+import type { TimeSource } from './delay.ts'
+import { after, milliseconds } from './time.ts'
+import { Timer } from './timers.ts'
 
 export class Again {
-  private readonly time: LeaseTime
+  private readonly time: TimeSource
   private readonly act: () => Promise<void>
   private readonly later = new Timer(() => this.now())
   private isRunning = false
@@ -12,7 +12,7 @@ export class Again {
   private isOver = false
 
   /** @param act - must not throw */
-  constructor(time: LeaseTime, act: () => Promise<void>) {
+  constructor(time: TimeSource, act: () => Promise<void>) {
     this.time = time
     this.act = act
   }
@@ -44,7 +44,7 @@ export class Again {
 }
 
 /** Waits for `work`, for at most `ms` milliseconds. @param work - must not reject */
-export const within = ({ clock, timers }: LeaseTime, ms: number, work: Promise<unknown>): Promise<void> =>
+export const within = ({ clock, timers }: TimeSource, ms: number, work: Promise<unknown>): Promise<void> =>
   new Promise(resolve => {
     const late = new Timer(() => resolve())
     timers.arm(late, after(clock.now(), milliseconds(ms)))
