@@ -113,9 +113,12 @@ describe('the images of a node', () => {
     await expect(images.add(two.release, two.archive)).rejects.toMatchObject({ code: 'ERR_DISK_FULL' })
     await expect(images.begin(image('c', one))).rejects.toMatchObject({ code: 'ERR_DISK_FULL' })
     expect(pathsOf(disk)).toEqual(paths)
-    await images.goBack('it hangs')
+    await images.goBack('it hangs', 'cut-off')
     disk.losePower()
-    expect(await open(disk)).toMatchObject({ current: { id: 'a' }, failure: { id: 'b', reason: 'it hangs' } })
+    expect(await open(disk)).toMatchObject({
+      current: { id: 'a' },
+      failure: { id: 'b', reason: 'it hangs', code: 'cut-off' },
+    })
   })
 
   it('are verified again at each start', async () => {

@@ -1,5 +1,6 @@
 /** The keeper's decisions, in virtual time. Its lives are scripts, so each failure comes at a known moment. */
 import { describe, expect, it } from 'vitest'
+import { StackError } from '../../src/base/errors.ts'
 import { checkNodeConfig } from '../../src/node/config.ts'
 import { EventLog } from '../../src/node/event-log.ts'
 import type { DiskImages } from '../../src/node/managed/disk-images.ts'
@@ -65,6 +66,16 @@ describe('the keeper', () => {
     [wait, '5 a (b: the node did not reach the centre within 5 s)'],
   ])('goes back from an image on trial (%#)', async (script, last) => {
     expect(await lives(moveTo(image('b')), script)).toEqual(['0 own', '0 b', last])
+  })
+
+  it.each<[string, Script]>([
+    ['cut-off', wait],
+    ['other', crash],
+    ['other', () => Promise.reject(new StackError('ERR_TIMED_OUT', 'a service did not reach the centre'))],
+  ])('stores the code %s beside the reason (%#)', async (code, script) => {
+    const codes: unknown[] = []
+    await lives(moveTo(image('b')), script, async ({ failure }) => void codes.push(failure?.code))
+    expect(codes).toEqual([code])
   })
 
   it('goes back from a confirmed image whose upgrade is still on trial', async () => {

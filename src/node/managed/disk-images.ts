@@ -13,7 +13,7 @@ import type { Assignment, Release } from '../../service/centre/protocol/messages
 import { mountPackage } from '../../trust/signatures/memory-import.ts'
 import type { SigningKey } from '../../trust/signatures/minisign.ts'
 import { mounted } from '../module-path.ts'
-import type { Failure, Images } from './image.ts'
+import type { Failure, FailureCode, Images } from './image.ts'
 import { formatImage, IMAGE_BYTES_MAX, parseImage, reasonField } from './image-file.ts'
 
 /** The states of an image on trial: not yet started, and after its first, second and third start. */
@@ -26,6 +26,7 @@ interface StoredImage {
   readonly assignment: Assignment
   state: string
   reason: string
+  code?: FailureCode | undefined
 }
 
 const isTrial = (image: StoredImage | undefined): boolean => TRIALS.includes(image?.state ?? '')
@@ -83,9 +84,9 @@ export class DiskImages implements Images {
       if (state !== 'good' && number !== this.lastNumber && !stays) continue
       const path = this.pathOf({ number, state })
       try {
-        const { assignment, reason } = parseImage((await readIfThere(this.disk, path, IMAGE_BYTES_MAX))!)
-        if (state !== 'failed') for (const release of assignment.packages) await this.load(release)
-        this.images.push({ number, state, assignment, reason })
+        const image = parseImage((await readIfThere(this.disk, path, IMAGE_BYTES_MAX))!)
+        if (state !== 'failed') for (const release of image.assignment.packages) await this.load(release)
+        this.images.push({ number, state, ...image })
       } catch (error) {
         if (!(error instanceof StackError) || error.code === 'ERR_HOST') throw error
         this.problems.push(`${path} is not used: ${error.message}`)
@@ -130,7 +131,8 @@ export class DiskImages implements Images {
 
   get failure(): Failure | null {
     const [newest] = this.images
-    return newest?.state === 'failed' ? { id: newest.assignment.id, reason: newest.reason } : null
+    if (newest?.state !== 'failed') return null
+    return { id: newest.assignment.id, reason: newest.reason, code: newest.code }
   }
 
   get isOnTrial(): boolean {
@@ -194,13 +196,13 @@ export class DiskImages implements Images {
   }
 
   /** Also leaves a confirmed image, for the last one with other packages. */
-  goBack(reason: string): Promise<void> {
+  goBack(reason: string, code: FailureCode = 'other'): Promise<void> {
     return this.change(async () => {
       const { active } = this
       if (active === undefined) return
       // The file has room for the reason. A disk that copies on write may still refuse, and then only the log has it.
-      await this.writeReason(active, reason).catch(() => {})
-      active.reason = reason
+      await this.writeReason(active, reasonField(reason, code)).catch(() => {})
+      Object.assign(active, { reason, code })
       this.images.splice(0, this.images.indexOf(active))
       await this.move(active, 'failed', ++this.lastNumber)
       this.dropTakenBack()
@@ -233,7 +235,8 @@ export class DiskImages implements Images {
   setAside(reason: string): void {
     const [newest] = this.images
     if (newest === undefined) return
-    this.images = [newest.state === 'failed' ? newest : { ...newest, number: 0, state: 'failed', reason }]
+    const aside: StoredImage = { ...newest, number: 0, state: 'failed', reason, code: 'other' }
+    this.images = [newest.state === 'failed' ? newest : aside]
   }
 
   /** Waits for the changes in progress, and refuses further ones. */
@@ -265,10 +268,9 @@ export class DiskImages implements Images {
     }
   }
 
-  private async writeReason(image: StoredImage, reason: string): Promise<void> {
+  private async writeReason(image: StoredImage, field: Buffer): Promise<void> {
     const file = await this.disk.open(this.pathOf(image), 'write')
     try {
-      const field = reasonField(reason)
       await file.write(field, (await file.size()) - field.length)
       await file.sync()
     } finally {

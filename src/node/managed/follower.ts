@@ -22,7 +22,7 @@ import { applyLive } from './apply-live.ts'
 import { centreSockets } from './centre-sockets.ts'
 import { checkAssignment } from './check-assignment.ts'
 import { healthOf, recentCrashes, shortened } from './health.ts'
-import type { Keeping } from './image.ts'
+import type { FailureCode, Keeping } from './image.ts'
 import { changedKeys, withKeys } from './live-keys.ts'
 import { managedConfig } from './managed-config.ts'
 import type { FollowerStatus, ManagedNode, NodeFollower, NodeParts } from './node-parts.ts'
@@ -36,7 +36,7 @@ const DOWNLOAD_REPORT_MS = 4_000
 const STARTING_MS = 5_000
 /** Keys that may keep a new connection from the centre while the open one still works. */
 const PATH_KEYS = /^(?:kind|links|routes|filter|autopush|trust)\b/
-/** The words by which follower and keeper give the reason for going back from a node that was cut off. */
+/** Putnext 0.3.0 neither writes nor reads the code of a failure: these words in the reason stand for `cut-off`. */
 const CUT_OFF = 'did not reach the centre'
 
 /** The part of the state that a live change replaces. */
@@ -98,7 +98,9 @@ export class CentreFollower implements NodeFollower {
     this.applied = { assignment: current, config: null, pending: [] }
     this.seen = failure?.id ?? current?.id ?? null
     this.refused = failure?.reason ?? null
-    if (this.refused?.includes(CUT_OFF)) this.wentBackAt = node.runtime.clock.now()
+    const isCutOff =
+      failure?.code === undefined ? this.refused?.includes(CUT_OFF) : failure.code === 'cut-off'
+    if (isCutOff) this.wentBackAt = node.runtime.clock.now()
     this.serving = new Promise(resolve => {
       this.onServing = resolve
     })
@@ -428,15 +430,15 @@ export class CentreFollower implements NodeFollower {
     const reason = `the node ${CUT_OFF} within ${this.settings.takeBackMs / 1_000} s of the change, and took it back`
     this.isOverdue = false
     if (!this.keeper.images.isOnTrial) return
-    await this.takeBack(reason)
+    await this.takeBack(reason, 'cut-off')
     this.refuse(id, reason)
     this.wentBackAt = this.node.runtime.clock.now()
   }
 
   /** Ends a trial: live if that is possible, and otherwise by a restart. */
-  private async takeBack(reason: string): Promise<void> {
+  private async takeBack(reason: string, code?: FailureCode): Promise<void> {
     const { undo, keeper } = this
-    if (undo === null || this.isEnded) return this.restartBack(reason)
+    if (undo === null || this.isEnded) return this.restartBack(reason, code)
     this.undo = null
     this.applied = undo.to
     this.arm(this.trial, this.settings.takeBackMs)
@@ -444,9 +446,9 @@ export class CentreFollower implements NodeFollower {
       await this.apply(undo.keys)
       if (this.isEnded) return
       this.node.runtime.timers.cancel(this.trial)
-      await keeper.images.goBack(reason)
+      await keeper.images.goBack(reason, code)
     } catch {
-      return this.restartBack(reason)
+      return this.restartBack(reason, code)
     }
     // The assignment before this one was on trial itself.
     if (keeper.images.current?.id !== undo.to.assignment?.id) this.restart(reason)
@@ -457,13 +459,13 @@ export class CentreFollower implements NodeFollower {
     this.restart(`the node restarts for ${cause}`)
   }
 
-  private async restartBack(reason: string): Promise<void> {
+  private async restartBack(reason: string, code?: FailureCode): Promise<void> {
     if (this.isEnded) return
     const { keeper, node } = this
     this.log('warn', 'centre.refused', reason)
     this.stop()
     await keeper.images
-      .goBack(reason)
+      .goBack(reason, code)
       .catch(error => node.events.add('error', 'centre.no-image', reasonOf(error)))
     keeper.restart(`the node goes back: ${reason}`)
   }

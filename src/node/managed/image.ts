@@ -5,10 +5,15 @@
  */
 import type { Assignment, NodeFile, Release } from '../../service/centre/protocol/messages.ts'
 
+/** `cut-off`: the node did not reach the centre during the trial, which may also be the centre's fault. */
+export type FailureCode = 'cut-off' | 'other'
+
 /** An assignment that failed on this node. The node does not try it again until it has had another one. */
 export interface Failure {
   readonly id: string
   readonly reason: string
+  /** Absent if Putnext 0.3.0 recorded the failure, or the disk refused the reason. */
+  readonly code?: FailureCode | undefined
 }
 
 /** The images of a node: assignments on its disk, with their packages. Each change is whole or absent after a power loss. */
@@ -36,7 +41,7 @@ export interface Images {
   /** Returns true if an assignment undoes the current upgrade: it has the packages of an earlier image. */
   takesBack(assignment: Assignment): boolean
   /** Makes the last confirmed image the current one again. It succeeds on a full disk too. */
-  goBack(reason: string): Promise<void>
+  goBack(reason: string, code?: FailureCode): Promise<void>
 }
 
 /** A life that ended by a crash or a hang, or did not start. */

@@ -58,6 +58,9 @@ export interface KeeperPlace {
   live(images: DiskImages, control: LifeControl): Promise<void>
 }
 
+/** The failure of a life whose trial took too long. */
+class CutOff extends StackError {}
+
 interface LifeEnd {
   hasStarted: boolean
   restartReason: string | null
@@ -165,7 +168,7 @@ export class Keeper {
     const images = await openImages(config, directory, disk)
     for (const problem of images.problems) events.add('warn', 'keeper.image-refused', problem)
     const goBack = async (reason: string): Promise<void> => {
-      await images.goBack(reason)
+      await images.goBack(reason, this.failure instanceof CutOff ? 'cut-off' : 'other')
       const target = images.current === null ? "the node's own file" : `image ${images.current.id}`
       events.add('warn', 'keeper.went-back', `to ${target}: ${reason}`)
       this.failedStarts = 0
@@ -205,8 +208,9 @@ export class Keeper {
       cancel()
       if (id === null) return
       cancel = this.later(trialMs, () => {
+        // A follower of Putnext 0.3.0 knows no codes, and looks for "did not reach the centre".
         const text = `the node did not reach the centre within ${trialMs / 1_000} s`
-        end.failure = new StackError('ERR_TIMED_OUT', text)
+        end.failure = new CutOff('ERR_TIMED_OUT', text)
         ask()
       })
     }
