@@ -112,8 +112,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a commit goes on although one store said no',
     file: 'store/commit/coordinator.ts',
-    right: 'if (refusal !== undefined) throw new StoreRefusal(refusal)',
-    wrong: '',
+    right: 'if (refusal === undefined) return',
+    wrong: 'if (refusal !== null) return',
     faults: [],
   },
   {
