@@ -12,7 +12,7 @@ import { EndProcess, type PeerProcess } from './processes.ts'
 import { PORT_CHARGEN, PORT_DIGEST, PORT_DISCARD, PORT_ECHO } from './services.ts'
 import type { BenchSite } from './site.ts'
 import { devicePlace, during, HOUR, service, tunTcp } from './tcp-arms.ts'
-import { pairOf, RIGHT_KERNEL } from './tcp-site.ts'
+import { ensurePair, RIGHT_KERNEL } from './tcp-site.ts'
 
 /**
  * A load lasts until it has delivered one of these amounts. Bytes in the send buffer are copied but not delivered, so
@@ -151,7 +151,7 @@ export function behindPort(shared: CopiesSite, id: 'a' | 'b'): ArmTransfer {
 
 /** Where the kernel-socket arms run: in two namespaces, or on the loopback. */
 function kernelPlace({ site, ports }: CopiesSite, id: CopiesArmId) {
-  const pair = site === null ? null : pairOf(site, `copies${id}`)
+  const pair = site === null ? null : ensurePair(site, `copies${id}`)
   const address = pair === null ? '127.0.0.1' : RIGHT_KERNEL
   const port = (usual: number): number => ports[id]?.[usual] ?? usual
   const right = pair === null ? null : atEnd(pair.right, 'near')

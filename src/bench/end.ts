@@ -18,7 +18,7 @@ import { Meter, type Used, type Window } from './copies-meter.ts'
 import { FRAME_PART_BYTES } from './copies-pattern.ts'
 import { type CopyHow, copyModule } from './copy-module.ts'
 import { flight, type LoadSeconds, localTurns, turns } from './loads.ts'
-import { type MeasuredProgram, MessageProgram, type Way } from './message-program.ts'
+import { type MeasuredProgram, SendingProgram, type Way } from './message-program.ts'
 import { answerQuestions } from './questions.ts'
 import { type NetModule, serveSockets, serveStreams } from './services.ts'
 import { SocketProgram } from './socket-program.ts'
@@ -133,7 +133,7 @@ async function openProgram(
   }
   // Use packet-sized blocks on a wire: it passes blocks by reference, so each queued segment would pin a large block.
   const partBytes = on?.namespace === null ? FRAME_PART_BYTES : undefined
-  return new MessageProgram(runtime.arena, connect, partBytes, isRepeated ? 1 : undefined)
+  return new SendingProgram(runtime.arena, connect, partBytes, isRepeated ? 1 : undefined)
 }
 
 async function answer(question: EndQuestion): Promise<unknown> {

@@ -17,7 +17,7 @@ import { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
 import { measureGrowth } from './farm-growth.ts'
 import type { Arm } from './harness.ts'
-import { type Measured, reportScenarios, type ScenarioOptions, type TcpReport } from './scenario-run.ts'
+import { type Measured, reportScenarios, type ScenarioOptions, type SuiteReport } from './scenario-run.ts'
 
 const ROUNDS = 5
 const SECONDS = 1
@@ -183,7 +183,7 @@ function packetsScenario(): Measured {
 const SCENARIOS = ['packets', 'capacity'] as const
 
 /** @throws the signal's abort reason, or StackError `ERR_BAD_ARGUMENT` */
-export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
+export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const { rounds = ROUNDS, seconds = SECONDS, warmupSeconds = WARMUP_SECONDS, only = SCENARIOS } = options
   if (!(rounds >= 1) || !(seconds > 0))
     throw new StackError('ERR_BAD_ARGUMENT', 'a measurement needs at least one round, and time')

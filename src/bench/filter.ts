@@ -4,7 +4,7 @@ import { Arena } from '../streams/mblk/arena.ts'
 import { BENCH_RULES, benchRules, FilterLoad } from './filter-load.ts'
 import { measure } from './harness.ts'
 import { priced } from './priced.ts'
-import { type Measured, reportScenarios, type ScenarioOptions, type TcpReport } from './scenario-run.ts'
+import { type Measured, reportScenarios, type ScenarioOptions, type SuiteReport } from './scenario-run.ts'
 
 const KNOWN_NANOSECONDS_MAX = 30
 const NEW_NANOSECONDS_MAX = 2_000
@@ -19,7 +19,7 @@ const ARMS = [
 ] as const
 
 /** @throws the signal's abort reason */
-export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
+export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const { rounds = 7, seconds = 0.3, signal, onProgress } = options
   const runtime = new Lockstep(new Arena({ sizeBytes: ARENA_BYTES })).add(1)
   const loads = ARMS.map(([name, title, isStateful, family, transport]) => ({

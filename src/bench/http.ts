@@ -13,10 +13,10 @@ import {
   chooseScenarios,
   runScenarios,
   type ScenarioOptions,
-  type TcpReport,
+  type SuiteReport,
 } from './scenario-run.ts'
 import type { BenchSite } from './site.ts'
-import { pairOf, pairStack, RIGHT_KERNEL, RIGHT_STACK } from './tcp-site.ts'
+import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from './tcp-site.ts'
 import { requireWrk, runWrk } from './wrk.ts'
 
 /** Requests in flight in the concurrent load. HTTP/1.1 uses a connection for each; the others share one. */
@@ -40,7 +40,7 @@ function canRun({ name }: BenchScenario): boolean {
 const usesWrk = (kind: string): boolean => kind === 'http1' || kind === 'express'
 
 function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind: CallKind): Arm {
-  const { left, right } = pairOf(site, 'http')
+  const { left, right } = ensurePair(site, 'http')
   const isStack = name === 'stack'
   const address = isStack ? RIGHT_STACK : RIGHT_KERNEL
   const server = new EndProcess(right, {
@@ -95,7 +95,7 @@ const SCENARIOS: readonly BenchScenario[] = [
  * @throws StackError `ERR_NOT_FOUND` if wrk is needed but missing, `ERR_BAD_ARGUMENT` for an unknown scenario; see
  * {@link runScenarios}
  */
-export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
+export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const chosen = chooseScenarios('http', SCENARIOS.filter(canRun), options.only)
   if (chosen.some(({ name }) => usesWrk(name))) requireWrk()
   // V8 compiles on the server's processor, and after 15,000 calls of HTTP/2 it still takes a tenth of it.

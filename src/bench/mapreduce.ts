@@ -16,7 +16,7 @@ import {
   chooseScenarios,
   runScenarios,
   type ScenarioOptions,
-  type TcpReport,
+  type SuiteReport,
 } from './scenario-run.ts'
 import type { BenchSite } from './site.ts'
 
@@ -184,7 +184,7 @@ const SCENARIOS: readonly BenchScenario[] = [
 ]
 
 /** @throws StackError as {@link runScenarios}; `ERR_HOST` if two candidates count differently */
-export function run(options: ScenarioOptions = {}): Promise<TcpReport> {
+export function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const chosen = chooseScenarios('mapreduce', SCENARIOS, options.only)
   const { rounds = 5, seconds = 4, warmupSeconds = 0 } = options
   return runScenarios('mapreduce', chosen, 1, { ...options, rounds, seconds, warmupSeconds })

@@ -55,7 +55,7 @@ const SAMPLES_MAX = 1_000_000
 const PATTERN_BYTES = 4 * 1024 * 1024
 const MICROSECONDS = 1_000
 
-export class MessageProgram implements MeasuredProgram {
+export class SendingProgram implements MeasuredProgram {
   private readonly arena: Arena
   private readonly connect: (port: number) => ProgramConnection
   private readonly partBytes: number | undefined

@@ -6,14 +6,14 @@ import {
   chooseScenarios,
   runScenarios,
   type ScenarioOptions,
-  type TcpReport,
+  type SuiteReport,
 } from './scenario-run.ts'
 
 const TIMES = { rounds: 5, seconds: 2, warmupSeconds: 2 }
 const REPORTED_MS = 50
 
 /** @throws StackError `ERR_NOT_FOUND` without dnsperf; see {@link runScenarios} */
-export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
+export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const chosen = chooseScenarios('names', SCENARIOS, options.only)
   if (chosen.some(({ name }) => name === 'queries')) requireDnsperf()
   return runScenarios('names', chosen, 1, { ...TIMES, ...options })

@@ -20,9 +20,9 @@ import type { Arm, ArmProcess, LoadTimes } from './harness.ts'
 import { atEnd, FAR, NEAR, outputIn, type PeerSite, TUN } from './peers.ts'
 import type { End } from './placement.ts'
 import { LoggingProcess, NodeProcess, RpcbindProcess } from './processes.ts'
-import { type BenchScenario, runScenarios, type ScenarioOptions, type TcpReport } from './scenario-run.ts'
+import { type BenchScenario, runScenarios, type ScenarioOptions, type SuiteReport } from './scenario-run.ts'
 import type { BenchSite } from './site.ts'
-import { pairOf, RIGHT_KERNEL, receiveAtEnd, tuneKernel } from './tcp-site.ts'
+import { ensurePair, RIGHT_KERNEL, receiveAtEnd, tuneKernel } from './tcp-site.ts'
 
 const BYTES = 1_000_000_000
 const WRITE = 'MB/s written'
@@ -174,7 +174,7 @@ function ours(site: BenchSite, directory: string): Served {
 }
 
 function ganesha(site: BenchSite, directory: string): Served {
-  const { left, right } = pairOf(site, 'ganesha', receiveAtEnd)
+  const { left, right } = ensurePair(site, 'ganesha', receiveAtEnd)
   const path = (name: string): string => join(site.directory, name)
   const config = `NFS_CORE_PARAM { Protocols = 3; MNT_Port = 20048; Enable_NLM = false; Enable_RQUOTA = false; Enable_UDP = false; }
 EXPORT { Export_Id = 1; Path = ${directory}; Pseudo = /data; Protocols = 3; Transports = TCP; Access_Type = RW; Squash = none; SecType = sys; FSAL { Name = VFS; } }
@@ -226,7 +226,7 @@ const scenario = (bytes: number): BenchScenario => ({
 })
 
 /** @throws StackError `ERR_NOT_FOUND` if a required program is missing; see {@link runScenarios} */
-export async function run(options: ScenarioOptions & { readonly bytes?: number } = {}): Promise<TcpReport> {
+export async function run(options: ScenarioOptions & { readonly bytes?: number } = {}): Promise<SuiteReport> {
   const { bytes = BYTES } = options
   for (const [program, packages] of Object.entries(PROGRAMS))
     if (findProgram([program]) === null)

@@ -18,10 +18,10 @@ import {
   chooseScenarios,
   reportScenarios,
   type ScenarioOptions,
-  type TcpReport,
+  type SuiteReport,
 } from './scenario-run.ts'
 import { BenchSite, requirePrivileges } from './site.ts'
-import { pairOf, pairStack, RIGHT_KERNEL, RIGHT_STACK } from './tcp-site.ts'
+import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from './tcp-site.ts'
 import { requireWrk, runWrk } from './wrk.ts'
 
 const PORT = 8_080
@@ -68,7 +68,7 @@ function nodeOf(
 function armOf(site: BenchSite, server: Server, steps: number): Arm {
   const { kind, on, count } = server
   const label = `${kind[0]}${on}${count === 1 ? 'one' : 'two'}`
-  const pair = pairOf(site, label)
+  const pair = ensurePair(site, label)
   // Nothing is pinned: each server may use both processors, and so may the load.
   const [left, right] = [pair.left, pair.right].map(({ shim, namespace }) => ({ shim, namespace })) as [
     PeerSite,
@@ -152,7 +152,7 @@ function scenarios(steps: number): BenchScenario[] {
  * @throws StackError `ERR_NOT_SUPPORTED` on a machine with one processor, `ERR_NOT_FOUND` if wrk is needed but missing,
  * `ERR_BAD_ARGUMENT` for an unknown scenario, `ERR_PERMISSION` without root, `ERR_HOST` if a server fails
  */
-export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
+export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   if (availableParallelism() < 2)
     throw new StackError('ERR_NOT_SUPPORTED', 'bench processors needs two processors')
   const all = scenarios(stepsFor(WORK_US)).filter(({ name }) => hasExpress() || name !== 'express')

@@ -9,7 +9,7 @@ import { EndProcess, PeerProcess } from './processes.ts'
 import { PORT_RPC } from './rpc-program.ts'
 import type { BenchSite } from './site.ts'
 import { HOUR, pairArm } from './tcp-arms.ts'
-import { pairOf, pairStack, RIGHT_KERNEL, RIGHT_STACK } from './tcp-site.ts'
+import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from './tcp-site.ts'
 
 /** `turns`: one call at a time. `flight`: concurrent null calls on one connection. `blobs`: 1 MiB replies. */
 export type RpcLoad = 'turns' | 'flight' | 'blobs'
@@ -34,7 +34,7 @@ export function callsArm(
   name: 'stack' | 'kernel' | Exclude<CallKind, 'rpc'>,
   title: string,
 ): Arm {
-  const { left, right } = pairOf(site, `rpc${name}`)
+  const { left, right } = ensurePair(site, `rpc${name}`)
   const isStack = name === 'stack'
   const isOurs = isStack || name === 'kernel'
   const kind = isOurs ? 'rpc' : name
@@ -89,7 +89,7 @@ export const hasLibtirpc = (): boolean => existsSync(peerPath('rpc-load'))
  */
 export function libtirpcArm(site: BenchSite, load: RpcLoad, isTogether = false): Arm {
   const name = isTogether ? 'together' : 'libtirpc'
-  const { left, right } = pairOf(site, `rpc${name}`)
+  const { left, right } = ensurePair(site, `rpc${name}`)
   const place = atEnd(right, isTogether ? 'near' : 'far')
   const call = (mode: string, connections: number, times: LoadTimes) =>
     runPeer(left, 'rpc-load', [mode, RIGHT_KERNEL, String(PORT_RPC), `--connections=${connections}`], times)

@@ -23,7 +23,7 @@ import {
   chooseScenarios,
   runScenarios,
   type ScenarioOptions,
-  type TcpReport,
+  type SuiteReport,
 } from './scenario-run.ts'
 import { type BenchSite, requirePrivileges } from './site.ts'
 
@@ -39,7 +39,7 @@ const QUICK = { rounds: 2, seconds: 0.6, warmupSeconds: 0.4 }
  * @throws StackError `ERR_NOT_FOUND` if the peers are missing, `ERR_BAD_ARGUMENT` for an unknown scenario; see
  * {@link runScenarios}
  */
-export async function run(options: RpcBenchOptions = {}): Promise<TcpReport> {
+export async function run(options: RpcBenchOptions = {}): Promise<SuiteReport> {
   const chosen = chooseScenarios('rpc', scenarios(await hasGrpc()), options.only)
   requirePrivileges()
   await buildPeers(options.onProgress)

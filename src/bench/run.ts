@@ -5,7 +5,7 @@ import type { MachineInfo } from './machine.ts'
 import type { ModulesReport } from './modules.ts'
 import type { BenchRequirement } from './requirements.ts'
 import type { BenchReport } from './saved.ts'
-import type { TcpReport } from './scenario-run.ts'
+import type { SuiteReport } from './scenario-run.ts'
 import type { Ratio, Summary } from './statistics.ts'
 import type { UdpReport } from './udp.ts'
 
@@ -82,7 +82,7 @@ const figure = (scenario: string, arm: string, name: string, { samples }: Summar
 
 const named = (names: readonly string[]): ScenarioTable['arms'] => names.map(name => ({ name, title: name }))
 
-function ofScenarios({ scenarios, placement }: TcpReport): RunSummary {
+function ofScenarios({ scenarios, placement }: SuiteReport): RunSummary {
   return {
     setting: placement,
     scenarios: scenarios.map(({ name, title, arms }) => ({ name, title: `${name}: ${title}`, arms })),

@@ -6,10 +6,10 @@ import * as v from 'valibot'
 import { StackError } from '../base/errors.ts'
 import { COPIES_VERSION, type CopiesResult } from './copies-result.ts'
 import type { ModulesReport } from './modules.ts'
-import type { TcpReport } from './scenario-run.ts'
+import type { SuiteReport } from './scenario-run.ts'
 import type { UdpReport } from './udp.ts'
 
-export type BenchReport = CopiesResult | ModulesReport | TcpReport | UdpReport
+export type BenchReport = CopiesResult | ModulesReport | SuiteReport | UdpReport
 
 const text = v.string()
 /** A value that could not be measured is null, since JSON has no NaN. */

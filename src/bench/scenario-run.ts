@@ -70,7 +70,7 @@ export interface ScenarioReport {
   }[]
 }
 
-export interface TcpReport {
+export interface SuiteReport {
   readonly kind:
     | 'tcp'
     | 'rpc'
@@ -100,7 +100,7 @@ export interface TcpReport {
  * @throws StackError `ERR_BAD_ARGUMENT` for an unknown scenario
  */
 export function chooseScenarios(
-  kind: TcpReport['kind'],
+  kind: SuiteReport['kind'],
   all: readonly BenchScenario[],
   only: readonly string[] | undefined,
 ): readonly BenchScenario[] {
@@ -119,11 +119,11 @@ export function chooseScenarios(
  * @throws StackError `ERR_PERMISSION` without root or TUN, `ERR_HOST` if an arm fails; or the signal's abort reason
  */
 export async function runScenarios(
-  kind: TcpReport['kind'],
+  kind: SuiteReport['kind'],
   chosen: readonly BenchScenario[],
   loads: number,
   given: ScenarioOptions & Required<Pick<ScenarioOptions, 'rounds' | 'seconds' | 'warmupSeconds'>>,
-): Promise<TcpReport> {
+): Promise<SuiteReport> {
   const site = new BenchSite(requirePrivileges())
   try {
     const scenarios = chosen.map(scenario => ({ ...scenario, arms: scenario.arms(site) }))
@@ -136,12 +136,12 @@ export async function runScenarios(
 
 /** @param placement - description of where the ends run @param stepSeconds - estimated seconds per arm and round */
 export async function reportScenarios(
-  kind: TcpReport['kind'],
+  kind: SuiteReport['kind'],
   scenarios: readonly Measured[],
   placement: string,
   stepSeconds: number,
   given: ScenarioOptions & Required<Pick<ScenarioOptions, 'rounds' | 'seconds' | 'warmupSeconds'>>,
-): Promise<TcpReport> {
+): Promise<SuiteReport> {
   const { rounds, seconds, warmupSeconds, signal, onProgress } = given
   const machine = describeMachine()
   const times = { rounds, seconds, warmupSeconds, stepSeconds, signal, onProgress }

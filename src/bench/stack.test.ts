@@ -7,7 +7,7 @@ import { CHECK_BYTES, Digest, FRAME_PART_BYTES } from './copies-pattern.ts'
 import type { InProcessArm } from './copies-result.ts'
 import { IN_PROCESS, STEPS } from './copies-steps.ts'
 import { copyModule } from './copy-module.ts'
-import { MessageProgram } from './message-program.ts'
+import { SendingProgram } from './message-program.ts'
 import { NEAR } from './peers.ts'
 import { type BenchStack, openStack } from './stack.ts'
 
@@ -19,7 +19,7 @@ afterEach(() => {
 async function programOf(
   id: InProcessArm,
   more: { module?: string } = {},
-): Promise<{ program: MessageProgram; stack: BenchStack }> {
+): Promise<{ program: SendingProgram; stack: BenchStack }> {
   const stack = await openStack({ namespace: null, steps: STEPS[id], ...more })
   open.push(stack)
   const { runtime } = stack
@@ -28,7 +28,7 @@ async function programOf(
     connection.stream.push(copyModule, { how: STEPS[id].head })
     return connection
   }
-  return { program: new MessageProgram(runtime.arena, connect, FRAME_PART_BYTES), stack }
+  return { program: new SendingProgram(runtime.arena, connect, FRAME_PART_BYTES), stack }
 }
 
 /** At the boundaries where the arm copies; headers are in front of the data at two of them. */

@@ -8,7 +8,7 @@ import { StoreProcess } from './processes.ts'
 import type { BenchSite } from './site.ts'
 import type { OpenCost } from './store-end.ts'
 import type { HoldResult } from './store-leases.ts'
-import { LEFT_STACK, pairOf, pairStack, RIGHT_STACK } from './tcp-site.ts'
+import { ensurePair, LEFT_STACK, pairStack, RIGHT_STACK } from './tcp-site.ts'
 
 export const ONE = 'transactions/s, 1 client'
 export const MANY = 'transactions/s, 64 clients'
@@ -20,8 +20,8 @@ export const P50 = 'p50 µs'
 const P99 = 'p99 µs'
 export const START = 'start ms'
 export const MEMORY = 'memory MB'
-export const PUT = 'put p50 µs'
-export const GET = 'get p50 µs'
+export const PUT_P50 = 'put p50 µs'
+export const GET_P50 = 'get p50 µs'
 
 const CLIENTS = 64
 const IN_FLIGHT = 32
@@ -67,7 +67,7 @@ export function sqliteArm(site: BenchSite): Arm {
 
 /** Two nodes with one store each. The program on the left node calls the store on the right. */
 function nodes(site: BenchSite, label: string): { parts: readonly ArmProcess[]; caller: StoreProcess } {
-  const { left, right } = pairOf(site, label)
+  const { left, right } = ensurePair(site, label)
   const folder = (side: string): string => join(site.directory, `${label}-${side}`)
   const called = new StoreProcess(right, { folder: folder('right'), stack: pairStack(right, 'right') })
   const caller = new StoreProcess(left, { folder: folder('left'), stack: pairStack(left, 'left') })
@@ -138,7 +138,7 @@ export function sizeArm(site: BenchSite, name: string, title: string, keys: numb
     const { ms, bytes } = await store.ask<OpenCost>({ ask: 'open' }, LONG_MS)
     const ask = async (question: 'puts' | 'gets'): Promise<number> =>
       (await store.ask<TurnsResult>({ ask: question, keys, ...timesOf(times) }, limitMsOf(times))).p50Us
-    return { [START]: ms, [MEMORY]: bytes / 1e6, [PUT]: await ask('puts'), [GET]: await ask('gets') }
+    return { [START]: ms, [MEMORY]: bytes / 1e6, [PUT_P50]: await ask('puts'), [GET_P50]: await ask('gets') }
   }
   return { name, title, parts: [filled, store], run }
 }

@@ -35,13 +35,13 @@ import {
   chooseScenarios,
   runScenarios,
   type ScenarioOptions,
-  type TcpReport,
+  type SuiteReport,
 } from './scenario-run.ts'
 import { requirePrivileges } from './site.ts'
 import {
   commitsArm,
   EARLY,
-  GET,
+  GET_P50,
   HELD,
   hasSqlite,
   holdArm,
@@ -50,7 +50,7 @@ import {
   MISSED,
   ONE,
   P50,
-  PUT,
+  PUT_P50,
   RENEWALS,
   renewalsArm,
   START,
@@ -69,7 +69,7 @@ const TIMES_MORE = 10
 const TMPFS = 0x0102_1994
 
 /** @throws StackError `ERR_NOT_SUPPORTED` if the temporary directory is in memory; see {@link runScenarios} */
-export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
+export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const chosen = chooseScenarios('store', SCENARIOS, options.only)
   if (statfsSync(tmpdir()).type === TMPFS)
     throw new StackError('ERR_NOT_SUPPORTED', `${tmpdir()} is in memory, and durable writes are measured`, {
@@ -183,7 +183,7 @@ const SCENARIOS: readonly BenchScenario[] = [
   {
     name: 'size',
     title: 'ten times the data, and many changes since the last snapshot',
-    demands: [START, MEMORY, PUT, GET].map(figure => ({
+    demands: [START, MEMORY, PUT_P50, GET_P50].map(figure => ({
       figure,
       arm: 'large',
       against: 'small',

@@ -7,7 +7,7 @@ import { atEnd, FAR, LINGER_US, NEAR, outputIn, type PeerSite, runPeer, TUN } fr
 import { EndProcess, NodeProcess, PeerProcess } from './processes.ts'
 import { PORT_CHARGEN, PORT_DISCARD, PORT_ECHO } from './services.ts'
 import type { BenchSite } from './site.ts'
-import { LEFT_STACK, pairOf, pairStack, RIGHT_KERNEL, RIGHT_STACK, tuneKernel } from './tcp-site.ts'
+import { ensurePair, LEFT_STACK, pairStack, RIGHT_KERNEL, RIGHT_STACK, tuneKernel } from './tcp-site.ts'
 
 export const HOUR = '--seconds=3600'
 const CHUNK_BYTES = 64 * 1024
@@ -129,7 +129,7 @@ export function pairArm(
   by: 'messages' | 'sockets',
   isKernel = false,
 ): Arm {
-  const pair = pairOf(site, name)
+  const pair = ensurePair(site, name)
   const [left, right] = (['left', 'right'] as const).map(
     side =>
       new EndProcess(pair[side], {
@@ -151,7 +151,7 @@ export function pairArm(
 
 /** The arm with `tun-tcp` at both ends. */
 export function ceilingPairArm(site: BenchSite): Arm {
-  const { left, right } = pairOf(site, 'cc')
+  const { left, right } = ensurePair(site, 'cc')
   const linger = `--linger=${LINGER_US}`
   const far = new PeerProcess(right, 'tun-tcp', [TUN, RIGHT_STACK, linger], () =>
     site.bringUp(right, '10.77.3.1/24'),
@@ -180,7 +180,7 @@ export const service = (place: PeerSite | null, mode: string, address: string, p
 
 /** The kernel's sockets at both ends of a veth pair. */
 export function kernelArm(site: BenchSite, label: string): Arm {
-  const { left, right } = pairOf(site, label)
+  const { left, right } = ensurePair(site, label)
   return {
     name: 'kernel',
     title: 'kernel sockets over veth',
@@ -195,7 +195,7 @@ export function kernelArm(site: BenchSite, label: string): Arm {
 
 /** The same with one load only, as {@link pairArm} has it. */
 export function kernelPairArm(site: BenchSite, label: string): Arm {
-  const { left } = pairOf(site, label)
+  const { left } = ensurePair(site, label)
   const args = ['send', RIGHT_KERNEL, String(PORT_DISCARD)]
   return {
     ...kernelArm(site, label),
@@ -205,7 +205,7 @@ export function kernelPairArm(site: BenchSite, label: string): Arm {
 
 /** iperf3(1) over a veth pair, as the usual reference. Runs only if it is installed. */
 export function iperf3Arm(site: BenchSite): Arm {
-  const { left, right } = pairOf(site, 'iperf')
+  const { left, right } = ensurePair(site, 'iperf')
   return {
     name: 'iperf3',
     title: 'iperf3 over veth',

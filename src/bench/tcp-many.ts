@@ -8,7 +8,7 @@ import { atEnd, FAR, type PeerSite, runPeer } from './peers.ts'
 import { PORT_DISCARD } from './services.ts'
 import type { BenchSite } from './site.ts'
 import { makeNode, NODE, service } from './tcp-arms.ts'
-import { pairOf, RIGHT_KERNEL } from './tcp-site.ts'
+import { ensurePair, RIGHT_KERNEL } from './tcp-site.ts'
 
 /** Number of concurrent connections. */
 const AT_ONCE = 64
@@ -37,7 +37,7 @@ export function churnArm(site: BenchSite, name: 'node' | 'kernel'): Arm {
     const { node, place } = makeNode(site, 'churn')
     return { ...NODE, parts: [node], run: churn(place, FAR) }
   }
-  const { left, right } = pairOf(site, 'churn')
+  const { left, right } = ensurePair(site, 'churn')
   const parts = [service(right, 'sink', RIGHT_KERNEL, PORT_DISCARD)]
   return { name, title: 'kernel sockets over veth', parts, run: churn(left, RIGHT_KERNEL) }
 }

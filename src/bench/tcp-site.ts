@@ -92,7 +92,7 @@ export function pairStack({ namespace }: PeerSite, side: 'left' | 'right'): Stac
 /** Namespace pairs by name. Arms with the same name share a pair, but each recreates its ends and devices. */
 const pairs = new WeakMap<BenchSite, Map<string, Pair>>()
 
-export function pairOf(site: BenchSite, label: string, prepare = (_left: PeerSite): void => {}): Pair {
+export function ensurePair(site: BenchSite, label: string, prepare = (_left: PeerSite): void => {}): Pair {
   const known = pairs.get(site) ?? new Map<string, Pair>()
   pairs.set(site, known)
   const pair = known.get(label) ?? makePair(site, label, prepare)

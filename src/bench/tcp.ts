@@ -3,7 +3,7 @@
  * with a minimal C program and with the kernel. Needs root and a TUN device.
  */
 import { buildPeers } from './peers.ts'
-import { chooseScenarios, runScenarios, type ScenarioOptions, type TcpReport } from './scenario-run.ts'
+import { chooseScenarios, runScenarios, type ScenarioOptions, type SuiteReport } from './scenario-run.ts'
 import { requirePrivileges } from './site.ts'
 import { SCENARIOS } from './tcp-scenarios.ts'
 import { requireCubic } from './tcp-site.ts'
@@ -12,7 +12,7 @@ import { requireCubic } from './tcp-site.ts'
  * @throws StackError `ERR_PERMISSION` if CUBIC is needed but not permitted, `ERR_NOT_FOUND` if the peers are missing,
  * `ERR_BAD_ARGUMENT` for an unknown scenario; see {@link runScenarios}
  */
-export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
+export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const chosen = chooseScenarios('tcp', SCENARIOS, options.only)
   requirePrivileges()
   if (chosen.some(({ needsCubic }) => needsCubic === true)) requireCubic()

@@ -15,11 +15,11 @@ import {
   chooseScenarios,
   runScenarios,
   type ScenarioOptions,
-  type TcpReport,
+  type SuiteReport,
 } from './scenario-run.ts'
 import type { BenchSite } from './site.ts'
 import { during, gbitOf } from './tcp-arms.ts'
-import { pairOf, pairStack, RIGHT_KERNEL, RIGHT_STACK } from './tcp-site.ts'
+import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from './tcp-site.ts'
 import type { TlsIdentity } from './tls-candidates.ts'
 
 const BULK = 'Gbit/s'
@@ -36,7 +36,7 @@ const TITLES = {
 type TlsLoad = 'bulk' | 'handshakes' | 'turns' | 'flight'
 
 /** @throws StackError `ERR_BAD_ARGUMENT` for an unknown scenario; see {@link runScenarios} */
-export function run(options: ScenarioOptions = {}): Promise<TcpReport> {
+export function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const chosen = chooseScenarios('tls', scenarios(makeIdentities()), options.only)
   return runScenarios('tls', chosen, 1, { rounds: 5, seconds: 1.5, warmupSeconds: 1.5, ...options })
 }
@@ -57,7 +57,7 @@ function makeIdentities(): Readonly<Record<'left' | 'right', TlsIdentity>> {
 
 function scenarios(identities: ReturnType<typeof makeIdentities>): readonly BenchScenario[] {
   const arm = (site: BenchSite, load: TlsLoad, name: keyof typeof TITLES): Arm => {
-    const pair = pairOf(site, `tls${name}`)
+    const pair = ensurePair(site, `tls${name}`)
     const address = name === 'node' ? RIGHT_KERNEL : RIGHT_STACK
     const end = (side: 'left' | 'right'): TlsProcess =>
       new TlsProcess(pair[side], {

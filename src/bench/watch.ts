@@ -10,7 +10,7 @@ import type { ControlClient } from '../node/control-client.ts'
 import { type Arm, type LoadTimes, warmed } from './harness.ts'
 import { atEnd, buildPeers, FAR, NEAR, runPeer, TUN } from './peers.ts'
 import { NodeProcess } from './processes.ts'
-import { type BenchScenario, runScenarios, type ScenarioOptions, type TcpReport } from './scenario-run.ts'
+import { type BenchScenario, runScenarios, type ScenarioOptions, type SuiteReport } from './scenario-run.ts'
 import { type BenchSite, requirePrivileges } from './site.ts'
 
 const TIMES = { rounds: 5, seconds: 2, warmupSeconds: 0.3 }
@@ -28,7 +28,7 @@ const SCENARIO: BenchScenario = {
 }
 
 /** @throws StackError as {@link runScenarios} */
-export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
+export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   requirePrivileges()
   await buildPeers(options.onProgress)
   return runScenarios('watch', [SCENARIO], 2, { ...TIMES, ...options })

@@ -11,11 +11,11 @@ import { findProgram } from '../host/privilege.ts'
 import { type Arm, type ArmProcess, type LoadTimes, PATIENCE_MS } from './harness.ts'
 import { buildPeers, outputIn, type PeerSite, runPeer } from './peers.ts'
 import { LoggingProcess, NodeProcess } from './processes.ts'
-import { type BenchScenario, runScenarios, type ScenarioOptions, type TcpReport } from './scenario-run.ts'
+import { type BenchScenario, runScenarios, type ScenarioOptions, type SuiteReport } from './scenario-run.ts'
 import { PORT_CHARGEN, PORT_DISCARD } from './services.ts'
 import { type BenchSite, requirePrivileges } from './site.ts'
 import { service } from './tcp-arms.ts'
-import { pairOf, RIGHT_KERNEL } from './tcp-site.ts'
+import { ensurePair, RIGHT_KERNEL } from './tcp-site.ts'
 
 const RECEIVE = 'receive Gbit/s'
 const SEND = 'send Gbit/s'
@@ -65,7 +65,7 @@ function wireguardGo(site: BenchSite, place: PeerSite, end: TunnelEnd, conf: str
 }
 
 function arms(site: BenchSite): Arm[] {
-  const { left, right } = pairOf(site, 'wg')
+  const { left, right } = ensurePair(site, 'wg')
   const confs = writeConfs(site)
   const near = wireguardGo(site, left, 'near', confs.near)
   const run = async (times: LoadTimes): Promise<Record<string, number>> => {
@@ -103,7 +103,7 @@ const BULK: BenchScenario = {
 }
 
 /** @throws StackError `ERR_NOT_FOUND` without wireguard-go or wg; see {@link runScenarios} */
-export async function run(options: ScenarioOptions = {}): Promise<TcpReport> {
+export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   requirePrivileges()
   for (const program of ['wireguard-go', 'wg'])
     if (findProgram([program]) === null)

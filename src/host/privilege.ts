@@ -81,10 +81,10 @@ const REFUSALS: Readonly<Record<string, TunNodeState>> = {
   ERR_ACCESS_DENIED: 'restricted',
 }
 
-export const TUN_NODE = '/dev/net/tun'
+export const TUN_PATH = '/dev/net/tun'
 
 /** Opens and closes the device node; a device is made only by TUNSETIFF, so nothing is left behind. */
-export function inspectTunNode(path = TUN_NODE, open: (path: string) => void = openAndClose): TunNode {
+export function inspectTunNode(path = TUN_PATH, open: (path: string) => void = openAndClose): TunNode {
   let mode = ''
   try {
     const node = statSync(path, { throwIfNoEntry: false })
@@ -117,7 +117,7 @@ export function explainTunNode({ state, mode }: TunNode): {
     case 'denied':
       return {
         detail: `its mode ${mode} forbids it`,
-        remedy: `run as root, or let users open it: chmod 666 ${TUN_NODE} (the kernel still asks for CAP_NET_ADMIN)`,
+        remedy: `run as root, or let users open it: chmod 666 ${TUN_PATH} (the kernel still asks for CAP_NET_ADMIN)`,
       }
     case 'barred':
       return {

@@ -11,7 +11,14 @@ import { flat } from '../streams/testing/messages.ts'
 import { makeTestRuntime, type TestRuntime } from '../streams/testing/runtime.ts'
 import { ERROR_PORT_UNREACHABLE } from '../transport/path-errors.ts'
 import type { EndpointOptions } from '../transport/udp-options.ts'
-import { ERROR_CODE, ERROR_IND, KIND, REMOTE_PORT, SEGMENT_BYTES, turnRound } from '../transport/unitdata.ts'
+import {
+  ERROR_CODE,
+  ERROR_IND,
+  KIND,
+  REMOTE_PORT,
+  SEGMENT_SIZE_FIELD,
+  turnRound,
+} from '../transport/unitdata.ts'
 import { InetStack } from './stack.ts'
 
 /** A link whose far end is the test. */
@@ -184,12 +191,16 @@ describe('inet/stack', () => {
     const client = open(t, {})
     for (const port of [7, 8]) {
       const mp = request(t, parseAddress('127.0.0.1')!, port, new Uint8Array(5_000))
-      t.arena.words[(mp.rptr >> 2) + SEGMENT_BYTES] = 1_000
+      t.arena.words[(mp.rptr >> 2) + SEGMENT_SIZE_FIELD] = 1_000
       client.putmsg(mp)
     }
     t.settle()
     const one = whole.getmsg()!
-    expect([flat(one.cont!).length, field(one, SEGMENT_BYTES), whole.getmsg()]).toEqual([5_000, 1_000, null])
+    expect([flat(one.cont!).length, field(one, SEGMENT_SIZE_FIELD), whole.getmsg()]).toEqual([
+      5_000,
+      1_000,
+      null,
+    ])
     freemsg(one)
     let count = 0
     for (let mp = parts.getmsg(); mp !== null; mp = parts.getmsg()) {

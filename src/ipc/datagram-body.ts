@@ -8,7 +8,13 @@ import type { Mblk } from '../streams/mblk/mblk.ts'
 import { adjmsg, messageBytes } from '../streams/mblk/message.ts'
 import { readMessage } from '../streams/mblk/pullup.ts'
 import { M_DATA, M_PROTO } from '../streams/mblk/types.ts'
-import { allocUnitdata, FLAGS, HEADER_BYTES, UNITDATA_BYTES, UNITDATA_REQ } from '../transport/unitdata.ts'
+import {
+  allocUnitdata,
+  FLAGS,
+  HEADER_SIZE_FIELD,
+  UNITDATA_BYTES,
+  UNITDATA_REQ,
+} from '../transport/unitdata.ts'
 
 /** Longest body: a super-datagram and its control block. */
 const DATAGRAM_BYTES_MAX = 128 * 1024
@@ -25,7 +31,7 @@ export const isDatagram = (mp: Mblk): boolean => {
  */
 export function strip(mp: Mblk): void {
   mp.wptr = mp.rptr + UNITDATA_BYTES
-  mp.dblk.arena.words[(mp.rptr >> 2) + HEADER_BYTES] = 0
+  mp.dblk.arena.words[(mp.rptr >> 2) + HEADER_SIZE_FIELD] = 0
 }
 
 /**
@@ -79,5 +85,5 @@ export function cleanRequest(mp: Mblk, flags: number): void {
   const at = mp.rptr >> 2
   words[at] = UNITDATA_REQ
   words[at + FLAGS] = words[at + FLAGS]! & flags
-  words[at + HEADER_BYTES] = 0
+  words[at + HEADER_SIZE_FIELD] = 0
 }

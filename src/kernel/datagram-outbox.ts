@@ -26,7 +26,7 @@ import {
   KIND,
   REMOTE,
   REMOTE_PORT,
-  SEGMENT_BYTES,
+  SEGMENT_SIZE_FIELD,
   UD_REFUSED_HERE,
   UDP_PAYLOAD_MAX_V4,
   UNITDATA_REQ,
@@ -104,7 +104,7 @@ export class DatagramOutbox {
     const to = this.end.remote === null ? this.peers.textAt(words, at) : null
     if (to === '') return this.refuse(mp, ERROR_ZONE)
     const port = words[at + REMOTE_PORT]!
-    const segment = words[at + SEGMENT_BYTES]!
+    const segment = words[at + SEGMENT_SIZE_FIELD]!
     const size = mp.cont === null ? 0 : messageBytes(mp.cont)
     this.bytes += messageBytes(mp) + REQUEST_BYTES
     this.end.lineFor(words, at).send(mp, size, segment, to, port)
@@ -131,7 +131,7 @@ export class DatagramOutbox {
   private check(words: Int32Array, at: number, mp: Mblk): number {
     const { remote, remotePort, family } = this.end
     const size = mp.cont === null ? 0 : messageBytes(mp.cont)
-    const segment = words[at + SEGMENT_BYTES]!
+    const segment = words[at + SEGMENT_SIZE_FIELD]!
     if (size > UDP_PAYLOAD_MAX_V4) return ERROR_TOO_BIG
     if (segment < 0 || (segment > 0 && size > segment * SEGMENTS_MAX)) return ERROR_MALFORMED
     if (words[at + FAMILY] === 0) {

@@ -9,7 +9,7 @@ import { allocb, freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
 import { messageFrom, readMessage } from '../streams/mblk/pullup.ts'
-import { ERROR_IND, KIND, SEGMENT_BYTES } from '../transport/unitdata.ts'
+import { ERROR_IND, KIND, SEGMENT_SIZE_FIELD } from '../transport/unitdata.ts'
 import { type KernelHost, kernelHost } from './host.ts'
 
 let host: KernelHost
@@ -199,7 +199,7 @@ it('a super-datagram leaves as its parts', async () => {
   endpoint.sendTo(chain, destination('127.0.0.1', socket.address().port), { segmentBytes: 3 })
   await until(() => got.length === 3, 'three')
   expect(got).toEqual(['abc', 'def', 'gh'])
-  expect(SEGMENT_BYTES).toBeGreaterThan(0)
+  expect(SEGMENT_SIZE_FIELD).toBeGreaterThan(0)
   endpoint.close()
 })
 

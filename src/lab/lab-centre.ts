@@ -16,7 +16,7 @@ type CentreSettings = Extract<LabInput['centre'], { nodes: unknown }>
  * Gives each managed node the key `centre` of its node file.
  * @param base - directory of the lab file
  */
-export function placeCentre(
+export function withCentreKeys(
   input: LabInput,
   nodes: readonly LabNode[],
   base: string,

@@ -6,7 +6,7 @@ import { DECLARED } from '../node/config-services.ts'
 import type { LabMeaning, ServiceInfo } from '../service/declaration.ts'
 import { cidrAddress } from './addressing.ts'
 import type { Complain, LabKeyPath } from './complaints.ts'
-import { placeCentre } from './lab-centre.ts'
+import { withCentreKeys } from './lab-centre.ts'
 import { placeAuthority } from './lab-renewal.ts'
 import type { LabInput } from './schema.ts'
 import type { LabNode, Topology } from './topology.ts'
@@ -110,5 +110,5 @@ export function placeServices(
       ['audit'],
       'a log is signed with the certificate of a stack: write "trust: true" into the lab file',
     )
-  return placeCentre(input, placeAuthority(placed, complain), base, complain)
+  return withCentreKeys(input, placeAuthority(placed, complain), base, complain)
 }

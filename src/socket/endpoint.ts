@@ -26,7 +26,7 @@ import {
   LOCAL,
   REMOTE,
   REMOTE_PORT,
-  SEGMENT_BYTES,
+  SEGMENT_SIZE_FIELD,
   TAG,
   turnRound,
   UD_REFUSED_HERE,
@@ -249,7 +249,7 @@ export class UdpEndpoint {
     }
     const from = options?.from?.words
     if (from !== undefined) for (let i = 0; i < 4; i++) words[at + LOCAL + i] = from[i]!
-    words[at + SEGMENT_BYTES] = options?.segmentBytes ?? 0
+    words[at + SEGMENT_SIZE_FIELD] = options?.segmentBytes ?? 0
     words[at + TAG] = options?.tag ?? 0
     mp.cont = data
     return stream.putmsg(mp)

@@ -39,14 +39,14 @@ export const HOP_LIMIT = 14
 /** Type of service or traffic class, all 8 bits. */
 export const TRAFFIC_CLASS = 15
 /** Payload bytes of each datagram of a super-datagram; 0 for an ordinary one. */
-export const SEGMENT_BYTES = 16
+export const SEGMENT_SIZE_FIELD = 16
 /** `UD_*` bits. */
 export const FLAGS = 17
 /** In an ERROR_IND: a code of `transport/path-errors.ts`; for a packet that was too big, {@link ERROR_MTU} is the new MTU. */
 export const ERROR_CODE = 18
 export const ERROR_MTU = 19
 /** In an indication: size of the IP header that is still in the data block, directly before `rptr`. */
-export const HEADER_BYTES = 20
+export const HEADER_SIZE_FIELD = 20
 /** The program's own number for a request; it comes back in the ERROR_IND of a request that was refused here. */
 export const TAG = 21
 /**

@@ -18,7 +18,7 @@ import {
   KIND,
   LOCAL_PORT,
   REJECT_REQ,
-  SEGMENT_BYTES,
+  SEGMENT_SIZE_FIELD,
   turnRound,
   UD_NOT_UNICAST,
   UNITDATA_REQ,
@@ -189,7 +189,7 @@ function checkSent(mp: Mblk): void {
     (data.offload & OFFLOAD_CSUM_NEEDED) !== 0 && data.csumStart === 0 && data.csumOffset === 6,
     'no checksum',
   )
-  const segment = field(mp, SEGMENT_BYTES)
+  const segment = field(mp, SEGMENT_SIZE_FIELD)
   assert((data.offload & OFFLOAD_GSO) === (segment === 0 ? 0 : 0x40), 'the wrong offload')
   assert(
     data.gsoSize === segment && (segment === 0 || bytes.length - 8 <= 64 * segment),
@@ -229,7 +229,7 @@ class OutputTarget {
     for (const sent of test.ip.sent.splice(0)) {
       checkSent(sent)
       assert(messageBytes(sent.cont!) === data.length + 8, 'the data was changed')
-      outcome = `sent ${field(sent, 1)} ${field(sent, SEGMENT_BYTES) === 0}`
+      outcome = `sent ${field(sent, 1)} ${field(sent, SEGMENT_SIZE_FIELD) === 0}`
       freemsg(sent)
     }
     for (let back = stream.getmsg(); back !== null; back = stream.getmsg()) {

@@ -17,7 +17,7 @@ import { freemsg } from '../../src/streams/mblk/alloc.ts'
 import { Arena } from '../../src/streams/mblk/arena.ts'
 import { type Mblk, OFFLOAD_CSUM_VALID } from '../../src/streams/mblk/mblk.ts'
 import { messageBytes } from '../../src/streams/mblk/message.ts'
-import { FLAGS, HEADER_BYTES, KIND, LOCAL, REMOTE, UNITDATA_IND } from '../../src/transport/unitdata.ts'
+import { FLAGS, HEADER_SIZE_FIELD, KIND, LOCAL, REMOTE, UNITDATA_IND } from '../../src/transport/unitdata.ts'
 
 export const NEAR = 0x0a000001
 export const FAR = 0x0a000002
@@ -63,7 +63,7 @@ export class End implements TcpHost {
       words[at + LOCAL + i] = remote
     }
     words[at + FLAGS] = 0
-    words[at + HEADER_BYTES] = 0
+    words[at + HEADER_SIZE_FIELD] = 0
     mp.cont!.offload = OFFLOAD_CSUM_VALID
     this.peer!.arrive(mp)
   }

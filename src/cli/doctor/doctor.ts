@@ -10,7 +10,7 @@ import {
   findProgram,
   type Privileges,
   readPrivileges,
-  TUN_NODE,
+  TUN_PATH,
   type TunNodeState,
 } from '../../host/privilege.ts'
 import { loadShim, type Shim, shimHint } from '../../host/shim.ts'
@@ -148,9 +148,9 @@ const TUN_PRIVILEGES: readonly TunNodeState[] = ['denied', 'barred', 'restricted
 
 export function tunNodeCheck({ tun }: Pick<Privileges, 'tun'>): DoctorCheck {
   const { detail, remedy } = explainTunNode(tun)
-  if (tun.state === 'ok') return ok(TUN_NODE, detail)
+  if (tun.state === 'ok') return ok(TUN_PATH, detail)
   const state = TUN_PRIVILEGES.includes(tun.state) ? 'privilege' : 'missing'
-  return { name: TUN_NODE, state, detail, remedy }
+  return { name: TUN_PATH, state, detail, remedy }
 }
 
 export function capabilityCheck(

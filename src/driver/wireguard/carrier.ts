@@ -24,8 +24,8 @@ export interface BatchCipher {
  * last may be shorter. Its words begin with the endpoint; native-shims/udp.c has the same.
  */
 export const TRAIN_OFFSET = ENDPOINT_WORDS
-export const TRAIN_BYTES = TRAIN_OFFSET + 1
-export const TRAIN_DATAGRAM_BYTES = TRAIN_OFFSET + 2
+export const TRAIN_SIZE_FIELD = TRAIN_OFFSET + 1
+export const TRAIN_SEGMENT_FIELD = TRAIN_OFFSET + 2
 export const TRAIN_WORDS = TRAIN_OFFSET + 3
 
 /** The kernel's limits for one train. */

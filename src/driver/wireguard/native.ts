@@ -7,9 +7,9 @@ import {
   type Carrier,
   type CarrierEvents,
   SOCKET_BUFFER_BYTES,
-  TRAIN_BYTES,
-  TRAIN_DATAGRAM_BYTES,
   TRAIN_OFFSET,
+  TRAIN_SEGMENT_FIELD,
+  TRAIN_SIZE_FIELD,
   TRAIN_WORDS,
 } from './carrier.ts'
 import { copyEndpoint } from './endpoint.ts'
@@ -118,15 +118,15 @@ export class NativeCarrier implements Carrier {
   private sendApart(bytes: Uint8Array, trains: Int32Array, at: number): number {
     const { single } = this
     copyEndpoint(single, 0, trains, at)
-    while (trains[at + TRAIN_BYTES]! > 0) {
-      const size = Math.min(trains[at + TRAIN_DATAGRAM_BYTES]!, trains[at + TRAIN_BYTES]!)
+    while (trains[at + TRAIN_SIZE_FIELD]! > 0) {
+      const size = Math.min(trains[at + TRAIN_SEGMENT_FIELD]!, trains[at + TRAIN_SIZE_FIELD]!)
       single[TRAIN_OFFSET] = trains[at + TRAIN_OFFSET]!
-      single[TRAIN_BYTES] = size
-      single[TRAIN_DATAGRAM_BYTES] = size
+      single[TRAIN_SIZE_FIELD] = size
+      single[TRAIN_SEGMENT_FIELD] = size
       const result = this.shim.udpSend(this.fd, this.family, bytes, single, 0, 1)
       if (result < 0) return result
       trains[at + TRAIN_OFFSET]! += size
-      trains[at + TRAIN_BYTES]! -= size
+      trains[at + TRAIN_SIZE_FIELD]! -= size
     }
     return 1
   }

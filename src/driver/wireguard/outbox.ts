@@ -12,11 +12,11 @@ import {
   JOB_LENGTH,
   JOB_TO,
   JOB_WORDS,
-  TRAIN_BYTES,
   TRAIN_BYTES_MAX,
-  TRAIN_DATAGRAM_BYTES,
   TRAIN_DATAGRAMS_MAX,
   TRAIN_OFFSET,
+  TRAIN_SEGMENT_FIELD,
+  TRAIN_SIZE_FIELD,
   TRAIN_WORDS,
 } from './carrier.ts'
 import { copyEndpoint, sameEndpoint } from './endpoint.ts'
@@ -92,17 +92,17 @@ export class TunnelOutbox {
     this.messageCount++
     let train = (this.trainCount - 1) * TRAIN_WORDS
     if (train >= 0 && sameEndpoint(trains, train, to, 0)) {
-      const each = trains[train + TRAIN_DATAGRAM_BYTES]!
-      if (size <= each && trains[train + TRAIN_BYTES]! % each === 0) {
-        trains[train + TRAIN_BYTES]! += size
+      const each = trains[train + TRAIN_SEGMENT_FIELD]!
+      if (size <= each && trains[train + TRAIN_SIZE_FIELD]! % each === 0) {
+        trains[train + TRAIN_SIZE_FIELD]! += size
         return at
       }
     }
     train = TRAIN_WORDS * this.trainCount++
     copyEndpoint(trains, train, to, 0)
     trains[train + TRAIN_OFFSET] = at
-    trains[train + TRAIN_BYTES] = size
-    trains[train + TRAIN_DATAGRAM_BYTES] = size
+    trains[train + TRAIN_SIZE_FIELD] = size
+    trains[train + TRAIN_SEGMENT_FIELD] = size
     return at
   }
 

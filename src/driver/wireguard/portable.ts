@@ -15,9 +15,9 @@ import {
   JOB_TO,
   JOB_WORDS,
   SOCKET_BUFFER_BYTES,
-  TRAIN_BYTES,
-  TRAIN_DATAGRAM_BYTES,
   TRAIN_OFFSET,
+  TRAIN_SEGMENT_FIELD,
+  TRAIN_SIZE_FIELD,
   TRAIN_WORDS,
 } from './carrier.ts'
 import { ENDPOINT_PORT, endpointAddress, makeEndpoint } from './endpoint.ts'
@@ -146,8 +146,8 @@ export class PortableCarrier implements Carrier {
       const host = `${this.hasIpv6 && address.family === 4 ? '::ffff:' : ''}${formatAddress(address)}`
       const start = trains[at + TRAIN_OFFSET]!
       // Node may send later, when the caller has used its memory again.
-      const copy = Buffer.from(bytes.subarray(start, start + trains[at + TRAIN_BYTES]!))
-      const size = trains[at + TRAIN_DATAGRAM_BYTES]!
+      const copy = Buffer.from(bytes.subarray(start, start + trains[at + TRAIN_SIZE_FIELD]!))
+      const size = trains[at + TRAIN_SEGMENT_FIELD]!
       for (let offset = 0; offset < copy.length; offset += size) {
         this.unsent++
         this.socket.send(copy.subarray(offset, offset + size), trains[at + ENDPOINT_PORT], host, this.sent)

@@ -22,9 +22,9 @@ import {
   JOB_LENGTH,
   JOB_TO,
   JOB_WORDS,
-  TRAIN_BYTES,
-  TRAIN_DATAGRAM_BYTES,
   TRAIN_OFFSET,
+  TRAIN_SEGMENT_FIELD,
+  TRAIN_SIZE_FIELD,
   TRAIN_WORDS,
 } from './carrier.ts'
 import type { TunnelCounters } from './counters.ts'
@@ -83,11 +83,11 @@ export class TunnelReceiver {
     const { kernel } = this.arena.copies
     for (let train = 0; train < end; train += TRAIN_WORDS) {
       let at = trains[train + TRAIN_OFFSET]!
-      const stop = at + trains[train + TRAIN_BYTES]!
+      const stop = at + trains[train + TRAIN_SIZE_FIELD]!
       kernel.bytes += stop - at
       kernel.calls++
       do {
-        const size = Math.min(trains[train + TRAIN_DATAGRAM_BYTES]!, stop - at)
+        const size = Math.min(trains[train + TRAIN_SEGMENT_FIELD]!, stop - at)
         this.take(train, at, size)
         at += size
       } while (at < stop)

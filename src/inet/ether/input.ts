@@ -17,7 +17,7 @@ import { messageBytes } from '../../streams/mblk/message.ts'
 import { pullupmsg, unshare } from '../../streams/mblk/pullup.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
-import { KIND_BROADCAST, KIND_MEMBER, KIND_MULTICAST } from '../ip/addresses.ts'
+import { KIND_BROADCAST, KIND_JOINED_GROUP, KIND_MULTICAST } from '../ip/addresses.ts'
 import { DEST_KIND } from '../ip/destinations.ts'
 import {
   destinationHigh,
@@ -107,7 +107,7 @@ function packet4(ether: Ether, up: AnyQueue, mp: Mblk, isToGroup: boolean): void
     // RFC 1122 §3.3.6: drop unicast packets in group frames, or every forwarding host would resend them.
     const { destinations } = ether.ip
     const kind = destinations.table[destinations.find4(ipv4Destination(bytes, rptr)) + DEST_KIND]
-    if (kind !== KIND_BROADCAST && kind !== KIND_MEMBER && kind !== KIND_MULTICAST)
+    if (kind !== KIND_BROADCAST && kind !== KIND_JOINED_GROUP && kind !== KIND_MULTICAST)
       return ether.drop(mp, 'frame-group-to-host')
   }
   putnext(up, mp)

@@ -18,7 +18,14 @@ import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Stream } from '../../streams/stream.ts'
 import { ERROR_PORT_UNREACHABLE } from '../../transport/path-errors.ts'
-import { ERROR_CODE, HEADER_BYTES, KIND, REJECT_REQ, REMOTE, unitdataAt } from '../../transport/unitdata.ts'
+import {
+  ERROR_CODE,
+  HEADER_SIZE_FIELD,
+  KIND,
+  REJECT_REQ,
+  REMOTE,
+  unitdataAt,
+} from '../../transport/unitdata.ts'
 import { setErrorLimit } from '../ip/control.ts'
 
 let fixture: IpFixture
@@ -150,10 +157,10 @@ describe('icmp/send-error', () => {
       ['the data were moved', mp => void (mp.cont!.rptr += 4)],
       [
         'the header is said to be too long',
-        (_mp, words, at) => void (words[at + HEADER_BYTES] = 2_000_000_000),
+        (_mp, words, at) => void (words[at + HEADER_SIZE_FIELD] = 2_000_000_000),
       ],
-      ['the header is said to be absent', (_mp, words, at) => void (words[at + HEADER_BYTES] = 0)],
-      ['the header is said to be negative', (_mp, words, at) => void (words[at + HEADER_BYTES] = -24)],
+      ['the header is said to be absent', (_mp, words, at) => void (words[at + HEADER_SIZE_FIELD] = 0)],
+      ['the header is said to be negative', (_mp, words, at) => void (words[at + HEADER_SIZE_FIELD] = -24)],
       ['somebody else is named', (_mp, words, at) => void words[at + REMOTE + 3]!++],
     ])('nothing is quoted when the header is not there: %s', (_, change) => {
       fixture.link.bring(packet4)

@@ -21,9 +21,9 @@ import { sumMessage } from '../../streams/mblk/sum.ts'
 import { ERROR_OPTION, ERROR_PARAMETER, ERROR_TOO_BIG } from '../../transport/path-errors.ts'
 import {
   KIND_BROADCAST,
+  KIND_JOINED_GROUP,
   KIND_LOCAL,
   KIND_LOOPBACK,
-  KIND_MEMBER,
   KIND_MULTICAST,
   KIND_UNICAST,
 } from '../ip/addresses.ts'
@@ -153,7 +153,7 @@ function findPath(ip: Ip, multicastToo: boolean): boolean {
   const { table } = destinations
   const asked = table[destinations.find(path.from0, path.from1, path.from2, path.from3, 0) + DEST_KIND]
   if (asked === KIND_BROADCAST) return false
-  if ((asked === KIND_MEMBER || asked === KIND_MULTICAST) && !multicastToo) return false
+  if ((asked === KIND_JOINED_GROUP || asked === KIND_MULTICAST) && !multicastToo) return false
   const at = destinations.find(path.to0, path.to1, path.to2, path.to3, 0)
   const kind = table[at + DEST_KIND]
   if (kind !== KIND_UNICAST && kind !== KIND_LOCAL && kind !== KIND_LOOPBACK) return false

@@ -39,7 +39,7 @@ export const KIND_UNICAST = 2
 /** The limited broadcast address, or the broadcast address of one of our subnets. */
 export const KIND_BROADCAST = 3
 /** A multicast group that every host is in, or that an endpoint has joined. */
-export const KIND_MEMBER = 4
+export const KIND_JOINED_GROUP = 4
 /** Any other multicast group. */
 export const KIND_MULTICAST = 5
 /** 127.0.0.0/8 or ::1: never on a wire. */
@@ -140,7 +140,7 @@ export class AddressTable {
     if (isLoopbackV4(word)) return KIND_LOOPBACK
     if (word === LIMITED_BROADCAST) return KIND_BROADCAST
     // RFC 1122 §3.2.1.3: 224.0.0.1 is the group of all hosts.
-    if (isMulticastV4(word)) return word === (0xe0000001 | 0) ? KIND_MEMBER : KIND_MULTICAST
+    if (isMulticastV4(word)) return word === (0xe0000001 | 0) ? KIND_JOINED_GROUP : KIND_MULTICAST
     if (isThisNetworkV4(word) || isReservedV4(word)) return KIND_INVALID
     for (const { prefix } of this.list) {
       if (prefix.address.family === 4 && prefix.address.words[3] === word) return KIND_LOCAL
@@ -166,7 +166,7 @@ export class AddressTable {
   private kindOf6(w0: number, w1: number, w2: number, w3: number): number {
     if (isUnspecifiedV6(w0, w1, w2, w3)) return KIND_INVALID
     if (isLoopbackV6(w0, w1, w2, w3)) return KIND_LOOPBACK
-    if (isMulticastV6(w0)) return this.isMember6(w0, w1, w2, w3) ? KIND_MEMBER : KIND_MULTICAST
+    if (isMulticastV6(w0)) return this.isMember6(w0, w1, w2, w3) ? KIND_JOINED_GROUP : KIND_MULTICAST
     return this.ownerOf(w0, w1, w2, w3) === null ? KIND_UNICAST : KIND_LOCAL
   }
 

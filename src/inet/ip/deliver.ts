@@ -10,7 +10,7 @@ import {
   ERROR_MTU,
   FAMILY,
   FLAGS,
-  HEADER_BYTES,
+  HEADER_SIZE_FIELD,
   HOP_LIMIT,
   INTERFACE,
   KIND,
@@ -19,7 +19,7 @@ import {
   PROTOCOL,
   REMOTE,
   REMOTE_PORT,
-  SEGMENT_BYTES,
+  SEGMENT_SIZE_FIELD,
   TAG,
   TRAFFIC_CLASS,
   UD_NOT_UNICAST,
@@ -72,11 +72,11 @@ export function indicate(
   words[at + HOP_LIMIT] = family === 4 ? ipv4TimeToLive(bytes, rptr) : ipv6HopLimit(bytes, rptr)
   words[at + TRAFFIC_CLASS] = family === 4 ? ipv4TypeOfService(bytes, rptr) : ipv6TrafficClass(bytes, rptr)
   words[at + INTERFACE] = from.index
-  words[at + SEGMENT_BYTES] = mp.gsoSize
+  words[at + SEGMENT_SIZE_FIELD] = mp.gsoSize
   words[at + FLAGS] = notUnicast ? UD_NOT_UNICAST : 0
   words[at + ERROR_CODE] = 0
   words[at + ERROR_MTU] = 0
-  words[at + HEADER_BYTES] = headerBytes
+  words[at + HEADER_SIZE_FIELD] = headerBytes
   words[at + TAG] = 0
   words[at + TAG + 1] = 0
   words[at + TAG + 2] = 0

@@ -11,9 +11,9 @@ import { NEXT_HOP_ALL } from '../../streams/mblk/mblk.ts'
 import {
   type AddressTable,
   KIND_BROADCAST,
+  KIND_JOINED_GROUP,
   KIND_LOCAL,
   KIND_LOOPBACK,
-  KIND_MEMBER,
   KIND_MULTICAST,
   KIND_UNICAST,
   KIND_UNREACHABLE,
@@ -229,7 +229,7 @@ export class Destinations {
   private kindOf(w0: number, w1: number, w2: number, w3: number, scope: number): number {
     const { addresses, groups } = this.tables
     const kind = addresses.kindOf(w0, w1, w2, w3)
-    return kind === KIND_MULTICAST && groups.has(scope, w0, w1, w2, w3) ? KIND_MEMBER : kind
+    return kind === KIND_MULTICAST && groups.has(scope, w0, w1, w2, w3) ? KIND_JOINED_GROUP : kind
   }
 
   private linkOf(zone: number): IpInterface | null {
@@ -257,7 +257,7 @@ export class Destinations {
         const out = only ?? tables.addresses.subnetOf(wanted[3])?.interface ?? this.onlyInterface()
         return out?.up === true ? out : null
       }
-      case KIND_MEMBER:
+      case KIND_JOINED_GROUP:
       case KIND_MULTICAST:
         return only ?? tables.routes.find(family, wanted, null)?.interface ?? this.firstInterface()
       default:

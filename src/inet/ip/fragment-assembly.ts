@@ -40,7 +40,7 @@ export function pinnedBytes(mp: BorrowedMblk): number {
   return pinned
 }
 
-export function withoutHeader(mp: Mblk, headerBytes: number): Mblk {
+export function stripIpHeader(mp: Mblk, headerBytes: number): Mblk {
   adjmsg(mp, headerBytes)
   return dropEmptyHead(mp)
 }

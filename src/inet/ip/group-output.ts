@@ -5,7 +5,7 @@
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { UD_GROUP_NO_LOOP, UD_GROUP_STAYS } from '../../transport/unitdata.ts'
-import { KIND_MEMBER } from './addresses.ts'
+import { KIND_JOINED_GROUP } from './addresses.ts'
 import { DEST_KIND } from './destinations.ts'
 import type { IpInterface } from './interfaces.ts'
 import type { Ip } from './ip.ts'
@@ -18,7 +18,8 @@ export function transmitToGroup(ip: Ip, out: IpInterface, mp: Mblk, size: number
   // Make no extra copy on the loopback, where a sent datagram is received anyway.
   if ((flags & UD_GROUP_NO_LOOP) === 0 && !out.loopback && loopback !== null) {
     const at = destinations.find(remote0, remote1, remote2, remote3, out.index)
-    if (destinations.table[at + DEST_KIND] === KIND_MEMBER) loopBack(ip, loopback, out, mp, family, size)
+    if (destinations.table[at + DEST_KIND] === KIND_JOINED_GROUP)
+      loopBack(ip, loopback, out, mp, family, size)
   }
   if ((flags & UD_GROUP_STAYS) !== 0 && !out.loopback) freemsg(mp)
   else transmit(ip, out, mp, family, size, mtu)

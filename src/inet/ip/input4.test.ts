@@ -22,14 +22,14 @@ import { chainOf } from '../../streams/testing/messages.ts'
 import {
   FAMILY,
   FLAGS,
-  HEADER_BYTES,
+  HEADER_SIZE_FIELD,
   HOP_LIMIT,
   INTERFACE,
   KIND,
   LOCAL,
   PROTOCOL,
   REMOTE,
-  SEGMENT_BYTES,
+  SEGMENT_SIZE_FIELD,
   TRAFFIC_CLASS,
   UD_NOT_UNICAST,
   UNITDATA_IND,
@@ -78,8 +78,8 @@ describe('ip/input4', () => {
     expect(words[INTERFACE]).toBe(2)
     expect(words[HOP_LIMIT]).toBe(33)
     expect(words[TRAFFIC_CLASS]).toBe(0xb8)
-    expect(words[HEADER_BYTES]).toBe(20)
-    for (const index of [3, 4, SEGMENT_BYTES, FLAGS, 18, 19, 21, 22, 23]) expect(words[index]).toBe(0)
+    expect(words[HEADER_SIZE_FIELD]).toBe(20)
+    for (const index of [3, 4, SEGMENT_SIZE_FIELD, FLAGS, 18, 19, 21, 22, 23]) expect(words[index]).toBe(0)
   })
 
   it('cut at every byte, the datagram is the same, its first 8 bytes contiguous', () => {
@@ -89,7 +89,7 @@ describe('ip/input4', () => {
       fixture.link.bring(bytes, [Math.min(at, 3), Math.max(at, 3)])
       const received = fixture.receive(udp)
       expect(received.map(({ data }) => data)).toEqual([DATAGRAM, DATAGRAM])
-      expect(received[0]!.words[HEADER_BYTES]).toBe(28)
+      expect(received[0]!.words[HEADER_SIZE_FIELD]).toBe(28)
     }
   })
 
@@ -277,7 +277,7 @@ describe('ip/input4', () => {
       })
       const [received] = fixture.receive(udp)
       expect(received!.gsoSize).toBe(10)
-      expect(received!.words[SEGMENT_BYTES]).toBe(10)
+      expect(received!.words[SEGMENT_SIZE_FIELD]).toBe(10)
     })
 
     it.each<[string, (mp: Mblk) => void]>([

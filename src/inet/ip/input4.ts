@@ -33,9 +33,9 @@ import {
 import { destinationPort } from '../wire/udp.ts'
 import {
   KIND_BROADCAST,
+  KIND_JOINED_GROUP,
   KIND_LOCAL,
   KIND_LOOPBACK,
-  KIND_MEMBER,
   KIND_MULTICAST,
   KIND_UNICAST,
   KIND_UNREACHABLE,
@@ -105,7 +105,7 @@ function byAddresses(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, t
         : drop(ip, mp, 'martian-destination')
     case KIND_BROADCAST:
       return toUs(ip, from, mp, headerBytes, total, true)
-    case KIND_MEMBER:
+    case KIND_JOINED_GROUP:
       return toUs(ip, cameBy(ip, from, mp), mp, headerBytes, total, true)
     case KIND_MULTICAST:
       return drop(ip, mp, 'multicast-not-member')

@@ -16,7 +16,7 @@ import type { Stream } from '../../streams/stream.ts'
 import {
   FAMILY,
   FLAGS,
-  HEADER_BYTES,
+  HEADER_SIZE_FIELD,
   HOP_LIMIT,
   LOCAL,
   PROTOCOL,
@@ -86,7 +86,7 @@ describe('ip/input6', () => {
     expect([...words.slice(LOCAL, LOCAL + 4)]).toEqual([0xfd000000 | 0, 0x00000002, 0, 2])
     expect(words[HOP_LIMIT]).toBe(33)
     expect(words[TRAFFIC_CLASS]).toBe(0xb8)
-    expect(words[HEADER_BYTES]).toBe(40)
+    expect(words[HEADER_SIZE_FIELD]).toBe(40)
     expect(words[FLAGS]).toBe(0)
   })
 
@@ -96,7 +96,7 @@ describe('ip/input6', () => {
       fixture.link.bring(bytes, [at, at])
       const [received] = fixture.receive(udp)
       expect(received!.data).toEqual(DATAGRAM)
-      expect(received!.words[HEADER_BYTES]).toBe(40 + 8 + 8 + 24)
+      expect(received!.words[HEADER_SIZE_FIELD]).toBe(40 + 8 + 8 + 24)
     }
   })
 

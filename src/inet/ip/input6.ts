@@ -24,9 +24,9 @@ import {
   ipv6SourceWord,
 } from '../wire/ipv6.ts'
 import {
+  KIND_JOINED_GROUP,
   KIND_LOCAL,
   KIND_LOOPBACK,
-  KIND_MEMBER,
   KIND_MULTICAST,
   KIND_UNICAST,
   KIND_UNREACHABLE,
@@ -73,7 +73,7 @@ export function input6(ip: Ip, from: IpInterface, mp: Mblk): void {
       return toUs(ip, from, mp, total, false)
     case KIND_LOOPBACK:
       return from.loopback ? toUs(ip, from, mp, total, false) : drop(ip, mp, 'martian-destination')
-    case KIND_MEMBER:
+    case KIND_JOINED_GROUP:
       return toUs(ip, link, mp, total, true)
     case KIND_MULTICAST:
       return drop(ip, mp, 'multicast-not-member')

@@ -61,9 +61,9 @@ import { emitIpv6, putIpv6Destination, putIpv6Source } from '../wire/ipv6.ts'
 import {
   KIND_BROADCAST,
   KIND_INVALID,
+  KIND_JOINED_GROUP,
   KIND_LOCAL,
   KIND_LOOPBACK,
-  KIND_MEMBER,
   KIND_MULTICAST,
   KIND_UNREACHABLE,
   KIND_ZONE_UNKNOWN,
@@ -155,7 +155,7 @@ function checkKind(kind: number, family: number, flags: number): number {
       return ERROR_NET_UNREACHABLE
     case KIND_ZONE_UNKNOWN:
       return ERROR_ZONE
-    case KIND_MEMBER:
+    case KIND_JOINED_GROUP:
     case KIND_MULTICAST:
       return (flags & UD_GROUP) !== 0 ? 0 : ERROR_MULTICAST
     case KIND_BROADCAST:

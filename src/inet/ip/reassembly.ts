@@ -35,7 +35,7 @@ import {
   repairHeader4,
   repairHeader6,
   sameData,
-  withoutHeader,
+  stripIpHeader,
 } from './fragment-assembly.ts'
 import { type FragmentFault, FragmentFields, readFragment4, readFragment6 } from './fragment-check.ts'
 
@@ -323,7 +323,7 @@ export class Reassembly {
     piece.offload = 0
     piece.csumStart = 0
     piece.csumOffset = 0
-    const data = fields.start === 0 ? piece : withoutHeader(piece, fields.headerBytes)
+    const data = fields.start === 0 ? piece : stripIpHeader(piece, fields.headerBytes)
     // Clear the fragment's holder, so that it is not freed if the module that last held it fails.
     data.at = null
     const pinned = pinnedBytes(data)

@@ -5,7 +5,7 @@ import { LINK_LOCAL_WORD } from '../../base/zone.ts'
 import { freeb } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { ERROR_NEXT_HEADER } from '../../transport/path-errors.ts'
-import { ERROR_CODE, FAMILY, HEADER_BYTES, isUnitdata, LOCAL, REMOTE } from '../../transport/unitdata.ts'
+import { ERROR_CODE, FAMILY, HEADER_SIZE_FIELD, isUnitdata, LOCAL, REMOTE } from '../../transport/unitdata.ts'
 import { sendIcmpError } from '../icmp/send-error.ts'
 import { ipv4Destination, ipv4HeaderBytes, ipv4Source } from '../wire/ipv4.ts'
 import { ipv6DestinationWord, ipv6SourceWord } from '../wire/ipv6.ts'
@@ -18,7 +18,7 @@ export function reject(ip: Ip, mp: Mblk): void {
   if (!isUnitdata(mp) || data === null) return drop(ip, mp, 'request-malformed')
   const { words } = ip
   const at = mp.rptr >> 2
-  const headerBytes = words[at + HEADER_BYTES]!
+  const headerBytes = words[at + HEADER_SIZE_FIELD]!
   const error = words[at + ERROR_CODE]!
   if (!headerIsThere(words, at, data, headerBytes)) return drop(ip, mp, 'reject-header-lost')
   const zone = words[at + REMOTE] === LINK_LOCAL_WORD ? words[at + REMOTE + 1]! : 0

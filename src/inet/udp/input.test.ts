@@ -21,12 +21,12 @@ import { chainOf, flat } from '../../streams/testing/messages.ts'
 import { ERROR_HOST_UNREACHABLE, ERROR_PORT_UNREACHABLE } from '../../transport/path-errors.ts'
 import {
   ERROR_CODE,
-  HEADER_BYTES,
+  HEADER_SIZE_FIELD,
   KIND,
   LOCAL_PORT,
   REJECT_REQ,
   REMOTE_PORT,
-  SEGMENT_BYTES,
+  SEGMENT_SIZE_FIELD,
   UD_NOT_UNICAST,
   UNITDATA_IND,
 } from '../../transport/unitdata.ts'
@@ -39,7 +39,7 @@ describe('inet/udp/input', () => {
     const mp = s.getmsg()!
     expect(field(mp, KIND)).toBe(UNITDATA_IND)
     expect([field(mp, REMOTE_PORT), field(mp, LOCAL_PORT)]).toEqual([5_000, 7])
-    expect([field(mp, SEGMENT_BYTES), field(mp, HEADER_BYTES)]).toEqual([0, 0])
+    expect([field(mp, SEGMENT_SIZE_FIELD), field(mp, HEADER_SIZE_FIELD)]).toEqual([0, 0])
     expect(text(mp.cont)).toBe('hello')
     expect([mp.cont!.offload, mp.cont!.csumStart, mp.cont!.csumOffset]).toEqual([0, 0, 0])
     freemsg(mp)
@@ -182,7 +182,7 @@ describe('inet/udp/input', () => {
       const [mp] = t.ip.sent
       expect(field(mp!, KIND)).toBe(REJECT_REQ)
       expect(field(mp!, ERROR_CODE)).toBe(ERROR_PORT_UNREACHABLE)
-      expect(field(mp!, HEADER_BYTES)).toBe(from.family === 4 ? 20 : 40)
+      expect(field(mp!, HEADER_SIZE_FIELD)).toBe(from.family === 4 ? 20 : 40)
       expect(flat(mp!.cont!)).toEqual(whole)
       expect(nonZero(t.counters)).toEqual({ 'no-listener': 1, 'rejects-out': 1 })
       t.finish()

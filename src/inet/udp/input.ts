@@ -17,12 +17,12 @@ import {
   ERROR_CODE,
   FAMILY,
   FLAGS,
-  HEADER_BYTES,
+  HEADER_SIZE_FIELD,
   KIND,
   LOCAL_PORT,
   REJECT_REQ,
   REMOTE_PORT,
-  SEGMENT_BYTES,
+  SEGMENT_SIZE_FIELD,
   UD_NOT_UNICAST,
   UD_REFUSED_HERE,
 } from '../../transport/unitdata.ts'
@@ -82,7 +82,7 @@ export function datagramIn(udp: Udp, mp: Mblk): void {
 function pullUpHeader(mp: Mblk): boolean {
   const data = pullupmsg(mp.cont!, UDP_HEADER_SIZE)
   mp.cont = data
-  mp.dblk.arena.words[(mp.rptr >> 2) + HEADER_BYTES] = 0
+  mp.dblk.arena.words[(mp.rptr >> 2) + HEADER_SIZE_FIELD] = 0
   return data !== null
 }
 
@@ -115,8 +115,8 @@ function stripHeader(mp: Mblk, payload: number): number {
   data.gsoSize = 0
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
-  words[at + SEGMENT_BYTES] = segmentBytes
-  words[at + HEADER_BYTES] = 0
+  words[at + SEGMENT_SIZE_FIELD] = segmentBytes
+  words[at + HEADER_SIZE_FIELD] = 0
   return segmentBytes
 }
 

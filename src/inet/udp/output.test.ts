@@ -34,7 +34,7 @@ import {
   PROTOCOL,
   REJECT_REQ,
   REMOTE,
-  SEGMENT_BYTES,
+  SEGMENT_SIZE_FIELD,
   TAG,
   TRAFFIC_CLASS,
   turnRound,
@@ -295,7 +295,7 @@ describe('inet/udp/output', () => {
 describe('inet/udp/output: super-datagrams', () => {
   const superRequest = (t: ReturnType<typeof makeUdpTest>, size: number, segment: number): Mblk => {
     const mp = request(t, PEER, 9, pattern(size))
-    t.arena.words[(mp.rptr >> 2) + SEGMENT_BYTES] = segment
+    t.arena.words[(mp.rptr >> 2) + SEGMENT_SIZE_FIELD] = segment
     return mp
   }
 
@@ -316,7 +316,7 @@ describe('inet/udp/output: super-datagrams', () => {
     const t = makeUdpTest()
     t.open().putmsg(superRequest(t, 1_000, 1_000))
     const sent = t.ip.sent[0]!
-    expect([sent.cont!.offload, sent.cont!.gsoSize, field(sent, SEGMENT_BYTES)]).toEqual([
+    expect([sent.cont!.offload, sent.cont!.gsoSize, field(sent, SEGMENT_SIZE_FIELD)]).toEqual([
       OFFLOAD_CSUM_NEEDED,
       0,
       0,

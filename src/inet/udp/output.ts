@@ -26,7 +26,7 @@ import {
   ERROR_MTU,
   FAMILY,
   FLAGS,
-  HEADER_BYTES,
+  HEADER_SIZE_FIELD,
   HOP_LIMIT,
   INTERFACE,
   isUnitdata,
@@ -36,7 +36,7 @@ import {
   PROTOCOL,
   REMOTE,
   REMOTE_PORT,
-  SEGMENT_BYTES,
+  SEGMENT_SIZE_FIELD,
   TRAFFIC_CLASS,
   UD_BROADCAST,
   UD_DONT_FRAGMENT,
@@ -161,7 +161,7 @@ function setSegments(udp: Udp, e: UdpState, mp: Mblk): boolean {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
   const size = mp.cont === null ? 0 : messageBytes(mp.cont)
-  const segment = words[at + SEGMENT_BYTES]!
+  const segment = words[at + SEGMENT_SIZE_FIELD]!
   if (size > (words[at + FAMILY] === 4 || segment > 0 ? UDP_PAYLOAD_MAX_V4 : UDP_PAYLOAD_MAX_V6)) {
     refuse(udp, e, mp, 'request-too-long', ERROR_TOO_BIG)
     return false
@@ -170,7 +170,7 @@ function setSegments(udp: Udp, e: UdpState, mp: Mblk): boolean {
     refuse(udp, e, mp, 'request-segments', ERROR_MALFORMED)
     return false
   }
-  if (segment >= size) words[at + SEGMENT_BYTES] = 0
+  if (segment >= size) words[at + SEGMENT_SIZE_FIELD] = 0
   return true
 }
 
@@ -185,14 +185,14 @@ function emit(udp: Udp, e: UdpState, mp: Mblk): void {
   if (data !== null) data = prepend(data, UDP_HEADER_SIZE)
   if (data === null) return refuse(udp, e, mp, 'no-buffers', ERROR_NO_BUFFERS)
   emitUdp(data.dblk.bytes, data.rptr, e.port, words[at + REMOTE_PORT]!, UDP_HEADER_SIZE + size, 0)
-  const segment = words[at + SEGMENT_BYTES]!
+  const segment = words[at + SEGMENT_SIZE_FIELD]!
   data.offload = segment === 0 ? OFFLOAD_CSUM_NEEDED : OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO_UDP
   data.csumStart = 0
   data.csumOffset = UDP_CSUM_OFFSET
   data.gsoSize = segment
   mp.cont = data
   words[at + PROTOCOL] = IPPROTO_UDP
-  words[at + HEADER_BYTES] = 0
+  words[at + HEADER_SIZE_FIELD] = 0
   const toGroup = isToGroup(words, at)
   if (words[at + HOP_LIMIT] === 0) words[at + HOP_LIMIT] = toGroup ? e.multicastTtl : e.ttl
   if (words[at + TRAFFIC_CLASS] === 0) words[at + TRAFFIC_CLASS] = e.trafficClass

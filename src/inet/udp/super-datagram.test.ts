@@ -12,7 +12,7 @@ import {
 } from '../../streams/mblk/mblk.ts'
 import type { Stream } from '../../streams/stream.ts'
 import { chainOf, flat } from '../../streams/testing/messages.ts'
-import { SEGMENT_BYTES, turnRound } from '../../transport/unitdata.ts'
+import { SEGMENT_SIZE_FIELD, turnRound } from '../../transport/unitdata.ts'
 
 const asSuper =
   (size: number, offload = OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO_UDP) =>
@@ -24,7 +24,7 @@ const asSuper =
 function takeAll(s: Stream): Uint8Array[] {
   const all: Uint8Array[] = []
   for (let mp = s.getmsg(); mp !== null; mp = s.getmsg()) {
-    expect(field(mp, SEGMENT_BYTES)).toBe(0)
+    expect(field(mp, SEGMENT_SIZE_FIELD)).toBe(0)
     all.push(flat(mp.cont!))
     freemsg(mp)
   }
@@ -37,7 +37,7 @@ describe('inet/udp/super-datagram', () => {
     const s = t.open({ bind: { port: 7 }, superDatagrams: true })
     t.receive({ port: 7, data: pattern(3_500), mark: asSuper(1_000) })
     const mp = s.getmsg()!
-    expect(field(mp, SEGMENT_BYTES)).toBe(1_000)
+    expect(field(mp, SEGMENT_SIZE_FIELD)).toBe(1_000)
     expect(flat(mp.cont!)).toEqual(pattern(3_500))
     expect(mp.cont!.gsoSize).toBe(0)
     // Turned round it is a super-datagram again.
@@ -80,7 +80,7 @@ describe('inet/udp/super-datagram', () => {
     t.receive({ port: 7, data, mark: asSuper(100) })
     const sizes: number[][] = []
     for (let mp = s.getmsg(); mp !== null; mp = s.getmsg()) {
-      sizes.push([flat(mp.cont!).length, field(mp, SEGMENT_BYTES)])
+      sizes.push([flat(mp.cont!).length, field(mp, SEGMENT_SIZE_FIELD)])
       turnRound(mp)
       s.putmsg(mp)
     }

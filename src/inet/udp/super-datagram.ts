@@ -5,7 +5,7 @@
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO, OFFLOAD_GSO_UDP } from '../../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../../streams/mblk/message.ts'
-import { SEGMENT_BYTES } from '../../transport/unitdata.ts'
+import { SEGMENT_SIZE_FIELD } from '../../transport/unitdata.ts'
 import { copyUnitdata, deliver } from './deliver.ts'
 import type { UdpState } from './endpoint.ts'
 import type { Udp } from './state.ts'
@@ -65,5 +65,5 @@ export function deliverSuper(udp: Udp, e: UdpState, mp: Mblk, segmentBytes: numb
 }
 
 function setSegmentBytes(mp: Mblk, segmentBytes: number, size: number): void {
-  mp.dblk.arena.words[(mp.rptr >> 2) + SEGMENT_BYTES] = size > segmentBytes ? segmentBytes : 0
+  mp.dblk.arena.words[(mp.rptr >> 2) + SEGMENT_SIZE_FIELD] = size > segmentBytes ? segmentBytes : 0
 }

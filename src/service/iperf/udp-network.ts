@@ -16,7 +16,7 @@ import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import { REMOTE_PORT, SEGMENT_BYTES } from '../../transport/unitdata.ts'
+import { REMOTE_PORT, SEGMENT_SIZE_FIELD } from '../../transport/unitdata.ts'
 import type { PreparedBlock } from '../prepared-block.ts'
 import type { DatagramFlow, DatagramListener, EndName } from './bulk.ts'
 import { DATAGRAM_HEADER_BYTES } from './datagram-header.ts'
@@ -28,7 +28,7 @@ const FLOWS_MAX = 256
 function eachDatagram(mp: Mblk, head: Uint8Array, take: (head: Uint8Array, size: number) => void): void {
   const { cont } = mp
   const all = cont === null ? 0 : messageBytes(cont)
-  const each = mp.dblk.arena.words[(mp.rptr >> 2) + SEGMENT_BYTES] || all
+  const each = mp.dblk.arena.words[(mp.rptr >> 2) + SEGMENT_SIZE_FIELD] || all
   for (let at = 0; cont !== null && at < all; at += each) {
     const size = Math.min(each, all - at)
     readMessage(cont, at, head, 0, Math.min(size, head.length), 'edge')

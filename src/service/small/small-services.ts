@@ -13,7 +13,7 @@ import { HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import { FLAGS, REMOTE_PORT, SEGMENT_BYTES, UD_NOT_UNICAST } from '../../transport/unitdata.ts'
+import { FLAGS, REMOTE_PORT, SEGMENT_SIZE_FIELD, UD_NOT_UNICAST } from '../../transport/unitdata.ts'
 import { writePattern } from './chargen-pattern.ts'
 
 /**
@@ -116,7 +116,7 @@ export class SmallServices {
     if (mp.cont !== null) freemsg(mp.cont)
     mp.cont = block
     // A super-datagram counts as one request.
-    mp.dblk.arena.words[(mp.rptr >> 2) + SEGMENT_BYTES] = 0
+    mp.dblk.arena.words[(mp.rptr >> 2) + SEGMENT_SIZE_FIELD] = 0
     if (this.chargenEndpoint!.reply(mp)) this.counters['chargen-answered']++
     else this.refuse(mp, 'refused-full')
   }

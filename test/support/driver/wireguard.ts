@@ -6,9 +6,9 @@ import {
   type BatchCipher,
   type Carrier,
   type CarrierEvents,
-  TRAIN_BYTES,
-  TRAIN_DATAGRAM_BYTES,
   TRAIN_OFFSET,
+  TRAIN_SEGMENT_FIELD,
+  TRAIN_SIZE_FIELD,
   TRAIN_WORDS,
   type TunnelHost,
 } from '../../../src/driver/wireguard/carrier.ts'
@@ -92,9 +92,9 @@ export class MemoryCarrier implements Carrier {
     for (let train = first; train < end; train++) {
       if (this.room-- <= 0) return train
       const words = trains.subarray(train * TRAIN_WORDS)
-      const whole = bytes.slice(words[TRAIN_OFFSET], words[TRAIN_OFFSET]! + words[TRAIN_BYTES]!)
+      const whole = bytes.slice(words[TRAIN_OFFSET], words[TRAIN_OFFSET]! + words[TRAIN_SIZE_FIELD]!)
       const to = formatEndpoint(words.subarray(0, ENDPOINT_WORDS))!
-      for (let at = 0, size = words[TRAIN_DATAGRAM_BYTES]!; at < whole.length; at += size)
+      for (let at = 0, size = words[TRAIN_SEGMENT_FIELD]!; at < whole.length; at += size)
         this.network.carry({
           from: this.endpoint,
           to,

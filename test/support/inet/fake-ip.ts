@@ -14,7 +14,7 @@ import {
   allocUnitdata,
   FAMILY,
   FLAGS,
-  HEADER_BYTES,
+  HEADER_SIZE_FIELD,
   HOP_LIMIT,
   INTERFACE,
   LOCAL,
@@ -102,7 +102,7 @@ export function indication(arena: Arena, fields: IndicationFields, payload: Mblk
   words.set(fields.local.words, at + LOCAL)
   words[at + INTERFACE] = 1
   words[at + HOP_LIMIT] = 64
-  words[at + HEADER_BYTES] = fields.remote.family === 4 ? 20 : 40
+  words[at + HEADER_SIZE_FIELD] = fields.remote.family === 4 ? 20 : 40
   words[at + FLAGS] = fields.flags ?? 0
   mp.cont = payload
   return mp
