@@ -12,19 +12,33 @@ export interface TimeSource {
 export const delay = ({ clock, timers }: TimeSource, ms: number): Promise<void> =>
   new Promise(resolve => timers.arm(new Timer(() => resolve()), after(clock.now(), milliseconds(ms))))
 
-/** Resolves after `ms`, or when the signal aborts. It never rejects. */
-export const pause = ({ clock, timers }: TimeSource, ms: number, signal?: AbortSignal): Promise<void> =>
+/**
+ * Resolves when an alarm rings, or at the signal's abort event.
+ * @param setAlarm - returns a function that cancels the alarm
+ */
+export const alarmOrAbort = (
+  setAlarm: (ring: () => void) => () => void,
+  signal?: AbortSignal,
+): Promise<void> =>
   new Promise(resolve => {
-    if (signal?.aborted) return resolve()
     const done = (): void => {
-      timers.cancel(timer)
+      cancel()
       signal?.removeEventListener('abort', done)
       resolve()
     }
-    const timer = new Timer(done)
+    const cancel = setAlarm(done)
     signal?.addEventListener('abort', done)
-    timers.arm(timer, after(clock.now(), milliseconds(ms)))
   })
+
+/** Resolves after `ms`, or as soon as the signal is aborted. It never rejects. */
+export function pause({ clock, timers }: TimeSource, ms: number, signal?: AbortSignal): Promise<void> {
+  if (signal?.aborted) return Promise.resolve()
+  return alarmOrAbort(ring => {
+    const timer = new Timer(ring)
+    timers.arm(timer, after(clock.now(), milliseconds(ms)))
+    return () => timers.cancel(timer)
+  }, signal)
+}
 
 /** Exponential backoff: `first`, doubled for each earlier failure, and at most `max`. The caller adds any jitter. */
 export const backoff = (first: number, max: number, earlierFailures: number): number =>

@@ -1,7 +1,7 @@
 /** Runs a member's pieces of work: starts them, stops them, and hands each to its next owner once it has stopped. */
 
 import { Again } from '../base/again.ts'
-import { delay } from '../base/delay.ts'
+import { backoff, delay } from '../base/delay.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
 import type { Operation } from '../store/protocol/store-types.ts'
@@ -41,7 +41,7 @@ export interface PieceRun {
 
 /** Initial backoff before restarting a failed program, in heartbeats. Doubles after each failure. */
 const FAILED_HEARTBEATS = 2
-const FAILURES_COUNTED = 7
+const FAILED_HEARTBEATS_MAX = 256
 
 export class PieceWorker {
   private readonly place: WorkerContext
@@ -114,7 +114,7 @@ export class PieceWorker {
       } catch (error) {
         if (piece.signal.aborted) return
         onFailed(piece, error)
-        await delay(time, heartbeatMs * FAILED_HEARTBEATS * 2 ** Math.min(failures, FAILURES_COUNTED))
+        await delay(time, heartbeatMs * backoff(FAILED_HEARTBEATS, FAILED_HEARTBEATS_MAX, failures))
       }
   }
 

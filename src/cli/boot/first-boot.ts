@@ -2,6 +2,7 @@
 
 import { accessSync, constants, mkdirSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
+import { backoff } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import { isHostMac, parseMac } from '../../base/mac.ts'
 import { LinkControl } from '../../host/links.ts'
@@ -50,7 +51,8 @@ export async function firstBoot(invocation: Invocation, directory: string): Prom
   if (device !== undefined) out.note(`asking for an address on ${device}, as ${given.mac}`)
   await using bare = await (device === undefined ? onMachine() : onDevice(given, device))
   const note = (text: string): void => out.note(text)
-  for (let pauseMs = PAUSE_FIRST_MS, shown = ''; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
+  for (let failures = 0, shown = ''; ; failures++) {
+    const pauseMs = backoff(PAUSE_FIRST_MS, PAUSE_MAX_MS, failures)
     try {
       return await enrol(given, { host: bare.host, offered: bare.offered(), signal, note })
     } catch (error) {

@@ -1,5 +1,6 @@
 /** A DHCP client (RFC 2131 §4.4). A state machine without I/O, like `neighbours.ts`. */
 import { isLoopbackV4, isMulticastV4, isReservedV4, isThisNetworkV4 } from '../../base/address.ts'
+import { backoff } from '../../base/delay.ts'
 import { DHCP_ACK, DHCP_DECLINE, DHCP_DISCOVER, DHCP_NAK, DHCP_OFFER, DHCP_REQUEST } from '../../base/dhcp.ts'
 import type { Random } from '../../base/prng.ts'
 import type { DhcpReply, DhcpRequest } from '../wire/dhcp.ts'
@@ -96,7 +97,7 @@ export class DhcpClient {
 
   /** Exponential backoff with ±1 s of jitter, so that hosts do not synchronize. */
   private retryDelay(): number {
-    const delay = Math.min(RETRY_MAX, RETRY_FIRST * 2 ** this.tries++)
+    const delay = backoff(RETRY_FIRST, RETRY_MAX, this.tries++)
     return delay - SECOND + this.random.below(2 * SECOND)
   }
 

@@ -3,6 +3,7 @@
  * a client, so the door keeps one in reserve for that.
  */
 import { closeSync, openSync } from 'node:fs'
+import { backoff } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import { ERRNO, errnoName } from '../../host/host-error.ts'
 import { DESC_WORDS, POLL_READABLE, type Shim } from '../../host/shim.ts'
@@ -31,7 +32,7 @@ export class IpcDoor {
   private reserve: number | null
   /** No client could be accepted, and this has been logged. */
   private isShort = false
-  private pauseMs = PAUSE_MS
+  private failures = 0
   private timer: NodeJS.Timeout | null = null
   private closed = false
 
@@ -71,7 +72,7 @@ export class IpcDoor {
       this.reserve ??= openReserve()
       this.place.runtime.event('info', 'ipc.accepts-again', 'programs can attach again')
     }
-    this.pauseMs = PAUSE_MS
+    this.failures = 0
     this.enter(fd)
   }
 
@@ -103,12 +104,12 @@ export class IpcDoor {
   private pause(): void {
     const { shim } = this.place
     shim.pollStop(this.port)
+    const pauseMs = backoff(PAUSE_MS, PAUSE_MS_MAX, this.failures++)
     this.timer = setTimeout(() => {
       this.timer = null
       this.reserve ??= openReserve()
       shim.pollStart(this.port, POLL_READABLE)
-    }, this.pauseMs).unref()
-    this.pauseMs = Math.min(2 * this.pauseMs, PAUSE_MS_MAX)
+    }, pauseMs).unref()
   }
 
   close(): void {

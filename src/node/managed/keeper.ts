@@ -3,6 +3,7 @@
  * back from an image that fails. Its caller decides where a life runs: in this process, in a child, or in virtual time.
  */
 import { resolve } from 'node:path'
+import { alarmOrAbort, backoff } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import type { Disk } from '../../machine/disk.ts'
@@ -240,16 +241,8 @@ export class Keeper {
   }
 
   private pause(): Promise<void> {
-    const ms = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** this.failures++)
-    return new Promise(resolve => {
-      const done = (): void => {
-        cancel()
-        this.signal.removeEventListener('abort', done)
-        resolve()
-      }
-      const cancel = this.later(this.signal.aborted ? 0 : ms, done)
-      this.signal.addEventListener('abort', done)
-    })
+    const ms = backoff(PAUSE_MS_MIN, PAUSE_MS_MAX, this.failures++)
+    return alarmOrAbort(ring => this.later(this.signal.aborted ? 0 : ms, ring), this.signal)
   }
 
   /** @returns a function that cancels the call */

@@ -1,5 +1,5 @@
 /** Uses an etcd cluster as a store, through the same client as Putnext's own store. */
-import { delay } from '../../base/delay.ts'
+import { backoff, delay } from '../../base/delay.ts'
 import { milliseconds } from '../../base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { checkOptions } from '../../store/client/arguments.ts'
@@ -32,8 +32,8 @@ export interface EtcdConnectOptions {
 }
 
 const TIMEOUT_MS = 30_000
-/** Longest pause between attempts of a transaction, as a power of two: 256 ms. */
-const PAUSE_BITS_MAX = 8
+/** Longest pause between attempts of a transaction, in ms. */
+const PAUSE_MS_MAX = 256
 
 /**
  * Connects to an etcd cluster, version 3.4 or later: with TLS if the stack has `trust`, and without a password.
@@ -144,7 +144,7 @@ export class EtcdApi implements StoreApi {
 
   delay(attempt: number): Promise<void> {
     const { runtime } = this.link.host
-    return delay(runtime, 1 + runtime.random.below(2 ** Math.min(attempt, PAUSE_BITS_MAX)))
+    return delay(runtime, 1 + runtime.random.below(backoff(1, PAUSE_MS_MAX, attempt)))
   }
 
   async close(): Promise<void> {

@@ -2,6 +2,7 @@
  * Makes calls to a server that may be unreachable for a while, and reports which server is awaited and for how long at
  * most.
  */
+import { backoff, pause } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -101,23 +102,27 @@ export class PatientCaller implements RpcCaller {
     act: () => Promise<R>,
   ): Promise<{ readonly answer: R; readonly isAgain: boolean }> {
     const { clock } = this.runtime
+    const { signal } = this.options
     const begun = clock.now()
     const end = begun + this.options.patienceMs * 1_000
     let isAgain = false
     let isPutOff = false
     try {
-      for (let pauseMs = PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
+      for (let failures = 0; ; failures++) {
         try {
           const answer = await act()
           isPutOff = answer.status === Nfsstat3.NFS3ERR_JUKEBOX
           if (!isPutOff || clock.now() >= end) return { answer, isAgain }
           if (clock.now() - begun >= SILENCE_MS * 1_000) this.report('busy', true)
         } catch (error) {
-          const isLate = clock.now() >= end || this.options.signal?.aborted === true
+          const isLate = clock.now() >= end || signal?.aborted === true
           if (!isLost(error) || isLate) throw this.explained(error)
           isAgain = true
         }
-        await this.pause(Math.min(pauseMs, Math.max(1, (end - clock.now()) / 1_000)))
+        const leftMs = Math.max(1, (end - clock.now()) / 1_000)
+        await pause(this.runtime, Math.min(backoff(PAUSE_MS, PAUSE_MAX_MS, failures), leftMs), signal)
+        if (signal?.aborted)
+          throw new StackError('ERR_CONN_ABORTED', 'the caller cancelled it', { cause: signal.reason })
       }
     } finally {
       this.report('busy', false)
@@ -148,24 +153,6 @@ export class PatientCaller implements RpcCaller {
         hint: 'look whether it runs and can be reached, then do it again, or wait longer (patienceMs, --wait)',
       },
     )
-  }
-
-  private pause(ms: number): Promise<void> {
-    const { runtime, options } = this
-    const { signal } = options
-    return new Promise((resolve, reject) => {
-      const stop = (): void => {
-        runtime.timers.cancel(timer)
-        reject(new StackError('ERR_CONN_ABORTED', 'the caller cancelled it', { cause: signal?.reason }))
-      }
-      const timer = new Timer(() => {
-        signal?.removeEventListener('abort', stop)
-        resolve()
-      })
-      if (signal?.aborted === true) return stop()
-      signal?.addEventListener('abort', stop, { once: true })
-      runtime.timers.arm(timer, after(runtime.clock.now(), milliseconds(ms)))
-    })
   }
 }
 

@@ -3,6 +3,7 @@
  * not. After some free failures, each one doubles the pause before the next attempt. A user at an address where that
  * user has logged in before is counted separately, so a stranger cannot lock the user out there.
  */
+import { backoff } from '../../base/delay.ts'
 
 interface GuessLimit {
   /** Failures that cause no pause. */
@@ -43,7 +44,7 @@ export class Guesses {
     for (const [key, { free, pauseMsMax }] of this.countersOf(user, address)) {
       const before = this.failures.get(key)
       const count = before === undefined || nowMs - before.lastMs > FORGET_MS ? 1 : before.count + 1
-      const pauseMs = count < free ? 0 : Math.min(pauseMsMax, FIRST_PAUSE_MS * 2 ** (count - free))
+      const pauseMs = count < free ? 0 : backoff(FIRST_PAUSE_MS, pauseMsMax, count - free)
       setNewest(this.failures, key, { count, lastMs: nowMs, pauseMs })
     }
   }

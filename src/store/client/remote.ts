@@ -1,5 +1,5 @@
 /** A store on another node, or on several. */
-import { delay } from '../../base/delay.ts'
+import { backoff, delay } from '../../base/delay.ts'
 import { milliseconds } from '../../base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { STORE_PORT } from '../protocol/port.ts'
@@ -34,8 +34,8 @@ export interface StoreConnectOptions {
 }
 
 const TIMEOUT_MS = 30_000
-/** Maximum exponent of the backoff between attempts of a transaction: 2^8 = 256 ms. */
-const PAUSE_BITS_MAX = 8
+/** Longest pause between attempts of a transaction, in ms. */
+const PAUSE_MS_MAX = 256
 /** Time added to a watch request's wait to get its call timeout, in ms. */
 const ANSWER_MS = 10_000
 
@@ -86,7 +86,7 @@ export async function wayToStore(host: SocketHost, options: StoreConnectOptions)
     among: (among: Among) => changes.untilLed(api => api.among(among, { timeoutMs })),
     pause: (attempt: number) => {
       const { runtime } = host
-      return delay(runtime, 1 + runtime.random.below(2 ** Math.min(attempt, PAUSE_BITS_MAX)))
+      return delay(runtime, 1 + runtime.random.below(backoff(1, PAUSE_MS_MAX, attempt)))
     },
     isAway: (error: unknown) => host.runtime.gone === null && isAway(error),
     close: async () => {

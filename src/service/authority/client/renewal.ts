@@ -1,4 +1,5 @@
 /** Keeps a node's certificate and its revocation list current, for as long as the node runs. */
+import { backoff } from '../../../base/delay.ts'
 import { StackError } from '../../../base/errors.ts'
 import { after, milliseconds } from '../../../base/time.ts'
 import { Timer } from '../../../base/timers.ts'
@@ -70,7 +71,7 @@ class RepeatedJob {
         this.lastFailure = message
         runtime.event('warn', this.event, hint === undefined ? message : `${message}; ${hint}`)
       }
-      pauseMs = Math.min(RETRY_MS * 2 ** this.failures++, RETRY_MS_MAX) * (1 - runtime.random.unit() / 2)
+      pauseMs = backoff(RETRY_MS, RETRY_MS_MAX, this.failures++) * (1 - runtime.random.unit() / 2)
     }
     if (!this.isStopped)
       runtime.timers.arm(this.timer, after(runtime.clock.now(), milliseconds(Math.ceil(pauseMs))))
