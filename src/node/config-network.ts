@@ -16,7 +16,7 @@ import { hasZone } from '../base/zone.ts'
 import { ADDRESSES_MAX, addressFault } from '../inet/ip/addresses.ts'
 import { ROUTES_MAX } from '../inet/ip/routes.ts'
 import { parseImpairOptions } from '../module/impair/impair-options.ts'
-import { MODULES_MAX } from '../streams/plumbing.ts'
+import { MODULES_MAX } from '../streams/stream.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config-schema.ts'
 
 export type ConfigPath = readonly (string | number)[]

@@ -12,15 +12,23 @@ export {
 export * from '../base/timers.ts'
 export * from './condition.ts'
 export * from './flush.ts'
+export { retire } from './instance.ts'
 export * from './ioctl.ts'
 export * from './link-info.ts'
 export * from './mblk/index.ts'
 export * from './module.ts'
-export * from './plumbing.ts'
 export * from './putnext.ts'
 export * from './queue.ts'
 export * from './registry.ts'
 export * from './runtime.ts'
 export * from './scheduler.ts'
-export * from './stream.ts'
+// `Plumbing` was released as the base class of `Stream`.
+export {
+  type IoctlAnswer,
+  MODULES_MAX,
+  type OpenOptions,
+  type PollState,
+  Stream,
+  Stream as Plumbing,
+} from './stream.ts'
 export * from './stream-head.ts'

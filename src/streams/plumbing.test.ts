@@ -6,10 +6,9 @@ import { allocb, freemsg } from './mblk/alloc.ts'
 import type { Mblk } from './mblk/mblk.ts'
 import { M_DATA, M_ERROR } from './mblk/types.ts'
 import type { DriverInfo, LowerInfo, ModuleInfo } from './module.ts'
-import { MODULES_MAX } from './plumbing.ts'
 import { putnext } from './putnext.ts'
 import { bcanputnext, getq, putbq, putq, type Queue } from './queue.ts'
-import { Stream } from './stream.ts'
+import { MODULES_MAX, Stream } from './stream.ts'
 import {
   insertBetween,
   makeRig,

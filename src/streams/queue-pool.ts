@@ -1,12 +1,12 @@
 /**
  * The queues that the streams of one driver share. While few streams have queues, all keep them. Once there are many,
- * the idle ones rest: see `stream-ends.ts`.
+ * the idle ones rest: see `stream.ts`.
  */
 import type { Instant } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
 import type { Queue } from './queue.ts'
 import type { Runtime } from './runtime.ts'
-import type { QueueLender, StreamEnds } from './stream-ends.ts'
+import type { QueueLender, Stream } from './stream.ts'
 import type { Head } from './stream-head.ts'
 
 /** Number of streams with queues at which the idle ones rest. */
@@ -18,7 +18,7 @@ export class QueuePool implements QueueLender {
   readonly headBytes: number
   private readonly runtime: Runtime
   /** The streams that have queues, each at its `poolIndex`. Places from `count` on are null. */
-  private readonly awake: (StreamEnds | null)[] = []
+  private readonly awake: (Stream | null)[] = []
   private count = 0
   /** The `count` that starts the next sweep: at least twice the busy streams, so that sweeps take linear time in all. */
   private sweepAt = AWAKE_STREAMS
@@ -32,14 +32,14 @@ export class QueuePool implements QueueLender {
     this.headBytes = headBytes
   }
 
-  add(stream: StreamEnds): void {
+  add(stream: Stream): void {
     stream.poolIndex = this.count
     this.awake[this.count++] = stream
     if (this.count >= this.sweepAt && !this.timer.armed)
       this.runtime.timers.arm(this.timer, this.runtime.recent[0] as Instant)
   }
 
-  remove({ poolIndex }: StreamEnds): void {
+  remove({ poolIndex }: Stream): void {
     const last = this.awake[--this.count]!
     last.poolIndex = poolIndex
     this.awake[poolIndex] = last
