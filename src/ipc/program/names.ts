@@ -8,7 +8,7 @@ import { isIP } from 'node:net'
 import { addressesOfHost } from '../../base/hosts.ts'
 import type { RelayLink } from './link.ts'
 import { type AddressAndPort, type LookupConfig, NO_NAMES } from './messages.ts'
-import { bindingOf, type LookupRequest, type ResolverHandle, type ServerWords } from './node-handles.ts'
+import { bindingOf, type Cares, type ResolverHandle, type ServerWords } from './node-handles.ts'
 
 const DNS_PORT = 53
 /** Timeout per server in ms, and number of tries, as in the C library. */
@@ -29,12 +29,49 @@ const UNKNOWN = ['ENOTFOUND', 'ENODATA']
 type Found = readonly string[] | string
 
 export function leadNames(link: RelayLink): void {
-  let current: LookupConfig | null = null
-  const names = (): LookupConfig => (current ??= link.ask({ kind: 'names' }).value ?? NO_NAMES)
   const cares = bindingOf('cares_wrap')
-  const { ChannelWrap, QueryReqWrap } = cares
-  const own = ChannelWrap.prototype
-  const base = { ...methodsOf(own) }
+  const own = cares.ChannelWrap.prototype
+  const names = new NodeNames(link)
+  leadQueries(own, names, leadServers(own, names, link))
+  leadLookups(cares, names, link)
+}
+
+/** The node's lookup settings, as last heard. */
+class NodeNames {
+  private readonly link: RelayLink
+  private current: LookupConfig | null = null
+
+  constructor(link: RelayLink) {
+    this.link = link
+    link.onNews(news => {
+      if (news.kind === 'names') this.current = news.names
+    })
+  }
+
+  config(): LookupConfig {
+    return (this.current ??= this.link.ask({ kind: 'names' }).value ?? NO_NAMES)
+  }
+
+  /** Requests the node's current names, so that the next lookup uses them. */
+  refresh(): void {
+    this.link.post({ kind: 'renewNames' })
+  }
+
+  known(name: string, family: number): readonly string[] {
+    const own = addressesOfHost(this.config().hosts, name)
+    const found = own.length > 0 ? own : hostsIn(HOSTS_FILE, name)
+    return found.filter(address => family === 0 || isIP(address) === family)
+  }
+}
+
+interface Servers {
+  of(resolver: ResolverHandle): readonly ServerWords[]
+  /** Prepares the resolver for a query. @returns 0, or why it must not ask */
+  prepare(resolver: ResolverHandle): number
+}
+
+function leadServers(own: ResolverHandle, names: NodeNames, link: RelayLink): Servers {
+  const { getServers, setServers } = own
   /** Servers that the program chose itself. */
   const chosen = new WeakMap<ResolverHandle, readonly ServerWords[]>()
   const applied = new WeakMap<ResolverHandle, string>()
@@ -49,7 +86,8 @@ export function leadNames(link: RelayLink): void {
     return port ?? status
   }
   const serversOf = (resolver: ResolverHandle): readonly ServerWords[] =>
-    chosen.get(resolver) ?? names().dns.servers.map(server => [isIP(server) as 4 | 6, server, DNS_PORT])
+    chosen.get(resolver) ??
+    names.config().dns.servers.map(server => [isIP(server) as 4 | 6, server, DNS_PORT])
   /** Points the resolver at the current servers. @returns 0, or why it cannot */
   const apply = (resolver: ResolverHandle): number => {
     const servers = serversOf(resolver)
@@ -58,7 +96,7 @@ export function leadNames(link: RelayLink): void {
     const near = servers.map(([, address, port]) => portTo({ address, port: port || DNS_PORT }))
     const wrong = near.find(port => port < 0)
     if (wrong !== undefined) return wrong
-    const status = base.setServers.call(
+    const status = setServers.call(
       resolver,
       near.map(port => [4, '127.0.0.1', port]),
     )
@@ -70,46 +108,46 @@ export function leadNames(link: RelayLink): void {
     setServers(this: ResolverHandle, servers: readonly ServerWords[]) {
       const before = chosen.get(this)
       chosen.set(this, servers)
-      const status = servers.length === 0 ? base.setServers.call(this, servers) : apply(this)
+      const status = servers.length === 0 ? setServers.call(this, servers) : apply(this)
       if (status !== 0 && before === undefined) chosen.delete(this)
       else if (status !== 0) chosen.set(this, before!)
       return status
     },
     getServers(this: ResolverHandle) {
       const servers = serversOf(this)
-      if (servers.length === 0 && !chosen.has(this)) return base.getServers.call(this)
+      if (servers.length === 0 && !chosen.has(this)) return getServers.call(this)
       return servers.map(([, address, port]) => [address, port])
     },
   })
-
-  const known = (name: string, family: number): readonly string[] => {
-    const own = addressesOfHost(names().hosts, name)
-    const found = own.length > 0 ? own : hostsIn(HOSTS_FILE, name)
-    return found.filter(address => family === 0 || isIP(address) === family)
+  return {
+    of: serversOf,
+    prepare(resolver) {
+      const wrong = apply(resolver)
+      // Fail instead of falling back to the host's own name servers.
+      return applied.has(resolver) ? 0 : wrong
+    },
   }
+}
+
+function leadQueries(own: ResolverHandle, names: NodeNames, servers: Servers): void {
   for (const method of Object.getOwnPropertyNames(own).filter(each => /^query|^getHost/.test(each))) {
     const query = (own as unknown as Record<string, ResolverHandle['queryA']>)[method]!
     const family = { queryA: 4, queryAaaa: 6 }[method]
     const ask: ResolverHandle['queryA'] = function (this: ResolverHandle, request, name) {
-      refresh()
+      names.refresh()
       const found =
-        family === undefined || serversOf(this).length === 0 ? [] : known(name.toLowerCase(), family)
-      if (found.length === 0) {
-        const wrong = apply(this)
-        // Fail instead of falling back to the host's own name servers.
-        if (wrong !== 0 && !applied.has(this)) return wrong
-        return query.call(this, request, name)
-      }
+        family === undefined || servers.of(this).length === 0 ? [] : names.known(name.toLowerCase(), family)
+      if (found.length === 0) return servers.prepare(this) || query.call(this, request, name)
       const ttls = found.map(() => 0)
       process.nextTick(() => request.oncomplete(null, [...found], ttls))
       return 0
     }
     Object.assign(own, { [method]: ask })
   }
+}
 
-  /** Requests the node's current names, so that the next lookup uses them. */
-  const refresh = (): void => link.post({ kind: 'renewNames' })
-
+function leadLookups(cares: Cares, names: NodeNames, link: RelayLink): void {
+  const { getaddrinfo, QueryReqWrap } = cares
   const ask = (resolver: ResolverHandle, name: string, family: 4 | 6): Promise<Found> =>
     new Promise(resolve => {
       const request = new QueryReqWrap()
@@ -121,7 +159,7 @@ export function leadNames(link: RelayLink): void {
 
   /** @returns addresses, or a `getaddrinfo` error code */
   const find = async (name: string, family: number): Promise<readonly string[] | number> => {
-    const { servers, search } = names().dns
+    const { servers, search } = names.config().dns
     if (servers.length === 0) return EAI_NONAME
     const resolver = newResolver()
     const families = family === 0 ? ([4, 6] as const) : [family as 4 | 6]
@@ -135,16 +173,16 @@ export function leadNames(link: RelayLink): void {
     return failure
   }
 
-  const { getaddrinfo } = cares
-  cares.getaddrinfo = (request: LookupRequest, name, family, hints, order) => {
+  cares.getaddrinfo = (request, name, family, hints, order) => {
     if (isIP(name) !== 0) return getaddrinfo.call(cares, request, name, family, hints, order)
-    refresh()
+    names.refresh()
     const lower = name.toLowerCase()
     const mapsV4 = family === 6 && (hints & AI_V4MAPPED) !== 0
     const asked = mapsV4 ? 0 : family
-    const there = known(lower, asked)
-    const isKnown = there.length > 0 || names().dns.servers.length > 0
-    const isForUs = addressesOfHost(names().hosts, lower).length > 0 || (isKnown && lower !== 'localhost')
+    const there = names.known(lower, asked)
+    const isKnown = there.length > 0 || names.config().dns.servers.length > 0
+    const isForUs =
+      addressesOfHost(names.config().hosts, lower).length > 0 || (isKnown && lower !== 'localhost')
     if (!isForUs) return getaddrinfo.call(cares, request, name, family, hints, order)
     const lookUp = async (): Promise<void> => {
       const found = there.length > 0 ? there : await find(name, asked)
@@ -158,10 +196,6 @@ export function leadNames(link: RelayLink): void {
     void lookUp()
     return 0
   }
-
-  link.onNews(news => {
-    if (news.kind === 'names') current = news.names
-  })
 }
 
 /** Loads `node:dns` late, because it captures parts of its binding on load, and we must have replaced them first. */
@@ -201,12 +235,4 @@ function hostsIn(file: string, name: string): string[] {
     const [address = '', ...names] = line.replace(/#.*/, '').trim().split(/\s+/)
     return isIP(address) !== 0 && names.some(each => each.toLowerCase() === name) ? [address] : []
   })
-}
-
-/** Saves the original methods before they are replaced. */
-function methodsOf({
-  getServers,
-  setServers,
-}: ResolverHandle): Pick<ResolverHandle, 'getServers' | 'setServers'> {
-  return { getServers, setServers }
 }

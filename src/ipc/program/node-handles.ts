@@ -85,11 +85,11 @@ export interface ResolverHandle {
 }
 
 /** A request of `dns.lookup`; `error` is a libuv error number. */
-export interface LookupRequest {
+interface LookupRequest {
   oncomplete(error: number | null, addresses?: string[]): void
 }
 
-interface Cares {
+export interface Cares {
   readonly ChannelWrap: { readonly prototype: ResolverHandle }
   readonly QueryReqWrap: new () => QueryRequest
   getaddrinfo(
@@ -142,6 +142,8 @@ export const ownerOf = (handle: object): { destroy(error: Error): void } | undef
 /** @param code - an errno name @returns its number as in libuv: negative */
 export const uvStatus = (code: string): number => -(ERRNO[code as keyof typeof ERRNO] ?? ERRNO.EIO)
 
+export type HandleMethods<H> = Record<string, (this: H, ...args: never[]) => unknown>
+
 /**
  * Replaces methods of a handle class. A kernel socket that the program got as a descriptor keeps Node's original
  * methods.
@@ -149,7 +151,7 @@ export const uvStatus = (code: string): number => -(ERRNO[code as keyof typeof E
 export function replaceMethods<H extends NodeHandle>(
   prototype: H,
   isOfKernel: (handle: H) => boolean,
-  methods: Record<string, (this: H, ...args: never[]) => unknown>,
+  methods: HandleMethods<H>,
 ): void {
   const all = prototype as unknown as typeof methods
   for (const [name, ours] of Object.entries(methods)) {
