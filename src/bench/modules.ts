@@ -84,34 +84,17 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
       ...made.all.map(one => priced(one.name, one.run)),
     ]
     const longest = send.at(-1)!
-    const heapArm: Arm = {
-      name: 'heap',
-      title: 'the heap',
-      parts: [],
-      run: async () => {
-        const before = await watch.collected()
-        longest(heapMessages)
-        const after = await watch.now()
-        heap.push(heapGrowth(before, after, await watch.collected(), heapMessages))
-        return {}
-      },
-    }
     const times = { seconds, warmupSeconds: 0, stepSeconds: seconds, signal, onProgress }
     // Warm up twice: in the first pass, V8 optimizes for the first stream before it has seen the other streams.
     const warmUp = { ...times, rounds: 2, seconds: Math.min(WARMUP_SECONDS, seconds) }
     await measure([{ name: 'warm-up', arms }], warmUp)
     longest(heapMessages)
-    const figures = await measure([{ name: 'modules', arms: [...arms, heapArm] }], { ...times, rounds })
+    arms.push(heapArm(watch, longest, heapMessages, heap))
+    const figures = await measure([{ name: 'modules', arms }], { ...times, rounds })
     const roundsOf = (name: string): readonly number[] => figures.find(({ arm }) => arm === name)!.rounds
     const through = MODULE_COUNTS.map(count => roundsOf(`through ${count} modules`))
-    const slopes = Array.from(
-      { length: rounds },
-      (_, round) =>
-        fitLine(
-          MODULE_COUNTS,
-          through.map(one => one[round]!),
-        ).slope,
-    )
+    const inRound = (round: number): number[] => through.map(one => one[round]!)
+    const slopes = Array.from({ length: rounds }, (_, round) => fitLine(MODULE_COUNTS, inRound(round)).slope)
     const slope = summarizeSamples(slopes)
     const allocated = heap.map(({ allocatedPerPacket }) => allocatedPerPacket)
     return {
@@ -143,6 +126,20 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
     shim?.releaseArena(arenaId)
   }
 }
+
+/** Adds to `heap` the growth over `messages` messages, once in each round. */
+const heapArm = (watch: HeapWatch, send: Repeated, messages: number, heap: HeapGrowth[]): Arm => ({
+  name: 'heap',
+  title: 'the heap',
+  parts: [],
+  run: async () => {
+    const before = await watch.collected()
+    send(messages)
+    const after = await watch.now()
+    heap.push(heapGrowth(before, after, await watch.collected(), messages))
+    return {}
+  },
+})
 
 function openStream(runtime: Runtime, count: number): Stream {
   const stream = Stream.open(runtime, discardDriver, { name: `null-${count}` })

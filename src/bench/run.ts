@@ -8,6 +8,7 @@ import type { BenchReport } from './saved.ts'
 import type { SuiteReport } from './scenario-run.ts'
 import type { Ratio, Summary } from './statistics.ts'
 import type { UdpReport } from './udp.ts'
+import type { Ratios } from './udp-report.ts'
 
 /** A scenario, shown in a table of its own. */
 export interface ScenarioTable {
@@ -157,20 +158,6 @@ function ofUdp(report: UdpReport): RunSummary {
   }
   const { candidates, ratios, lingeringRatios, counted, steady } = report
   const counts = Object.entries({ ...counted, steady }).filter(([, rounds]) => rounds.length > 0)
-  const compared = (
-    what: string,
-    name: 'windowPerSecond' | 'pingpongP50Us',
-    against: string,
-    ratio: Ratio,
-  ) => ({
-    name: `${what}, against ${against === 'ceiling' ? 'the ceiling' : 'C that lingers'}`,
-    scenario: UDP,
-    figure: name,
-    arm: 'node',
-    against,
-    ratio,
-    verdict: '',
-  })
   return {
     setting,
     scenarios: [
@@ -197,18 +184,24 @@ function ofUdp(report: UdpReport): RunSummary {
         })),
       ]),
     ],
-    ratios: [
-      ...(
-        [
-          ['ceiling', ratios],
-          ['lingering', lingeringRatios],
-        ] as const
-      ).flatMap(([against, of]) => [
-        compared('UDP echo in a window', 'windowPerSecond', against, of.window),
-        compared('UDP ping-pong p50', 'pingpongP50Us', against, of.pingpongP50),
-      ]),
-    ],
+    ratios: [...udpRatios('ceiling', ratios), ...udpRatios('lingering', lingeringRatios)],
   }
+}
+
+function udpRatios(against: 'ceiling' | 'lingering', of: Ratios): Compared[] {
+  const compared = (what: string, name: 'windowPerSecond' | 'pingpongP50Us', ratio: Ratio): Compared => ({
+    name: `${what}, against ${against === 'ceiling' ? 'the ceiling' : 'C that lingers'}`,
+    scenario: UDP,
+    figure: name,
+    arm: 'node',
+    against,
+    ratio,
+    verdict: '',
+  })
+  return [
+    compared('UDP echo in a window', 'windowPerSecond', of.window),
+    compared('UDP ping-pong p50', 'pingpongP50Us', of.pingpongP50),
+  ]
 }
 
 /** The columns that fit a terminal's width. */

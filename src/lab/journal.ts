@@ -163,103 +163,90 @@ export interface JournalSummary {
 }
 
 export function summarize(entries: readonly JournalEntry[]): JournalSummary {
-  let lab = ''
-  let id: string | null = null
-  let owner: ProcessRecord | null = null
-  let holder: ProcessRecord | null = null
-  let up = false
-  let namespaces: string[] = []
-  const links: { namespace: string; name: string }[] = []
-  const pieces = new Map<string, LabPiece>()
-  let halfMade: { namespace: string; name: string }[] = []
-  const memories = new Map<string, number>()
-  let memoryCount = 0
-  const started = new Map<string, NodeStart>()
-  const newInterfaces = new Map<string, Set<string>>()
-  let changer: ProcessRecord | null = null
-  let isWhole = true
-  const processes = new Map<string, ProcessRecord>()
-  const allProcesses: ProcessRecord[] = []
-  const stopped = new Set<string>()
-  const faults = new Map<string, unknown>()
+  const summary = new Summary()
   for (const entry of entries) {
-    switch (entry.kind) {
-      case 'lab':
-        lab = entry.name
-        id = entry.id
-        owner = { pid: entry.pid, startTime: entry.startTime }
-        break
-      case 'holder':
-        holder = { pid: entry.pid, startTime: entry.startTime }
-        break
-      case 'namespace':
-        namespaces.push(entry.name)
-        break
-      case 'link':
-        links.push({ namespace: entry.namespace, name: entry.name })
-        halfMade.push(links.at(-1)!)
-        break
-      case 'made':
-        pieces.set(pieceKey(entry.piece), entry.piece)
-        halfMade = []
-        for (const { node, interface: device } of cableEnds(entry.piece))
-          newInterfaces.set(node, (newInterfaces.get(node) ?? new Set()).add(device))
-        break
-      case 'removed': {
-        const [kind, name = ''] = entry.piece.split(' ')
-        pieces.delete(entry.piece)
-        if (kind === 'namespace') {
-          namespaces = namespaces.filter(one => one !== name)
-          started.delete(name.slice(lab.length + 1))
-        }
-        if (kind === 'pair') memories.delete(name)
-        break
-      }
-      case 'memory':
-        memories.set(entry.link, memoryCount++)
-        break
-      case 'started':
-        started.set(entry.node, entry.as)
-        newInterfaces.delete(entry.node)
-        break
-      case 'settled':
-        newInterfaces.delete(entry.node)
-        break
-      case 'left':
-        for (const map of [started, newInterfaces, processes]) map.delete(entry.node)
-        stopped.delete(entry.node)
-        break
-      case 'change':
-        changer = { pid: entry.pid, startTime: entry.startTime }
-        isWhole = false
-        break
-      case 'changed':
-        changer = null
-        isWhole = entry.isWhole
-        break
-      case 'process':
-        stopped.delete(entry.node)
-        processes.delete(entry.node)
-        break
-      case 'pid': {
-        const record = { pid: entry.pid, startTime: entry.startTime }
-        processes.set(entry.node, record)
-        allProcesses.push(record)
-        break
-      }
-      case 'stopped':
-        stopped.add(entry.node)
-        break
-      case 'up':
-        up = true
-        break
-      case 'fault':
-        faults.set(entry.what, entry.value)
-        break
-    }
+    summary.followLab(entry)
+    summary.followPieces(entry)
+    summary.followNodes(entry)
   }
-  return {
-    ...{ id, owner, holder, namespaces, links, pieces, halfMade, memories, started, newInterfaces },
-    ...{ changer, isWhole, processes, allProcesses, stopped, up, faults },
+  return summary
+}
+
+const recordIn = ({ pid, startTime }: ProcessRecord): ProcessRecord => ({ pid, startTime })
+
+class Summary implements JournalSummary {
+  id: string | null = null
+  owner: ProcessRecord | null = null
+  holder: ProcessRecord | null = null
+  namespaces: string[] = []
+  readonly links: { namespace: string; name: string }[] = []
+  readonly pieces = new Map<string, LabPiece>()
+  halfMade: { namespace: string; name: string }[] = []
+  readonly memories = new Map<string, number>()
+  readonly started = new Map<string, NodeStart>()
+  readonly newInterfaces = new Map<string, Set<string>>()
+  changer: ProcessRecord | null = null
+  isWhole = true
+  readonly processes = new Map<string, ProcessRecord>()
+  readonly allProcesses: ProcessRecord[] = []
+  readonly stopped = new Set<string>()
+  up = false
+  readonly faults = new Map<string, unknown>()
+  #lab = ''
+  #memoryCount = 0
+
+  followLab(entry: JournalEntry): void {
+    if (entry.kind === 'lab') {
+      this.#lab = entry.name
+      this.id = entry.id
+      this.owner = recordIn(entry)
+    } else if (entry.kind === 'change') {
+      this.changer = recordIn(entry)
+      this.isWhole = false
+    } else if (entry.kind === 'changed') {
+      this.changer = null
+      this.isWhole = entry.isWhole
+    } else if (entry.kind === 'holder') this.holder = recordIn(entry)
+    else if (entry.kind === 'up') this.up = true
+    else if (entry.kind === 'fault') this.faults.set(entry.what, entry.value)
+  }
+
+  followPieces(entry: JournalEntry): void {
+    if (entry.kind === 'link') {
+      this.links.push({ namespace: entry.namespace, name: entry.name })
+      this.halfMade.push(this.links.at(-1)!)
+    } else if (entry.kind === 'made') {
+      this.pieces.set(pieceKey(entry.piece), entry.piece)
+      this.halfMade = []
+      for (const { node, interface: device } of cableEnds(entry.piece))
+        this.newInterfaces.set(node, (this.newInterfaces.get(node) ?? new Set()).add(device))
+    } else if (entry.kind === 'removed') {
+      const [kind, name = ''] = entry.piece.split(' ')
+      this.pieces.delete(entry.piece)
+      if (kind === 'namespace') {
+        this.namespaces = this.namespaces.filter(one => one !== name)
+        this.started.delete(name.slice(this.#lab.length + 1))
+      }
+      if (kind === 'pair') this.memories.delete(name)
+    } else if (entry.kind === 'namespace') this.namespaces.push(entry.name)
+    else if (entry.kind === 'memory') this.memories.set(entry.link, this.#memoryCount++)
+  }
+
+  followNodes(entry: JournalEntry): void {
+    if (entry.kind === 'started') {
+      this.started.set(entry.node, entry.as)
+      this.newInterfaces.delete(entry.node)
+    } else if (entry.kind === 'left') {
+      for (const each of [this.started, this.newInterfaces, this.processes, this.stopped])
+        each.delete(entry.node)
+    } else if (entry.kind === 'process') {
+      this.stopped.delete(entry.node)
+      this.processes.delete(entry.node)
+    } else if (entry.kind === 'pid') {
+      const record = recordIn(entry)
+      this.processes.set(entry.node, record)
+      this.allProcesses.push(record)
+    } else if (entry.kind === 'settled') this.newInterfaces.delete(entry.node)
+    else if (entry.kind === 'stopped') this.stopped.add(entry.node)
   }
 }

@@ -68,8 +68,6 @@ export function ownCommands(scope: CommandScope): OwnCommands {
   const since = runtime.clock.now()
   const activeForMs = (): number => Math.round((runtime.clock.now() - since) / 1_000)
 
-  const known = (name: string): KnownNode => knownNode(table.nodes, name)
-
   /** Sorted by name. */
   function overviews(nodes: Iterable<KnownNode>): NodeOverview[] {
     const usual = usualVersion(table.nodes.values())
@@ -79,7 +77,8 @@ export function ownCommands(scope: CommandScope): OwnCommands {
       .map(node => {
         const { name, report, reportedMs, isPresent } = node
         const troubles = troublesOf(node, table.assignments.of(node).assignment, {
-          ...{ usual, hasTwin: table.hasTwin(name) },
+          usual,
+          hasTwin: table.hasTwin(name),
           isExpected: isYoung && !table.hasCalled(name),
         })
         const { address, version, packages } = report
@@ -103,7 +102,9 @@ export function ownCommands(scope: CommandScope): OwnCommands {
     const isFull = nodes.length >= table.nodesMax
     const full = isFull ? [`the centre refuses further nodes: raise services.centre.maxNodes`] : []
     return {
-      ...{ centre: scope.name, activeForMs: activeForMs(), nodes: nodes.length },
+      centre: scope.name,
+      activeForMs: activeForMs(),
+      nodes: nodes.length,
       standbys: Math.max(0, centres - 1),
       present: nodes.filter(node => node.isPresent).length,
       healthy: nodes.filter(node => node.troubles.length === 0).length,
@@ -112,36 +113,37 @@ export function ownCommands(scope: CommandScope): OwnCommands {
     }
   }
 
-  function page(request: unknown): NodesPage {
-    const { after, names, labels, trouble } = checked(nodesRequest, request)
-    const candidates = names.length === 0 ? [...table.nodes.values()] : [...new Set(names)].map(known)
-    const nodes: NodeOverview[] = []
-    let bytes = 0
-    for (const node of overviews(candidates.filter(({ name }) => name > after))) {
-      if (bytes >= PAGE_BYTES) return { nodes, next: nodes.at(-1)!.name }
-      if (Object.entries(labels).some(([key, value]) => node.labels[key] !== value)) continue
-      if (trouble !== undefined && !node.troubles.some(one => one.trouble === trouble)) continue
-      nodes.push(node)
-      bytes += JSON.stringify(node).length
-    }
-    return { nodes, next: null }
-  }
-
-  async function forget(request: unknown): Promise<{ node: string }> {
-    const { node } = checked(v.object({ node: v.string() }), request)
-    if (known(node).isPresent)
-      throw new StackError('ERR_BUSY', `${node} still reports to the centre`, {
-        hint: 'stop it first, or take the key "centre" out of its file',
-      })
-    table.forget(node)
-    await records.flush()
-    return { node }
-  }
-
   const commands = {
     'centre.status': { changes: false, run: status },
-    'centre.nodes': { changes: false, run: page },
-    'centre.forget': { changes: true, run: forget },
+    'centre.nodes': { changes: false, run: (request: unknown) => page(table, overviews, request) },
+    'centre.forget': { changes: true, run: (request: unknown) => forget(scope, request) },
   }
   return { commands, overviews }
+}
+
+function page(table: NodeTable, overviews: OwnCommands['overviews'], request: unknown): NodesPage {
+  const { after, names, labels, trouble } = checked(nodesRequest, request)
+  const known = (name: string): KnownNode => knownNode(table.nodes, name)
+  const candidates = names.length === 0 ? [...table.nodes.values()] : [...new Set(names)].map(known)
+  const nodes: NodeOverview[] = []
+  let bytes = 0
+  for (const node of overviews(candidates.filter(({ name }) => name > after))) {
+    if (bytes >= PAGE_BYTES) return { nodes, next: nodes.at(-1)!.name }
+    if (Object.entries(labels).some(([key, value]) => node.labels[key] !== value)) continue
+    if (trouble !== undefined && !node.troubles.some(one => one.trouble === trouble)) continue
+    nodes.push(node)
+    bytes += JSON.stringify(node).length
+  }
+  return { nodes, next: null }
+}
+
+async function forget({ table, records }: CommandScope, request: unknown): Promise<{ node: string }> {
+  const { node } = checked(v.object({ node: v.string() }), request)
+  if (knownNode(table.nodes, node).isPresent)
+    throw new StackError('ERR_BUSY', `${node} still reports to the centre`, {
+      hint: 'stop it first, or take the key "centre" out of its file',
+    })
+  table.forget(node)
+  await records.flush()
+  return { node }
 }
