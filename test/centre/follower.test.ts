@@ -293,6 +293,21 @@ describe('a bad change', () => {
     site.world.machine('c1').isPaused = false
     await site.until(() => node().hosts['far'] !== undefined && site.isSettled('n1'))
   })
+
+  it.each(['before', 'after'])('is tried again if the node restarts %s it goes back in vain', async when => {
+    await open()
+    const stop = node().events.listen(({ name }) => {
+      site.world.machine('c1').isPaused = name === 'centre.applied'
+      if (name === 'centre.applied') stop()
+    })
+    await site.command('config.set', { target: 'n1', values: [['hosts.far', ['10.9.0.1']]] })
+    await site.until(() => logged(when === 'before' ? /centre.applied: hosts/ : /centre.refused/).length > 0)
+    await site.world.losePower('n1').then(() => site.start('n1'))
+    await site.world.run(150_000)
+    expect([logged(/centre.refused/).length, node().hosts['far']]).toEqual([1, undefined])
+    site.world.machine('c1').isPaused = false
+    await site.until(() => node().hosts['far'] !== undefined && site.isSettled('n1'))
+  })
 })
 
 describe('a start', () => {

@@ -1,19 +1,17 @@
 /**
  * The follower of a managed node. It holds one long poll at the centre, and applies each assignment: live where it can,
- * and through the keeper where it must restart. An assignment is on trial until the node has reached the centre with it.
+ * and through the keeper where it must restart. This file has the I/O and the timers, and `FollowerState` decides.
  */
 
-import { isIP } from 'node:net'
 import { pause } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
-import { after, type Instant, milliseconds } from '../../base/time.ts'
+import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { CallTally, callTallies } from '../../rpc/call-tally.ts'
 import { openCentreLink } from '../../service/centre/client/link.ts'
 import type { Assignment, CentreLink, NodeFile, Report } from '../../service/centre/protocol/messages.ts'
 import type { SocketHost } from '../../socket/host.ts'
 import { auditOf } from '../../transport/audit.ts'
-import type { NodeConfig } from '../config.ts'
 import type { CentreConfig } from '../config-centre.ts'
 import { configured } from '../config-services.ts'
 import { ownAddress } from '../live-addresses.ts'
@@ -21,6 +19,7 @@ import { takeOver } from '../take-over.ts'
 import { applyLive } from './apply-live.ts'
 import { centreSockets } from './centre-sockets.ts'
 import { checkAssignment } from './check-assignment.ts'
+import { FollowerState, restartCause } from './follower-state.ts'
 import { healthOf, recentCrashes, shortened } from './health.ts'
 import type { FailureCode, Keeping } from './image.ts'
 import { changedKeys, withKeys } from './live-keys.ts'
@@ -34,18 +33,6 @@ const PAUSE_MS_MAX = 5_000
 const DOWNLOAD_REPORT_MS = 4_000
 /** Longest time that an assignment waits for services that are starting, in ms. Then the node restarts for it. */
 const STARTING_MS = 5_000
-/** Keys that may keep a new connection from the centre while the open one still works. */
-const PATH_KEYS = /^(?:kind|links|routes|filter|autopush|trust)\b/
-/** Putnext 0.3.0 neither writes nor reads the code of a failure: these words in the reason stand for `cut-off`. */
-const CUT_OFF = 'did not reach the centre'
-
-/** The part of the state that a live change replaces. */
-interface Applied {
-  readonly assignment: Assignment | null
-  /** The configuration in force, without changes by hand; null until the first change needs it. */
-  readonly config: NodeConfig | null
-  readonly pending: readonly string[]
-}
 
 const reasonOf = (error: unknown): string => shortened(error instanceof Error ? error.message : String(error))
 
@@ -58,22 +45,8 @@ export class CentreFollower implements NodeFollower {
   private readonly host: SocketHost
   private link: CentreLink
   private onServing: () => void = () => {}
-  private phase: 'catching-up' | 'starting' | 'serving' | 'failed' = 'catching-up'
-  /** The reason why the services did not start. */
-  private problem: string | null = null
-  private applied: Applied
-  /** The way back from a live change that is on trial. */
-  private undo: { readonly to: Applied; readonly keys: readonly string[] } | null = null
-  private seen: string | null
-  private refused: string | null
-  /** The refused assignment, if a full disk was the reason. It is tried again after each poll that brings no other. */
-  private postponed: Assignment | null = null
-  private unreachable: string | null = 'it has not answered yet'
+  private readonly state: FollowerState
   private failures = 0
-  /** Time at which a change was taken back for cutting the node off, until the centre has answered. */
-  private wentBackAt: Instant | null = null
-  private isChanging = false
-  private isOverdue = false
   private isEnded = false
   /** Ends the current poll, download or pause. */
   private waiting = new AbortController()
@@ -88,19 +61,13 @@ export class CentreFollower implements NodeFollower {
   private readonly trial = new Timer(() => this.overdue())
 
   private constructor(node: ManagedNode, parts: NodeParts, keeper: Keeping, host: SocketHost) {
-    const { current, failure } = keeper.images
     this.node = node
     this.parts = parts
     this.keeper = keeper
     this.settings = node.config.centre!
     this.host = host
     this.link = openCentreLink(host, this.settings.address)
-    this.applied = { assignment: current, config: null, pending: [] }
-    this.seen = failure?.id ?? current?.id ?? null
-    this.refused = failure?.reason ?? null
-    const isCutOff =
-      failure?.code === undefined ? this.refused?.includes(CUT_OFF) : failure.code === 'cut-off'
-    if (isCutOff) this.wentBackAt = node.runtime.clock.now()
+    this.state = new FollowerState(this.settings, keeper.images, node.runtime.clock.now())
     this.serving = new Promise(resolve => {
       this.onServing = resolve
     })
@@ -124,8 +91,9 @@ export class CentreFollower implements NodeFollower {
       await centreSockets(node, parts.machine, keeper.own),
     )
     if (configured(node.config.services).some(({ info }) => info.precedesCentre === true)) {
+      follower.state.startServices()
       await parts.startServices()
-      follower.phase = 'serving'
+      follower.state.endStart(null)
       follower.onServing()
     } else await parts.services.guard()
     return follower
@@ -133,8 +101,8 @@ export class CentreFollower implements NodeFollower {
 
   start(): void {
     const { catchUpMs, takeBackMs } = this.settings
-    const waitMs = this.phase === 'serving' ? 0 : catchUpMs
-    if (this.phase === 'catching-up') this.arm(this.catchUp, waitMs)
+    const waitMs = this.state.phase === 'serving' ? 0 : catchUpMs
+    if (this.state.phase === 'catching-up') this.arm(this.catchUp, waitMs)
     if (waitMs > 0)
       this.log(
         'info',
@@ -154,20 +122,26 @@ export class CentreFollower implements NodeFollower {
   }
 
   status(): FollowerStatus {
-    const { unreachable, refused, settings, keeper } = this
-    const { applied, pending, serving, health, crashes } = this.report()
-    const releases = this.applied.assignment?.packages ?? []
-    const packages = Object.fromEntries(releases.map(({ name, version }) => [name, version]))
+    const { applied, pending, refused, serving, health, crashes } = this.report()
+    const releases = this.state.applied.assignment?.packages ?? []
     return {
-      ...{ address: settings.address, unreachable, applied, isOnTrial: keeper.images.isOnTrial },
-      ...{ packages, pending, refused, serving, crashes, problems: health.problems },
+      address: this.settings.address,
+      unreachable: this.state.unreachable,
+      applied,
+      isOnTrial: this.keeper.images.isOnTrial,
+      packages: Object.fromEntries(releases.map(({ name, version }) => [name, version])),
+      pending,
+      refused,
+      serving,
+      crashes,
+      problems: health.problems,
     }
   }
 
   async changeOwn({ links, routes, hosts }: NodeFile, reopen: readonly string[]): Promise<void> {
     const { node, parts } = this
     const own = { ...this.keeper.own, links, routes, hosts }
-    const wanted = await managedConfig(own, this.applied.assignment, this.keeper.images)
+    const wanted = await managedConfig(own, this.state.applied.assignment, this.keeper.images)
     const keys = ['links', 'routes', 'hosts']
     const named = await parts.modules.change(
       node.config,
@@ -176,25 +150,29 @@ export class CentreFollower implements NodeFollower {
     )
     if (node.whole !== null) await node.whole.applySettings(withKeys(node.config, wanted, keys), ['modules'])
     takeOver(node, { ...wanted, links: named }, reopen)
-    const { config } = this.applied
-    this.applied = { ...this.applied, config: config && withKeys(config, wanted, keys) }
-    // The former configuration has the former links, so only a restart can take a change back now.
-    this.undo = null
+    this.state.changeOwn(wanted, keys)
     this.keeper = { ...this.keeper, own }
     this.keeper.changeOwn?.(own)
     this.waiting.abort()
   }
 
   private report(): Report {
-    const { node, parts, seen, refused, problem } = this
-    const { assignment, pending } = this.applied
+    const { node, parts, state } = this
+    const { assignment, pending } = this.state.applied
     return {
-      ...{ name: node.name, life: node.life, version: parts.version, address: ownAddress(node) },
-      ...{ labels: this.settings.labels, own: this.keeper.own, seen, pending, refused },
+      name: node.name,
+      life: node.life,
+      version: parts.version,
+      address: ownAddress(node),
+      labels: this.settings.labels,
+      own: this.keeper.own,
+      seen: state.seen,
+      pending,
+      refused: state.refused,
       applied: assignment?.id ?? null,
       packages: Object.fromEntries((assignment?.packages ?? []).map(({ name, digest }) => [name, digest])),
-      serving: this.phase === 'serving',
-      health: healthOf(node, parts, problem === null ? [] : [problem], this.keeper),
+      serving: this.state.phase === 'serving',
+      health: healthOf(node, parts, state.problems, this.keeper),
       crashes: recentCrashes(this.keeper.crashes ?? [], node.runtime.wallMs()),
     }
   }
@@ -204,11 +182,12 @@ export class CentreFollower implements NodeFollower {
       this.waiting = new AbortController()
       const { signal } = this.waiting
       try {
-        await (this.isOverdue ? this.takeBackCutOff() : this.follow(signal))
+        await (this.state.isOverdue ? this.takeBackCutOff() : this.follow(signal))
         this.failures = 0
       } catch (error) {
         if (signal.aborted) continue
-        this.noteFailure(error)
+        if (this.failures === 0) this.log('warn', 'centre.away', reasonOf(error))
+        this.state.missed(reasonOf(error), this.node.runtime.clock.now())
         const ms = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** this.failures++)
         await pause(this.node.runtime, ms / 2 + this.node.runtime.identity.below(ms / 2), signal)
       }
@@ -217,56 +196,37 @@ export class CentreFollower implements NodeFollower {
 
   private async follow(signal: AbortSignal): Promise<void> {
     // Most services start at once, which aborts this pause and saves a report.
-    if (this.phase === 'starting') await pause(this.node.runtime, PAUSE_MS_MIN, signal)
+    if (this.state.phase === 'starting') await pause(this.node.runtime, PAUSE_MS_MIN, signal)
     signal.throwIfAborted()
-    const isProof = this.keeper.images.isOnTrial && this.phase === 'serving'
-    const isUrgent = isProof || this.unreachable !== null || this.phase === 'catching-up'
+    const { isProof, isUrgent } = this.state.poll(this.keeper.images.isOnTrial)
     const next = await this.link.follow({ ...this.report(), ...(isUrgent && { isUrgent }) }, signal)
     signal.throwIfAborted()
-    if (this.unreachable !== null) this.log('info', 'centre.reached', this.settings.address.join(', '))
-    this.unreachable = null
-    this.wentBackAt = null
+    if (this.state.unreachable !== null) this.log('info', 'centre.reached', this.settings.address.join(', '))
+    this.state.reached()
     this.node.runtime.timers.cancel(this.catchUp)
     try {
       if (isProof) await this.confirm()
-      const wanted = next ?? this.postponed
+      const wanted = next ?? this.state.postponed
       if (wanted !== null) await this.take(wanted)
     } finally {
       void this.serve()
     }
   }
 
-  private noteFailure(error: unknown): void {
-    const reason = reasonOf(error)
-    if (this.failures === 0) this.log('warn', 'centre.away', reason)
-    this.unreachable = reason
-    const { wentBackAt, settings, node } = this
-    if (
-      wentBackAt === null ||
-      node.runtime.clock.now() < after(wentBackAt, milliseconds(settings.takeBackMs / 2))
-    )
-      return
-    // Going back did not help, so the change was not the cause. Try it again when the centre is back.
-    this.wentBackAt = null
-    this.seen = this.applied.assignment?.id ?? null
-    this.refused = null
-  }
-
   /** Starts the services, unless that has happened. */
   private async serve(): Promise<void> {
-    if (this.phase !== 'catching-up' || this.isEnded) return
+    if (this.state.phase !== 'catching-up' || this.isEnded) return
     const { images } = this.keeper
-    this.phase = 'starting'
+    this.state.startServices()
     try {
       await this.parts.startServices()
-      this.phase = 'serving'
+      this.state.endStart(null)
     } catch (error) {
       if (this.isEnded) return
       const reason = reasonOf(error)
       if (images.isOnTrial || images.current?.onTrial === true) return this.restartBack(reason)
       // The node stays within reach of its centre, which can send a repair.
-      this.phase = 'failed'
-      this.problem = `the services did not start: ${reason}`
+      this.state.endStart(reason)
       this.log('error', 'node.no-services', reason)
     }
     this.onServing()
@@ -275,13 +235,13 @@ export class CentreFollower implements NodeFollower {
 
   /** @throws StackError if a download fails; the centre then sends the assignment again */
   private async take(next: Assignment): Promise<void> {
-    if (next.id !== this.applied.assignment?.id) {
+    if (next.id !== this.state.applied.assignment?.id) {
       this.node.runtime.watcher?.mark({
         kind: 'service',
         text: `gets the assignment ${next.id.slice(0, 6)} from its centre`,
         because: [`assignment ${this.node.name} ${next.id}`],
       })
-      if (this.phase === 'starting') await pause(this.node.runtime, STARTING_MS, this.waiting.signal)
+      if (this.state.phase === 'starting') await pause(this.node.runtime, STARTING_MS, this.waiting.signal)
       for (const release of next.packages) {
         if (this.isEnded || this.keeper.images.has(release)) continue
         const archive = await this.download(next, release)
@@ -290,8 +250,7 @@ export class CentreFollower implements NodeFollower {
       }
       if (!(await this.attempt(next, () => this.change(next)))) return
     }
-    this.seen = next.id
-    this.refused = this.postponed = null
+    this.state.accept(next.id)
   }
 
   /** @returns false if the node has refused the assignment, or has ended */
@@ -310,10 +269,8 @@ export class CentreFollower implements NodeFollower {
   }
 
   private refuse(id: string, reason: string, postponed: Assignment | null = null): void {
-    if (postponed === null || postponed !== this.postponed) this.log('warn', 'centre.refused', reason)
-    this.seen = id
-    this.refused = reason
-    this.postponed = postponed
+    if (postponed === null || postponed !== this.state.postponed) this.log('warn', 'centre.refused', reason)
+    this.state.refuse(id, reason, postponed)
   }
 
   /** Goes on reporting meanwhile. @returns null if the centre's copy is damaged, or it has another assignment by then */
@@ -347,8 +304,9 @@ export class CentreFollower implements NodeFollower {
 
   /** @throws StackError; the node is as before then */
   private async change(next: Assignment): Promise<void> {
-    const { node, parts, keeper, phase } = this
-    const { assignment } = this.applied
+    const { node, parts, keeper, state } = this
+    const { phase } = state
+    const { assignment } = this.state.applied
     if (next.isBlank === true && Object.keys(assignment?.values ?? {}).length > 0)
       throw new StackError(
         'ERR_BAD_CONFIG',
@@ -357,23 +315,19 @@ export class CentreFollower implements NodeFollower {
     const [running, wanted] = await parts.services.still(
       async () =>
         [
-          this.applied.config ?? (await managedConfig(keeper.own, assignment, keeper.images)),
+          this.state.applied.config ?? (await managedConfig(keeper.own, assignment, keeper.images)),
           await checkAssignment(keeper, parts.directory, assignment, next),
         ] as const,
     )
     if (this.isEnded) return
     if (wanted === null) return this.restartWith(next, 'other packages')
-    const { live, restart: pending } = changedKeys(running, wanted)
-    if (phase === 'starting' || phase === 'failed')
-      return this.restartWith(next, 'services that did not start')
-    if (phase === 'catching-up' && pending.length > 0) return this.restartWith(next, pending.join(', '))
-    if (phase === 'serving' && assignment !== null && assignment.restart !== next.restart)
-      return this.restartWith(next, 'a request of the centre')
+    const keys = changedKeys(running, wanted)
+    const { live, restart: pending } = keys
+    const cause = restartCause({ phase, assignment }, next, pending)
+    if (cause !== null) return this.restartWith(next, cause)
     await keeper.images.begin(next)
     if (this.isEnded) return
-    this.undo = { to: { ...this.applied, config: running }, keys: live }
-    this.applied = { assignment: next, config: withKeys(running, wanted, live), pending }
-    this.isOverdue = false
+    state.beginTrial(next, running, wanted, keys)
     this.arm(this.trial, this.settings.takeBackMs)
     try {
       await this.apply(live)
@@ -390,57 +344,44 @@ export class CentreFollower implements NodeFollower {
         .catch(() => {})
   }
 
-  /** Gives these keys of the node the values of {@link applied}. */
+  /** Gives these keys of the node the values that the state has for them. */
   private async apply(keys: readonly string[]): Promise<void> {
     const { node, parts, settings } = this
-    this.isChanging = true
+    const config = this.state.beginChange()
     try {
-      await applyLive(node, parts, withKeys(node.config, this.applied.config!, keys), keys)
+      await applyLive(node, parts, withKeys(node.config, config, keys), keys)
     } finally {
-      this.isChanging = false
+      this.state.endChange()
     }
-    if (this.isEnded || !this.mayCutOff(keys)) return
+    if (this.isEnded || !this.state.mayCutOff(keys)) return
     this.link.close()
     this.link = openCentreLink(this.host, settings.address)
   }
 
-  private mayCutOff(keys: readonly string[]): boolean {
-    const needsNames = this.settings.address.some(
-      text => isIP(text) === 0 && !/^(?:[\d.]+|\[.*\])(?::\d+)?$/.test(text),
-    )
-    return keys.some(key => PATH_KEYS.test(key) || (needsNames && /^(?:hosts|dns)$/.test(key)))
-  }
-
   private async confirm(): Promise<void> {
     this.node.runtime.timers.cancel(this.trial)
-    this.undo = null
-    await this.keeper.images.confirm(this.mayCutOff(this.applied.pending))
+    await this.keeper.images.confirm(this.state.confirm())
   }
 
   private overdue(): void {
-    const seconds = this.settings.takeBackMs / 1_000
-    if (this.isChanging || this.phase === 'starting')
-      return void this.restartBack(`a service did not start or stop within ${seconds} s`)
-    this.isOverdue = true
-    this.waiting.abort()
+    const hang = this.state.expire()
+    if (hang === null) this.waiting.abort()
+    else void this.restartBack(hang)
   }
 
   private async takeBackCutOff(): Promise<void> {
-    const { id } = this.applied.assignment!
-    const reason = `the node ${CUT_OFF} within ${this.settings.takeBackMs / 1_000} s of the change, and took it back`
-    this.isOverdue = false
+    const { id, reason } = this.state.takeOverdue()
     if (!this.keeper.images.isOnTrial) return
     await this.takeBack(reason, 'cut-off')
     this.refuse(id, reason)
-    this.wentBackAt = this.node.runtime.clock.now()
+    this.state.wentBack(this.node.runtime.clock.now())
   }
 
   /** Ends a trial: live if that is possible, and otherwise by a restart. */
   private async takeBack(reason: string, code?: FailureCode): Promise<void> {
-    const { undo, keeper } = this
-    if (undo === null || this.isEnded) return this.restartBack(reason, code)
-    this.undo = null
-    this.applied = undo.to
+    const { keeper } = this
+    const undo = this.isEnded ? null : this.state.takeBack()
+    if (undo === null) return this.restartBack(reason, code)
     this.arm(this.trial, this.settings.takeBackMs)
     try {
       await this.apply(undo.keys)
