@@ -6,6 +6,7 @@
  * processes agree on it.
  */
 
+import { BoundedMap } from './bounded-map.ts'
 import { i32, u16 } from './bytes.ts'
 import type { ReadonlyBytes } from './checksum.ts'
 import { IPV6_DESTINATION, IPV6_SOURCE } from './wire.ts'
@@ -25,7 +26,7 @@ const NAME = /^[^\s/%]{1,15}$/
 
 /** Link names in this process by zone number, each with a count of the links that use it. */
 const linked = new Map<number, { readonly name: string; count: number }>()
-const read = new Map<number, string>()
+const read = new BoundedMap<number, string>(ZONE_NAMES_MAX)
 
 /** Whether an address that begins with this word is valid on one link only, and has room for its zone. */
 export function hasZone(w0: number): boolean {
@@ -44,9 +45,7 @@ export function readZone(name: string): number {
   if (!NAME.test(name)) return 0
   const number = zoneNumber(name)
   if (linked.has(number)) return number
-  read.delete(number)
-  read.set(number, name)
-  if (read.size > ZONE_NAMES_MAX) read.delete(read.keys().next().value!)
+  read.setNewest(number, name)
   return number
 }
 

@@ -1,4 +1,5 @@
 /** A cluster's state in the store, updated change by change. All decisions depend only on this state. */
+import { BoundedMap } from '../base/bounded-map.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { XdrCodec } from '../rpc/xdr/index.ts'
 import type { ChangesOfRevision, KeyValue } from '../store/protocol/store-types.ts'
@@ -43,7 +44,7 @@ export class Cluster {
   readonly pieces = new Map<string, KnownPiece>()
   readonly drops = new Map<string, Drops & { readonly revision: bigint }>()
   /** Incarnations that dropped out, by member name. Excludes members that left cleanly. */
-  readonly gone = new Map<string, bigint>()
+  readonly gone = new BoundedMap<string, bigint>(GONE_MAX)
   private readonly pulses = new Set<string>()
   private readonly xdr: XdrBytes
   private readonly onUnreadable: (key: string) => void
@@ -126,8 +127,6 @@ export class Cluster {
     this.present.delete(name)
     if (present === undefined || present.isLeaving) return
     this.gone.set(name, present.incarnation)
-    const [oldest] = this.gone.keys()
-    if (this.gone.size > GONE_MAX) this.gone.delete(oldest!)
   }
 
   /** Splits a key into folder and name: `member/CLUSTER/here/n1` gives [`here`, `n1`]. */

@@ -7,6 +7,7 @@ import http from 'node:http'
 import https from 'node:https'
 import net from 'node:net'
 import tls from 'node:tls'
+import { BoundedMap } from '../base/bounded-map.ts'
 import { coded } from './errors.ts'
 import type { SocketHost } from './host.ts'
 import { readCall } from './net-arguments.ts'
@@ -225,7 +226,7 @@ export function createUndiciConnector(
 ): (request: UndiciConnectOptions, callback: UndiciCallback) => void {
   checkStack(host, 'createUndiciConnector')
   const { timeout = CONNECT_MS, ...settings } = options
-  const sessions = new Map<string, Buffer>()
+  const sessions = new BoundedMap<string, Buffer>(SESSIONS_MAX)
   return (request, callback) => {
     const isSecure = request.protocol === 'https:'
     const socket = isSecure
@@ -240,7 +241,7 @@ function secure(
   host: SocketHost,
   request: UndiciConnectOptions,
   { allowH2 = false, ...settings }: UndiciConnectorOptions,
-  sessions: Map<string, Buffer>,
+  sessions: BoundedMap<string, Buffer>,
 ): tls.TLSSocket {
   const { hostname, httpSocket } = request
   const servername = settings.servername ?? request.servername ?? (net.isIP(hostname) === 0 ? hostname : '')
@@ -256,11 +257,7 @@ function secure(
       socket: below,
     })
   const socket = (httpSocket ? over(httpSocket) : openSecure(host, where, over)) as tls.TLSSocket
-  return socket.on('session', one => {
-    sessions.delete(key)
-    sessions.set(key, one)
-    if (sessions.size > SESSIONS_MAX) sessions.delete(sessions.keys().next().value!)
-  })
+  return socket.on('session', one => sessions.setNewest(key, one))
 }
 
 /** Reports the outcome of connecting to `callback`, once. Never synchronously: undici does not expect that. */

@@ -1,6 +1,6 @@
 /** Finds the marks that the names in a mark's `because` mean. */
+import { RecentMap } from '../base/bounded-map.ts'
 import type { EventTable } from './event-table.ts'
-import { RecentMap } from './recent-map.ts'
 
 /** Names to which later marks can still refer. */
 const NAMES_KEPT = 65_536

@@ -1,8 +1,8 @@
 /** Merges the entries of several nodes, which arrive in batches and with delays, into one order. */
+import { RecentMap } from '../base/bounded-map.ts'
 import type { EntrySink, PacketEntry, TimelineEntry } from './entries.ts'
 import { EventTable, HEAD_BYTES_MAX } from './event-table.ts'
 import { PacketHead } from './packet/head.ts'
-import { RecentMap } from './recent-map.ts'
 import { Sendings } from './sendings.ts'
 import { TextNumbers } from './text-numbers.ts'
 

@@ -1,4 +1,5 @@
 /** Puts packets on a timeline: ties a receipt to its sending and a reply to its call, and knows which were lost. */
+import { RecentMap } from '../base/bounded-map.ts'
 import { BlindTimes } from './blind-times.ts'
 import type { Outline, PacketEntry } from './entries.ts'
 import {
@@ -15,7 +16,6 @@ import type { Lanes } from './lanes.ts'
 import { ARP, type PacketHead } from './packet/head.ts'
 import { rpcStartOf } from './packet/rpc.ts'
 import { PacketEnds } from './packet-ends.ts'
-import { RecentMap } from './recent-map.ts'
 import { type FoundSending, Sendings } from './sendings.ts'
 
 /** Time after which a packet that has not arrived counts as lost, in µs. */

@@ -3,11 +3,11 @@
  * way has split or merged TCP segments, the one that first carried its last sequence number. If the same bytes were
  * sent several times, only the first sending is certain to precede the receipt.
  */
+import { RecentMap } from '../base/bounded-map.ts'
 import { u16 } from '../base/bytes.ts'
 import { SYN, TCP_CSUM_OFFSET, UDP_CSUM_OFFSET } from '../base/wire.ts'
 import { type EventTable, follow, MAY_HAVE_ARRIVED, PASSED_ON, REPEATED } from './event-table.ts'
 import { NO_PROTOCOL, type PacketHead } from './packet/head.ts'
-import { RecentMap } from './recent-map.ts'
 
 /** Longest life of a packet, in µs: the maximum segment lifetime of RFC 9293. */
 const LIFETIME_US = 120_000_000

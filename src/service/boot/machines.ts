@@ -1,4 +1,5 @@
 /** The machines that the service admits, and the last step of each machine that it has seen. */
+import { BoundedMap } from '../../base/bounded-map.ts'
 import type { BootConfig, MachineTraits } from './settings.ts'
 
 /** Most machines that are remembered; the one that was seen longest ago is forgotten. */
@@ -15,7 +16,7 @@ export type BootStep = 'firmware' | 'ipxe' | 'script' | 'answer'
 
 export class BootMachines {
   readonly listed: ReadonlyMap<string, BootMachine>
-  readonly seen = new Map<string, { readonly step: BootStep; readonly atMs: number }>()
+  readonly seen = new BoundedMap<string, { readonly step: BootStep; readonly atMs: number }>(SEEN_MAX)
   private readonly anyone: BootConfig['anyone']
 
   constructor({ machines, anyone }: Pick<BootConfig, 'machines' | 'anyone'>) {
@@ -32,8 +33,6 @@ export class BootMachines {
   }
 
   note(mac: string, step: BootStep, atMs: number): void {
-    this.seen.delete(mac)
-    this.seen.set(mac, { step, atMs })
-    if (this.seen.size > SEEN_MAX) this.seen.delete(this.seen.keys().next().value!)
+    this.seen.setNewest(mac, { step, atMs })
   }
 }

@@ -3,6 +3,7 @@
  * server guarantees with leases that a cached file is still valid. With other servers, each read compares attributes
  * (close-to-open consistency).
  */
+import { BoundedMap } from '../../base/bounded-map.ts'
 import { delay } from '../../base/delay.ts'
 import type { StackError } from '../../base/errors.ts'
 import { after, type Instant, milliseconds } from '../../base/time.ts'
@@ -69,7 +70,7 @@ export class CachedFiles {
   /** Cached files, least recently used first. */
   private readonly cached = new Map<string, Cached>()
   /** The version of each file that this client last read or wrote. */
-  private readonly seen = new Map<string, string>()
+  private readonly seen = new BoundedMap<string, string>(SEEN_FILES)
   private readonly changes: KeptChanges
   private bytes = 0
   private sending: Promise<void> | null = null
@@ -251,7 +252,6 @@ export class CachedFiles {
   private keep(path: string, cached: Cached): void {
     this.forget(path)
     this.seen.set(path, cached.version)
-    if (this.seen.size > SEEN_FILES) this.seen.delete(this.seen.keys().next().value!)
     this.cached.set(path, cached)
     this.bytes += cached.bytes.length
     const { cacheBytes = CACHE_BYTES } = this.options

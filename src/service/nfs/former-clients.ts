@@ -5,6 +5,7 @@
  */
 
 import { readFile } from 'node:fs/promises'
+import { BoundedMap } from '../../base/bounded-map.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { HostDisk } from '../../machine/host-disk.ts'
@@ -25,7 +26,7 @@ export class FormerClients {
   private readonly file: string
   private readonly former: Promise<Uint8Array | null>
   private readonly xdr = new XdrBytes()
-  private readonly seen = new Set<string>()
+  private readonly seen = new BoundedMap<string, true>(CLIENTS)
   private writing: Promise<void> | null = null
   private isStale = false
   private isAbandoned = false
@@ -60,15 +61,13 @@ export class FormerClients {
 
   /** Addresses of the clients that have called; the latest come first. */
   get addresses(): string[] {
-    return [...new Set([...this.seen].reverse().map(clientAddress))]
+    return [...new Set([...this.seen.keys()].reverse().map(clientAddress))]
   }
 
   /** Records that a client has called. @param client - address and port */
   remember(client: string): void {
     if (this.isAbandoned) return
-    this.seen.delete(client)
-    this.seen.add(client)
-    if (this.seen.size > CLIENTS) this.seen.delete(this.seen.keys().next().value!)
+    this.seen.setNewest(client, true)
     this.isStale = true
     this.writing ??= this.write()
   }
@@ -121,7 +120,7 @@ export class FormerClients {
   private async write(): Promise<void> {
     while (this.isStale) {
       this.isStale = false
-      const bytes = this.xdr.encode(storedClientsXdr, { format: 1, clients: [...this.seen] })
+      const bytes = this.xdr.encode(storedClientsXdr, { format: 1, clients: [...this.seen.keys()] })
       // In an unwritable directory, the file is simply not kept.
       await replaceWhole(new HostDisk(null), this.file, bytes).catch(() => {})
     }

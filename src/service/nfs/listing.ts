@@ -5,6 +5,7 @@
  */
 import { constants } from 'node:fs'
 import { readdir } from 'node:fs/promises'
+import { BoundedMap } from '../../base/bounded-map.ts'
 import { nullIf, OWN_IDENTITY } from '../../host/file-calls.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { NO_ATTRIBUTES } from './attributes.ts'
@@ -44,7 +45,7 @@ interface Listing {
 
 export class Listings {
   private readonly site: NfsSite
-  private readonly kept = new Map<string, Listing>()
+  private readonly kept = new BoundedMap<string, Listing>(LISTINGS_MAX)
 
   constructor(site: NfsSite) {
     this.site = site
@@ -114,7 +115,6 @@ export class Listings {
     const listing =
       kept?.stamp === stamp ? kept : { stamp: isSettled ? stamp : '', names: await this.read(target) }
     this.kept.set(key, listing)
-    if (this.kept.size > LISTINGS_MAX) this.kept.delete(this.kept.keys().next().value!)
     return listing
   }
 

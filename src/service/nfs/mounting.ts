@@ -2,6 +2,7 @@
  * The MOUNT protocol (RFC 1813, appendix I): gives clients their first handle. Its list of clients is informational
  * only.
  */
+import { BoundedMap } from '../../base/bounded-map.ts'
 import { AUTH_SYS } from '../../rpc/auth.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import type { Exported } from './exported.ts'
@@ -27,7 +28,7 @@ const KNOWN_STATUS = new Set<number>(Object.values(Mountstat3))
 
 export class Mounting implements MountV3Service {
   private readonly site: NfsSite
-  private readonly mounts = new Map<string, Mountbody>()
+  private readonly mounts = new BoundedMap<string, Mountbody>(MOUNTS_MAX)
 
   constructor(site: NfsSite) {
     this.site = site
@@ -38,7 +39,6 @@ export class Mounting implements MountV3Service {
       const fhandle = await this.handleOf(path, context)
       const host = this.hostOf(context)
       this.mounts.set(`${host} ${path}`, { mlHostname: host, mlDirectory: path })
-      if (this.mounts.size > MOUNTS_MAX) this.mounts.delete(this.mounts.keys().next().value!)
       return { fhsStatus: Mountstat3.MNT3_OK, mountinfo: { fhandle, authFlavors: [AUTH_SYS] } }
     } catch (error) {
       const status = nfsStatusOf(error)

@@ -3,6 +3,7 @@
  * Each step begins at an open directory and follows no symbolic link.
  */
 import { type BigIntStats, closeSync, constants, openSync, readlinkSync } from 'node:fs'
+import { BoundedMap } from '../../base/bounded-map.ts'
 import {
   fileCalls,
   hasCode,
@@ -41,7 +42,7 @@ export class Tree {
   /** The root, open for open_by_handle_at(2); -1 if that is not used. */
   private mountFd = -1
   /** Remembered files by key, least recently seen first. */
-  private readonly known = new Map<string, Sighting>()
+  private readonly known = new BoundedMap<string, Sighting>(KNOWN_MAX)
   private readonly lookups = new ThreadChoice()
   private readonly search: Search
 
@@ -115,7 +116,7 @@ export class Tree {
       if (id === null) throw new NfsFailure(Nfsstat3.NFS3ERR_STALE)
       if (name !== '.' && name !== '..') {
         const handle = this.known.get(id.key)?.handle ?? null
-        this.remember(id.key, { directory: directory.key, name, mount, handle })
+        this.known.setNewest(id.key, { directory: directory.key, name, mount, handle })
       }
       return { fd, stats, mount, path, ...id }
     } catch (error) {
@@ -188,16 +189,10 @@ export class Tree {
     for (let at = key; at !== this.root.key; ) {
       const seen = this.known.get(at)
       if (seen === undefined || names.push(seen.name) > DEPTH_MAX) return null
-      this.remember(at, seen)
+      this.known.setNewest(at, seen)
       at = seen.directory
     }
     return names.reverse()
-  }
-
-  private remember(key: string, seen: Sighting): void {
-    this.known.delete(key)
-    this.known.set(key, seen)
-    if (this.known.size > KNOWN_MAX) this.known.delete(this.known.keys().next().value!)
   }
 }
 

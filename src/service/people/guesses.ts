@@ -3,6 +3,8 @@
  * not. After some free failures, each one doubles the pause before the next attempt. A user at an address where that
  * user has logged in before is counted separately, so a stranger cannot lock the user out there.
  */
+
+import { BoundedMap } from '../../base/bounded-map.ts'
 import { backoff } from '../../base/delay.ts'
 
 interface GuessLimit {
@@ -27,9 +29,9 @@ interface Failures {
 }
 
 export class Guesses {
-  private readonly failures = new Map<string, Failures>()
+  private readonly failures = new BoundedMap<string, Failures>(ENTRIES_MAX)
   /** Pairs of address and user that had a successful login. */
-  private readonly familiar = new Map<string, true>()
+  private readonly familiar = new BoundedMap<string, true>(ENTRIES_MAX)
 
   /** @returns the time until the next attempt is allowed, in ms; 0 if it is allowed now */
   waitMs(user: string, address: string, nowMs: number): number {
@@ -45,14 +47,14 @@ export class Guesses {
       const before = this.failures.get(key)
       const count = before === undefined || nowMs - before.lastMs > FORGET_MS ? 1 : before.count + 1
       const pauseMs = count < free ? 0 : backoff(FIRST_PAUSE_MS, pauseMsMax, count - free)
-      setNewest(this.failures, key, { count, lastMs: nowMs, pauseMs })
+      this.failures.setNewest(key, { count, lastMs: nowMs, pauseMs })
     }
   }
 
   /** The address keeps its count: otherwise a guesser could reset it with an account of its own. */
   succeeded(user: string, address: string): void {
     const pair = pairOf(user, address)
-    setNewest(this.familiar, pair, true)
+    this.familiar.setNewest(pair, true)
     this.failures.delete(pair)
   }
 
@@ -76,10 +78,4 @@ export function networkOf(address: string): string {
     .map(half => half.split(':').filter(group => group !== ''))
   const zeros = Array.from({ length: 8 - left.length - right.length }, () => '0')
   return [...left, ...zeros, ...right].slice(0, 4).join(':')
-}
-
-function setNewest<T>(table: Map<string, T>, key: string, value: T): void {
-  table.delete(key)
-  table.set(key, value)
-  if (table.size > ENTRIES_MAX) table.delete(table.keys().next().value!)
 }

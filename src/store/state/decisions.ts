@@ -2,6 +2,7 @@
  * Outcomes of the last transactions that this store took part in. A late or duplicate query or decision finds the
  * outcome here and changes nothing. Manual decisions are kept apart until the coordinator confirms them.
  */
+import { BoundedMap } from '../../base/bounded-map.ts'
 import type { Decide, Decided, Prepare } from '../protocol/store-types.ts'
 
 /**
@@ -11,12 +12,12 @@ import type { Decide, Decided, Prepare } from '../protocol/store-types.ts'
 const DECISIONS_MAX = 10_000
 
 export class Decisions {
-  private readonly decided = new Map<string, Decided>()
+  private readonly decided = new BoundedMap<string, Decided>(DECISIONS_MAX)
   /**
    * Manual decisions, with the same size limit. Kept separately, so that later decisions cannot evict them before an
    * operator sees them.
    */
-  private readonly byHand = new Map<string, Decided>()
+  private readonly byHand = new BoundedMap<string, Decided>(DECISIONS_MAX)
 
   has(name: string): boolean {
     return this.get(name) !== undefined
@@ -57,7 +58,5 @@ export class Decisions {
     if (decided.byHand === null) this.byHand.delete(name)
     const kept = decided.byHand === null ? this.decided : this.byHand
     kept.set(name, decided)
-    const [oldest] = kept.keys()
-    if (kept.size > DECISIONS_MAX) kept.delete(oldest!)
   }
 }

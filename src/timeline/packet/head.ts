@@ -1,9 +1,9 @@
 /** The numbers in the first bytes of an IP packet, or in an ARP message. A byte that is missing reads as 0, so nothing here throws. */
 import { formatV4Word } from '../../base/address.ts'
 import { addressText } from '../../base/address-bytes.ts'
+import { RecentMap } from '../../base/bounded-map.ts'
 import { i32, u16 } from '../../base/bytes.ts'
 import * as wire from '../../base/wire.ts'
-import { RecentMap } from '../recent-map.ts'
 
 /** `protocol` of bytes that are no IP packet. */
 export const NO_PROTOCOL = -1

@@ -1,5 +1,6 @@
 /** A node's check of signed requests. Each is accepted once. */
 import type { KeyObject } from 'node:crypto'
+import { BoundedMap } from '../../base/bounded-map.ts'
 import { StackError } from '../../base/errors.ts'
 import type { AuditAction, AuditAsker } from '../../transport/audit.ts'
 import { parseCertificate } from '../certificates/certificate.ts'
@@ -29,7 +30,7 @@ export class RequestCheck {
   /** For each nonce, in the order of arrival, the time of signing, in ms since 1970. */
   private readonly nonces = new Map<string, number>()
   /** Public keys, by their certificates in Base64. */
-  private readonly keys = new Map<string, KeyObject>()
+  private readonly keys = new BoundedMap<string, KeyObject>(KEYS_MAX)
 
   constructor(target: RequestTarget, credentials: Credentials, wallMs: () => number) {
     this.target = target
@@ -61,9 +62,7 @@ export class RequestCheck {
   private keyOf(certificate: string): KeyObject {
     const { keys } = this
     const key = keys.get(certificate) ?? parseCertificate(Buffer.from(certificate, 'base64')).publicKey
-    keys.delete(certificate)
-    keys.set(certificate, key)
-    if (keys.size > KEYS_MAX) keys.delete(keys.keys().next().value!)
+    keys.setNewest(certificate, key)
     return key
   }
 

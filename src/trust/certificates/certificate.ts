@@ -2,6 +2,7 @@
 
 import { createHash, type KeyObject } from 'node:crypto'
 import * as x509 from '@peculiar/asn1-x509'
+import { BoundedMap } from '../../base/bounded-map.ts'
 import { StackError } from '../../base/errors.ts'
 import type { PeerIdentity } from '../../transport/trust.ts'
 import { decode, decodeWhole, encode, extensionIn, keyFromInfo, serialText } from './der.ts'
@@ -60,17 +61,15 @@ const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes)
 const hexOf = (id: { buffer: ArrayBufferLike } | null | undefined): string | null =>
   id ? Buffer.from(id.buffer).toString('hex') : null
 
-/** The certificates read last, by fingerprint. Reading one takes milliseconds, and a node meets the same few again and again. */
-const recent = new Map<string, Certificate>()
 const RECENT_MAX = 256
+/** The certificates read last, by fingerprint. Reading one takes milliseconds, and a node meets the same few again and again. */
+const recent = new BoundedMap<string, Certificate>(RECENT_MAX)
 
 /** @param source - name of the bytes, for messages @throws StackError `ERR_BAD_ARGUMENT` */
 export function parseCertificate(der: Uint8Array, source = 'the data'): Certificate {
   const fingerprint = sha256(der)
   const certificate = recent.get(fingerprint) ?? readCertificate(Buffer.from(der), fingerprint, source)
-  recent.delete(fingerprint)
-  recent.set(fingerprint, certificate)
-  if (recent.size > RECENT_MAX) recent.delete(recent.keys().next().value!)
+  recent.setNewest(fingerprint, certificate)
   return certificate
 }
 

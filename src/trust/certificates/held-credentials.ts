@@ -1,5 +1,6 @@
 /** {@link Credentials} in memory. Key, roots and revocation lists can be replaced while connections use them. */
 import { createHash } from 'node:crypto'
+import { BoundedMap } from '../../base/bounded-map.ts'
 import { StackError } from '../../base/errors.ts'
 import type { PeerIdentity } from '../../transport/trust.ts'
 import type { CertifiedKey, Credentials } from '../credentials.ts'
@@ -44,7 +45,7 @@ export class HeldCredentials implements Credentials {
   private parsedOwn: (VerifiedChain & { readonly own: CertifiedKey }) | null = null
   private readonly offered = new OfferedChains()
   /** By a hash of the chain's bytes. */
-  private readonly verified = new Map<string, VerifiedChain>()
+  private readonly verified = new BoundedMap<string, VerifiedChain>(VERIFIED_CHAINS_MAX)
   /** By an identity's array of groups, which copies of that identity share. */
   private readonly paths = new WeakMap<PeerIdentity['groups'], CertificatePath>()
   /** The newest list of each authority, by the hash of its key. */
@@ -222,9 +223,7 @@ export class HeldCredentials implements Credentials {
     const key = hash.digest('base64')
     const known = this.verified.get(key)
     const found = known !== undefined && this.isCurrent(known) ? known : this.verifyAnew(chain)
-    this.verified.delete(key)
-    this.verified.set(key, found)
-    if (this.verified.size > VERIFIED_CHAINS_MAX) this.verified.delete(this.verified.keys().next().value!)
+    this.verified.setNewest(key, found)
     return found
   }
 

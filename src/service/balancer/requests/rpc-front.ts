@@ -1,5 +1,6 @@
 /** A farm that balances ONC RPC calls across its backends. */
 
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import { ServerAccess } from '../../../rpc/server-access.ts'
 import type { SocketHost } from '../../../socket/host.ts'
 import { Front, type FrontOptions } from './front.ts'
@@ -18,7 +19,7 @@ export function rpcFront(
   idempotent: readonly number[],
 ): RequestFront {
   const places = new BackendTargets()
-  const lives = new Map<string, BackendTarget>()
+  const lives = new BoundedMap<string, BackendTarget>(LIVES_MAX)
   const farm: RpcFarm = {
     ...{ host, places, lives, idempotent: new Set(idempotent) },
     access: new ServerAccess(host, undefined),
@@ -26,10 +27,7 @@ export function rpcFront(
     get now() {
       return front.now
     },
-    learn: (life, place) => {
-      if (lives.size >= LIVES_MAX) lives.delete(lives.keys().next().value!)
-      lives.set(life, place)
-    },
+    learn: (life, place) => lives.set(life, place),
     ended: session => front.sessions.delete(session),
   }
   const front: Front<RpcFrontSession> = new Front(

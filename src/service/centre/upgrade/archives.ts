@@ -1,4 +1,5 @@
 /** The archives of packages: in memory while they arrive, and in the store once their signature is verified. */
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import { StackError } from '../../../base/errors.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import { ARCHIVE_BYTES_MAX } from '../package/archive.ts'
@@ -19,8 +20,8 @@ const keyOf = (digest: string, offset: number): string =>
 
 export class Archives {
   private readonly store: StoreClient
-  private readonly cached = new Map<string, Promise<Uint8Array>>()
-  private readonly uploads = new Map<string, Uint8Array[]>()
+  private readonly cached = new BoundedMap<string, Promise<Uint8Array>>(CACHED_MAX)
+  private readonly uploads = new BoundedMap<string, Uint8Array[]>(UPLOADS_MAX)
 
   constructor(store: StoreClient) {
     this.store = store
@@ -34,7 +35,6 @@ export class Archives {
     if (index > pieces.length) throw incomplete()
     pieces[index] = piece
     this.uploads.set(upload, pieces)
-    if (this.uploads.size > UPLOADS_MAX) this.uploads.delete(this.uploads.keys().next().value!)
   }
 
   /** Ends an upload. @throws StackError `ERR_CONFLICT` if pieces are missing */
@@ -88,7 +88,6 @@ export class Archives {
       })
       piece.catch(() => this.cached.delete(key))
       this.cached.set(key, piece)
-      if (this.cached.size > CACHED_MAX) this.cached.delete(this.cached.keys().next().value!)
     }
     return (await piece).subarray(offset % ARCHIVE_PIECE_BYTES)
   }

@@ -1,4 +1,5 @@
 /** Forwards queries that this server cannot answer, and caches the answers for their TTL. */
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import { after, type Instant, milliseconds } from '../../../base/time.ts'
 import type { SocketHost } from '../../../socket/host.ts'
 import { FLAG, HEADER_BYTES } from './constants.ts'
@@ -25,7 +26,7 @@ export class Forwarder {
   private readonly host: SocketHost
   private readonly servers: readonly ServerAddress[]
   /** Answers without OPT records, by flags and question; the oldest first. */
-  private readonly kept = new Map<string, Kept>()
+  private readonly kept = new BoundedMap<string, Kept>(ANSWERS_MAX)
   private readonly asked = new Map<string, Promise<Uint8Array | null>>()
   private readonly question = new DnsQuestion()
   private isClosed = false
@@ -85,8 +86,6 @@ export class Forwarder {
   private keep(key: string, answer: Uint8Array): void {
     const seconds = shortestTtl(answer)
     if (seconds === 0 || this.isClosed) return
-    const [oldest] = this.kept.keys()
-    if (this.kept.size >= ANSWERS_MAX) this.kept.delete(oldest!)
     const since = this.host.runtime.clock.now()
     this.kept.set(key, { answer, since, until: after(since, milliseconds(seconds * 1_000)) })
   }

@@ -1,5 +1,6 @@
 /** Finds the addresses of names for the sockets of a node: in its table of hosts, and then by asking its DNS servers. */
 import { formatAddress, fromV4Word, fromWords } from '../../../base/address.ts'
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import { u16 } from '../../../base/bytes.ts'
 import { addressesOfHost, isLocalhost } from '../../../base/hosts.ts'
 import { after, type Instant, milliseconds } from '../../../base/time.ts'
@@ -31,7 +32,7 @@ interface Kept {
 export class DnsResolver {
   private readonly host: SocketHost
   private readonly known: () => Known
-  private readonly kept = new Map<string, Kept>()
+  private readonly kept = new BoundedMap<string, Kept>(NAMES_MAX)
   private readonly asked = new Map<string, Promise<Addresses | null>>()
 
   /** @param known - called for each lookup, since a link may have learned of other servers */
@@ -98,8 +99,6 @@ export class DnsResolver {
   private keep(key: string, found: Addresses, seconds: number): void {
     this.kept.delete(key)
     if (seconds === 0) return
-    const [oldest] = this.kept.keys()
-    if (this.kept.size >= NAMES_MAX) this.kept.delete(oldest!)
     this.kept.set(key, { found, until: after(this.host.runtime.clock.now(), milliseconds(seconds * 1_000)) })
   }
 }
