@@ -1,4 +1,4 @@
-/** Host name lookup in a hosts table, ignoring case and a trailing dot (RFC 4343, hosts(5)). */
+/** Hosts as text, and their lookup in a hosts table, ignoring case and a trailing dot (RFC 4343, hosts(5)). */
 
 /** Lower case, without a final dot. */
 export const canonicalName = (name: string): string => name.toLowerCase().replace(/\.$/, '')
@@ -14,3 +14,16 @@ export function addressesOfHost(hosts: Readonly<Record<string, readonly string[]
 export const SELF_LINK = 'self'
 
 export const isLocalhost = (name: string): boolean => canonicalName(name) === 'localhost'
+
+/**
+ * Splits `HOST`, `HOST:PORT` or `[ADDRESS]:PORT`, and removes the brackets. The caller checks the port's range.
+ * @param form - `needsPort`: so IPv6 needs no brackets; `anyPort`: the port need not be digits
+ * @returns nothing for other text, such as an IPv6 address without brackets
+ */
+export function splitHostPort(text: string, form?: 'needsPort' | 'anyPort'): [host?: string, port?: string] {
+  const [, bracketed, plain, port] = /^(?:\[(.+)\]|(.+?))(?::([^:]*))?$/s.exec(text) ?? []
+  if (form === 'needsPort' ? port === undefined : plain?.includes(':')) return []
+  if (form !== 'anyPort' && port !== undefined && !/^\d+$/.test(port)) return []
+  const host = bracketed ?? plain
+  return host === undefined ? [] : port === undefined ? [host] : [host, port]
+}

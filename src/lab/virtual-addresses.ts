@@ -1,4 +1,5 @@
 /** The addresses at which a lab's node answers besides its own. Its certificate must contain them. */
+import { splitHostPort } from '../base/hosts.ts'
 import { cidrAddress } from './addressing.ts'
 import type { LabNode, Topology } from './topology.ts'
 
@@ -33,4 +34,4 @@ export function virtualAddresses({ nodes }: Topology, node: LabNode): string[] {
 }
 
 /** Removes the port from `HOST:PORT` or `[ADDRESS]:PORT`. */
-const hostOf = (place: string): string => /^\[(.+)\]|^([^:]+):\d+$/.exec(place)?.findLast(Boolean) ?? place
+const hostOf = (place: string): string => splitHostPort(place)[0] ?? place

@@ -2,7 +2,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
-import { addressesOfHost } from '../../base/hosts.ts'
+import { addressesOfHost, splitHostPort } from '../../base/hosts.ts'
 import type { ControlClient } from '../../node/control-client.ts'
 import type { FarmRequest } from '../../node/control-requests.ts'
 import type { BackendView, FarmView } from '../../service/balancer/balanced-farm.ts'
@@ -57,7 +57,7 @@ export const farm: CommandRun = async invocation => {
  * an address of the farm's family.
  */
 async function placeOf(client: ControlClient, backend: string): Promise<string> {
-  const [, name = '', port = ''] = /^([^:]+)(:\d+)?$/.exec(backend) ?? []
+  const [name = '', port] = splitHostPort(backend)
   const { hosts = {} } = await client.status()
   const known = addressesOfHost(hosts, name)
   if (known.length === 0) return backend
@@ -66,7 +66,8 @@ async function placeOf(client: ControlClient, backend: string): Promise<string> 
   const isLike = (address: string): boolean =>
     farms.some(each => each.address.includes(':') === address.includes(':'))
   const address = known.find(each => serving.includes(each)) ?? known.find(isLike) ?? known[0]!
-  return address.includes(':') && port !== '' ? `[${address}]${port}` : address + port
+  if (port === undefined) return address
+  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
 }
 
 /** Formats the balancer's status for display. */

@@ -1,6 +1,7 @@
 /** Resolves the location of a quorum device given on the command line. */
 import { isIP } from 'node:net'
 import { StackError } from '../../base/errors.ts'
+import { splitHostPort } from '../../base/hosts.ts'
 import { isReachable } from '../../node/live-addresses.ts'
 import type { NodeStatus } from '../../node/node.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
@@ -19,8 +20,7 @@ export async function placeOfDevice(
   statusOf: (node: string) => Promise<Pick<NodeStatus, 'links' | 'services'>>,
 ): Promise<string> {
   if (place === 'none') return ''
-  const [, address = place, port = '1'] =
-    /^\[(.+)\](?::(\d+))?$/.exec(place) ?? /^([^:]+):(\d+)$/.exec(place) ?? []
+  const [address = place, port = '1'] = splitHostPort(place)
   const isPort = Number(port) > 0 && Number(port) <= PORT_MAX
   if (place.startsWith('/') || (isIP(address) !== 0 && isPort)) return place
   if (NODE_NAME.test(place)) return placeOfWitness(place, await statusOf(place))

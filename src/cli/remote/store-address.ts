@@ -1,5 +1,6 @@
 /** Calls a store by address over this machine's sockets, so no local node is needed. */
 import { StackError } from '../../base/errors.ts'
+import { splitHostPort } from '../../base/hosts.ts'
 import { knownNodes } from '../../node/state-dir.ts'
 import { placeWithTicket } from '../../node/ticket-place.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
@@ -30,8 +31,7 @@ export function storeAddresses(text: string, port: number, env: CommandHost['env
   if (knownNodes(env).some(node => node === text || node.endsWith(`/${text}`))) return null
   return text.split(',').map(one => {
     // An IPv6 address needs brackets to carry a port. Without them, all colons belong to the address.
-    const [, bracketed, plain, given] = /^(?:\[(.+)\]|([^:]+))(?::([^:]*))?$/.exec(one.trim()) ?? []
-    const address = bracketed ?? plain ?? one.trim()
+    const [address = one.trim(), given] = splitHostPort(one.trim(), 'anyPort')
     if (address === '') throw new UsageError(`an address is missing in "${text}"`)
     return { address, port: given === undefined ? port : parsePort(given) }
   })

@@ -3,6 +3,7 @@ import { isIP } from 'node:net'
 import { Duplex } from 'node:stream'
 import { connect as connectTls, type TLSSocket } from 'node:tls'
 import { StackError } from '../../base/errors.ts'
+import { splitHostPort } from '../../base/hosts.ts'
 import { readKeyHolder } from '../../trust/certificates/files.ts'
 import { certifiedKeyOf } from '../../trust/certificates/issue.ts'
 import { printable } from '../../trust/certificates/names.ts'
@@ -40,10 +41,10 @@ export interface RecordedHandshake extends HandshakeStory {
 function targetOf(text: string): { host: string; port: number } {
   const bare = text.replace(/^\w+:\/\/([^/]*).*/, '$1')
   if (isIP(bare) !== 0) return { host: bare, port: HTTPS_PORT }
-  const found = /^(?:\[(.+)\]|([^:/\s]+))(?::(.*))?$/.exec(bare)
-  if (found === null)
+  const [host, port] = splitHostPort(bare, 'anyPort')
+  if (host === undefined || /[/\s]/.test(host))
     throw new UsageError(`"${text}" is not a server`, 'write HOST:PORT, or [ADDRESS]:PORT for IPv6')
-  return { host: found[1] ?? found[2]!, port: found[3] === undefined ? HTTPS_PORT : parsePort(found[3]) }
+  return { host, port: port === undefined ? HTTPS_PORT : parsePort(port) }
 }
 
 async function dial(invocation: Invocation, host: string, port: number, timeoutMs: number): Promise<Duplex> {

@@ -14,6 +14,7 @@ import {
   sameAddress,
 } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
+import { splitHostPort } from '../../base/hosts.ts'
 import { MTU_MIN } from '../../base/wire.ts'
 import { formatKey, KeyPair, parseKey } from './primitives.ts'
 
@@ -96,9 +97,8 @@ function prefixOf(text: string): Prefix {
 const isName = (text: string): boolean => DOMAIN.test(text) && !/(?:^|\.)\d+\.?$/.test(text)
 
 function endpointOf(text: string): EndpointConf {
-  const [, inBrackets, plain, digits] = /^(?:\[([^\]%]+)\]|([^[\]%]+)):(\d{1,5})$/.exec(text) ?? []
-  const host = inBrackets ?? plain ?? ''
-  const address = parseAddress(host)
+  const [host = '', digits] = splitHostPort(text, 'needsPort')
+  const address = host.includes('%') ? null : parseAddress(host)
   const port = Number(digits)
   if ((address !== null || isName(host)) && port >= 1 && port <= 65_535) return { host, address, port }
   return bad('must be a host and a port, as vpn.example.org:51820, 192.0.2.1:51820 or [2001:db8::1]:51820')

@@ -4,6 +4,7 @@ import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { formatAddress, isMulticast, isUnspecified, parseAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
+import { splitHostPort } from '../../base/hosts.ts'
 import { HOPS_MAX } from '../../transport/next-hops.ts'
 import { locateStore, optionalStore } from '../cluster-options.ts'
 import { declareService, type NodeOutline } from '../declaration.ts'
@@ -47,9 +48,9 @@ const host = (description: string) =>
 export function readBackend(text: string): { readonly address: string; readonly port: number } | null {
   const alone = readHost(text)
   if (alone !== null) return { address: alone, port: 0 }
-  const match = /^(?:\[(.+:.+)\]|([^:]+)):([0-9]{1,5})$/.exec(text)
-  const host = readHost(match?.[1] ?? match?.[2] ?? '')
-  const number = Number(match?.[3])
+  const [given = '', port] = splitHostPort(text)
+  const host = readHost(given)
+  const number = Number(port)
   return host !== null && number >= 1 && number <= 65_535 ? { address: host, port: number } : null
 }
 

@@ -1,6 +1,7 @@
 /** The client endpoints of an etcd cluster's members. */
 import { parseAddress } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
+import { splitHostPort } from '../../base/hosts.ts'
 
 export interface EtcdEndpoint {
   /** An IP address. */
@@ -33,8 +34,7 @@ function parse(text: unknown): readonly EtcdEndpoint[] | null {
 }
 
 function endpointOf(text: string): EtcdEndpoint | null {
-  const parts = /^(?:\[([^\]]+)\]|([^:[\]]+))(?::(\d{1,5}))?\/?$/.exec(text.trim())
-  const address = parts?.[1] ?? parts?.[2] ?? ''
-  const port = Number(parts?.[3] ?? CLIENT_PORT)
+  const [address = '', given = CLIENT_PORT] = splitHostPort(text.trim().replace(/\/$/, ''))
+  const port = Number(given)
   return parseAddress(address) === null || port < 1 || port > PORT_MAX ? null : { address, port }
 }

@@ -6,6 +6,7 @@
 
 import { readFile } from 'node:fs/promises'
 import { BoundedMap } from '../../base/bounded-map.ts'
+import { splitHostPort } from '../../base/hosts.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { HostDisk } from '../../machine/host-disk.ts'
@@ -93,7 +94,7 @@ export class FormerClients {
   ): void {
     const { runtime } = this.host
     const { clock, timers } = runtime
-    const [, address = '', port = ''] = /^\[?(.*?)\]?:(\d+)$/.exec(client) ?? []
+    const [address = '', port = ''] = splitHostPort(client, 'needsPort')
     try {
       const place = { address, port: Number(port), ...from, reuseAddress: true }
       const limits = { maxRecordBytes: RECORD_BYTES_MAX }

@@ -1,4 +1,5 @@
 /** A member's link to its group's quorum device. It never throws: null means no answer. */
+import { splitHostPort } from '../../base/hosts.ts'
 import type { Disk } from '../../machine/disk.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import type { QuorumDevice } from './device.ts'
@@ -73,8 +74,7 @@ export class DeviceLink {
 
   private async open(place: string): Promise<QuorumDevice> {
     if (place.startsWith('/')) return new DeviceFolder(this.disk, place, this.host.runtime.identity)
-    const [, address = place, port = WITNESS_PORT] =
-      /^\[(.+)\](?::(\d+))?$/.exec(place) ?? /^([^:]+):(\d+)$/.exec(place) ?? []
+    const [address = place, port = WITNESS_PORT] = splitHostPort(place)
     return RemoteWitness.at(this.host, address, Number(port))
   }
 

@@ -1,6 +1,7 @@
 /** A node's connection to the active one of its centres. */
 
 import { StackError } from '../../../base/errors.ts'
+import { splitHostPort } from '../../../base/hosts.ts'
 import { RpcClient } from '../../../rpc/client.ts'
 import type { RpcProcedure } from '../../../rpc/stub-types.ts'
 import type { SocketHost } from '../../../socket/host.ts'
@@ -23,8 +24,8 @@ interface Place {
 
 /** An IPv6 address needs brackets to carry a port. */
 function placeOf(text: string): Place {
-  const [, bracketed, plain, port] = /^(?:\[(.+)\]|([^:]+))(?::(\d+))?$/.exec(text) ?? []
-  return { address: bracketed ?? plain ?? text, port: port === undefined ? CENTRE_PORT : Number(port) }
+  const [address = text, port = CENTRE_PORT] = splitHostPort(text)
+  return { address, port: Number(port) }
 }
 
 const isSame = (a: Place, b: Place): boolean => a.address === b.address && a.port === b.port
