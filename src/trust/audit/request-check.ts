@@ -60,9 +60,8 @@ export class RequestCheck {
   }
 
   private keyOf(certificate: string): KeyObject {
-    const { keys } = this
-    const key = keys.get(certificate) ?? parseCertificate(Buffer.from(certificate, 'base64')).publicKey
-    keys.setNewest(certificate, key)
+    const key = this.keys.get(certificate) ?? parseCertificate(Buffer.from(certificate, 'base64')).publicKey
+    this.keys.setNewest(certificate, key)
     return key
   }
 

@@ -1,5 +1,6 @@
 /** Nonces against replayed requests (RFC 8555 §6.5). They are kept in memory, so a restart invalidates them. */
 import { randomBytes } from 'node:crypto'
+import { BoundedMap } from '../../../base/bounded-map.ts'
 
 /** Most unused nonces. The oldest is dropped first; its client gets `badNonce` and retries. */
 export const NONCES_MAX = 16_384
@@ -8,12 +9,11 @@ export const NONCES_MAX = 16_384
 export const randomToken = (): string => randomBytes(16).toString('base64url')
 
 export class Nonces {
-  private readonly unused = new Set<string>()
+  private readonly unused = new BoundedMap<string, true>(NONCES_MAX)
 
   make(): string {
     const nonce = randomToken()
-    if (this.unused.size >= NONCES_MAX) this.unused.delete(this.unused.values().next().value!)
-    this.unused.add(nonce)
+    this.unused.set(nonce, true)
     return nonce
   }
 
