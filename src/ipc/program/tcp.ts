@@ -112,7 +112,7 @@ export function leadTcp(link: RelayLink): TcpPart {
     },
   })
   process.on('exit', () => tcp.closeAll())
-  link.onNews(news => tcp.hear(news))
+  link.onNews(news => tcp.onNews(news))
   return tcp
 }
 
@@ -270,7 +270,7 @@ export class TcpPart {
     this.link.post({ kind: 'close', id })
   }
 
-  hear(news: News): void {
+  onNews(news: News): void {
     if (news.kind === 'connected') {
       const handle = this.handles.get(news.id)
       const status = this.take(handle, news.fd)

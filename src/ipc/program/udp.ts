@@ -129,7 +129,7 @@ export function leadUdp(link: RelayLink): UdpPart {
       unref.call(this)
     },
   })
-  link.onNews(news => udp.hear(news))
+  link.onNews(news => udp.onNews(news))
   return udp
 }
 
@@ -279,7 +279,7 @@ export class UdpPart {
     }
   }
 
-  hear(news: News): void {
+  onNews(news: News): void {
     if (news.kind !== 'datagram' && news.kind !== 'broken') return
     const handle = this.handles.get(news.id)
     if (handle === undefined) return
