@@ -3,7 +3,7 @@
  * and through the keeper where it must restart. This file has the I/O and the timers, and `FollowerState` decides.
  */
 
-import { pause } from '../../base/delay.ts'
+import { backoff, pause } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
@@ -188,7 +188,7 @@ export class CentreFollower implements NodeFollower {
         if (signal.aborted) continue
         if (this.failures === 0) this.log('warn', 'centre.away', reasonOf(error))
         this.state.missed(reasonOf(error), this.node.runtime.clock.now())
-        const ms = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** this.failures++)
+        const ms = backoff(PAUSE_MS_MIN, PAUSE_MS_MAX, this.failures++)
         await pause(this.node.runtime, ms / 2 + this.node.runtime.identity.below(ms / 2), signal)
       }
     }
