@@ -10,7 +10,10 @@ export const NODE_LINK = { delay: '5ms', rate: '100mbit' }
 export const CENTRE_LINK = { delay: '100us', rate: '1gbit' }
 
 const link = (name: string, wire: string, address: string, impair?: object) => ({
-  ...{ name, driver: 'wire', wire, addresses: [`${address}/30`] },
+  name,
+  driver: 'wire',
+  wire,
+  addresses: [`${address}/30`],
   modules: impair === undefined ? [] : [{ impair: { ...impair, direction: 'both' } }],
 })
 

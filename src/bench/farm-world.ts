@@ -26,7 +26,10 @@ export class FarmWorld {
   /** Creates the two switches with all their ports. */
   async begin(): Promise<void> {
     const plug = (number: number, place: number) => ({
-      ...{ name: `p${place}`, driver: 'wire', wire: `w${number}.${place}`, ethernet: true },
+      name: `p${place}`,
+      driver: 'wire',
+      wire: `w${number}.${place}`,
+      ethernet: true,
     })
     for (const number of [0, 1]) {
       const places = Array.from({ length: PER_SWITCH }, (_, place) => plug(number, place))

@@ -78,11 +78,19 @@ class Router {
       const balancer = await router.stack.balance()
       balancer.hold(VIRTUAL)
       const service = balancer.add({
-        ...{ address: VIRTUAL, ports: [PORT], protocol: 'tcp', translates: way === 'nat' },
+        address: VIRTUAL,
+        ports: [PORT],
+        protocol: 'tcp',
+        translates: way === 'nat',
       })
       service.set(
         Array.from({ length: BACKENDS }, (_, i) => ({
-          ...{ address: `192.168.7.${i + 1}`, port: 0, weight: 1, share: 1, isDead: false, isDoubted: false },
+          address: `192.168.7.${i + 1}`,
+          port: 0,
+          weight: 1,
+          share: 1,
+          isDead: false,
+          isDoubted: false,
         })),
       )
     }

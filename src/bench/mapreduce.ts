@@ -85,7 +85,9 @@ function shellArm(
   check: (lines: string[]) => void,
 ): Arm {
   return {
-    ...{ name, title, parts: [] },
+    name,
+    title,
+    parts: [],
     run: async ({ signal }) => {
       const began = performance.now()
       await command(place, 'sh', ['-c', `${program} > ${name}`], signal)
@@ -125,7 +127,9 @@ function nodesArm(name: string, title: string, place: Place, check: (lines: stri
     stop: () => cli(['lab', 'down', lab]),
   }
   return {
-    ...{ name, title, parts: [part] },
+    name,
+    title,
+    parts: [part],
     // Run one job first, so that the threads are already started.
     begin: async () => void (await job()),
     run: async ({ signal }) => {

@@ -37,8 +37,11 @@ export const MEMBER_FIGURES = CLIENTS.map(commitsBy)
 export const hasEtcd = (): boolean => findProgram(['etcd']) !== null
 
 export const stackOf = ({ namespace }: PeerSite, number: number): StackOptions => ({
-  ...{ namespace, device: `tun${number}`, isRouted: true },
-  ...{ address: `10.78.${number}.2`, peer: `10.78.${number}.1` },
+  namespace,
+  device: `tun${number}`,
+  isRouted: true,
+  address: `10.78.${number}.2`,
+  peer: `10.78.${number}.1`,
 })
 
 export function memberSite(site: BenchSite, label: string): PeerSite {

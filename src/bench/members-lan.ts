@@ -44,7 +44,9 @@ function armOf(
   addresses: readonly string[],
 ): Arm {
   return {
-    ...{ name, title, parts: [...members, caller] },
+    name,
+    title,
+    parts: [...members, caller],
     // Always use the same leader: any member could win an election, and traffic through the router depends on which.
     begin: async () => {
       await caller.ask({ ask: 'lead', addresses }, READY_MS)
@@ -74,7 +76,10 @@ export function routedTunMembersArm(site: BenchSite): Arm {
   const router = new NodeProcess({
     directory: site.directoryOf('tunrouter'),
     config: {
-      ...{ version: 1, name: 'router', forwarding: true, links },
+      version: 1,
+      name: 'router',
+      forwarding: true,
+      links,
       routes: [
         { to: '10.78.3.0/24', via: '10.78.9.1' },
         { to: '10.78.0.0/16', via: '10.78.8.1' },
@@ -101,7 +106,10 @@ export function routedTunMembersArm(site: BenchSite): Arm {
  * @param beyond - the prefix that the kernel reaches through the router
  */
 const tunTo = ({ namespace }: PeerSite, name: string, net: string, beyond: string) => ({
-  ...{ name, driver: 'tun' as const, netns: namespace, addresses: [`${net}.2/24`] },
+  name,
+  driver: 'tun' as const,
+  netns: namespace,
+  addresses: [`${net}.2/24`],
   kernel: { addresses: [`${net}.1/24`], routes: [{ to: beyond, via: `${net}.2` }] },
 })
 
@@ -141,8 +149,12 @@ class Segment {
 }
 
 const onLan = ({ namespace }: PeerSite, address: string, router = NEAR_ROUTER): StackOptions => ({
-  ...{ namespace, device: DEVICE, isEthernet: true },
-  ...{ address, peer: router, isRouted: true },
+  namespace,
+  device: DEVICE,
+  isEthernet: true,
+  address,
+  peer: router,
+  isRouted: true,
 })
 
 export function segmentMembersArm(site: BenchSite): Arm {

@@ -161,7 +161,9 @@ export async function grpcPuts(
 
 const grpcPut = (key: string): RequestOp => ({
   requestPut: { key, value: VALUE, lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false },
-  ...{ requestRange: null, requestDeleteRange: null, requestTxn: null },
+  requestRange: null,
+  requestDeleteRange: null,
+  requestTxn: null,
 })
 
 /** Puts `keys` keys, several per transaction. */

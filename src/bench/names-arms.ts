@@ -63,7 +63,9 @@ function nodeOf(site: BenchSite, { namespace }: PeerSite, label: string): NodePr
     directory,
     end: 'far',
     config: {
-      ...{ version: 1, name: 'names', links },
+      version: 1,
+      name: 'names',
+      links,
       services: {
         store: { directory: join(directory, 'store') },
         names: { announce },
@@ -101,7 +103,9 @@ function queriesArm(site: BenchSite, name: string, title: string, { client }: En
   const rate = (seconds: number, signal?: AbortSignal): Promise<number> =>
     runDnsperf(client, SERVER, file, { seconds, signal })
   return {
-    ...{ name, title, parts: [server] },
+    name,
+    title,
+    parts: [server],
     begin: async () => {
       const end = performance.now() + READY_MS
       for (;;)
@@ -141,7 +145,8 @@ export function watchersArm(site: BenchSite): Arm {
   const changesFor = (seconds: number, changes = 1): Promise<NotifyTimes> =>
     watching.ask({ seconds, changes }, seconds * 1_000 + WARM_MS)
   return {
-    ...{ name: 'node', title: `${WATCHERS} clients of a Putnext node` },
+    name: 'node',
+    title: `${WATCHERS} clients of a Putnext node`,
     parts: [nodeOf(site, server, 'watched-node'), watching],
     run: async ({ seconds, warmupSeconds }) => {
       if (warmupSeconds > 0) await changesFor(warmupSeconds, WARM_CHANGES)

@@ -155,7 +155,10 @@ function ours(site: BenchSite, directory: string): Served {
   tuneKernel(place)
   receiveAtEnd(place)
   const link = {
-    ...{ name: TUN, driver: 'tun' as const, netns: place.namespace, addresses: [`${FAR}/24`] },
+    name: TUN,
+    driver: 'tun' as const,
+    netns: place.namespace,
+    addresses: [`${FAR}/24`],
     kernel: { addresses: [`${NEAR}/24`] },
   }
   const nfs = { exports: { data: { directory, squash: 'none' as const } } }

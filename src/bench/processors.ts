@@ -57,7 +57,9 @@ function nodeOf(
   return new NodeProcess({
     directory,
     config: {
-      ...{ version: 1, name: label, processors },
+      version: 1,
+      name: label,
+      processors,
       links: [{ ...link, kernel: { addresses: [`${peer}/24`] } }],
       routes: [{ to: '0.0.0.0/0', via: peer! }],
       services: { app: { module: compiledFile(APP), args } },

@@ -122,7 +122,10 @@ function openOnDevice(
   const link = Stream.open(runtime, isEthernet ? 'ethernet' : 'tun', {
     name: LINK,
     options: {
-      ...{ name: device, namespace, mtu, offload: steps?.offload !== 'none' },
+      name: device,
+      namespace,
+      mtu,
+      offload: steps?.offload !== 'none',
       ...(isEthernet ? { mac: macOf(address, device) } : {}),
     },
   })

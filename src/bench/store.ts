@@ -114,7 +114,9 @@ const SCENARIOS: readonly BenchScenario[] = [
     title: 'three nodes that have one store: a key with 256 bytes in each commit',
     demands: [
       ...MEMBER_FIGURES.map((figure, i) => ({
-        ...{ figure, arm: 'store', against: 'etcd' },
+        figure,
+        arm: 'store',
+        against: 'etcd',
         limit: { atLeast: i === 0 ? 1.2 : 5 },
       })),
       { figure: MEMBER_FIGURES.at(-1)!, arm: 'slow', against: 'store', limit: { atLeast: 0.8 } },
@@ -172,7 +174,9 @@ const SCENARIOS: readonly BenchScenario[] = [
     asked: true,
     title: '1,000,000 keys with 256 bytes each, in a store that is started again',
     demands: [AGAIN, RESIDENT].map(figure => ({
-      ...{ figure, arm: 'store', against: 'etcd' },
+      figure,
+      arm: 'store',
+      against: 'etcd',
       limit: { atMost: 1 },
     })),
     arms: site => [

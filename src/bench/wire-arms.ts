@@ -56,7 +56,9 @@ function endOf(
 
 function armOf(name: string, title: string, sender: EndProcess, others: Arm['parts']): Arm {
   return {
-    ...{ name, title, parts: [...others, sender] },
+    name,
+    title,
+    parts: [...others, sender],
     run: async times => {
       const { bytes, seconds } = await sendFrom(sender, times)
       return { 'Gbit/s': gbitOf(bytes, seconds) }
@@ -78,8 +80,11 @@ export function routedArm(site: BenchSite): Arm {
   const middle = site.namespace('router')
   const cables = [cable(site, left, middle, 1, 'left'), cable(site, right, middle, 2, 'right')] as const
   const links = (['left', 'right'] as const).map((device, i) => ({
-    ...{ name: device, driver: 'ethernet' as const, netns: middle.namespace },
-    ...{ memory: cables[i]!.far, addresses: [`${ROUTERS[i]!}/24`] },
+    name: device,
+    driver: 'ethernet' as const,
+    netns: middle.namespace,
+    memory: cables[i]!.far,
+    addresses: [`${ROUTERS[i]!}/24`],
   }))
   // With only two processors, the router shares the receiver's processor, which is less busy than the sender's.
   const end = availableParallelism() > 2 ? undefined : 'far'

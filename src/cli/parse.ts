@@ -55,8 +55,15 @@ export function resolveCommand(
 
 /** Synonyms from other programs, for suggestions. By spelling alone, "lab start" would suggest "lab status". */
 const OTHER_WORDS: Readonly<Record<string, string>> = {
-  ...{ start: 'up', create: 'up', stop: 'down', delete: 'down', remove: 'down', destroy: 'down' },
-  ...{ list: 'status', ls: 'status', ps: 'status' },
+  start: 'up',
+  create: 'up',
+  stop: 'down',
+  delete: 'down',
+  remove: 'down',
+  destroy: 'down',
+  list: 'status',
+  ls: 'status',
+  ps: 'status',
 }
 
 /** A command's own options plus the global ones. */

@@ -58,6 +58,8 @@ export function assignmentMark(cluster: Cluster, { before, now }: PieceChange, v
 
 /** @param number - the fencing number of this assignment */
 export const startMark = (key: string, number: bigint): Mark => ({
-  ...{ kind: 'job', text: `starts the piece ${key}`, key },
+  kind: 'job',
+  text: `starts the piece ${key}`,
+  key,
   because: [givenName(key, number)],
 })

@@ -317,7 +317,9 @@ export class Member {
     const decider = new Decider({ ...common, rule: this.options.assign ?? balanced }, seat)
     const worker = new PieceWorker(
       {
-        ...{ ...common, programs, running },
+        ...common,
+        programs,
+        running,
         onStopped: () => this.look(),
         onFailed: ({ group, name }, error) =>
           this.event(

@@ -13,7 +13,11 @@ const NOTHING = new Uint8Array(0)
 
 /** Condition that a key is unchanged since a revision. @param revision - 0: the key does not exist */
 export const unchanged = (key: string, revision: bigint): Compare => ({
-  ...{ key, end: '', target: CompareTarget.COMPARE_MOD, result: Comparison.EQUAL, number: revision },
+  key,
+  end: '',
+  target: CompareTarget.COMPARE_MOD,
+  result: Comparison.EQUAL,
+  number: revision,
   value: NOTHING,
 })
 

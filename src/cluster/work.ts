@@ -102,5 +102,8 @@ function changesOfGroup(
 }
 
 export const pieceOf = ({ owner, number, next, isOver }: KnownPiece): Piece => ({
-  ...{ owner, number, next, isOver },
+  owner,
+  number,
+  next,
+  isOver,
 })

@@ -39,7 +39,9 @@ export class WaitingGuard {
       withholdDescriptors()
       // Detached, so that it outlives a signal to the node's process group.
       const child = spawn('/bin/sh', args, {
-        ...{ env, cwd: '/', detached: true },
+        env,
+        cwd: '/',
+        detached: true,
         stdio: ['pipe', 'ignore', 'ignore', ...this.descriptors],
       })
       child.on('error', this.onError)

@@ -70,7 +70,10 @@ export async function pingAllPairs(lab: AskedLab, signal?: AbortSignal): Promise
       const unasked = targets
         .filter(target => !runs(target))
         .map(target => ({
-          ...{ ...target, isReached: false, milliseconds: null, lost: 0 },
+          ...target,
+          isReached: false,
+          milliseconds: null,
+          lost: 0,
           stopped: stopped.has(from.name) ? from.name : target.to,
         }))
       return [...found, ...unasked].map(one => ({ from: from.name, ...one }))

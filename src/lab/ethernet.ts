@@ -57,7 +57,10 @@ export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: Nod
     const end = link.ends.find(one => one.node === node.name)!
     const mac = macOfEnd(end.addresses)
     return {
-      ...{ name: end.interface, driver: 'ethernet', device: end.interface, mtu: link.mtu },
+      name: end.interface,
+      driver: 'ethernet',
+      device: end.interface,
+      mtu: link.mtu,
       ...(mac === null ? {} : { mac }),
       ...(node.kind === 'switch' ? {} : { addresses: [...end.addresses], eager: true }),
       modules: endModules(node, link, node.kind !== 'switch', spoiledAt(topology, link)),
@@ -66,15 +69,22 @@ export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: Nod
   const common = { version: 1, name: node.name, seed: nodeSeed(topology, node), control: sockets.control }
   if (node.kind === 'switch') return { ...common, kind: 'switch', links } as NodeConfigInput
   const self = {
-    ...{ name: SELF_LINK, driver: 'wire', wire: `self.${node.name}`, mtu: node.mtu },
+    name: SELF_LINK,
+    driver: 'wire',
+    wire: `self.${node.name}`,
+    mtu: node.mtu,
     addresses: ownAddresses(node).map(asHostRoute),
     ...(node.silent === undefined ? {} : { silent: node.silent }),
   }
   const out = hasStackBetween(topology, node.name) ? UPLINK_OF_STACK : null
   if (out !== null)
     links.push({
-      ...{ name: out.device, driver: 'ethernet', device: out.device, mtu: node.mtu },
-      ...{ addresses: [out.address], modules: [] },
+      name: out.device,
+      driver: 'ethernet',
+      device: out.device,
+      mtu: node.mtu,
+      addresses: [out.address],
+      modules: [],
     })
   const routes = routesOf(topology, node).map(({ to, via, device }) => ({ to, via, link: device }))
   if (out !== null) routes.push({ to: '0.0.0.0/0', via: cidrAddress(out.kernel.address), link: out.device })

@@ -16,11 +16,21 @@ const WAITING_MAX = 10_000
 
 /** For each action with a lasting effect: the kind of state that it sets, and true if that state is a fault. */
 const LASTING: Readonly<Record<string, readonly [kind: string, isFault: boolean]>> = {
-  ...{ cut: ['cut', true], join: ['cut', false], impair: ['impair', true], clear: ['impair', true] },
-  ...{ partition: ['partition', true], heal: ['partition', false] },
-  ...{ kill: ['life', true], stop: ['life', true], 'power-off': ['life', true] },
-  ...{ rot: ['life', true], restore: ['life', true], start: ['life', false], restart: ['life', false] },
-  ...{ pause: ['pause', true], continue: ['pause', false] },
+  cut: ['cut', true],
+  join: ['cut', false],
+  impair: ['impair', true],
+  clear: ['impair', true],
+  partition: ['partition', true],
+  heal: ['partition', false],
+  kill: ['life', true],
+  stop: ['life', true],
+  'power-off': ['life', true],
+  rot: ['life', true],
+  restore: ['life', true],
+  start: ['life', false],
+  restart: ['life', false],
+  pause: ['pause', true],
+  continue: ['pause', false],
 }
 
 /** Nodes are watched only while a sink follows. There is no timer, so that a simulation runs the same when watched. */

@@ -173,7 +173,8 @@ function finishEnd(site: NamespaceSite, end: CableEnd): void {
   const mac = isSilent ? null : macOfEnd(addresses)
   using(site, namespace, control => {
     control.set(device, {
-      ...{ alias: site.mark, up: true },
+      alias: site.mark,
+      up: true,
       ...(mac === null ? {} : { hardwareAddress: Buffer.from(mac.replaceAll(':', ''), 'hex') }),
     })
     if (!isSilent) for (const address of addresses) control.addAddress(device, address)

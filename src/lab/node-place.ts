@@ -49,7 +49,12 @@ export class ThisProcess implements NodePlace {
     this.machines.get(config.name)!.push(machine)
     const events = new EventLog()
     const kept = new KeptNode({
-      ...{ machine, disk: machine.beginLife().disk, events, config, onLife, directory: '.' },
+      machine,
+      disk: machine.beginLife().disk,
+      events,
+      config,
+      onLife,
+      directory: '.',
       waitToStart: signal => this.starts.wait(signal),
       start: (whole, given) => Node.start(whole, { ...options, ...given }),
       onEnded: (_, { arenaWhole }) => {

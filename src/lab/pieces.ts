@@ -109,8 +109,12 @@ export function piecesOf(topology: Topology): LabPiece[] {
     }
     const ports = link.ends.map(
       (end): LabPiece => ({
-        ...{ kind: 'port', name: portName(topology, link, end.node), namespace: fabric },
-        ...{ bridge: name, end: cableEnd(end), ...cable },
+        kind: 'port',
+        name: portName(topology, link, end.node),
+        namespace: fabric,
+        bridge: name,
+        end: cableEnd(end),
+        ...cable,
       }),
     )
     return [{ kind: 'bridge', name, namespace: fabric, mtu }, ...ports]

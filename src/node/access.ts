@@ -97,8 +97,12 @@ const forwardedPorts = ({ services }: NodeConfig): PortAccess[] =>
     .filter(({ mode }) => mode !== 'requests')
     .flatMap(({ protocol, ports }) =>
       ports.map(port => ({
-        ...{ service: 'balancer', protocol: protocol === 'udp' ? 'udp' : 'tcp', port, kernel: null },
-        ...{ state: 'forwarded', callers: ANYONE },
+        service: 'balancer',
+        protocol: protocol === 'udp' ? 'udp' : 'tcp',
+        port,
+        kernel: null,
+        state: 'forwarded',
+        callers: ANYONE,
       })),
     )
 
@@ -113,7 +117,9 @@ async function certificatesOf({ runtime }: Node): Promise<CertificateLife[]> {
     const leftMs = untilMs - nowMs
     return {
       role: at >= chain.length ? 'root' : at === 0 ? 'own' : 'authority',
-      ...{ name: holderOf(certificate), untilMs, leftMs },
+      name: holderOf(certificate),
+      untilMs,
+      leftMs,
       isNearEnd: leftMs < Math.min(WARN_MS_MAX, (untilMs - fromMs) / 5),
     }
   })

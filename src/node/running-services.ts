@@ -241,7 +241,11 @@ export class RunningServices {
     return {
       ...(isNamed ? socketsOf(node, service) : { host: node, network: node.network }),
       processor: { index: processors?.index ?? 0, count: processors?.count ?? 1 },
-      ...{ name, node, disk, startSignal, store: this.store },
+      name,
+      node,
+      disk,
+      startSignal,
+      store: this.store,
       find: other => {
         uses.add(other)
         return this.find(other)

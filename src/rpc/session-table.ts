@@ -122,7 +122,8 @@ export class SessionTable {
   /** Saves the sessions for the server that takes over these clients. */
   save(): SavedSession[] {
     return [...this.open.values()].map(({ session, request, handle }) => ({
-      ...{ request: sessionRequest(request).body, handle },
+      request: sessionRequest(request).body,
+      handle,
       ...session.save(),
     }))
   }

@@ -169,7 +169,9 @@ export class RpcSession {
    */
   save(): { readonly oldest: number | null; readonly calls: SavedCall[] } {
     const calls = [...this.records.values()].map(({ xid, checksum, state, reply }) => ({
-      ...{ xid, checksum, ran: state !== 'shed' },
+      xid,
+      checksum,
+      ran: state !== 'shed',
       reply: reply === null ? null : savedReply(reply),
     }))
     return { oldest: this.isUsed ? this.oldest : null, calls }

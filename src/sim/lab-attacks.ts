@@ -68,7 +68,9 @@ export class LabAttacks {
     const nodes = [lab.node(names[0]!), lab.node(names[1]!), lab.node(names[2]!)] as const
     const { network } = nodes[1]
     return {
-      ...{ world, say, nodes },
+      world,
+      say,
+      nodes,
       addresses: names.map(name => cidrAddress(nodeOf(lab.topology, name).addresses[0]!)),
       takeAddress(address) {
         network.holdAddress?.(address)

@@ -81,9 +81,18 @@ export class LabWordCount {
     const text = Buffer.from(lines.map(line => `${line.join(' ')}\n`).join(''))
     this.folder.inputs.set('text', text)
     const spec: JobSpec = {
-      ...{ secret: new Uint8Array(16), map: NO_STEP, combine: NO_STEP, reduce: NO_STEP, folder: '.' },
-      ...{ files: [{ path: 'text', size: text.length, input: 0 }], output: 'counts' },
-      ...{ maps: MAPS, reduces: REDUCES, tries: 4, skips: 0, timeoutMs: 60_000 },
+      secret: new Uint8Array(16),
+      map: NO_STEP,
+      combine: NO_STEP,
+      reduce: NO_STEP,
+      folder: '.',
+      files: [{ path: 'text', size: text.length, input: 0 }],
+      output: 'counts',
+      maps: MAPS,
+      reduces: REDUCES,
+      tries: 4,
+      skips: 0,
+      timeoutMs: 60_000,
     }
     const { store, cluster } = clusterOf(node)
     await submitJob(store, cluster, JOB, spec)

@@ -117,7 +117,11 @@ export class World {
     const disk = machine.disk.share()
     machine.disk.isInstant = true
     const keeper = new KeptNode({
-      ...{ machine, disk, events, config, directory: '.' },
+      machine,
+      disk,
+      events,
+      config,
+      directory: '.',
       // A lab opens and closes control ports there, which takes real time.
       onLife: async node => {
         const detach = await machine.still(async () => onLife?.(node))

@@ -44,7 +44,10 @@ export function lookupOf(host: SocketHost): LookupFunction {
 
 const notAnswered = (name: string): Error =>
   Object.assign(new Error(`getaddrinfo EAI_AGAIN ${name}`), {
-    ...{ errno: -3_001, code: 'EAI_AGAIN', syscall: 'getaddrinfo', hostname: name },
+    errno: -3_001,
+    code: 'EAI_AGAIN',
+    syscall: 'getaddrinfo',
+    hostname: name,
   })
 
 /** One address of a name. */

@@ -71,19 +71,33 @@ const isOutline = shape({
 })
 
 const instance = shape({
-  ...{ label: text, kind: oneOf('head', 'module', 'driver'), module: text },
-  ...{ counters, read: queue, write: queue, copied: counters },
+  label: text,
+  kind: oneOf('head', 'module', 'driver'),
+  module: text,
+  counters,
+  read: queue,
+  write: queue,
+  copied: counters,
 })
 
 const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new Map(
   Object.entries({
     packet: {
-      ...{ ...ofNode, link: text, isSent: flag, head: text },
+      ...ofNode,
+      link: text,
+      isSent: flag,
+      head: text,
       bytes: value => Number.isInteger(value) && count(value) && (value as number) <= PACKET_BYTES_MAX,
     },
     mark: {
-      ...{ ...ofNode, kind: oneOf(...MARK_KINDS), text, key: optional(text), name: optional(text) },
-      ...{ because: optional(texts), misses: optional(text), term: optional(count) },
+      ...ofNode,
+      kind: oneOf(...MARK_KINDS),
+      text,
+      key: optional(text),
+      name: optional(text),
+      because: optional(texts),
+      misses: optional(text),
+      term: optional(count),
       role: optional(
         value => Array.isArray(value) && value.length === 2 && text(value[0]) && orNull(text)(value[1]),
       ),
@@ -91,7 +105,11 @@ const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new 
     gap: { ...ofNode, count },
     counts: { ...ofNode, link: text, packets: count, bytes: count, lost: count, queued: count },
     plumbing: {
-      ...{ ...ofNode, more: count, copied: counters, modules: texts, isEstimate: optional(flag) },
+      ...ofNode,
+      more: count,
+      copied: counters,
+      modules: texts,
+      isEstimate: optional(flag),
       streams: listOf(
         shape({ name: text, under: orNull(text), error: orNull(text), instances: listOf(instance) }),
       ),

@@ -18,9 +18,12 @@ export function outlineOf(topology: Topology): Outline {
     mode === 'netns' && topology.ethernet !== true && nodeOf(topology, node).kind !== 'linux'
   const ends = links.flatMap(link => link.ends.filter(end => !isKernelEnd(end)))
   return {
-    ...{ name, mode },
+    name,
+    mode,
     nodes: nodes.map(({ name, kind, addresses, services }) => ({
-      ...{ name, kind, services: Object.keys(services) },
+      name,
+      kind,
+      services: Object.keys(services),
       addresses: [...addresses, ...ends.flatMap(end => (end.node === name ? end.addresses : []))].map(
         cidrAddress,
       ),

@@ -41,11 +41,9 @@ export const farm: CommandRun = async invocation => {
   if (backend === undefined) throw new UsageError(`${op} needs a backend`, `as in: farm NODE ${op} 10.0.0.3`)
   const of = args.string('of')
   const request: FarmRequest = {
-    ...{
-      op,
-      backend: await placeOf(client, backend),
-      weight: args.flag('spare') ? 0 : (args.number('weight') ?? 1),
-    },
+    op,
+    backend: await placeOf(client, backend),
+    weight: args.flag('spare') ? 0 : (args.number('weight') ?? 1),
     ...(of === undefined ? {} : { of }),
   }
   const status = await client.changeFarm(request)

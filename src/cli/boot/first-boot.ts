@@ -86,7 +86,12 @@ function enrolmentOf({ args, host }: Invocation, directory: string): Enrolment {
   })
   const link = { name: LINK, driver: 'ethernet', device, mac, dhcp: true, leaseFile: LEASE_FILE, eager: true }
   return {
-    ...{ directory, mac, boot, code, name: args.string('name'), authority: args.string('authority') },
+    directory,
+    mac,
+    boot,
+    code,
+    name: args.string('name'),
+    authority: args.string('authority'),
     links: device === undefined ? [] : [link],
     centre: args.strings('centre').flatMap(text => text.split(',')),
     root: root === undefined ? undefined : rootFingerprint(root),

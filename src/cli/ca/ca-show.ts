@@ -110,17 +110,18 @@ function fieldsOf(one: Certificate): unknown {
     purposes,
   } = one
   return {
-    ...{
-      subject: subject.text,
-      issuer: issuer.text,
-      serial,
-      fingerprint,
-      fromMs,
-      untilMs,
-      dnsNames,
-      addresses,
-    },
-    ...{ isAuthority, purposes, key: keyText(one.publicKey), identity: isAuthority ? null : identityOf(one) },
+    subject: subject.text,
+    issuer: issuer.text,
+    serial,
+    fingerprint,
+    fromMs,
+    untilMs,
+    dnsNames,
+    addresses,
+    isAuthority,
+    purposes,
+    key: keyText(one.publicKey),
+    identity: isAuthority ? null : identityOf(one),
   }
 }
 

@@ -98,8 +98,10 @@ export const configDiff: CommandRun = async invocation => {
 export const configHistory: CommandRun = async invocation => {
   const { args, out } = invocation
   const answer = await ask(invocation, 'history', {
-    ...{ target: args.optional('TARGET'), key: args.optional('KEY') },
-    ...{ limit: args.number('limit'), change: args.number('change') },
+    target: args.optional('TARGET'),
+    key: args.optional('KEY'),
+    limit: args.number('limit'),
+    change: args.number('change'),
   })
   const lines = answer.changes.flatMap(change => [
     `${change.number}  ${timeText(change.atMs)}  ${byText(change)}  ${change.summary}, for ${nodesText(change.reached)}` +

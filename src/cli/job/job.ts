@@ -32,7 +32,10 @@ const SENDING_SHOWN_MS = 1_000
 function jobsOf(invocation: Invocation, signal = invocation.signal): Jobs {
   const node = invocation.args.required('NODE')
   const service = {
-    ...{ name: 'jobs', node, port: invocation.args.number('port') ?? JOBS_PORT, hint: HINT },
+    name: 'jobs',
+    node,
+    port: invocation.args.number('port') ?? JOBS_PORT,
+    hint: HINT,
     timeoutMs: (procedure: string) =>
       WAITS.has(procedure) ? WAIT_MS : procedure === 'JOBS_REQUEST' ? SUBMIT_MS : undefined,
   }
@@ -70,7 +73,11 @@ export const jobSubmit: CommandRun = async invocation => {
     return value === undefined ? {} : { [as]: value }
   }
   const id = await submitted(invocation, {
-    ...{ ...given('key'), ...given('name'), ...given('nodes'), ...given('cpus'), ...given('retries') },
+    ...given('key'),
+    ...given('name'),
+    ...given('nodes'),
+    ...given('cpus'),
+    ...given('retries'),
     ...given('timeout', 'timeoutMs'),
     ...given('memory'),
     files: withSignature(args.strings('file'), args.rest[0]!),
@@ -319,24 +326,31 @@ function documentOf({ id, job, waitsFor }: KnownJob): object {
   const time = (ms: number): string | null => (ms === 0 ? null : new Date(ms).toISOString())
   const { name, command, nodes, cpus, memory, retries, timeoutMs, onStack } = order
   return {
-    ...{ id, name, state: stateOf(job), exitCode: endedMs === 0 ? null : exitCodeOf(job) },
-    ...{ command, nodes, cpus, memory, retries, timeoutMs, onStack, submitter: submitter || null },
+    id,
+    name,
+    state: stateOf(job),
+    exitCode: endedMs === 0 ? null : exitCodeOf(job),
+    command,
+    nodes,
+    cpus,
+    memory,
+    retries,
+    timeoutMs,
+    onStack,
+    submitter: submitter || null,
     files: order.files.map(file => ({ name: file.name, size: file.size })),
-    ...{
-      submitted: time(submittedMs),
-      began: time(beganMs),
-      ended: time(endedMs),
-      waitsFor: waitsFor || null,
-    },
+    submitted: time(submittedMs),
+    began: time(beganMs),
+    ended: time(endedMs),
+    waitsFor: waitsFor || null,
     tasks: tasks.map(({ state, node, number, starts, failures, exitCode, trouble }) => ({
-      ...{
-        state: ['waiting', 'running', 'ended'][state],
-        node: node || null,
-        number: `${number}`,
-        starts,
-        failures,
-      },
-      ...{ exitCode: exitCode < 0 ? null : exitCode, trouble: trouble || null },
+      state: ['waiting', 'running', 'ended'][state],
+      node: node || null,
+      number: `${number}`,
+      starts,
+      failures,
+      exitCode: exitCode < 0 ? null : exitCode,
+      trouble: trouble || null,
     })),
   }
 }

@@ -53,7 +53,10 @@ function compareOf(text: string): Compare {
   if (!isValue && !/^\d{1,18}$/.test(right))
     throw new UsageError(`"${right}" is not a revision`, 'it is a whole number')
   return {
-    ...{ key, end: '', result, target: TARGETS[target]! },
+    key,
+    end: '',
+    result,
+    target: TARGETS[target]!,
     number: isValue ? 0n : BigInt(right),
     value: storedValue(isValue ? right : ''),
   }

@@ -47,11 +47,18 @@ export async function runLeased({ args, out, signal }: Invocation, leases: HeldL
     }
     const end = await programs.run(
       {
-        ...{ command: args.rest, env: { ...process.env, PUTNEXT_LEASE: `${named.number}` }, output: null },
-        ...{ timeoutMs: 0, graceMs: GRACE_MS, warningMs: Math.min(GRACE_MS, ttlMs * WARNING_SHARE) },
+        command: args.rest,
+        env: { ...process.env, PUTNEXT_LEASE: `${named.number}` },
+        output: null,
+        timeoutMs: 0,
+        graceMs: GRACE_MS,
+        warningMs: Math.min(GRACE_MS, ttlMs * WARNING_SHARE),
       },
       {
-        ...{ stop: named.signal, kill: running.signal, interrupt: missed.signal, onBegan },
+        stop: named.signal,
+        kill: running.signal,
+        interrupt: missed.signal,
+        onBegan,
         remainingMs: () => Math.min(running.remainingMs, named.signal.aborted ? ttlMs : named.remainingMs),
       },
     )

@@ -79,9 +79,16 @@ function documentOf(known: KnownJob): object {
   const { job, spec, state } = known
   const { map, reduce, output, files } = spec
   return {
-    ...{ id: job, name: 'mapreduce', state: stateOf(known), map: map.what, reduce: reduce.what || null },
-    ...{ inputs: files.map(({ path }) => path), output, master: state?.master ?? null },
-    ...{ progress: state?.progress ?? null, problem: state?.problem || null },
+    id: job,
+    name: 'mapreduce',
+    state: stateOf(known),
+    map: map.what,
+    reduce: reduce.what || null,
+    inputs: files.map(({ path }) => path),
+    output,
+    master: state?.master ?? null,
+    progress: state?.progress ?? null,
+    problem: state?.problem || null,
   }
 }
 

@@ -181,8 +181,16 @@ function skewOf(
 function documentOf(spec: JobSpec, { maps, reduces, skipped, progress }: JobState, seconds: number): object {
   const { total, backups, again, largest, largestBytes, shuffledBytes, hottest, problems } = progress
   return {
-    ...{ output: spec.output, seconds, bytes: total, maps: maps.length, reduces: reduces.length },
-    ...{ backups, again, shuffledBytes, largest: { output: largest, bytes: largestBytes }, hottest },
+    output: spec.output,
+    seconds,
+    bytes: total,
+    maps: maps.length,
+    reduces: reduces.length,
+    backups,
+    again,
+    shuffledBytes,
+    largest: { output: largest, bytes: largestBytes },
+    hottest,
     skipped: skipped.map(({ isKey, position, what, reason }) => ({
       ...(isKey ? {} : { position }),
       what,
@@ -214,10 +222,17 @@ function specOf({ args }: Invocation, leftOut: LeftOut[]): JobSpec {
   if (inputs.length === 0) throw new UsageError('the input is missing', '--input FILE')
   if (output === undefined) throw new UsageError('the output directory is missing', '--output DIR')
   return jobSpec({
-    ...{ map, reduce: args.string('reduce'), inputs, output },
-    ...{ recursive: args.flag('recursive'), onLeftOut: (entry: LeftOut) => void leftOut.push(entry) },
+    map,
+    reduce: args.string('reduce'),
+    inputs,
+    output,
+    recursive: args.flag('recursive'),
+    onLeftOut: (entry: LeftOut) => void leftOut.push(entry),
     combine: args.string('combiner') ?? (args.flag('combine') ? args.string('reduce') : undefined),
-    ...{ maps: args.number('maps'), reduces: args.number('reduces'), tries: args.number('tries') },
-    ...{ skips: args.number('skip'), timeoutMs: args.number('timeout') },
+    maps: args.number('maps'),
+    reduces: args.number('reduces'),
+    tries: args.number('tries'),
+    skips: args.number('skip'),
+    timeoutMs: args.number('timeout'),
   })
 }

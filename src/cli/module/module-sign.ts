@@ -152,8 +152,12 @@ export const moduleSign: CommandRun = async invocation => {
   const listed = others.map(one => [relative(dirname(real), one), recording.bytesOf(one)] as const)
   const list = formatFileList(listed)
   const claims: SignedClaims = {
-    ...{ timestamp: `${Math.floor(Date.now() / 1_000)}`, file: basename(path), size: `${content.length}` },
-    ...{ ...release, putnext: CLAIMS_FORMAT, check: result },
+    timestamp: `${Math.floor(Date.now() / 1_000)}`,
+    file: basename(path),
+    size: `${content.length}`,
+    ...release,
+    putnext: CLAIMS_FORMAT,
+    check: result,
     ...(list === '' ? {} : { files: sha256(list) }),
   }
   if (list !== '') replaceFile(path + LIST_ENDING, list)

@@ -39,8 +39,14 @@ export const nameRegister: CommandRun = async invocation => {
   const gone = whenGone(client, over.signal)
   try {
     const made = await names.register(service, {
-      ...{ name: args.string('name') ?? node.replace(/^.*\//, ''), addresses, port, protocol, text, health },
-      ...{ weight: args.number('weight') ?? 1, priority: args.number('priority') ?? 0 },
+      name: args.string('name') ?? node.replace(/^.*\//, ''),
+      addresses,
+      port,
+      protocol,
+      text,
+      health,
+      weight: args.number('weight') ?? 1,
+      priority: args.number('priority') ?? 0,
     })
     const { name } = made.instance
     out.record({ service, name, health }, `${service}/${name} is registered, and ${health}`)

@@ -25,7 +25,8 @@ export async function namesStore(invocation: Invocation, signal = invocation.sig
     elsewhere === null
       ? { node, port: given ?? STORE_PORT, hint: WITHOUT_NAMES }
       : {
-          ...{ addresses: elsewhere.store, port: elsewhere.port },
+          addresses: elsewhere.store,
+          port: elsewhere.port,
           hint: `the file of ${node} says that names are there: cluster.store, or services.names.store`,
         }
   const api = new StoreV1Client(new NodeStoreCaller(client, place, signal))

@@ -146,8 +146,10 @@ function permissionText({ key, end, reads, writes }: KeyPermission): string {
 }
 
 const permissionJson = ({ key, end, reads, writes }: KeyPermission) => ({
-  ...{ key: keyText(key), end: keyText(end) },
-  ...{ read: reads, write: writes },
+  key: keyText(key),
+  end: keyText(end),
+  read: reads,
+  write: writes,
 })
 
 export const groupAllow: CommandRun = async invocation => {

@@ -35,14 +35,16 @@ export function throughNode(control: ControlClient, service: NodeService, signal
   return {
     call: async ({ program, version, procedure, argument, result, name }, value) => {
       const request = {
-        ...{
-          address: await chooseAddress(control, service.address ?? HERE, service.port),
-          ...calledName(service.address ?? HERE),
-          port: service.port,
-          transport: 'tcp' as const,
-        },
-        ...{ program, version, procedure },
-        ...{ count: 1, intervalMs: 0, timeoutMs: service.timeoutMs?.(name) ?? CALL_MS },
+        address: await chooseAddress(control, service.address ?? HERE, service.port),
+        ...calledName(service.address ?? HERE),
+        port: service.port,
+        transport: 'tcp' as const,
+        program,
+        version,
+        procedure,
+        count: 1,
+        intervalMs: 0,
+        timeoutMs: service.timeoutMs?.(name) ?? CALL_MS,
         args: Buffer.from(xdr.encode(argument, value)).toString('base64'),
       }
       let line: RpcCallLine | null = null

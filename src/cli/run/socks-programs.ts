@@ -100,8 +100,13 @@ const FOR_PING = 'ping NODE ADDRESS'
 const FOR_BYTES = 'nc NODE ADDRESS PORT'
 const INSTEAD: Readonly<Record<string, string>> = {
   node: FOR_NODE,
-  ...{ ping: FOR_PING, ping6: FOR_PING },
-  ...{ nc: FOR_BYTES, ncat: FOR_BYTES, netcat: FOR_BYTES, socat: FOR_BYTES, telnet: FOR_BYTES },
+  ping: FOR_PING,
+  ping6: FOR_PING,
+  nc: FOR_BYTES,
+  ncat: FOR_BYTES,
+  netcat: FOR_BYTES,
+  socat: FOR_BYTES,
+  telnet: FOR_BYTES,
   iperf3: 'iperf NODE -c HOST',
 }
 

@@ -30,7 +30,12 @@ function campaignOf({ args }: Invocation, file: string, seconds = SECONDS): Camp
 
 /** The machine-readable form of a run. */
 const document = ({ seed, problems, faults, history, seconds, trace }: CampaignResult) => ({
-  ...{ seed, problems, faults: faults.map(eventText), operations: operationsIn(history), seconds, trace },
+  seed,
+  problems,
+  faults: faults.map(eventText),
+  operations: operationsIn(history),
+  seconds,
+  trace,
 })
 
 const operationsIn = (history: CampaignResult['history']): number =>

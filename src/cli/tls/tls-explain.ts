@@ -48,18 +48,14 @@ export const tlsExplain: CommandRun = async invocation => {
   const identity = (side: TlsSide) => (chains[side][0] === undefined ? null : identityOf(chains[side][0]))
   out.report(
     {
-      ...{
-        steps,
-        agreed: agreed && { ...agreed, group },
-        server: identity('server'),
-        client: identity('client'),
-      },
-      ...{
-        isTrusted: agreed !== null && verdict?.isTrusted === true,
-        fault: verdict?.fault ?? null,
-        refusal,
-        eavesdropper: seen,
-      },
+      steps,
+      agreed: agreed && { ...agreed, group },
+      server: identity('server'),
+      client: identity('client'),
+      isTrusted: agreed !== null && verdict?.isTrusted === true,
+      fault: verdict?.fault ?? null,
+      refusal,
+      eavesdropper: seen,
     },
     lines.join('\n'),
   )

@@ -68,7 +68,10 @@ export const txnResolve: CommandRun = async invocation => {
   const txn = chosen(open, idOf, args.required('ID'), `txn list ${args.required('NODE')} --in-doubt`)
   const { cluster } = await store.status()
   const refusal = await store.decide({
-    ...{ id: txn.id, participant: cluster, isCommitted: decision === 'commit', byHand: true },
+    id: txn.id,
+    participant: cluster,
+    isCommitted: decision === 'commit',
+    byHand: true,
   })
   if (refusal !== '') throw new StoreRefusal(refusal)
   out.report({ id: idOf(txn), decision }, `${idOf(txn)}: ${decision}, by hand`)

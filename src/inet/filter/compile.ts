@@ -49,25 +49,21 @@ export const ADD = 12
 export const UPDATE = 13
 export const DELETE = 14
 const KINDS = {
-  ...{
-    accept: ACCEPT,
-    drop: DROP,
-    reject: REJECT,
-    return: RETURN,
-    continue: CONTINUE,
-    jump: JUMP,
-    goto: GOTO,
-  },
-  ...{
-    match: MATCH,
-    vmap: VMAP,
-    counter: COUNT,
-    limit: LIMIT,
-    log: LOG,
-    add: ADD,
-    update: UPDATE,
-    delete: DELETE,
-  },
+  accept: ACCEPT,
+  drop: DROP,
+  reject: REJECT,
+  return: RETURN,
+  continue: CONTINUE,
+  jump: JUMP,
+  goto: GOTO,
+  match: MATCH,
+  vmap: VMAP,
+  counter: COUNT,
+  limit: LIMIT,
+  log: LOG,
+  add: ADD,
+  update: UPDATE,
+  delete: DELETE,
 } as const
 
 const NO_WORDS = new Int32Array(0)

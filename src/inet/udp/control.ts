@@ -133,7 +133,14 @@ function settingsOf(e: UdpState): EndpointSettings {
   const { ttl, trafficClass, broadcast, dontFragment, superDatagrams, receiveBytes } = e
   const { multicastTtl, multicastLoopback, multicastInterface } = e
   return {
-    ...{ ttl, trafficClass, broadcast, dontFragment, superDatagrams, receiveBytes },
-    ...{ multicastTtl, multicastLoopback, multicastInterface },
+    ttl,
+    trafficClass,
+    broadcast,
+    dontFragment,
+    superDatagrams,
+    receiveBytes,
+    multicastTtl,
+    multicastLoopback,
+    multicastInterface,
   }
 }

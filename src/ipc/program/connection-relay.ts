@@ -188,6 +188,9 @@ function isThisHost(text: string): boolean {
 }
 
 const atOtherLoopback = ({ id, to, family }: Connect): Connect => ({
-  ...{ kind: 'connect', id, from: null, family: family === 4 ? 6 : 4 },
+  kind: 'connect',
+  id,
+  from: null,
+  family: family === 4 ? 6 : 4,
   to: { address: family === 4 ? '::1' : '127.0.0.1', port: to.port },
 })

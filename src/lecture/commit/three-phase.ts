@@ -64,16 +64,14 @@ export interface ThreePhaseSite {
 type Result = SiteStep<ThreePhaseSite, ThreePhaseMessage>
 
 export const startSite = (self: number, count: number, isWilling: boolean): ThreePhaseSite => ({
-  ...{
-    self,
-    count,
-    isWilling,
-    kept: 'idle',
-    wasDead: false,
-    reached: allOf(count),
-    coordinator: 0,
-    task: null,
-  },
+  self,
+  count,
+  isWilling,
+  kept: 'idle',
+  wasDead: false,
+  reached: allOf(count),
+  coordinator: 0,
+  task: null,
 })
 
 export const isDecided = ({ kept }: ThreePhaseSite): boolean => kept === 'committed' || kept === 'aborted'

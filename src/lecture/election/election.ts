@@ -90,8 +90,15 @@ export interface ElectionMember extends Round {
 type Result = SiteStep<ElectionMember, ElectionMessage>
 
 const newRound = (self: number): Round => ({
-  ...{ hears: setOf(self), reaches: setOf(self), over: 0, best: null },
-  ...{ acknowledgedBy: 0, latest: null, announced: null, agreedBy: 0, isResting: false },
+  hears: setOf(self),
+  reaches: setOf(self),
+  over: 0,
+  best: null,
+  acknowledgedBy: 0,
+  latest: null,
+  announced: null,
+  agreedBy: 0,
+  isResting: false,
 })
 
 export const startMember = (
@@ -100,13 +107,19 @@ export const startMember = (
   rule: Rule,
   nominee: number | null = self,
 ): ElectionMember => ({
-  ...{ self, count, quorum: Math.floor(count / 2) + 1, rule, nominee, ...newRound(self) },
+  self,
+  count,
+  quorum: Math.floor(count / 2) + 1,
+  rule,
+  nominee,
+  ...newRound(self),
   kept: { round: 0, acknowledged: null, agreed: null, winner: null },
 })
 
 /** Returns a member's state after a restart, in which only `kept` survives. */
 export const restartMember = (member: ElectionMember): ElectionMember => ({
-  ...{ ...member, ...newRound(member.self) },
+  ...member,
+  ...newRound(member.self),
   isResting: member.kept.round > 0,
 })
 

@@ -88,7 +88,10 @@ export interface StepDocument {
 export function stepDocument(step: Step, names: readonly string[]): StepDocument {
   const { election, round, member, kind, who, by, members } = step
   return {
-    ...{ election, round, member: names[member]!, what: WHAT.get(kind)! },
+    election,
+    round,
+    member: names[member]!,
+    what: WHAT.get(kind)!,
     ...(who === NOBODY ? {} : { who: names[who]! }),
     ...(by === NOBODY ? {} : { by: names[by]! }),
     ...(members === 0 ? {} : { members: [...sitesOf(members & allOf(names.length))].map(at => names[at]!) }),

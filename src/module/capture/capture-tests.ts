@@ -25,9 +25,30 @@ export const PROTOCOLS: Readonly<Record<string, number>> = {
 
 /** Port numbers by service name. */
 const SERVICES: Readonly<Record<string, number>> = {
-  ...{ echo: 7, discard: 9, chargen: 19, 'ftp-data': 20, ftp: 21, ssh: 22, telnet: 23, smtp: 25 },
-  ...{ domain: 53, bootps: 67, bootpc: 68, tftp: 69, http: 80, pop3: 110, sunrpc: 111, ntp: 123 },
-  ...{ imap2: 143, snmp: 161, bgp: 179, ldap: 389, https: 443, syslog: 514, nfs: 2_049, mysql: 3_306 },
+  echo: 7,
+  discard: 9,
+  chargen: 19,
+  'ftp-data': 20,
+  ftp: 21,
+  ssh: 22,
+  telnet: 23,
+  smtp: 25,
+  domain: 53,
+  bootps: 67,
+  bootpc: 68,
+  tftp: 69,
+  http: 80,
+  pop3: 110,
+  sunrpc: 111,
+  ntp: 123,
+  imap2: 143,
+  snmp: 161,
+  bgp: 179,
+  ldap: 389,
+  https: 443,
+  syslog: 514,
+  nfs: 2_049,
+  mysql: 3_306,
 }
 
 const PORT_MAX = 65_535

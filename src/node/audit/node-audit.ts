@@ -47,7 +47,12 @@ export class NodeAudit {
     const node = `${kind}:${name}`
     const { wallMs } = runtime
     const log = await AuditLog.open({
-      ...{ ...limits, disk, directory: resolve(base, directory), node, credentials, wallMs },
+      ...limits,
+      disk,
+      directory: resolve(base, directory),
+      node,
+      credentials,
+      wallMs,
       onEvent: (...event) => runtime.event(...event),
     })
     setAudit(runtime, log)

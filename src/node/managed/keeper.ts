@@ -216,7 +216,10 @@ export class Keeper {
       })
     }
     const control: LifeControl = {
-      ...{ stop: stop.signal, kill: kill.signal, crashes: this.crashes, onTrial },
+      stop: stop.signal,
+      kill: kill.signal,
+      crashes: this.crashes,
+      onTrial,
       started: () => {
         end.hasStarted = this.hasEverStarted = true
         onStarted?.()

@@ -47,8 +47,12 @@ const listBy =
 const LISTENER: UniteRules = { waiting: sum, accepted: sum, overflowed: sum }
 const TCP: UniteRules = {
   ...LISTENER,
-  ...{ memoryUsed: sum, delivering: sum, connectionsNotShown: sum, states: sumCounters },
-  ...{ listeners: listBy('local', LISTENER), connections: joined },
+  memoryUsed: sum,
+  delivering: sum,
+  connectionsNotShown: sum,
+  states: sumCounters,
+  listeners: listBy('local', LISTENER),
+  connections: joined,
 }
 const UDP: UniteRules = { endpoints: joined }
 const IP: UniteRules = {

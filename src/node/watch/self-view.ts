@@ -34,7 +34,9 @@ function outlineOf(node: SelfViewedNode): Outline {
       },
     ],
     links: [...node.links.keys()].map(link => ({
-      ...{ name: link, kind: 'segment' as const, impair: null },
+      name: link,
+      kind: 'segment' as const,
+      impair: null,
       ends: [{ node: name, interfaces: [link] }],
     })),
   }

@@ -21,8 +21,13 @@ const MEMBERS_LISTED = 8
 
 /** Options of `impair`, each with an example. */
 const IMPAIRMENTS = {
-  ...{ delay: '50ms', jitter: '5ms', rate: '1mbit' },
-  ...{ loss: '10%', duplicate: '1%', reorder: '5%', corrupt: '1%' },
+  delay: '50ms',
+  jitter: '5ms',
+  rate: '1mbit',
+  loss: '10%',
+  duplicate: '1%',
+  reorder: '5%',
+  corrupt: '1%',
 }
 
 const can = (action: string): boolean => now.value?.abilities?.actions.includes(action) ?? false

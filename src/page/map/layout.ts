@@ -24,16 +24,22 @@ export interface MapMeasures {
 }
 
 const ROOMY: MapMeasures = {
-  ...{ tile: { width: 132, height: 58 }, segment: { width: 76, height: 26 } },
-  ...{ cell: { width: 224, height: 132 }, stub: 62, gap: 44 },
+  tile: { width: 132, height: 58 },
+  segment: { width: 76, height: 26 },
+  cell: { width: 224, height: 132 },
+  stub: 62,
+  gap: 44,
 }
 
 function compactMeasures({ nodes, links }: Outline): MapMeasures {
   const names = [...nodes, ...links.filter(({ kind }) => kind === 'segment')].map(({ name }) => name.length)
   const width = 28 + 8 * Math.min(15, Math.max(2, ...names))
   return {
-    ...{ tile: { width, height: 26 }, segment: { width, height: 24 } },
-    ...{ cell: { width: width + 26, height: 54 }, stub: 18, gap: 10 },
+    tile: { width, height: 26 },
+    segment: { width, height: 24 },
+    cell: { width: width + 26, height: 54 },
+    stub: 18,
+    gap: 10,
   }
 }
 
@@ -92,7 +98,9 @@ function rackOf(count: number, columns: number, hasHubOnTop: boolean, measures: 
   )
   const middle = y + height / 2
   return {
-    ...{ width, height, hub: { x: 0, y: hub.y - middle } },
+    width,
+    height,
+    hub: { x: 0, y: hub.y - middle },
     leaves: leaves.map(leaf => ({ x: leaf.x, y: leaf.y - middle, barY: leaf.barY - middle })),
   }
 }
@@ -242,8 +250,12 @@ function layOutWith(outline: Outline, aspect: number, rackAspect: number): MapLa
     return { id, link, nodes, from: end(ids[0], a, b), to: end(ids[1], b, a) }
   }
   return {
-    ...{ ...measures, isCompact, places, cables: withMiddles(wires.map(cableOf)) },
-    ...{ width: bounds.width + 2 * MARGIN, height: bounds.height + 2 * MARGIN },
+    ...measures,
+    isCompact,
+    places,
+    cables: withMiddles(wires.map(cableOf)),
+    width: bounds.width + 2 * MARGIN,
+    height: bounds.height + 2 * MARGIN,
     trunks: new Map([...leaves].map(([hub, its]) => [hub, trunkOf(places.get(hub)!, its.map(footOf))])),
   }
 }

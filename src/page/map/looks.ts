@@ -89,12 +89,10 @@ export function nodeLook({ name, kind }: OutlineNode, moment: Moment): NodeLook 
   const group = groupText(moment, name)
   const ofTerm = term !== undefined && `term ${term}`
   return {
-    ...{
-      state,
-      group,
-      role: [leading ?? all[0], ofTerm].filter(Boolean).join(', '),
-      leads: leading !== undefined,
-    },
+    state,
+    group,
+    role: [leading ?? all[0], ofTerm].filter(Boolean).join(', '),
+    leads: leading !== undefined,
     status: state !== 'runs' ? state : bitsPerSecond > 0 ? bitsText(bitsPerSecond) : 'idle',
     spoken: [`${KIND_TEXTS[kind]} ${name}`, state, rolesText(roles), ofTerm, group]
       .filter(Boolean)
@@ -162,7 +160,10 @@ export function cableLook(cable: Cable, moment: Moment): CableLook {
   }
   const name = isMember ? `cable of ${nodes[0]} to ${link.name}` : `link ${link.name}`
   return {
-    ...{ fault, isCutBack: state?.cutFrom === nodes[1], forth: level(0), back: level(1) },
+    fault,
+    isCutBack: state?.cutFrom === nodes[1],
+    forth: level(0),
+    back: level(1),
     // A segment shows its own faults, and its members their rates.
     rate:
       isOpen && !isMember && !cable.isCrossed && sum('bitsPerSecond') > 0

@@ -59,7 +59,14 @@ function Drawing({ moment }: { readonly moment: Moment }): VNode {
       ))}
       <SoundWires looks={looks.value} />
       {looks.value.map(({ cable, fault, isCutBack, spoken }) => (
-        <CableLine key={cable.id} {...{ cable, fault, isCutBack, spoken, isCompact }} />
+        <CableLine
+          key={cable.id}
+          cable={cable}
+          fault={fault}
+          isCutBack={isCutBack}
+          spoken={spoken}
+          isCompact={isCompact}
+        />
       ))}
       {segments.map(({ name }) => {
         const state = moment.links[name]
@@ -68,7 +75,9 @@ function Drawing({ moment }: { readonly moment: Moment }): VNode {
         return (
           <SegmentPill
             key={name}
-            {...{ name, note, spoken }}
+            name={name}
+            note={note}
+            spoken={spoken}
             layout={layout.value}
             fault={faults.get(linkId(name))!}
           />
@@ -97,7 +106,7 @@ function OpenedCard({ id, moment }: { readonly id: string; readonly moment: Mome
   const cable = layout.value.cables.find(one => one.id === id)
   const link = cable?.link ?? outline.links.find(({ name }) => linkId(name) === id)
   const member = cable?.nodes[1] === null ? cable.nodes[0] : null
-  return link === undefined ? null : <LinkCard {...{ link, member, moment }} />
+  return link === undefined ? null : <LinkCard link={link} member={member} moment={moment} />
 }
 
 /** "4 nodes, 1 dead" */

@@ -33,8 +33,10 @@ const moveTo = ({ x, y }: CanvasPoint): string => `translate(${x} ${y})`
 
 /** Attributes of a rectangle around the origin. */
 const around = ({ width, height }: CanvasSize, grown = 0): object => ({
-  ...{ x: -width / 2 - grown, y: -height / 2 - grown },
-  ...{ width: width + 2 * grown, height: height + 2 * grown },
+  x: -width / 2 - grown,
+  y: -height / 2 - grown,
+  width: width + 2 * grown,
+  height: height + 2 * grown,
 })
 
 function Badge(props: { text: string; kind: string; y: number; hasCrown?: boolean }): VNode {

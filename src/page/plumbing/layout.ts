@@ -182,8 +182,14 @@ class Sheet {
     this.left = Math.max(this.left, start + columnsMin * COLUMN)
     const lowers = this.streams.flatMap(({ under, instances }) => (under === name ? instances[0]! : []))
     const box: PlumbingBox = {
-      ...{ id: `multiplexor ${name}`, kind: 'multiplexor', title: name, streams: control },
-      ...{ x: (start + this.left) / 2, y, width: this.left - start - COLUMN + BOX.width, height: BOX.height },
+      id: `multiplexor ${name}`,
+      kind: 'multiplexor',
+      title: name,
+      streams: control,
+      x: (start + this.left) / 2,
+      y,
+      width: this.left - start - COLUMN + BOX.width,
+      height: BOX.height,
       instances: [...uppers.map(driverOf), ...lowers],
     }
     this.boxes.push(box)

@@ -86,8 +86,19 @@ function Drawing({
           ))}
         </g>
       </Canvas>
-      {box && <BoxCard key={box.id} {...{ node, meter, canPlumb, box, choose }} />}
-      {joint && <JointCard key={joint.id} {...{ node, meter, canPlumb, joint }} modules={entry.modules} />}
+      {box && (
+        <BoxCard key={box.id} node={node} meter={meter} canPlumb={canPlumb} box={box} choose={choose} />
+      )}
+      {joint && (
+        <JointCard
+          key={joint.id}
+          node={node}
+          meter={meter}
+          canPlumb={canPlumb}
+          joint={joint}
+          modules={entry.modules}
+        />
+      )}
       <p class="totals">
         <span>
           Copied since its start: <b>{copiesText(entry.copied) || 'nothing'}</b>

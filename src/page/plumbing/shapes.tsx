@@ -58,12 +58,18 @@ export function Box({ box }: { readonly box: PlumbingBox }): VNode {
   const alarm = hasError ? 'error' : fullSides.length > 0 ? `${fullSides.join(', ')} full` : ''
   const stream = shortName(streams[0]?.key ?? '', lab.outline)
   const [name, what] = {
-    ...{ head: [stream, 'head'], driver: [stream, `driver ${title}`], module: [title, 'module'] },
-    ...{ multiplexor: [title, 'multiplexor'], more: [title, 'together'] },
+    head: [stream, 'head'],
+    driver: [stream, `driver ${title}`],
+    module: [title, 'module'],
+    multiplexor: [title, 'multiplexor'],
+    more: [title, 'together'],
   }[kind] as [string, string]
   const rect = (grown: number): object => ({
-    ...{ x: -width / 2 - grown, y: -height / 2 - grown, rx: (kind === 'driver' ? 2 : 7) + grown },
-    ...{ width: width + 2 * grown, height: height + 2 * grown },
+    x: -width / 2 - grown,
+    y: -height / 2 - grown,
+    rx: (kind === 'driver' ? 2 : 7) + grown,
+    width: width + 2 * grown,
+    height: height + 2 * grown,
   })
   const lift = copied > 0 ? 6 : 0
   return (

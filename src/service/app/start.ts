@@ -18,7 +18,9 @@ export async function startApp({ module, args }: Program, context: ServiceContex
   const { host: node, processor } = context
   // Under `trust` the node's host is a proxy, which would slow down every event of a socket.
   const host: SocketHost = {
-    ...{ runtime: node.runtime, service: 'app', keepalive: node.keepalive! },
+    runtime: node.runtime,
+    service: 'app',
+    keepalive: node.keepalive!,
     get hosts() {
       return node.hosts ?? {}
     },

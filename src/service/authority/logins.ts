@@ -103,7 +103,9 @@ export class Logins {
         await this.source.change({ kind: PeopleChangeKind.SET_PASSWORD, newPassword: changed })
       }
       const order = {
-        ...{ kind: 'person' as const, name, publicKey },
+        kind: 'person' as const,
+        name,
+        publicKey,
         // Other roles still count in the store, which looks its users up by name.
         groups: user.roles.filter(role => IDENTITY_NAME.test(role)),
         lifetimeMs: Math.min(lifetimeMs, this.issuer.setup.lifetimeMs),

@@ -77,8 +77,12 @@ export class AuthorityService implements CertificateSource {
     this.file = file
     this.root = rootOf(signer, roots, runtime.wallMs())
     this.issuer = new Issuer({
-      ...{ signer, roots, records: file.state, lifetimeMs: config.lifetime },
-      ...{ wallMs: runtime.wallMs, random: runtime.identity },
+      signer,
+      roots,
+      records: file.state,
+      lifetimeMs: config.lifetime,
+      wallMs: runtime.wallMs,
+      random: runtime.identity,
       report: (action, text, by) => {
         const { cause, asker } = typeof by === 'string' ? { cause: by, asker: undefined } : by
         this.counted[action]++

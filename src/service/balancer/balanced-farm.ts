@@ -374,8 +374,15 @@ export class BalancedFarm {
       const { condition, isDoubted, isLeaving, weight } = backend
       const state = condition === 'ill' ? 'ill' : isLeaving ? 'leaving' : isDoubted ? 'silent' : condition
       return {
-        ...{ address: backend.address, port: backend.port, state, weight, share },
-        ...{ connections, unanswered, isMute, requests },
+        address: backend.address,
+        port: backend.port,
+        state,
+        weight,
+        share,
+        connections,
+        unanswered,
+        isMute,
+        requests,
       }
     })
     return { address, ports, protocol, mode, service, backends }

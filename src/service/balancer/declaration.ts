@@ -215,8 +215,18 @@ function farmConfig(given: FarmInput): FarmConfig {
   const ports = typeof given.port === 'number' ? [given.port] : given.port
   const { checkMs, idleMs, slowStartMs } = given
   return {
-    ...{ address, ports, protocol, mode, backends, service, answerMs, idempotent },
-    ...{ check: checkOf(given), checkMs, idleMs, slowStartMs },
+    address,
+    ports,
+    protocol,
+    mode,
+    backends,
+    service,
+    answerMs,
+    idempotent,
+    check: checkOf(given),
+    checkMs,
+    idleMs,
+    slowStartMs,
   }
 }
 

@@ -13,13 +13,21 @@ export function makeFarm({ backends, ...options }: FarmOptions): FarmConfig {
   const { protocol = 'tcp' } = options
   const isByRequests = protocol === 'http' || protocol === 'rpc'
   return {
-    ...{ protocol, mode: isByRequests ? 'requests' : 'nat', service: null },
-    ...{ check: { kind: protocol === 'udp' ? 'none' : 'tcp' }, checkMs: 500 },
-    ...{ slowStartMs: 10_000, answerMs: 60_000, idempotent: [] },
+    protocol,
+    mode: isByRequests ? 'requests' : 'nat',
+    service: null,
+    check: { kind: protocol === 'udp' ? 'none' : 'tcp' },
+    checkMs: 500,
+    slowStartMs: 10_000,
+    answerMs: 60_000,
+    idempotent: [],
     ...options,
     backends:
       backends?.map(each => ({
-        ...{ port: 0, weight: 1, priority: 0, isLeaving: false },
+        port: 0,
+        weight: 1,
+        priority: 0,
+        isLeaving: false,
         ...(typeof each === 'string' ? { address: each } : each),
       })) ?? null,
   }

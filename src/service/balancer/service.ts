@@ -70,7 +70,9 @@ export class BalancerService {
         const onEvent: ConstructorParameters<typeof HandOver>[4]['onEvent'] = (level, event, text) =>
           runtime.event(level, event, text)
         this.turn = new HandOver(packets, this.store, runtime, new XdrBytes(), {
-          ...{ addresses, ttlMs, onEvent },
+          addresses,
+          ttlMs,
+          onEvent,
           hold: each => this.hold(each),
           release: each => this.release(each),
         })

@@ -154,8 +154,14 @@ export class BootService {
     const rowOf = (mac: string): BootLeaseRow => {
       const [machine, seen] = [machines.find(mac), machines.seen.get(mac)]
       return {
-        ...{ mac, name: machine?.name ?? null, hostName: '', address: machine?.address ?? null },
-        ...{ state: null, untilMs: null, step: seen?.step ?? null, stepMs: seen?.atMs ?? null },
+        mac,
+        name: machine?.name ?? null,
+        hostName: '',
+        address: machine?.address ?? null,
+        state: null,
+        untilMs: null,
+        step: seen?.step ?? null,
+        stepMs: seen?.atMs ?? null,
       }
     }
     const leased = (this.leases?.state.all ?? []).map(

@@ -71,7 +71,8 @@ export class SharedSession implements ConsoleSession {
       this.resolveEnded = resolve
     })
     this.transcript = new Transcript(recorder, {
-      ...{ name: plan.name, command: plan.command },
+      name: plan.name,
+      command: plan.command,
       onWritten: () => this.pace(),
       onFailure: error => this.stop(error),
     })

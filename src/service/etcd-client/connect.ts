@@ -128,7 +128,10 @@ export class EtcdApi implements StoreApi {
     const { header, count } = await this.link.call(kvMethods.range, everything)
     const { clusterId = 0n, revision = 0n } = header ?? {}
     return {
-      ...{ cluster: BigInt.asIntN(64, clusterId), name: 'etcd', revision, keys: count },
+      cluster: BigInt.asIntN(64, clusterId),
+      name: 'etcd',
+      revision,
+      keys: count,
       compacted: await this.watches.compacted(),
       leases: BigInt(await this.leases.count()),
     }

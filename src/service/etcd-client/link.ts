@@ -99,7 +99,8 @@ export class EtcdLink {
       ? 'it may have been done: read what it changes before you do it again'
       : 'nothing was done: check the addresses, and whether etcd runs there'
     return new RpcError(isUnsure ? 'unknown' : 'refused', 'ERR_TIMED_OUT', `${why}: ${cause.message}`, {
-      ...{ hint, cause },
+      hint,
+      cause,
     })
   }
 

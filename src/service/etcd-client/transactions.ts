@@ -90,7 +90,8 @@ export class Transactions {
       return new SessionOver(request.session, isUnsure)
     if (!isUnsure) return refusal
     return new RpcError('unknown', refusal.code, `etcd answered late: ${refusal.message}`, {
-      ...{ hint: 'it may have been done: read what it changes before you do it again', cause: refusal },
+      hint: 'it may have been done: read what it changes before you do it again',
+      cause: refusal,
     })
   }
 

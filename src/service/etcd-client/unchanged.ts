@@ -40,9 +40,15 @@ export const comparesFrom = (compares: readonly Compare[], found: TxnResult): re
  * Compares that no key is newer than the given revision. A missing key counts as 0 and passes; one created later fails.
  */
 const isNoNewer = ({ number }: Compare) => ({
-  ...{ target: CompareTarget.COMPARE_MOD, result: Comparison.LESS, number },
+  target: CompareTarget.COMPARE_MOD,
+  result: Comparison.LESS,
+  number,
 })
 
 const isSame = ({ key, modRevision }: KeyValue) => ({
-  ...{ key, end: '', target: CompareTarget.COMPARE_MOD, result: Comparison.EQUAL, number: modRevision },
+  key,
+  end: '',
+  target: CompareTarget.COMPARE_MOD,
+  result: Comparison.EQUAL,
+  number: modRevision,
 })

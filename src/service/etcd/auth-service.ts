@@ -107,7 +107,8 @@ export function authService(store: EtcdStore, callers: EtcdCallers, runtime: Run
         return {
           perm: permissions.map(({ key, end, reads, writes }) => ({
             permType: !writes ? READ : reads ? READ_WRITE : WRITE,
-            ...{ key, rangeEnd: end },
+            key,
+            rangeEnd: end,
           })),
         }
       },

@@ -95,7 +95,9 @@ export class GroupStore extends SingleStore {
     const { clientUrls, host, port } = this.options
     const { self, members } = this.memberState
     return members.map(({ id, name, address, port: peerPort, votes }) => ({
-      ...{ id, name, isLearner: !votes },
+      id,
+      name,
+      isLearner: !votes,
       peerUrls: [urlOf(address, peerPort)],
       clientUrls: id === self ? clientUrls : [urlOf(address, port, schemeOf(host))],
     }))

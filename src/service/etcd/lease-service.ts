@@ -75,7 +75,8 @@ export function leaseService(store: EtcdStore): Served[] {
       const header = headerOf(store)
       if (seen === null) return { header, id, ttl: -1n }
       return {
-        ...{ header, id },
+        header,
+        id,
         ttl: inSeconds(seen.leftMs),
         grantedTtl: inSeconds(seen.ttlMs),
         keys: keys ? [...seen.keys].sort() : [],

@@ -25,8 +25,11 @@ export function maintenanceService(store: EtcdStore, pacer: Pacer): Served[] {
         header: headerOf(store),
         version: ETCD_VERSION,
         leader: leader ?? 0n,
-        ...{ dbSize: bytes, dbSizeInUse: bytes },
-        ...{ raftIndex: index, raftAppliedIndex: index, raftTerm: BigInt(applied.term) },
+        dbSize: bytes,
+        dbSizeInUse: bytes,
+        raftIndex: index,
+        raftAppliedIndex: index,
+        raftTerm: BigInt(applied.term),
         errors: leader === null ? ['etcdserver: no leader'] : [],
       }
     }),

@@ -73,7 +73,8 @@ export class EtcdServer {
     this.host = host
     this.grpc = new GrpcServer(served, { maxBytes })
     this.gateway = createGateway(served, {
-      ...{ maxBytes, pacer },
+      maxBytes,
+      pacer,
       statusPage: target => statusPage(store, target),
       refusal: () => (this.isRemoved ? etcdError('removed') : null),
     })
@@ -140,8 +141,13 @@ export class EtcdServer {
 
   private serveHttp1(tcp: TcpConnection): void {
     const socket = acceptSocket(this.host, tcp, {
-      ...{ allowHalfOpen: true, paused: false, highWaterMark: 64 * 1024 },
-      ...{ noDelay: true, keepAlive: false, keepIdleSeconds: 0, mapped: false },
+      allowHalfOpen: true,
+      paused: false,
+      highWaterMark: 64 * 1024,
+      noDelay: true,
+      keepAlive: false,
+      keepIdleSeconds: 0,
+      mapped: false,
     })
     this.sockets.add(socket)
     socket.on('close', () => this.sockets.delete(socket))

@@ -66,7 +66,9 @@ export async function waitInRow(
 
 const same = (key: string, revision: bigint): Txn['compares'] => [
   {
-    ...{ key, end: '', value: NOTHING },
+    key,
+    end: '',
+    value: NOTHING,
     result: Comparison.EQUAL,
     target: CompareTarget.COMPARE_CREATE,
     number: revision,
@@ -140,7 +142,8 @@ function gone(store: EtcdStore, { key, modRevision }: KeyValue, signal: AbortSig
     }
     const leave = (): void => settle(() => reject(new GrpcError('CANCELLED', 'context canceled')))
     const stop = store.watch({
-      ...{ key, end: '' },
+      key,
+      end: '',
       onChanges: (_, changes) => {
         if (changes.some(({ now }) => now.changes === 0n)) settle(resolve)
       },

@@ -82,7 +82,8 @@ export class WatchCursor {
   begin(): void {
     const { key, rangeEnd: end } = this.request
     this.stop = this.store.watch({
-      ...{ key, end },
+      key,
+      end,
       onChanges: (revision, changes) => this.changed(revision, changes),
       onBehind: revision => this.fallBehind(revision),
       // Report `leader-changed`, which makes the client reopen the watch from its current position.

@@ -112,7 +112,8 @@ class WatchCall {
         this.watches.delete(watchId)
         this.exchange.send({
           header: headerOf(this.store, 0n),
-          ...{ watchId, compactRevision },
+          watchId,
+          compactRevision,
           canceled: true,
         })
       },

@@ -48,7 +48,10 @@ export const iperf = declareService({
     const { TcpNetwork } = await import('./tcp-network.ts')
     const network = new TcpNetwork(host.runtime)
     const server = await IperfServer.start({
-      ...{ network, port: iperfPort(given), intervalSeconds: 1, reportLimit: warn },
+      network,
+      port: iperfPort(given),
+      intervalSeconds: 1,
+      reportLimit: warn,
       report: line => {
         if (line.kind === 'failed') warn('iperf.failed', line.reason)
       },

@@ -7,7 +7,10 @@ import { jobsV1Procedures, type Order, type Submitted } from './jobs-types.ts'
 
 /** Arguments and the values of variables may be secret, so only their number and names are shown. */
 const orderDetail = ({ name, command, files, environment, nodes }: Order): AuditDetail => ({
-  ...{ name, program: shortText(command[0] ?? ''), arguments: Math.max(0, command.length - 1), nodes },
+  name,
+  program: shortText(command[0] ?? ''),
+  arguments: Math.max(0, command.length - 1),
+  nodes,
   files: files.map(file => file.name),
   variables: environment.map(variable => variable.name),
 })

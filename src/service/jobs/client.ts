@@ -174,7 +174,15 @@ export class Jobs {
     const { onSending = () => {} } = options
     for (const path of paths) files.push(await sendFile(path, this.api, this.isHere, onSending))
     const order = {
-      ...{ name, command, files, nodes, cpus, memory, retries, timeoutMs, onStack },
+      name,
+      command,
+      files,
+      nodes,
+      cpus,
+      memory,
+      retries,
+      timeoutMs,
+      onStack,
       environment: Object.entries(environment).map(([variable, value]) => ({ name: variable, value })),
     }
     return Number(accepted(await this.request({ key, order, isFollowed })).id)
@@ -327,6 +335,7 @@ export class Jobs {
 }
 
 const waiting = (signal?: AbortSignal) => ({
-  ...{ timeoutMs: WAIT_MS_MAX + ANSWER_MS, stepsAside: true },
+  timeoutMs: WAIT_MS_MAX + ANSWER_MS,
+  stepsAside: true,
   ...(signal === undefined ? {} : { signal }),
 })

@@ -10,11 +10,21 @@ const NOBODY = { node: '', incarnation: 0n, number: 0n }
 
 export function newJob(order: Order, submitter: string, nowMs: number, isFollowed = false): Job {
   const task: Task = {
-    ...{ state: TaskState.WAITING, ...NOBODY },
-    ...{ starts: 0, failures: 0, exitCode: -1, trouble: '' },
+    state: TaskState.WAITING,
+    ...NOBODY,
+    starts: 0,
+    failures: 0,
+    exitCode: -1,
+    trouble: '',
   }
   return {
-    ...{ order, submitter, submittedMs: nowMs, beganMs: 0, endedMs: 0, cancelled: '', isFollowed },
+    order,
+    submitter,
+    submittedMs: nowMs,
+    beganMs: 0,
+    endedMs: 0,
+    cancelled: '',
+    isFollowed,
     tasks: Array.from({ length: order.nodes }, () => task),
   }
 }
@@ -87,8 +97,14 @@ export function taskPlaced(
 ): Job {
   const task = job.tasks[index]!
   const placed: Task = {
-    ...{ ...task, state: TaskState.RUNNING, node: name, incarnation, number },
-    ...{ starts: task.starts + 1, exitCode: -1, trouble: '' },
+    ...task,
+    state: TaskState.RUNNING,
+    node: name,
+    incarnation,
+    number,
+    starts: task.starts + 1,
+    exitCode: -1,
+    trouble: '',
   }
   return withTask({ ...job, beganMs: job.beganMs || nowMs }, index, placed, nowMs)
 }

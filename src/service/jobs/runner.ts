@@ -49,9 +49,13 @@ export class JobRunner implements TaskRunner {
       await this.placeFiles(order, work)
       const end = await this.programs.run(
         {
-          ...{ command: order.command, cwd: work, env: await this.environment(launch, work) },
+          command: order.command,
+          cwd: work,
+          env: await this.environment(launch, work),
           output: { directory: output, limits: { ...LIMITS, isFollowed: launch.isFollowed } },
-          ...{ timeoutMs: order.timeoutMs, graceMs: GRACE_MS, warningMs: 0 },
+          timeoutMs: order.timeoutMs,
+          graceMs: GRACE_MS,
+          warningMs: 0,
         },
         leash,
       )

@@ -88,13 +88,11 @@ export class JobServer {
       onError: error => runtime.event('error', 'jobs.failed', (error as Error).message),
     })
     this.jobs = new JobNode({
-      ...{
-        cluster,
-        member,
-        store,
-        time: runtime,
-        offer: { address, addresses, port, cpus, memory, submitters },
-      },
+      cluster,
+      member,
+      store,
+      time: runtime,
+      offer: { address, addresses, port, cpus, memory, submitters },
       runner: runner(file => this.need(file), this.outputs),
       onEvent: (level, name, text) => runtime.event(level, name, text),
     })

@@ -31,14 +31,12 @@ export async function startJobs(config: JobsConfig, context: ServiceContext): Pr
   const place = { address: context.address() ?? '127.0.0.1', addresses: addresses.slice(0, ADDRESSES) }
   let runner!: JobRunner
   const server = await JobServer.start(context.host, {
-    ...{
-      ...config,
-      ...place,
-      directory: context.path(config.directory),
-      cluster: options.cluster,
-      member,
-      store,
-    },
+    ...config,
+    ...place,
+    directory: context.path(config.directory),
+    cluster: options.cluster,
+    member,
+    store,
     runner: (need, outputs) => {
       // Programs end one heartbeat before the member's lease does.
       const earlyMs = options.heartbeatMs

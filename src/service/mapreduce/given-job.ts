@@ -68,8 +68,17 @@ export function jobSpec(given: GivenJob): JobSpec {
   )
   const total = files.reduce((sum, { size }) => sum + size, 0)
   return {
-    ...{ secret: randomBytes(16), map, reduce: stepWith(given.reduce), combine: stepWith(given.combine) },
-    ...{ files, output, folder: process.cwd(), reduces, tries, skips, timeoutMs },
+    secret: randomBytes(16),
+    map,
+    reduce: stepWith(given.reduce),
+    combine: stepWith(given.combine),
+    files,
+    output,
+    folder: process.cwd(),
+    reduces,
+    tries,
+    skips,
+    timeoutMs,
     maps: given.maps ?? Math.max(MAPS_LEAST, Math.ceil(total / MAP_BYTES)),
   }
 }

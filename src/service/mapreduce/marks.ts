@@ -7,8 +7,10 @@ type AttemptStep = 'placed' | 'started' | 'ended'
 type Attempt = Pick<Order, 'job' | 'attempt' | 'isMap' | 'task'>
 
 export const attemptOf = (job: string, { name, task }: TaskAttempt): Attempt => ({
-  ...{ job, attempt: name },
-  ...{ isMap: task.isMap, task: task.index },
+  job,
+  attempt: name,
+  isMap: task.isMap,
+  task: task.index,
 })
 
 /** @param text - has `TASK` where the task is named */

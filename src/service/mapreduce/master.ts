@@ -293,8 +293,14 @@ class JobMaster {
   private orderOf({ name, task, isLast }: TaskAttempt): Order {
     const { plan, piece, spec } = this
     return {
-      ...{ job: piece.name, secret: spec.secret, number: piece.number, attempt: name, begins: true, isLast },
-      ...{ isMap: task.isMap, task: task.index },
+      job: piece.name,
+      secret: spec.secret,
+      number: piece.number,
+      attempt: name,
+      begins: true,
+      isLast,
+      isMap: task.isMap,
+      task: task.index,
       maps: task.isMap ? [] : plan.maps.map(({ made }) => made ?? NOT_MADE),
       skipped: plan.skipped.filter(bad => bad.isKey !== task.isMap && bad.task === task.index),
     }

@@ -49,14 +49,12 @@ export const NOT_MADE: Made = { attempt: '', worker: '', address: '' }
 
 const tasksOf = (isMap: boolean, count: number, made: readonly Made[]): Task[] =>
   Array.from({ length: count }, (_, index) => ({
-    ...{
-      isMap,
-      index,
-      running: new Set<TaskAttempt>(),
-      failures: 0,
-      failedAt: new Set<string>(),
-      before: '',
-    },
+    isMap,
+    index,
+    running: new Set<TaskAttempt>(),
+    failures: 0,
+    failedAt: new Set<string>(),
+    before: '',
     made: made[index] === undefined || made[index].attempt === '' ? null : made[index],
   }))
 
@@ -129,8 +127,14 @@ export class JobPlan {
       if (worker === undefined) return
       free.set(worker.name, free.get(worker.name)! - 1)
       const attempt: TaskAttempt = {
-        ...{ name: `${this.number}-${++this.count}`, task, worker, beganMs: nowMs, isBackup },
-        ...{ isLast: task.failures === this.limits.tries - 1, progress: 0, progressMs: nowMs },
+        name: `${this.number}-${++this.count}`,
+        task,
+        worker,
+        beganMs: nowMs,
+        isBackup,
+        isLast: task.failures === this.limits.tries - 1,
+        progress: 0,
+        progressMs: nowMs,
       }
       task.running.add(attempt)
       task.before = ''

@@ -37,7 +37,12 @@ export class Shuffle {
     let client = this.clients.get(address)
     if (client === undefined) {
       client = RpcClient.connect(host, {
-        ...{ address, port, transport: 'tcp', lazy: true, timeoutMs: TIMEOUT_MS, serverRule: 'mapreduce' },
+        address,
+        port,
+        transport: 'tcp',
+        lazy: true,
+        timeoutMs: TIMEOUT_MS,
+        serverRule: 'mapreduce',
       })
       this.clients.set(address, client)
     }

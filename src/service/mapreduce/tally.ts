@@ -45,8 +45,13 @@ export class Tally {
     }
     const [key, records] = [...this.hot].reduce((most, one) => (one[1] > most[1] ? one : most), ['', 0])
     return {
-      ...{ bytes, total: this.total, running: running.length, backups, again },
-      ...{ largest: Math.max(0, sums.indexOf(largestBytes)), largestBytes },
+      bytes,
+      total: this.total,
+      running: running.length,
+      backups,
+      again,
+      largest: Math.max(0, sums.indexOf(largestBytes)),
+      largestBytes,
       shuffledBytes: sums.reduce((sum, size) => sum + size, 0),
       hottest: { key, records },
       problems: this.problems,

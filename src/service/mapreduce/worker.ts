@@ -77,17 +77,15 @@ interface Try {
 
 const NO_KEY = { key: '', records: 0 }
 const reportOf = (state: OrderState, more: Partial<Report> = {}): Report => ({
-  ...{
-    state,
-    attempt: '',
-    progress: 0,
-    size: 0,
-    parts: [],
-    hottest: NO_KEY,
-    problem: '',
-    bad: [],
-    missing: [],
-  },
+  state,
+  attempt: '',
+  progress: 0,
+  size: 0,
+  parts: [],
+  hottest: NO_KEY,
+  problem: '',
+  bad: [],
+  missing: [],
   ...more,
 })
 
@@ -154,8 +152,16 @@ export class MapReduceWorker implements MapreduceV1Service {
     runtime.watcher?.mark(attemptMark(order, 'starts TASK', { is: 'started', after: 'placed' }))
     const controller = new AbortController()
     const attempt: Try = {
-      ...{ name: order.attempt, isMap: order.isMap, task: order.task, number: order.number },
-      ...{ controller, askedMs: this.nowMs, progress: 0, stuck: null, report: null, parts: [] },
+      name: order.attempt,
+      isMap: order.isMap,
+      task: order.task,
+      number: order.number,
+      controller,
+      askedMs: this.nowMs,
+      progress: 0,
+      stuck: null,
+      report: null,
+      parts: [],
       ended: Promise.resolve().then(async () => {
         try {
           const act = order.isMap ? this.map(job, order, attempt) : this.reduce(job, order, attempt)
@@ -176,7 +182,10 @@ export class MapReduceWorker implements MapreduceV1Service {
     const skip = skipped.filter(bad => !bad.isKey && bad.task === task).map(({ position }) => position)
     const isOutput = spec.reduces === 0
     const made = await this.given.place.map({
-      ...{ spec, ...split, skip, isLast: order.isLast },
+      spec,
+      ...split,
+      skip,
+      isLast: order.isLast,
       into: isOutput
         ? `${draftOf(spec, order.job)}/${draftPart(task, order.attempt)}`
         : fileOf(order.job, order.attempt),

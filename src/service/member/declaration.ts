@@ -44,7 +44,9 @@ export const member = declareService({
     const store = await context.store(given, 'member.no-store')
     // It joins as soon as the store can be reached.
     const member = new Member(store, runtime, {
-      ...{ cluster, name, heartbeatMs },
+      cluster,
+      name,
+      heartbeatMs,
       address: context.address() ?? '',
       onEvent: (level, event, text) => runtime.event(level, event, text),
     })

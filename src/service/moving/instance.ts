@@ -67,8 +67,13 @@ export class ServiceInstance {
         { hint: 'install the newer module there first' },
       )
     const context: ServiceContext = {
-      ...{ host, names, store, number, signal: kept.signal },
-      ...{ state: state?.bytes ?? null, stateVersion: state?.stateVersion ?? stateVersion },
+      host,
+      names,
+      store,
+      number,
+      signal: kept.signal,
+      state: state?.bytes ?? null,
+      stateVersion: state?.stateVersion ?? stateVersion,
     }
     const started = await module.start(context)
     if (!Array.isArray(started?.services))

@@ -30,7 +30,9 @@ export async function listServices(store: StoreClient): Promise<ServiceView[]> {
 }
 
 const viewOf = (name: string, { running, candidates }: ServiceBoard): ServiceView => ({
-  ...{ name, node: running?.node ?? null, candidates: [...candidates.keys()].sort() },
+  name,
+  node: running?.node ?? null,
+  candidates: [...candidates.keys()].sort(),
   troubles: Object.fromEntries([...candidates].filter(([, trouble]) => trouble !== '')),
 })
 

@@ -30,7 +30,11 @@ export async function startPrograms(
   const services = loaded.map(
     ([name, port, file]) =>
       new HostedService({
-        ...{ ...place, name, port, module: file.module, latest: () => file.latest() },
+        ...place,
+        name,
+        port,
+        module: file.module,
+        latest: () => file.latest(),
         host: forService(name).host,
         onEvent: (...event) => host.runtime.event(...event),
       }),

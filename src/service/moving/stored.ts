@@ -36,8 +36,12 @@ export function serviceKeys(service: string): ServiceKeys {
   const prefix = `${PLACES}${service}/`
   const kept = `service-state/${service}/`
   return {
-    ...{ prefix, home: `${prefix}home`, running: `${prefix}running`, at: `${prefix}at/` },
-    ...{ state: `${kept}state`, sessions: `${kept}sessions` },
+    prefix,
+    home: `${prefix}home`,
+    running: `${prefix}running`,
+    at: `${prefix}at/`,
+    state: `${kept}state`,
+    sessions: `${kept}sessions`,
   }
 }
 
@@ -89,7 +93,9 @@ export function storedSessions(xdr: XdrBytes, saved: readonly SavedSession[]): U
 export function readSessions(xdr: XdrBytes, value: Uint8Array): SavedSession[] {
   try {
     return xdr.decode(storedSessionsXdr, value).sessions.map(({ request, handle, oldest, calls }) => ({
-      ...{ request: request.slice(), handle: handle.slice(), oldest },
+      request: request.slice(),
+      handle: handle.slice(),
+      oldest,
       calls: calls.map(({ reply, ...call }) => ({
         ...call,
         reply: reply.length === 0 ? null : reply.slice(),

@@ -108,7 +108,12 @@ export function storedInstance(xdr: XdrBytes, given: InstanceFields): Uint8Array
   const { addresses, port, protocol, weight, priority, health, text } = given
   const texts = Object.entries(text).map(([name, value]) => ({ name, value }))
   const entry = {
-    ...{ addresses, port, isUdp: protocol === 'udp', weight, priority, texts },
+    addresses,
+    port,
+    isUdp: protocol === 'udp',
+    weight,
+    priority,
+    texts,
     health: HEALTHS.indexOf(health) as Health,
   }
   return xdr.encode(storedXdr, { format: 1, entry })
@@ -123,7 +128,10 @@ export function readInstance(
   try {
     const { texts, isUdp, health, ...rest } = xdr.decode(storedXdr, value).entry
     return {
-      ...{ ...rest, ...place, protocol: isUdp ? 'udp' : 'tcp', health: HEALTHS[health] ?? 'ill' },
+      ...rest,
+      ...place,
+      protocol: isUdp ? 'udp' : 'tcp',
+      health: HEALTHS[health] ?? 'ill',
       text: Object.fromEntries(texts.map(({ name, value: text }) => [name, text])),
     }
   } catch {

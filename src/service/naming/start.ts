@@ -33,7 +33,8 @@ export class NodeNames {
     this.store = store
     this.label = labelOf(name)
     this.names = new Names(this.store, runtime, {
-      ...{ name: this.label, ttlMs },
+      name: this.label,
+      ttlMs,
       addresses,
       onEvent: (level, event, text) => runtime.event(level, event, text),
     })

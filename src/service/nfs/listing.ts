@@ -142,7 +142,9 @@ async function entryOf(
     .catch(nullIf('ENOENT', 'EACCES', 'ESTALE', 'ENOTCONN', 'EIO'))
   if (found === null) return null
   return found.during(({ file: { stats } }) => ({
-    ...{ fileid: stats.ino, name, cookie: BigInt(cookie) },
+    fileid: stats.ino,
+    name,
+    cookie: BigInt(cookie),
     nameAttributes: isPlus ? found.attributes(stats) : NO_ATTRIBUTES,
     nameHandle: isPlus ? { handleFollows: true, handle: found.handle } : { handleFollows: false },
   }))

@@ -95,16 +95,26 @@ export function lookingProcedures(site: NfsSite): Pick<NfsV3Service, Procedure> 
     fsinfo: ({ fsroot }, context) => {
       const most = transferBytesOf(context)
       return report(fsroot, context, () => ({
-        ...{ rtmax: most, rtpref: most, rtmult: 4_096, wtmax: most, wtpref: most, wtmult: 4_096 },
-        ...{ dtpref: Math.min(most, LISTING_BYTES), maxfilesize: FILE_BYTES_MAX },
+        rtmax: most,
+        rtpref: most,
+        rtmult: 4_096,
+        wtmax: most,
+        wtpref: most,
+        wtmult: 4_096,
+        dtpref: Math.min(most, LISTING_BYTES),
+        maxfilesize: FILE_BYTES_MAX,
         timeDelta: { seconds: 0, nseconds: 1 },
         properties: FSF3_LINK | FSF3_SYMLINK | FSF3_HOMOGENEOUS | FSF3_CANSETTIME,
       }))
     },
     pathconf: ({ object }, context) =>
       report(object, context, () => ({
-        ...{ linkmax: LINKS_MAX, nameMax: NAME_BYTES_MAX, noTrunc: true, chownRestricted: true },
-        ...{ caseInsensitive: false, casePreserving: true },
+        linkmax: LINKS_MAX,
+        nameMax: NAME_BYTES_MAX,
+        noTrunc: true,
+        chownRestricted: true,
+        caseInsensitive: false,
+        casePreserving: true,
       })),
   }
 }

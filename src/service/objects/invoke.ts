@@ -15,7 +15,9 @@ export function invocationOf<A, R>(key: Key, procedure: RpcProcedure<A, R>): Rpc
   const { program, version, procedure: number, isIdempotent, argument } = procedure
   return {
     ...procedure,
-    ...{ program: OBJECTS, version: OBJECTS_V1, procedure: isIdempotent ? INVOKE_AGAIN : INVOKE },
+    program: OBJECTS,
+    version: OBJECTS_V1,
+    procedure: isIdempotent ? INVOKE_AGAIN : INVOKE,
     argument: {
       encode(xdr, value) {
         keyXdr.encode(xdr, key)

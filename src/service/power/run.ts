@@ -160,7 +160,9 @@ function run(
     signal?.throwIfAborted()
     // Its own process group lets the time limit end a script's children too.
     const child = spawn(program!, words, {
-      ...{ cwd: directory, env: environmentOf(node), detached: true },
+      cwd: directory,
+      env: environmentOf(node),
+      detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
     })
     const texts = { stdout: '', stderr: '' }

@@ -53,7 +53,10 @@ const EMPTY: readonly never[] = []
 const scalar =
   <T>(kind: FieldKind, none: T) =>
   (number: number, jsonName: string | null = null): ProtoField<T> => ({
-    ...{ number, kind, jsonName, none },
+    number,
+    kind,
+    jsonName,
+    none,
     isRepeated: false,
     choices: EMPTY,
     message: null,

@@ -43,7 +43,11 @@ export const captureOf = (shown: Shown, question: unknown, signal: AbortSignal):
 
 export const ROUTES: Readonly<Record<string, Route>> = {
   'GET /api/lab': ({ timeline, origin, opening = {}, lesson = null }): LabAnswer => ({
-    ...{ timelineId: idOf(timeline), outline: timeline.outline, origin, opening, lesson },
+    timelineId: idOf(timeline),
+    outline: timeline.outline,
+    origin,
+    opening,
+    lesson,
   }),
   'GET /api/now': route(
     v.object({ at: v.optional(id) }),

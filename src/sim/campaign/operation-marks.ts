@@ -27,12 +27,10 @@ export function operationMark({ type, process, f, key, value }: Omit<HistoryEven
   const operation = whole.length > CHARACTERS_MAX ? `${whole.slice(0, CHARACTERS_MAX)}…` : whole.trimEnd()
   const name = `operation of client ${process}`
   return {
-    ...{
-      kind: 'call',
-      text: `client ${process} ${VERBS[type]}: ${operation}`,
-      key: keysOf(key, value),
-      name,
-    },
+    kind: 'call',
+    text: `client ${process} ${VERBS[type]}: ${operation}`,
+    key: keysOf(key, value),
+    name,
     ...(type !== 'invoke' && { because: [name] }),
   }
 }

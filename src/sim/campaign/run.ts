@@ -105,7 +105,10 @@ export async function runCampaign(
   const simulation = await Simulation.start(
     { ...topology, seed, events: [...(topology.events ?? []), ...faults] },
     {
-      ...{ world, say, watch, isSilent: true },
+      world,
+      say,
+      watch,
+      isSilent: true,
       onStarted: node => void (isClient(node) && clients.begin(node)),
       mayPlay: event => event.action !== 'rot' || othersHaveStore(topology, event, world),
     },

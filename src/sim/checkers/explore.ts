@@ -40,7 +40,10 @@ export function explore<S>(
   const choices: number[] = [0]
   const wayTo = (at: number): number[] => (at === 0 ? [] : [...wayTo(origins[at]!), choices[at]!])
   const ended = (problem: string | null, way: readonly number[], isComplete = false): Exploration => ({
-    ...{ states: seen.size, isComplete, problem, run: replay(model, way) },
+    states: seen.size,
+    isComplete,
+    problem,
+    run: replay(model, way),
   })
   for (let at = 0; at < states.length; at++) {
     const state = states[at]!

@@ -44,7 +44,10 @@ function siteLab(names: readonly string[], seed: number, key: SigningKey): Topol
   const hubOf = (at: number): string => `hub${Math.floor(at / NODES_PER_HUB)}`
   const hubs = [...new Set(names.map((_, at) => hubOf(at)))]
   const lab = {
-    ...{ version: 1, name: 'upgrade', mode: 'sim', seed },
+    version: 1,
+    name: 'upgrade',
+    mode: 'sim',
+    seed,
     cluster: { store: MEMBERS },
     centre: { nodes: CENTRES, trusted: [publicKeyWord(key)] },
     nodes: Object.fromEntries([

@@ -81,7 +81,10 @@ export class LeaderLink {
     for (const [at, place] of places.entries())
       try {
         const client = await RpcClient.connect(host, {
-          ...{ address: place.address, port: place.port, transport: 'tcp', serverRule: RAFT_RULE },
+          address: place.address,
+          port: place.port,
+          transport: 'tcp',
+          serverRule: RAFT_RULE,
           ...(timeoutMs === undefined ? {} : { timeoutMs }),
         })
         const others = places.filter((_, i) => i !== at)
@@ -182,7 +185,11 @@ export class LeaderLink {
     known.isAsked = true
     try {
       known.client ??= await RpcClient.connect(this.host, {
-        ...{ ...known.place, transport: 'tcp', lazy: true, persistent: false, serverRule: RAFT_RULE },
+        ...known.place,
+        transport: 'tcp',
+        lazy: true,
+        persistent: false,
+        serverRule: RAFT_RULE,
       })
       const reply = await new StoreV1Client(known.client).members({ timeoutMs: ASK_MS })
       if (known.place === this.place) this.isWaiting = reply.stage === MemberStage.WAITING

@@ -56,7 +56,10 @@ export function inWordsOfStore(error: unknown, asked: AskedFor): unknown {
         ? ONLY_READ
         : (known ?? OWN.get(code) ?? HINTS[outcome])
   return new RpcError(outcome, code, message, {
-    ...{ status, fault, versions, hint },
+    status,
+    fault,
+    versions,
+    hint,
     ...(cause === undefined ? {} : { cause }),
   })
 }

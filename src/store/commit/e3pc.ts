@@ -63,7 +63,11 @@ export interface E3pcSite {
 type Result = SiteStep<E3pcSite, E3pcMessage>
 
 export const startSite = (self: number, count: number, isWilling: boolean): E3pcSite => ({
-  ...{ self, count, quorum: Math.floor(count / 2) + 1, isWilling, task: null },
+  self,
+  count,
+  quorum: Math.floor(count / 2) + 1,
+  isWilling,
+  task: null,
   kept: { phase: 'idle', elected: 0, attempt: -1 },
 })
 

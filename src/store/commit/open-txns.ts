@@ -28,7 +28,11 @@ export function openTxns({ store, coordinator, participant, sites, nowMs }: Open
   const own = { cluster: store.cluster, name: '', address: '', port: 0 }
   const ageMs = (atMs: number): number => Math.max(0, nowMs - atMs)
   const inDoubt = ({ id, coordinator, change, atMs }: Prepare): OpenTxn => ({
-    ...{ id, stage: OpenStage.IN_DOUBT, isCommitted: false, coordinator, ageMs: ageMs(atMs) },
+    id,
+    stage: OpenStage.IN_DOUBT,
+    isCommitted: false,
+    coordinator,
+    ageMs: ageMs(atMs),
     ...keysOf(change),
     evidence: coordinator.cluster === 0n ? 'a majority of these stores decides' : participant.evidenceOf(id),
   })
@@ -47,8 +51,14 @@ export function openTxns({ store, coordinator, participant, sites, nowMs }: Open
     isCommitted: boolean,
     to: readonly StorePlace[],
   ): OpenTxn => ({
-    ...{ id, stage: OpenStage.TELLING, isCommitted, coordinator: own, ageMs: ageMs(atMs) },
-    ...{ keys: [], keyCount: 0, evidence: `not confirmed by ${to.map(nameOf).join(', ')}`.slice(0, 1_000) },
+    id,
+    stage: OpenStage.TELLING,
+    isCommitted,
+    coordinator: own,
+    ageMs: ageMs(atMs),
+    keys: [],
+    keyCount: 0,
+    evidence: `not confirmed by ${to.map(nameOf).join(', ')}`.slice(0, 1_000),
   })
   const { joint } = store
   return [

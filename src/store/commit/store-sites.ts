@@ -113,8 +113,15 @@ export class StoreSites {
   private add(about: About, machine: SiteMachine, changes: readonly Change[] = []): Live {
     const others = about.sites.map((_, at) => at).filter(at => at !== about.self)
     const live = {
-      ...{ about, machine, changes, last: Promise.resolve(), heardAt: this.options.clock.now() },
-      ...{ untold: new Set(others), isTelling: false, refusal: 'aborted', onDecided: [] },
+      about,
+      machine,
+      changes,
+      last: Promise.resolve(),
+      heardAt: this.options.clock.now(),
+      untold: new Set(others),
+      isTelling: false,
+      refusal: 'aborted',
+      onDecided: [],
     }
     this.live.set(txnName(about.id), live)
     return live

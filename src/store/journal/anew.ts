@@ -104,8 +104,14 @@ export async function beginAnew(disk: Disk, folder: string, beginning: Beginning
   const log = new Uint8Array([...header, ...lost.bytes])
   const end = had ?? first
   const mark = {
-    ...{ ...first, index: end.index, term: end.term, isLost: had !== null, isCut: false },
-    ...{ at: log.length, sequence: had === null ? 1 : 2, previous: lost.crc },
+    ...first,
+    index: end.index,
+    term: end.term,
+    isLost: had !== null,
+    isCut: false,
+    at: log.length,
+    sequence: had === null ? 1 : 2,
+    previous: lost.crc,
   }
   await replaceWhole(disk, `${folder}/${MARK_ANEW}`, writeMark(mark))
   await replaceWhole(disk, `${folder}/${ANEW}`, log)

@@ -325,10 +325,17 @@ export class Journal {
     if (this.failure !== null || this.flushing !== null || batch.count > 0) return null
     const { index, term, vote } = this.state()
     return {
-      ...{ index: lost?.index ?? index, term: lost?.term ?? term, vote },
-      ...{ isLost: lost !== null, isCut: this.cut },
-      ...{ salt, owner: this.options.owner, segment: this.segments.current, at: this.segments.at },
-      ...{ sequence: batch.sequence + 1, previous: batch.crc },
+      index: lost?.index ?? index,
+      term: lost?.term ?? term,
+      vote,
+      isLost: lost !== null,
+      isCut: this.cut,
+      salt,
+      owner: this.options.owner,
+      segment: this.segments.current,
+      at: this.segments.at,
+      sequence: batch.sequence + 1,
+      previous: batch.crc,
     }
   }
 

@@ -145,14 +145,23 @@ export class Leases {
   /** @returns the preceding key in the queue, and the revision from which to watch it; null if the entry is first */
   private async before({ prefix, key, number, kept }: Entry): Promise<{ key: string; since: bigint } | null> {
     const range = {
-      ...{ ...EVERYTHING, key: prefix, end: prefixEnd(prefix), keysOnly: true },
-      ...{ maxCreateRevision: number - 1n, limit: 1n },
-      ...{ order: SortOrder.SORT_DESCENDING, target: SortTarget.SORT_CREATE },
+      ...EVERYTHING,
+      key: prefix,
+      end: prefixEnd(prefix),
+      keysOnly: true,
+      maxCreateRevision: number - 1n,
+      limit: 1n,
+      order: SortOrder.SORT_DESCENDING,
+      target: SortTarget.SORT_CREATE,
     }
     const success: Operation[] = [{ kind: OperationKind.RANGE, range }]
     const isInLine = {
-      ...{ key, end: '', target: CompareTarget.COMPARE_CREATE, number },
-      ...{ result: Comparison.EQUAL, value: NOTHING },
+      key,
+      end: '',
+      target: CompareTarget.COMPARE_CREATE,
+      number,
+      result: Comparison.EQUAL,
+      value: NOTHING,
     }
     const { revision, result } = await this.store.txn({ compares: [isInLine], success, failure: [] })
     if (!result.succeeded) kept.lose()

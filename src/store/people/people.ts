@@ -30,7 +30,9 @@ const NO_RIGHTS = new KeyRights([])
 export class People {
   static readonly NONE = new People({
     records: { isEnforced: false, users: [], roles: [] },
-    ...{ revision: 0n, tokenKey: NO_KEY, recent: [] },
+    revision: 0n,
+    tokenKey: NO_KEY,
+    recent: [],
   })
 
   readonly saved: SavedPeople

@@ -207,16 +207,14 @@ export class Links implements Others {
 
   private async clientOf({ address, port }: Member, timeoutMs: number): Promise<RpcClient> {
     const client = await RpcClient.connect(this.host, {
-      ...{
-        address,
-        port,
-        timeoutMs,
-        transport: 'tcp',
-        lazy: true,
-        persistent: false,
-        reconnectMaxMs: SILENCE_MS,
-        serverRule: RAFT_RULE,
-      },
+      address,
+      port,
+      timeoutMs,
+      transport: 'tcp',
+      lazy: true,
+      persistent: false,
+      reconnectMaxMs: SILENCE_MS,
+      serverRule: RAFT_RULE,
     })
     if (!this.isClosed) return client
     client.close()

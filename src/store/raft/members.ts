@@ -42,7 +42,9 @@ export function readMembers(data: Uint8Array): Members | null {
   const [members, voters, leaving, removed, witness = null, level = 1] = written
   return {
     all: members.map(member => ({ ...member, id: BigInt(member.id) })),
-    ...{ voters: idsIn(voters), leaving: idsIn(leaving), removed: idsIn(removed) },
+    voters: idsIn(voters),
+    leaving: idsIn(leaving),
+    removed: idsIn(removed),
     witness: witness === null ? null : { ...witness, holders: idsIn(witness.holders) },
     level,
   }

@@ -4,8 +4,12 @@ import type { RaftOutput } from './core-types.ts'
 import type { RaftMessage } from './raft-types.ts'
 
 const NOTHING: RaftOutput = {
-  ...{ messages: [], messagesAfterFlush: [] },
-  ...{ toLoad: [], toSnapshot: [], toProbe: [], toDevice: [] },
+  messages: [],
+  messagesAfterFlush: [],
+  toLoad: [],
+  toSnapshot: [],
+  toProbe: [],
+  toDevice: [],
 }
 
 export class RaftOutbox {

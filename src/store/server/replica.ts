@@ -140,7 +140,9 @@ export class Replica implements RaftV1Service {
     let replica: Replica
     const founded = restored.state.cluster || (await clusterIn(journal))
     const links = new Links(host, {
-      ...{ journal, self, disk: options.disk },
+      journal,
+      self,
+      disk: options.disk,
       // Fall back to the ID in the journal: the quorum device is asked before any entry is applied.
       cluster: () => restored.state.cluster || founded,
       onAnswers: messages => replica.log.receive(messages),
@@ -148,7 +150,12 @@ export class Replica implements RaftV1Service {
       onUnreachable: member => replica.log.unreachable(member),
     })
     const log = await MemberLog.open({
-      ...{ id: self.id, journal, clock, timers, random: options.random, others: links },
+      id: self.id,
+      journal,
+      clock,
+      timers,
+      random: options.random,
+      others: links,
       members: {
         index: restored.applied,
         members: (restored.members === null ? null : readMembers(restored.members)) ?? NO_MEMBERS,

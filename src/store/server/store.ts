@@ -137,7 +137,10 @@ export class Store {
     this.state = state
     state.history.run = steps => Pacer.of(options).run(steps)
     this.commands = new Commands({
-      ...{ log, state, applied, time: options },
+      log,
+      state,
+      applied,
+      time: options,
       onApplied: this.after.bind(this),
       onLook: bytes => {
         this.upkeep.logged(bytes)
@@ -151,7 +154,8 @@ export class Store {
     })
     this.upkeep = new Upkeep(
       {
-        ...{ log, state },
+        log,
+        state,
         applied: () => ({ index: this.commands.applied, term: journal.termAt(this.commands.applied)! }),
         leads: () => this.leads,
         compact: compacted => this.commands.propose({ kind: CommandKind.COMPACT, compacted }),

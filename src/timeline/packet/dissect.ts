@@ -24,15 +24,33 @@ const TCP_WINDOW = 14
 
 /** By type, or by type and code. */
 const ICMP_NAMES: Readonly<Record<string, string>> = {
-  ...{ 0: 'ping reply', 3: 'unreachable', '3/1': 'host unreachable', '3/3': 'port unreachable' },
-  ...{ '3/4': 'packet too big', 5: 'redirect', 8: 'ping', 11: 'time exceeded', 12: 'parameter problem' },
+  0: 'ping reply',
+  3: 'unreachable',
+  '3/1': 'host unreachable',
+  '3/3': 'port unreachable',
+  '3/4': 'packet too big',
+  5: 'redirect',
+  8: 'ping',
+  11: 'time exceeded',
+  12: 'parameter problem',
 }
 const ICMPV6_NAMES: Readonly<Record<string, string>> = {
-  ...{ 1: 'unreachable', '1/3': 'host unreachable', '1/4': 'port unreachable', 2: 'packet too big' },
-  ...{ 3: 'time exceeded', 4: 'parameter problem', 128: 'ping', 129: 'ping reply' },
-  ...{ 130: 'multicast query', 131: 'multicast report', 143: 'multicast report' },
-  ...{ 133: 'router solicitation', 134: 'router advertisement' },
-  ...{ 135: 'neighbour solicitation', 136: 'neighbour advertisement', 137: 'redirect' },
+  1: 'unreachable',
+  '1/3': 'host unreachable',
+  '1/4': 'port unreachable',
+  2: 'packet too big',
+  3: 'time exceeded',
+  4: 'parameter problem',
+  128: 'ping',
+  129: 'ping reply',
+  130: 'multicast query',
+  131: 'multicast report',
+  143: 'multicast report',
+  133: 'router solicitation',
+  134: 'router advertisement',
+  135: 'neighbour solicitation',
+  136: 'neighbour advertisement',
+  137: 'redirect',
 }
 
 /** A payload with four printable bytes in a row gets a preview. */

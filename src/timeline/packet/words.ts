@@ -29,7 +29,15 @@ export const DNS_PORT = 53
 const DNS_HEADER_SIZE = 12
 const DNS_LABEL_MAX = 63
 const DNS_TYPES: Readonly<Record<number, string>> = {
-  ...{ 1: 'A', 2: 'NS', 5: 'CNAME', 6: 'SOA', 12: 'PTR', 15: 'MX', 16: 'TXT', 28: 'AAAA', 33: 'SRV' },
+  1: 'A',
+  2: 'NS',
+  5: 'CNAME',
+  6: 'SOA',
+  12: 'PTR',
+  15: 'MX',
+  16: 'TXT',
+  28: 'AAAA',
+  33: 'SRV',
 }
 const DNS_ERRORS = ['', 'format error', 'server failure', 'no such name', 'not implemented', 'refused']
 

@@ -185,18 +185,18 @@ export class AuditLog implements Audit {
     })
     const number = batch.head.number + 1
     const body = JSON.stringify({
-      ...{
-        format: AUDIT_FORMAT,
-        number,
-        time: new Date(wallMs()).toISOString(),
-        node,
-        by,
-        proof,
-        action,
-        detail,
-      },
+      format: AUDIT_FORMAT,
+      number,
+      time: new Date(wallMs()).toISOString(),
+      node,
+      by,
+      proof,
+      action,
+      detail,
       ...(request === undefined ? {} : signed(request)),
-      ...{ batch: batch.first, previous: batch.head.hash, certificate },
+      batch: batch.first,
+      previous: batch.head.hash,
+      certificate,
       ...(chains.length === 0 ? {} : { chains }),
     } satisfies AuditEntry)
     const line = signedLine(body, this.signer.sign('entry', body))

@@ -114,17 +114,15 @@ class Verifier {
   private expected: number | null
   private keptFrom = 1
   private readonly report: AuditReport = {
-    ...{
-      node: null,
-      first: 0,
-      head: { number: 0, hash: '' },
-      time: null,
-      lost: 0,
-      lapsed: 0,
-      revoked: { before: 0, after: 0, firstAfter: null },
-      tornBytes: 0,
-      fault: null,
-    },
+    node: null,
+    first: 0,
+    head: { number: 0, hash: '' },
+    time: null,
+    lost: 0,
+    lapsed: 0,
+    revoked: { before: 0, after: 0, firstAfter: null },
+    tornBytes: 0,
+    fault: null,
     proofs: Object.fromEntries(PROOFS.map(proof => [proof, 0])) as AuditReport['proofs'],
   }
 

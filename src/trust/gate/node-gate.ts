@@ -69,7 +69,9 @@ export class NodeGate implements Gate {
     const { protocols = DEFAULT_PROTOCOLS } = owners[0]!
     const checksCalls = owners.every(owner => owner.checksCalls === true)
     return new Handshakes(this.runtime, this.trust, source, this.admitted, {
-      ...{ services: owners.map(({ name }) => name), protocols, checksCalls },
+      services: owners.map(({ name }) => name),
+      protocols,
+      checksCalls,
       refusalOf: peer => this.refusalOf(owners, peer),
     })
   }

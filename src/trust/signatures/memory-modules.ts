@@ -153,7 +153,10 @@ export class MemoryModules {
     if (id !== 'node:module') return ownRequire(id)
     const { builtinModules, isBuiltin, findSourceMap, SourceMap } = nodeModule
     const guarded = {
-      ...{ builtinModules, isBuiltin, findSourceMap, SourceMap },
+      builtinModules,
+      isBuiltin,
+      findSourceMap,
+      SourceMap,
       createRequire: (place: string | URL) => this.requireFrom(place),
       register: refusing('loader hooks'),
       registerHooks: refusing('loader hooks'),

@@ -70,7 +70,9 @@ export class AcmeOrdering {
     const isOfNode = account.grant !== null
     const authorizations = names.map(
       (name): AcmeAuthorization => ({
-        ...{ name, token: randomToken(), attempt: null },
+        name,
+        token: randomToken(),
+        attempt: null,
         ...(isOfNode
           ? { status: 'valid', offered: [] }
           : { status: 'pending', offered: this.challengesFor(name) }),

@@ -14,7 +14,9 @@ export function httpFront(
   const places = new BackendTargets()
   const upstreams = new Upstreams(host.runtime)
   const farm: HttpFarm = {
-    ...{ places, upstreams, ...limits },
+    places,
+    upstreams,
+    ...limits,
     get now() {
       return front.now
     },

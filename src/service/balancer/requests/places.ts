@@ -38,8 +38,15 @@ export class BackendTargets implements PacketService {
     this.all = members.map(({ address, isDead, isDoubted, port, share, weight }) => {
       const known = before.find(each => each.address === address && each.port === port)
       const place = known ?? {
-        ...{ address, port, weight: 0, isDead: false, isDoubted: false },
-        ...{ busy: 0, answered: 0, unanswered: 0, turn },
+        address,
+        port,
+        weight: 0,
+        isDead: false,
+        isDoubted: false,
+        busy: 0,
+        answered: 0,
+        unanswered: 0,
+        turn,
       }
       const isWorse = (isDead && !place.isDead) || (isDoubted && !place.isDoubted)
       // A backend that comes back does not make up for missed turns.
@@ -89,7 +96,11 @@ export class BackendTargets implements PacketService {
   describe(): PacketMemberView[] {
     const total = this.all.reduce((sum, { weight }) => sum + weight, 0)
     return this.all.map(({ address, answered, busy, port, unanswered, weight }) => ({
-      ...{ address, port, unanswered, requests: answered, connections: busy },
+      address,
+      port,
+      unanswered,
+      requests: answered,
+      connections: busy,
       share: total === 0 ? 0 : weight / total,
     }))
   }

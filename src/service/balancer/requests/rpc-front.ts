@@ -21,7 +21,10 @@ export function rpcFront(
   const places = new BackendTargets()
   const lives = new BoundedMap<string, BackendTarget>(LIVES_MAX)
   const farm: RpcFarm = {
-    ...{ host, places, lives, idempotent: new Set(idempotent) },
+    host,
+    places,
+    lives,
+    idempotent: new Set(idempotent),
     access: new ServerAccess(host, undefined),
     reader: new RpcReader(host.runtime.arena),
     get now() {

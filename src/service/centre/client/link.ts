@@ -136,8 +136,13 @@ class RemoteCentre implements CentreLink {
     if (this.current !== null && isSame(this.current.place, place)) return this.current.client
     this.disconnect()
     const client = RpcClient.connect(this.host, {
-      ...{ address: place.address, port: place.port, transport: 'tcp', serverRule: NODES_RULE },
-      ...{ lazy: true, persistent: false, timeoutMs: GRACE_MS },
+      address: place.address,
+      port: place.port,
+      transport: 'tcp',
+      serverRule: NODES_RULE,
+      lazy: true,
+      persistent: false,
+      timeoutMs: GRACE_MS,
     })
     this.current = { place, client }
     return client

@@ -206,8 +206,14 @@ class CentreConfiguration implements ConfigPart {
     return {
       state: edits.length + restart.length === 0 ? 'unchanged' : 'dry-run',
       warnings: unmatchedWarnings({ resolver: next, nodes }, edits),
-      ...{ number: null, proposal: null, needsApproval: needsApproval(reached, nodes.size) },
-      ...{ lines: editLines(edits), effects, restarted: restart, absent: [], known: nodes.size },
+      number: null,
+      proposal: null,
+      needsApproval: needsApproval(reached, nodes.size),
+      lines: editLines(edits),
+      effects,
+      restarted: restart,
+      absent: [],
+      known: nodes.size,
     }
   }
 

@@ -99,7 +99,9 @@ export class Centre implements RunningService {
       return options.address ?? context.address() ?? kernel ?? ''
     }
     this.succession = new Succession({
-      ...{ runtime: host.runtime, store, leaseMs: options.leaseMs },
+      runtime: host.runtime,
+      store,
+      leaseMs: options.leaseMs,
       place: () => ({ node: name, address: address(), port: options.port }),
       makeTerm: leased => {
         this.totals.terms++

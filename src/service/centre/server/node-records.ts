@@ -52,8 +52,12 @@ export class NodeRecords {
   async load(): Promise<KnownNode[]> {
     const files = await this.read<Pick<KnownNode, 'own'>>(FILES)
     return [...(await this.read<KnownNode>(NODES))].map(([name, { groups, report, reportedMs }]) => ({
-      ...{ name, groups, report, reportedMs },
-      ...{ own: files.get(name)?.own ?? {}, isPresent: false },
+      name,
+      groups,
+      report,
+      reportedMs,
+      own: files.get(name)?.own ?? {},
+      isPresent: false,
     }))
   }
 

@@ -60,7 +60,10 @@ export class CentreTerm {
     signal.throwIfAborted()
     const machines = new NodeMachines(context, { nodes: table.nodes, signal }, () => this.parts.config)
     const parts = await openParts({
-      ...{ host: context.host, store, signal, nodes: table.nodes },
+      host: context.host,
+      store,
+      signal,
+      nodes: table.nodes,
       onNode: listener =>
         table.onNode(node => {
           try {

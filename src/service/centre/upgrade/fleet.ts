@@ -97,7 +97,12 @@ export class UpgradeFleet {
     const { life, serving, refused, health, packages } = report
     const labels = Object.entries(this.config.labelsOf(node)).map(label => label.join('='))
     return {
-      ...{ name, isPresent, life, serving, refused, health },
+      name,
+      isPresent,
+      life,
+      serving,
+      refused,
+      health,
       isCurrent: report.seen === this.context.assignmentOf(node).id,
       roles: [...this.factsOf(node).services, ...labels],
       reportedAtMs: this.reportedAtMs.get(name) ?? -Infinity,

@@ -29,10 +29,22 @@ export function summaryOf(
   const { id, name, from, to, by, approvedBy, startedMs, state, reason, expected, batches, lost } = upgrade
   const reached = namesIn(batches)
   return {
-    ...{ id, name, from: from?.version ?? null, to: to?.version ?? null, by, approvedBy, startedMs, endedMs },
+    id,
+    name,
+    from: from?.version ?? null,
+    to: to?.version ?? null,
+    by,
+    approvedBy,
+    startedMs,
+    endedMs,
     state: state === 'done' && batches.length === 0 ? 'stored' : state,
-    ...{ reason, stage: batches.at(-1)?.stage ?? 0, reached: reached.length, expected },
-    ...{ first: reached.slice(0, NAMES_MAX), lost: lost.slice(0, NAMES_MAX), waiting },
+    reason,
+    stage: batches.at(-1)?.stage ?? 0,
+    reached: reached.length,
+    expected,
+    first: reached.slice(0, NAMES_MAX),
+    lost: lost.slice(0, NAMES_MAX),
+    waiting,
     hadCalls: upgrade.hadCalls,
   }
 }

@@ -259,12 +259,20 @@ class Upgrades implements UpgradePart {
     await this.runner.save(
       {
         ...change,
-        ...{ id: this.ledger.nextId, by, approvedBy: approval?.approver.by ?? null },
+        id: this.ledger.nextId,
+        by,
+        approvedBy: approval?.approver.by ?? null,
         startedMs: this.context.host.runtime.wallMs(),
         state: users.length === 0 ? 'done' : 'running',
         expected: present.length,
         fleet: fleetBaseline([...this.fleet.usersOf(change.name).values()]),
-        ...{ reason: null, batches: [], given: 0, passed: 0, powering: [], cycled: [], lost: [] },
+        reason: null,
+        batches: [],
+        given: 0,
+        passed: 0,
+        powering: [],
+        cycled: [],
+        lost: [],
       },
       approval?.key,
     )

@@ -23,6 +23,8 @@ export const method =
     ...httpPaths: string[]
   ): Method<Q, A> => ({
     path: `/${service}/${name}`,
-    ...{ request, response, streaming },
+    request,
+    response,
+    streaming,
     httpPaths: httpPaths.map(path => `/v3/${path}`),
   })

@@ -170,9 +170,13 @@ export class DnsAnswers {
     const short = found.additional.length === 0 ? whole : this.encode(name, question, found, [])
     const recordCount = u16(whole, 6)
     const made: Prepared = {
-      ...{ question, whole, short },
-      ...{ recordCount, recordBytes: recordCount > 1 ? (ADDRESS_RECORD_BYTES[type] ?? 0) : 0 },
-      ...{ first: 0, next: this.prepared.get(hash) ?? null },
+      question,
+      whole,
+      short,
+      recordCount,
+      recordBytes: recordCount > 1 ? (ADDRESS_RECORD_BYTES[type] ?? 0) : 0,
+      first: 0,
+      next: this.prepared.get(hash) ?? null,
     }
     // Do not cache failures: a client can ask for any number of nonexistent names.
     if (found.rcode !== RCODE.NOERROR) return made

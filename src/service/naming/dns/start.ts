@@ -24,7 +24,8 @@ export function startDns(config: DnsConfig, { host, addresses, find, warn }: Ser
   const zone = new Zone({ domain, ttl, names, addresses, hosts: () => host.hosts ?? {} })
   const forward = config.forward.map(address => ({ address, port: DNS_PORT }))
   const server = new DnsServer(host, {
-    ...{ zone, forward },
+    zone,
+    forward,
     port: admitsPlainText(host.runtime, 'dns') ? port : null,
     tlsPort: trustOf(host.runtime) === null ? null : tlsPort,
   })

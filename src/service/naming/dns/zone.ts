@@ -154,7 +154,9 @@ export class Zone {
   get soa(): DnsRecord {
     const { domain: name, ttl } = this.options
     return {
-      ...{ name, type: TYPE.SOA, ttl },
+      name,
+      type: TYPE.SOA,
+      ttl,
       write: writer => {
         writer.name(`ns.${name}`)
         writer.name(`hostmaster.${name}`)
@@ -177,7 +179,9 @@ export class Zone {
   ): ZoneAnswer {
     // RFC 8482 §4.2: the answer to a query of type ANY.
     const hinfo: DnsRecord = {
-      ...{ name, type: TYPE.HINFO, ttl: HINFO_TTL },
+      name,
+      type: TYPE.HINFO,
+      ttl: HINFO_TTL,
       write: writer => {
         writer.text('RFC8482')
         writer.text('')
@@ -255,7 +259,9 @@ export class Zone {
       labels.length === 3
         ? chosen.map(each => this.txt(name, each))
         : chosen.map(each => ({
-            ...{ name, type: TYPE.PTR, ttl },
+            name,
+            type: TYPE.PTR,
+            ttl,
             write: writer => writer.name(`${each.name}.${name}`),
           }))
     return this.some(name, type, [...srv, ...more], this.targets(chosen))
@@ -268,7 +274,9 @@ export class Zone {
       instances.map(({ protocol }) => `_${service}._${protocol}.${domain}`),
     )
     const records = [...new Set(kinds)].map(kind => ({
-      ...{ name, type: TYPE.PTR, ttl },
+      name,
+      type: TYPE.PTR,
+      ttl,
       write: (writer: Parameters<DnsRecord['write']>[0]) => writer.name(kind),
     }))
     return this.some(name, type, records)
@@ -281,7 +289,9 @@ export class Zone {
   private srv(name: string, instance: Instance): DnsRecord {
     const { priority, weight, port } = instance
     return {
-      ...{ name, type: TYPE.SRV, ttl: this.options.ttl },
+      name,
+      type: TYPE.SRV,
+      ttl: this.options.ttl,
       write: writer => {
         for (const value of [priority, weight, port]) writer.u16(value)
         writer.name(this.nameOf(instance), true)
@@ -292,7 +302,9 @@ export class Zone {
   private txt(name: string, { text }: Instance): DnsRecord {
     const texts = Object.entries(text).map(([key, value]) => `${key}=${value}`)
     return {
-      ...{ name, type: TYPE.TXT, ttl: this.options.ttl },
+      name,
+      type: TYPE.TXT,
+      ttl: this.options.ttl,
       // RFC 6763 §6.1: a TXT record with no strings gets a single empty string.
       write: writer => {
         for (const each of texts.length === 0 ? [''] : texts) writer.text(each)
@@ -310,7 +322,9 @@ export class Zone {
     if (owners === undefined) return null
     const { ttl } = this.options
     const records = owners.map(owner => ({
-      ...{ name, type: TYPE.PTR, ttl },
+      name,
+      type: TYPE.PTR,
+      ttl,
       write: (writer: Parameters<DnsRecord['write']>[0]) => writer.name(owner),
     }))
     return this.some(name, type, records)
