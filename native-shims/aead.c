@@ -21,7 +21,7 @@ WEAK int EVP_CipherFinal_ex(struct evp_cipher_ctx_st *context, uint8_t *to, int 
 
 enum { CTRL_GET_TAG = 0x10, CTRL_SET_TAG = 0x11, KEY_BYTES = 32, TAG_BYTES = 16, NONCE_BYTES = 12 };
 
-/* src/driver/wireguard/carrier.ts has the same words. */
+/* src/stack/driver/wireguard/carrier.ts has the same words. */
 struct job {
   int32_t from, to, length;
   uint32_t counter[2];

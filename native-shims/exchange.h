@@ -13,7 +13,7 @@
 
 enum { REGION_COUNT = 64, FRAGMENT_MAX = 64, PACKET_MAX = 1 << 20, STREAM_FRAGMENT_MAX = 512 };
 
-/* Word offsets in the descriptor array; src/host/shim.ts has the same table. */
+/* Word offsets in the descriptor array; src/stack/host/shim.ts has the same table. */
 enum {
   DESC_TX_DONE = 0,        /* out: packets written */
   DESC_TX_ERRNO = 1,       /* out: errno that stopped writing, or 0 */

@@ -9,7 +9,7 @@
 
 enum { TRAINS_MAX = 64, OPTION_SEGMENT = 103, OPTION_GRO = 104, MAPPED_WORD = 0xffff };
 
-/* src/driver/wireguard/carrier.ts has the same words. An IPv4 address is mapped to IPv6. */
+/* src/stack/driver/wireguard/carrier.ts has the same words. An IPv4 address is mapped to IPv6. */
 struct train {
   uint32_t address[4];
   int32_t port, scope, offset, bytes, datagram_bytes;

@@ -20,7 +20,7 @@ const PURE_FOLDERS = [
 ]
 
 /** A simulation runs these files and all that they import statically. */
-const SIMULATIONS = ['src/sim/world.ts', 'src/sim/lab.ts']
+const SIMULATIONS = ['src/lab/sim/world.ts', 'src/lab/sim/lab.ts']
 
 /** Not cores: tests, the helpers of tests, and what a simulated machine stands in for. */
 const EXEMPT = [/\.test\.ts$/, /\/testing\//, /^src\/host\//, /^src\/machine\/host(-disk)?\.ts$/]
@@ -54,92 +54,92 @@ const IMPURE = [
  */
 export const EXCEPTIONS = [
   {
-    path: 'src/rpc/call-runner.ts',
+    path: 'src/distributed/rpc/call-runner.ts',
     name: 'a timer',
     reason: 'a microtask, behind those of the promises that handlers wait for: the loop lets them run',
   },
   {
-    path: 'src/rpc/client-engine.ts',
+    path: 'src/distributed/rpc/client-engine.ts',
     name: 'a timer',
     reason: 'a microtask behind the continuations of the promises that were resolved, one for a turn',
   },
   {
-    path: 'src/rpc/handler-warnings.ts',
+    path: 'src/distributed/rpc/handler-warnings.ts',
     name: 'process',
     reason: 'a warning that a handler threw, where a server has no onError',
   },
   {
-    path: 'src/base/shared-table.ts',
+    path: 'src/stack/base/shared-table.ts',
     name: 'globalThis',
     reason: 'copies of the package share tables whose keys are stacks, so no run sees those of another',
   },
   {
-    path: 'src/base/host-random.ts',
+    path: 'src/stack/base/host-random.ts',
     name: 'crypto',
     reason: 'identities that no other run gets again; a simulation gives a generator of its own',
   },
   {
-    path: 'src/streams/runtime.ts',
+    path: 'src/stack/streams/runtime.ts',
     name: 'Date',
     reason: 'the time of day where no machine gives another',
   },
   {
-    path: 'src/node/event-log.ts',
+    path: 'src/node/status/event-log.ts',
     name: 'Date',
     reason: 'the time of day of a log that a program makes itself, and its text',
   },
   {
-    path: 'src/service/service-limit.ts',
+    path: 'src/node/services/service-limit.ts',
     name: 'performance',
     reason: 'the clock of services on streams of the host; those on a stack give its own',
   },
   {
-    path: 'src/ipc/leaving.ts',
+    path: 'src/stack/ipc/leaving.ts',
     name: 'performance',
     reason: 'the clock of clients in other processes; a node gives that of its machine',
   },
   {
-    path: 'src/ipc/leaving.ts',
+    path: 'src/stack/ipc/leaving.ts',
     name: 'process',
     reason: 'clients in other processes are seen off when these exit',
   },
   {
-    path: 'src/socket/program-hold.ts',
+    path: 'src/stack/socket/program-hold.ts',
     name: 'a timer',
     reason: 'keeps a program running, which a simulated machine never does',
   },
   {
-    path: 'src/socket/program-hold.ts',
+    path: 'src/stack/socket/program-hold.ts',
     name: 'process',
     reason: 'keeps a program running, which a simulated machine never does',
   },
   {
-    path: 'src/socket/uncaught.ts',
+    path: 'src/stack/socket/uncaught.ts',
     name: 'process',
     reason: 'what a callback of a program throws is told as Node tells it',
   },
   {
-    path: 'src/service/naming/cache.ts',
+    path: 'src/distributed/service/naming/cache.ts',
     name: 'a timer',
     reason: 'a microtask, in which what a listener of a program throws is told as Node tells it',
   },
   {
-    path: 'src/node/module-loader.ts',
+    path: 'src/node/modules/module-loader.ts',
     name: 'process',
     reason: 'modules are loaded from files, while virtual time stands still',
   },
   {
-    path: 'src/node/node-metrics.ts',
+    path: 'src/node/status/node-metrics.ts',
     name: 'process',
     reason: 'memory of the process, told to people',
   },
   {
-    path: 'src/node/node-status.ts',
+    path: 'src/node/status/node-status.ts',
     name: 'process',
     reason: 'the number of the process, told to people',
   },
   {
-    path: 'src/module/capture/capture-file.ts',
+    path: 'src/stack/module/capture/capture-file.ts',
     name: 'Date',
     reason: 'when the host wrote a capture file, which nothing simulated reads',
   },
@@ -149,12 +149,12 @@ export const EXCEPTIONS = [
     reason: 'the clock of watches in real time; a simulation gives them its own',
   },
   {
-    path: 'src/sim/world.ts',
+    path: 'src/lab/sim/world.ts',
     name: 'a timer',
     reason: 'lets the event loop of the host have its turn, which no simulated program sees',
   },
   {
-    path: 'src/sim/world.ts',
+    path: 'src/lab/sim/world.ts',
     name: 'process',
     reason: 'lets promises settle between two steps',
   },

@@ -10,10 +10,10 @@ const LINES_MAX = 70
  * @type {Readonly<Record<string, string>>}
  */
 const EXCEPTIONS = {
-  'src/cli/module/module-template.ts: moduleText': 'the text of a file',
-  'src/inet/filter/verdict-cache.ts: acceptsPlain': 'the path of every packet through the filter',
-  'src/service/etcd/auth-service.ts: authService': 'a table of methods',
-  'src/store/server/guarded.ts: guarded': 'a table of calls and the rights that they need',
+  'src/tools/cli/module/module-template.ts: moduleText': 'the text of a file',
+  'src/stack/inet/filter/verdict-cache.ts: acceptsPlain': 'the path of every packet through the filter',
+  'src/distributed/service/etcd/auth-service.ts: authService': 'a table of methods',
+  'src/distributed/store/server/guarded.ts: guarded': 'a table of calls and the rights that they need',
 }
 
 /** @typedef {{ type?: string, start: number, end: number, id?: { name: string } | null, key?: { name?: string } }} SyntaxNode */

@@ -2,9 +2,10 @@
 /**
  * The exports that most programs need; each folder's own subpath (`putnext/streams`, `putnext/dgram`, …) has the rest.
  */
-export * from './base/index.ts'
-export { InetStack } from './inet/stack.ts'
-export { NodeLoop } from './node/loop.ts'
+
+export { NodeLoop } from './node/loop/loop.ts'
 export { Node } from './node/node.ts'
-export * from './socket/index.ts'
-export { Arena, type DriverInfo, type ModuleInfo, Runtime, Stream } from './streams/index.ts'
+export * from './stack/base/index.ts'
+export { InetStack } from './stack/inet/stack.ts'
+export * from './stack/socket/index.ts'
+export { Arena, type DriverInfo, type ModuleInfo, Runtime, Stream } from './stack/streams/index.ts'

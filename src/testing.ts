@@ -1,4 +1,4 @@
 /// <reference types="node" preserve="true" />
 /** For tests of modules and drivers, and for checks of what a service did under faults. */
-export * from './sim/checkers/index.ts'
-export * from './streams/testing/index.ts'
+export * from './lab/sim/checkers/index.ts'
+export * from './stack/streams/testing/index.ts'

@@ -1,24 +1,25 @@
 /** Every module and driver, under the same rules. A new one is a line in one of the two lists. */
 import { Duplex } from 'node:stream'
 import { describe, it } from 'vitest'
-import { milliseconds } from '../src/base/time.ts'
-import { bypassModule } from '../src/driver/bypass.ts'
-import { makeDuplexDriver } from '../src/driver/duplex.ts'
-import { discardDriver, nullModule } from '../src/driver/null.ts'
-import { tunDriver } from '../src/driver/tun.ts'
-import { makeWire } from '../src/driver/wire.ts'
-import { parseConf } from '../src/driver/wireguard/conf.ts'
-import { wireguardDriver } from '../src/driver/wireguard/driver.ts'
-import { makeEtherModule } from '../src/inet/ether/module.ts'
-import { filterModule } from '../src/inet/filter/module.ts'
-import { plumbIp } from '../src/inet/ip/plumb.ts'
-import { InetStack } from '../src/inet/stack.ts'
-import { switchDriver } from '../src/inet/switch/module.ts'
-import { captureModule } from '../src/module/capture/capture-file.ts'
-import { impairModule } from '../src/module/impair/impair.ts'
-import { freemsg } from '../src/streams/index.ts'
-import type { AnyDriver, AnyModule } from '../src/streams/module.ts'
-import { Stream } from '../src/streams/stream.ts'
+import { integrityModule } from '../src/distributed/trust/integrity/integrity.ts'
+import { milliseconds } from '../src/stack/base/time.ts'
+import { bypassModule } from '../src/stack/driver/bypass.ts'
+import { makeDuplexDriver } from '../src/stack/driver/duplex.ts'
+import { discardDriver, nullModule } from '../src/stack/driver/null.ts'
+import { tunDriver } from '../src/stack/driver/tun.ts'
+import { makeWire } from '../src/stack/driver/wire.ts'
+import { parseConf } from '../src/stack/driver/wireguard/conf.ts'
+import { wireguardDriver } from '../src/stack/driver/wireguard/driver.ts'
+import { makeEtherModule } from '../src/stack/inet/ether/module.ts'
+import { filterModule } from '../src/stack/inet/filter/module.ts'
+import { plumbIp } from '../src/stack/inet/ip/plumb.ts'
+import { InetStack } from '../src/stack/inet/stack.ts'
+import { switchDriver } from '../src/stack/inet/switch/module.ts'
+import { captureModule } from '../src/stack/module/capture/capture-file.ts'
+import { impairModule } from '../src/stack/module/impair/impair.ts'
+import { freemsg } from '../src/stack/streams/index.ts'
+import type { AnyDriver, AnyModule } from '../src/stack/streams/module.ts'
+import { Stream } from '../src/stack/streams/stream.ts'
 import {
   type ComplianceOptions,
   type DriverComplianceOptions,
@@ -27,8 +28,7 @@ import {
   makeTestRuntime,
   moduleCompliance,
   type TestRuntime,
-} from '../src/streams/testing/index.ts'
-import { integrityModule } from '../src/trust/integrity/integrity.ts'
+} from '../src/stack/streams/testing/index.ts'
 import { FakeTun } from './support/driver/fake-tun.ts'
 import { confText, TunnelNetwork } from './support/driver/wireguard.ts'
 

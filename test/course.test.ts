@@ -5,14 +5,14 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { MARK_KINDS } from '../src/base/mark.ts'
-import { checkExercise } from '../src/course/check-exercise.ts'
-import { labsOf, loadMaterial, readLesson } from '../src/course/material.ts'
-import { PARTS, type PartName, partFile } from '../src/course/parts.ts'
-import { failureOf } from '../src/course/verdict.ts'
-import { PACKAGE_ROOT } from '../src/host/package-path.ts'
-import type { Topology } from '../src/lab/topology.ts'
-import { Timeline } from '../src/timeline/timeline.ts'
+import type { Topology } from '../src/lab/file/topology.ts'
+import { MARK_KINDS } from '../src/stack/base/mark.ts'
+import { PACKAGE_ROOT } from '../src/stack/host/package-path.ts'
+import { checkExercise } from '../src/tools/distributed/course/check-exercise.ts'
+import { labsOf, loadMaterial, readLesson } from '../src/tools/distributed/course/material.ts'
+import { PARTS, type PartName, partFile } from '../src/tools/distributed/course/parts.ts'
+import { failureOf } from '../src/tools/distributed/course/verdict.ts'
+import { Timeline } from '../src/tools/timeline/timeline.ts'
 
 // The course's files import the package as it is installed, so these tests need the compiled one.
 const compiled = existsSync(join(PACKAGE_ROOT, 'dist/cli/main.js'))
@@ -26,13 +26,14 @@ const importCompiled = <T>(path: string): Promise<T> =>
   import(pathToFileURL(join(PACKAGE_ROOT, 'dist', path)).href)
 
 async function readLabs(part: PartName): Promise<Topology[]> {
-  const { readLab } = await importCompiled<typeof import('../src/lab/lab-file.ts')>('lab/lab-file.js')
+  const { readLab } = await importCompiled<typeof import('../src/lab/file/lab-file.ts')>('lab/lab-file.js')
   return [...labsOf(part, await loadMaterial(part)).values()].map(path => readLab(path))
 }
 
 /** Plays a part's labs to their ends. @returns the texts of their timelines */
 async function timelineText(part: PartName): Promise<string> {
-  const { fastSimFeed } = await importCompiled<typeof import('../src/view/sim-feed.ts')>('view/sim-feed.js')
+  const { fastSimFeed } =
+    await importCompiled<typeof import('../src/tools/view/sim-feed.ts')>('view/sim-feed.js')
   const texts: string[] = []
   for (const topology of await readLabs(part)) {
     const feed = fastSimFeed(topology)
@@ -206,7 +207,8 @@ describe.skipIf(!compiled)(`the course${why}`, () => {
   })
 
   it("stacks: each layer of the old server is a process, and the new server's layers copy nothing", async () => {
-    const { InprocLab } = await importCompiled<typeof import('../src/lab/inproc-lab.ts')>('lab/inproc-lab.js')
+    const { InprocLab } =
+      await importCompiled<typeof import('../src/lab/inproc/inproc-lab.ts')>('lab/inproc-lab.js')
     const lab = await InprocLab.start((await readLabs('stacks'))[0]!)
     const ping = async (address: string, timeoutMs = 60_000): Promise<string> =>
       (await lab.node('client').network.ping({ address, sequence: 1, bytes: 1_000, timeoutMs })).kind
@@ -229,7 +231,7 @@ describe.skipIf(!compiled)(`the course${why}`, () => {
 
   // These two labs load modules of the course, and their pages describe the plumbing.
   it.each(['streams', 'copies'] as const)('%s has a lab that starts', async part => {
-    const { Simulation } = await importCompiled<typeof import('../src/sim/lab.ts')>('sim/lab.js')
+    const { Simulation } = await importCompiled<typeof import('../src/lab/sim/lab.ts')>('sim/lab.js')
     const [topology] = await readLabs(part)
     const simulation = await Simulation.start(topology!, { say: () => {} })
     expect(simulation.lab.names).toHaveLength(topology!.nodes.length)

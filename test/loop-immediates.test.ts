@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { ManualClock } from '../src/base/time.ts'
-import { POLL_READABLE } from '../src/host/shim.ts'
-import { HostMachine } from '../src/machine/host.ts'
-import { NodeLoop } from '../src/node/loop.ts'
-import { Arena } from '../src/streams/mblk/arena.ts'
-import { Stream } from '../src/streams/stream.ts'
+import { NodeLoop } from '../src/node/loop/loop.ts'
+import { ManualClock } from '../src/stack/base/time.ts'
+import { POLL_READABLE } from '../src/stack/host/shim.ts'
+import { HostMachine } from '../src/stack/machine/host.ts'
+import { Arena } from '../src/stack/streams/mblk/arena.ts'
+import { Stream } from '../src/stack/streams/stream.ts'
 import { FakeTun } from './support/driver/fake-tun.ts'
 
 describe('the immediates of a node with a device', () => {

@@ -1,20 +1,27 @@
 /** A watch of one stack, in virtual time. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { parseAddress } from '../src/base/address.ts'
-import { milliseconds } from '../src/base/time.ts'
-import { impairModule } from '../src/driver/index.ts'
-import { EventLog } from '../src/node/event-log.ts'
+import { type StackSide, Stacks } from '../src/lab/sim/stacks.ts'
+import { EventLog } from '../src/node/status/event-log.ts'
+import type { PacketEntry, PlumbingEntry, TimelineEntry } from '../src/node/watch/entries.ts'
 import { BUDGETS } from '../src/node/watch/event-tap.ts'
 import { NodeWatch, type NodeWatchOptions } from '../src/node/watch/node-watch.ts'
 import { HEAD_BYTES } from '../src/node/watch/packet-ring.ts'
 import { UNNAMED_MAX } from '../src/node/watch/plumbing-look.ts'
 import { COUNTED_PACKETS, PLUMBING_US } from '../src/node/watch/stack-probe.ts'
-import { type StackSide, Stacks } from '../src/sim/stacks.ts'
-import { TcpConnection } from '../src/socket/tcp-connection.ts'
-import { TcpListener } from '../src/socket/tcp-listener.ts'
-import { copymsg, freemsg, type ModuleInfo, messageFrom, putnext, Stream } from '../src/streams/index.ts'
-import type { PacketEntry, PlumbingEntry, TimelineEntry } from '../src/timeline/entries.ts'
-import { allocUnitdata, FAMILY, REMOTE, REMOTE_PORT, UNITDATA_REQ } from '../src/transport/unitdata.ts'
+import { parseAddress } from '../src/stack/base/address.ts'
+import { milliseconds } from '../src/stack/base/time.ts'
+import { impairModule } from '../src/stack/driver/index.ts'
+import { TcpConnection } from '../src/stack/socket/tcp-connection.ts'
+import { TcpListener } from '../src/stack/socket/tcp-listener.ts'
+import {
+  copymsg,
+  freemsg,
+  type ModuleInfo,
+  messageFrom,
+  putnext,
+  Stream,
+} from '../src/stack/streams/index.ts'
+import { allocUnitdata, FAMILY, REMOTE, REMOTE_PORT, UNITDATA_REQ } from '../src/stack/transport/unitdata.ts'
 
 let stacks: Stacks
 let entries: TimelineEntry[]

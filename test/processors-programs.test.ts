@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, describe, expect, it } from 'vitest'
-import { missing, titled } from '../src/host/testing/requirements.ts'
+import { missing, titled } from '../src/stack/host/testing/requirements.ts'
 import { ROOT } from './project/tree.ts'
 import { TestAuthority } from './support/trust.ts'
 

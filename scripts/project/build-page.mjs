@@ -1,4 +1,4 @@
-// Makes dist/page from src/page: one script with its libraries and their licences, one style sheet, and the document.
+// Makes dist/page from src/tools/page: one script with its libraries and their licences, one style sheet, and the document.
 
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { build } from 'rolldown'
@@ -7,7 +7,7 @@ const LIBRARIES = ['preact', '@preact/signals', '@preact/signals-core']
 
 /** @param {string} root of the package, ending in a slash */
 export async function buildPage(root) {
-  const [source, folder] = [`${root}src/page`, `${root}dist/page`]
+  const [source, folder] = [`${root}src/tools/page`, `${root}dist/page`]
   const read = (/** @type {string} */ path) => readFileSync(path, 'utf8')
   const licences = LIBRARIES.map(name => `/*! ${name}\n${read(`${root}node_modules/${name}/LICENSE`)}*/\n`)
   await build({

@@ -15,21 +15,21 @@ import { posix } from 'node:path'
  */
 export const EXCEPTIONS = [
   {
-    files: ['src/streams/mblk/arena.ts', 'src/streams/mblk/mblk.ts'],
+    files: ['src/stack/streams/mblk/arena.ts', 'src/stack/streams/mblk/mblk.ts'],
     reason: 'a block names the arena that it goes back to',
   },
   {
     files: [
-      'src/streams/flush.ts',
-      'src/streams/ioctl.ts',
-      'src/streams/module.ts',
-      'src/streams/putnext.ts',
-      'src/streams/queue.ts',
-      'src/streams/registry.ts',
-      'src/streams/runtime.ts',
-      'src/streams/scheduler.ts',
-      'src/streams/stream-head.ts',
-      'src/streams/stream.ts',
+      'src/stack/streams/flush.ts',
+      'src/stack/streams/ioctl.ts',
+      'src/stack/streams/module.ts',
+      'src/stack/streams/putnext.ts',
+      'src/stack/streams/queue.ts',
+      'src/stack/streams/registry.ts',
+      'src/stack/streams/runtime.ts',
+      'src/stack/streams/scheduler.ts',
+      'src/stack/streams/stream-head.ts',
+      'src/stack/streams/stream.ts',
     ],
     reason: 'a queue names its stream and its module, whose procedures take a queue: so the manual has it',
   },

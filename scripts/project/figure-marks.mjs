@@ -12,11 +12,11 @@ import { PLAN } from './figures-plan.mjs'
 import { pageTable } from './page-times.mjs'
 
 /**
- * @typedef {typeof import('../../src/bench/documents.ts')} Bench
- * @typedef {import('../../src/bench/run.ts').BenchRun} Run
- * @typedef {import('../../src/bench/run.ts').ScenarioTable} Scenario
- * @typedef {import('../../src/bench/requirements.ts').BenchRequirement} Requirement
- * @typedef {{ readonly file: string, readonly report: import('../../src/bench/saved.ts').BenchReport, readonly run: Run, readonly scenario: Scenario }} Told
+ * @typedef {typeof import('../../src/tools/bench/documents.ts')} Bench
+ * @typedef {import('../../src/tools/bench/run.ts').BenchRun} Run
+ * @typedef {import('../../src/tools/bench/run.ts').ScenarioTable} Scenario
+ * @typedef {import('../../src/tools/bench/requirements.ts').BenchRequirement} Requirement
+ * @typedef {{ readonly file: string, readonly report: import('../../src/tools/bench/saved.ts').BenchReport, readonly run: Run, readonly scenario: Scenario }} Told
  */
 
 export const SAVED = 'docs/benchmarks'

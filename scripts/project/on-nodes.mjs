@@ -11,7 +11,11 @@ import { sumOf } from './test-verdict.mjs'
 const VERSIONS = [22, 24, 26]
 /** Versions that run the tests of the sockets. All other stages run on the oldest that is supported. */
 const WITH_TESTS = process.env['PUTNEXT_TEST_SIZE'] === 'release' ? VERSIONS : VERSIONS.slice(-1)
-const TESTS = ['src/socket', 'src/kernel', ...(WITH_TESTS === VERSIONS ? ['src/trust/tls'] : [])]
+const TESTS = [
+  'src/stack/socket',
+  'src/stack/kernel',
+  ...(WITH_TESTS === VERSIONS ? ['src/distributed/trust/tls'] : []),
+]
 const VITEST = ['node_modules/vitest/vitest.mjs', 'run', '--project=unit']
 const LAB = ['dist/cli/main.js', 'lab', 'up', '--mode', 'sim', 'docs/examples/labs/storm.yaml']
 

@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs'
 
 /** Files with a process of their own: V8 optimizes best for long campaigns there, and some measure its heap or count its steps. */
 export const CAMPAIGNS = [
-  'src/sim/{soak,script,share}/*.test.ts',
-  'src/inet/tcp/transfer.test.ts',
-  'src/inet/{ip/reassembly-limits,tcp/hostile,tcp/receive/reassembly,tcp/recover/sack}.test.ts',
+  'src/lab/sim/{soak,script,share}/*.test.ts',
+  'src/stack/inet/tcp/transfer.test.ts',
+  'src/stack/inet/{ip/reassembly-limits,tcp/hostile,tcp/receive/reassembly,tcp/recover/sack}.test.ts',
   'test/{campaigns,conformance,hostile}/*.test.ts',
   'test/rpc/{at-most-once,hostile,overload}.test.ts',
   'test/store/raft/*.test.ts',

@@ -35,15 +35,15 @@ const FULL_PACE = 1_000
 
 /** @param {string} path */
 const built = path => import(new URL(`../../dist/${path}`, import.meta.url).href)
-/** @type {typeof import('../../src/lab/index.ts')} */
+/** @type {typeof import('../../src/lab.ts')} */
 const { readLab } = await built('lab/index.js')
-/** @type {typeof import('../../src/timeline/timeline.ts')} */
+/** @type {typeof import('../../src/tools/timeline/timeline.ts')} */
 const { Timeline } = await built('timeline/timeline.js')
-/** @type {typeof import('../../src/view/page-node.ts')} */
+/** @type {typeof import('../../src/tools/view/page-node.ts')} */
 const { openPage } = await built('view/page-node.js')
-/** @type {typeof import('../../src/view/recording-file.ts')} */
+/** @type {typeof import('../../src/tools/view/recording-file.ts')} */
 const { RecordingFile } = await built('view/recording-file.js')
-/** @type {typeof import('../../src/view/sim-feed.ts')} */
+/** @type {typeof import('../../src/tools/view/sim-feed.ts')} */
 const { simFeed } = await built('view/sim-feed.js')
 
 const eventCount = Number(process.argv[2] ?? EVENTS)

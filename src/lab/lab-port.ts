@@ -1,16 +1,16 @@
 /** The control port of a single-process lab. Other commands use it to query the links and trigger events. */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
-import { StackError } from '../base/errors.ts'
-import { parseJson } from '../base/json.ts'
-import { listenOnSocket } from '../host/socket-file.ts'
-import { errorAnswer, readText, sendJson } from '../node/control.ts'
-import type { TimelineEntry } from '../timeline/entries.ts'
+import { errorAnswer, readText, sendJson } from '../node/control/control.ts'
+import type { TimelineEntry } from '../node/watch/entries.ts'
+import { StackError } from '../stack/base/errors.ts'
+import { parseJson } from '../stack/base/json.ts'
+import { listenOnSocket } from '../stack/host/socket-file.ts'
+import type { Topology } from './file/topology.ts'
+import type { WireStatus } from './inproc/wire-faults.ts'
 import { WHOLE_LAB } from './lab-client.ts'
 import type { LabDirectory } from './lab-directory.ts'
 import type { LabWatch } from './lab-watch.ts'
-import type { Topology } from './topology.ts'
-import type { WireStatus } from './wire-faults.ts'
 
 /** The interface of a single-process lab for other commands. */
 export interface LiveLab {

@@ -2,13 +2,13 @@
 
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
-import { netnsPath } from '../host/namespace.ts'
-import type { Shim } from '../host/shim.ts'
+import { netnsPath } from '../stack/host/namespace.ts'
+import type { Shim } from '../stack/host/shim.ts'
+import { isInOneProcess } from './file/topology.ts'
 import { type JournalSummary, readJournal, summarize } from './journal.ts'
 import { knownLabs, LabDirectory, removeStaleClaims } from './lab-directory.ts'
-import { isAlive } from './marks.ts'
+import { isAlive } from './netns/marks.ts'
 import { type Removal, removeLab } from './remove.ts'
-import { isInOneProcess } from './topology.ts'
 
 const SETTLE_MS = 50
 

@@ -1,10 +1,10 @@
 /** Removes a lab, complete or not: every object in its journal that carries the lab's mark. */
 import { realpathSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { StackError } from '../base/errors.ts'
-import { namespaceIdentity, netnsPath } from '../host/namespace.ts'
-import { type Shim, shimHint } from '../host/shim.ts'
-import { endingTurn } from './dependencies.ts'
+import { StackError } from '../stack/base/errors.ts'
+import { namespaceIdentity, netnsPath } from '../stack/host/namespace.ts'
+import { type Shim, shimHint } from '../stack/host/shim.ts'
+import { endingTurn } from './file/dependencies.ts'
 import { type JournalSummary, type ProcessRecord, readJournal, summarize } from './journal.ts'
 import type { LabDirectory } from './lab-directory.ts'
 import {
@@ -15,10 +15,10 @@ import {
   labMark,
   markedProcesses,
   processesInside,
-} from './marks.ts'
-import { type NamespaceSite, ownNamespaces, removeNamespace } from './namespaces.ts'
-import { isInside } from './privileges.ts'
-import { removeUplink } from './uplink.ts'
+} from './netns/marks.ts'
+import { type NamespaceSite, ownNamespaces, removeNamespace } from './netns/namespaces.ts'
+import { isInside } from './netns/privileges.ts'
+import { removeUplink } from './netns/uplink.ts'
 import { reportIfSlow } from './waiting.ts'
 
 export interface Removal {

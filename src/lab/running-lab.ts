@@ -1,15 +1,10 @@
 /** A lab that is up in namespaces, opened by name. Gives access to its journal, location and state. */
 
-import { didYouMean } from '../base/did-you-mean.ts'
-import { StackError } from '../base/errors.ts'
-import { LinkControl } from '../host/links.ts'
-import { netnsPath } from '../host/namespace.ts'
-import type { Shim } from '../host/shim.ts'
-import { Journal, type JournalSummary, type ProcessRecord, readJournal, summarize } from './journal.ts'
-import { knownLabs, LabDirectory } from './lab-directory.ts'
-import { isAlive, labMark } from './marks.ts'
-import type { NamespaceSite } from './namespaces.ts'
-import type { LabPlace } from './node-process.ts'
+import { didYouMean } from '../stack/base/did-you-mean.ts'
+import { StackError } from '../stack/base/errors.ts'
+import { LinkControl } from '../stack/host/links.ts'
+import { netnsPath } from '../stack/host/namespace.ts'
+import type { Shim } from '../stack/host/shim.ts'
 import {
   findLink,
   isInOneProcess,
@@ -17,7 +12,12 @@ import {
   type LabNode,
   namespaceName,
   type Topology,
-} from './topology.ts'
+} from './file/topology.ts'
+import { Journal, type JournalSummary, type ProcessRecord, readJournal, summarize } from './journal.ts'
+import { knownLabs, LabDirectory } from './lab-directory.ts'
+import { isAlive, labMark } from './netns/marks.ts'
+import type { NamespaceSite } from './netns/namespaces.ts'
+import type { LabPlace } from './netns/node-process.ts'
 
 export class RunningLab {
   readonly directory: LabDirectory

@@ -1,15 +1,7 @@
 /** The status of a lab's nodes and links. */
-import { cidrAddress } from './addressing.ts'
-import { controlAnswers } from './health.ts'
-import { IMPAIR_FAULT } from './impairments.ts'
-import { type JournalSummary, readJournal, summarize } from './journal.ts'
-import { askLab } from './lab-client.ts'
-import type { LabDirectory } from './lab-directory.ts'
-import { isDown, linkFaults, oneWaySender } from './link-faults.ts'
-import { askAddresses, type LiveAddresses, linkAddressesNow, nodeAddressesNow } from './live-addresses.ts'
-import { type ProcessState, processState } from './node-faults.ts'
-import type { Partition } from './partition.ts'
-import type { RunningLab } from './running-lab.ts'
+import { cidrAddress } from './file/addressing.ts'
+import { IMPAIR_FAULT } from './file/impairments.ts'
+import type { Partition } from './file/partition.ts'
 import {
   type LabLink,
   type LabMode,
@@ -17,7 +9,20 @@ import {
   type NodeKind,
   namespaceName,
   type Topology,
-} from './topology.ts'
+} from './file/topology.ts'
+import { type JournalSummary, readJournal, summarize } from './journal.ts'
+import { askLab } from './lab-client.ts'
+import type { LabDirectory } from './lab-directory.ts'
+import { controlAnswers } from './netns/health.ts'
+import { isDown, linkFaults, oneWaySender } from './netns/link-faults.ts'
+import {
+  askAddresses,
+  type LiveAddresses,
+  linkAddressesNow,
+  nodeAddressesNow,
+} from './netns/live-addresses.ts'
+import { type ProcessState, processState } from './netns/node-faults.ts'
+import type { RunningLab } from './running-lab.ts'
 
 interface NodeStatus {
   readonly name: string

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { expect, it } from 'vitest'
-import { connect, createServer } from '../socket/net.ts'
-import { checkNodeConfig } from './config.ts'
+import { connect, createServer } from '../stack/socket/net.ts'
+import { checkNodeConfig } from './config/config.ts'
 import { Node } from './node.ts'
 
 it('a node that closes gives its open sockets no error', async () => {

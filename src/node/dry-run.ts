@@ -1,7 +1,8 @@
 /** The first checks of `--dry-run`, which need the node's files. A managed node runs them on each assignment. */
-import { checkModules } from './check-modules.ts'
-import type { NodeConfig } from './config.ts'
-import { checkFilter } from './config-filter.ts'
+
+import type { NodeConfig } from './config/config.ts'
+import { checkFilter } from './config/filter.ts'
+import { checkModules } from './modules/check-modules.ts'
 
 /**
  * Reads the filter, the modules and the WireGuard files. `checkOwnServices` covers the user's services.
@@ -20,7 +21,7 @@ export async function checkNodeFiles(config: NodeConfig, directory: string): Pro
     warnings.push('trust.certificate is PEM text, so a restart forgets renewals and revocations: use a file')
   for (const link of config.links) {
     if (link.driver !== 'wireguard') continue
-    const { readLinkConf } = await import('./wireguard-link.ts')
+    const { readLinkConf } = await import('./links/wireguard-link.ts')
     warnings.push(...readLinkConf(link, directory).warnings)
   }
   return warnings

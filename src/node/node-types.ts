@@ -1,15 +1,16 @@
 /** The options of a node's start, and its status. */
-import type { Shim } from '../host/shim.ts'
-import type { NameServers } from '../inet/ether/link-configurer.ts'
-import type { Machine } from '../machine/machine.ts'
-import type { Arena, ArenaState } from '../streams/mblk/arena.ts'
-import type { NodeConfig } from './config.ts'
-import type { EventLog } from './event-log.ts'
-import type { LinkStatus } from './link-status.ts'
-import type { Keeping } from './managed/image.ts'
-import type { FollowerStatus } from './managed/node-parts.ts'
-import type { NetworkFactory } from './network.ts'
-import type { Wires } from './wires.ts'
+
+import type { Keeping } from '../distributed/parts/centre/managed/image.ts'
+import type { FollowerStatus } from '../distributed/parts/centre/managed/node-parts.ts'
+import type { Shim } from '../stack/host/shim.ts'
+import type { NameServers } from '../stack/inet/ether/link-configurer.ts'
+import type { Machine } from '../stack/machine/machine.ts'
+import type { Arena, ArenaState } from '../stack/streams/mblk/arena.ts'
+import type { NodeConfig } from './config/config.ts'
+import type { LinkStatus } from './links/link-status.ts'
+import type { Wires } from './links/wires.ts'
+import type { NetworkFactory } from './network/network.ts'
+import type { EventLog } from './status/event-log.ts'
 
 export interface NodeOptions {
   /** The machine the node runs on: time, randomness, devices. This host by default; a simulation has others. */

@@ -5,40 +5,37 @@
 
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { counted } from '../base/counted.ts'
-import { StackError } from '../base/errors.ts'
-import { Prng } from '../base/prng.ts'
-import type { Instant } from '../base/time.ts'
-import type { Member } from '../cluster/member.ts'
-import { PACKAGE_ROOT } from '../host/package-path.ts'
-import { makeSharedMemory, type SharedMemory } from '../host/shared-memory.ts'
-import { loadShim } from '../host/shim.ts'
-import type { IpcPort, IpcPortOptions } from '../ipc/node/port.ts'
-import type { ElectionServer } from '../lecture/election/server.ts'
-import type { Disk } from '../machine/disk.ts'
-import { HostMachine } from '../machine/host.ts'
-import { type Machine, turnOf } from '../machine/machine.ts'
-import type { AuthorityService } from '../service/authority/service.ts'
-import type { BalancerService } from '../service/balancer/service.ts'
-import { kernelAddressOf } from '../service/kernel-options.ts'
-import { DnsResolver } from '../service/naming/dns/resolver.ts'
-import type { Names } from '../service/naming/names.ts'
-import { SERVICES } from '../service/services.ts'
-import type { Hosts } from '../socket/host.ts'
-import { Arena } from '../streams/mblk/arena.ts'
-import type { Keepalive, Runtime } from '../streams/runtime.ts'
-import type { NodeAudit } from './audit/node-audit.ts'
-import { registerBuiltinModules } from './builtin-modules.ts'
-import type { LinkConfig, NodeConfig, RouteConfig } from './config.ts'
-import { checkedConfig } from './config-checked.ts'
-import { startFilter } from './config-filter.ts'
-import { processorCount } from './config-processors.ts'
+import type { Member } from '../distributed/cluster/member.ts'
+import type { ElectionServer } from '../distributed/lecture/election/server.ts'
+import type { NodeAudit } from '../distributed/parts/audit/node-audit.ts'
+import type { ConfiguredParts } from '../distributed/parts/centre/managed/apply-settings.ts'
+import type { NodeFollower } from '../distributed/parts/centre/managed/node-parts.ts'
+import type { AuthorityService } from '../distributed/service/authority/service.ts'
+import type { BalancerService } from '../distributed/service/balancer/service.ts'
+import type { Names } from '../distributed/service/naming/names.ts'
+import { counted } from '../stack/base/counted.ts'
+import { StackError } from '../stack/base/errors.ts'
+import { Prng } from '../stack/base/prng.ts'
+import type { Instant } from '../stack/base/time.ts'
+import { PACKAGE_ROOT } from '../stack/host/package-path.ts'
+import { makeSharedMemory, type SharedMemory } from '../stack/host/shared-memory.ts'
+import { loadShim } from '../stack/host/shim.ts'
+import type { IpcPort, IpcPortOptions } from '../stack/ipc/node/port.ts'
+import type { Disk } from '../stack/machine/disk.ts'
+import { HostMachine } from '../stack/machine/host.ts'
+import { type Machine, turnOf } from '../stack/machine/machine.ts'
+import type { Hosts } from '../stack/socket/host.ts'
+import { Arena } from '../stack/streams/mblk/arena.ts'
+import type { Keepalive, Runtime } from '../stack/streams/runtime.ts'
+import { checkedConfig } from './config/checked.ts'
+import type { LinkConfig, NodeConfig, RouteConfig } from './config/config.ts'
+import { startFilter } from './config/filter.ts'
+import { processorCount } from './config/processors.ts'
 import { delayExit, pausesWhile } from './delivery.ts'
-import { EventLog } from './event-log.ts'
-import { givenAddresses, waitsForAddresses } from './given-addresses.ts'
+import { nameServersOf } from './dns/name-servers.ts'
+import { DnsResolver } from './dns/resolver.ts'
 import type { NodeGuard } from './guard/node-guard.ts'
-import { inetNetwork } from './inet-network.ts'
-import type { KernelServices } from './kernel-services.ts'
+import { givenAddresses, waitsForAddresses } from './links/given-addresses.ts'
 import {
   attachLink,
   isWireguard,
@@ -47,25 +44,28 @@ import {
   openLink,
   servesOthers,
   withContext,
-} from './links.ts'
-import { NodeLoop } from './loop.ts'
-import type { ConfiguredParts } from './managed/apply-settings.ts'
-import type { NodeFollower } from './managed/node-parts.ts'
-import { nameServersOf } from './name-servers.ts'
-import type { Network, PartCounters } from './network.ts'
-import { nodeMetrics, stackFamilies, stateGauges } from './node-metrics.ts'
-import { nodeStatus } from './node-status.ts'
+} from './links/links.ts'
+import { Wires } from './links/wires.ts'
+import { NodeLoop } from './loop/loop.ts'
+import { registerBuiltinModules } from './modules/builtin-modules.ts'
+import { OwnModules } from './modules/own-modules.ts'
+import type { Reloaded } from './modules/reload.ts'
+import { inetNetwork } from './network/inet-network.ts'
+import type { Network, PartCounters } from './network/network.ts'
 import type { CertificateProblem, CloseReport, NodeOptions, NodeStatus, StartHooks } from './node-types.ts'
-import { OwnModules } from './own-modules.ts'
-import { describePlumbing, pushableModules, type StreamView } from './plumbing.ts'
+import { describePlumbing, pushableModules, type StreamView } from './plumbing/plumbing.ts'
 import type { Processors } from './processors/tasks.ts'
 import type { ProcessorThreads } from './processors/threads.ts'
 import type { WholeNode } from './processors/whole-node.ts'
-import type { Reloaded } from './reload.ts'
-import { RunningServices } from './running-services.ts'
-import { Wires } from './wires.ts'
+import { kernelAddressOf } from './services/kernel-options.ts'
+import type { KernelServices } from './services/kernel-services.ts'
+import { RunningServices } from './services/running-services.ts'
+import { SERVICES } from './services/services.ts'
+import { EventLog } from './status/event-log.ts'
+import { nodeMetrics, stackFamilies, stateGauges } from './status/node-metrics.ts'
+import { nodeStatus } from './status/node-status.ts'
 
-export type { LinkStatus } from './link-status.ts'
+export type { LinkStatus } from './links/link-status.ts'
 export type { CloseReport, NodeOptions, NodeStatus }
 
 /** The version of this package. */
@@ -196,11 +196,11 @@ export class Node {
     if (servesOthers(config)) this.loop.hold()
     if (config.trust !== undefined) {
       await this.machine.atRest?.()
-      const { certificateProblemOf, startTrust } = await import('./start-trust.ts')
+      const { certificateProblemOf, startTrust } = await import('../distributed/parts/trust/start-trust.ts')
       const credentials = startTrust(this, config.trust, this.machine, directory)
       this.certificateProblem = () => certificateProblemOf(credentials)
       if (config.audit !== undefined) {
-        const { NodeAudit } = await import('./audit/node-audit.ts')
+        const { NodeAudit } = await import('../distributed/parts/audit/node-audit.ts')
         this.audit = await NodeAudit.start(this, config.audit, credentials, directory)
         await this.own.recordLoads()
       }
@@ -209,11 +209,17 @@ export class Node {
     if (config.centre === undefined) await startServices()
     else {
       const parts = { ...this.parts, version: VERSION, machine: this.machine, startServices }
-      this.follower = await (await import('./managed/follower.ts')).CentreFollower.open(this, parts, keeper)
+      this.follower = await (
+        await import('../distributed/parts/centre/managed/follower.ts')
+      ).CentreFollower.open(this, parts, keeper)
     }
     if (config.trust?.authority !== undefined || this.authority !== null) {
       await this.machine.atRest?.()
-      await (await import('./start-renewal.ts')).startRenewal(this, this.machine, directory)
+      await (await import('../distributed/parts/trust/start-renewal.ts')).startRenewal(
+        this,
+        this.machine,
+        directory,
+      )
     }
     // Wait one turn: the far end of a wire notices this end only then, and the path is not up before that.
     await turnOf(this.machine)
@@ -235,7 +241,7 @@ export class Node {
   private async startServices(signal?: AbortSignal): Promise<void> {
     const { config, services } = this
     if (Object.values(config.services).some(options => kernelAddressOf(options) !== null)) {
-      const { KernelServices } = await import('./kernel-services.ts')
+      const { KernelServices } = await import('./services/kernel-services.ts')
       this.kernel = new KernelServices(this.runtime, this.machine, config)
     }
     await services.start(config.services, this.directory, signal, this.own.signed).catch(this.kernel?.rethrow)
@@ -261,7 +267,7 @@ export class Node {
   }
 
   private async openPort(options: IpcPortOptions & { readonly mapped: boolean }): Promise<IpcPort> {
-    return (await import('./open-port.ts')).openPort(this, VERSION, this.memory, options)
+    return (await import('./programs/open-port.ts')).openPort(this, VERSION, this.memory, options)
   }
 
   /**

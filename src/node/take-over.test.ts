@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { checkNodeConfig, type NodeConfig } from './config.ts'
+import { checkNodeConfig, type NodeConfig } from './config/config.ts'
 import { Node } from './node.ts'
 import { takeOver } from './take-over.ts'
 

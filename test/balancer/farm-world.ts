@@ -1,9 +1,10 @@
 /** A farm in virtual time whose servers have the service echo. */
-import { FarmWorld as Ethernet, serverAddress, VIRTUAL } from '../../src/bench/farm-world.ts'
+
 import type { Node } from '../../src/node/node.ts'
-import { UdpEndpoint } from '../../src/socket/endpoint.ts'
-import { TcpConnection } from '../../src/socket/tcp-connection.ts'
-import { allocb, freemsg } from '../../src/streams/index.ts'
+import { UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
+import { TcpConnection } from '../../src/stack/socket/tcp-connection.ts'
+import { allocb, freemsg } from '../../src/stack/streams/index.ts'
+import { FarmWorld as Ethernet, serverAddress, VIRTUAL } from '../../src/tools/bench/farm-world.ts'
 
 export { serverAddress, VIRTUAL }
 

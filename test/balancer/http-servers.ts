@@ -1,6 +1,6 @@
 /** Small servers and clients of HTTP/1 for virtual time, where `node:http` cannot run. */
 import type { Node } from '../../src/node/node.ts'
-import { TcpConnection, TcpListener } from '../../src/socket/tcp-endpoint.ts'
+import { TcpConnection, TcpListener } from '../../src/stack/socket/tcp-endpoint.ts'
 import { VIRTUAL } from './farm-world.ts'
 
 export const WEB = 80

@@ -1,7 +1,7 @@
 /** Balancers that take turns by a lease, and the stores that have it. */
 import { expect, it } from 'vitest'
-import { foundGroup, Group } from '../../src/store/client/group.ts'
-import { STORE_PORT } from '../../src/store/protocol/port.ts'
+import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
+import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
 import { marksOf } from '../support/lab/marked-lab.ts'
 import { Caller, ECHO, FarmWorld, serverAddress, VIRTUAL } from './farm-world.ts'
 import { ok, WEB, WebClient, WebServer } from './http-servers.ts'

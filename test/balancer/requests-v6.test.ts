@@ -1,8 +1,8 @@
 /** Farms of IPv6 alone whose requests are balanced. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { RpcClient, type RpcProcedure, RpcServer, rpcHandler } from '../../src/distributed/rpc/index.ts'
+import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
 import type { Node } from '../../src/node/node.ts'
-import { RpcClient, type RpcProcedure, RpcServer, rpcHandler } from '../../src/rpc/index.ts'
-import { xdrInt } from '../../src/rpc/xdr/index.ts'
 import { FarmWorld, serverAddress } from './farm-world.ts'
 import { ok, WEB, WebClient, WebServer } from './http-servers.ts'
 

@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import type { Node } from '../../src/node/node.ts'
 import {
   RpcClient,
   type RpcConnectOptions,
@@ -8,8 +7,9 @@ import {
   type RpcProcedure,
   RpcServer,
   rpcHandler,
-} from '../../src/rpc/index.ts'
-import { xdrInt } from '../../src/rpc/xdr/index.ts'
+} from '../../src/distributed/rpc/index.ts'
+import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
+import type { Node } from '../../src/node/node.ts'
 import { FarmWorld, serverAddress, VIRTUAL } from './farm-world.ts'
 
 const PROGRAM = 0x2000_0778

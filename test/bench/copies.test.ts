@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { run } from '../../src/bench/copies.ts'
-import { CHECK_BYTES } from '../../src/bench/copies-pattern.ts'
-import { missing, titled } from '../../src/host/testing/requirements.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { run } from '../../src/tools/bench/copies.ts'
+import { CHECK_BYTES } from '../../src/tools/bench/copies-pattern.ts'
 
 const END = fileURLToPath(new URL('../../dist/bench/end.js', import.meta.url))
 const reason = missing('shim') || (existsSync(END) ? '' : 'dist/ is not compiled')

@@ -13,7 +13,7 @@ import {
 } from '../../scripts/project/figure-readme.mjs'
 import { PLAN, REPEAT_PLAN } from '../../scripts/project/figures-plan.mjs'
 import { FIGURES_SINCE } from '../../scripts/project/releases.mjs'
-import * as bench from '../../src/bench/documents.ts'
+import * as bench from '../../src/tools/bench/documents.ts'
 
 const saved = savedScenarios(bench)
 const fill = (text: string): string => filled(bench, saved, text)

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { byScenario, inOneRound } from '../../scripts/project/figures-plan.mjs'
 import { judgeFigures } from '../../scripts/project/speed-falls.mjs'
-import * as bench from '../../src/bench/documents.ts'
-import type { BenchRun } from '../../src/bench/run.ts'
+import * as bench from '../../src/tools/bench/documents.ts'
+import type { BenchRun } from '../../src/tools/bench/run.ts'
 
 const SEND = 'tcp bulk: node, send Gbit/s'
 

@@ -1,8 +1,8 @@
 /** Runs of a lab with stores, each with the faults of its seed. */
 import { expect } from 'vitest'
-import { readLab } from '../../src/lab/lab-file.ts'
-import type { Topology } from '../../src/lab/topology.ts'
-import { runCampaign } from '../../src/sim/campaign/run.ts'
+import { runCampaign } from '../../src/distributed/parts/store/campaign/run.ts'
+import { readLab } from '../../src/lab/file/lab-file.ts'
+import type { Topology } from '../../src/lab/file/topology.ts'
 
 const fileOf = (lab: string): string => `docs/examples/labs/${lab}.yaml`
 export const labOf = (lab: string): Topology =>

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { HOLD_MS } from '../../src/service/centre/protocol/settings.ts'
-import { Downloads } from '../../src/service/centre/server/downloads.ts'
-import { World } from '../../src/sim/world.ts'
+import { HOLD_MS } from '../../src/distributed/service/centre/protocol/settings.ts'
+import { Downloads } from '../../src/distributed/service/centre/server/downloads.ts'
+import { World } from '../../src/lab/sim/world.ts'
 import { routerConfig } from '../store/site.ts'
 
 it('admits downloads in order, and gives the place of a silent one to the next', async () => {

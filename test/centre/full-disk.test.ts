@@ -1,10 +1,10 @@
 /** A full disk is reported as that, and the work goes on when there is room. */
 import { afterEach, expect, it } from 'vitest'
-import { RpcClient } from '../../src/rpc/client.ts'
-import { StoreClient } from '../../src/store/client/client.ts'
-import { STORE_PORT } from '../../src/store/protocol/port.ts'
-import { StoreV1Client } from '../../src/store/protocol/store-types.ts'
-import { auditOf } from '../../src/transport/audit.ts'
+import { RpcClient } from '../../src/distributed/rpc/client.ts'
+import { StoreClient } from '../../src/distributed/store/client/client.ts'
+import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
+import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { auditOf } from '../../src/stack/transport/audit.ts'
 import { CentreSite } from '../support/centre.ts'
 
 let site: CentreSite

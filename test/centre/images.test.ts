@@ -1,13 +1,13 @@
 /** A node's images on a virtual disk, with a fault at every step. */
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
-import { DiskImages } from '../../src/node/managed/disk-images.ts'
-import { importFile } from '../../src/node/module-loader.ts'
-import { makePackage, type SignedPackage } from '../../src/service/centre/package/release.ts'
-import type { Assignment } from '../../src/service/centre/protocol/messages.ts'
-import { VirtualDisk } from '../../src/sim/disk.ts'
-import { VirtualTime } from '../../src/sim/machine.ts'
-import { newSigningKey } from '../../src/trust/signatures/secret-key.ts'
+import { DiskImages } from '../../src/distributed/parts/centre/managed/disk-images.ts'
+import { makePackage, type SignedPackage } from '../../src/distributed/service/centre/package/release.ts'
+import type { Assignment } from '../../src/distributed/service/centre/protocol/messages.ts'
+import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
+import { VirtualDisk } from '../../src/lab/sim/disk.ts'
+import { VirtualTime } from '../../src/lab/sim/machine.ts'
+import { importFile } from '../../src/node/modules/module-loader.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { seedsOf } from '../support/run-size.ts'
 
 const key = newSigningKey()

@@ -1,15 +1,15 @@
 /** The keeper's decisions, in virtual time. Its lives are scripts, so each failure comes at a known moment. */
 import { describe, expect, it } from 'vitest'
-import { StackError } from '../../src/base/errors.ts'
-import { checkNodeConfig } from '../../src/node/config.ts'
-import { EventLog } from '../../src/node/event-log.ts'
-import type { DiskImages } from '../../src/node/managed/disk-images.ts'
-import { Keeper, type LifeControl } from '../../src/node/managed/keeper.ts'
-import { makePackage } from '../../src/service/centre/package/release.ts'
-import type { Assignment } from '../../src/service/centre/protocol/messages.ts'
-import { World } from '../../src/sim/world.ts'
-import { publicKeyWord } from '../../src/trust/signatures/minisign.ts'
-import { newSigningKey } from '../../src/trust/signatures/secret-key.ts'
+import type { DiskImages } from '../../src/distributed/parts/centre/managed/disk-images.ts'
+import { Keeper, type LifeControl } from '../../src/distributed/parts/centre/managed/keeper.ts'
+import { makePackage } from '../../src/distributed/service/centre/package/release.ts'
+import type { Assignment } from '../../src/distributed/service/centre/protocol/messages.ts'
+import { publicKeyWord } from '../../src/distributed/trust/signatures/minisign.ts'
+import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
+import { World } from '../../src/lab/sim/world.ts'
+import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { EventLog } from '../../src/node/status/event-log.ts'
+import { StackError } from '../../src/stack/base/errors.ts'
 
 const key = newSigningKey()
 const config = checkNodeConfig({

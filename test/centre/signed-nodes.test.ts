@@ -1,7 +1,7 @@
 /** The centre's values must not make a node with `modules.trusted` run unsigned code; in virtual time. */
 import { expect, it } from 'vitest'
-import { publicKeyWord } from '../../src/trust/signatures/minisign.ts'
-import { newSigningKey } from '../../src/trust/signatures/secret-key.ts'
+import { publicKeyWord } from '../../src/distributed/trust/signatures/minisign.ts'
+import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
 import { CentreSite } from '../support/centre.ts'
 
 it('a console does not reach such a node, and a centre on one runs no power command', async () => {

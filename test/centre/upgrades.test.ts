@@ -1,19 +1,22 @@
 /** Upgrades of the example shop, with whole nodes in virtual time. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
-import { makePackage, type SignedPackage } from '../../src/service/centre/package/release.ts'
-import { NodeMachines } from '../../src/service/centre/server/machine-commands.ts'
+import { makePackage, type SignedPackage } from '../../src/distributed/service/centre/package/release.ts'
+import { NodeMachines } from '../../src/distributed/service/centre/server/machine-commands.ts'
 import type {
   UpgradeStarted,
   UpgradeStatus,
   UpgradeSummary,
-} from '../../src/service/centre/upgrade/answers.ts'
-import { sendPackage, type UpgradeRequest } from '../../src/service/centre/upgrade/send-package.ts'
-import { webCall } from '../../src/service/http1/client.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
-import { publicKeyWord, type SigningKey } from '../../src/trust/signatures/minisign.ts'
-import { newSigningKey } from '../../src/trust/signatures/secret-key.ts'
+} from '../../src/distributed/service/centre/upgrade/answers.ts'
+import {
+  sendPackage,
+  type UpgradeRequest,
+} from '../../src/distributed/service/centre/upgrade/send-package.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { publicKeyWord, type SigningKey } from '../../src/distributed/trust/signatures/minisign.ts'
+import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
+import { webCall } from '../../src/node/services/http1/client.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { CentreSite } from '../support/centre.ts'
 import { marksOf } from '../support/lab/marked-lab.ts'
 import { sized } from '../support/run-size.ts'

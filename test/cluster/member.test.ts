@@ -1,9 +1,9 @@
 /** Clusters in virtual time: what each fault does, alone. */
 
 import { describe, expect, it } from 'vitest'
-import { delay } from '../../src/base/delay.ts'
-import type { AssignmentRule, Piece } from '../../src/cluster/index.ts'
-import { timersOf } from '../../src/machine/timers.ts'
+import type { AssignmentRule, Piece } from '../../src/distributed/cluster/index.ts'
+import { delay } from '../../src/stack/base/delay.ts'
+import { timersOf } from '../../src/stack/machine/timers.ts'
 import { running } from './member-faults.ts'
 import { MemberWorld } from './member-world.ts'
 

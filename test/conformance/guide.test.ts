@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { COMMANDS } from '../../src/sim/script/commands.ts'
-import { Session } from '../../src/sim/script/session.ts'
-import { POLL_EVENTS } from '../../src/sim/script/socket-look.ts'
+import { COMMANDS } from '../../src/lab/sim/script/commands.ts'
+import { Session } from '../../src/lab/sim/script/session.ts'
+import { POLL_EVENTS } from '../../src/lab/sim/script/socket-look.ts'
 import { parseTranscript, play, showCase } from './transcript.ts'
 
 const GUIDE = readFileSync('docs/guides/scripting-tcp.md', 'utf8')

@@ -2,9 +2,9 @@
  * Plays the commands of a transcript through the script door, as a program outside would: JSON lines in, JSON lines out. What the
  * language adds to the door is readable segments, and flows, which remember addresses and initial sequence numbers.
  */
-import { COMMANDS } from '../../src/sim/script/commands.ts'
-import type { IcmpFields, PacketFields, TcpFields } from '../../src/sim/script/packet-fields.ts'
-import { Session } from '../../src/sim/script/session.ts'
+import { COMMANDS } from '../../src/lab/sim/script/commands.ts'
+import type { IcmpFields, PacketFields, TcpFields } from '../../src/lab/sim/script/packet-fields.ts'
+import { Session } from '../../src/lab/sim/script/session.ts'
 import { readCommand } from './command-text.ts'
 import { type Flow, readSegment, showSegment } from './packet-text.ts'
 

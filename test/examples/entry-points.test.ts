@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
-import { tryShim } from '../../src/host/shim.ts'
+import { tryShim } from '../../src/stack/host/shim.ts'
 import { ROOT } from '../project/tree.ts'
 import { entryPointExamples } from '../support/entry-points.ts'
 

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
-import { tryShim } from '../../src/host/shim.ts'
+import { tryShim } from '../../src/stack/host/shim.ts'
 import { HANG_MS, until } from '../support/until.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))

@@ -1,14 +1,15 @@
 /** What strangers send to an authority: HTTP, a JWS, and payloads that have a good signature. */
-import { assert } from '../../src/base/assert.ts'
-import type { Random } from '../../src/base/prng.ts'
-import { jwkOf, signJws } from '../../src/service/authority/acme/jws.ts'
+
+import { jwkOf, signJws } from '../../src/distributed/service/authority/acme/jws.ts'
+import { newKey } from '../../src/distributed/trust/certificates/keys.ts'
+import { makeRequest } from '../../src/distributed/trust/certificates/request.ts'
 import {
   parseRequestHead,
   parseResponseHead,
   WholeMessageReader,
-} from '../../src/service/http1/whole-message.ts'
-import { newKey } from '../../src/trust/certificates/keys.ts'
-import { makeRequest } from '../../src/trust/certificates/request.ts'
+} from '../../src/node/services/http1/whole-message.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
 import { ACME_BASE, type AcmeAnswer, AcmeTester, BareAuthority } from '../support/authority.ts'
 import type { FuzzTarget } from './target.ts'
 

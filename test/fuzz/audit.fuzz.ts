@@ -1,6 +1,6 @@
-import { assert } from '../../src/base/assert.ts'
-import { StackError } from '../../src/base/errors.ts'
-import { fileNameOf } from '../../src/trust/audit/entry.ts'
+import { fileNameOf } from '../../src/distributed/trust/audit/entry.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import { StackError } from '../../src/stack/base/errors.ts'
 import { AuditCluster, AuditMachine } from '../support/audit-log.ts'
 import type { FuzzTarget } from './target.ts'
 

@@ -1,5 +1,5 @@
 import { setImmediate as turn } from 'node:timers/promises'
-import { Prng } from '../../src/base/prng.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { MAX_INPUT_BYTES, mutate } from './mutate.ts'
 import { type FuzzTarget, hashBytes } from './target.ts'
 

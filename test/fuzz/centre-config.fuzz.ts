@@ -1,10 +1,18 @@
-import { assert } from '../../src/base/assert.ts'
-import { StackError } from '../../src/base/errors.ts'
-import { documentEdits, editedExactly, reversed } from '../../src/service/centre/config/changes.ts'
-import { checkDocument, checked, documentSchema } from '../../src/service/centre/config/document.ts'
-import { nodeFileOf, OWN_KEYS, packagesIn } from '../../src/service/centre/config/node-file.ts'
-import { ConfigResolver } from '../../src/service/centre/config/resolver.ts'
-import { isSame, valueAt } from '../../src/service/centre/config/tree.ts'
+import {
+  documentEdits,
+  editedExactly,
+  reversed,
+} from '../../src/distributed/service/centre/config/changes.ts'
+import {
+  checkDocument,
+  checked,
+  documentSchema,
+} from '../../src/distributed/service/centre/config/document.ts'
+import { nodeFileOf, OWN_KEYS, packagesIn } from '../../src/distributed/service/centre/config/node-file.ts'
+import { ConfigResolver } from '../../src/distributed/service/centre/config/resolver.ts'
+import { isSame, valueAt } from '../../src/distributed/service/centre/config/tree.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import { StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'
 
 const DOCUMENT = {

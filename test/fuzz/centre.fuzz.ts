@@ -1,8 +1,8 @@
-import { assert } from '../../src/base/assert.ts'
-import { StackError } from '../../src/base/errors.ts'
-import { CENTRE_CALLS } from '../../src/service/centre/protocol/audited.ts'
-import { parseAssignment, parseReport } from '../../src/service/centre/protocol/parse.ts'
-import { troublesOf } from '../../src/service/centre/server/troubles.ts'
+import { CENTRE_CALLS } from '../../src/distributed/service/centre/protocol/audited.ts'
+import { parseAssignment, parseReport } from '../../src/distributed/service/centre/protocol/parse.ts'
+import { troublesOf } from '../../src/distributed/service/centre/server/troubles.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import { StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'
 
 const RELEASE = { kind: 'module', name: 'a', version: '1', digest: '0'.repeat(64), bytes: 9, signature: 's' }

@@ -1,8 +1,17 @@
 /** Certificates, requests, revocation lists, keys and PEM; recorded handshakes; packets for the module "integrity". */
-import { assert } from '../../src/base/assert.ts'
-import { StackError } from '../../src/base/errors.ts'
-import { Prng } from '../../src/base/prng.ts'
-import { ManualClock } from '../../src/base/time.ts'
+
+import { certificatesPem, parseCertificates } from '../../src/distributed/trust/certificates/certificate.ts'
+import { HeldCredentials } from '../../src/distributed/trust/certificates/held-credentials.ts'
+import { keyPem, parseKey } from '../../src/distributed/trust/certificates/keys.ts'
+import { makeRequest, parseRequest } from '../../src/distributed/trust/certificates/request.ts'
+import { parseRevocationList } from '../../src/distributed/trust/certificates/revocation-list.ts'
+import { tlsMessages } from '../../src/distributed/trust/explain/records.ts'
+import { handshakeStory } from '../../src/distributed/trust/explain/steps.ts'
+import { integrityModule } from '../../src/distributed/trust/integrity/integrity.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import { StackError } from '../../src/stack/base/errors.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
+import { ManualClock } from '../../src/stack/base/time.ts'
 import {
   Arena,
   freemsg,
@@ -11,15 +20,7 @@ import {
   messageFrom,
   Runtime,
   readMessage,
-} from '../../src/streams/index.ts'
-import { certificatesPem, parseCertificates } from '../../src/trust/certificates/certificate.ts'
-import { HeldCredentials } from '../../src/trust/certificates/held-credentials.ts'
-import { keyPem, parseKey } from '../../src/trust/certificates/keys.ts'
-import { makeRequest, parseRequest } from '../../src/trust/certificates/request.ts'
-import { parseRevocationList } from '../../src/trust/certificates/revocation-list.ts'
-import { tlsMessages } from '../../src/trust/explain/records.ts'
-import { handshakeStory } from '../../src/trust/explain/steps.ts'
-import { integrityModule } from '../../src/trust/integrity/integrity.ts'
+} from '../../src/stack/streams/index.ts'
 import { TestAuthority } from '../support/trust.ts'
 import type { FuzzTarget } from './target.ts'
 

@@ -1,5 +1,3 @@
-import { assert } from '../../src/base/assert.ts'
-import { StackError } from '../../src/base/errors.ts'
 import {
   ConsoleFrames,
   FRAME_DATA,
@@ -8,8 +6,10 @@ import {
   messageFrame,
   parseClientMessage,
   parseServerMessage,
-} from '../../src/service/console/protocol.ts'
-import { RecentOutput } from '../../src/service/console/recent-output.ts'
+} from '../../src/distributed/service/console/protocol.ts'
+import { RecentOutput } from '../../src/distributed/service/console/recent-output.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import { StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'
 
 const size = { columns: 80, rows: 24 }

@@ -1,19 +1,19 @@
-import { StackError } from '../../src/base/errors.ts'
-import { parseAcknowledgement, parseMessages } from '../../src/host/netlink.ts'
+import { StackError } from '../../src/stack/base/errors.ts'
+import { parseAcknowledgement, parseMessages } from '../../src/stack/host/netlink.ts'
 import {
   encodeLinkChange,
   encodeLinkQuery,
   parseAddressMessage,
   parseLink,
-} from '../../src/host/rtnetlink.ts'
-import { parseCaptureFilter } from '../../src/module/capture/capture-filter.ts'
+} from '../../src/stack/host/rtnetlink.ts'
+import { parseCaptureFilter } from '../../src/stack/module/capture/capture-filter.ts'
 import {
   FLAG_INBOUND,
   interfaceBlock,
   putPacketBlock,
   sectionBlock,
-} from '../../src/module/capture/pcapng.ts'
-import { readPcapng } from '../../src/module/capture/pcapng-reader.ts'
+} from '../../src/stack/module/capture/pcapng.ts'
+import { readPcapng } from '../../src/stack/module/capture/pcapng-reader.ts'
 import type { FuzzTarget } from './target.ts'
 
 /** Runs a parser that may refuse its input with a StackError, and in no other way. */

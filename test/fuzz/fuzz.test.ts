@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { inputIn, newWindowMemory, openWindow, runCampaign, runsIn } from './campaign.ts'
 import { MAX_INPUT_BYTES, mutate } from './mutate.ts'
 import { parseOptions } from './options.ts'

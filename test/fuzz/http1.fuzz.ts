@@ -1,12 +1,12 @@
 /** The balancer's HTTP/1 against Node's parser, llhttp: whatever is passed on must be one message there, and end at the same byte. */
 import { createRequire } from 'node:module'
-import { assert } from '../../src/base/assert.ts'
-import type { Random } from '../../src/base/prng.ts'
-import { HttpRequest } from '../../src/service/balancer/requests/http-request.ts'
-import { responseTo } from '../../src/service/balancer/requests/http-response.ts'
-import type { HttpBody } from '../../src/service/http1/http-body.ts'
-import { endToEnd, readAuthority, readTarget } from '../../src/service/socks/http-targets.ts'
-import { readAddressed, readGreeting } from '../../src/service/socks/socks-messages.ts'
+import { HttpRequest } from '../../src/distributed/service/balancer/requests/http-request.ts'
+import { responseTo } from '../../src/distributed/service/balancer/requests/http-response.ts'
+import type { HttpBody } from '../../src/node/services/http1/http-body.ts'
+import { endToEnd, readAuthority, readTarget } from '../../src/node/services/socks/http-targets.ts'
+import { readAddressed, readGreeting } from '../../src/node/services/socks/socks-messages.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
 import type { FuzzTarget } from './target.ts'
 
 interface Parser {

@@ -1,7 +1,7 @@
-import { assert } from '../../src/base/assert.ts'
-import { analyze } from '../../src/rpc/idl/analyze.ts'
-import { generate } from '../../src/rpc/idl/generate.ts'
-import { formatProblem } from '../../src/rpc/idl/source.ts'
+import { analyze } from '../../src/distributed/rpc/idl/analyze.ts'
+import { generate } from '../../src/distributed/rpc/idl/generate.ts'
+import { formatProblem } from '../../src/distributed/rpc/idl/source.ts'
+import { assert } from '../../src/stack/base/assert.ts'
 import type { FuzzTarget } from './target.ts'
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)

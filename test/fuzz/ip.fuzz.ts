@@ -1,13 +1,13 @@
-import { assert } from '../../src/base/assert.ts'
-import { fold, sumBytes } from '../../src/base/checksum.ts'
-import type { Random } from '../../src/base/prng.ts'
-import { seconds } from '../../src/base/time.ts'
-import { setForwarding } from '../../src/inet/ip/control.ts'
-import { HeaderWalk, skipHeaders, walkHeaders } from '../../src/inet/ip/extension-headers.ts'
-import { checkOptions4 } from '../../src/inet/ip/options.ts'
-import { checkIpv4 } from '../../src/inet/wire/ipv4.ts'
-import { checkIpv6 } from '../../src/inet/wire/ipv6.ts'
-import type { Stream } from '../../src/streams/stream.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import { fold, sumBytes } from '../../src/stack/base/checksum.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
+import { seconds } from '../../src/stack/base/time.ts'
+import { setForwarding } from '../../src/stack/inet/ip/control.ts'
+import { HeaderWalk, skipHeaders, walkHeaders } from '../../src/stack/inet/ip/input/extension-headers.ts'
+import { checkOptions4 } from '../../src/stack/inet/ip/input/options.ts'
+import { checkIpv4 } from '../../src/stack/inet/wire/ipv4.ts'
+import { checkIpv6 } from '../../src/stack/inet/wire/ipv6.ts'
+import type { Stream } from '../../src/stack/streams/stream.ts'
 import {
   ERROR_CODE,
   KIND,
@@ -15,7 +15,7 @@ import {
   REJECT_REQ,
   turnRound,
   unitdataAt,
-} from '../../src/transport/unitdata.ts'
+} from '../../src/stack/transport/unitdata.ts'
 import { IpFixture } from '../support/inet/ip-fixture.ts'
 import {
   DESTINATION4,

@@ -1,4 +1,4 @@
-import type { Random } from '../../src/base/prng.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
 
 /** No IP packet is longer, and nothing that a device hands over is either. */
 export const MAX_INPUT_BYTES = 65_536

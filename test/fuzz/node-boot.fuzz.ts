@@ -1,9 +1,9 @@
 /** The answer of a boot service, and the file with a link's lease. */
 import { ValiError } from 'valibot'
-import { assert } from '../../src/base/assert.ts'
-import { StackError } from '../../src/base/errors.ts'
-import { parseBootAnswer } from '../../src/node/boot/boot-answer.ts'
-import { parseKeptLease } from '../../src/node/lease-file.ts'
+import { parseBootAnswer } from '../../src/distributed/parts/boot/boot-answer.ts'
+import { parseKeptLease } from '../../src/node/links/lease-file.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import { StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'
 
 const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value))

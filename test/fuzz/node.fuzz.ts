@@ -1,5 +1,5 @@
-import { assert } from '../../src/base/assert.ts'
-import type { Random } from '../../src/base/prng.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
 import { HostileNode } from '../hostile/node.ts'
 import { makeTemplates } from '../hostile/templates.ts'
 import { type FuzzTarget, hashBytes } from './target.ts'

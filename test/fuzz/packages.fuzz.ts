@@ -1,9 +1,9 @@
 import { isBuiltin } from 'node:module'
-import { assert } from '../../src/base/assert.ts'
-import { StackError } from '../../src/base/errors.ts'
-import { formatImage, parseImage } from '../../src/node/managed/image-file.ts'
-import { contentsOf } from '../../src/service/centre/package/archive.ts'
-import { resolveIn } from '../../src/trust/signatures/memory-resolve.ts'
+import { formatImage, parseImage } from '../../src/distributed/parts/centre/managed/image-file.ts'
+import { contentsOf } from '../../src/distributed/service/centre/package/archive.ts'
+import { resolveIn } from '../../src/node/modules/memory-resolve.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import { StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'
 
 const ASSIGNMENT = { id: 'a', values: {}, local: [], packages: [], onTrial: false, restart: 0 }

@@ -1,22 +1,23 @@
 /** Logins, tokens, and commands that change users. */
-import { assert } from '../../src/base/assert.ts'
-import { StackError } from '../../src/base/errors.ts'
-import { Prng } from '../../src/base/prng.ts'
-import { XdrBytes } from '../../src/rpc/xdr/bytes.ts'
-import { XdrError } from '../../src/rpc/xdr/error.ts'
-import { parseLogin } from '../../src/service/authority/logins.ts'
-import { tokenFor, userOfToken } from '../../src/service/etcd/tokens.ts'
-import { peopleCommand } from '../../src/store/people/commands.ts'
-import { People } from '../../src/store/people/people.ts'
-import { StoreRefusal } from '../../src/store/protocol/refusal.ts'
+
+import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
+import { XdrError } from '../../src/distributed/rpc/xdr/error.ts'
+import { parseLogin } from '../../src/distributed/service/authority/logins.ts'
+import { tokenFor, userOfToken } from '../../src/distributed/service/etcd/tokens.ts'
+import { peopleCommand } from '../../src/distributed/store/people/commands.ts'
+import { People } from '../../src/distributed/store/people/people.ts'
+import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
 import {
   PeopleChangeKind as Kind,
   type PeopleChange,
   peopleCommandXdr,
-} from '../../src/store/protocol/store-types.ts'
-import { newKey } from '../../src/trust/certificates/keys.ts'
-import { toPem } from '../../src/trust/certificates/pem.ts'
-import { makeRequest } from '../../src/trust/certificates/request.ts'
+} from '../../src/distributed/store/protocol/store-types.ts'
+import { newKey } from '../../src/distributed/trust/certificates/keys.ts'
+import { toPem } from '../../src/distributed/trust/certificates/pem.ts'
+import { makeRequest } from '../../src/distributed/trust/certificates/request.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import { StackError } from '../../src/stack/base/errors.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import type { FuzzTarget } from './target.ts'
 
 const xdr = new XdrBytes()

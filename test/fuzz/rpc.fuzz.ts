@@ -1,6 +1,4 @@
-import { assert } from '../../src/base/assert.ts'
-import type { Random } from '../../src/base/prng.ts'
-import { shortAuth, sysAuth } from '../../src/rpc/auth.ts'
+import { shortAuth, sysAuth } from '../../src/distributed/rpc/auth.ts'
 import {
   CallHeader,
   ReplyHeader,
@@ -11,9 +9,9 @@ import {
   writeCall,
   writeProgramMismatch,
   writeRpcMismatch,
-} from '../../src/rpc/message.ts'
-import { RecordSplitter } from '../../src/rpc/record-mark.ts'
-import { MSG_ACCEPTED, PROG_MISMATCH, RPC_MISMATCH } from '../../src/rpc/status.ts'
+} from '../../src/distributed/rpc/message.ts'
+import { RecordSplitter } from '../../src/distributed/rpc/record-mark.ts'
+import { MSG_ACCEPTED, PROG_MISMATCH, RPC_MISMATCH } from '../../src/distributed/rpc/status.ts'
 import {
   decodeMessage,
   encodeMessage,
@@ -22,11 +20,13 @@ import {
   XdrEncoder,
   XdrError,
   XdrOpaque,
-} from '../../src/rpc/xdr/index.ts'
-import { freemsg } from '../../src/streams/mblk/alloc.ts'
-import { Arena } from '../../src/streams/mblk/arena.ts'
-import type { Mblk } from '../../src/streams/mblk/mblk.ts'
-import { chainOf, flat } from '../../src/streams/testing/messages.ts'
+} from '../../src/distributed/rpc/xdr/index.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { Arena } from '../../src/stack/streams/mblk/arena.ts'
+import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
+import { chainOf, flat } from '../../src/stack/streams/testing/messages.ts'
 import { Color, type Everything, everythingXdr } from '../support/xdr/example.ts'
 import { everythingTable } from '../support/xdr/example-tables.ts'
 import type { FuzzTarget } from './target.ts'

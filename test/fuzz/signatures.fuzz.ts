@@ -1,11 +1,15 @@
 import { createPrivateKey } from 'node:crypto'
-import { assert } from '../../src/base/assert.ts'
-import { StackError } from '../../src/base/errors.ts'
-import { compareVersions, parseClaims } from '../../src/trust/signatures/claims.ts'
-import { formatPublicKey, makeSignature, parsePublicKey } from '../../src/trust/signatures/minisign.ts'
-import { formatSecretKey, parseSecretKey } from '../../src/trust/signatures/secret-key.ts'
-import { verifyContent } from '../../src/trust/signatures/signed-files.ts'
-import { parseVersions } from '../../src/trust/signatures/versions.ts'
+import { compareVersions, parseClaims } from '../../src/distributed/trust/signatures/claims.ts'
+import {
+  formatPublicKey,
+  makeSignature,
+  parsePublicKey,
+} from '../../src/distributed/trust/signatures/minisign.ts'
+import { formatSecretKey, parseSecretKey } from '../../src/distributed/trust/signatures/secret-key.ts'
+import { verifyContent } from '../../src/distributed/trust/signatures/signed-files.ts'
+import { parseVersions } from '../../src/distributed/trust/signatures/versions.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import { StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'
 
 const der = Buffer.from(`302e020100300506032b657004220420${'07'.repeat(32)}`, 'hex')

@@ -1,4 +1,4 @@
-import type { Random } from '../../src/base/prng.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
 
 /** One parser, or one path through several, that has to survive any bytes. A `*.fuzz.ts` file exports `targets`. */
 export interface FuzzTarget {

@@ -1,17 +1,24 @@
-import { assert } from '../../src/base/assert.ts'
-import { i32, u16 } from '../../src/base/bytes.ts'
-import type { Random } from '../../src/base/prng.ts'
-import { ACK, SYN, TCP_DATA_OFFSET, TCP_FLAGS, TCP_HEADER_SIZE, TCP_SEQUENCE } from '../../src/base/wire.ts'
-import { makeTcpCounters } from '../../src/inet/tcp/counters.ts'
-import { OPTIONS_MAX, readOptions, writeOptions, writeSynOptions } from '../../src/inet/tcp/options.ts'
-import { Segment } from '../../src/inet/tcp/segment.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import { i32, u16 } from '../../src/stack/base/bytes.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
+import {
+  ACK,
+  SYN,
+  TCP_DATA_OFFSET,
+  TCP_FLAGS,
+  TCP_HEADER_SIZE,
+  TCP_SEQUENCE,
+} from '../../src/stack/base/wire.ts'
+import { makeTcpCounters } from '../../src/stack/inet/tcp/counters.ts'
+import { OPTIONS_MAX, readOptions, writeOptions, writeSynOptions } from '../../src/stack/inet/tcp/options.ts'
+import { Segment } from '../../src/stack/inet/tcp/segment.ts'
 import {
   ACKNOWLEDGMENT,
   DESTINATION_PORT,
   emitTcp,
   SOURCE_PORT,
   tcpHeaderBytes,
-} from '../../src/inet/wire/tcp.ts'
+} from '../../src/stack/inet/wire/tcp.ts'
 import type { FuzzTarget } from './target.ts'
 
 const counters = makeTcpCounters()

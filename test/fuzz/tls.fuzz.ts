@@ -1,10 +1,11 @@
 /** The module `tls` with both engines: any bytes as a handshake, and any bytes between the records of a connection. */
-import { assert } from '../../src/base/assert.ts'
-import type { Random } from '../../src/base/prng.ts'
-import { messageFrom } from '../../src/streams/mblk/pullup.ts'
-import { putnext } from '../../src/streams/putnext.ts'
-import type { Stream } from '../../src/streams/stream.ts'
-import type { TlsTrust } from '../../src/trust/tls/enable.ts'
+
+import type { TlsTrust } from '../../src/distributed/trust/tls/enable.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
+import { messageFrom } from '../../src/stack/streams/mblk/pullup.ts'
+import { putnext } from '../../src/stack/streams/putnext.ts'
+import type { Stream } from '../../src/stack/streams/stream.ts'
 import { ENGINES, type Engine, type RecordedEnd, TlsSite } from '../support/tls-pair.ts'
 import { TestAuthority } from '../support/trust.ts'
 import type { FuzzTarget } from './target.ts'

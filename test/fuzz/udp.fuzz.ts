@@ -1,17 +1,17 @@
-import { formatAddress, fromV4Word, type IpAddress, parseAddress } from '../../src/base/address.ts'
-import { assert } from '../../src/base/assert.ts'
-import { fold, sumBytes } from '../../src/base/checksum.ts'
-import type { Random } from '../../src/base/prng.ts'
-import { freemsg } from '../../src/streams/mblk/alloc.ts'
+import { formatAddress, fromV4Word, type IpAddress, parseAddress } from '../../src/stack/base/address.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import { fold, sumBytes } from '../../src/stack/base/checksum.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import {
   type Mblk,
   OFFLOAD_CSUM_NEEDED,
   OFFLOAD_CSUM_VALID,
   OFFLOAD_GSO,
-} from '../../src/streams/mblk/mblk.ts'
-import { messageBytes } from '../../src/streams/mblk/message.ts'
-import type { Stream } from '../../src/streams/stream.ts'
-import { chainOf, flat } from '../../src/streams/testing/messages.ts'
+} from '../../src/stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../src/stack/streams/mblk/message.ts'
+import type { Stream } from '../../src/stack/streams/stream.ts'
+import { chainOf, flat } from '../../src/stack/streams/testing/messages.ts'
 import {
   allocUnitdata,
   ERROR_IND,
@@ -23,7 +23,7 @@ import {
   UD_NOT_UNICAST,
   UNITDATA_REQ,
   UNITDATA_WORDS,
-} from '../../src/transport/unitdata.ts'
+} from '../../src/stack/transport/unitdata.ts'
 import { indication } from '../support/inet/fake-ip.ts'
 import { pattern, udpDatagram } from '../support/inet/packets.ts'
 import { field, makeUdpTest, octets, type UdpTest } from '../support/inet/udp/udp-test.ts'

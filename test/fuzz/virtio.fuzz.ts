@@ -1,7 +1,7 @@
-import { readVirtioHeader, VIRTIO_HEADER_SIZE } from '../../src/driver/virtio.ts'
-import { allocb, freemsg } from '../../src/streams/mblk/alloc.ts'
-import { Arena } from '../../src/streams/mblk/arena.ts'
-import { OFFLOAD_GSO } from '../../src/streams/mblk/mblk.ts'
+import { readVirtioHeader, VIRTIO_HEADER_SIZE } from '../../src/stack/driver/virtio.ts'
+import { allocb, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { Arena } from '../../src/stack/streams/mblk/arena.ts'
+import { OFFLOAD_GSO } from '../../src/stack/streams/mblk/mblk.ts'
 import type { FuzzTarget } from './target.ts'
 
 const arena = new Arena({ sizeBytes: 2 * 1024 * 1024 })

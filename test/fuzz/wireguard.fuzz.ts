@@ -1,9 +1,9 @@
-import { StackError } from '../../src/base/errors.ts'
-import { parseConf } from '../../src/driver/wireguard/conf.ts'
-import { CookieJar } from '../../src/driver/wireguard/cookies.ts'
-import { DATA, DATA_HEADER_BYTES, INITIATION, RESPONSE } from '../../src/driver/wireguard/messages.ts'
-import { encrypt, NOTHING } from '../../src/driver/wireguard/primitives.ts'
-import { decodeText } from '../../src/host/text-file.ts'
+import { StackError } from '../../src/stack/base/errors.ts'
+import { parseConf } from '../../src/stack/driver/wireguard/conf.ts'
+import { CookieJar } from '../../src/stack/driver/wireguard/cookies.ts'
+import { DATA, DATA_HEADER_BYTES, INITIATION, RESPONSE } from '../../src/stack/driver/wireguard/messages.ts'
+import { encrypt, NOTHING } from '../../src/stack/driver/wireguard/primitives.ts'
+import { decodeText } from '../../src/stack/host/text-file.ts'
 import {
   confText,
   innerPacket,

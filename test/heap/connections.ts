@@ -3,14 +3,14 @@
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { fromV4Word } from '../../src/base/address.ts'
-import { shutdown } from '../../src/inet/tcp/close/close.ts'
-import { listen } from '../../src/inet/tcp/open/listen.ts'
-import { connect } from '../../src/inet/tcp/open/open.ts'
-import { send } from '../../src/inet/tcp/send/send.ts'
-import type { Tcb } from '../../src/inet/tcp/tcb.ts'
-import { allocb } from '../../src/streams/mblk/alloc.ts'
-import { ESTABLISHED } from '../../src/transport/states.ts'
+import { fromV4Word } from '../../src/stack/base/address.ts'
+import { shutdown } from '../../src/stack/inet/tcp/close/close.ts'
+import { listen } from '../../src/stack/inet/tcp/open/listen.ts'
+import { connect } from '../../src/stack/inet/tcp/open/open.ts'
+import { send } from '../../src/stack/inet/tcp/send/send.ts'
+import type { Tcb } from '../../src/stack/inet/tcp/tcb.ts'
+import { allocb } from '../../src/stack/streams/mblk/alloc.ts'
+import { ESTABLISHED } from '../../src/stack/transport/states.ts'
 import { arena, FAR, far, near, pass, settle } from './tcp-ends.ts'
 
 const CONNECTIONS = 100_000

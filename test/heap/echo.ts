@@ -1,17 +1,17 @@
 // Datagrams up through UDP over a fake IP to the echo service and back down, IPv4 and IPv6 by turns; of each 32 one has a
 // wrong checksum and one is for nobody. Prints what that allocated, as JSON, and on stderr how long it took.
 
-import { parseAddress } from '../../src/base/address.ts'
-import { fold } from '../../src/base/checksum.ts'
-import { UDP_CSUM_OFFSET, UDP_HEADER_SIZE } from '../../src/base/wire.ts'
-import { udpDriver } from '../../src/inet/udp/module.ts'
-import { emitUdp, pseudoHeaderSum } from '../../src/inet/wire/udp.ts'
-import { SmallServices } from '../../src/service/small/small-services.ts'
-import { Lockstep } from '../../src/streams/lockstep.ts'
-import { allocb, freemsg } from '../../src/streams/mblk/alloc.ts'
-import { Arena } from '../../src/streams/mblk/arena.ts'
-import { sumMessage } from '../../src/streams/mblk/sum.ts'
-import { Stream } from '../../src/streams/stream.ts'
+import { SmallServices } from '../../src/node/services/small/small-services.ts'
+import { parseAddress } from '../../src/stack/base/address.ts'
+import { fold } from '../../src/stack/base/checksum.ts'
+import { UDP_CSUM_OFFSET, UDP_HEADER_SIZE } from '../../src/stack/base/wire.ts'
+import { udpDriver } from '../../src/stack/inet/udp/module.ts'
+import { emitUdp, pseudoHeaderSum } from '../../src/stack/inet/wire/udp.ts'
+import { Lockstep } from '../../src/stack/streams/lockstep.ts'
+import { allocb, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { Arena } from '../../src/stack/streams/mblk/arena.ts'
+import { sumMessage } from '../../src/stack/streams/mblk/sum.ts'
+import { Stream } from '../../src/stack/streams/stream.ts'
 import {
   allocUnitdata,
   FAMILY,
@@ -20,7 +20,7 @@ import {
   REMOTE,
   UNITDATA_IND,
   UNITDATA_REQ,
-} from '../../src/transport/unitdata.ts'
+} from '../../src/stack/transport/unitdata.ts'
 import { openFakeIp } from '../support/inet/fake-ip.ts'
 import { measureAllocation } from './allocation.ts'
 

@@ -1,16 +1,16 @@
 // Packets from one stack to another through a switch, IPv4 and IPv6 by turns, half of them through a gateway's address. Prints what that
 // allocated, as JSON, and on stderr how long it took.
 
-import { parseAddress } from '../../src/base/address.ts'
-import { seconds } from '../../src/base/time.ts'
-import { makeWire } from '../../src/driver/wire.ts'
-import { InetStack } from '../../src/inet/stack.ts'
-import { switchDriver } from '../../src/inet/switch/module.ts'
-import { Lockstep } from '../../src/streams/lockstep.ts'
-import { allocb, freemsg } from '../../src/streams/mblk/alloc.ts'
-import { Arena } from '../../src/streams/mblk/arena.ts'
-import { Stream } from '../../src/streams/stream.ts'
-import { allocUnitdata, FAMILY, PROTOCOL, REMOTE, UNITDATA_REQ } from '../../src/transport/unitdata.ts'
+import { parseAddress } from '../../src/stack/base/address.ts'
+import { seconds } from '../../src/stack/base/time.ts'
+import { makeWire } from '../../src/stack/driver/wire.ts'
+import { InetStack } from '../../src/stack/inet/stack.ts'
+import { switchDriver } from '../../src/stack/inet/switch/module.ts'
+import { Lockstep } from '../../src/stack/streams/lockstep.ts'
+import { allocb, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { Arena } from '../../src/stack/streams/mblk/arena.ts'
+import { Stream } from '../../src/stack/streams/stream.ts'
+import { allocUnitdata, FAMILY, PROTOCOL, REMOTE, UNITDATA_REQ } from '../../src/stack/transport/unitdata.ts'
 import { measureAllocation } from './allocation.ts'
 
 const PACKETS = 1_000_000

@@ -1,12 +1,12 @@
 // Datagrams cut into three fragments and, with the argument `join`, put together again. Prints what that allocated, as JSON.
 
-import { instant } from '../../src/base/time.ts'
-import { fragment } from '../../src/inet/ip/fragment.ts'
-import { Reassembly } from '../../src/inet/ip/reassembly.ts'
-import { freemsg } from '../../src/streams/mblk/alloc.ts'
-import { Arena } from '../../src/streams/mblk/arena.ts'
-import type { Mblk } from '../../src/streams/mblk/mblk.ts'
-import { copymsg, messageFrom } from '../../src/streams/mblk/pullup.ts'
+import { instant } from '../../src/stack/base/time.ts'
+import { fragment } from '../../src/stack/inet/ip/fragments/fragment.ts'
+import { Reassembly } from '../../src/stack/inet/ip/fragments/reassembly.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { Arena } from '../../src/stack/streams/mblk/arena.ts'
+import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
+import { copymsg, messageFrom } from '../../src/stack/streams/mblk/pullup.ts'
 import { ipv4Packet, ipv6Packet, pattern } from '../support/inet/packets.ts'
 import { measureAllocation } from './allocation.ts'
 

@@ -1,11 +1,11 @@
 // Packets there and back over a wire, through eight modules that do nothing. Prints what that allocated, as JSON.
 
-import { makeWire } from '../../src/driver/wire.ts'
-import { allocb, freemsg } from '../../src/streams/mblk/alloc.ts'
-import type { ModuleInfo } from '../../src/streams/module.ts'
-import { putnext } from '../../src/streams/putnext.ts'
-import { Stream } from '../../src/streams/stream.ts'
-import { makeTestRuntime } from '../../src/streams/testing/index.ts'
+import { makeWire } from '../../src/stack/driver/wire.ts'
+import { allocb, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import type { ModuleInfo } from '../../src/stack/streams/module.ts'
+import { putnext } from '../../src/stack/streams/putnext.ts'
+import { Stream } from '../../src/stack/streams/stream.ts'
+import { makeTestRuntime } from '../../src/stack/streams/testing/index.ts'
 import { measureAllocation } from './allocation.ts'
 
 const PACKETS = 1_000_000

@@ -1,6 +1,5 @@
 // Null calls and their replies as messages: written, marked as records, split, read. Prints what that allocated, as JSON.
 
-import { assert } from '../../src/base/assert.ts'
 import {
   CallHeader,
   ReplyHeader,
@@ -8,13 +7,14 @@ import {
   readReply,
   writeAccepted,
   writeCall,
-} from '../../src/rpc/message.ts'
-import { markRecord, RecordSplitter } from '../../src/rpc/record-mark.ts'
-import { SUCCESS } from '../../src/rpc/status.ts'
-import { XdrDecoder, XdrEncoder } from '../../src/rpc/xdr/index.ts'
-import { freemsg } from '../../src/streams/mblk/alloc.ts'
-import { Arena } from '../../src/streams/mblk/arena.ts'
-import { linkb } from '../../src/streams/mblk/message.ts'
+} from '../../src/distributed/rpc/message.ts'
+import { markRecord, RecordSplitter } from '../../src/distributed/rpc/record-mark.ts'
+import { SUCCESS } from '../../src/distributed/rpc/status.ts'
+import { XdrDecoder, XdrEncoder } from '../../src/distributed/rpc/xdr/index.ts'
+import { assert } from '../../src/stack/base/assert.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { Arena } from '../../src/stack/streams/mblk/arena.ts'
+import { linkb } from '../../src/stack/streams/mblk/message.ts'
 import { measureAllocation } from './allocation.ts'
 
 const CALLS = 1_000_000

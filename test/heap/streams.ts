@@ -3,10 +3,10 @@
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { milliseconds } from '../../src/base/time.ts'
-import { Stacks } from '../../src/sim/stacks.ts'
-import { TcpConnection, TcpListener } from '../../src/socket/tcp-endpoint.ts'
-import { freemsg } from '../../src/streams/mblk/alloc.ts'
+import { Stacks } from '../../src/lab/sim/stacks.ts'
+import { milliseconds } from '../../src/stack/base/time.ts'
+import { TcpConnection, TcpListener } from '../../src/stack/socket/tcp-endpoint.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 
 const PAIRS = 50_000
 const WARM_PAIRS = 2_000

@@ -1,23 +1,30 @@
 // Two cores joined by a wire in memory: what the programs here measure.
 
-import { fromV4Word, type IpAddress } from '../../src/base/address.ts'
-import { Prng } from '../../src/base/prng.ts'
-import type { TcpHost } from '../../src/inet/tcp/host.ts'
-import { acceptNext } from '../../src/inet/tcp/open/listen.ts'
-import type { Listener } from '../../src/inet/tcp/open/listener.ts'
-import type { Paths } from '../../src/inet/tcp/paths.ts'
-import { segmentIn } from '../../src/inet/tcp/receive/input.ts'
-import { takeData, windowOpened } from '../../src/inet/tcp/receive/receive.ts'
-import { flush } from '../../src/inet/tcp/send/output.ts'
-import { send } from '../../src/inet/tcp/send/send.ts'
-import type { Tcb } from '../../src/inet/tcp/tcb.ts'
-import { Tcp } from '../../src/inet/tcp/tcp.ts'
-import { expire } from '../../src/inet/tcp/timers.ts'
-import { freemsg } from '../../src/streams/mblk/alloc.ts'
-import { Arena } from '../../src/streams/mblk/arena.ts'
-import { type Mblk, OFFLOAD_CSUM_VALID } from '../../src/streams/mblk/mblk.ts'
-import { messageBytes } from '../../src/streams/mblk/message.ts'
-import { FLAGS, HEADER_SIZE_FIELD, KIND, LOCAL, REMOTE, UNITDATA_IND } from '../../src/transport/unitdata.ts'
+import { fromV4Word, type IpAddress } from '../../src/stack/base/address.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
+import type { TcpHost } from '../../src/stack/inet/tcp/host.ts'
+import { acceptNext } from '../../src/stack/inet/tcp/open/listen.ts'
+import type { Listener } from '../../src/stack/inet/tcp/open/listener.ts'
+import type { Paths } from '../../src/stack/inet/tcp/paths.ts'
+import { segmentIn } from '../../src/stack/inet/tcp/receive/input.ts'
+import { takeData, windowOpened } from '../../src/stack/inet/tcp/receive/receive.ts'
+import { flush } from '../../src/stack/inet/tcp/send/output.ts'
+import { send } from '../../src/stack/inet/tcp/send/send.ts'
+import type { Tcb } from '../../src/stack/inet/tcp/tcb.ts'
+import { Tcp } from '../../src/stack/inet/tcp/tcp.ts'
+import { expire } from '../../src/stack/inet/tcp/timers.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { Arena } from '../../src/stack/streams/mblk/arena.ts'
+import { type Mblk, OFFLOAD_CSUM_VALID } from '../../src/stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../src/stack/streams/mblk/message.ts'
+import {
+  FLAGS,
+  HEADER_SIZE_FIELD,
+  KIND,
+  LOCAL,
+  REMOTE,
+  UNITDATA_IND,
+} from '../../src/stack/transport/unitdata.ts'
 
 export const NEAR = 0x0a000001
 export const FAR = 0x0a000002

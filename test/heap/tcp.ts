@@ -1,11 +1,11 @@
 // One connection between two cores, by turns: 64 bytes to an echo and back, and 64 KiB one way in super-segments. Prints what
 // that allocated, as JSON, and on stderr how long it took.
 
-import { fromV4Word } from '../../src/base/address.ts'
-import { listen } from '../../src/inet/tcp/open/listen.ts'
-import { connect } from '../../src/inet/tcp/open/open.ts'
-import { send } from '../../src/inet/tcp/send/send.ts'
-import { allocb } from '../../src/streams/mblk/alloc.ts'
+import { fromV4Word } from '../../src/stack/base/address.ts'
+import { listen } from '../../src/stack/inet/tcp/open/listen.ts'
+import { connect } from '../../src/stack/inet/tcp/open/open.ts'
+import { send } from '../../src/stack/inet/tcp/send/send.ts'
+import { allocb } from '../../src/stack/streams/mblk/alloc.ts'
 import { measureAllocation } from './allocation.ts'
 import { arena, FAR, far, near, pass, settle } from './tcp-ends.ts'
 

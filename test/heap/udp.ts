@@ -1,15 +1,15 @@
 // Datagrams of 64 bytes from one stack to another over a wire, and echoed, IPv4 and IPv6 by turns. Prints what that
 // allocated, as JSON. With the argument "watched" the server has a watch, whose plumbing is looked at.
 
-import { parseAddress } from '../../src/base/address.ts'
-import { microseconds } from '../../src/base/time.ts'
-import { EventLog } from '../../src/node/event-log.ts'
+import { type StackSide, Stacks } from '../../src/lab/sim/stacks.ts'
+import { EventLog } from '../../src/node/status/event-log.ts'
 import { hostNowUs } from '../../src/node/watch/host-clock.ts'
 import { NodeWatch } from '../../src/node/watch/node-watch.ts'
-import { type StackSide, Stacks } from '../../src/sim/stacks.ts'
-import { allocb, freemsg } from '../../src/streams/mblk/alloc.ts'
-import { messageBytes } from '../../src/streams/mblk/message.ts'
-import { Stream } from '../../src/streams/stream.ts'
+import { parseAddress } from '../../src/stack/base/address.ts'
+import { microseconds } from '../../src/stack/base/time.ts'
+import { allocb, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { messageBytes } from '../../src/stack/streams/mblk/message.ts'
+import { Stream } from '../../src/stack/streams/stream.ts'
 import {
   allocUnitdata,
   FAMILY,
@@ -17,7 +17,7 @@ import {
   REMOTE_PORT,
   turnRound,
   UNITDATA_REQ,
-} from '../../src/transport/unitdata.ts'
+} from '../../src/stack/transport/unitdata.ts'
 import { measureAllocation } from './allocation.ts'
 
 const DATAGRAMS = 1_000_000

@@ -1,5 +1,5 @@
-import { fold, sumBytes } from '../../src/base/checksum.ts'
-import type { Random } from '../../src/base/prng.ts'
+import { fold, sumBytes } from '../../src/stack/base/checksum.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
 import { ADDRESSES4, ADDRESSES6, makeTemplates } from './templates.ts'
 
 export const PACKET_BYTES_MAX = 65_600

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { HostilePackets } from './generator.ts'
 import { HostileNode } from './node.ts'
 

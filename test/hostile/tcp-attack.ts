@@ -1,7 +1,7 @@
-import { putI32, putU16, u16 } from '../../src/base/bytes.ts'
-import { fold, sumBytes } from '../../src/base/checksum.ts'
-import type { Random } from '../../src/base/prng.ts'
-import { ACK, CWR, ECE, FIN, PSH, RST, SYN, URG } from '../../src/base/wire.ts'
+import { putI32, putU16, u16 } from '../../src/stack/base/bytes.ts'
+import { fold, sumBytes } from '../../src/stack/base/checksum.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
+import { ACK, CWR, ECE, FIN, PSH, RST, SYN, URG } from '../../src/stack/base/wire.ts'
 import {
   CONTROL,
   EXPECTED,

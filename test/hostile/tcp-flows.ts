@@ -3,8 +3,8 @@
  * node sent: one record for each, found by its tuple, old ones overwritten.
  */
 
-import { i32, u16 } from '../../src/base/bytes.ts'
-import type { ReadonlyBytes } from '../../src/base/checksum.ts'
+import { i32, u16 } from '../../src/stack/base/bytes.ts'
+import type { ReadonlyBytes } from '../../src/stack/base/checksum.ts'
 
 /** Records; a power of two. */
 export const FLOWS = 1_024

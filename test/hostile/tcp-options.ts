@@ -1,5 +1,5 @@
-import { putI32, putU16 } from '../../src/base/bytes.ts'
-import type { Random } from '../../src/base/prng.ts'
+import { putI32, putU16 } from '../../src/stack/base/bytes.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
 
 export interface OptionsWanted {
   readonly syn: boolean

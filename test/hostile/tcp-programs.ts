@@ -1,6 +1,6 @@
-import type { TcpConnection } from '../../src/socket/tcp-endpoint.ts'
-import { freemsg } from '../../src/streams/mblk/alloc.ts'
-import type { Mblk } from '../../src/streams/mblk/mblk.ts'
+import type { TcpConnection } from '../../src/stack/socket/tcp-endpoint.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
 
 const CHARGEN_BYTES = 100_000
 const CHUNK = new Uint8Array(8_192).fill(0x2e)

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { afterEach, describe, expect, it } from 'vitest'
-import { serveCalls } from '../../src/bench/calls.ts'
-import { FAR, outputIn } from '../../src/bench/peers.ts'
-import { BenchSite } from '../../src/bench/site.ts'
-import { type BenchStack, openStack } from '../../src/bench/stack.ts'
-import { missing, titled } from '../../src/host/testing/requirements.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { serveCalls } from '../../src/tools/bench/calls.ts'
+import { FAR, outputIn } from '../../src/tools/bench/peers.ts'
+import { BenchSite } from '../../src/tools/bench/site.ts'
+import { type BenchStack, openStack } from '../../src/tools/bench/stack.ts'
 
 const CLIENT = fileURLToPath(new URL('answers-client.mjs', import.meta.url))
 const isCompiled = existsSync(new URL('../../dist/bench/calls.js', import.meta.url))

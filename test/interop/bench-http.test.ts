@@ -2,10 +2,10 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { afterEach, describe, expect, it } from 'vitest'
-import { run } from '../../src/bench/http.ts'
-import { listNamespaces } from '../../src/host/namespace.ts'
-import { findProgram } from '../../src/host/privilege.ts'
-import { missing, titled } from '../../src/host/testing/requirements.ts'
+import { listNamespaces } from '../../src/stack/host/namespace.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { run } from '../../src/tools/bench/http.ts'
 
 const COMPILED = fileURLToPath(new URL('../../dist/bench/end.js', import.meta.url))
 const lacking = [

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os'
 import { describe, expect, it } from 'vitest'
-import { run } from '../../src/bench/processors.ts'
-import { missing, titled } from '../../src/host/testing/requirements.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { run } from '../../src/tools/bench/processors.ts'
 
 const reason = availableParallelism() < 2 ? 'one processor' : missing('shim', 'namespaces', 'tun')
 

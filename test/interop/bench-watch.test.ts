@@ -1,7 +1,7 @@
 /** `putnext bench watch` runs and gives figures. Their size is not judged here. */
 import { expect, it } from 'vitest'
-import { run } from '../../src/bench/watch.ts'
-import { missing, titled } from '../../src/host/testing/requirements.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { run } from '../../src/tools/bench/watch.ts'
 
 const reason = missing('shim', 'namespaces', 'tun')
 

@@ -1,8 +1,8 @@
 /** `putnext bench wireguard` runs and gives figures. Their size is not judged here. */
 import { expect, it } from 'vitest'
-import { run } from '../../src/bench/wireguard.ts'
-import { findProgram } from '../../src/host/privilege.ts'
-import { missing, titled } from '../../src/host/testing/requirements.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { run } from '../../src/tools/bench/wireguard.ts'
 
 const tools = ['wireguard-go', 'wg'].filter(name => findProgram([name]) === null).map(name => `no ${name}`)
 const reason = [missing('shim', 'namespaces', 'tun'), ...tools].filter(Boolean).join(', ')

@@ -5,12 +5,12 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { createNamespace, deleteNamespace } from '../../src/host/namespace.ts'
-import { findProgram } from '../../src/host/privilege.ts'
-import type { Shim } from '../../src/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../src/host/testing/requirements.ts'
-import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config.ts'
+import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config/config.ts'
 import { Node } from '../../src/node/node.ts'
+import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import type { Shim } from '../../src/stack/host/shim.ts'
+import { shim as loaded, missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 
 const absent = ['udhcpc', 'dnsmasq', 'tftp', 'curl', 'tshark', 'tcpdump'].filter(

@@ -1,19 +1,24 @@
 /** The same link seen by our module "capture" and by libpcap in the kernel: the packets must be the same, byte for byte. */
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { type KernelCapture, startKernelCapture } from '../../src/driver/kernel-capture.ts'
-import { LinkControl } from '../../src/host/links.ts'
-import { createNamespace, deleteNamespace, insideNamespace, netnsPath } from '../../src/host/namespace.ts'
-import { loadOptionalPackage } from '../../src/host/optional-package.ts'
-import type { Shim } from '../../src/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../src/host/testing/requirements.ts'
-import { captureModule } from '../../src/module/capture/capture-file.ts'
-import type { CaptureSink } from '../../src/module/capture/capture-options.ts'
-import { FLAG_INBOUND, FLAG_OUTBOUND } from '../../src/module/capture/pcapng.ts'
-import { type PcapngFile, readPcapng } from '../../src/module/capture/pcapng-reader.ts'
-import { NodeLoop } from '../../src/node/loop.ts'
-import { freemsg, Stream } from '../../src/streams/index.ts'
-import { flat, numberedPacket } from '../../src/streams/testing/index.ts'
+import { NodeLoop } from '../../src/node/loop/loop.ts'
+import { type KernelCapture, startKernelCapture } from '../../src/stack/driver/kernel-capture.ts'
+import { LinkControl } from '../../src/stack/host/links.ts'
+import {
+  createNamespace,
+  deleteNamespace,
+  insideNamespace,
+  netnsPath,
+} from '../../src/stack/host/namespace.ts'
+import { loadOptionalPackage } from '../../src/stack/host/optional-package.ts'
+import type { Shim } from '../../src/stack/host/shim.ts'
+import { shim as loaded, missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { captureModule } from '../../src/stack/module/capture/capture-file.ts'
+import type { CaptureSink } from '../../src/stack/module/capture/capture-options.ts'
+import { FLAG_INBOUND, FLAG_OUTBOUND } from '../../src/stack/module/capture/pcapng.ts'
+import { type PcapngFile, readPcapng } from '../../src/stack/module/capture/pcapng-reader.ts'
+import { freemsg, Stream } from '../../src/stack/streams/index.ts'
+import { flat, numberedPacket } from '../../src/stack/streams/testing/index.ts'
 import { until } from '../support/until.ts'
 import { RawInjector, rawInjectMissing } from './raw-inject.ts'
 

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { PACKAGE_ROOT } from '../../src/host/package-path.ts'
+import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 
 it('the build goes by the contents of the sources, leaves nothing stale, and needs only Node', () => {
   const folder = mkdtempSync(join(tmpdir(), 'putnext-build-'))
@@ -27,15 +27,15 @@ it('the build goes by the contents of the sources, leaves nothing stale, and nee
 
   expect(build()).toMatchObject({ status: 0, stderr: 'build: compiling TypeScript to dist/\n' })
   writeFileSync(at('dist/chunks/old.part.js'), '')
-  utimesSync(at('src/cli/main.ts'), new Date(2100, 0), new Date(2100, 0))
+  utimesSync(at('src/tools/cli/main.ts'), new Date(2100, 0), new Date(2100, 0))
   expect(build()).toMatchObject({ status: 0, stderr: '' })
 
-  appendFileSync(at('src/cli/main.ts'), `console.log('changed')\n`)
-  utimesSync(at('src/cli/main.ts'), 0, 0)
+  appendFileSync(at('src/tools/cli/main.ts'), `console.log('changed')\n`)
+  utimesSync(at('src/tools/cli/main.ts'), 0, 0)
   expect(build().status).toBe(0)
   expect(node(at('dist/cli/main.js'), '--version').stdout).toContain('changed')
   expect(existsSync(at('dist/chunks/old.part.js'))).toBe(false)
 
-  appendFileSync(at('src/cli/main.ts'), '(\n')
-  expect(build()).toMatchObject({ status: 1, stderr: expect.stringContaining('src/cli/main.ts') })
+  appendFileSync(at('src/tools/cli/main.ts'), '(\n')
+  expect(build()).toMatchObject({ status: 1, stderr: expect.stringContaining('src/tools/cli/main.ts') })
 })

@@ -8,21 +8,21 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect, createServer } from 'node:tls'
 import { afterAll, describe, expect, it } from 'vitest'
-import { HostRandom } from '../../src/base/host-random.ts'
-import { titled } from '../../src/host/testing/requirements.ts'
-import { certificatesPem } from '../../src/trust/certificates/certificate.ts'
+import { certificatesPem } from '../../src/distributed/trust/certificates/certificate.ts'
 import {
   applyRevocationFile,
   readCertificates,
   readCredentials,
   readKeyHolder,
   readPemOrDer,
-} from '../../src/trust/certificates/files.ts'
-import { issueKey } from '../../src/trust/certificates/issue.ts'
-import { newKey } from '../../src/trust/certificates/keys.ts'
-import { toPem } from '../../src/trust/certificates/pem.ts'
-import { makeRequest, parseRequest } from '../../src/trust/certificates/request.ts'
-import { peerChainOf } from '../../src/trust/tls/peer-chain.ts'
+} from '../../src/distributed/trust/certificates/files.ts'
+import { issueKey } from '../../src/distributed/trust/certificates/issue.ts'
+import { newKey } from '../../src/distributed/trust/certificates/keys.ts'
+import { toPem } from '../../src/distributed/trust/certificates/pem.ts'
+import { makeRequest, parseRequest } from '../../src/distributed/trust/certificates/request.ts'
+import { peerChainOf } from '../../src/distributed/trust/tls/peer-chain.ts'
+import { HostRandom } from '../../src/stack/base/host-random.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { derOf, TestAuthority } from '../support/trust.ts'
 
 const reason = spawnSync('openssl', ['version']).status === 0 ? '' : 'openssl is not installed'

@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, describe, expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
-import { missing, titled } from '../../src/host/testing/requirements.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { MAIN, readerEnvironment } from './guide-shell.ts'
 
 const FAULTS = Number(process.env['PUTNEXT_CLUSTER_FAULTS'] ?? 8)

@@ -3,9 +3,9 @@ import { spawnSync } from 'node:child_process'
 import { describe, expect, it } from 'vitest'
 import { compare, count } from '../../scripts/project/count.mjs'
 import { WORK } from '../../scripts/project/count-work.mjs'
-import { PACKAGE_ROOT } from '../../src/host/package-path.ts'
-import { findProgram } from '../../src/host/privilege.ts'
-import { missing, titled } from '../../src/host/testing/requirements.ts'
+import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 
 const noDevices = missing('shim', 'namespaces', 'tun')
 const absent = ['valgrind', 'cc'].find(name => findProgram([name]) === null)

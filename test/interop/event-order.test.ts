@@ -1,12 +1,12 @@
 import { once } from 'node:events'
 import { afterEach, expect, it } from 'vitest'
-import { buildPeers, NEAR } from '../../src/bench/peers.ts'
-import { PeerProcess } from '../../src/bench/processes.ts'
-import { BenchSite } from '../../src/bench/site.ts'
-import { openStack } from '../../src/bench/stack.ts'
-import { tuneKernel } from '../../src/bench/tcp-site.ts'
-import { missing, titled } from '../../src/host/testing/requirements.ts'
-import { connect } from '../../src/socket/net.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { connect } from '../../src/stack/socket/net.ts'
+import { buildPeers, NEAR } from '../../src/tools/bench/peers.ts'
+import { PeerProcess } from '../../src/tools/bench/processes.ts'
+import { BenchSite } from '../../src/tools/bench/site.ts'
+import { openStack } from '../../src/tools/bench/stack.ts'
+import { tuneKernel } from '../../src/tools/bench/tcp-site.ts'
 
 const reason = missing('shim', 'namespaces', 'tun')
 let site: BenchSite | null = null

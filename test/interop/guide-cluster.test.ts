@@ -1,5 +1,5 @@
 /** The commands of docs/guides/cluster.md. */
-import { missing } from '../../src/host/testing/requirements.ts'
+import { missing } from '../../src/stack/host/testing/requirements.ts'
 import { testPage } from './guide-shell.ts'
 
 testPage({

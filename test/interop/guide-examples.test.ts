@@ -1,6 +1,6 @@
 /** The commands of the page of examples. */
-import { findProgram } from '../../src/host/privilege.ts'
-import { missing } from '../../src/host/testing/requirements.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import { missing } from '../../src/stack/host/testing/requirements.ts'
 import { testPage } from './guide-shell.ts'
 
 testPage({

@@ -1,5 +1,5 @@
 /** The commands of docs/guides/leases.md. */
-import { missing } from '../../src/host/testing/requirements.ts'
+import { missing } from '../../src/stack/host/testing/requirements.ts'
 import { testPage } from './guide-shell.ts'
 
 const IN_NAMESPACES = 'Changes on several nodes'

@@ -1,5 +1,5 @@
 /** The commands of docs/guides/network-boot.md. Its machine boots only before a release. */
-import { missing } from '../../src/host/testing/requirements.ts'
+import { missing } from '../../src/stack/host/testing/requirements.ts'
 import { KERNEL_ROOT, MACHINE_MS, noMachine } from '../support/machine.ts'
 import { testPage } from './guide-shell.ts'
 

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
-import { titled } from '../../src/host/testing/requirements.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { testPage } from './guide-shell.ts'
 
 const lacking = (program: string): string =>

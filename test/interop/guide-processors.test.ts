@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { createNamespace, deleteNamespace, insideNamespace } from '../../src/host/namespace.ts'
-import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
+import { createNamespace, deleteNamespace, insideNamespace } from '../../src/stack/host/namespace.ts'
+import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { ROOT } from '../project/tree.ts'
 
 const reason = missing('shim', 'namespaces', 'tun')

@@ -1,8 +1,8 @@
 /** The lab and the module of the README. */
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { findProgram } from '../../src/host/privilege.ts'
-import { missing } from '../../src/host/testing/requirements.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import { missing } from '../../src/stack/host/testing/requirements.ts'
 import { testPage } from './guide-shell.ts'
 
 it('the README shows the whole module that its commands push', () => {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../src/host/testing/requirements.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { MAIN, readerEnvironment } from './guide-shell.ts'
 import { mismatch, stepsOf } from './guide-text.ts'
 

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../src/host/testing/requirements.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { ROOT } from '../project/tree.ts'
 import { HANG_MS, until } from '../support/until.ts'
 import { MAIN, readerEnvironment } from './guide-shell.ts'

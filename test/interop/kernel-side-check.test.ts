@@ -1,10 +1,10 @@
 /** The check of a dry run and the kernel agree on the kernel's side of a device. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { createNamespace, deleteNamespace } from '../../src/host/namespace.ts'
-import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
-import { checkNodeConfig } from '../../src/node/config.ts'
-import { kernelSideMistakes } from '../../src/node/kernel-side.ts'
+import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { kernelSideMistakes } from '../../src/node/links/kernel-side.ts'
 import { Node } from '../../src/node/node.ts'
+import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
+import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 
 const reason = missing('shim', 'namespaces', 'tun')
 const netns = `pxk-${process.pid}`

@@ -1,14 +1,14 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { createNamespace, deleteNamespace } from '../../src/host/namespace.ts'
-import type { Shim } from '../../src/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../src/host/testing/requirements.ts'
-import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config.ts'
+import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config/config.ts'
 import { Node } from '../../src/node/node.ts'
-import { pushModule } from '../../src/node/plumbing.ts'
-import { TcpConnection, TcpListener } from '../../src/socket/tcp-endpoint.ts'
-import { freemsg, M_DATA, type ModuleInfo, messageBytes, putnext } from '../../src/streams/index.ts'
+import { pushModule } from '../../src/node/plumbing/plumbing.ts'
+import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
+import type { Shim } from '../../src/stack/host/shim.ts'
+import { shim as loaded, missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { TcpConnection, TcpListener } from '../../src/stack/socket/tcp-endpoint.ts'
+import { freemsg, M_DATA, type ModuleInfo, messageBytes, putnext } from '../../src/stack/streams/index.ts'
 import { HANG_MS, until } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip')
@@ -274,8 +274,8 @@ describe.skipIf(reason !== '')(titled('a node on TUN devices', reason), () => {
 
 describe('nodes of one process, joined by a wire', () => {
   it('reach each other, and both give all memory back', async () => {
-    const { Arena } = await import('../../src/streams/index.ts')
-    const { Wires } = await import('../../src/node/wires.ts')
+    const { Arena } = await import('../../src/stack/streams/index.ts')
+    const { Wires } = await import('../../src/node/links/wires.ts')
     const [arena, wires] = [new Arena({ sizeBytes: 8 * 1024 * 1024 }), new Wires()]
     const make = (n: number): Promise<Node> =>
       Node.start(

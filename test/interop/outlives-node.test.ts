@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { missing, titled } from '../../src/host/testing/requirements.ts'
-import { ControlClient } from '../../src/node/control-client.ts'
+import { ControlClient } from '../../src/node/control/client.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))

@@ -5,8 +5,8 @@ import { chownSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { findProgram } from '../../src/host/privilege.ts'
-import { missing, titled } from '../../src/host/testing/requirements.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 import { MAIN, readerEnvironment } from './guide-shell.ts'
 

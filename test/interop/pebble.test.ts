@@ -6,12 +6,15 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
-import { titled } from '../../src/host/testing/requirements.ts'
-import { machineSockets } from '../../src/node/machine-sockets.ts'
-import { AcmeClient, type AcmeClientAccount } from '../../src/service/authority/client/acme-client.ts'
-import { anonymousTrust } from '../../src/service/authority/client/client-trust.ts'
-import { newKey } from '../../src/trust/certificates/keys.ts'
-import { makeRequest } from '../../src/trust/certificates/request.ts'
+import {
+  AcmeClient,
+  type AcmeClientAccount,
+} from '../../src/distributed/service/authority/client/acme-client.ts'
+import { anonymousTrust } from '../../src/distributed/service/authority/client/client-trust.ts'
+import { newKey } from '../../src/distributed/trust/certificates/keys.ts'
+import { makeRequest } from '../../src/distributed/trust/certificates/request.ts'
+import { machineSockets } from '../../src/node/network/machine-sockets.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { freePort } from '../support/free-port.ts'
 import { TestAuthority } from '../support/trust.ts'
 

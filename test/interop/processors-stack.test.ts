@@ -4,11 +4,11 @@ import { existsSync, readdirSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { createNamespace, deleteNamespace } from '../../src/host/namespace.ts'
-import { findProgram } from '../../src/host/privilege.ts'
-import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
-import { checkNodeConfig } from '../../src/node/config.ts'
+import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { Node } from '../../src/node/node.ts'
+import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
 const reason = [

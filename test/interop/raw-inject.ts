@@ -1,5 +1,5 @@
 /** Hand-made packets from the kernel's side of a link, by the optional package `raw-socket`. */
-import { loadOptionalPackage } from '../../src/host/optional-package.ts'
+import { loadOptionalPackage } from '../../src/stack/host/optional-package.ts'
 
 /** What we use of the package. */
 interface RawSocket {

@@ -3,16 +3,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { findProgram } from '../../src/host/privilege.ts'
-import { titled } from '../../src/host/testing/requirements.ts'
-import { kernelHost } from '../../src/kernel/index.ts'
-import { HostMachine } from '../../src/machine/host.ts'
-import { connectEtcd } from '../../src/service/etcd-client/connect.ts'
-import { EtcdStoreServer } from '../../src/service/etcd-client/store-server.ts'
-import type { StoreClient } from '../../src/store/client/client.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
-import { Fence, Leases } from '../../src/store/lease/index.ts'
-import { EVERYTHING } from '../../src/store/protocol/requests.ts'
+import { connectEtcd } from '../../src/distributed/service/etcd-client/connect.ts'
+import { EtcdStoreServer } from '../../src/distributed/service/etcd-client/store-server.ts'
+import type { StoreClient } from '../../src/distributed/store/client/client.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { Fence, Leases } from '../../src/distributed/store/lease/index.ts'
+import { EVERYTHING } from '../../src/distributed/store/protocol/requests.ts'
 import {
   type ChangesOfRevision,
   type Compare,
@@ -24,8 +20,12 @@ import {
   type Range,
   SortOrder,
   SortTarget,
-} from '../../src/store/protocol/store-types.ts'
-import { StoreServer } from '../../src/store/server/server.ts'
+} from '../../src/distributed/store/protocol/store-types.ts'
+import { StoreServer } from '../../src/distributed/store/server/server.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { kernelHost } from '../../src/stack/kernel/index.ts'
+import { HostMachine } from '../../src/stack/machine/host.ts'
 import { Etcd } from '../support/etcd.ts'
 import { freePort } from '../support/free-port.ts'
 import { until } from '../support/until.ts'

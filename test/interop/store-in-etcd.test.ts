@@ -7,10 +7,15 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { createNamespace, deleteNamespace, insideNamespace, netnsPath } from '../../src/host/namespace.ts'
-import { findProgram } from '../../src/host/privilege.ts'
-import type { Shim } from '../../src/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../src/host/testing/requirements.ts'
+import {
+  createNamespace,
+  deleteNamespace,
+  insideNamespace,
+  netnsPath,
+} from '../../src/stack/host/namespace.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import type { Shim } from '../../src/stack/host/shim.ts'
+import { shim as loaded, missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { Etcd } from '../support/etcd.ts'
 import { HANG_MS, until } from '../support/until.ts'
 import { MAIN, readerEnvironment } from './guide-shell.ts'

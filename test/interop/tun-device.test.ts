@@ -1,14 +1,19 @@
 import { execFileSync } from 'node:child_process'
 import { createSocket } from 'node:dgram'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import type { Tun } from '../../src/driver/tun.ts'
-import { parseTunOptions } from '../../src/driver/tun-options.ts'
-import { LinkControl } from '../../src/host/links.ts'
-import { createNamespace, deleteNamespace, insideNamespace, netnsPath } from '../../src/host/namespace.ts'
-import type { Shim } from '../../src/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../src/host/testing/requirements.ts'
-import { NodeLoop } from '../../src/node/loop.ts'
-import { freemsg, type Mblk, messageBytes, Stream } from '../../src/streams/index.ts'
+import { NodeLoop } from '../../src/node/loop/loop.ts'
+import type { Tun } from '../../src/stack/driver/tun.ts'
+import { parseTunOptions } from '../../src/stack/driver/tun-options.ts'
+import { LinkControl } from '../../src/stack/host/links.ts'
+import {
+  createNamespace,
+  deleteNamespace,
+  insideNamespace,
+  netnsPath,
+} from '../../src/stack/host/namespace.ts'
+import type { Shim } from '../../src/stack/host/shim.ts'
+import { shim as loaded, missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { freemsg, type Mblk, messageBytes, Stream } from '../../src/stack/streams/index.ts'
 import { until } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip')

@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { titled } from '../../src/host/testing/requirements.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const ENTRY_POINTS = Object.keys(JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')).exports)

@@ -2,11 +2,11 @@
 
 import { once } from 'node:events'
 import { afterEach, describe, expect, it } from 'vitest'
-import { tryShim } from '../../src/host/shim.ts'
-import { titled } from '../../src/host/testing/requirements.ts'
-import type { PortListenOptions } from '../../src/ipc/protocol.ts'
-import { netOn, type Socket, TcpListener } from '../../src/socket/net.ts'
-import type { TcpInfo } from '../../src/transport/tcp-info.ts'
+import { tryShim } from '../../src/stack/host/shim.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
+import type { PortListenOptions } from '../../src/stack/ipc/protocol.ts'
+import { netOn, type Socket, TcpListener } from '../../src/stack/socket/net.ts'
+import type { TcpInfo } from '../../src/stack/transport/tcp-info.ts'
 import { until } from '../support/until.ts'
 import { FAR, NEAR, Pair } from './programs.ts'
 

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { tryShim } from '../../src/host/shim.ts'
-import { attach, type IpcClient } from '../../src/ipc/index.ts'
+import { tryShim } from '../../src/stack/host/shim.ts'
+import { attach, type IpcClient } from '../../src/stack/ipc/index.ts'
 import { until } from '../support/until.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))

@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto'
 import { connect, type Socket } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { tryShim } from '../../src/host/shim.ts'
-import { MappedNodeSide } from '../../src/ipc/mapped-node.ts'
+import { tryShim } from '../../src/stack/host/shim.ts'
+import { MappedNodeSide } from '../../src/stack/ipc/mapped-node.ts'
 import {
   ABORT,
   ACCEPTED,
@@ -19,9 +19,9 @@ import {
   PROTOCOL_VERSION,
   REQUEST,
   SET,
-} from '../../src/ipc/protocol.ts'
-import { TcpConnection } from '../../src/socket/tcp-endpoint.ts'
-import { qenable } from '../../src/streams/queue.ts'
+} from '../../src/stack/ipc/protocol.ts'
+import { TcpConnection } from '../../src/stack/socket/tcp-endpoint.ts'
+import { qenable } from '../../src/stack/streams/queue.ts'
 import { until } from '../support/until.ts'
 import { echo, exchange, FAR, noise, Pair, sha } from './programs.ts'
 
@@ -190,10 +190,13 @@ describe.skipIf(absent)(`ipc: hostile clients${absent ? ' (skipped: no native sh
   })
 
   it('data beyond its credit ends it', async () => {
-    const listener = (await import('../../src/socket/tcp-endpoint.ts')).TcpListener.open(pair.far.runtime, {
-      port: 0,
-      address: '0.0.0.0',
-    })
+    const listener = (await import('../../src/stack/socket/tcp-endpoint.ts')).TcpListener.open(
+      pair.far.runtime,
+      {
+        port: 0,
+        address: '0.0.0.0',
+      },
+    )
     const flood = Array.from({ length: 64 }, () => frame(1, DATA, 0, randomBytes(256 * 1024)))
     raw(hello, frame(1, CONNECT, 0, { address: FAR, port: listener.local.port }), ...flood)
     await until(() => pair.near.ipc!.counters['ended-malformed'] === 1)

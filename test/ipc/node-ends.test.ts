@@ -1,9 +1,9 @@
 /** A node that ends in order: what programs have written and ended before is delivered first, their own ones and attached ones. */
 import { once } from 'node:events'
 import { afterEach, describe, expect, it } from 'vitest'
-import { tryShim } from '../../src/host/shim.ts'
-import type { SocketHost } from '../../src/socket/host.ts'
-import { netOn } from '../../src/socket/net.ts'
+import { tryShim } from '../../src/stack/host/shim.ts'
+import type { SocketHost } from '../../src/stack/socket/host.ts'
+import { netOn } from '../../src/stack/socket/net.ts'
 import { FAR, Pair } from './programs.ts'
 
 const SIZE = 300_000

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { tryShim } from '../../src/host/shim.ts'
-import { RpcClient } from '../../src/rpc/index.ts'
-import { connectStore } from '../../src/store/index.ts'
+import { RpcClient } from '../../src/distributed/rpc/index.ts'
+import { connectStore } from '../../src/distributed/store/index.ts'
+import { tryShim } from '../../src/stack/host/shim.ts'
 import { FAR, Pair } from './programs.ts'
 
 /** Longer than a test may take: whoever waits for it fails. */

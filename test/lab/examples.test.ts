@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
-import type { StreamView } from '../../src/node/plumbing.ts'
+import type { StreamView } from '../../src/node/plumbing/plumbing.ts'
+import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { HANG_MS } from '../support/until.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 

@@ -3,10 +3,10 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { LinkControl } from '../../src/host/links.ts'
-import { listNamespaces } from '../../src/host/namespace.ts'
-import type { Shim } from '../../src/host/shim.ts'
-import { MARK_VARIABLE } from '../../src/lab/marks.ts'
+import { MARK_VARIABLE } from '../../src/lab/netns/marks.ts'
+import { LinkControl } from '../../src/stack/host/links.ts'
+import { listNamespaces } from '../../src/stack/host/namespace.ts'
+import type { Shim } from '../../src/stack/host/shim.ts'
 
 export interface HostState {
   readonly namespaces: readonly string[]

@@ -4,25 +4,37 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { StackError } from '../../src/base/errors.ts'
-import { createNamespace, deleteNamespace, namespaceExists, netnsPath } from '../../src/host/namespace.ts'
-import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
-import { pingAllPairs } from '../../src/lab/all-pairs.ts'
-import { execInNode } from '../../src/lab/exec.ts'
+import { pingAllPairs } from '../../src/lab/file/all-pairs.ts'
+import { parseLab } from '../../src/lab/file/lab-file.ts'
+import type { Topology } from '../../src/lab/file/topology.ts'
 import { Journal } from '../../src/lab/journal.ts'
 import { LabDirectory } from '../../src/lab/lab-directory.ts'
-import { parseLab } from '../../src/lab/lab-file.ts'
-import { setLink, setPartition } from '../../src/lab/link-faults.ts'
-import { guardedBy, isAlive, labMark, MARK_VARIABLE, markedProcesses, recordOf } from '../../src/lab/marks.ts'
-import { killNode, powerOffNode, startAgain } from '../../src/lab/node-faults.ts'
+import { execInNode } from '../../src/lab/netns/exec.ts'
+import { setLink, setPartition } from '../../src/lab/netns/link-faults.ts'
+import {
+  guardedBy,
+  isAlive,
+  labMark,
+  MARK_VARIABLE,
+  markedProcesses,
+  recordOf,
+} from '../../src/lab/netns/marks.ts'
+import { killNode, powerOffNode, startAgain } from '../../src/lab/netns/node-faults.ts'
+import { reconfigure } from '../../src/lab/netns/reconfigure.ts'
+import { bringUp } from '../../src/lab/netns/up.ts'
 import { pruneLabs } from '../../src/lab/prune.ts'
 import { findUnreachable } from '../../src/lab/reach.ts'
-import { reconfigure } from '../../src/lab/reconfigure.ts'
 import { removeLab } from '../../src/lab/remove.ts'
 import { RunningLab } from '../../src/lab/running-lab.ts'
 import { labStatus } from '../../src/lab/status.ts'
-import type { Topology } from '../../src/lab/topology.ts'
-import { bringUp } from '../../src/lab/up.ts'
+import { StackError } from '../../src/stack/base/errors.ts'
+import {
+  createNamespace,
+  deleteNamespace,
+  namespaceExists,
+  netnsPath,
+} from '../../src/stack/host/namespace.ts'
+import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { connectInside } from '../support/connect-inside.ts'
 import { freePort } from '../support/free-port.ts'
 import { repeats } from '../support/run-size.ts'

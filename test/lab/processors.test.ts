@@ -1,13 +1,13 @@
 /** Nodes of labs in namespaces that have several processors. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { missing, shim, titled } from '../../src/host/testing/requirements.ts'
-import { pingAllPairs } from '../../src/lab/all-pairs.ts'
-import { parseLab } from '../../src/lab/lab-file.ts'
-import { impairLink } from '../../src/lab/live-impairments.ts'
+import { pingAllPairs } from '../../src/lab/file/all-pairs.ts'
+import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { impairLink } from '../../src/lab/netns/live-impairments.ts'
+import { bringUp } from '../../src/lab/netns/up.ts'
 import { pruneLabs } from '../../src/lab/prune.ts'
 import { RunningLab } from '../../src/lab/running-lab.ts'
-import { bringUp } from '../../src/lab/up.ts'
-import { ControlClient } from '../../src/node/control-client.ts'
+import { ControlClient } from '../../src/node/control/client.ts'
+import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 
 const reason = missing('shim', 'packet', 'namespaces', 'tun', 'ip')

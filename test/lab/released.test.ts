@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { missing, titled } from '../../src/host/testing/requirements.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
 
 const RELEASED = fileURLToPath(new URL('../released', import.meta.url))

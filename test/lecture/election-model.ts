@@ -6,9 +6,8 @@
  * a round begins without a majority that has given up the one before.
  */
 
-import * as core from '../../src/lecture/election/election.ts'
-import { ruleOf } from '../../src/lecture/election/rules.ts'
-import type { Model, Move } from '../../src/sim/checkers/explore.ts'
+import * as core from '../../src/distributed/lecture/election/election.ts'
+import { ruleOf } from '../../src/distributed/lecture/election/rules.ts'
 import {
   allOf,
   type Envelope,
@@ -17,7 +16,8 @@ import {
   type SiteStep,
   sitesOf,
   toAll,
-} from '../../src/store/commit/sites.ts'
+} from '../../src/distributed/store/commit/sites.ts'
+import type { Model, Move } from '../../src/lab/sim/checkers/explore.ts'
 
 type Sent = Envelope<core.ElectionMessage>
 

@@ -2,9 +2,8 @@
  * Members of an election with clocks, disks that take their time, and a network that loses, delays and doubles messages, cuts links one way and
  * heals. After a while a majority is connected: then the election has to end. Every step is checked against what the network itself saw.
  */
-import { Prng } from '../../src/base/prng.ts'
-import { instant, milliseconds } from '../../src/base/time.ts'
-import * as core from '../../src/lecture/election/election.ts'
+
+import * as core from '../../src/distributed/lecture/election/election.ts'
 import {
   atRest,
   boundOf,
@@ -13,9 +12,16 @@ import {
   receivePaced,
   tick,
   wake,
-} from '../../src/lecture/election/pace.ts'
-import { betterOf, type Nomination, type RuleName, ruleOf } from '../../src/lecture/election/rules.ts'
-import { type Envelope, has } from '../../src/store/commit/sites.ts'
+} from '../../src/distributed/lecture/election/pace.ts'
+import {
+  betterOf,
+  type Nomination,
+  type RuleName,
+  ruleOf,
+} from '../../src/distributed/lecture/election/rules.ts'
+import { type Envelope, has } from '../../src/distributed/store/commit/sites.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
+import { instant, milliseconds } from '../../src/stack/base/time.ts'
 import { type Mistake, problemOf } from './election-model.ts'
 
 const PACE = { patience: milliseconds(1_000) }

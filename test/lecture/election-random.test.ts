@@ -1,7 +1,7 @@
 /** Elections with all that can go wrong, from thousands of seeds. */
 import { describe, expect, it } from 'vitest'
-import { restartMember } from '../../src/lecture/election/election.ts'
-import type { RuleName } from '../../src/lecture/election/rules.ts'
+import { restartMember } from '../../src/distributed/lecture/election/election.ts'
+import type { RuleName } from '../../src/distributed/lecture/election/rules.ts'
 import { repeats } from '../support/run-size.ts'
 import type { Mistake } from './election-model.ts'
 import { ElectionNetwork, type RunResult } from './election-network.ts'

@@ -1,7 +1,7 @@
 /** The marks of the distributed layer explain the example labs. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { parseLab, readLab } from '../../src/lab/lab-file.ts'
+import { parseLab, readLab } from '../../src/lab/file/lab-file.ts'
 import { chainOf, runMarkedLab, type SeenMark } from '../support/lab/marked-lab.ts'
 
 const pathOf = (name: string): string =>

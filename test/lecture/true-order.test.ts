@@ -3,15 +3,15 @@
  * in place of its IPv4 identification, and that the timeline never sees.
  */
 import { expect, it } from 'vitest'
-import type { Mark } from '../../src/base/mark.ts'
-import { parseLab } from '../../src/lab/lab-file.ts'
+import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { Simulation } from '../../src/lab/sim/lab.ts'
 import type { Node } from '../../src/node/node.ts'
-import { Simulation } from '../../src/sim/lab.ts'
-import type { Mblk } from '../../src/streams/mblk/mblk.ts'
-import type { PlacedEvent } from '../../src/timeline/answers.ts'
-import type { MarkEntry, PacketEntry } from '../../src/timeline/entries.ts'
-import { Timeline } from '../../src/timeline/timeline.ts'
-import { outlineOf } from '../../src/view/outline.ts'
+import type { MarkEntry, PacketEntry } from '../../src/node/watch/entries.ts'
+import type { Mark } from '../../src/stack/base/mark.ts'
+import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
+import type { PlacedEvent } from '../../src/tools/timeline/answers.ts'
+import { Timeline } from '../../src/tools/timeline/timeline.ts'
+import { outlineOf } from '../../src/tools/view/outline.ts'
 import { seedsOf } from '../support/run-size.ts'
 
 const TROUBLE = 'loss=10% duplicate=10% delay=30ms jitter=25ms reorder=20%'

@@ -1,10 +1,10 @@
 /** "Why" leads from a reply of DHCP, DNS or TCP to its request. */
 import { beforeAll, expect, it } from 'vitest'
-import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config.ts'
+import { World } from '../../src/lab/sim/world.ts'
+import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config/config.ts'
 import { NodeWatch } from '../../src/node/watch/node-watch.ts'
-import { World } from '../../src/sim/world.ts'
-import { TcpConnection } from '../../src/socket/tcp-endpoint.ts'
-import { Timeline } from '../../src/timeline/timeline.ts'
+import { TcpConnection } from '../../src/stack/socket/tcp-endpoint.ts'
+import { Timeline } from '../../src/tools/timeline/timeline.ts'
 import { storiesIn } from '../support/lab/lab-stories.ts'
 
 const SERVER = '10.0.0.1'

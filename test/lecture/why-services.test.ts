@@ -1,9 +1,9 @@
 /** "Why" leads from the steps of services to the faults behind them, in the labs of the course. */
 import { expect, it } from 'vitest'
-import { readLab } from '../../src/lab/lab-file.ts'
-import { World } from '../../src/sim/world.ts'
-import { foundGroup } from '../../src/store/client/group.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
+import { foundGroup } from '../../src/distributed/store/client/group.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { readLab } from '../../src/lab/file/lab-file.ts'
+import { World } from '../../src/lab/sim/world.ts'
 import { memberConfig, place, routerConfig } from '../store/site.ts'
 import { storiesOf } from '../support/lab/lab-stories.ts'
 import { marksOf } from '../support/lab/marked-lab.ts'

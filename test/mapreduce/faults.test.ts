@@ -1,26 +1,26 @@
 /** Jobs on simulated nodes, whose workers and masters die, hang and are cut off: the outputs are those of a sequential run, to the byte. */
 import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
-import { lateStore } from '../../src/cluster/late-store.ts'
-import { parseLab } from '../../src/lab/lab-file.ts'
-import type { Node } from '../../src/node/node.ts'
-import { MemorySource } from '../../src/service/mapreduce/bytes-source.ts'
-import { jobKey } from '../../src/service/mapreduce/job-keys.ts'
+import { lateStore } from '../../src/distributed/cluster/late-store.ts'
+import { MemorySource } from '../../src/distributed/service/mapreduce/bytes-source.ts'
+import { jobKey } from '../../src/distributed/service/mapreduce/job-keys.ts'
 import {
   JobPhase,
   type JobSpec,
   type JobState,
   StepKind,
-} from '../../src/service/mapreduce/mapreduce-types.ts'
-import { MemorySink } from '../../src/service/mapreduce/memory-place.ts'
-import type { RunPart } from '../../src/service/mapreduce/records.ts'
-import { MapReduceService } from '../../src/service/mapreduce/service.ts'
-import { splitsOf } from '../../src/service/mapreduce/splits.ts'
-import { removeJob, submitJob, watchJob } from '../../src/service/mapreduce/submit.ts'
-import { type JobSteps, runMap, runReduce, stepsOf } from '../../src/service/mapreduce/task.ts'
-import { Simulation } from '../../src/sim/lab.ts'
-import { prefixEnd } from '../../src/store/protocol/bytes.ts'
+} from '../../src/distributed/service/mapreduce/mapreduce-types.ts'
+import { MemorySink } from '../../src/distributed/service/mapreduce/memory-place.ts'
+import type { RunPart } from '../../src/distributed/service/mapreduce/records.ts'
+import { MapReduceService } from '../../src/distributed/service/mapreduce/service.ts'
+import { splitsOf } from '../../src/distributed/service/mapreduce/splits.ts'
+import { removeJob, submitJob, watchJob } from '../../src/distributed/service/mapreduce/submit.ts'
+import { type JobSteps, runMap, runReduce, stepsOf } from '../../src/distributed/service/mapreduce/task.ts'
+import { prefixEnd } from '../../src/distributed/store/protocol/bytes.ts'
+import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { Simulation } from '../../src/lab/sim/lab.ts'
+import type { Node } from '../../src/node/node.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { seedsOf } from '../support/run-size.ts'
 import { FaultyFolder, FaultyPlace } from './faulty-place.ts'
 

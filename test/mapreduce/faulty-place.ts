@@ -1,6 +1,7 @@
 /** A simulated worker that hangs, is slow, or has trouble with its disk. */
-import { delay } from '../../src/base/delay.ts'
-import { MemoryPlace, SharedFolder } from '../../src/service/mapreduce/memory-place.ts'
+
+import { MemoryPlace, SharedFolder } from '../../src/distributed/service/mapreduce/memory-place.ts'
+import { delay } from '../../src/stack/base/delay.ts'
 
 export class FaultyFolder extends SharedFolder {
   isReadOnly = false

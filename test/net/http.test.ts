@@ -4,7 +4,14 @@ import http from 'node:http'
 import https from 'node:https'
 import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { createAgent, createSecureAgent, createServer, netOn, Server, serve } from '../../src/socket/net.ts'
+import {
+  createAgent,
+  createSecureAgent,
+  createServer,
+  netOn,
+  Server,
+  serve,
+} from '../../src/stack/socket/net.ts'
 import { makeNetHost, type TestHost } from '../support/socket/host.ts'
 import { CERTIFICATE, KEY } from './certificate.ts'
 

@@ -1,10 +1,10 @@
 /** A name with both families, a round trip above the time limit of an attempt, and a server that listens on one family. */
 import { once } from 'node:events'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { checkNodeConfig } from '../../src/node/config.ts'
+import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { Wires } from '../../src/node/links/wires.ts'
 import { Node } from '../../src/node/node.ts'
-import { Wires } from '../../src/node/wires.ts'
-import { connect, createServer } from '../../src/socket/net.ts'
+import { connect, createServer } from '../../src/stack/socket/net.ts'
 
 const WEB = ['10.77.0.2', 'fd00:77::2']
 let app: Node

@@ -5,8 +5,8 @@ import pixelmatch from 'pixelmatch'
 import { PNG } from 'pngjs'
 import type { Browser, Page } from 'puppeteer-core'
 import { expect, onTestFinished } from 'vitest'
-import type { Shown } from '../../src/service/view/shown.ts'
-import { openPage } from '../../src/view/page-node.ts'
+import { openPage } from '../../src/tools/view/page-node.ts'
+import type { Shown } from '../../src/tools/view/service/shown.ts'
 
 export { findBrowser, startBrowser } from '../../scripts/project/browsers.mjs'
 

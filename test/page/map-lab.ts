@@ -1,5 +1,5 @@
 /** A recording, written by hand, that has each state of the map and each kind of box of the plumbing. */
-import type { Shown } from '../../src/service/view/shown.ts'
+
 import type {
   FaultEntry,
   Outline,
@@ -7,8 +7,9 @@ import type {
   PlumbingInstance,
   PlumbingStream,
   TimelineEntry,
-} from '../../src/timeline/entries.ts'
-import { Timeline } from '../../src/timeline/timeline.ts'
+} from '../../src/node/watch/entries.ts'
+import { Timeline } from '../../src/tools/timeline/timeline.ts'
+import type { Shown } from '../../src/tools/view/service/shown.ts'
 
 export const ODD_NAME = '<img src=x onerror=alert(1)>'
 

@@ -1,10 +1,10 @@
 /** Steps of a user on the map, and a lab to take them in. */
 import type { Page } from 'puppeteer-core'
 import { onTestFinished } from 'vitest'
-import { readLab } from '../../src/lab/index.ts'
-import type { Shown } from '../../src/service/view/shown.ts'
-import { Timeline } from '../../src/timeline/timeline.ts'
-import { simFeed } from '../../src/view/sim-feed.ts'
+import { readLab } from '../../src/lab.ts'
+import { Timeline } from '../../src/tools/timeline/timeline.ts'
+import type { Shown } from '../../src/tools/view/service/shown.ts'
+import { simFeed } from '../../src/tools/view/sim-feed.ts'
 
 /** Opens a card, by a part of its spot's name. */
 export const open = (page: Page, name: string): Promise<void> => page.locator(spot(name)).click()

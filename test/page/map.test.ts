@@ -2,7 +2,7 @@
 
 import type { Browser, Page } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { titled } from '../../src/host/testing/requirements.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { expectAccessible, expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
 import { ODD_NAME, recordedLab } from './map-lab.ts'
 import { focused, open, press, runningLab, spot, textOf } from './map-user.ts'

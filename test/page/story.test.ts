@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Page } from 'puppeteer-core'
 import { expect, it, onTestFinished } from 'vitest'
-import { titled } from '../../src/host/testing/requirements.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { Film } from '../pictures/film.mjs'
 import { findBrowser, startBrowser, visit } from './browser.ts'
 

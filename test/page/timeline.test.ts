@@ -2,11 +2,11 @@
 
 import type { Browser, Page } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { BEFORE_WATCH, type Mark } from '../../src/base/mark.ts'
-import { titled } from '../../src/host/testing/requirements.ts'
-import type { LabControls, Shown } from '../../src/service/view/shown.ts'
-import type { MarkEntry, PacketEntry, TimelineEntry } from '../../src/timeline/entries.ts'
-import { Timeline } from '../../src/timeline/timeline.ts'
+import type { MarkEntry, PacketEntry, TimelineEntry } from '../../src/node/watch/entries.ts'
+import { BEFORE_WATCH, type Mark } from '../../src/stack/base/mark.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { Timeline } from '../../src/tools/timeline/timeline.ts'
+import type { LabControls, Shown } from '../../src/tools/view/service/shown.ts'
 import { expectAccessible, expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
 
 const HOSTILE = '<img src=x onerror=document.title=1>'

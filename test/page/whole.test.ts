@@ -2,9 +2,9 @@
 
 import type { Browser, Page } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { titled } from '../../src/host/testing/requirements.ts'
-import type { Lesson } from '../../src/timeline/answers.ts'
-import { openPage } from '../../src/view/page-node.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
+import type { Lesson } from '../../src/tools/timeline/answers.ts'
+import { openPage } from '../../src/tools/view/page-node.ts'
 import { expectAccessible, expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
 import { recordedLab } from './map-lab.ts'
 import { runningLab } from './map-user.ts'

@@ -1,8 +1,8 @@
 /** A change's way through a store on three nodes, from the timeline of a simulated lab. */
-import { readLab } from '../../src/lab/lab-file.ts'
-import type { ShownEvent } from '../../src/timeline/answers.ts'
-import { Timeline } from '../../src/timeline/timeline.ts'
-import { fastSimFeed } from '../../src/view/sim-feed.ts'
+import { readLab } from '../../src/lab/file/lab-file.ts'
+import type { ShownEvent } from '../../src/tools/timeline/answers.ts'
+import { Timeline } from '../../src/tools/timeline/timeline.ts'
+import { fastSimFeed } from '../../src/tools/view/sim-feed.ts'
 import { box, path, picture, text } from './svg.mjs'
 
 const LANES = ['anna', 'n1', 'n2', 'n3']

@@ -1,8 +1,9 @@
 /** A packet's way through a node, from the put procedures that a running node calls for a datagram and its echo. */
-import { checkNodeConfig } from '../../src/node/config.ts'
-import { World } from '../../src/sim/world.ts'
-import { destination, UdpEndpoint } from '../../src/socket/endpoint.ts'
-import { type AnyQueue, allocb, M_PROTO, type Mblk, type Runtime } from '../../src/streams/index.ts'
+
+import { World } from '../../src/lab/sim/world.ts'
+import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { destination, UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
+import { type AnyQueue, allocb, M_PROTO, type Mblk, type Runtime } from '../../src/stack/streams/index.ts'
 import { box, path, picture, text } from './svg.mjs'
 
 const DATA_BYTES = 1_000

@@ -1,9 +1,10 @@
 /** The plumbing of a running node, in the layout of the page. */
-import { checkNodeConfig } from '../../src/node/config.ts'
+
+import { World } from '../../src/lab/sim/world.ts'
+import { checkNodeConfig } from '../../src/node/config/config.ts'
+import type { PlumbingEntry, TimelineEntry } from '../../src/node/watch/entries.ts'
 import { NodeWatch } from '../../src/node/watch/node-watch.ts'
-import { layOutPlumbing } from '../../src/page/plumbing/layout.ts'
-import { World } from '../../src/sim/world.ts'
-import type { PlumbingEntry, TimelineEntry } from '../../src/timeline/entries.ts'
+import { layOutPlumbing } from '../../src/tools/page/plumbing/layout.ts'
 import { box, path, picture } from './svg.mjs'
 
 const COLOURS = { head: 'b', more: 'b', module: 'c', multiplexor: 'a', driver: 'd' }

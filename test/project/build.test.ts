@@ -7,7 +7,7 @@ import { bindNames } from '../../scripts/project/build-bind.mjs'
 import { planChunks } from '../../scripts/project/build-chunks.mjs'
 import { buildInputs, PROGRAMS, URGENT } from '../../scripts/project/build-inputs.mjs'
 import { filesUnder } from '../../scripts/project/source-text.mjs'
-import { titled } from '../../src/host/testing/requirements.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { ROOT } from './tree.ts'
 
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8')
@@ -35,7 +35,7 @@ describe('the inputs of the build', () => {
     const finders = filesUnder(ROOT, 'src', /(?<!\.test)\.ts$/).filter(path =>
       /(?:URL|register)\([^)]*import\.meta\.url/.test(read(path)),
     )
-    expect(finders).toEqual(['src/host/package-path.ts'])
+    expect(finders).toEqual(['src/stack/host/package-path.ts'])
   })
 })
 
@@ -57,7 +57,7 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
       (JSON.parse(read(path)).sources as string[]).map(source => posix.join(posix.dirname(path), source)),
     )
     expect(sources).toEqual(
-      expect.arrayContaining(['src/streams/stream.ts', ...PROGRAMS.map(name => `src/${name}.ts`)]),
+      expect.arrayContaining(['src/stack/streams/stream.ts', ...PROGRAMS.map(name => `src/${name}.ts`)]),
     )
     expect(sources.length).toBe(new Set(sources).size)
   })
@@ -99,7 +99,9 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
     const args = ['--enable-source-maps', '--input-type=module', '--eval', program]
     const { stderr } = spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8' })
     const line = Number(/at .*src\/streams\/stream\.ts:(\d+)/.exec(stderr)?.[1])
-    expect(read('src/streams/stream.ts').split('\n')[line - 1], stderr).toContain('is a module, not a driver')
+    expect(read('src/stack/streams/stream.ts').split('\n')[line - 1], stderr).toContain(
+      'is a module, not a driver',
+    )
   })
 })
 

@@ -22,18 +22,18 @@ function filesBehind(entry: string): Set<string> {
 
 describe('entry points', () => {
   it('the stack of its own comes with all of TCP', () => {
-    expect(filesBehind('src/inet/index.ts')).toContain('src/inet/tcp/receive/input.ts')
+    expect(filesBehind('src/stack/inet/index.ts')).toContain('src/stack/inet/tcp/receive/input.ts')
   })
 
   it.each([
-    ['putnext/rpc', 'src/rpc/index.ts', 'src/rpc/client-engine.ts'],
-    ['putnext/kernel', 'src/kernel/index.ts', 'src/kernel/tcp-driver.ts'],
-    ['putnext/ipc', 'src/ipc/index.ts', 'src/ipc/socket-channel.ts'],
-    ['putnext/dgram', 'src/socket/index.ts', 'src/socket/endpoint.ts'],
-    ['putnext/net', 'src/socket/net.ts', 'src/socket/net-socket.ts'],
+    ['putnext/rpc', 'src/distributed/rpc/index.ts', 'src/distributed/rpc/client-engine.ts'],
+    ['putnext/kernel', 'src/stack/kernel/index.ts', 'src/stack/kernel/tcp-driver.ts'],
+    ['putnext/ipc', 'src/stack/ipc/index.ts', 'src/stack/ipc/socket-channel.ts'],
+    ['putnext/dgram', 'src/stack/socket/index.ts', 'src/stack/socket/endpoint.ts'],
+    ['putnext/net', 'src/stack/socket/net.ts', 'src/stack/socket/net-socket.ts'],
   ])('%s loads nothing of the stack', (_, entry, one) => {
     const files = [...filesBehind(entry)]
     expect(files).toContain(one)
-    expect(files.filter(path => path.startsWith('src/inet/'))).toEqual([])
+    expect(files.filter(path => path.startsWith('src/stack/inet/'))).toEqual([])
   })
 })

@@ -2,15 +2,15 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { analyze } from '../../src/rpc/idl/analyze.ts'
-import { generate } from '../../src/rpc/idl/generate.ts'
+import { analyze } from '../../src/distributed/rpc/idl/analyze.ts'
+import { generate } from '../../src/distributed/rpc/idl/generate.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
 /** Interfaces of others, which users find among the examples. */
 const PUBLIC = {
-  'docs/examples/rpc/nfs3.x': 'src/service/nfs/protocol',
-  'docs/examples/rpc/mount3.x': 'src/service/nfs/protocol',
+  'docs/examples/rpc/nfs3.x': 'src/distributed/service/nfs/protocol',
+  'docs/examples/rpc/mount3.x': 'src/distributed/service/nfs/protocol',
 }
 
 const own = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' })
@@ -23,8 +23,8 @@ describe.each([...own, ...Object.entries(PUBLIC)])('what is generated from %s', 
     { name: file, text: readFileSync(join(ROOT, path), 'utf8') },
   ])
   const specifiers = {
-    xdr: relative(folder, 'src/rpc/xdr/index.ts'),
-    rpc: relative(folder, 'src/rpc/stubs.ts'),
+    xdr: relative(folder, 'src/distributed/rpc/xdr/index.ts'),
+    rpc: relative(folder, 'src/distributed/rpc/stubs.ts'),
   }
   const files = found === null ? [] : [...generate(found, { file, specifiers, oneFile: true })]
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { filesUnder, readSource } from '../../scripts/project/source-text.mjs'
-import { TCP_COUNTERS } from '../../src/inet/tcp/counters.ts'
+import { TCP_COUNTERS } from '../../src/stack/inet/tcp/counters.ts'
 import { ROOT } from './tree.ts'
 
 interface Row {
@@ -24,8 +24,8 @@ function rows(): Row[] {
 }
 
 const PATHS = [
-  ...filesUnder(ROOT, 'src/inet/tcp', /\.test\.ts$/),
-  ...filesUnder(ROOT, 'src/inet/wire', /\.test\.ts$/),
+  ...filesUnder(ROOT, 'src/stack/inet/tcp', /\.test\.ts$/),
+  ...filesUnder(ROOT, 'src/stack/inet/wire', /\.test\.ts$/),
   ...filesUnder(ROOT, 'test', /\.(test\.ts|py|txt)$/).filter(path => !path.startsWith('test/project/')),
 ]
 const TESTS = PATHS.map(path => readSource(ROOT, path))

@@ -19,14 +19,14 @@ describe('scripts/check-layers', () => {
     const both = `import { a } from '../base/open.ts'\nimport { b } from '../base/inner.ts'`
     expect(
       judged({
-        'src/base/doors.txt': 'open.ts\r\nunused.ts\r\n',
+        'src/stack/base/doors.txt': 'open.ts\r\nunused.ts\r\n',
         'src/base/open.ts': `import { b } from './inner.ts'`,
         'src/streams/a.ts': both,
         'src/streams/a.test.ts': both,
       }),
     ).toEqual([
-      'src/streams/a.ts:2: inner.ts is no door; use one that src/base/doors.txt lists, or add it there',
-      'src/base/doors.txt: no other folder imports unused.ts; remove the line',
+      'src/streams/a.ts:2: inner.ts is no door; use one that src/stack/base/doors.txt lists, or add it there',
+      'src/stack/base/doors.txt: no other folder imports unused.ts; remove the line',
     ])
   })
 
@@ -91,11 +91,11 @@ describe('scripts/check-layers', () => {
     ['any other package', 'src/cli/a.ts', `import chalk from 'chalk'`, 'cli may not use the package chalk'],
     [
       'code in an index',
-      'src/base/index.ts',
+      'src/stack/base/index.ts',
       `export * from './a.ts'\nexport const x = 1`,
       'does more than re-export',
     ],
-    ['an import in an index', 'src/base/index.ts', `import './a.ts'`, 'does more than re-export'],
+    ['an import in an index', 'src/stack/base/index.ts', `import './a.ts'`, 'does more than re-export'],
     ['a command above a floor', 'src/lab/a.ts', `import { x } from '../cli/x.ts'`, 'not cli'],
   ])('refuses %s', (_, path, source, message) => {
     const problems = judged({ [path]: source })
@@ -123,7 +123,7 @@ describe('scripts/check-layers', () => {
     ['the word in a comment', 'src/base/a.ts', `// import { x } from '../cli/x.ts'\nexport {}`],
     [
       'an index that re-exports',
-      'src/base/index.ts',
+      'src/stack/base/index.ts',
       `// All of it.\nexport * from './a.ts'\nexport type {\n  B,\n} from './b.ts'\nexport {\n  c,\n  type C,\n} from './c.ts'\n`,
     ],
     ['the front door', 'src/index.ts', `export * from './cli/index.ts'\nexport { x } from './base/x.ts'`],
@@ -152,7 +152,7 @@ describe('scripts/check-layers', () => {
       'src/base/x.ts': to('y'),
       'src/base/y.ts': to('x'),
     })
-    expect(problems.map(problem => problem.replaceAll('src/base/', '').split(':')[0])).toEqual([
+    expect(problems.map(problem => problem.replaceAll('src/stack/base/', '').split(':')[0])).toEqual([
       'a.ts -> d.ts -> a.ts',
       'x.ts -> y.ts -> x.ts',
     ])

@@ -64,10 +64,10 @@ describe('scripts/check-purity', () => {
       'src/streams/testing/a.ts': source,
       'src/store/raft/node.ts': source,
       'src/host/a.ts': source,
-      'src/store/raft/core.ts': source,
+      'src/distributed/store/raft/core.ts': source,
     })
     expect(checkPurity(tree.root, []).problems).toEqual([
-      'src/store/raft/core.ts:1: a core uses Date',
+      'src/distributed/store/raft/core.ts:1: a core uses Date',
       'src/store/raft/node.ts:1: a core uses Date',
     ])
   })
@@ -75,7 +75,7 @@ describe('scripts/check-purity', () => {
   it('looks at all that a simulation loads, but not at what is loaded when it is wanted, nor at types', () => {
     const source = 'Date.now()'
     using tree = new Tree({
-      'src/sim/world.ts': `import { a } from '../node/a.ts'\nimport type { B } from '../node/b.ts'\nawait import('../node/c.ts')`,
+      'src/lab/sim/world.ts': `import { a } from '../node/a.ts'\nimport type { B } from '../node/b.ts'\nawait import('../node/c.ts')`,
       'src/node/a.ts': `export * from './deep.ts'`,
       'src/node/deep.ts': source,
       'src/node/b.ts': source,

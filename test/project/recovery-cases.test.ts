@@ -3,12 +3,12 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { RECOVERY_CASES } from '../../src/store/journal/cases.ts'
+import { RECOVERY_CASES } from '../../src/distributed/store/journal/cases.ts'
 import { ROOT } from './tree.ts'
 
 const FILE = join(ROOT, 'docs/guarantees.md')
 const [BEGIN, END] = [
-  '<!-- begin of the cases of src/store/journal/cases.ts -->\n',
+  '<!-- begin of the cases of src/distributed/store/journal/cases.ts -->\n',
   '<!-- end of the cases -->',
 ]
 

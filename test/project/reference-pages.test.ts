@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { ERROR_CODES } from '../../src/base/errors.ts'
-import * as streams from '../../src/streams/index.ts'
+import { ERROR_CODES } from '../../src/stack/base/errors.ts'
+import * as streams from '../../src/stack/streams/index.ts'
 import { ROOT } from './tree.ts'
 
 const page = (name: string): string => readFileSync(join(ROOT, 'docs/reference', name), 'utf8')

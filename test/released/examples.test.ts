@@ -2,7 +2,7 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { titled } from '../../src/host/testing/requirements.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { entryPointExamples } from '../support/entry-points.ts'
 import { copyExamples, HERE, storedFiles, unpack, VERSIONS } from './files.mjs'
 import { MAIN, NOT_BUILT, ROOT, run, scratchFolder } from './today.ts'

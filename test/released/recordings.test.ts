@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
-import type { TimelineEntry } from '../../src/timeline/entries.ts'
-import { recordingFeed } from '../../src/view/recording-feed.ts'
+import type { TimelineEntry } from '../../src/node/watch/entries.ts'
+import { recordingFeed } from '../../src/tools/view/recording-feed.ts'
 import { HERE, inTemporaryFolder, unpack } from './files.mjs'
 
 it.each(['lab.jsonl', 'lab.jsonl.gz'])('%s of 0.3.0 gives its outline and every entry', name =>

@@ -2,9 +2,10 @@
  * The campaign of at-most-once: calls of a counter service over a wire that loses, doubles and reorders packets, with a server that crashes,
  * stops and loses its connections meanwhile. In virtual time, and a function of the seed.
  */
-import { Prng } from '../../src/base/prng.ts'
-import type { RpcProcedure, RpcServerOptions } from '../../src/rpc/index.ts'
-import { RpcClient, RpcError } from '../../src/rpc/index.ts'
+
+import type { RpcProcedure, RpcServerOptions } from '../../src/distributed/rpc/index.ts'
+import { RpcClient, RpcError } from '../../src/distributed/rpc/index.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { CounterServer, PORT } from './counter-server.ts'
 import {
   ADD,

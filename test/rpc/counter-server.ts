@@ -1,8 +1,9 @@
 /** The server of the counter service at one port, which crashes, is stopped and started again, or loses its connections. */
-import { StackError } from '../../src/base/errors.ts'
-import { DatagramChannel } from '../../src/rpc/datagram-channel.ts'
-import { RpcServer, type RpcServerOptions } from '../../src/rpc/index.ts'
-import { ChannelListener, type StreamChannel } from '../../src/rpc/stream-channel.ts'
+
+import { DatagramChannel } from '../../src/distributed/rpc/datagram-channel.ts'
+import { RpcServer, type RpcServerOptions } from '../../src/distributed/rpc/index.ts'
+import { ChannelListener, type StreamChannel } from '../../src/distributed/rpc/stream-channel.ts'
+import { StackError } from '../../src/stack/base/errors.ts'
 import { type CounterState, counterService, type ProgramRun } from './counter-service.ts'
 import type { World } from './world.ts'
 

@@ -1,6 +1,11 @@
 /** A service whose effects can be counted call by call. Its state is not the server's: it is there when the server is started again. */
-import { type RpcHandler, type RpcProcedure, type RpcService, rpcHandler } from '../../src/rpc/index.ts'
-import { xdrInt } from '../../src/rpc/xdr/index.ts'
+import {
+  type RpcHandler,
+  type RpcProcedure,
+  type RpcService,
+  rpcHandler,
+} from '../../src/distributed/rpc/index.ts'
+import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
 
 export const PROGRAM = 0x2000_0777
 export const VERSION = 1

@@ -3,7 +3,7 @@
  * it. Two stacks of ours over a wire that is as bad as the sentence says, in virtual time.
  */
 import { afterEach, describe, expect, it } from 'vitest'
-import { DatagramChannel } from '../../src/rpc/datagram-channel.ts'
+import { DatagramChannel } from '../../src/distributed/rpc/datagram-channel.ts'
 import {
   RpcbindClient,
   RpcbindServer,
@@ -14,9 +14,9 @@ import {
   type RpcProcedure,
   RpcServer,
   rpcHandler,
-} from '../../src/rpc/index.ts'
-import { writeAccepted } from '../../src/rpc/message.ts'
-import { SUCCESS } from '../../src/rpc/status.ts'
+} from '../../src/distributed/rpc/index.ts'
+import { writeAccepted } from '../../src/distributed/rpc/message.ts'
+import { SUCCESS } from '../../src/distributed/rpc/status.ts'
 import {
   type XdrCodec,
   XdrEncoder,
@@ -25,7 +25,7 @@ import {
   xdrOpaqueView,
   xdrString,
   xdrVoid,
-} from '../../src/rpc/xdr/index.ts'
+} from '../../src/distributed/rpc/xdr/index.ts'
 import { World } from './world.ts'
 
 const PROGRAM = 0x2000_0048

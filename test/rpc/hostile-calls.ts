@@ -1,5 +1,5 @@
 /** Calls that no proper client sends: what RFC 5531 and 4506 have, with one thing or several wrong. Of some it is known what the answer has to be. */
-import type { Random } from '../../src/base/prng.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
 import { ByteBuilder } from './bytes.ts'
 
 export const HOSTILE_PROGRAM = 0x2000_0099

@@ -1,15 +1,15 @@
 /** Who attacks: a connection of bytes and a port of datagrams, which send whatever they are given and look at what comes back. */
 
-import { takeEnvelope } from '../../src/rpc/channel.ts'
-import { DatagramChannel } from '../../src/rpc/datagram-channel.ts'
-import { ReplyHeader, readReply } from '../../src/rpc/message.ts'
-import { RecordSplitter } from '../../src/rpc/record-mark.ts'
-import { AUTH_ERROR, acceptName, authName, MSG_ACCEPTED } from '../../src/rpc/status.ts'
-import { XdrDecoder } from '../../src/rpc/xdr/index.ts'
-import { TcpConnection } from '../../src/socket/tcp-endpoint.ts'
-import { freemsg } from '../../src/streams/mblk/alloc.ts'
-import type { Mblk } from '../../src/streams/mblk/mblk.ts'
-import { messageFrom } from '../../src/streams/mblk/pullup.ts'
+import { takeEnvelope } from '../../src/distributed/rpc/channel.ts'
+import { DatagramChannel } from '../../src/distributed/rpc/datagram-channel.ts'
+import { ReplyHeader, readReply } from '../../src/distributed/rpc/message.ts'
+import { RecordSplitter } from '../../src/distributed/rpc/record-mark.ts'
+import { AUTH_ERROR, acceptName, authName, MSG_ACCEPTED } from '../../src/distributed/rpc/status.ts'
+import { XdrDecoder } from '../../src/distributed/rpc/xdr/index.ts'
+import { TcpConnection } from '../../src/stack/socket/tcp-endpoint.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
+import { messageFrom } from '../../src/stack/streams/mblk/pullup.ts'
 import type { World } from './world.ts'
 
 /** Told of each reply. @param handle - of a session that was given with it, else null */

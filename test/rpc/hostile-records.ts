@@ -1,5 +1,5 @@
 /** Marks of records on a stream: proper ones in any division, and those that must end the connection. */
-import type { Random } from '../../src/base/prng.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
 
 const LAST = 0x8000_0000
 

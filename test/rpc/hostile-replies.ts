@@ -1,5 +1,5 @@
 /** Replies that no proper server sends to a call: right ones, with one thing or several wrong. */
-import type { Random } from '../../src/base/prng.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
 import { ByteBuilder } from './bytes.ts'
 import { mutate, POLLUTING } from './hostile-calls.ts'
 

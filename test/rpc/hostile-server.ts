@@ -1,7 +1,8 @@
 /** Mutated calls and records against a server, by TCP and UDP, with honest clients beside them. Virtual time; a function of the seed. */
-import { Prng } from '../../src/base/prng.ts'
-import type { RpcChannel } from '../../src/rpc/channel.ts'
-import { RpcClient, RpcServer } from '../../src/rpc/index.ts'
+
+import type { RpcChannel } from '../../src/distributed/rpc/channel.ts'
+import { RpcClient, RpcServer } from '../../src/distributed/rpc/index.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { CallForge, HOSTILE_PROGRAM, HOSTILE_VERSION } from './hostile-calls.ts'
 import { DatagramAttacker, type ReplyListener, StreamAttacker } from './hostile-peers.ts'
 import { framed, RECORD_ATTACKS, UNFINISHED } from './hostile-records.ts'

@@ -1,7 +1,13 @@
 /** What is attacked: takes and gives back everything, counts effects, and puts names that a peer sent where a careless program would be hurt. */
-import type { RpcHandler, RpcProcedure, RpcService } from '../../src/rpc/index.ts'
-import { rpcHandler } from '../../src/rpc/index.ts'
-import { type XdrCodec, type XdrOpaque, xdrArray, xdrInt, xdrString } from '../../src/rpc/xdr/index.ts'
+import type { RpcHandler, RpcProcedure, RpcService } from '../../src/distributed/rpc/index.ts'
+import { rpcHandler } from '../../src/distributed/rpc/index.ts'
+import {
+  type XdrCodec,
+  type XdrOpaque,
+  xdrArray,
+  xdrInt,
+  xdrString,
+} from '../../src/distributed/rpc/xdr/index.ts'
 import { everythingXdr } from '../support/xdr/example.ts'
 import {
   HOSTILE_PROGRAM,

@@ -3,9 +3,6 @@
  * and IPv6. What is asked of RPC is asked of all twelve; nothing here knows which it is.
  */
 import { afterEach, describe, expect, it } from 'vitest'
-import { tryShim } from '../../src/host/shim.ts'
-import { titled } from '../../src/host/testing/requirements.ts'
-import { kernelHost } from '../../src/kernel/index.ts'
 import {
   RpcbindServer,
   RpcClient,
@@ -16,8 +13,11 @@ import {
   rpcbindLookup,
   rpcHandler,
   type SocketHost,
-} from '../../src/rpc/index.ts'
-import { XdrOpaque, xdrInt, xdrOpaqueView, xdrVoid } from '../../src/rpc/xdr/index.ts'
+} from '../../src/distributed/rpc/index.ts'
+import { XdrOpaque, xdrInt, xdrOpaqueView, xdrVoid } from '../../src/distributed/rpc/xdr/index.ts'
+import { tryShim } from '../../src/stack/host/shim.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { kernelHost } from '../../src/stack/kernel/index.ts'
 import { Pair } from '../ipc/programs.ts'
 import { makeNetHost } from '../support/socket/host.ts'
 

@@ -2,7 +2,7 @@
  * Ten times more calls than a server can serve: what becomes of those that it takes, of those that it does not, and of its memory.
  * In virtual time, and a function of the seed.
  */
-import { Prng } from '../../src/base/prng.ts'
+
 import {
   LatencyHistogram,
   RpcClient,
@@ -10,8 +10,9 @@ import {
   type RpcProcedure,
   RpcServer,
   rpcHandler,
-} from '../../src/rpc/index.ts'
-import { xdrInt } from '../../src/rpc/xdr/index.ts'
+} from '../../src/distributed/rpc/index.ts'
+import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { heapBytes } from './heap.ts'
 import { World } from './world.ts'
 

@@ -1,6 +1,7 @@
 /** Many clients as C programs have them, without sessions, over a bad wire: what the server's cache of duplicates promises alone. */
-import { Prng } from '../../src/base/prng.ts'
-import type { RpcServerOptions } from '../../src/rpc/index.ts'
+
+import type { RpcServerOptions } from '../../src/distributed/rpc/index.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { BAD_WIRE } from './at-most-once.ts'
 import { CounterServer, PORT } from './counter-server.ts'
 import { ADD, ADD_THEN_WAIT, CounterState, WAIT_THEN_ADD } from './counter-service.ts'

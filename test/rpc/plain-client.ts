@@ -3,16 +3,16 @@
  * count up from anywhere.
  */
 
-import { after, milliseconds } from '../../src/base/time.ts'
-import { NO_AUTH } from '../../src/rpc/auth.ts'
-import { takeEnvelope } from '../../src/rpc/channel.ts'
-import { DatagramChannel } from '../../src/rpc/datagram-channel.ts'
-import type { RpcProcedure } from '../../src/rpc/index.ts'
-import { ReplyHeader, readReply, writeCall } from '../../src/rpc/message.ts'
-import { XdrDecoder, XdrEncoder } from '../../src/rpc/xdr/index.ts'
-import { Timer } from '../../src/streams/index.ts'
-import { dupmsg, freemsg } from '../../src/streams/mblk/alloc.ts'
-import type { Mblk } from '../../src/streams/mblk/mblk.ts'
+import { NO_AUTH } from '../../src/distributed/rpc/auth.ts'
+import { takeEnvelope } from '../../src/distributed/rpc/channel.ts'
+import { DatagramChannel } from '../../src/distributed/rpc/datagram-channel.ts'
+import type { RpcProcedure } from '../../src/distributed/rpc/index.ts'
+import { ReplyHeader, readReply, writeCall } from '../../src/distributed/rpc/message.ts'
+import { XdrDecoder, XdrEncoder } from '../../src/distributed/rpc/xdr/index.ts'
+import { after, milliseconds } from '../../src/stack/base/time.ts'
+import { Timer } from '../../src/stack/streams/index.ts'
+import { dupmsg, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
 import type { World } from './world.ts'
 
 export type PlainOutcome = 'ok' | 'refused' | 'unknown'

@@ -1,5 +1,5 @@
 /** One round of the soak: each campaign once, with circumstances that its seed chooses. */
-import { Prng } from '../../src/base/prng.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { type AtMostOnceOptions, atMostOnce } from './at-most-once.ts'
 import { heapBytes, MIB } from './heap.ts'
 import { HostileClientRun } from './hostile-client.ts'

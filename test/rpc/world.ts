@@ -1,7 +1,8 @@
 /** Two stacks with promises between them, joined by a wire that can be made a bad one: what the campaigns of RPC run on. */
-import { after, milliseconds } from '../../src/base/time.ts'
-import { type StackSide, Stacks } from '../../src/sim/stacks.ts'
-import { Timer } from '../../src/streams/index.ts'
+
+import { type StackSide, Stacks } from '../../src/lab/sim/stacks.ts'
+import { after, milliseconds } from '../../src/stack/base/time.ts'
+import { Timer } from '../../src/stack/streams/index.ts'
 
 export interface WorldOptions {
   readonly seed: number

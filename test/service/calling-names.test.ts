@@ -1,15 +1,15 @@
 /** The clients that take a name reach its server at the last of its addresses, in virtual time. */
 import { tmpdir } from 'node:os'
 import { afterEach, expect, it } from 'vitest'
-import { checkNodeConfig } from '../../src/node/config.ts'
+import { RpcClient, RpcServer } from '../../src/distributed/rpc/index.ts'
+import { rpcbindV2Procedures } from '../../src/distributed/rpc/rpcbind/rpcbind-types.ts'
+import { Files } from '../../src/distributed/service/nfs-client/index.ts'
+import { World } from '../../src/lab/sim/world.ts'
+import { checkNodeConfig } from '../../src/node/config/config.ts'
 import type { Node } from '../../src/node/node.ts'
-import { RpcClient, RpcServer } from '../../src/rpc/index.ts'
-import { rpcbindV2Procedures } from '../../src/rpc/rpcbind/rpcbind-types.ts'
-import { webCall } from '../../src/service/http1/client.ts'
-import { textReply, WebServer } from '../../src/service/http1/server.ts'
-import { Files } from '../../src/service/nfs-client/index.ts'
-import { World } from '../../src/sim/world.ts'
-import { trustOf } from '../../src/transport/trust.ts'
+import { webCall } from '../../src/node/services/http1/client.ts'
+import { textReply, WebServer } from '../../src/node/services/http1/server.ts'
+import { trustOf } from '../../src/stack/transport/trust.ts'
 import { TestAuthority } from '../support/trust.ts'
 
 /** Without a route, silent, refusing (unless the server listens on all addresses), and the server's. */

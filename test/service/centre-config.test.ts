@@ -1,13 +1,17 @@
 /** The centre's configuration on a real store in virtual time. The nodes are bare records, so there can be thousands. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { mistakesOf, restartKeysOf } from '../../src/node/file-mistakes.ts'
-import { RpcClient } from '../../src/rpc/client.ts'
-import { type ChangeAnswer, openConfig } from '../../src/service/centre/config/part.ts'
-import type { Labels, NodeFile } from '../../src/service/centre/protocol/messages.ts'
-import type { CentreContext, ConfigPart, KnownNode } from '../../src/service/centre/server/parts.ts'
-import { World } from '../../src/sim/world.ts'
-import { StoreClient } from '../../src/store/client/client.ts'
-import { StoreV1Client } from '../../src/store/protocol/store-types.ts'
+import { RpcClient } from '../../src/distributed/rpc/client.ts'
+import { type ChangeAnswer, openConfig } from '../../src/distributed/service/centre/config/part.ts'
+import type { Labels, NodeFile } from '../../src/distributed/service/centre/protocol/messages.ts'
+import type {
+  CentreContext,
+  ConfigPart,
+  KnownNode,
+} from '../../src/distributed/service/centre/server/parts.ts'
+import { StoreClient } from '../../src/distributed/store/client/client.ts'
+import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { World } from '../../src/lab/sim/world.ts'
+import { mistakesOf, restartKeysOf } from '../../src/node/config/file-mistakes.ts'
 import { place, routerConfig, storeConfig } from '../store/site.ts'
 
 let world: World

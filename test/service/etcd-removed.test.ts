@@ -1,11 +1,11 @@
 /** A member that was removed from its store sends clients of etcd away; one that is only cut off does not. */
 import { expect, it } from 'vitest'
-import { ETCD_DEFAULTS } from '../../src/service/etcd/declaration.ts'
-import { kvMethods } from '../../src/service/etcd/messages/kv.ts'
-import { ETCD_PORT } from '../../src/service/etcd/settings.ts'
-import { GrpcClient } from '../../src/service/grpc/client.ts'
-import { World } from '../../src/sim/world.ts'
-import { foundGroup, Group } from '../../src/store/client/group.ts'
+import { ETCD_DEFAULTS } from '../../src/distributed/service/etcd/declaration.ts'
+import { kvMethods } from '../../src/distributed/service/etcd/messages/kv.ts'
+import { ETCD_PORT } from '../../src/distributed/service/etcd/settings.ts'
+import { GrpcClient } from '../../src/distributed/service/grpc/client.ts'
+import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
+import { World } from '../../src/lab/sim/world.ts'
 import { memberConfig, place, routerConfig } from '../store/site.ts'
 
 it('a follower and a leader that are removed end their connections and refuse new ones, also after a restart', async () => {

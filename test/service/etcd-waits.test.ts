@@ -1,14 +1,14 @@
 /** Requests to the interface of etcd wait for messages and disks, never for a timer. All times are virtual. */
 import { expect, it } from 'vitest'
-import { ETCD_DEFAULTS } from '../../src/service/etcd/declaration.ts'
-import { kvMethods } from '../../src/service/etcd/messages/kv.ts'
-import { leaseMethods } from '../../src/service/etcd/messages/lease.ts'
-import { watchCreateRequest, watchMethods } from '../../src/service/etcd/messages/watch.ts'
-import { ETCD_PORT } from '../../src/service/etcd/settings.ts'
-import { GrpcClient } from '../../src/service/grpc/client.ts'
-import { make } from '../../src/service/protobuf/fields.ts'
-import { World } from '../../src/sim/world.ts'
-import { foundGroup } from '../../src/store/client/group.ts'
+import { ETCD_DEFAULTS } from '../../src/distributed/service/etcd/declaration.ts'
+import { kvMethods } from '../../src/distributed/service/etcd/messages/kv.ts'
+import { leaseMethods } from '../../src/distributed/service/etcd/messages/lease.ts'
+import { watchCreateRequest, watchMethods } from '../../src/distributed/service/etcd/messages/watch.ts'
+import { ETCD_PORT } from '../../src/distributed/service/etcd/settings.ts'
+import { GrpcClient } from '../../src/distributed/service/grpc/client.ts'
+import { make } from '../../src/distributed/service/protobuf/fields.ts'
+import { foundGroup } from '../../src/distributed/store/client/group.ts'
+import { World } from '../../src/lab/sim/world.ts'
 import { memberConfig, place, routerConfig } from '../store/site.ts'
 
 it('on wires without delay, followers answer and notify their watchers as soon as the leader does', async () => {

@@ -1,12 +1,12 @@
 /** Thousands of watches in one call of the interface of etcd. */
 import { expect, it } from 'vitest'
-import { ETCD_DEFAULTS } from '../../src/service/etcd/declaration.ts'
-import { kvMethods } from '../../src/service/etcd/messages/kv.ts'
-import { watchCreateRequest, watchMethods } from '../../src/service/etcd/messages/watch.ts'
-import { ETCD_PORT } from '../../src/service/etcd/settings.ts'
-import { GrpcClient } from '../../src/service/grpc/client.ts'
-import { make } from '../../src/service/protobuf/fields.ts'
-import { World } from '../../src/sim/world.ts'
+import { ETCD_DEFAULTS } from '../../src/distributed/service/etcd/declaration.ts'
+import { kvMethods } from '../../src/distributed/service/etcd/messages/kv.ts'
+import { watchCreateRequest, watchMethods } from '../../src/distributed/service/etcd/messages/watch.ts'
+import { ETCD_PORT } from '../../src/distributed/service/etcd/settings.ts'
+import { GrpcClient } from '../../src/distributed/service/grpc/client.ts'
+import { make } from '../../src/distributed/service/protobuf/fields.ts'
+import { World } from '../../src/lab/sim/world.ts'
 import { routerConfig, storeConfig, text } from '../store/site.ts'
 
 const WATCHES = 2_000

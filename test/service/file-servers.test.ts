@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { expect, it } from 'vitest'
-import { checkNodeConfig } from '../../src/node/config.ts'
-import { World } from '../../src/sim/world.ts'
+import { World } from '../../src/lab/sim/world.ts'
+import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { HANG_MS } from '../support/until.ts'
 
 const VIRTUAL = [10, 0, 9, 100]

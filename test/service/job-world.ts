@@ -1,15 +1,21 @@
 /** Jobs of a cluster in virtual time. Programs are processes of their own: they go on while the process of their node stands still, or has died. */
-import { delay } from '../../src/base/delay.ts'
-import type { Mark } from '../../src/base/mark.ts'
-import { after, milliseconds } from '../../src/base/time.ts'
-import { Timer } from '../../src/base/timers.ts'
-import { Mirror } from '../../src/cluster/mirror.ts'
-import { timersOf } from '../../src/machine/timers.ts'
-import { XdrBytes } from '../../src/rpc/xdr/bytes.ts'
-import { JobBoard } from '../../src/service/jobs/board.ts'
-import { hasJobEnded, type TaskEnd } from '../../src/service/jobs/job.ts'
-import { JobNode, type Launch, type Leash, type TaskRunner } from '../../src/service/jobs/job-node.ts'
-import type { Job, Order } from '../../src/service/jobs/jobs-types.ts'
+
+import { Mirror } from '../../src/distributed/cluster/mirror.ts'
+import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
+import { JobBoard } from '../../src/distributed/service/jobs/board.ts'
+import { hasJobEnded, type TaskEnd } from '../../src/distributed/service/jobs/job.ts'
+import {
+  JobNode,
+  type Launch,
+  type Leash,
+  type TaskRunner,
+} from '../../src/distributed/service/jobs/job-node.ts'
+import type { Job, Order } from '../../src/distributed/service/jobs/jobs-types.ts'
+import { delay } from '../../src/stack/base/delay.ts'
+import type { Mark } from '../../src/stack/base/mark.ts'
+import { after, milliseconds } from '../../src/stack/base/time.ts'
+import { Timer } from '../../src/stack/base/timers.ts'
+import { timersOf } from '../../src/stack/machine/timers.ts'
 import { MemberWorld, type Process } from '../cluster/member-world.ts'
 
 /** As the guard of real programs: it ends them before others may begin. */

@@ -1,8 +1,8 @@
 /** Services found by DNS: a node answers, and the sockets of another one ask it, in virtual time. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { parseLab } from '../../src/lab/lab-file.ts'
-import { RpcClient } from '../../src/rpc/index.ts'
-import { Simulation } from '../../src/sim/lab.ts'
+import { RpcClient } from '../../src/distributed/rpc/index.ts'
+import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { Simulation } from '../../src/lab/sim/lab.ts'
 
 /** Too many for a datagram: instances with 16 addresses each. */
 const FARM = Array.from({ length: 6 }, (_, i) => Array.from({ length: 16 }, (_, k) => `10.9.${i}.${k}`))

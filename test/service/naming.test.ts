@@ -1,12 +1,12 @@
 /** Names of services in virtual time: what programs find while others die, and while the store does. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { parseLab } from '../../src/lab/lab-file.ts'
-import { Names } from '../../src/service/naming/names.ts'
-import { KeptRegistration } from '../../src/service/naming/registration.ts'
-import { Simulation } from '../../src/sim/lab.ts'
-import { foundGroup, Group } from '../../src/store/client/group.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
-import { STORE_PORT } from '../../src/store/protocol/port.ts'
+import { Names } from '../../src/distributed/service/naming/names.ts'
+import { KeptRegistration } from '../../src/distributed/service/naming/registration.ts'
+import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
+import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { Simulation } from '../../src/lab/sim/lab.ts'
 
 const NAMES = '{ services: { names: { store: [10.77.1.2, 10.77.2.2, 10.77.3.2] } } }'
 const LAB = `version: 1

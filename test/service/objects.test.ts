@@ -1,13 +1,13 @@
 /** References to objects on other nodes, in virtual time. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { parseLab } from '../../src/lab/lab-file.ts'
-import { RpcClient } from '../../src/rpc/client.ts'
-import { RpcServer } from '../../src/rpc/server.ts'
-import { type RpcService, rpcHandler } from '../../src/rpc/stub-types.ts'
-import { xdrInt, xdrOpaque, xdrVoid } from '../../src/rpc/xdr/index.ts'
-import { Objects } from '../../src/service/objects/objects.ts'
-import type { RemoteObject } from '../../src/service/objects/remote-object.ts'
-import { Simulation } from '../../src/sim/lab.ts'
+import { RpcClient } from '../../src/distributed/rpc/client.ts'
+import { RpcServer } from '../../src/distributed/rpc/server.ts'
+import { type RpcService, rpcHandler } from '../../src/distributed/rpc/stub-types.ts'
+import { xdrInt, xdrOpaque, xdrVoid } from '../../src/distributed/rpc/xdr/index.ts'
+import { Objects } from '../../src/distributed/service/objects/objects.ts'
+import type { RemoteObject } from '../../src/distributed/service/objects/remote-object.ts'
+import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { Simulation } from '../../src/lab/sim/lab.ts'
 
 const LAB = `version: 1
 name: objects

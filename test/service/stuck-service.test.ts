@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
 import { add as described } from '../../docs/examples/programs/counter.mjs'
-import { parseLab } from '../../src/lab/lab-file.ts'
-import type { RpcProcedure } from '../../src/rpc/stub-types.ts'
-import { callByName } from '../../src/service/moving/follow.ts'
-import { listServices, moveService } from '../../src/service/moving/move.ts'
-import { Simulation } from '../../src/sim/lab.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
+import type { RpcProcedure } from '../../src/distributed/rpc/stub-types.ts'
+import { callByName } from '../../src/distributed/service/moving/follow.ts'
+import { listServices, moveService } from '../../src/distributed/service/moving/move.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { Simulation } from '../../src/lab/sim/lab.ts'
 
 const ABLE = '{ services: { names: { store: keeper }, programs: { stuck: test/service/stuck-service.mjs } } }'
 const LAB = `version: 1

@@ -1,16 +1,12 @@
 /** Tickets in virtual time: the authority is on one node, and the users are in the store of another. */
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
-import { checkNodeConfig } from '../../src/node/config.ts'
-import type { NodeConfigInput } from '../../src/node/config-schema.ts'
-import { RpcClient } from '../../src/rpc/index.ts'
-import { logIn, loginServer } from '../../src/service/authority/client/login.ts'
-import { authorityUrl } from '../../src/service/authority/client/remote-authority.ts'
-import { hashPassword, scryptOnThread } from '../../src/service/people/passwords.ts'
-import { World } from '../../src/sim/world.ts'
-import { peopleCommand } from '../../src/store/people/commands.ts'
-import { EVERYTHING } from '../../src/store/protocol/requests.ts'
-import { writeSeveral } from '../../src/store/protocol/several.ts'
+import { RpcClient } from '../../src/distributed/rpc/index.ts'
+import { logIn, loginServer } from '../../src/distributed/service/authority/client/login.ts'
+import { authorityUrl } from '../../src/distributed/service/authority/client/remote-authority.ts'
+import { hashPassword, scryptOnThread } from '../../src/distributed/service/people/passwords.ts'
+import { peopleCommand } from '../../src/distributed/store/people/commands.ts'
+import { EVERYTHING } from '../../src/distributed/store/protocol/requests.ts'
+import { writeSeveral } from '../../src/distributed/store/protocol/several.ts'
 import {
   PeopleChangeKind as Kind,
   type Operation,
@@ -19,11 +15,15 @@ import {
   type PeopleChange,
   type Request,
   StoreV1Client,
-} from '../../src/store/protocol/store-types.ts'
-import { HeldCredentials } from '../../src/trust/certificates/held-credentials.ts'
-import { certifiedKeyOf } from '../../src/trust/certificates/issue.ts'
-import type { CertifiedKey } from '../../src/trust/credentials.ts'
-import { enableTrust } from '../../src/trust/tls/enable.ts'
+} from '../../src/distributed/store/protocol/store-types.ts'
+import { HeldCredentials } from '../../src/distributed/trust/certificates/held-credentials.ts'
+import { certifiedKeyOf } from '../../src/distributed/trust/certificates/issue.ts'
+import type { CertifiedKey } from '../../src/distributed/trust/credentials.ts'
+import { enableTrust } from '../../src/distributed/trust/tls/enable.ts'
+import { World } from '../../src/lab/sim/world.ts'
+import { checkNodeConfig } from '../../src/node/config/config.ts'
+import type { NodeConfigInput } from '../../src/node/config/schema.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { routerConfig } from '../store/site.ts'
 import { TestAuthority } from '../support/trust.ts'
 

@@ -1,14 +1,14 @@
 /** Changes that a program makes in one turn: they go to the store together, and each is done by itself. */
 import { expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
-import { RpcClient } from '../../src/rpc/client.ts'
-import { World } from '../../src/sim/world.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
-import { Journal } from '../../src/store/journal/journal.ts'
-import { writeSeveral } from '../../src/store/protocol/several.ts'
-import { OperationKind, StoreV1Client } from '../../src/store/protocol/store-types.ts'
-import { openStore } from '../../src/store/server/open.ts'
-import { StoreService } from '../../src/store/server/service.ts'
+import { RpcClient } from '../../src/distributed/rpc/client.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { Journal } from '../../src/distributed/store/journal/journal.ts'
+import { writeSeveral } from '../../src/distributed/store/protocol/several.ts'
+import { OperationKind, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { openStore } from '../../src/distributed/store/server/open.ts'
+import { StoreService } from '../../src/distributed/store/server/service.ts'
+import { World } from '../../src/lab/sim/world.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { routerConfig, Site, storeConfig } from './site.ts'
 
 const COUNT = 600

@@ -1,10 +1,10 @@
 /** What programs do wrong, and disks: each gets an error that says what it was, and nothing is lost. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
+import type { StoreClient } from '../../src/distributed/store/client/client.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { World } from '../../src/lab/sim/world.ts'
 import type { Node } from '../../src/node/node.ts'
-import { World } from '../../src/sim/world.ts'
-import type { StoreClient } from '../../src/store/client/client.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { routerConfig, storeConfig, text } from './site.ts'
 
 describe('store: bad input', () => {

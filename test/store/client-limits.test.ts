@@ -1,15 +1,19 @@
 /** What one client may have of a node's store, and that it does not keep itself or others from the rest. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import type { RpcContext } from '../../src/distributed/rpc/stub-types.ts'
+import type { StoreClient } from '../../src/distributed/store/client/client.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { commitTogether } from '../../src/distributed/store/commit/together.ts'
+import { Leases } from '../../src/distributed/store/lease/index.ts'
+import {
+  type Change,
+  type Operation,
+  OperationKind,
+} from '../../src/distributed/store/protocol/store-types.ts'
+import { CLIENT_LIMITS, ClientQuotas } from '../../src/distributed/store/server/client-limits.ts'
+import { ServedStore } from '../../src/distributed/store/server/served.ts'
+import { World } from '../../src/lab/sim/world.ts'
 import type { Node } from '../../src/node/node.ts'
-import type { RpcContext } from '../../src/rpc/stub-types.ts'
-import { World } from '../../src/sim/world.ts'
-import type { StoreClient } from '../../src/store/client/client.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
-import { commitTogether } from '../../src/store/commit/together.ts'
-import { Leases } from '../../src/store/lease/index.ts'
-import { type Change, type Operation, OperationKind } from '../../src/store/protocol/store-types.ts'
-import { CLIENT_LIMITS, ClientQuotas } from '../../src/store/server/client-limits.ts'
-import { ServedStore } from '../../src/store/server/served.ts'
 import { routerConfig, Site, storeConfig } from './site.ts'
 
 const removal = (key: string): Operation => ({

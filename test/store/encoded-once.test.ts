@@ -1,10 +1,10 @@
 /** How often a command is encoded and decoded on its way from a client to three members. */
 import { afterEach, expect, it, vi } from 'vitest'
-import { XdrBytes } from '../../src/rpc/xdr/bytes.ts'
-import { Journal } from '../../src/store/journal/journal.ts'
-import { commandXdr } from '../../src/store/protocol/store-types.ts'
-import { Links } from '../../src/store/raft/links.ts'
-import { RaftKind } from '../../src/store/raft/raft-types.ts'
+import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
+import { Journal } from '../../src/distributed/store/journal/journal.ts'
+import { commandXdr } from '../../src/distributed/store/protocol/store-types.ts'
+import { Links } from '../../src/distributed/store/raft/links.ts'
+import { RaftKind } from '../../src/distributed/store/raft/raft-types.ts'
 import { eachHasThreeStores, store, world } from './three-stores.ts'
 
 eachHasThreeStores()

@@ -1,8 +1,8 @@
 /** How soon another member leads, in virtual time. */
 import { expect, it } from 'vitest'
-import { RpcClient } from '../../src/rpc/client.ts'
-import { MemberStage, StoreV1Client } from '../../src/store/protocol/store-types.ts'
-import { ELECTION_MS } from '../../src/store/server/replica.ts'
+import { RpcClient } from '../../src/distributed/rpc/client.ts'
+import { MemberStage, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { ELECTION_MS } from '../../src/distributed/store/server/replica.ts'
 import { memberConfig, place } from './site.ts'
 import { eachHasThreeStores, leader, router, store, withGroup, world } from './three-stores.ts'
 

@@ -1,11 +1,11 @@
 /** A store as its clients see it, while its node loses its power: like one register for each key. */
 import { expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
-import { formatHistory, operationsOf } from '../../src/sim/checkers/history.ts'
-import { findNoOrder, REGISTER } from '../../src/sim/checkers/linearizable.ts'
-import { Recorder } from '../../src/sim/checkers/recorder.ts'
-import { World } from '../../src/sim/world.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { formatHistory, operationsOf } from '../../src/lab/sim/checkers/history.ts'
+import { findNoOrder, REGISTER } from '../../src/lab/sim/checkers/linearizable.ts'
+import { Recorder } from '../../src/lab/sim/checkers/recorder.ts'
+import { World } from '../../src/lab/sim/world.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { seedsOf } from '../support/run-size.ts'
 import { routerConfig, storeConfig, text } from './site.ts'
 

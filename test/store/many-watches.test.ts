@@ -1,9 +1,9 @@
 /** Ten thousand who watch one key of a store that three nodes have. */
 import { expect, it } from 'vitest'
-import { World } from '../../src/sim/world.ts'
-import type { StoreClient } from '../../src/store/client/client.ts'
-import { foundGroup, Group } from '../../src/store/client/group.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
+import type { StoreClient } from '../../src/distributed/store/client/client.ts'
+import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { World } from '../../src/lab/sim/world.ts'
 import { memberConfig, place, routerConfig, text } from './site.ts'
 
 const CONNECTIONS = 10

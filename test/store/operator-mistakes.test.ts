@@ -1,10 +1,10 @@
 /** What an operator may type by mistake, in virtual time: it is refused before it does harm, and the store goes on. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
+import { WITNESS_PORT } from '../../src/distributed/store/device/port.ts'
+import type { MembersTold } from '../../src/distributed/store/protocol/store-types.ts'
+import { World } from '../../src/lab/sim/world.ts'
 import type { Node } from '../../src/node/node.ts'
-import { World } from '../../src/sim/world.ts'
-import { foundGroup, Group } from '../../src/store/client/group.ts'
-import { WITNESS_PORT } from '../../src/store/device/port.ts'
-import type { MembersTold } from '../../src/store/protocol/store-types.ts'
 import { memberConfig, place, routerConfig, storeConfig } from './site.ts'
 
 const events: string[] = []

@@ -1,11 +1,11 @@
 /** What clients ask of a store over a network, when there are many of them, or much to tell. */
 import { describe, expect, it } from 'vitest'
+import type { StoreClient } from '../../src/distributed/store/client/client.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { Leases } from '../../src/distributed/store/lease/index.ts'
+import type { ChangesOfRevision } from '../../src/distributed/store/protocol/store-types.ts'
+import { World } from '../../src/lab/sim/world.ts'
 import type { Node } from '../../src/node/node.ts'
-import { World } from '../../src/sim/world.ts'
-import type { StoreClient } from '../../src/store/client/client.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
-import { Leases } from '../../src/store/lease/index.ts'
-import type { ChangesOfRevision } from '../../src/store/protocol/store-types.ts'
 import { routerConfig, storeConfig, text } from './site.ts'
 
 const MANY = 300

@@ -1,10 +1,10 @@
 /** A store that three nodes have, with large values: what members send each other is not too long. */
 import { expect, it } from 'vitest'
-import type { NodeConfig } from '../../src/node/config.ts'
-import { World } from '../../src/sim/world.ts'
-import { foundGroup, Group } from '../../src/store/client/group.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
-import type { MembersTold } from '../../src/store/protocol/store-types.ts'
+import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import type { MembersTold } from '../../src/distributed/store/protocol/store-types.ts'
+import { World } from '../../src/lab/sim/world.ts'
+import type { NodeConfig } from '../../src/node/config/config.ts'
 import { memberConfig, place, routerConfig } from './site.ts'
 
 /** As nodes have it by default. */

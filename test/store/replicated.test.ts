@@ -1,9 +1,9 @@
 /** A store that three nodes have, in virtual time: nothing that was acknowledged is lost, whichever of them is gone. */
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
-import { foundGroup } from '../../src/store/client/group.ts'
-import { LeaderLink } from '../../src/store/client/leader-link.ts'
-import { Leases } from '../../src/store/lease/index.ts'
+import { foundGroup } from '../../src/distributed/store/client/group.ts'
+import { LeaderLink } from '../../src/distributed/store/client/leader-link.ts'
+import { Leases } from '../../src/distributed/store/lease/index.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { memberConfig, place, storeConfig, text } from './site.ts'
 import {
   eachHasThreeStores,

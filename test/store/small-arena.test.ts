@@ -1,8 +1,8 @@
 /** A store and its clients on nodes with little memory for packets. */
 import { expect, it } from 'vitest'
-import { World } from '../../src/sim/world.ts'
-import type { StoreClient } from '../../src/store/client/client.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
+import type { StoreClient } from '../../src/distributed/store/client/client.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { World } from '../../src/lab/sim/world.ts'
 import { routerConfig, storeConfig, text } from './site.ts'
 
 /** A block each would be more than an arena of 8 MiB has. */

@@ -1,9 +1,9 @@
 /** Where a node begins a new store, and where it does not: whoever lost its disk must not give leases anew. */
 import { describe, expect, it } from 'vitest'
-import { World } from '../../src/sim/world.ts'
-import { foundGroup } from '../../src/store/client/group.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
-import { STORE_PORT } from '../../src/store/protocol/port.ts'
+import { foundGroup } from '../../src/distributed/store/client/group.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
+import { World } from '../../src/lab/sim/world.ts'
 import { memberConfig, routerConfig, storeConfig } from './site.ts'
 
 async function startOver(prepare: (disk: ReturnType<typeof diskOf>) => Promise<unknown>): Promise<World> {

@@ -1,16 +1,17 @@
 /** Stores on machines of their own that speak to each other without a network, so that a test decides what arrives. */
-import { Prng } from '../../src/base/prng.ts'
-import { THREE_PHASE } from '../../src/lecture/commit/protocol.ts'
-import { timersOf } from '../../src/machine/timers.ts'
-import { World } from '../../src/sim/world.ts'
-import { StoreClient } from '../../src/store/client/client.ts'
-import { Coordinator } from '../../src/store/commit/coordinator.ts'
-import { Participant } from '../../src/store/commit/participant.ts'
-import type { StorePeer } from '../../src/store/commit/store-peer.ts'
-import { StoreSites } from '../../src/store/commit/store-sites.ts'
-import type { OpenTxn, StorePlace } from '../../src/store/protocol/store-types.ts'
-import { StoreService } from '../../src/store/server/service.ts'
-import { Store } from '../../src/store/server/store.ts'
+
+import { THREE_PHASE } from '../../src/distributed/lecture/commit/protocol.ts'
+import { StoreClient } from '../../src/distributed/store/client/client.ts'
+import { Coordinator } from '../../src/distributed/store/commit/coordinator.ts'
+import { Participant } from '../../src/distributed/store/commit/participant.ts'
+import type { StorePeer } from '../../src/distributed/store/commit/store-peer.ts'
+import { StoreSites } from '../../src/distributed/store/commit/store-sites.ts'
+import type { OpenTxn, StorePlace } from '../../src/distributed/store/protocol/store-types.ts'
+import { StoreService } from '../../src/distributed/store/server/service.ts'
+import { Store } from '../../src/distributed/store/server/store.ts'
+import { World } from '../../src/lab/sim/world.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
+import { timersOf } from '../../src/stack/machine/timers.ts'
 
 export interface Member {
   readonly store: Store

@@ -1,8 +1,8 @@
 /** A store on a node with a stack of its own, in virtual time. */
 import { expect, it } from 'vitest'
-import { World } from '../../src/sim/world.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
-import { Leases } from '../../src/store/lease/index.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { Leases } from '../../src/distributed/store/lease/index.ts'
+import { World } from '../../src/lab/sim/world.ts'
 import { routerConfig, storeConfig, text } from './site.ts'
 
 it('a store keeps what it acknowledged over a loss of power; a lease is held over it', async () => {

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { findProgram } from '../../src/host/privilege.ts'
-import { missing, titled } from '../../src/host/testing/requirements.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 /** Counts the holders that the store has had, says whether the native part is loaded, and holds until its input ends. */

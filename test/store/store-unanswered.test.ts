@@ -1,13 +1,13 @@
 /** What a client of a store says when that does not answer: it speaks of keys, not of remote procedures. */
 import { expect, it, vi } from 'vitest'
-import { checkNodeConfig } from '../../src/node/config.ts'
-import { RpcClient } from '../../src/rpc/index.ts'
-import { World } from '../../src/sim/world.ts'
-import { foundGroup } from '../../src/store/client/group.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
-import { STORE_PORT } from '../../src/store/protocol/port.ts'
-import { StoreRefusal } from '../../src/store/protocol/refusal.ts'
-import { StoreV1Client } from '../../src/store/protocol/store-types.ts'
+import { RpcClient } from '../../src/distributed/rpc/index.ts'
+import { foundGroup } from '../../src/distributed/store/client/group.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
+import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
+import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { World } from '../../src/lab/sim/world.ts'
+import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { memberConfig, place, routerConfig, storeConfig } from './site.ts'
 
 const PROCEDURES = /STORE_|procedure|idempotent|atMostOnce|interface file/

@@ -1,12 +1,12 @@
 /** Three nodes with one store, in virtual time, and a client on a fourth. */
 import { afterEach, beforeEach } from 'vitest'
-import type { NodeEvent } from '../../src/node/event-log.ts'
+import type { StoreClient } from '../../src/distributed/store/client/client.ts'
+import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import type { MembersTold } from '../../src/distributed/store/protocol/store-types.ts'
+import { World } from '../../src/lab/sim/world.ts'
 import type { Node } from '../../src/node/node.ts'
-import { World } from '../../src/sim/world.ts'
-import type { StoreClient } from '../../src/store/client/client.ts'
-import { foundGroup, Group } from '../../src/store/client/group.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
-import type { MembersTold } from '../../src/store/protocol/store-types.ts'
+import type { NodeEvent } from '../../src/node/status/event-log.ts'
 import { memberConfig, place, routerConfig } from './site.ts'
 
 export const events: string[] = []

@@ -1,18 +1,27 @@
 /** Members of one store are upgraded one after the other, while clients use it: no version meets a command that it does not know. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
+import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
+import type { StoreClient } from '../../src/distributed/store/client/client.ts'
+import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { readRemains } from '../../src/distributed/store/journal/anew.ts'
+import { peopleCommand } from '../../src/distributed/store/people/commands.ts'
+import {
+  JUMP_LEVEL,
+  LEVEL,
+  PEOPLE_LEVEL,
+  SEVERAL_LEVEL,
+} from '../../src/distributed/store/protocol/levels.ts'
+import {
+  CommandKind,
+  commandXdr,
+  PeopleChangeKind,
+} from '../../src/distributed/store/protocol/store-types.ts'
+import { isCommand } from '../../src/distributed/store/raft/members.ts'
+import { StoreServer } from '../../src/distributed/store/server/server.ts'
+import { World } from '../../src/lab/sim/world.ts'
 import type { Node } from '../../src/node/node.ts'
-import { XdrBytes } from '../../src/rpc/xdr/bytes.ts'
-import { World } from '../../src/sim/world.ts'
-import type { StoreClient } from '../../src/store/client/client.ts'
-import { foundGroup, Group } from '../../src/store/client/group.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
-import { readRemains } from '../../src/store/journal/anew.ts'
-import { peopleCommand } from '../../src/store/people/commands.ts'
-import { JUMP_LEVEL, LEVEL, PEOPLE_LEVEL, SEVERAL_LEVEL } from '../../src/store/protocol/levels.ts'
-import { CommandKind, commandXdr, PeopleChangeKind } from '../../src/store/protocol/store-types.ts'
-import { isCommand } from '../../src/store/raft/members.ts'
-import { StoreServer } from '../../src/store/server/server.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
 import { memberConfig, place, routerConfig } from './site.ts'
 
 const MEMBERS = [1, 2, 3]

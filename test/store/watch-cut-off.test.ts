@@ -1,11 +1,11 @@
 /** Watches of a store of three nodes, one of which is cut off from the others. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { parseLab } from '../../src/lab/lab-file.ts'
-import { Simulation } from '../../src/sim/lab.ts'
-import type { StoreClient } from '../../src/store/client/client.ts'
-import { foundGroup, Group } from '../../src/store/client/group.ts'
-import { connectStore } from '../../src/store/client/remote.ts'
-import { STORE_PORT } from '../../src/store/protocol/port.ts'
+import type { StoreClient } from '../../src/distributed/store/client/client.ts'
+import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
+import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { Simulation } from '../../src/lab/sim/lab.ts'
 
 const LAB = `version: 1
 name: apart

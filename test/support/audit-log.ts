@@ -1,16 +1,20 @@
 /** An audit log on a virtual disk, with the means to sign requests and to verify a copy. */
 
-import { Prng } from '../../src/base/prng.ts'
-import type { Instant } from '../../src/base/time.ts'
-import { readIfThere } from '../../src/machine/whole-file.ts'
-import { VirtualDisk } from '../../src/sim/disk.ts'
-import type { AuditAction, AuditAsker } from '../../src/transport/audit.ts'
-import { firstEntryOf } from '../../src/trust/audit/entry.ts'
-import { AuditLog, type AuditLogOptions } from '../../src/trust/audit/log.ts'
-import { RequestCheck } from '../../src/trust/audit/request-check.ts'
-import { signRequest } from '../../src/trust/audit/signed-request.ts'
-import { AuditSigner } from '../../src/trust/audit/signing.ts'
-import { type AuditReport, type AuditVerifyOptions, verifyAudit } from '../../src/trust/audit/verify.ts'
+import { firstEntryOf } from '../../src/distributed/trust/audit/entry.ts'
+import { AuditLog, type AuditLogOptions } from '../../src/distributed/trust/audit/log.ts'
+import { RequestCheck } from '../../src/distributed/trust/audit/request-check.ts'
+import { signRequest } from '../../src/distributed/trust/audit/signed-request.ts'
+import { AuditSigner } from '../../src/distributed/trust/audit/signing.ts'
+import {
+  type AuditReport,
+  type AuditVerifyOptions,
+  verifyAudit,
+} from '../../src/distributed/trust/audit/verify.ts'
+import { VirtualDisk } from '../../src/lab/sim/disk.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
+import type { Instant } from '../../src/stack/base/time.ts'
+import { readIfThere } from '../../src/stack/machine/whole-file.ts'
+import type { AuditAction, AuditAsker } from '../../src/stack/transport/audit.ts'
 import { TestAuthority } from './trust.ts'
 
 /** The text of each file, by its name. */

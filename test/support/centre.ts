@@ -2,18 +2,19 @@
  * A centre with managed nodes in a `World`. Each node has a wire of its own to a router; the routers meet at `core`,
  * from which commands are sent.
  */
-import { checkNodeConfig } from '../../src/node/config.ts'
-import type { NodeEvent } from '../../src/node/event-log.ts'
-import type { FollowerStatus } from '../../src/node/managed/node-parts.ts'
+
+import type { FollowerStatus } from '../../src/distributed/parts/centre/managed/node-parts.ts'
+import { RpcClient } from '../../src/distributed/rpc/client.ts'
+import { sendCommand } from '../../src/distributed/service/centre/client/command.ts'
+import type { NodeFile } from '../../src/distributed/service/centre/protocol/messages.ts'
+import { CENTRE_PORT } from '../../src/distributed/service/centre/protocol/settings.ts'
+import { publicKeyWord } from '../../src/distributed/trust/signatures/minisign.ts'
+import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
+import { enableTrust } from '../../src/distributed/trust/tls/enable.ts'
+import { World } from '../../src/lab/sim/world.ts'
+import { checkNodeConfig } from '../../src/node/config/config.ts'
 import type { Node } from '../../src/node/node.ts'
-import { RpcClient } from '../../src/rpc/client.ts'
-import { sendCommand } from '../../src/service/centre/client/command.ts'
-import type { NodeFile } from '../../src/service/centre/protocol/messages.ts'
-import { CENTRE_PORT } from '../../src/service/centre/protocol/settings.ts'
-import { World } from '../../src/sim/world.ts'
-import { publicKeyWord } from '../../src/trust/signatures/minisign.ts'
-import { newSigningKey } from '../../src/trust/signatures/secret-key.ts'
-import { enableTrust } from '../../src/trust/tls/enable.ts'
+import type { NodeEvent } from '../../src/node/status/event-log.ts'
 import { TestAuthority } from './trust.ts'
 
 const NODES_PER_ROUTER = 60

@@ -1,8 +1,8 @@
 /** Runs a feed until the end of the test, and keeps its entries. */
 import { onTestFinished } from 'vitest'
-import type { LabControls } from '../../src/service/view/shown.ts'
-import type { Outline, TimelineEntry } from '../../src/timeline/entries.ts'
-import type { Feed } from '../../src/view/feed.ts'
+import type { Outline, TimelineEntry } from '../../src/node/watch/entries.ts'
+import type { Feed } from '../../src/tools/view/feed.ts'
+import type { LabControls } from '../../src/tools/view/service/shown.ts'
 import { until } from './until.ts'
 
 type EntryOf<Type> = Extract<TimelineEntry, { type: Type }>

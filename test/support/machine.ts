@@ -1,8 +1,8 @@
 /** Debian's kernel for virtual machines, which `scripts/install-peers --release` unpacks. */
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { findProgram } from '../../src/host/privilege.ts'
-import { missing } from '../../src/host/testing/requirements.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import { missing } from '../../src/stack/host/testing/requirements.ts'
 import { releaseOnly } from './run-size.ts'
 
 export const KERNEL_ROOT =

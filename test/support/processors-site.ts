@@ -5,14 +5,19 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { COMMANDS, GROUPS } from '../../src/cli/commands.ts'
-import { createNamespace, deleteNamespace, insideNamespace, netnsPath } from '../../src/host/namespace.ts'
-import type { Shim } from '../../src/host/shim.ts'
-import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config.ts'
-import { ControlPort } from '../../src/node/control.ts'
-import { ControlClient } from '../../src/node/control-client.ts'
+import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config/config.ts'
+import { ControlClient } from '../../src/node/control/client.ts'
+import { ControlPort } from '../../src/node/control/control.ts'
 import { Node } from '../../src/node/node.ts'
-import type { StreamView } from '../../src/node/plumbing.ts'
+import type { StreamView } from '../../src/node/plumbing/plumbing.ts'
+import {
+  createNamespace,
+  deleteNamespace,
+  insideNamespace,
+  netnsPath,
+} from '../../src/stack/host/namespace.ts'
+import type { Shim } from '../../src/stack/host/shim.ts'
+import { COMMANDS, GROUPS } from '../../src/tools/cli/commands.ts'
 import { runLine } from './cli/run-line.ts'
 import { connectInside } from './connect-inside.ts'
 

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
-import { findProgram } from '../../src/host/privilege.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
 import { freePort } from './free-port.ts'
 import { until } from './until.ts'
 

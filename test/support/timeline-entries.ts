@@ -1,14 +1,15 @@
 /** Hand-made entries for tests of the timeline. Node `nK` has the address 10.0.0.K. */
-import { ACK, IPPROTO_TCP } from '../../src/base/wire.ts'
-import type { PlacedEvent } from '../../src/timeline/answers.ts'
+
 import type {
   FaultEntry,
   MarkEntry,
   Outline,
   PacketEntry,
   TimelineEntry,
-} from '../../src/timeline/entries.ts'
-import { Timeline } from '../../src/timeline/timeline.ts'
+} from '../../src/node/watch/entries.ts'
+import { ACK, IPPROTO_TCP } from '../../src/stack/base/wire.ts'
+import type { PlacedEvent } from '../../src/tools/timeline/answers.ts'
+import { Timeline } from '../../src/tools/timeline/timeline.ts'
 
 /** @param links - pairs, as "n1--n2" */
 export const outlineOfNodes = (count: number, links: readonly string[] = []): Outline => ({

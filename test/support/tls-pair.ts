@@ -1,14 +1,15 @@
 /** Two ends of a sealed connection on one stack's loopback, in virtual time. */
-import type { StackError } from '../../src/base/errors.ts'
-import { milliseconds } from '../../src/base/time.ts'
-import { tryTlsShim } from '../../src/host/tls-shim.ts'
-import { InetStack } from '../../src/inet/stack.ts'
-import { TcpConnection } from '../../src/socket/tcp-connection.ts'
-import { TcpListener } from '../../src/socket/tcp-listener.ts'
-import { makeTestRuntime, type TestRuntime } from '../../src/streams/testing/runtime.ts'
-import type { Seal, SealOptions } from '../../src/transport/trust.ts'
-import type { Credentials } from '../../src/trust/credentials.ts'
-import { TlsTrust } from '../../src/trust/tls/enable.ts'
+
+import type { Credentials } from '../../src/distributed/trust/credentials.ts'
+import { TlsTrust } from '../../src/distributed/trust/tls/enable.ts'
+import type { StackError } from '../../src/stack/base/errors.ts'
+import { milliseconds } from '../../src/stack/base/time.ts'
+import { tryTlsShim } from '../../src/stack/host/tls-shim.ts'
+import { InetStack } from '../../src/stack/inet/stack.ts'
+import { TcpConnection } from '../../src/stack/socket/tcp-connection.ts'
+import { TcpListener } from '../../src/stack/socket/tcp-listener.ts'
+import { makeTestRuntime, type TestRuntime } from '../../src/stack/streams/testing/runtime.ts'
+import type { Seal, SealOptions } from '../../src/stack/transport/trust.ts'
 
 export type Engine = 'shim' | 'node'
 /** The engines that work here. */

@@ -1,13 +1,12 @@
 /** A certificate authority in memory, with credentials and files for any node, person or host. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { HostRandom } from '../../src/base/host-random.ts'
 import {
   type Certificate,
   certificatesPem,
   parseCertificates,
-} from '../../src/trust/certificates/certificate.ts'
-import { HeldCredentials } from '../../src/trust/certificates/held-credentials.ts'
+} from '../../src/distributed/trust/certificates/certificate.ts'
+import { HeldCredentials } from '../../src/distributed/trust/certificates/held-credentials.ts'
 import {
   type CertificateSubject,
   certifiedKeyOf,
@@ -16,13 +15,14 @@ import {
   type KeyHolder,
   makeAuthority,
   makeRoot,
-} from '../../src/trust/certificates/issue.ts'
+} from '../../src/distributed/trust/certificates/issue.ts'
 import {
   makeRevocationList,
   parseRevocationList,
   type Revocation,
-} from '../../src/trust/certificates/revocation-list.ts'
-import type { CertifiedKey } from '../../src/trust/credentials.ts'
+} from '../../src/distributed/trust/certificates/revocation-list.ts'
+import type { CertifiedKey } from '../../src/distributed/trust/credentials.ts'
+import { HostRandom } from '../../src/stack/base/host-random.ts'
 
 /** `node:n1`, `person:alice` or `host:www.lab.example`; a name alone is a node's. */
 export type TestHolder = string

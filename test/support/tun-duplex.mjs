@@ -5,7 +5,7 @@ import { createRequire } from 'node:module'
 import { Duplex } from 'node:stream'
 
 const IFF_TUN_NO_PI = 0x1001
-/** @type {import('../../src/host/shim.ts').Shim} */
+/** @type {import('../../src/stack/host/shim.ts').Shim} */
 const shim = createRequire(import.meta.url)('../../build/putnext.node')
 
 /** @param {string[]} words */

@@ -3,9 +3,9 @@
  * memory is short, not when the network is bad.
  */
 import { afterEach, describe, expect, it } from 'vitest'
-import { impairModule } from '../../src/driver/index.ts'
-import type { TcpConnection } from '../../src/socket/tcp-endpoint.ts'
-import { freemsg } from '../../src/streams/mblk/alloc.ts'
+import { impairModule } from '../../src/stack/driver/index.ts'
+import type { TcpConnection } from '../../src/stack/socket/tcp-endpoint.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { countSplitCopies } from '../support/split-copies.ts'
 import { blockAt, checkMessage } from './bytes.ts'
 import { TcpStacks } from './stacks.ts'

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
-import { TcpConnection, TcpListener } from '../../src/socket/tcp-endpoint.ts'
-import { freemsg } from '../../src/streams/mblk/alloc.ts'
-import { flat } from '../../src/streams/testing/messages.ts'
+import { TcpConnection, TcpListener } from '../../src/stack/socket/tcp-endpoint.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { flat } from '../../src/stack/streams/testing/messages.ts'
 import { TcpStacks } from './stacks.ts'
 
 let t: TcpStacks

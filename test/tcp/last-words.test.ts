@@ -2,9 +2,9 @@
 
 import { once } from 'node:events'
 import { describe, expect, it } from 'vitest'
-import { tryShim } from '../../src/host/shim.ts'
-import { titled } from '../../src/host/testing/requirements.ts'
-import { netOn, type Socket } from '../../src/socket/net.ts'
+import { tryShim } from '../../src/stack/host/shim.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { netOn, type Socket } from '../../src/stack/socket/net.ts'
 import { NEAR, Pair } from '../ipc/programs.ts'
 import { TcpStacks } from './stacks.ts'
 

@@ -1,10 +1,10 @@
 /** Settings of a listener that changes them while it listens hold for the connections to come, on every kind of stack. */
 
 import { describe, expect, it } from 'vitest'
-import { tryShim } from '../../src/host/shim.ts'
-import { titled } from '../../src/host/testing/requirements.ts'
-import { TcpConnection, TcpListener } from '../../src/socket/tcp-endpoint.ts'
-import type { Runtime } from '../../src/streams/runtime.ts'
+import { tryShim } from '../../src/stack/host/shim.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { TcpConnection, TcpListener } from '../../src/stack/socket/tcp-endpoint.ts'
+import type { Runtime } from '../../src/stack/streams/runtime.ts'
 import { FAR, NEAR, Pair } from '../ipc/programs.ts'
 
 /** What a connection has that comes after the change. */

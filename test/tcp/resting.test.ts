@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import type { ConnectionStream } from '../../src/inet/tcp/stream/connection.ts'
-import { describePlumbing } from '../../src/node/plumbing.ts'
-import type { TcpConnection } from '../../src/socket/tcp-endpoint.ts'
-import type { ModuleInfo } from '../../src/streams/module.ts'
-import { putnext } from '../../src/streams/putnext.ts'
-import { AWAKE_STREAMS } from '../../src/streams/queue-pool.ts'
+import { describePlumbing } from '../../src/node/plumbing/plumbing.ts'
+import type { ConnectionStream } from '../../src/stack/inet/tcp/stream/connection.ts'
+import type { TcpConnection } from '../../src/stack/socket/tcp-endpoint.ts'
+import type { ModuleInfo } from '../../src/stack/streams/module.ts'
+import { putnext } from '../../src/stack/streams/putnext.ts'
+import { AWAKE_STREAMS } from '../../src/stack/streams/queue-pool.ts'
 import { TcpStacks } from './stacks.ts'
 
 let t: TcpStacks

@@ -1,8 +1,9 @@
 /** Two stacks with what tests of TCP do with them again and again. */
-import { milliseconds } from '../../src/base/time.ts'
-import { Stacks, type StacksOptions } from '../../src/sim/stacks.ts'
-import { TcpConnection, TcpListener } from '../../src/socket/tcp-endpoint.ts'
-import type { TcpSettings } from '../../src/transport/settings.ts'
+
+import { Stacks, type StacksOptions } from '../../src/lab/sim/stacks.ts'
+import { milliseconds } from '../../src/stack/base/time.ts'
+import { TcpConnection, TcpListener } from '../../src/stack/socket/tcp-endpoint.ts'
+import type { TcpSettings } from '../../src/stack/transport/settings.ts'
 
 export interface TcpStacksOptions extends Omit<StacksOptions, 'tcp'> {
   /** Settings of both. */

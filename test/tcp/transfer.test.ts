@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest'
-import { HEAD_BYTES } from '../../src/inet/tcp/stream/transport.ts'
-import type { TcpConnection } from '../../src/socket/tcp-endpoint.ts'
-import { freemsg } from '../../src/streams/mblk/alloc.ts'
-import { putnext } from '../../src/streams/putnext.ts'
+import { HEAD_BYTES } from '../../src/stack/inet/tcp/stream/transport.ts'
+import type { TcpConnection } from '../../src/stack/socket/tcp-endpoint.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { putnext } from '../../src/stack/streams/putnext.ts'
 import { blockAt, bytesAt, checkMessage } from './bytes.ts'
 import { TcpStacks } from './stacks.ts'
 

@@ -1,10 +1,10 @@
 /** What a program hears that connects to where no way leads: at once, as on Linux (RFC 5461 §4.1). */
 import { once } from 'node:events'
 import { afterEach, describe, expect, it } from 'vitest'
-import { checkNodeConfig } from '../../src/node/config.ts'
+import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { Wires } from '../../src/node/links/wires.ts'
 import { Node } from '../../src/node/node.ts'
-import { Wires } from '../../src/node/wires.ts'
-import { netOn } from '../../src/socket/net.ts'
+import { netOn } from '../../src/stack/socket/net.ts'
 
 const nodes: Node[] = []
 

@@ -1,11 +1,14 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
-import type { AuditAction, AuditAsker } from '../../src/transport/audit.ts'
-import { fileNameOf } from '../../src/trust/audit/entry.ts'
-import type { AuditLogOptions } from '../../src/trust/audit/log.ts'
-import { AuditSigner } from '../../src/trust/audit/signing.ts'
-import { parseCertificate } from '../../src/trust/certificates/certificate.ts'
-import { makeRevocationList, parseRevocationList } from '../../src/trust/certificates/revocation-list.ts'
+import { fileNameOf } from '../../src/distributed/trust/audit/entry.ts'
+import type { AuditLogOptions } from '../../src/distributed/trust/audit/log.ts'
+import { AuditSigner } from '../../src/distributed/trust/audit/signing.ts'
+import { parseCertificate } from '../../src/distributed/trust/certificates/certificate.ts'
+import {
+  makeRevocationList,
+  parseRevocationList,
+} from '../../src/distributed/trust/certificates/revocation-list.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
+import type { AuditAction, AuditAsker } from '../../src/stack/transport/audit.ts'
 import { AuditCluster, AuditMachine } from '../support/audit-log.ts'
 import { seedsOf } from '../support/run-size.ts'
 import { TestAuthority } from '../support/trust.ts'

@@ -4,14 +4,14 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { COMMANDS, GROUPS } from '../../src/cli/commands.ts'
-import { findProgram } from '../../src/host/privilege.ts'
-import { titled } from '../../src/host/testing/requirements.ts'
-import { kernelHost } from '../../src/kernel/host.ts'
-import { kvMethods } from '../../src/service/etcd/messages/kv.ts'
-import { connectEtcd } from '../../src/service/etcd-client/connect.ts'
-import { GrpcClient } from '../../src/service/grpc/client.ts'
-import { enableTrust } from '../../src/trust/tls/enable.ts'
+import { kvMethods } from '../../src/distributed/service/etcd/messages/kv.ts'
+import { connectEtcd } from '../../src/distributed/service/etcd-client/connect.ts'
+import { GrpcClient } from '../../src/distributed/service/grpc/client.ts'
+import { enableTrust } from '../../src/distributed/trust/tls/enable.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { kernelHost } from '../../src/stack/kernel/host.ts'
+import { COMMANDS, GROUPS } from '../../src/tools/cli/commands.ts'
 import { runLine, type Said } from '../support/cli/run-line.ts'
 import { Etcd } from '../support/etcd.ts'
 import { freePort } from '../support/free-port.ts'
@@ -69,7 +69,7 @@ beforeAll(async () => {
   writeFileSync(
     join(directory, 'whoami.mjs'),
     `import http from 'node:http'
-    import { createServer, peerOf, serve } from '${new URL('../../src/socket/net.ts', import.meta.url)}'
+    import { createServer, peerOf, serve } from '${new URL('../../src/stack/socket/net.ts', import.meta.url)}'
     export default { start(_, { host }) {
       const server = http.createServer((request, response) => response.end(JSON.stringify(peerOf(request.socket))))
       serve(server, createServer(host)).listen(8080)

@@ -7,7 +7,7 @@
  * and many clients then give up.
  */
 import { constants } from 'node:os'
-import type { Shim } from '../../host/shim.ts'
+import type { Shim } from '../../stack/host/shim.ts'
 import { MEMORY_BYTES, type PlannedLink, readPlan } from './plan.ts'
 
 /** Longest wait for a guard to end, in ms. It needs a second at most, unless the machine is busy. */

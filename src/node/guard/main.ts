@@ -14,7 +14,7 @@ import {
   DESC_WORDS,
   loadShim,
   POLL_READABLE,
-} from '../../host/shim.ts'
+} from '../../stack/host/shim.ts'
 import { type GuardPlan, MAILBOX_FD, MEMORY_BYTES, MEMORY_FD, readConnections, readPlan } from './plan.ts'
 import { Responder } from './responder.ts'
 

@@ -2,7 +2,7 @@
  * The few packets that a guard reads and writes. It avoids the stack's own code, which needs an arena and takes several
  * times as long to load while peers are waiting.
  */
-import { fold, sumBytes } from '../../base/checksum.ts'
+import { fold, sumBytes } from '../../stack/base/checksum.ts'
 import {
   ARP_REPLY,
   ARP_REQUEST,
@@ -14,7 +14,7 @@ import {
   IPPROTO_TCP,
   NDP_ADVERTISEMENT,
   NDP_SOLICITATION,
-} from '../../base/wire.ts'
+} from '../../stack/base/wire.ts'
 import type { Address } from './plan.ts'
 
 const MAPPED = 0xffffn << 32n

@@ -21,7 +21,7 @@ import {
   NDP_SOLICITATION,
   RST,
   SYN,
-} from '../../base/wire.ts'
+} from '../../stack/base/wire.ts'
 import {
   ARP_KIND,
   ethernetFrame,

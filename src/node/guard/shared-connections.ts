@@ -1,7 +1,7 @@
 /** Keeps the table of connections that a guard reads. It is written when a connection opens or ends, never per packet. */
-import type { ConnectionMirror } from '../../inet/tcp/tables/demux.ts'
-import { TupleHash } from '../../inet/tcp/tables/tuple-hash.ts'
-import type { Tcb } from '../../inet/tcp/tcb.ts'
+import type { ConnectionMirror } from '../../stack/inet/tcp/tables/demux.ts'
+import { TupleHash } from '../../stack/inet/tcp/tables/tuple-hash.ts'
+import type { Tcb } from '../../stack/inet/tcp/tcb.ts'
 import {
   CONNECTIONS_MAX,
   SLOT_NEXT,

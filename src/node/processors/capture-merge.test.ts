@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { interfaceBlock, sectionBlock } from '../../module/capture/pcapng.ts'
-import { readPcapng } from '../../module/capture/pcapng-reader.ts'
+import { interfaceBlock, sectionBlock } from '../../stack/module/capture/pcapng.ts'
+import { readPcapng } from '../../stack/module/capture/pcapng-reader.ts'
 import { CaptureMerge } from './capture-merge.ts'
 
 it.each([false, true])('a merged capture has its closing block unless a write failed: %s', hasFailed => {

@@ -2,8 +2,8 @@
  * Makes a change on all processors of a node, or on none. Each processor first prepares it, which is where it can be
  * refused; then all commit it, or those that were ready take it back. One change runs at a time.
  */
-import { StackError } from '../../base/errors.ts'
-import type { PreparedChange } from '../stream-change.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import type { PreparedChange } from '../plumbing/stream-change.ts'
 import { endsWithin, type NodeShare } from './node-share.ts'
 import { processorTask } from './tasks.ts'
 

@@ -1,6 +1,6 @@
 /** Carries tasks and their results between two threads. */
 import type { MessagePort, Transferable, Worker } from 'node:worker_threads'
-import { type ErrorCode, StackError } from '../../base/errors.ts'
+import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
 
 export interface SentError {
   readonly code: ErrorCode | null

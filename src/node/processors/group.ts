@@ -1,6 +1,6 @@
 /** {@link Processors} over the channels that one thread has to the others. */
 import type { MessagePort, Transferable, Worker } from 'node:worker_threads'
-import { StackError } from '../../base/errors.ts'
+import { StackError } from '../../stack/base/errors.ts'
 import { TaskChannel, type TaskHandlers } from './channel.ts'
 import type { SharedState } from './shared-state.ts'
 import type { Processors, ProcessorTask } from './tasks.ts'

@@ -1,6 +1,6 @@
 /** A watch of a node with several processors: each has a probe, and the first merges their readings. */
-import { sumCounters } from '../../base/counters.ts'
-import type { EventEntry, PlumbingStream } from '../../timeline/entries.ts'
+import { sumCounters } from '../../stack/base/counters.ts'
+import type { EventEntry, PlumbingStream } from '../watch/entries.ts'
 import type { EventTap, TapOptions } from '../watch/event-tap.ts'
 import { hostNowUs } from '../watch/host-clock.ts'
 import type { LinkCounts } from '../watch/link-meter.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { PortClaim } from '../../transport/port-claims.ts'
+import type { PortClaim } from '../../stack/transport/port-claims.ts'
 import { makePortMemory, PortTable } from './port-table.ts'
 import { ShareCounts } from './shares.ts'
 

@@ -1,7 +1,7 @@
 /** The ports that the processors of a node have, in memory that all share, so that `listen` gets its answer at once. */
-import { formatAddress, isUnspecified, parseAddress } from '../../base/address.ts'
-import { StackError } from '../../base/errors.ts'
-import type { PortClaim, PortClaims, PortOwner } from '../../transport/port-claims.ts'
+import { formatAddress, isUnspecified, parseAddress } from '../../stack/base/address.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import type { PortClaim, PortClaims, PortOwner } from '../../stack/transport/port-claims.ts'
 
 /** Most listeners and UDP sockets with a port of their own choice, of all processors together. */
 export const CLAIMS_MAX = 65_536

@@ -1,15 +1,18 @@
 /** The tasks with which the first processor has the others run services and programs. */
 
-import { keepLog } from '../../host/process-log.ts'
-import { callTallies } from '../../rpc/call-tally.ts'
-import type { Runtime } from '../../streams/runtime.ts'
-import { setPortClaims } from '../../transport/port-claims.ts'
-import { trustOf } from '../../transport/trust.ts'
-import type { CredentialState, HeldCredentials } from '../../trust/certificates/held-credentials.ts'
-import type { TlsTrust } from '../../trust/tls/enable.ts'
-import type { NodeConfig } from '../config.ts'
-import type { RunningServices, ServicesHealth } from '../running-services.ts'
-import { withDefaultRules } from '../trust-rules.ts'
+import { withDefaultRules } from '../../distributed/parts/trust/trust-rules.ts'
+import { callTallies } from '../../distributed/rpc/call-tally.ts'
+import type {
+  CredentialState,
+  HeldCredentials,
+} from '../../distributed/trust/certificates/held-credentials.ts'
+import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
+import { keepLog } from '../../stack/host/process-log.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import { setPortClaims } from '../../stack/transport/port-claims.ts'
+import { trustOf } from '../../stack/transport/trust.ts'
+import type { NodeConfig } from '../config/config.ts'
+import type { RunningServices, ServicesHealth } from '../services/running-services.ts'
 import { exitAsProcess } from './as-process.ts'
 import { PortTable } from './port-table.ts'
 import { type Processors, processorTask } from './tasks.ts'
@@ -61,7 +64,7 @@ export function servePrograms(node: ProgramNode): void {
   processors.handle(KEEP_SERVICES, keys => services.keepOnly(keys))
   processors.handle(RUN_SERVICES, async ({ keys, ...parts }) => {
     if (parts.trust !== undefined && trustOf(runtime) === null)
-      (await import('../start-trust.ts')).followTrust(runtime, credentials!)
+      (await import('../../distributed/parts/trust/start-trust.ts')).followTrust(runtime, credentials!)
     node.config = { ...node.config, ...parts }
     ;(trustOf(runtime) as TlsTrust | null)?.setRules(withDefaultRules(parts.services, parts.trust?.allow))
     services.keys = keys

@@ -1,8 +1,9 @@
 /** The first processor's part in services that run on several: it decides which run where, and keeps them in step. */
-import { kernelAddressOf } from '../../service/kernel-options.ts'
-import { setPortClaims } from '../../transport/port-claims.ts'
-import { mounted } from '../module-path.ts'
-import type { ServiceSpread, ServicesHealth, SpreadService } from '../running-services.ts'
+
+import { setPortClaims } from '../../stack/transport/port-claims.ts'
+import { mounted } from '../modules/module-path.ts'
+import { kernelAddressOf } from '../services/kernel-options.ts'
+import type { ServiceSpread, ServicesHealth, SpreadService } from '../services/running-services.ts'
 import { makePortMemory, PortTable } from './port-table.ts'
 import {
   credentialsOf,

@@ -1,11 +1,11 @@
 /** Opens a queue of a link's device for each further processor. Threads share descriptors, so the first does it all. */
-import { StackError } from '../../base/errors.ts'
-import { Tun } from '../../driver/tun.ts'
-import { fanOut, openPacketSocket } from '../../host/packet.ts'
-import type { Shim } from '../../host/shim.ts'
-import { openTun } from '../../host/tun.ts'
-import type { LinkConfig } from '../config.ts'
-import type { NodeLink } from '../links.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { Tun } from '../../stack/driver/tun.ts'
+import { fanOut, openPacketSocket } from '../../stack/host/packet.ts'
+import type { Shim } from '../../stack/host/shim.ts'
+import { openTun } from '../../stack/host/tun.ts'
+import type { LinkConfig } from '../config/config.ts'
+import type { NodeLink } from '../links/links.ts'
 
 /** @returns descriptors, which the caller owns @throws StackError; none stays open then */
 export function openQueues(shim: Shim | null, { config, stream }: NodeLink, count: number): number[] {

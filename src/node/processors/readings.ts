@@ -1,9 +1,9 @@
 /** The reports of each processor about itself, and how the first collects them. */
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
-import { stackFamilies } from '../node-metrics.ts'
-import { stackStatus } from '../node-status.ts'
-import { describePlumbing } from '../plumbing.ts'
-import { listeningPorts } from '../port-access.ts'
+import { listeningPorts } from '../control/port-access.ts'
+import { describePlumbing } from '../plumbing/plumbing.ts'
+import { stackFamilies } from '../status/node-metrics.ts'
+import { stackStatus } from '../status/node-status.ts'
 import { asJson, countersOf, endsWithin, isCommon, type NodeShare } from './node-share.ts'
 import { processorTask } from './tasks.ts'
 import type { ShownStreams } from './unite.ts'

@@ -1,6 +1,6 @@
 /** Numbers by name, in memory that all processors of a node share. A name keeps its place as long as the node runs. */
 import { createHash } from 'node:crypto'
-import { SHARED_NUMBER_BYTES, SharedNumber } from '../../base/shared-number.ts'
+import { SHARED_NUMBER_BYTES, SharedNumber } from '../../stack/base/shared-number.ts'
 
 /** Most names. One that finds no free place in {@link PLACES_TRIED} gets a number of each processor's own. */
 const NAMES_MAX = 65_536

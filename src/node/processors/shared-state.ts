@@ -1,6 +1,6 @@
 /** Numbers and memory that the processors of a node share by name. Whichever asks first makes them, and none waits. */
 import { BroadcastChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
-import type { SharedNumber } from '../../base/shared-number.ts'
+import type { SharedNumber } from '../../stack/base/shared-number.ts'
 import { sharedNumber } from './shared-numbers.ts'
 
 /** Bits of an offer's number that hold its maker. The others count the offers under its name. */

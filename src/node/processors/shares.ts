@@ -1,5 +1,5 @@
 /** Gives each processor a port for programs of other processes, and spreads the instances of a program over them. */
-import type { SharePlaces } from '../../ipc/node/port.ts'
+import type { SharePlaces } from '../../stack/ipc/node/port.ts'
 import { OPEN_PORT, SHARE_ENDED } from './program-tasks.ts'
 import type { Processors } from './tasks.ts'
 

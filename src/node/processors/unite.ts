@@ -1,6 +1,6 @@
 /** Unites what the processors of a node report into the description of one node. The first of each list has the say on settings. */
-import { type Counters, sumCounters } from '../../base/counters.ts'
-import { type InstanceView, type StreamView, UNNAMED_SHOWN_MAX } from '../plumbing.ts'
+import { type Counters, sumCounters } from '../../stack/base/counters.ts'
+import { type InstanceView, type StreamView, UNNAMED_SHOWN_MAX } from '../plumbing/plumbing.ts'
 
 /** The streams of one processor. */
 export interface ShownStreams {

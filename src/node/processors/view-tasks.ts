@@ -1,23 +1,24 @@
 /** Every processor reports about itself and takes part in each change, so that people see one node. */
-import type { FilterTally } from '../../inet/filter/filter.ts'
-import type { FilterTraceLine } from '../../inet/filter/traces.ts'
-import { CallTally, callTallies } from '../../rpc/call-tally.ts'
-import { noteFallen } from '../../streams/fallen.ts'
-import type { AnyQueue, Stream } from '../../streams/index.ts'
-import { captureAt } from '../capture-point.ts'
-import type { NodeConfig } from '../config.ts'
+
+import { applySettings } from '../../distributed/parts/centre/managed/apply-settings.ts'
+import { CallTally, callTallies } from '../../distributed/rpc/call-tally.ts'
+import type { FilterTally } from '../../stack/inet/filter/filter.ts'
+import type { FilterTraceLine } from '../../stack/inet/filter/traces.ts'
+import { noteFallen } from '../../stack/streams/fallen.ts'
+import type { AnyQueue, Stream } from '../../stack/streams/index.ts'
+import type { NodeConfig } from '../config/config.ts'
+import { findFilter } from '../control/find-filter.ts'
 import type {
   CaptureRequest,
   FilterRequest,
   FilterTraceRequest,
   InjectRequest,
   PlumbingRequest,
-} from '../control-requests.ts'
-import { findFilter } from '../find-filter.ts'
-import { type Injected, injectPackets } from '../inject.ts'
-import { applySettings } from '../managed/apply-settings.ts'
-import { requestOf } from '../plumbing.ts'
-import { prepareStreamChange, type StreamChange } from '../stream-change.ts'
+} from '../control/requests.ts'
+import { captureAt } from '../plumbing/capture-point.ts'
+import { type Injected, injectPackets } from '../plumbing/inject.ts'
+import { requestOf } from '../plumbing/plumbing.ts'
+import { prepareStreamChange, type StreamChange } from '../plumbing/stream-change.ts'
 import { JointChanges } from './changes.ts'
 import { JointCaptures } from './joint-captures.ts'
 import { asJson, isCommon, type NodeShare } from './node-share.ts'

@@ -2,10 +2,10 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import type { TimelineEntry } from '../../timeline/entries.ts'
-import { checkNodeConfig } from '../config.ts'
+import { checkNodeConfig } from '../config/config.ts'
 import { Node } from '../node.ts'
 import { openWatch, watchEarly } from './early-watches.ts'
+import type { TimelineEntry } from './entries.ts'
 import { requestWatch, takeWatchRequests } from './watch-request.ts'
 
 it('a node keeps its first steps once for each watcher that has asked before its start', async () => {

@@ -1,5 +1,5 @@
 /** Watches that begin with a node's start, and keep its first steps until their watchers have connected. */
-import type { EntrySink } from '../../timeline/entries.ts'
+import type { EntrySink } from './entries.ts'
 import { hostNowUs } from './host-clock.ts'
 import { NodeWatch, type WatchedNode } from './node-watch.ts'
 

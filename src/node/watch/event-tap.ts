@@ -1,8 +1,8 @@
 /** Keeps the packets and marks of one stack in their order, as far as its budgets go, and counts the rest. */
-import { MARK_KINDS, type Mark } from '../../base/mark.ts'
-import type { Mblk } from '../../streams/mblk/mblk.ts'
-import type { Runtime } from '../../streams/runtime.ts'
-import type { EntrySink, EventEntry, MarkEntry } from '../../timeline/entries.ts'
+import { MARK_KINDS, type Mark } from '../../stack/base/mark.ts'
+import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { EntrySink, EventEntry, MarkEntry } from './entries.ts'
 import { type BudgetSize, FairBudget } from './fair-budget.ts'
 import { flowOf, HIDDEN, PACKET_FLOWS } from './packet-flow.ts'
 import { PacketRing } from './packet-ring.ts'

@@ -1,7 +1,7 @@
 /** The traffic of one link since its node is watched. */
-import type { AnyQueue } from '../../streams/module.ts'
-import type { Stream } from '../../streams/stream.ts'
-import type { CountsEntry } from '../../timeline/entries.ts'
+import type { AnyQueue } from '../../stack/streams/module.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
+import type { CountsEntry } from './entries.ts'
 
 export type LinkCounts = Pick<CountsEntry, 'packets' | 'bytes' | 'lost' | 'queued'>
 

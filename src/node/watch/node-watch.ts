@@ -1,6 +1,7 @@
 /** Watches one node for the timeline: its packets, marks, log, counts and plumbing. */
-import type { CountsEntry, EntrySink, TimelineEntry } from '../../timeline/entries.ts'
-import { pushableModules } from '../plumbing.ts'
+
+import { pushableModules } from '../plumbing/plumbing.ts'
+import type { CountsEntry, EntrySink, TimelineEntry } from './entries.ts'
 import type { EventTap, TapOptions } from './event-tap.ts'
 import type { LinkCounts } from './link-meter.ts'
 import type { PlumbingLook } from './plumbing-look.ts'

@@ -1,7 +1,7 @@
 /** Sorts packets into the flows that share the budget of a watch. */
-import { i32, viewOf } from '../../base/bytes.ts'
-import { IPPROTO_TCP, IPPROTO_UDP, IPV4_HEADER_SIZE, IPV6_HEADER_SIZE } from '../../base/wire.ts'
-import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { i32, viewOf } from '../../stack/base/bytes.ts'
+import { IPPROTO_TCP, IPPROTO_UDP, IPV4_HEADER_SIZE, IPV6_HEADER_SIZE } from '../../stack/base/wire.ts'
+import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 
 /** The first block of a packet. A kernel's packet has no Mblk. */
 type PacketStart = Pick<Mblk, 'bytes' | 'rptr' | 'wptr' | 'cont'>

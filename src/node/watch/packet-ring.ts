@@ -1,7 +1,7 @@
 /** The first bytes of packets, kept without allocation until they become entries. */
-import { type CopyContext, copyBytes, type Memory, makeCopyCounts } from '../../streams/mblk/copy.ts'
-import type { Mblk } from '../../streams/mblk/mblk.ts'
-import type { PacketEntry } from '../../timeline/entries.ts'
+import { type CopyContext, copyBytes, type Memory, makeCopyCounts } from '../../stack/streams/mblk/copy.ts'
+import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
+import type { PacketEntry } from './entries.ts'
 
 /** Bytes that are kept of each packet: enough for the timeline to name a message of Raft. */
 export const HEAD_BYTES = 240

@@ -1,7 +1,7 @@
 /** Describes the streams of one stack for the page, in a time that does not depend on their number. */
-import type { AnyQueue, DriverInfo, Runtime, Stream } from '../../streams/index.ts'
-import type { PlumbingEntry, PlumbingStream } from '../../timeline/entries.ts'
-import { describeStreams } from '../plumbing.ts'
+import type { AnyQueue, DriverInfo, Runtime, Stream } from '../../stack/streams/index.ts'
+import { describeStreams } from '../plumbing/plumbing.ts'
+import type { PlumbingEntry, PlumbingStream } from './entries.ts'
 import type { QueueMeter } from './queue-meter.ts'
 
 /** Number of the oldest streams, and of the newest, that are searched for those to show. */

@@ -2,10 +2,10 @@
  * Counts the messages of queues and the copies of their instances. It wraps their procedures meanwhile, so the data
  * path of a stack that is not looked at has no test for it.
  */
-import { nonZero } from '../../base/counters.ts'
-import type { CopyCounts } from '../../streams/mblk/copy.ts'
-import type { AnyQueue } from '../../streams/module.ts'
-import type { Stream } from '../../streams/stream.ts'
+import { nonZero } from '../../stack/base/counters.ts'
+import type { CopyCounts } from '../../stack/streams/mblk/copy.ts'
+import type { AnyQueue } from '../../stack/streams/module.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
 
 type Procedures = Pick<AnyQueue, 'put' | 'service'>
 

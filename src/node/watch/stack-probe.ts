@@ -1,8 +1,14 @@
 /** The hooks of one stack, which all its watches share. A node has one stack for each processor. */
-import { StackError } from '../../base/errors.ts'
-import { earlierMark, type Mark } from '../../base/mark.ts'
-import { type Mblk, messageBytes, type Runtime, type StackWatcher, type Stream } from '../../streams/index.ts'
-import type { EventEntry } from '../../timeline/entries.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { earlierMark, type Mark } from '../../stack/base/mark.ts'
+import {
+  type Mblk,
+  messageBytes,
+  type Runtime,
+  type StackWatcher,
+  type Stream,
+} from '../../stack/streams/index.ts'
+import type { EventEntry } from './entries.ts'
 import { EventTap, type TapOptions } from './event-tap.ts'
 import { type LinkCounts, LinkMeter } from './link-meter.ts'
 import { lookAtPlumbing, type PlumbingLook } from './plumbing-look.ts'

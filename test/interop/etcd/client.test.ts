@@ -1,11 +1,15 @@
 /** Our client of a cluster of etcd, when answers get lost and members are silent. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { findProgram } from '../../../src/host/privilege.ts'
-import { titled } from '../../../src/host/testing/requirements.ts'
-import { kernelHost } from '../../../src/kernel/index.ts'
-import { connectEtcd, EtcdApi } from '../../../src/service/etcd-client/connect.ts'
-import { EVERYTHING } from '../../../src/store/protocol/requests.ts'
-import { type Operation, OperationKind, type Request } from '../../../src/store/protocol/store-types.ts'
+import { connectEtcd, EtcdApi } from '../../../src/distributed/service/etcd-client/connect.ts'
+import { EVERYTHING } from '../../../src/distributed/store/protocol/requests.ts'
+import {
+  type Operation,
+  OperationKind,
+  type Request,
+} from '../../../src/distributed/store/protocol/store-types.ts'
+import { findProgram } from '../../../src/stack/host/privilege.ts'
+import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { kernelHost } from '../../../src/stack/kernel/index.ts'
 import { Etcd } from '../../support/etcd.ts'
 import { freePort } from '../../support/free-port.ts'
 

@@ -1,10 +1,10 @@
 /** A node with a store and the interface of etcd, a kernel that reaches it through a TUN device, and etcd itself beside that. */
 import { join } from 'node:path'
-import { HostMachine } from '../../../src/machine/host.ts'
-import { SingleStore } from '../../../src/service/etcd/etcd-store.ts'
-import { EtcdServer } from '../../../src/service/etcd/server.ts'
-import { ETCD_PORT } from '../../../src/service/etcd/settings.ts'
-import { Store } from '../../../src/store/server/store.ts'
+import { SingleStore } from '../../../src/distributed/service/etcd/etcd-store.ts'
+import { EtcdServer } from '../../../src/distributed/service/etcd/server.ts'
+import { ETCD_PORT } from '../../../src/distributed/service/etcd/settings.ts'
+import { Store } from '../../../src/distributed/store/server/store.ts'
+import { HostMachine } from '../../../src/stack/machine/host.ts'
 import { STACK4, TcpSite } from '../tcp/site.ts'
 
 export class EtcdSite {

@@ -3,9 +3,9 @@ import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import protobuf from 'protobufjs'
 import { describe, expect, it } from 'vitest'
-import * as messages from '../../../src/service/etcd/messages/index.ts'
-import type { Method } from '../../../src/service/etcd/messages/method.ts'
-import type { MessageType, NamedField } from '../../../src/service/protobuf/fields.ts'
+import * as messages from '../../../src/distributed/service/etcd/messages/index.ts'
+import type { Method } from '../../../src/distributed/service/etcd/messages/method.ts'
+import type { MessageType, NamedField } from '../../../src/distributed/service/protobuf/fields.ts'
 
 const folder = join(dirname(createRequire(import.meta.url).resolve('etcd3/package.json')), 'proto')
 const root = new protobuf.Root()

@@ -5,13 +5,18 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, describe, expect, it } from 'vitest'
-import { createNamespace, deleteNamespace, insideNamespace, netnsPath } from '../../../src/host/namespace.ts'
-import { findProgram } from '../../../src/host/privilege.ts'
-import type { Shim } from '../../../src/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../../src/host/testing/requirements.ts'
-import { ControlPort } from '../../../src/node/control.ts'
-import { checkNodeConfig, Node } from '../../../src/node/index.ts'
-import { connectStore } from '../../../src/store/client/remote.ts'
+import { connectStore } from '../../../src/distributed/store/client/remote.ts'
+import { ControlPort } from '../../../src/node/control/control.ts'
+import { checkNodeConfig, Node } from '../../../src/node.ts'
+import {
+  createNamespace,
+  deleteNamespace,
+  insideNamespace,
+  netnsPath,
+} from '../../../src/stack/host/namespace.ts'
+import { findProgram } from '../../../src/stack/host/privilege.ts'
+import type { Shim } from '../../../src/stack/host/shim.ts'
+import { shim as loaded, missing, titled } from '../../../src/stack/host/testing/requirements.ts'
 import { Etcd } from '../../support/etcd.ts'
 
 const reason = missing('shim', 'namespaces', 'tun') || (findProgram(['etcd']) === null ? 'no etcd' : '')

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { connect } from 'node:tls'
 import { fileURLToPath } from 'node:url'
-import type { Shim } from '../../../src/host/shim.ts'
+import type { Shim } from '../../../src/stack/host/shim.ts'
 import { connectInside } from '../../support/connect-inside.ts'
 
 /** Where scripts/install-peers puts the programs. */

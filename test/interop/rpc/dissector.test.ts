@@ -3,15 +3,15 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { analyze } from '../../../src/distributed/rpc/idl/analyze.ts'
+import { generate } from '../../../src/distributed/rpc/idl/generate.ts'
 import {
   FLAG_INBOUND,
   interfaceBlock,
   PACKET_HEADER_BYTES,
   putPacketBlock,
   sectionBlock,
-} from '../../../src/module/capture/pcapng.ts'
-import { analyze } from '../../../src/rpc/idl/analyze.ts'
-import { generate } from '../../../src/rpc/idl/generate.ts'
+} from '../../../src/stack/module/capture/pcapng.ts'
 
 const found = spawnSync('tshark', ['--version']).status === 0
 const why = found ? '' : ' (skipped: tshark is not installed)'

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { analyze } from '../../../src/rpc/idl/analyze.ts'
-import { generate } from '../../../src/rpc/idl/generate.ts'
+import { analyze } from '../../../src/distributed/rpc/idl/analyze.ts'
+import { generate } from '../../../src/distributed/rpc/idl/generate.ts'
 
 const FILE = 'every-type.x'
 const directory = import.meta.dirname
@@ -10,7 +10,10 @@ const directory = import.meta.dirname
 describe('interop/rpc: what is generated for every-type.x', () => {
   const text = readFileSync(join(directory, FILE), 'utf8')
   const { interface: found, problems } = analyze([{ name: FILE, text }])
-  const specifiers = { xdr: '../../../src/rpc/xdr/index.ts', rpc: '../../../src/rpc/stubs.ts' }
+  const specifiers = {
+    xdr: '../../../src/distributed/rpc/xdr/index.ts',
+    rpc: '../../../src/distributed/rpc/stubs.ts',
+  }
   const options = { file: FILE, specifiers, wireshark: true }
   const files = found === null ? new Map<string, string>() : generate(found, options)
 

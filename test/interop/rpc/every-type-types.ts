@@ -1,7 +1,7 @@
 // Made from every-type.x by putnext rpcgen. Edits are lost when it runs again.
-import type { Awaitable, RpcCallOptions, RpcContext, RpcService } from '../../../src/rpc/stubs.ts'
-import { rpcClientClass, rpcProcedures, rpcService } from '../../../src/rpc/stubs.ts'
-import { type XdrCodec, type XdrOpaque, xdr } from '../../../src/rpc/xdr/index.ts'
+import type { Awaitable, RpcCallOptions, RpcContext, RpcService } from '../../../src/distributed/rpc/stubs.ts'
+import { rpcClientClass, rpcProcedures, rpcService } from '../../../src/distributed/rpc/stubs.ts'
+import { type XdrCodec, type XdrOpaque, xdr } from '../../../src/distributed/rpc/xdr/index.ts'
 
 /**
  * Every type that both languages have, in every place; programs on both sides of it, see every-type.test.ts.

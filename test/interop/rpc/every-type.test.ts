@@ -4,16 +4,22 @@
  */
 import fc from 'fast-check'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/host/testing/requirements.ts'
-import { sysAuth } from '../../../src/rpc/auth.ts'
-import { RpcClient } from '../../../src/rpc/client.ts'
-import type { RpcError } from '../../../src/rpc/outcome.ts'
-import { RpcServer } from '../../../src/rpc/server.ts'
-import type { RpcProcedure } from '../../../src/rpc/stub-types.ts'
-import { encodeMessage, XdrEncoder, XdrOpaque, xdrUint, xdrVoid } from '../../../src/rpc/xdr/index.ts'
-import { freemsg } from '../../../src/streams/mblk/alloc.ts'
-import { Arena } from '../../../src/streams/mblk/arena.ts'
-import { flat } from '../../../src/streams/testing/messages.ts'
+import { sysAuth } from '../../../src/distributed/rpc/auth.ts'
+import { RpcClient } from '../../../src/distributed/rpc/client.ts'
+import type { RpcError } from '../../../src/distributed/rpc/outcome.ts'
+import { RpcServer } from '../../../src/distributed/rpc/server.ts'
+import type { RpcProcedure } from '../../../src/distributed/rpc/stub-types.ts'
+import {
+  encodeMessage,
+  XdrEncoder,
+  XdrOpaque,
+  xdrUint,
+  xdrVoid,
+} from '../../../src/distributed/rpc/xdr/index.ts'
+import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
+import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
+import { flat } from '../../../src/stack/streams/testing/messages.ts'
 import { anything, toHex, withOpaque } from '../../support/xdr/values.ts'
 import { KERNEL4, KERNEL6, lacking, ON_KERNEL, STACK4, STACK6, TcpSite } from '../tcp/site.ts'
 import { EveryTypeV1Client, EveryTypeV3Client } from './every-type-client.ts'

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { findProgram } from '../../../src/host/privilege.ts'
+import { findProgram } from '../../../src/stack/host/privilege.ts'
 
 const HERE = fileURLToPath(new URL('.', import.meta.url))
 const HEADERS = '/usr/include/tirpc'

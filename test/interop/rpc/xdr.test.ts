@@ -1,27 +1,27 @@
 /** XDR, headers and records, with what rpcgen and libtirpc make of the same. */
 import fc from 'fast-check'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/host/testing/requirements.ts'
-import { type SysCredentials, shortAuth, sysAuth } from '../../../src/rpc/auth.ts'
+import { type SysCredentials, shortAuth, sysAuth } from '../../../src/distributed/rpc/auth.ts'
 import {
   writeAccepted,
   writeAuthError,
   writeCall,
   writeProgramMismatch,
   writeRpcMismatch,
-} from '../../../src/rpc/message.ts'
-import { markFragments, RecordSplitter } from '../../../src/rpc/record-mark.ts'
+} from '../../../src/distributed/rpc/message.ts'
+import { markFragments, RecordSplitter } from '../../../src/distributed/rpc/record-mark.ts'
 import {
   decodeMessage,
   encodeMessage,
   XdrDecoder,
   XdrEncoder,
   XdrOpaque,
-} from '../../../src/rpc/xdr/index.ts'
-import { freemsg } from '../../../src/streams/mblk/alloc.ts'
-import { Arena } from '../../../src/streams/mblk/arena.ts'
-import type { Mblk } from '../../../src/streams/mblk/mblk.ts'
-import { chainOf, flat } from '../../../src/streams/testing/messages.ts'
+} from '../../../src/distributed/rpc/xdr/index.ts'
+import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
+import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
+import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
+import { chainOf, flat } from '../../../src/stack/streams/testing/messages.ts'
 import { Color, type Everything, everythingXdr } from '../../support/xdr/example.ts'
 import { anything, patterned, toHex, withOpaque } from '../../support/xdr/values.ts'
 import { framed, lackingXdrPeer, unframed, XdrPeer } from './xdr-peer.ts'

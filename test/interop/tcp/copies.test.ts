@@ -1,9 +1,9 @@
 /** Bytes between the kernel and a program of ours, by the counters: none is copied in user space, whatever is lost on the way. */
 import { createHash } from 'node:crypto'
 import { afterEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/host/testing/requirements.ts'
-import { type TcpConnection, TcpListener } from '../../../src/socket/tcp-endpoint.ts'
-import { type Arena, freemsg, type Mblk } from '../../../src/streams/index.ts'
+import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { type TcpConnection, TcpListener } from '../../../src/stack/socket/tcp-endpoint.ts'
+import { type Arena, freemsg, type Mblk } from '../../../src/stack/streams/index.ts'
 import { countSplitCopies } from '../../support/split-copies.ts'
 import { blockAt } from '../../tcp/bytes.ts'
 import { KernelPeer } from './kernel-peer.ts'

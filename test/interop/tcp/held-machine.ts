@@ -1,10 +1,10 @@
 /** This host with a clock that only the test moves: a node on a real device, to which a busy machine makes no difference. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { type Instant, instant } from '../../../src/base/time.ts'
-import { loadShim, type Shim } from '../../../src/host/shim.ts'
-import { HostMachine, letRequestsPass } from '../../../src/machine/host.ts'
-import type { Alarm } from '../../../src/machine/machine.ts'
 import type { Node } from '../../../src/node/node.ts'
+import { type Instant, instant } from '../../../src/stack/base/time.ts'
+import { loadShim, type Shim } from '../../../src/stack/host/shim.ts'
+import { HostMachine, letRequestsPass } from '../../../src/stack/machine/host.ts'
+import type { Alarm } from '../../../src/stack/machine/machine.ts'
 
 const STEP_US = 1_000_000
 

@@ -2,8 +2,8 @@
 import { createServer as createHttpServer } from 'node:http'
 import type { Socket } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/host/testing/requirements.ts'
-import { freemsg, M_DATA, type Mblk, type ModuleInfo, putnext } from '../../../src/streams/index.ts'
+import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { freemsg, M_DATA, type Mblk, type ModuleInfo, putnext } from '../../../src/stack/streams/index.ts'
 import { lacking, ON_KERNEL, STACK4, STACK6, TcpSite } from './site.ts'
 import { listening } from './traffic.ts'
 

@@ -1,6 +1,6 @@
 /** What the kernel is told to agree on, or not to: bulk data over a bad link with each combination, and what came of it. */
 import { afterEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/host/testing/requirements.ts'
+import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { fromKernel, toKernel } from './connection.ts'
 import { lacking, ON_KERNEL, type SiteOptions, TcpSite } from './site.ts'
 import { drain, pour } from './traffic.ts'

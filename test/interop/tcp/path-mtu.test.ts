@@ -1,6 +1,6 @@
 /** A smaller link behind a router: with its ICMP errors, and without them. */
 import { afterEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/host/testing/requirements.ts'
+import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { KernelPeer } from './kernel-peer.ts'
 import { FAR4, FAR6, lacking, ON_KERNEL, type SiteOptions, TcpSite } from './site.ts'
 import { connected, drain, pour } from './traffic.ts'

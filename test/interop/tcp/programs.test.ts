@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createServer as createTlsServer, connect as tlsConnect } from 'node:tls'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/host/testing/requirements.ts'
+import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { KERNEL4, KERNEL6, lacking, programPath, STACK4, STACK6, TcpSite } from './site.ts'
 import { closed, connected, listening } from './traffic.ts'
 

@@ -1,10 +1,10 @@
 /** A node of ours at a TUN device in the kernel's namespace, with sockets on its stack. */
 import assert from 'node:assert/strict'
-import { Captures } from '../../../src/node/captures.ts'
-import { checkNodeConfig, type NodeConfigInput } from '../../../src/node/config.ts'
+import { checkNodeConfig, type NodeConfigInput } from '../../../src/node/config/config.ts'
 import { Node } from '../../../src/node/node.ts'
-import { pushModule } from '../../../src/node/plumbing.ts'
-import { netOn } from '../../../src/socket/net.ts'
+import { Captures } from '../../../src/node/plumbing/captures.ts'
+import { pushModule } from '../../../src/node/plumbing/plumbing.ts'
+import { netOn } from '../../../src/stack/socket/net.ts'
 import { IPV6_MTU_MIN, KERNEL4, KERNEL6, type Side, type SiteOptions, STACK4, STACK6 } from './site.ts'
 
 const LINK = 'tun0'

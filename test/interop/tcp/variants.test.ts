@@ -1,6 +1,6 @@
 /** What kernels do beyond the plain protocol: options that we do not have, ports used again at once, a device that goes away. */
 import { afterEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/host/testing/requirements.ts'
+import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { fromKernel, toKernel } from './connection.ts'
 import { KernelPeer, type Step } from './kernel-peer.ts'
 import { lacking, ON_KERNEL, type SiteOptions, STACK4, TcpSite } from './site.ts'

@@ -1,8 +1,8 @@
 /** Windows that are small, closed, or never opened; keep-alive and urgent data, with the kernel's TCP at the other side. */
 
 import { afterEach, describe, expect, it } from 'vitest'
-import { titled } from '../../../src/host/testing/requirements.ts'
-import { TcpConnection } from '../../../src/socket/tcp-endpoint.ts'
+import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { TcpConnection } from '../../../src/stack/socket/tcp-endpoint.ts'
 import { until } from '../../support/until.ts'
 import { fromKernel, toKernel } from './connection.ts'
 import { HeldMachine } from './held-machine.ts'

@@ -1,8 +1,8 @@
 /** Transactions that stores decide among themselves. */
 import { expect, it } from 'vitest'
-import type { StorePeer } from '../../../src/store/commit/store-peer.ts'
-import { commitAmong, type Share } from '../../../src/store/commit/together.ts'
-import { OpenStage } from '../../../src/store/protocol/store-types.ts'
+import type { StorePeer } from '../../../src/distributed/store/commit/store-peer.ts'
+import { commitAmong, type Share } from '../../../src/distributed/store/commit/together.ts'
+import { OpenStage } from '../../../src/distributed/store/protocol/store-types.ts'
 import { text } from '../site.ts'
 import { StoreGroup, wrapped } from '../store-group.ts'
 

@@ -1,7 +1,7 @@
 /** Another member leads the coordinator's store before a transaction over two stores is decided. */
 import { expect, it } from 'vitest'
-import { commitTogether, type Share } from '../../../src/store/commit/together.ts'
-import { StoreRefusal } from '../../../src/store/protocol/refusal.ts'
+import { commitTogether, type Share } from '../../../src/distributed/store/commit/together.ts'
+import { StoreRefusal } from '../../../src/distributed/store/protocol/refusal.ts'
 import { StoreGroup, wrapped } from '../store-group.ts'
 
 /** @returns why it was refused */

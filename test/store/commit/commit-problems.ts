@@ -1,5 +1,5 @@
 /** What must hold of sites that commit together, and their names in the runs that are told. */
-import { type SiteSet, sitesOf } from '../../../src/store/commit/sites.ts'
+import { type SiteSet, sitesOf } from '../../../src/distributed/store/commit/sites.ts'
 
 export const nameOf = (site: number): string => 'ABCDE'[site]!
 export const setName = (set: SiteSet): string => [...sitesOf(set)].map(nameOf).join('')

@@ -1,8 +1,8 @@
 /** What an answer to a transaction over two stores waits for, in virtual time. */
 import { expect, it } from 'vitest'
-import { World } from '../../../src/sim/world.ts'
-import { connectStore } from '../../../src/store/client/remote.ts'
-import { commitTogether } from '../../../src/store/commit/together.ts'
+import { connectStore } from '../../../src/distributed/store/client/remote.ts'
+import { commitTogether } from '../../../src/distributed/store/commit/together.ts'
+import { World } from '../../../src/lab/sim/world.ts'
 import { routerConfig, storeConfig } from '../site.ts'
 
 const SYNC_MS = 10

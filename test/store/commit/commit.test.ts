@@ -1,17 +1,17 @@
 /** Transactions over several stores, on nodes that lose their power in the middle. */
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../../src/base/prng.ts'
-import type { Node } from '../../../src/node/node.ts'
-import { World } from '../../../src/sim/world.ts'
-import type { StoreClient } from '../../../src/store/client/client.ts'
-import { connectStore } from '../../../src/store/client/remote.ts'
-import type { Transaction } from '../../../src/store/client/transaction.ts'
+import type { StoreClient } from '../../../src/distributed/store/client/client.ts'
+import { connectStore } from '../../../src/distributed/store/client/remote.ts'
+import type { Transaction } from '../../../src/distributed/store/client/transaction.ts'
 import {
   commitAmong,
   commitTogether,
   type Share,
   transactTogether,
-} from '../../../src/store/commit/together.ts'
+} from '../../../src/distributed/store/commit/together.ts'
+import { World } from '../../../src/lab/sim/world.ts'
+import type { Node } from '../../../src/node/node.ts'
+import { Prng } from '../../../src/stack/base/prng.ts'
 import { seedsOf } from '../../support/run-size.ts'
 import { routerConfig, storeConfig, text } from '../site.ts'
 

@@ -1,8 +1,8 @@
 /** A transaction that may have been committed when a disk failed is not run a second time. All times are virtual. */
 import { expect, it } from 'vitest'
-import { World } from '../../../src/sim/world.ts'
-import { connectStore } from '../../../src/store/client/remote.ts'
-import { transactTogether } from '../../../src/store/commit/together.ts'
+import { connectStore } from '../../../src/distributed/store/client/remote.ts'
+import { transactTogether } from '../../../src/distributed/store/commit/together.ts'
+import { World } from '../../../src/lab/sim/world.ts'
 import { place, routerConfig, storeConfig, text } from '../site.ts'
 
 /** Lets the next sync of a log fail. */

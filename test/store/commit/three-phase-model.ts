@@ -3,8 +3,7 @@
  * reach any more, but only when all that those had sent has arrived or is lost.
  */
 
-import * as threePhase from '../../../src/lecture/commit/three-phase.ts'
-import type { Model, Move } from '../../../src/sim/checkers/explore.ts'
+import * as threePhase from '../../../src/distributed/lecture/commit/three-phase.ts'
 import {
   allOf,
   type Envelope,
@@ -13,7 +12,8 @@ import {
   type SiteStep,
   setOf,
   sitesOf,
-} from '../../../src/store/commit/sites.ts'
+} from '../../../src/distributed/store/commit/sites.ts'
+import type { Model, Move } from '../../../src/lab/sim/checkers/explore.ts'
 import { nameOf, problemOf, setName } from './commit-problems.ts'
 
 export interface ThreePhaseWorld {

@@ -1,8 +1,8 @@
 /** Two-phase commit, message by message: what is late, lost or repeated, and what a person decides. */
 import { describe, expect, it } from 'vitest'
-import { StoreClient } from '../../../src/store/client/client.ts'
-import { commitTogether, transactTogether } from '../../../src/store/commit/together.ts'
-import { OpenStage, type Prepare } from '../../../src/store/protocol/store-types.ts'
+import { StoreClient } from '../../../src/distributed/store/client/client.ts'
+import { commitTogether, transactTogether } from '../../../src/distributed/store/commit/together.ts'
+import { OpenStage, type Prepare } from '../../../src/distributed/store/protocol/store-types.ts'
 import { text } from '../site.ts'
 import { StoreGroup, wrapped } from '../store-group.ts'
 

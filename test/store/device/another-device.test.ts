@@ -1,8 +1,8 @@
 /** Two nodes that get another quorum device, in virtual time: it has a vote at once. */
 import { expect, it } from 'vitest'
-import { World } from '../../../src/sim/world.ts'
-import { foundGroup, Group } from '../../../src/store/client/group.ts'
-import { connectStore } from '../../../src/store/client/remote.ts'
+import { foundGroup, Group } from '../../../src/distributed/store/client/group.ts'
+import { connectStore } from '../../../src/distributed/store/client/remote.ts'
+import { World } from '../../../src/lab/sim/world.ts'
 import { memberConfig, place, routerConfig } from '../site.ts'
 
 it('one node goes on if the other one dies a second after the device was replaced', async () => {

@@ -1,9 +1,13 @@
 /** Raft with a quorum device: every run that there is within bounds, thousands by chance beyond, and mistakes that these must find. */
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../../src/base/prng.ts'
-import { type Exploration, explore } from '../../../src/sim/checkers/explore.ts'
-import { type DeviceReading, decide } from '../../../src/store/device/rule.ts'
-import { type DeviceState, type Question, QuestionKind } from '../../../src/store/device/witness-types.ts'
+import { type DeviceReading, decide } from '../../../src/distributed/store/device/rule.ts'
+import {
+  type DeviceState,
+  type Question,
+  QuestionKind,
+} from '../../../src/distributed/store/device/witness-types.ts'
+import { type Exploration, explore } from '../../../src/lab/sim/checkers/explore.ts'
+import { Prng } from '../../../src/stack/base/prng.ts'
 import { repeats } from '../../support/run-size.ts'
 import { type Bounds, DeviceRuns, type Mistake } from './device-model.ts'
 import { bit, commonOf, type DeviceWorld, has, memberOf, setName, sizeOf } from './device-world.ts'

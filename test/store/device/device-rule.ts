@@ -1,12 +1,12 @@
 /** Questions to a quorum device, in short. */
-import type { QuorumDevice } from '../../../src/store/device/device.ts'
+import type { QuorumDevice } from '../../../src/distributed/store/device/device.ts'
 import {
   type Answer,
   type LogEnd,
   type Question,
   QuestionKind,
   Verdict,
-} from '../../../src/store/device/witness-types.ts'
+} from '../../../src/distributed/store/device/witness-types.ts'
 
 export const CLUSTER = 77n
 

@@ -1,9 +1,9 @@
 /** The witness process of a quorum device, asked over the network in virtual time. */
 import { describe, expect, it } from 'vitest'
-import { parseLab } from '../../../src/lab/lab-file.ts'
-import { Simulation } from '../../../src/sim/lab.ts'
-import { WITNESS_PORT } from '../../../src/store/device/port.ts'
-import { RemoteWitness } from '../../../src/store/device/remote.ts'
+import { WITNESS_PORT } from '../../../src/distributed/store/device/port.ts'
+import { RemoteWitness } from '../../../src/distributed/store/device/remote.ts'
+import { parseLab } from '../../../src/lab/file/lab-file.ts'
+import { Simulation } from '../../../src/lab/sim/lab.ts'
 import { hold, LOOK, verdictOf, vote } from './device-rule.ts'
 
 const LAB = `

@@ -1,6 +1,6 @@
 /** A Raft with a quorum device, as {@link DeviceRuns} sees it. */
-import type { DeviceReading } from '../../../src/store/device/rule.ts'
-import type { LogEnd } from '../../../src/store/device/witness-types.ts'
+import type { DeviceReading } from '../../../src/distributed/store/device/rule.ts'
+import type { LogEnd } from '../../../src/distributed/store/device/witness-types.ts'
 
 /** Of a term. Some name holders, as a set of bits; 0 is nobody, and null is a command. */
 export interface Entry {

@@ -1,8 +1,8 @@
 /** Two nodes with a quorum device: one that comes back alone goes on. */
 import { expect, it } from 'vitest'
-import { World } from '../../../src/sim/world.ts'
-import { foundGroup, Group } from '../../../src/store/client/group.ts'
-import { connectStore } from '../../../src/store/client/remote.ts'
+import { foundGroup, Group } from '../../../src/distributed/store/client/group.ts'
+import { connectStore } from '../../../src/distributed/store/client/remote.ts'
+import { World } from '../../../src/lab/sim/world.ts'
 import { memberConfig, place, routerConfig } from '../site.ts'
 
 it.each([

@@ -1,8 +1,8 @@
 /** A store that two nodes have with a witness on a third, in virtual time: either goes on without the other one. */
 import { expect, it } from 'vitest'
-import { World } from '../../../src/sim/world.ts'
-import { foundGroup, Group } from '../../../src/store/client/group.ts'
-import { connectStore } from '../../../src/store/client/remote.ts'
+import { foundGroup, Group } from '../../../src/distributed/store/client/group.ts'
+import { connectStore } from '../../../src/distributed/store/client/remote.ts'
+import { World } from '../../../src/lab/sim/world.ts'
 import { memberConfig, place, routerConfig, text } from '../site.ts'
 
 it('who is left has all that was acknowledged, and writes; who missed that waits', async () => {

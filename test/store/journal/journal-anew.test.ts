@@ -1,10 +1,10 @@
 /** A damaged journal is put aside: whenever the power fails meanwhile, the damage is found again, or the new beginning. */
 import { expect, it } from 'vitest'
-import { Prng } from '../../../src/base/prng.ts'
-import type { Disk } from '../../../src/machine/disk.ts'
-import { World } from '../../../src/sim/world.ts'
-import { beginAnew, readRemains } from '../../../src/store/journal/anew.ts'
-import { Journal } from '../../../src/store/journal/journal.ts'
+import { beginAnew, readRemains } from '../../../src/distributed/store/journal/anew.ts'
+import { Journal } from '../../../src/distributed/store/journal/journal.ts'
+import { World } from '../../../src/lab/sim/world.ts'
+import { Prng } from '../../../src/stack/base/prng.ts'
+import type { Disk } from '../../../src/stack/machine/disk.ts'
 
 const FIRST = '/j/log-0000000000000001'
 const SNAPSHOT = { index: 9, term: 3 }

@@ -1,10 +1,10 @@
-/** Every case of src/store/journal/cases.ts, made on a disk. */
+/** Every case of src/distributed/store/journal/cases.ts, made on a disk. */
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../../src/base/prng.ts'
-import type { Disk } from '../../../src/machine/disk.ts'
-import { World } from '../../../src/sim/world.ts'
-import { RECOVERY_CASES, type RecoveryId } from '../../../src/store/journal/cases.ts'
-import { Journal } from '../../../src/store/journal/journal.ts'
+import { RECOVERY_CASES, type RecoveryId } from '../../../src/distributed/store/journal/cases.ts'
+import { Journal } from '../../../src/distributed/store/journal/journal.ts'
+import { World } from '../../../src/lab/sim/world.ts'
+import { Prng } from '../../../src/stack/base/prng.ts'
+import type { Disk } from '../../../src/stack/machine/disk.ts'
 
 const LOG = '/j/log-000000000000000'
 const SNAPSHOT = '/j/snapshot-00000000000000'

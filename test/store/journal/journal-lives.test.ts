@@ -1,11 +1,11 @@
 /** A program ends by force, the next one goes on with what it finds, and then the power fails: what was acknowledged is there. */
 import { expect, it } from 'vitest'
-import { Prng } from '../../../src/base/prng.ts'
-import { KeptFile } from '../../../src/lecture/election/kept-file.ts'
-import type { Disk } from '../../../src/machine/disk.ts'
-import type { VirtualDisk } from '../../../src/sim/disk.ts'
-import { World } from '../../../src/sim/world.ts'
-import { Journal } from '../../../src/store/journal/journal.ts'
+import { KeptFile } from '../../../src/distributed/lecture/election/kept-file.ts'
+import { Journal } from '../../../src/distributed/store/journal/journal.ts'
+import type { VirtualDisk } from '../../../src/lab/sim/disk.ts'
+import { World } from '../../../src/lab/sim/world.ts'
+import { Prng } from '../../../src/stack/base/prng.ts'
+import type { Disk } from '../../../src/stack/machine/disk.ts'
 
 const STEPS = 400
 /** So many losses of power after each end: each takes another part of what was not synced. */

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { StackError } from '../../../src/base/errors.ts'
-import { Prng } from '../../../src/base/prng.ts'
-import type { Disk } from '../../../src/machine/disk.ts'
-import { World } from '../../../src/sim/world.ts'
-import type { Entry } from '../../../src/store/journal/entries.ts'
-import { Journal, type JournalOptions } from '../../../src/store/journal/journal.ts'
+import type { Entry } from '../../../src/distributed/store/journal/entries.ts'
+import { Journal, type JournalOptions } from '../../../src/distributed/store/journal/journal.ts'
+import { World } from '../../../src/lab/sim/world.ts'
+import { StackError } from '../../../src/stack/base/errors.ts'
+import { Prng } from '../../../src/stack/base/prng.ts'
+import type { Disk } from '../../../src/stack/machine/disk.ts'
 
 const SEGMENT_BYTES = 4_096
 const open = (disk: Disk, options: Partial<JournalOptions> = {}): Promise<Journal> =>

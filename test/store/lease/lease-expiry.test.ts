@@ -1,7 +1,7 @@
 /** Many leases in one store, in virtual time: PUTNEXT_LEASES of them, 20,000 by default. */
 import { expect, it } from 'vitest'
-import { Prng } from '../../../src/base/prng.ts'
-import type { Grant } from '../../../src/store/protocol/store-types.ts'
+import type { Grant } from '../../../src/distributed/store/protocol/store-types.ts'
+import { Prng } from '../../../src/stack/base/prng.ts'
 import { Site } from '../site.ts'
 
 const COUNT = Number(process.env['PUTNEXT_LEASES'] ?? 20_000)

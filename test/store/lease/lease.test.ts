@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { instant } from '../../../src/base/time.ts'
-import { type Lease, Leases } from '../../../src/store/lease/index.ts'
+import { type Lease, Leases } from '../../../src/distributed/store/lease/index.ts'
+import { instant } from '../../../src/stack/base/time.ts'
 import { Site } from '../site.ts'
 
 describe('store/lease', () => {

@@ -1,6 +1,6 @@
 /** Leases as an interface without cookies has them. */
 import { expect, it } from 'vitest'
-import { leaseTime } from '../../../src/store/server/leases-by-id.ts'
+import { leaseTime } from '../../../src/distributed/store/server/leases-by-id.ts'
 import { Site } from '../site.ts'
 
 it('a lease is seen and renewed by its number alone, until it ends', async () => {

@@ -1,8 +1,9 @@
 /** One group under faults that a seed draws, and then a quiet time, in which it has to work. */
-import { assert } from '../../../src/base/assert.ts'
-import { Prng } from '../../../src/base/prng.ts'
-import { milliseconds } from '../../../src/base/time.ts'
-import { mayVote } from '../../../src/store/raft/members.ts'
+
+import { mayVote } from '../../../src/distributed/store/raft/members.ts'
+import { assert } from '../../../src/stack/base/assert.ts'
+import { Prng } from '../../../src/stack/base/prng.ts'
+import { milliseconds } from '../../../src/stack/base/time.ts'
 import { Device } from './device.ts'
 import { Events } from './events.ts'
 import { type FaultName, Faults } from './faults.ts'

@@ -1,10 +1,15 @@
 /** Rules of Raft that campaigns seldom put to the test, step by step. */
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../../src/base/prng.ts'
-import { type Duration, type Instant, milliseconds } from '../../../src/base/time.ts'
-import { type Members, Raft, type RaftMessage, writeMembers } from '../../../src/store/raft/index.ts'
-import { type Appended, type RaftBody, RaftKind } from '../../../src/store/raft/raft-types.ts'
-import { FORGOTTEN } from '../../../src/store/raft/standing.ts'
+import {
+  type Members,
+  Raft,
+  type RaftMessage,
+  writeMembers,
+} from '../../../src/distributed/store/raft/index.ts'
+import { type Appended, type RaftBody, RaftKind } from '../../../src/distributed/store/raft/raft-types.ts'
+import { FORGOTTEN } from '../../../src/distributed/store/raft/standing.ts'
+import { Prng } from '../../../src/stack/base/prng.ts'
+import { type Duration, type Instant, milliseconds } from '../../../src/stack/base/time.ts'
 import { DiskLog } from './disk-log.ts'
 
 const TIMEOUT_MS = 20

@@ -1,7 +1,8 @@
 /** A group with a quorum device, whose troubles a test decides. */
-import { Prng } from '../../../src/base/prng.ts'
-import { milliseconds } from '../../../src/base/time.ts'
-import type { Members } from '../../../src/store/raft/index.ts'
+
+import type { Members } from '../../../src/distributed/store/raft/index.ts'
+import { Prng } from '../../../src/stack/base/prng.ts'
+import { milliseconds } from '../../../src/stack/base/time.ts'
 import { DEVICE, Device } from './device.ts'
 import { Events } from './events.ts'
 import { History } from './history.ts'

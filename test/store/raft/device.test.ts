@@ -1,6 +1,6 @@
 /** Groups of two and four voters with a quorum device. */
 import { describe, expect, it } from 'vitest'
-import { NOTHING } from '../../../src/store/device/rule.ts'
+import { NOTHING } from '../../../src/distributed/store/device/rule.ts'
 import { seedsOf } from '../../support/run-size.ts'
 import { withMistake } from '../../support/sim/mistaken.ts'
 import { runCampaign } from './campaign.ts'

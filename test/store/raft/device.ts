@@ -1,6 +1,11 @@
 /** A quorum device in the network of a group. Its state is durable whenever it answers. */
-import { type DeviceReading, decide, NOTHING } from '../../../src/store/device/rule.ts'
-import { type Answer, type Ask, QuestionKind, Verdict } from '../../../src/store/device/witness-types.ts'
+import { type DeviceReading, decide, NOTHING } from '../../../src/distributed/store/device/rule.ts'
+import {
+  type Answer,
+  type Ask,
+  QuestionKind,
+  Verdict,
+} from '../../../src/distributed/store/device/witness-types.ts'
 import type { Network } from './network.ts'
 
 /** No member has this id. */

@@ -1,9 +1,10 @@
 /** A log whose latest changes a crash may take back, from some of them on, as those of a journal. */
-import { assert } from '../../../src/base/assert.ts'
-import type { Random } from '../../../src/base/prng.ts'
-import type { Vote } from '../../../src/store/journal/index.ts'
-import type { LogEnd } from '../../../src/store/journal/log-index.ts'
-import type { Entry, Members, RaftLog } from '../../../src/store/raft/index.ts'
+
+import type { Vote } from '../../../src/distributed/store/journal/index.ts'
+import type { LogEnd } from '../../../src/distributed/store/journal/log-index.ts'
+import type { Entry, Members, RaftLog } from '../../../src/distributed/store/raft/index.ts'
+import { assert } from '../../../src/stack/base/assert.ts'
+import type { Random } from '../../../src/stack/base/prng.ts'
 
 const ENTRIES_AT_ONCE = 3
 

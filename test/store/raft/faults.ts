@@ -1,8 +1,8 @@
 /** What a seed does to a group: some kinds of faults, each as often as it draws, while clients write and read. */
 
-import { NOTHING } from '../../../src/store/device/rule.ts'
-import type { Members, MembersChange } from '../../../src/store/raft/index.ts'
-import type { Witness } from '../../../src/store/raft/raft-types.ts'
+import { NOTHING } from '../../../src/distributed/store/device/rule.ts'
+import type { Members, MembersChange } from '../../../src/distributed/store/raft/index.ts'
+import type { Witness } from '../../../src/distributed/store/raft/raft-types.ts'
 import { DEVICE } from './device.ts'
 import { isBehind } from './disk-log.ts'
 import { Member, type World } from './member.ts'

@@ -1,12 +1,16 @@
 /** What one member does with the answers of its core, on a disk in virtual time. */
 import { expect, it } from 'vitest'
-import { Prng } from '../../../src/base/prng.ts'
-import { milliseconds } from '../../../src/base/time.ts'
-import { timersOf } from '../../../src/machine/timers.ts'
-import { World } from '../../../src/sim/world.ts'
-import { Journal } from '../../../src/store/journal/journal.ts'
-import { MemberLog, type MemberLogOptions, type Others } from '../../../src/store/raft/member-log.ts'
-import { type Members, RaftKind } from '../../../src/store/raft/raft-types.ts'
+import { Journal } from '../../../src/distributed/store/journal/journal.ts'
+import {
+  MemberLog,
+  type MemberLogOptions,
+  type Others,
+} from '../../../src/distributed/store/raft/member-log.ts'
+import { type Members, RaftKind } from '../../../src/distributed/store/raft/raft-types.ts'
+import { World } from '../../../src/lab/sim/world.ts'
+import { Prng } from '../../../src/stack/base/prng.ts'
+import { milliseconds } from '../../../src/stack/base/time.ts'
+import { timersOf } from '../../../src/stack/machine/timers.ts'
 
 const [LEADER, LATE] = [1n, 2n]
 const place = { address: '192.0.2.1', port: 1 }

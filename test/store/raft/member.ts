@@ -1,9 +1,6 @@
 /** One member with its disk, clock and timer: a small runner, which may crash or stand still between any two steps. */
-import { assert } from '../../../src/base/assert.ts'
-import { StackError } from '../../../src/base/errors.ts'
-import type { Random } from '../../../src/base/prng.ts'
-import type { Instant } from '../../../src/base/time.ts'
-import type { Question } from '../../../src/store/device/witness-types.ts'
+
+import type { Question } from '../../../src/distributed/store/device/witness-types.ts'
 import {
   type Members,
   type MembersAt,
@@ -13,8 +10,12 @@ import {
   type RaftSettings,
   type ReadPoint,
   readMembers,
-} from '../../../src/store/raft/index.ts'
-import { FORGOTTEN } from '../../../src/store/raft/standing.ts'
+} from '../../../src/distributed/store/raft/index.ts'
+import { FORGOTTEN } from '../../../src/distributed/store/raft/standing.ts'
+import { assert } from '../../../src/stack/base/assert.ts'
+import { StackError } from '../../../src/stack/base/errors.ts'
+import type { Random } from '../../../src/stack/base/prng.ts'
+import type { Instant } from '../../../src/stack/base/time.ts'
 import type { Device } from './device.ts'
 import { DiskLog, type Snapshot } from './disk-log.ts'
 import type { Events } from './events.ts'

@@ -4,7 +4,7 @@ import type { FaultName } from './faults.ts'
 
 /** What finds a mistake soon: faults of these kinds, or all. */
 interface Found extends Omit<Mistake, 'file'> {
-  /** In `src/store/raft`. */
+  /** In `src/distributed/store/raft`. */
   readonly file: string
   /** The assertion in the core that stops it first. */
   readonly stoppedBy?: string

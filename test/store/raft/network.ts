@@ -1,5 +1,5 @@
 /** A network that loses, delays, doubles and reorders, and has links that are cut in one direction. */
-import type { Random } from '../../../src/base/prng.ts'
+import type { Random } from '../../../src/stack/base/prng.ts'
 import type { Events } from './events.ts'
 
 export interface NetworkFaults {

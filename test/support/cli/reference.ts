@@ -1,18 +1,19 @@
 /** The manual of all commands, from their table: docs/reference/cli.md is this text. */
+
+import { TCP_SETTING_RANGES } from '../../../src/stack/transport/setting-ranges.ts'
+import { TCP_SETTINGS, type TcpSettings } from '../../../src/stack/transport/settings.ts'
 import {
   type CommandSpec,
   GLOBAL_OPTIONS,
   type GroupSpec,
   type OptionSpec,
-} from '../../../src/cli/command.ts'
-import { EXIT_CODES } from '../../../src/cli/exit-codes.ts'
-import { optionForm, optionText, PROGRAM_OPTIONS, usageLine } from '../../../src/cli/help.ts'
-import { amountText, settingRangeText } from '../../../src/cli/plumb/plumb-settings.ts'
-import { commandsOf, TOPICS } from '../../../src/cli/topics.ts'
-import { TCP_SETTING_RANGES } from '../../../src/transport/setting-ranges.ts'
-import { TCP_SETTINGS, type TcpSettings } from '../../../src/transport/settings.ts'
+} from '../../../src/tools/cli/command.ts'
+import { EXIT_CODES } from '../../../src/tools/cli/exit-codes.ts'
+import { optionForm, optionText, PROGRAM_OPTIONS, usageLine } from '../../../src/tools/cli/help.ts'
+import { amountText, settingRangeText } from '../../../src/tools/cli/plumb/plumb-settings.ts'
+import { commandsOf, TOPICS } from '../../../src/tools/cli/topics.ts'
 
-const INTRODUCTION = `\`npx vitest run src/cli -u\` makes this page from the command table; a test compares. Commands print data on stdout, and messages on stderr.
+const INTRODUCTION = `\`npx vitest run src/tools/cli -u\` makes this page from the command table; a test compares. Commands print data on stdout, and messages on stderr.
 
 With \`--json\`, stdout is one JSON document, also when the command fails:
 
@@ -91,7 +92,7 @@ export function tcpSettingsReference(): string {
   })
   return `${[
     '# Settings of TCP',
-    `Made from \`src/transport/setting-ranges.ts\` by \`npx vitest run src/cli -u\`; a test compares. They are a node's, for all its connections, and hold from the
+    `Made from \`src/stack/transport/setting-ranges.ts\` by \`npx vitest run src/tools/cli -u\`; a test compares. They are a node's, for all its connections, and hold from the
 next segment on where that makes sense: \`tcp: {NAME: VALUE}\` in the [node file](node-config.md), \`putnext plumb NODE set tcp NAME=VALUE\` while it runs,
 \`putnext plumb NODE set tcp\` to read them all, \`{"cmd":"config","tcp":{"NAME":VALUE}}\` in a [script](../guides/scripting-tcp.md). Bytes may be written
 as \`64KiB\` or \`1MiB\`, times as \`200ms\`, \`30s\`, \`5m\`, \`2h\`; a number alone is bytes, or milliseconds.`,

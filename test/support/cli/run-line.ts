@@ -1,8 +1,8 @@
 /** Runs a command line in the test's own process and gathers what it said. */
 
 import { PassThrough } from 'node:stream'
-import type { CommandHost } from '../../../src/cli/command-host.ts'
-import { type CliProgram, runCli } from '../../../src/cli/program.ts'
+import type { CommandHost } from '../../../src/tools/cli/command-host.ts'
+import { type CliProgram, runCli } from '../../../src/tools/cli/program.ts'
 
 export interface Said {
   readonly code: number

@@ -1,7 +1,7 @@
 /** A person at a terminal, who runs a command line in the test's own process. */
 import { PassThrough } from 'node:stream'
-import { COMMANDS, GROUPS } from '../../../src/cli/commands.ts'
-import { runCli } from '../../../src/cli/program.ts'
+import { COMMANDS, GROUPS } from '../../../src/tools/cli/commands.ts'
+import { runCli } from '../../../src/tools/cli/program.ts'
 
 const KEPT = 128 * 1024
 const SILENCE_MS = 25_000

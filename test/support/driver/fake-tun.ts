@@ -3,8 +3,8 @@
  * full, is down, is gone, or hands over a packet that nobody would expect.
  */
 
-import type { TunHost } from '../../../src/driver/tun.ts'
-import { ERRNO } from '../../../src/host/host-error.ts'
+import type { TunHost } from '../../../src/stack/driver/tun.ts'
+import { ERRNO } from '../../../src/stack/host/host-error.ts'
 import {
   DESC_HEAD_CAPACITY,
   DESC_RX_BASE,
@@ -20,9 +20,9 @@ import {
   DESC_TX_PACKETS,
   type ReadyCallback,
   type Shim,
-} from '../../../src/host/shim.ts'
-import type { Arena } from '../../../src/streams/mblk/arena.ts'
-import { qenable } from '../../../src/streams/queue.ts'
+} from '../../../src/stack/host/shim.ts'
+import type { Arena } from '../../../src/stack/streams/mblk/arena.ts'
+import { qenable } from '../../../src/stack/streams/queue.ts'
 
 const PORT = 1
 const FD = 100

@@ -1,7 +1,7 @@
 /** WireGuard links in virtual time, on a network of memory that a test can watch, cut and replay. */
-import { parseAddress } from '../../../src/base/address.ts'
-import { Prng } from '../../../src/base/prng.ts'
-import { seconds } from '../../../src/base/time.ts'
+import { parseAddress } from '../../../src/stack/base/address.ts'
+import { Prng } from '../../../src/stack/base/prng.ts'
+import { seconds } from '../../../src/stack/base/time.ts'
 import {
   type BatchCipher,
   type Carrier,
@@ -11,19 +11,19 @@ import {
   TRAIN_SIZE_FIELD,
   TRAIN_WORDS,
   type TunnelHost,
-} from '../../../src/driver/wireguard/carrier.ts'
-import { parseConf } from '../../../src/driver/wireguard/conf.ts'
-import { type WireguardLink, wireguardDriver } from '../../../src/driver/wireguard/driver.ts'
-import { ENDPOINT_WORDS, formatEndpoint, makeEndpoint } from '../../../src/driver/wireguard/endpoint.ts'
-import { portableCipher } from '../../../src/driver/wireguard/portable.ts'
-import { formatKey, KeyPair } from '../../../src/driver/wireguard/primitives.ts'
-import { Lockstep } from '../../../src/streams/lockstep.ts'
-import { freemsg } from '../../../src/streams/mblk/alloc.ts'
-import { Arena } from '../../../src/streams/mblk/arena.ts'
-import { messageFrom } from '../../../src/streams/mblk/pullup.ts'
-import type { StackEvent } from '../../../src/streams/runtime.ts'
-import { Stream } from '../../../src/streams/stream.ts'
-import { flat } from '../../../src/streams/testing/messages.ts'
+} from '../../../src/stack/driver/wireguard/carrier.ts'
+import { parseConf } from '../../../src/stack/driver/wireguard/conf.ts'
+import { type WireguardLink, wireguardDriver } from '../../../src/stack/driver/wireguard/driver.ts'
+import { ENDPOINT_WORDS, formatEndpoint, makeEndpoint } from '../../../src/stack/driver/wireguard/endpoint.ts'
+import { portableCipher } from '../../../src/stack/driver/wireguard/portable.ts'
+import { formatKey, KeyPair } from '../../../src/stack/driver/wireguard/primitives.ts'
+import { Lockstep } from '../../../src/stack/streams/lockstep.ts'
+import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
+import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
+import { messageFrom } from '../../../src/stack/streams/mblk/pullup.ts'
+import type { StackEvent } from '../../../src/stack/streams/runtime.ts'
+import { Stream } from '../../../src/stack/streams/stream.ts'
+import { flat } from '../../../src/stack/streams/testing/messages.ts'
 
 export const privateKeyOf = (n: number): string => formatKey(new Uint8Array(32).fill(n))
 export const publicKeyOf = (n: number): string => formatKey(new KeyPair(new Uint8Array(32).fill(n)).publicKey)

@@ -1,8 +1,17 @@
 /** Random values of an interface's types, in the shape that the generated codecs take. */
 import fc from 'fast-check'
-import { behindNames, type IdlField, type NamedType, type WireType } from '../../../src/rpc/idl/model.ts'
-import { listEntryOf, type TypeScriptNames, visibleFields } from '../../../src/rpc/idl/typescript-names.ts'
-import { XdrOpaque } from '../../../src/rpc/xdr/index.ts'
+import {
+  behindNames,
+  type IdlField,
+  type NamedType,
+  type WireType,
+} from '../../../src/distributed/rpc/idl/model.ts'
+import {
+  listEntryOf,
+  type TypeScriptNames,
+  visibleFields,
+} from '../../../src/distributed/rpc/idl/typescript-names.ts'
+import { XdrOpaque } from '../../../src/distributed/rpc/xdr/index.ts'
 
 /** Beyond this depth lists are empty and pointers lead nowhere. */
 const MAX_DEPTH = 3

@@ -3,8 +3,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { InterfaceText } from '../../../src/rpc/idl/analyze.ts'
-import type { Included } from '../../../src/rpc/idl/directives.ts'
+import type { InterfaceText } from '../../../src/distributed/rpc/idl/analyze.ts'
+import type { Included } from '../../../src/distributed/rpc/idl/directives.ts'
 
 const DEBIAN = '/usr/include/rpcsvc'
 const EXAMPLES = fileURLToPath(new URL('../../../docs/examples/rpc', import.meta.url))

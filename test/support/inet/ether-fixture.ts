@@ -1,10 +1,10 @@
 /** A stack with an Ethernet link whose other end is the test. */
-import { formatMac, parseMac } from '../../../src/base/mac.ts'
-import { ETHERNET_HEADER_SIZE } from '../../../src/base/wire.ts'
-import type { EtherCounter } from '../../../src/inet/ether/counters.ts'
-import type { Ether } from '../../../src/inet/ether/ether.ts'
-import { makeEtherModule } from '../../../src/inet/ether/module.ts'
-import type { EtherOptions } from '../../../src/inet/ether/options.ts'
+import { formatMac, parseMac } from '../../../src/stack/base/mac.ts'
+import { ETHERNET_HEADER_SIZE } from '../../../src/stack/base/wire.ts'
+import type { EtherCounter } from '../../../src/stack/inet/ether/counters.ts'
+import type { Ether } from '../../../src/stack/inet/ether/ether.ts'
+import { makeEtherModule } from '../../../src/stack/inet/ether/module.ts'
+import type { EtherOptions } from '../../../src/stack/inet/ether/options.ts'
 import {
   destinationHigh,
   destinationLow,
@@ -12,8 +12,8 @@ import {
   etherType,
   sourceHigh,
   sourceLow,
-} from '../../../src/inet/wire/ethernet.ts'
-import { LINK_FRAMES } from '../../../src/streams/link-info.ts'
+} from '../../../src/stack/inet/wire/ethernet.ts'
+import { LINK_FRAMES } from '../../../src/stack/streams/link-info.ts'
 import { IpFixture } from './ip-fixture.ts'
 import { TestLink } from './test-link.ts'
 

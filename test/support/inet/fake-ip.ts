@@ -1,15 +1,15 @@
 /** For tests of transports: a driver in the place of IP, that keeps what comes down and says what it is told to say. */
 
-import type { IpAddress } from '../../../src/base/address.ts'
-import { freemsg } from '../../../src/streams/mblk/alloc.ts'
-import type { Arena } from '../../../src/streams/mblk/arena.ts'
-import type { Mblk } from '../../../src/streams/mblk/mblk.ts'
-import { M_PROTO } from '../../../src/streams/mblk/types.ts'
-import type { DriverInfo } from '../../../src/streams/module.ts'
-import { put, putnext } from '../../../src/streams/putnext.ts'
-import { getq, putq, qenable, WR } from '../../../src/streams/queue.ts'
-import type { Runtime } from '../../../src/streams/runtime.ts'
-import { Stream } from '../../../src/streams/stream.ts'
+import type { IpAddress } from '../../../src/stack/base/address.ts'
+import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
+import type { Arena } from '../../../src/stack/streams/mblk/arena.ts'
+import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
+import { M_PROTO } from '../../../src/stack/streams/mblk/types.ts'
+import type { DriverInfo } from '../../../src/stack/streams/module.ts'
+import { put, putnext } from '../../../src/stack/streams/putnext.ts'
+import { getq, putq, qenable, WR } from '../../../src/stack/streams/queue.ts'
+import type { Runtime } from '../../../src/stack/streams/runtime.ts'
+import { Stream } from '../../../src/stack/streams/stream.ts'
 import {
   allocUnitdata,
   FAMILY,
@@ -21,7 +21,7 @@ import {
   PROTOCOL,
   REMOTE,
   UNITDATA_IND,
-} from '../../../src/transport/unitdata.ts'
+} from '../../../src/stack/transport/unitdata.ts'
 
 export interface FakeIp {
   readonly stream: Stream

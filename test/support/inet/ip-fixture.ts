@@ -1,15 +1,15 @@
 /** A stack's IP with one link and streams above, for tests. */
 
-import { parseAddress } from '../../../src/base/address.ts'
-import type { IpCounter } from '../../../src/inet/ip/counters.ts'
-import type { Ip, IpOptions } from '../../../src/inet/ip/ip.ts'
-import { plumbIp } from '../../../src/inet/ip/plumb.ts'
-import { allocb, freemsg } from '../../../src/streams/mblk/alloc.ts'
-import { HEADROOM_BYTES } from '../../../src/streams/mblk/arena.ts'
-import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../../src/streams/mblk/mblk.ts'
-import { Stream } from '../../../src/streams/stream.ts'
-import { flat } from '../../../src/streams/testing/messages.ts'
-import { makeTestRuntime, type TestRuntime } from '../../../src/streams/testing/runtime.ts'
+import { parseAddress } from '../../../src/stack/base/address.ts'
+import type { IpCounter } from '../../../src/stack/inet/ip/counters.ts'
+import type { Ip, IpOptions } from '../../../src/stack/inet/ip/ip.ts'
+import { plumbIp } from '../../../src/stack/inet/ip/plumb.ts'
+import { allocb, freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
+import { HEADROOM_BYTES } from '../../../src/stack/streams/mblk/arena.ts'
+import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../../src/stack/streams/mblk/mblk.ts'
+import { Stream } from '../../../src/stack/streams/stream.ts'
+import { flat } from '../../../src/stack/streams/testing/messages.ts'
+import { makeTestRuntime, type TestRuntime } from '../../../src/stack/streams/testing/runtime.ts'
 import {
   allocUnitdata,
   FAMILY,
@@ -22,7 +22,7 @@ import {
   TRAFFIC_CLASS,
   UNITDATA_REQ,
   unitdataAt,
-} from '../../../src/transport/unitdata.ts'
+} from '../../../src/stack/transport/unitdata.ts'
 import { TestLink, type TestLinkOptions } from './test-link.ts'
 
 export interface FixtureOptions {

@@ -1,5 +1,5 @@
 /** Packets for tests, as flat bytes: right by default, and wrong wherever the test says so. */
-import { fold, sumBytes } from '../../../src/base/checksum.ts'
+import { fold, sumBytes } from '../../../src/stack/base/checksum.ts'
 
 export interface Ipv4Fields {
   readonly source?: readonly number[]

@@ -1,12 +1,12 @@
 /** The stacks of a node's processors in one thread, and a peer. The test decides at which one each packet arrives. */
-import { milliseconds } from '../../../src/base/time.ts'
-import { makeMailMemory } from '../../../src/inet/share/mail.ts'
-import type { StackShare } from '../../../src/inet/share/share.ts'
-import { InetStack } from '../../../src/inet/stack.ts'
-import { LINK_FRAMES } from '../../../src/streams/link-info.ts'
-import { Lockstep } from '../../../src/streams/lockstep.ts'
-import { Arena } from '../../../src/streams/mblk/arena.ts'
-import type { Runtime } from '../../../src/streams/runtime.ts'
+import { milliseconds } from '../../../src/stack/base/time.ts'
+import { makeMailMemory } from '../../../src/stack/inet/share/mail.ts'
+import type { StackShare } from '../../../src/stack/inet/share/share.ts'
+import { InetStack } from '../../../src/stack/inet/stack.ts'
+import { LINK_FRAMES } from '../../../src/stack/streams/link-info.ts'
+import { Lockstep } from '../../../src/stack/streams/lockstep.ts'
+import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
+import type { Runtime } from '../../../src/stack/streams/runtime.ts'
 import { TestLink } from './test-link.ts'
 
 export const NODE = ['10.0.0.2', 'fd00:0:0:1::2'] as const

@@ -1,14 +1,14 @@
 /** A link for tests: keeps what is sent, and brings what the test says. */
-import { CTL_LINK_QUERY, controlCode, makeLinkInfo } from '../../../src/streams/link-info.ts'
-import { freemsg } from '../../../src/streams/mblk/alloc.ts'
-import type { Mblk } from '../../../src/streams/mblk/mblk.ts'
-import { M_CTL, M_DATA } from '../../../src/streams/mblk/types.ts'
-import type { DriverInfo } from '../../../src/streams/module.ts'
-import { putnext, qreply } from '../../../src/streams/putnext.ts'
-import { getq, putq, type Queue, qenable } from '../../../src/streams/queue.ts'
-import type { Runtime } from '../../../src/streams/runtime.ts'
-import { Stream } from '../../../src/streams/stream.ts'
-import { chainOf, flat } from '../../../src/streams/testing/messages.ts'
+import { CTL_LINK_QUERY, controlCode, makeLinkInfo } from '../../../src/stack/streams/link-info.ts'
+import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
+import { M_CTL, M_DATA } from '../../../src/stack/streams/mblk/types.ts'
+import type { DriverInfo } from '../../../src/stack/streams/module.ts'
+import { putnext, qreply } from '../../../src/stack/streams/putnext.ts'
+import { getq, putq, type Queue, qenable } from '../../../src/stack/streams/queue.ts'
+import type { Runtime } from '../../../src/stack/streams/runtime.ts'
+import { Stream } from '../../../src/stack/streams/stream.ts'
+import { chainOf, flat } from '../../../src/stack/streams/testing/messages.ts'
 
 /** What one packet was when it was sent. */
 export interface SentPacket {

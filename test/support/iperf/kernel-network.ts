@@ -2,7 +2,6 @@
 import { randomBytes } from 'node:crypto'
 import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
-import { instant } from '../../../src/base/time.ts'
 import type {
   BulkConnection,
   BulkListener,
@@ -12,7 +11,8 @@ import type {
   DatagramListener,
   EndName,
   SenderFigures,
-} from '../../../src/service/iperf/bulk.ts'
+} from '../../../src/node/services/iperf/bulk.ts'
+import { instant } from '../../../src/stack/base/time.ts'
 
 const BLOCK = Buffer.alloc(64 * 1024, 'putnext')
 

@@ -1,8 +1,8 @@
 /** Runs a lab in virtual time, and gives the causes of its events as the page lists them. */
-import type { Topology } from '../../../src/lab/topology.ts'
-import type { EventKind, ShownEvent } from '../../../src/timeline/answers.ts'
-import { Timeline } from '../../../src/timeline/timeline.ts'
-import { fastSimFeed } from '../../../src/view/sim-feed.ts'
+import type { Topology } from '../../../src/lab/file/topology.ts'
+import type { EventKind, ShownEvent } from '../../../src/tools/timeline/answers.ts'
+import { Timeline } from '../../../src/tools/timeline/timeline.ts'
+import { fastSimFeed } from '../../../src/tools/view/sim-feed.ts'
 
 /** Without the numbers that depend on the seed: times, ids and hardware addresses. */
 const plain = (text: string): string =>

@@ -1,9 +1,10 @@
 /** Runs a lab in virtual time, and collects the marks of its nodes with their causes. */
-import type { Mark } from '../../../src/base/mark.ts'
-import { cidrAddress } from '../../../src/lab/addressing.ts'
-import type { Topology } from '../../../src/lab/topology.ts'
+
+import { cidrAddress } from '../../../src/lab/file/addressing.ts'
+import type { Topology } from '../../../src/lab/file/topology.ts'
+import { Simulation } from '../../../src/lab/sim/lab.ts'
 import type { Node } from '../../../src/node/node.ts'
-import { Simulation } from '../../../src/sim/lab.ts'
+import type { Mark } from '../../../src/stack/base/mark.ts'
 
 export interface SeenMark extends Mark {
   readonly node: string

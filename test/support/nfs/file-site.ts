@@ -3,12 +3,16 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import { checkNodeConfig } from '../../../src/node/config.ts'
+import { RpcClient, sysAuth } from '../../../src/distributed/rpc/index.ts'
+import { MountV3Client } from '../../../src/distributed/service/nfs/protocol/mount3-types.ts'
+import {
+  type NfsFh3,
+  NfsV3Client,
+  type Sattr3,
+} from '../../../src/distributed/service/nfs/protocol/nfs3-types.ts'
+import { checkNodeConfig } from '../../../src/node/config/config.ts'
 import { Node } from '../../../src/node/node.ts'
-import { RpcClient, sysAuth } from '../../../src/rpc/index.ts'
-import { MountV3Client } from '../../../src/service/nfs/protocol/mount3-types.ts'
-import { type NfsFh3, NfsV3Client, type Sattr3 } from '../../../src/service/nfs/protocol/nfs3-types.ts'
-import { Arena } from '../../../src/streams/mblk/arena.ts'
+import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
 
 export const NOTHING_SET: Sattr3 = {
   mode: { setIt: false },

@@ -1,5 +1,5 @@
 /** The calls of `local-user.mjs`, made as the kernel's client makes them: names are looked up one by one. */
-import { XdrOpaque } from '../../../src/rpc/xdr/index.ts'
+import { XdrOpaque } from '../../../src/distributed/rpc/xdr/index.ts'
 import {
   ACCESS3_MODIFY,
   ACCESS3_READ,
@@ -11,7 +11,7 @@ import {
   type NfsV3Client,
   type Sattr3,
   TimeHow,
-} from '../../../src/service/nfs/protocol/nfs3-types.ts'
+} from '../../../src/distributed/service/nfs/protocol/nfs3-types.ts'
 import { NOTHING_SET } from './file-site.ts'
 
 export interface PathCall {

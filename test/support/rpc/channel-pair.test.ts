@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { milliseconds } from '../../../src/base/time.ts'
-import { takeEnvelope } from '../../../src/rpc/channel.ts'
-import { encodeMessage, XdrDecoder, XdrEncoder, xdrInt } from '../../../src/rpc/xdr/index.ts'
-import { freemsg } from '../../../src/streams/mblk/alloc.ts'
-import type { Mblk } from '../../../src/streams/mblk/mblk.ts'
-import { makeTestRuntime } from '../../../src/streams/testing/runtime.ts'
+import { takeEnvelope } from '../../../src/distributed/rpc/channel.ts'
+import { encodeMessage, XdrDecoder, XdrEncoder, xdrInt } from '../../../src/distributed/rpc/xdr/index.ts'
+import { milliseconds } from '../../../src/stack/base/time.ts'
+import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
+import { makeTestRuntime } from '../../../src/stack/streams/testing/runtime.ts'
 import { type TestChannel, TestNet } from './channel-pair.ts'
 
 function rig(conditions = {}) {

@@ -3,21 +3,27 @@
  * runtime, and loses, doubles, delays and overtakes messages by its own seed, in the runtime's time (a test moves the clock).
  */
 
-import { MAPPED_WORD } from '../../../src/base/address.ts'
-import { StackError } from '../../../src/base/errors.ts'
-import { Prng } from '../../../src/base/prng.ts'
-import { after, milliseconds } from '../../../src/base/time.ts'
-import { Timer } from '../../../src/base/timers.ts'
-import type { RpcChannel } from '../../../src/rpc/channel.ts'
-import { allocb, dupmsg, freemsg } from '../../../src/streams/mblk/alloc.ts'
-import type { BorrowedMblk, Mblk } from '../../../src/streams/mblk/mblk.ts'
-import { M_DATA, M_PCPROTO, M_PROTO } from '../../../src/streams/mblk/types.ts'
-import type { DriverInfo } from '../../../src/streams/module.ts'
-import { putnext } from '../../../src/streams/putnext.ts'
-import { type Queue, qenable } from '../../../src/streams/queue.ts'
-import type { Runtime } from '../../../src/streams/runtime.ts'
-import { Stream } from '../../../src/streams/stream.ts'
-import { allocUnitdata, FAMILY, REMOTE, REMOTE_PORT, UNITDATA_IND } from '../../../src/transport/unitdata.ts'
+import type { RpcChannel } from '../../../src/distributed/rpc/channel.ts'
+import { MAPPED_WORD } from '../../../src/stack/base/address.ts'
+import { StackError } from '../../../src/stack/base/errors.ts'
+import { Prng } from '../../../src/stack/base/prng.ts'
+import { after, milliseconds } from '../../../src/stack/base/time.ts'
+import { Timer } from '../../../src/stack/base/timers.ts'
+import { allocb, dupmsg, freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
+import type { BorrowedMblk, Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
+import { M_DATA, M_PCPROTO, M_PROTO } from '../../../src/stack/streams/mblk/types.ts'
+import type { DriverInfo } from '../../../src/stack/streams/module.ts'
+import { putnext } from '../../../src/stack/streams/putnext.ts'
+import { type Queue, qenable } from '../../../src/stack/streams/queue.ts'
+import type { Runtime } from '../../../src/stack/streams/runtime.ts'
+import { Stream } from '../../../src/stack/streams/stream.ts'
+import {
+  allocUnitdata,
+  FAMILY,
+  REMOTE,
+  REMOTE_PORT,
+  UNITDATA_IND,
+} from '../../../src/stack/transport/unitdata.ts'
 
 export interface NetConditions {
   /** Of datagrams, from 0 to 1. */

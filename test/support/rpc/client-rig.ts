@@ -1,10 +1,10 @@
 /** A client and a server that a test scripts, over a net that a test spoils, in virtual time. */
 import { expect } from 'vitest'
-import { milliseconds } from '../../../src/base/time.ts'
-import { RpcClient } from '../../../src/rpc/client.ts'
-import type { RpcClientOptions } from '../../../src/rpc/client-options.ts'
-import { RpcError } from '../../../src/rpc/outcome.ts'
-import { makeTestRuntime } from '../../../src/streams/testing/runtime.ts'
+import { RpcClient } from '../../../src/distributed/rpc/client.ts'
+import type { RpcClientOptions } from '../../../src/distributed/rpc/client-options.ts'
+import { RpcError } from '../../../src/distributed/rpc/outcome.ts'
+import { milliseconds } from '../../../src/stack/base/time.ts'
+import { makeTestRuntime } from '../../../src/stack/streams/testing/runtime.ts'
 import { type NetConditions, type TestChannel, TestNet } from './channel-pair.ts'
 import { ScriptedServer } from './scripted-server.ts'
 

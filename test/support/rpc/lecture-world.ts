@@ -1,11 +1,12 @@
 /** What the lecture's tests stand on: a client, a server that may die, and a net that loses what a test tells it to, in virtual time. */
-import { milliseconds } from '../../../src/base/time.ts'
-import { RpcClient } from '../../../src/rpc/client.ts'
-import type { RpcClientOptions } from '../../../src/rpc/client-options.ts'
-import { RpcServer } from '../../../src/rpc/server.ts'
-import type { RpcHandler, RpcProcedure } from '../../../src/rpc/stub-types.ts'
-import type { XdrCodec } from '../../../src/rpc/xdr/index.ts'
-import { makeTestRuntime } from '../../../src/streams/testing/runtime.ts'
+
+import { RpcClient } from '../../../src/distributed/rpc/client.ts'
+import type { RpcClientOptions } from '../../../src/distributed/rpc/client-options.ts'
+import { RpcServer } from '../../../src/distributed/rpc/server.ts'
+import type { RpcHandler, RpcProcedure } from '../../../src/distributed/rpc/stub-types.ts'
+import type { XdrCodec } from '../../../src/distributed/rpc/xdr/index.ts'
+import { milliseconds } from '../../../src/stack/base/time.ts'
+import { makeTestRuntime } from '../../../src/stack/streams/testing/runtime.ts'
 import { type TestChannel, TestNet } from './channel-pair.ts'
 
 export const PROGRAM = 0x2000_0077

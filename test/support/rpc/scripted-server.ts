@@ -1,14 +1,14 @@
 /** A server that does what a test tells it, message by message: what a client sent is looked at, and answered by hand. */
 
-import type { OpaqueAuth } from '../../../src/rpc/auth.ts'
-import { takeEnvelope } from '../../../src/rpc/channel.ts'
-import { CallHeader, readCall, writeAccepted, writeAuthError } from '../../../src/rpc/message.ts'
-import { writeSessionHandle } from '../../../src/rpc/session-wire.ts'
-import { SUCCESS } from '../../../src/rpc/status.ts'
-import type { RpcProcedure } from '../../../src/rpc/stub-types.ts'
-import { XdrDecoder, XdrEncoder, xdrInt } from '../../../src/rpc/xdr/index.ts'
-import { freemsg } from '../../../src/streams/mblk/alloc.ts'
-import type { Mblk } from '../../../src/streams/mblk/mblk.ts'
+import type { OpaqueAuth } from '../../../src/distributed/rpc/auth.ts'
+import { takeEnvelope } from '../../../src/distributed/rpc/channel.ts'
+import { CallHeader, readCall, writeAccepted, writeAuthError } from '../../../src/distributed/rpc/message.ts'
+import { writeSessionHandle } from '../../../src/distributed/rpc/session-wire.ts'
+import { SUCCESS } from '../../../src/distributed/rpc/status.ts'
+import type { RpcProcedure } from '../../../src/distributed/rpc/stub-types.ts'
+import { XdrDecoder, XdrEncoder, xdrInt } from '../../../src/distributed/rpc/xdr/index.ts'
+import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
 import type { TestChannel } from './channel-pair.ts'
 
 /** Doubles a number; what the tests call. */

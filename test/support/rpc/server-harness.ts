@@ -1,16 +1,33 @@
 /** A server on a net of tests, and peers that speak to it byte by byte: for what no proper client sends. */
 
-import { NO_AUTH, type OpaqueAuth } from '../../../src/rpc/auth.ts'
-import { type RpcChannel, takeEnvelope } from '../../../src/rpc/channel.ts'
-import { ReplyHeader, readReply, writeCall } from '../../../src/rpc/message.ts'
-import { RpcServer } from '../../../src/rpc/server.ts'
-import type { RpcServerOptions } from '../../../src/rpc/server-settings.ts'
-import { acceptName, authName, MSG_ACCEPTED, RPC_MISMATCH, SUCCESS } from '../../../src/rpc/status.ts'
-import { type RpcContext, type RpcHandler, type RpcService, rpcHandler } from '../../../src/rpc/stub-types.ts'
-import { type XdrCodec, XdrDecoder, XdrEncoder, XdrOpaque, xdrInt } from '../../../src/rpc/xdr/index.ts'
-import { freemsg } from '../../../src/streams/mblk/alloc.ts'
-import type { Mblk } from '../../../src/streams/mblk/mblk.ts'
-import { makeTestRuntime, type TestRuntime } from '../../../src/streams/testing/runtime.ts'
+import { NO_AUTH, type OpaqueAuth } from '../../../src/distributed/rpc/auth.ts'
+import { type RpcChannel, takeEnvelope } from '../../../src/distributed/rpc/channel.ts'
+import { ReplyHeader, readReply, writeCall } from '../../../src/distributed/rpc/message.ts'
+import { RpcServer } from '../../../src/distributed/rpc/server.ts'
+import type { RpcServerOptions } from '../../../src/distributed/rpc/server-settings.ts'
+import {
+  acceptName,
+  authName,
+  MSG_ACCEPTED,
+  RPC_MISMATCH,
+  SUCCESS,
+} from '../../../src/distributed/rpc/status.ts'
+import {
+  type RpcContext,
+  type RpcHandler,
+  type RpcService,
+  rpcHandler,
+} from '../../../src/distributed/rpc/stub-types.ts'
+import {
+  type XdrCodec,
+  XdrDecoder,
+  XdrEncoder,
+  XdrOpaque,
+  xdrInt,
+} from '../../../src/distributed/rpc/xdr/index.ts'
+import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
+import { makeTestRuntime, type TestRuntime } from '../../../src/stack/streams/testing/runtime.ts'
 import { type NetConditions, type TestChannel, TestNet } from './channel-pair.ts'
 
 export const PROGRAM = 0x2000_0042

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { rolldown } from 'rolldown'
 import { it } from 'vitest'
-import { titled } from '../../../src/host/testing/requirements.ts'
+import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { releaseOnly } from '../run-size.ts'
 
 export interface Mistake {

@@ -1,10 +1,10 @@
 /** A stack of its own for tests of sockets: driven by the event loop, with its loopback, poisoned and checked at the end. */
-import { Prng } from '../../../src/base/prng.ts'
-import { type Clock, instant, ManualClock } from '../../../src/base/time.ts'
-import { InetStack } from '../../../src/inet/stack.ts'
-import type { SocketHost } from '../../../src/socket/host.ts'
-import { Arena, type ArenaOptions } from '../../../src/streams/mblk/arena.ts'
-import { Runtime } from '../../../src/streams/runtime.ts'
+import { Prng } from '../../../src/stack/base/prng.ts'
+import { type Clock, instant, ManualClock } from '../../../src/stack/base/time.ts'
+import { InetStack } from '../../../src/stack/inet/stack.ts'
+import type { SocketHost } from '../../../src/stack/socket/host.ts'
+import { Arena, type ArenaOptions } from '../../../src/stack/streams/mblk/arena.ts'
+import { Runtime } from '../../../src/stack/streams/runtime.ts'
 
 export interface TestHost extends SocketHost {
   readonly stack: InetStack

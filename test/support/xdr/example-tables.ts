@@ -1,5 +1,5 @@
 /** The types of example.ts as tables, which must give the same bytes, values and errors as the code there. */
-import { type XdrCodec, xdr } from '../../../src/rpc/xdr/index.ts'
+import { type XdrCodec, xdr } from '../../../src/distributed/rpc/xdr/index.ts'
 import {
   Color,
   colorXdr,

@@ -11,7 +11,7 @@ import {
   xdrOpaqueFixed,
   xdrString,
   xdrUint,
-} from '../../../src/rpc/xdr/index.ts'
+} from '../../../src/distributed/rpc/xdr/index.ts'
 
 /** `const MAX_NAME = 255;` */
 export const MAX_NAME = 255

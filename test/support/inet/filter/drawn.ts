@@ -1,6 +1,6 @@
 /** Rule sets and packets that a seed draws, for the router of `router.ts`. */
-import { Prng } from '../../../../src/base/prng.ts'
-import { ACK, FIN, PSH, RST, SYN } from '../../../../src/base/wire.ts'
+import { Prng } from '../../../../src/stack/base/prng.ts'
+import { ACK, FIN, PSH, RST, SYN } from '../../../../src/stack/base/wire.ts'
 import { paddingHeader } from '../packets.ts'
 import {
   echoOf,

@@ -1,13 +1,13 @@
 /** The other end of a connection, as a test plays it: keeps the numbers, so that a test says only what is special. */
 
-import type { IpAddress } from '../../../../src/base/address.ts'
-import { shutdown } from '../../../../src/inet/tcp/close/close.ts'
-import { acceptNext } from '../../../../src/inet/tcp/open/listen.ts'
-import type { Listener } from '../../../../src/inet/tcp/open/listener.ts'
-import { connect } from '../../../../src/inet/tcp/open/open.ts'
-import type { Tcb } from '../../../../src/inet/tcp/tcb.ts'
-import type { ConnectionSettings } from '../../../../src/transport/settings.ts'
-import { type StateName, stateName } from '../../../../src/transport/states.ts'
+import type { IpAddress } from '../../../../src/stack/base/address.ts'
+import { shutdown } from '../../../../src/stack/inet/tcp/close/close.ts'
+import { acceptNext } from '../../../../src/stack/inet/tcp/open/listen.ts'
+import type { Listener } from '../../../../src/stack/inet/tcp/open/listener.ts'
+import { connect } from '../../../../src/stack/inet/tcp/open/open.ts'
+import type { Tcb } from '../../../../src/stack/inet/tcp/tcb.ts'
+import type { ConnectionSettings } from '../../../../src/stack/transport/settings.ts'
+import { type StateName, stateName } from '../../../../src/stack/transport/states.ts'
 import type { Delivery, SegmentFields, SentSegment } from './segments.ts'
 import { HERE, HERE6, PEER, PEER_PORT, PEER6, PORT, type TcpTest } from './tcp-test.ts'
 

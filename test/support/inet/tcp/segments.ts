@@ -1,18 +1,18 @@
 /** TCP segments for tests: written as the test says, read as they came. */
 
-import { fromWords, type IpAddress } from '../../../../src/base/address.ts'
-import { fold, sumBytes } from '../../../../src/base/checksum.ts'
-import { tcpPseudoHeaderSum } from '../../../../src/inet/wire/tcp.ts'
-import { allocb } from '../../../../src/streams/mblk/alloc.ts'
-import type { Arena } from '../../../../src/streams/mblk/arena.ts'
+import { fromWords, type IpAddress } from '../../../../src/stack/base/address.ts'
+import { fold, sumBytes } from '../../../../src/stack/base/checksum.ts'
+import { tcpPseudoHeaderSum } from '../../../../src/stack/inet/wire/tcp.ts'
+import { allocb } from '../../../../src/stack/streams/mblk/alloc.ts'
+import type { Arena } from '../../../../src/stack/streams/mblk/arena.ts'
 import {
   type Mblk,
   OFFLOAD_CSUM_VALID,
   OFFLOAD_GSO_TCP4,
   OFFLOAD_GSO_TCP6,
-} from '../../../../src/streams/mblk/mblk.ts'
-import { flat } from '../../../../src/streams/testing/messages.ts'
-import { FAMILY, HOP_LIMIT, LOCAL, REMOTE, TRAFFIC_CLASS } from '../../../../src/transport/unitdata.ts'
+} from '../../../../src/stack/streams/mblk/mblk.ts'
+import { flat } from '../../../../src/stack/streams/testing/messages.ts'
+import { FAMILY, HOP_LIMIT, LOCAL, REMOTE, TRAFFIC_CLASS } from '../../../../src/stack/transport/unitdata.ts'
 import { indication } from '../fake-ip.ts'
 
 /** Letters of the control bits, lowest first: FIN SYN RST PSH ACK URG ECE CWR. */

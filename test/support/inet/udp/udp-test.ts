@@ -1,18 +1,18 @@
 /** A stack of UDP over a fake IP, for the tests of this folder. */
 
-import { type IpAddress, parseAddress } from '../../../../src/base/address.ts'
-import type { UdpCounters } from '../../../../src/inet/udp/counters.ts'
-import { type UdpLinkOptions, udpDriver } from '../../../../src/inet/udp/module.ts'
-import { allocb } from '../../../../src/streams/mblk/alloc.ts'
-import type { Mblk } from '../../../../src/streams/mblk/mblk.ts'
-import { Stream } from '../../../../src/streams/stream.ts'
-import { flat } from '../../../../src/streams/testing/messages.ts'
+import { type IpAddress, parseAddress } from '../../../../src/stack/base/address.ts'
+import type { UdpCounters } from '../../../../src/stack/inet/udp/counters.ts'
+import { type UdpLinkOptions, udpDriver } from '../../../../src/stack/inet/udp/module.ts'
+import { allocb } from '../../../../src/stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../../../src/stack/streams/mblk/mblk.ts'
+import { Stream } from '../../../../src/stack/streams/stream.ts'
+import { flat } from '../../../../src/stack/streams/testing/messages.ts'
 import {
   makeTestRuntime,
   type TestRuntime,
   type TestRuntimeOptions,
-} from '../../../../src/streams/testing/runtime.ts'
-import type { EndpointOptions } from '../../../../src/transport/udp-options.ts'
+} from '../../../../src/stack/streams/testing/runtime.ts'
+import type { EndpointOptions } from '../../../../src/stack/transport/udp-options.ts'
 import {
   allocUnitdata,
   ERROR_CODE,
@@ -24,7 +24,7 @@ import {
   REMOTE_PORT,
   TAG,
   UNITDATA_REQ,
-} from '../../../../src/transport/unitdata.ts'
+} from '../../../../src/stack/transport/unitdata.ts'
 import { type FakeIp, indication, openFakeIp } from '../fake-ip.ts'
 import { udpDatagram } from '../packets.ts'
 

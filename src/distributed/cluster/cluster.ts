@@ -1,0 +1,147 @@
+/** A cluster's state in the store, updated change by change. All decisions depend only on this state. */
+import { BoundedMap } from '../../stack/base/bounded-map.ts'
+import type { XdrBytes } from '../rpc/xdr/bytes.ts'
+import type { XdrCodec } from '../rpc/xdr/index.ts'
+import type { ChangesOfRevision, KeyValue } from '../store/protocol/store-types.ts'
+import {
+  type Drops,
+  dropsXdr,
+  type Piece,
+  type Presence,
+  pieceXdr,
+  presenceXdr,
+  type View,
+  viewXdr,
+} from './member-types.ts'
+import { type ClusterKeys, textOfKey } from './names.ts'
+
+/** A registered member, whether or not it is in the view (the current list of admitted members). */
+export interface Present extends Presence {
+  readonly name: string
+  /** Unique id of this membership. It is never reused, even when the same member rejoins. */
+  readonly incarnation: bigint
+}
+
+/** A piece of work, as it was at a revision. */
+export interface KnownPiece extends Piece {
+  readonly group: string
+  readonly name: string
+  readonly revision: bigint
+}
+
+/** Maximum number of dropouts kept in `gone` while they wait to be counted in the store. */
+const GONE_MAX = 1_024
+
+export class Cluster {
+  readonly keys: ClusterKeys
+  /** Revision of the last change applied here. */
+  revision = 0n
+  view: View | null = null
+  viewRevision = 0n
+  /** Registered members by name. */
+  readonly present = new Map<string, Present>()
+  /** Pieces of work by GROUP/NAME. */
+  readonly pieces = new Map<string, KnownPiece>()
+  readonly drops = new Map<string, Drops & { readonly revision: bigint }>()
+  /** Incarnations that dropped out, by member name. Excludes members that left cleanly. */
+  readonly gone = new BoundedMap<string, bigint>(GONE_MAX)
+  private readonly pulses = new Set<string>()
+  private readonly xdr: XdrBytes
+  private readonly onUnreadable: (key: string) => void
+
+  /**
+   * @param onUnreadable - called for a value that cannot be decoded, so no member wrote it; the key counts as missing
+   */
+  constructor(keys: ClusterKeys, xdr: XdrBytes, onUnreadable: (key: string) => void = () => {}) {
+    this.keys = keys
+    this.xdr = xdr
+    this.onUnreadable = onUnreadable
+  }
+
+  /** Whether a member's heartbeats are missing. It may be healthy but partitioned, so it keeps its work. */
+  isSuspect({ name }: Present): boolean {
+    return !this.pulses.has(name)
+  }
+
+  /** @returns null if this incarnation is gone */
+  find(incarnation: bigint): Present | null {
+    for (const present of this.present.values()) if (present.incarnation === incarnation) return present
+    return null
+  }
+
+  /** Replaces the state with a snapshot at `revision`. Ignores a snapshot older than the current state. */
+  load(values: readonly KeyValue[], revision: bigint): void {
+    if (revision < this.revision) return
+    const found = new Set(values.map(({ key }) => key))
+    for (const { name } of [...this.present.values()]) if (!found.has(this.keys.here(name))) this.leave(name)
+    for (const known of [this.pulses, this.pieces, this.drops]) known.clear()
+    for (const value of values) this.set(value)
+    this.revision = revision
+  }
+
+  apply({ revision, changes }: ChangesOfRevision): void {
+    for (const { now } of changes)
+      if (now.createRevision === 0n) this.remove(now.key)
+      else this.set(now)
+    this.revision = revision
+  }
+
+  private set(value: KeyValue): void {
+    const { key, createRevision: incarnation, modRevision: revision } = value
+    const [folder, name] = this.place(key)
+    if (folder === 'view') this.setView(this.read(viewXdr, value), revision)
+    else if (folder === 'pulse') this.pulses.add(name)
+    else if (folder === 'here') {
+      const presence = this.read(presenceXdr, value)
+      if (presence === null) this.leave(name)
+      else this.present.set(name, { ...presence, name, incarnation })
+    } else if (folder === 'drops') {
+      const drops = this.read(dropsXdr, value)
+      if (drops !== null) this.drops.set(name, { ...drops, revision })
+      if ((this.gone.get(name) ?? 0n) <= (drops?.last ?? -1n)) this.gone.delete(name)
+    } else if (folder === 'work') {
+      const piece = this.read(pieceXdr, value)
+      const [group = '', rest = ''] = name.split(/\/(.*)/s)
+      if (piece === null) this.pieces.delete(name)
+      else if (rest !== '') this.pieces.set(name, { ...piece, group, name: rest, revision })
+    }
+  }
+
+  /** View numbers only grow. A lower one was not written by a member: ignore it. */
+  private setView(view: View | null, revision: bigint): void {
+    this.viewRevision = revision
+    if (view !== null && view.number > (this.view?.number ?? 0)) this.view = view
+  }
+
+  private remove(key: string): void {
+    const [folder, name] = this.place(key)
+    if (folder === 'view') this.viewRevision = 0n
+    else if (folder === 'pulse') this.pulses.delete(name)
+    else if (folder === 'here') this.leave(name)
+    else if (folder === 'drops') this.drops.delete(name)
+    else if (folder === 'work') this.pieces.delete(name)
+  }
+
+  private leave(name: string): void {
+    const present = this.present.get(name)
+    this.present.delete(name)
+    if (present === undefined || present.isLeaving) return
+    this.gone.set(name, present.incarnation)
+  }
+
+  /** Splits a key into folder and name: `member/CLUSTER/here/n1` gives [`here`, `n1`]. */
+  private place(key: string): [folder: string, name: string] {
+    const rest = textOfKey(key.slice(this.keys.prefix.length))
+    const slash = rest.indexOf('/')
+    return slash < 0 ? [rest, ''] : [rest.slice(0, slash), rest.slice(slash + 1)]
+  }
+
+  private read<T>(of: XdrCodec<T>, { key, value }: KeyValue): T | null {
+    try {
+      return this.xdr.decode(of, value)
+    } catch {
+      this.onUnreadable(key)
+      return null
+    }
+  }
+}

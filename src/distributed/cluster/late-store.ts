@@ -1,0 +1,103 @@
+/** A client for a store that may not be up yet. Calls wait until it is reachable. */
+import { delay } from '../../stack/base/delay.ts'
+import type { SocketHost } from '../rpc/index.ts'
+import { isAway } from '../store/client/away.ts'
+import { type StoreApi, StoreClient } from '../store/client/client.ts'
+import { connectStore, type StoreConnectOptions } from '../store/client/remote.ts'
+
+/** Delay between attempts to reach the store, in ms. */
+const RETRY_MS = 500
+
+/** @param onFailed - called once, with the reason why the store could not be reached */
+export function lateStore(
+  host: SocketHost,
+  options: StoreConnectOptions,
+  onFailed: (error: unknown) => void,
+): StoreClient {
+  let isClosed = false
+  const connected = (async (): Promise<StoreApi> => {
+    for (let attempt = 1; ; attempt++)
+      try {
+        const { api } = await connectStore(host, options)
+        if (isClosed) await api.close?.()
+        return api
+      } catch (error) {
+        if (attempt === 1) onFailed(error)
+        await delay(host.runtime, RETRY_MS)
+        // Never settle after closing, because no caller is waiting any more.
+        if (isClosed) return new Promise(() => {})
+      }
+  })()
+  let api: StoreApi | null = null
+  void connected.then(made => {
+    api = made
+  })
+  return new StoreClient({
+    txn: async argument => (await connected).txn(argument),
+    grant: async argument => (await connected).grant(argument),
+    renew: async argument => (await connected).renew(argument),
+    release: async argument => (await connected).release(argument),
+    compact: async argument => (await connected).compact(argument),
+    people: async argument => (await connected).people!(argument),
+    changePeople: async argument => (await connected).changePeople!(argument),
+    changes: async argument => (await connected).changes(argument),
+    status: async () => (await connected).status(),
+    together: async argument => (await connected).together(argument),
+    among: async argument => (await connected).among(argument),
+    pause: async attempt => (await connected).pause?.(attempt),
+    isAway,
+    close: () => {
+      isClosed = true
+      return api?.close?.()
+    },
+  })
+}
+
+export const storeAt = (
+  [address = '127.0.0.1', ...others]: readonly string[],
+  port: number,
+): StoreConnectOptions => ({
+  address,
+  others,
+  port,
+})
+
+/** Logs why a store cannot be reached. */
+export const noStore =
+  (runtime: SocketHost['runtime'], event: string) =>
+  (error: unknown): void => {
+    const { message } = error as Error
+    const words = 'the store cannot be reached'
+    runtime.event('warn', event, message.startsWith(words) ? message : `${words}: ${message}`)
+  }
+
+/** A node's single client for a store, shared by its services. */
+export class SharedStore {
+  /** The client for services. Its `close` does nothing, because other services still use the client. */
+  readonly client: StoreClient
+  private readonly host: SocketHost
+  private readonly owned: StoreClient
+  private readonly events = new Set<string>()
+  /** Resolves if the first attempt to reach the store fails. */
+  private readonly failure: Promise<unknown>
+
+  constructor(host: SocketHost, addresses: readonly string[], port: number) {
+    let onFailed!: (error: unknown) => void
+    this.failure = new Promise(resolve => {
+      onFailed = resolve
+    })
+    this.host = host
+    this.owned = lateStore(host, storeAt(addresses, port), onFailed)
+    this.client = new StoreClient({ ...this.owned.api, close() {} })
+  }
+
+  /** Logs this event, once, if the first attempt to reach the store fails. */
+  warnAs(event: string): void {
+    if (!this.events.has(event)) void this.failure.then(noStore(this.host.runtime, event))
+    this.events.add(event)
+  }
+
+  close(): Promise<void> {
+    return this.owned.close()
+  }
+}

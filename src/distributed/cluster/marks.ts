@@ -1,0 +1,65 @@
+/** Marks of a cluster: its views, its master and its pieces of work. */
+import type { Mark } from '../../stack/base/mark.ts'
+import type { Cluster } from './cluster.ts'
+import type { View } from './member-types.ts'
+import type { PieceChange } from './work.ts'
+
+const PART = 'cluster'
+
+const viewName = ({ keys }: Cluster, { number, master }: View): string => `${keys.view} ${number} ${master}`
+const givenName = (key: string, number: bigint): string => `piece ${key} ${number}`
+
+export function proposalMark(cluster: Cluster, next: View, writer: bigint): Mark {
+  const { view } = cluster
+  const names = next.members.map(
+    ({ name, incarnation }) => `${name}${incarnation === next.master ? ' (master)' : ''}`,
+  )
+  const former = view?.members.find(({ incarnation }) => incarnation === view.master)
+  const isVacant = former !== undefined && former.incarnation !== writer
+  const why = isVacant ? `finds that the master ${former.name} no longer renews its lease, and ` : ''
+  const text = `${why}proposes view ${next.number}: ${names.join(', ')}`
+  // The store's mark for the end of a member's lease has this key too.
+  const gone = isVacant ? former : view?.members.find(({ name }) => !cluster.present.has(name))
+  return {
+    ...(gone && { key: cluster.keys.here(gone.name) }),
+    kind: next.master === view?.master ? 'member' : 'election',
+    text,
+    name: viewName(cluster, next),
+  }
+}
+
+/** @param role - null if the view does not list the member */
+export function viewRoleMark(cluster: Cluster, view: View, role: 'master' | 'member' | null) {
+  const what = role === null ? 'is not' : role === 'master' ? 'is the master' : 'is a member'
+  const text = `${what} in view ${view.number}`
+  const kind = role === 'master' ? 'election' : 'member'
+  return { kind, text, because: [viewName(cluster, view)], role: [PART, role] } as const
+}
+
+export const outMark = (why: string) =>
+  ({ kind: 'member', text: `is out of its cluster: ${why}`, role: [PART, null] }) as const
+
+export function assignmentMark(cluster: Cluster, { before, now }: PieceChange, view: View): Mark {
+  const key = `${before.group}/${before.name}`
+  const nameOf = (member: bigint): string | undefined =>
+    view.members.find(({ incarnation }) => incarnation === member)?.name
+  const mark = (text: string): Mark => ({ kind: 'job', text, key })
+  if (now === null) return mark(`removes the piece ${key}`)
+  if (now.next !== 0n)
+    return mark(`asks ${nameOf(now.owner)} to hand the piece ${key} over to ${nameOf(now.next)}`)
+  if (now.owner === 0n) return mark(`finds no member for the piece ${key}`)
+  const isOrphan = before.owner !== 0n && nameOf(before.owner) === undefined
+  return {
+    ...mark(`gives the piece ${key} to ${nameOf(now.owner)}${isOrphan ? ': its owner is gone' : ''}`),
+    name: givenName(key, now.number),
+    because: isOrphan ? [viewName(cluster, view)] : [],
+  }
+}
+
+/** @param number - the fencing number of this assignment */
+export const startMark = (key: string, number: bigint): Mark => ({
+  kind: 'job',
+  text: `starts the piece ${key}`,
+  key,
+  because: [givenName(key, number)],
+})

@@ -1,0 +1,370 @@
+/** A program's membership in a cluster. It rejoins automatically after dropping out. */
+
+import { anyAborted } from '../../stack/base/again.ts'
+import { delay } from '../../stack/base/delay.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { XdrBytes } from '../rpc/xdr/bytes.ts'
+import { checkOptions, need } from '../store/client/arguments.ts'
+import type { StoreClient } from '../store/client/client.ts'
+import type { LeaseTime } from '../store/lease/lease.ts'
+import { type AssignmentRule, balanced } from './assign.ts'
+import { Cluster } from './cluster.ts'
+import { Decider } from './decider.ts'
+import { HEARTBEAT_MS, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN } from './limits.ts'
+import { outMark, viewRoleMark } from './marks.ts'
+import { pieceXdr, type Served, type View } from './member-types.ts'
+import { Mirror } from './mirror.ts'
+import { checkName, checkPieceName, clusterKeys } from './names.ts'
+import { Piece } from './piece.ts'
+import { LIFE_HEARTBEATS, MemberSeat } from './seat.ts'
+import { doIf, ifUnchanged, put } from './steps.ts'
+import { type PieceRun, PieceWorker, type Program } from './worker.ts'
+
+export interface MemberOptions {
+  readonly cluster: string
+  /** Unique name of this member. */
+  readonly name: string
+  /** The member's address, published for other members. This library does not use it. */
+  readonly address?: string
+  /** Interval between heartbeats in ms; 500 by default. A member that misses nine heartbeats drops out. */
+  readonly heartbeatMs?: number
+  /** The rule that assigns work. Must be the same on all members. By default each member gets a share by its weight. */
+  readonly assign?: AssignmentRule
+  /** Called for every view (the cluster's member list and master), in order. */
+  readonly onView?: (view: View) => void
+  /** Called for events that should be logged. */
+  readonly onEvent?: (level: 'info' | 'warn' | 'error', name: string, text: string) => void
+}
+
+const OPTIONS = ['cluster', 'name', 'address', 'heartbeatMs', 'assign', 'onView', 'onEvent'] as const
+/** Maximum pieces of work per cluster. */
+const PIECES_MAX = 10_000
+const WEIGHT_MAX = 1_000_000
+/** Maximum attempts by a master to update a view that others are also changing. */
+const ATTEMPTS_MAX = 10
+
+interface Place {
+  readonly seat: MemberSeat
+  readonly decider: Decider
+  readonly worker: PieceWorker
+}
+
+export class Member {
+  readonly name: string
+  private readonly store: StoreClient
+  private readonly time: LeaseTime
+  private readonly options: MemberOptions
+  private readonly heartbeatMs: number
+  private readonly xdr = new XdrBytes()
+  private readonly cluster: Cluster
+  private readonly mirror: Mirror
+  private readonly programs = new Map<string, Program>()
+  /** Replaced with a new array on each change. */
+  private serves: readonly Served[] = []
+  private readonly running = new Map<string, PieceRun>()
+  /** Running activities other than pieces of work. */
+  private readonly acts = new Set<Piece>()
+  private place: Place | null = null
+  private reportedView = 0
+  private role: 'master' | 'member' | null = null
+  private leaving: Promise<void> | null = null
+  private change: (() => void) | null = null
+
+  /** @param time - a node's `runtime` */
+  constructor(store: StoreClient, time: LeaseTime, options: MemberOptions) {
+    need(time?.timers !== undefined, 'a member needs a clock', 'new Member(store, node.runtime, { ... })')
+    checkOptions('new Member()', options, OPTIONS)
+    checkName(options.cluster, 'cluster')
+    checkName(options.name, 'member')
+    const { heartbeatMs = HEARTBEAT_MS } = options
+    need(
+      Number.isInteger(heartbeatMs) && heartbeatMs >= HEARTBEAT_MS_MIN && heartbeatMs <= HEARTBEAT_MS_MAX,
+      `heartbeatMs is a whole number from ${HEARTBEAT_MS_MIN} to ${HEARTBEAT_MS_MAX}`,
+      'leave it out for 500',
+    )
+    this.store = store
+    this.time = time
+    this.options = options
+    this.name = options.name
+    this.heartbeatMs = heartbeatMs
+    this.cluster = new Cluster(clusterKeys(options.cluster), this.xdr, key =>
+      this.event('error', 'member.unreadable', `no member has written the value of ${key}`),
+    )
+    this.mirror = new Mirror(store, time, this.cluster)
+    this.mirror.listen(() => this.look())
+    void this.mirror.run()
+    void this.live()
+  }
+
+  /** The latest view. Null before the first. */
+  get view(): View | null {
+    return this.cluster.view
+  }
+
+  /** Id of the current membership, which changes on every rejoin. Null while this member is not in the cluster. */
+  get incarnation(): bigint | null {
+    return this.place?.seat.incarnation ?? null
+  }
+
+  /** Whether this member may act as master right now. */
+  get isMaster(): boolean {
+    return this.place?.decider.isMaster ?? false
+  }
+
+  /**
+   * Aborted when this member must stop acting, which is before other members may take over. Replaced after a rejoin.
+   * @throws StackError `ERR_NOT_CONNECTED` if the member has dropped out
+   */
+  get signal(): AbortSignal {
+    return this.seat().signal
+  }
+
+  /**
+   * Checks that the membership is still valid. Call it right before an action that requires it: others may have taken
+   * over while the process was paused.
+   * @throws StackError `ERR_TIMED_OUT`, `ERR_NOT_CONNECTED`
+   */
+  check(): void {
+    this.seat().life.check()
+  }
+
+  private seat(): MemberSeat {
+    if (this.place !== null) return this.place.seat
+    throw new StackError('ERR_NOT_CONNECTED', `${this.name} is not a member now`, {
+      hint: 'it joins by itself as soon as the store answers; onView reports when',
+    })
+  }
+
+  /**
+   * Starts accepting work from a group.
+   * @param program - called for each piece assigned to this member. It should return when `piece.signal` is aborted or
+   * the work is done
+   * @param options - `weight`: this member's relative share of the work; 1 by default
+   */
+  async work(group: string, program: Program, options: { readonly weight?: number } = {}): Promise<void> {
+    checkName(group, 'group of work')
+    need(typeof program === 'function', 'work() needs a function', 'work("shards", async piece => { ... })')
+    checkOptions('work()', options, ['weight'])
+    const { weight = 1 } = options
+    const isWeight = Number.isInteger(weight) && weight >= 0 && weight <= WEIGHT_MAX
+    need(isWeight, `a weight is a whole number from 0 to ${WEIGHT_MAX}`, '2 gets twice as much as 1')
+    this.programs.set(group, program)
+    this.serves = [...this.serves.filter(served => served.group !== group), { group, weight }]
+    await this.place?.seat.publish({ serves: this.serves })
+    this.look()
+  }
+
+  /**
+   * Runs an activity other than a piece of work as this member. Other members do not consider this incarnation gone
+   * until `program` has returned or the membership has expired. `program` must stop when `act.signal` is aborted.
+   * @param program - gets a `Piece` whose `number` is the incarnation
+   * @throws StackError `ERR_NOT_CONNECTED` or `ERR_TIMED_OUT` if the member has dropped out; any error of `program`
+   */
+  async act<T>(name: string, program: (act: Piece) => Promise<T>): Promise<T> {
+    const seat = this.seat()
+    seat.life.check()
+    const act = new Piece(seat, '', name, seat.incarnation)
+    const stop = (): void => act.stop(seat.signal.reason)
+    seat.signal.addEventListener('abort', stop, { once: true })
+    this.acts.add(act)
+    try {
+      return await program(act)
+    } finally {
+      seat.signal.removeEventListener('abort', stop)
+      this.acts.delete(act)
+      this.change?.()
+    }
+  }
+
+  /** Adds pieces of work, which are then assigned to members. Existing pieces are unchanged. */
+  async add(group: string, names: readonly string[]): Promise<void> {
+    checkName(group, 'group of work')
+    for (const name of names) checkPieceName(name)
+    const most = PIECES_MAX - this.cluster.pieces.size
+    if (names.length > most)
+      throw new StackError('ERR_BUSY', `a cluster has at most ${PIECES_MAX} pieces of work`, {
+        hint: 'make larger pieces',
+      })
+    const value = this.xdr.encode(pieceXdr, { owner: 0n, number: 0n, next: 0n, isOver: false })
+    const operations = [...new Set(names)].map(name => {
+      const key = this.cluster.keys.work(`${group}/${name}`)
+      return ifUnchanged(key, 0n, put(key, value))
+    })
+    await doIf(this.store, [], operations)
+  }
+
+  /** Removes pieces of work. Their owners stop first. */
+  async remove(group: string, names: readonly string[]): Promise<void> {
+    checkName(group, 'group of work')
+    for (const name of names) checkPieceName(name)
+    await this.store.transact(async txn => {
+      for (const name of new Set(names)) {
+        const key = Buffer.from(this.cluster.keys.work(`${group}/${name}`), 'latin1')
+        const value = await txn.get(key)
+        if (value !== null)
+          txn.put(key, this.xdr.encode(pieceXdr, { ...this.xdr.decode(pieceXdr, value), isOver: true }))
+      }
+    })
+  }
+
+  /**
+   * Lets another member assign the work of a group, as long as that member is present. Only the master can do this.
+   * @param name - the member's name; null: the master decides again
+   * @throws StackError `ERR_PERMISSION`, `ERR_NOT_FOUND`
+   */
+  async delegate(group: string, name: string | null): Promise<void> {
+    checkName(group, 'group of work')
+    for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
+      if (!this.isMaster)
+        throw new StackError('ERR_PERMISSION', 'only the master delegates', { hint: 'see isMaster' })
+      const member = name === null ? null : this.view!.members.find(seat => seat.name === name)
+      if (member === undefined) throw new StackError('ERR_NOT_FOUND', `${name} is not a member`)
+      if (await this.place!.decider.delegate(group, member?.incarnation ?? null)) return
+      await delay(this.time, this.heartbeatMs)
+    }
+    throw new StackError('ERR_CONFLICT', 'the view changes all the time', { hint: 'try again later' })
+  }
+
+  /** Hands this member's work to others and leaves the cluster. */
+  leave(): Promise<void> {
+    this.leaving ??= this.end()
+    return this.leaving
+  }
+
+  private look(): void {
+    const { view, present } = this.cluster
+    if (view !== null && view.number > this.reportedView) this.reportView(view)
+    const { place } = this
+    // This member's presence key was removed, so others may take over for it.
+    if (place !== null && present.get(this.name)?.incarnation !== place.seat.incarnation) {
+      if (this.cluster.revision >= place.seat.incarnation) place.seat.life.lose()
+    }
+    if (place !== null && view !== null) this.markRole(view, place.seat.incarnation)
+    place?.worker.look()
+    place?.decider.look()
+    this.change?.()
+  }
+
+  private markRole(view: View, self: bigint): void {
+    const isListed = view.members.some(({ incarnation }) => incarnation === self)
+    const role = view.master === self ? 'master' : isListed ? 'member' : null
+    if (role !== this.role) this.time.markRole?.(viewRoleMark(this.cluster, view, role))
+    this.role = role
+  }
+
+  private reportView(view: View): void {
+    this.reportedView = view.number
+    const names = view.members.map(
+      ({ name, incarnation }) => `${name}${incarnation === view.master ? ' (master)' : ''}`,
+    )
+    this.event('info', 'member.view', `view ${view.number} of ${this.options.cluster}: ${names.join(', ')}`)
+    try {
+      this.options.onView?.(view)
+    } catch (error) {
+      this.event('error', 'member.failed', `onView: ${(error as Error)?.message ?? error}`)
+    }
+  }
+
+  private event(level: 'info' | 'warn' | 'error', name: string, text: string): void {
+    this.options.onEvent?.(level, name, text)
+  }
+
+  /** Joins the cluster, and rejoins whenever this member drops out. */
+  private async live(): Promise<void> {
+    while (this.leaving === null) {
+      const seat = await this.sit().catch(() => null)
+      if (seat === null) {
+        await this.changed()
+        continue
+      }
+      if (this.leaving !== null) return void (await seat.release().catch(() => {}))
+      const { decider, worker } = (this.place = this.placeOf(seat))
+      // Publish again if `work()` was called while this member was still joining.
+      if (seat.presence.serves !== this.serves) void seat.publish({ serves: this.serves }).catch(() => {})
+      this.look()
+      await anyAborted(seat.signal)
+      decider.end()
+      this.place = this.role = null
+      this.time.markRole?.(
+        outMark(this.leaving === null ? (seat.signal.reason as Error).message : 'it leaves'),
+      )
+      if (this.leaving !== null) return
+      this.event('warn', 'member.out', `${this.name} dropped out: ${(seat.signal.reason as Error).message}`)
+      // Release the lease once our programs have returned, so that other members need not wait for it to expire.
+      while ((worker.isBusy || this.acts.size > 0) && this.cluster.present.has(this.name))
+        await this.changed()
+      await seat.release().catch(() => {})
+    }
+  }
+
+  private async sit(): Promise<MemberSeat | null> {
+    if (!this.mirror.isKnown || this.cluster.present.has(this.name)) return null
+    const { store, time, cluster, xdr, name, heartbeatMs } = this
+    const { address = '' } = this.options
+    const presence = {
+      address,
+      heartbeatMs,
+      latencyUs: 0,
+      isLeaving: false,
+      serves: [...this.serves.values()],
+    }
+    return MemberSeat.take({ store, time, keys: cluster.keys, xdr, name }, presence)
+  }
+
+  private placeOf(seat: MemberSeat): Place {
+    const { cluster, store, time, xdr, heartbeatMs, programs, running } = this
+    const common = { cluster, store, time, xdr, heartbeatMs }
+    const decider = new Decider({ ...common, rule: this.options.assign ?? balanced }, seat)
+    const worker = new PieceWorker(
+      {
+        ...common,
+        programs,
+        running,
+        onStopped: () => this.look(),
+        onFailed: ({ group, name }, error) =>
+          this.event(
+            'error',
+            'member.work-failed',
+            `${group}/${name}: ${(error as Error)?.message ?? error}`,
+          ),
+      },
+      seat,
+    )
+    return { seat, decider, worker }
+  }
+
+  /** Resolves when the cluster has changed, or a heartbeat later. */
+  private async changed(): Promise<void> {
+    await Promise.race([
+      delay(this.time, this.heartbeatMs),
+      new Promise<void>(resolve => {
+        this.change = resolve
+      }),
+    ])
+    this.change = null
+  }
+
+  private async end(): Promise<void> {
+    const { place, time, heartbeatMs } = this
+    // Bound the wait: if the store is unreachable, the membership expires anyway.
+    if (place !== null)
+      await Promise.race([this.giveUp(place).catch(() => {}), delay(time, heartbeatMs * LIFE_HEARTBEATS)])
+    place?.seat.life.lose()
+    this.mirror.end()
+  }
+
+  private async giveUp({ seat, worker }: Place): Promise<void> {
+    await seat.publish({ isLeaving: true })
+    const hasOthers = (): boolean =>
+      [...this.cluster.present.values()].some(({ name, isLeaving }) => name !== this.name && !isLeaving)
+    const hasWork = (): boolean =>
+      [...this.cluster.pieces.values()].some(({ owner }) => owner === seat.incarnation)
+    while (!seat.signal.aborted && hasWork() && hasOthers()) await this.changed()
+    // Work that no other member took over stops here.
+    const reason = new StackError('ERR_STREAM_CLOSED', `${this.name} leaves its cluster`)
+    worker.close(reason)
+    for (const act of this.acts) act.stop(reason)
+    while (worker.isBusy || this.acts.size > 0) await this.changed()
+    await seat.release()
+  }
+}

@@ -1,0 +1,57 @@
+/** The names of a cluster's keys in the store, and the rules for valid names. */
+import { StackError } from '../../stack/base/errors.ts'
+import { keyBytes, keyOf } from '../store/protocol/bytes.ts'
+import { NAME_BYTES } from './member-types.ts'
+
+/** Longest name of a piece of work. */
+const PIECE_BYTES = 255
+
+export interface ClusterKeys {
+  /** Prefix of all keys. */
+  readonly prefix: string
+  readonly view: string
+  readonly here: (member: string) => string
+  readonly pulse: (member: string) => string
+  readonly drops: (member: string) => string
+  /** @param piece - GROUP/NAME */
+  readonly work: (piece: string) => string
+}
+
+/** Key prefix of all clusters in a store. */
+export const CLUSTERS = 'member/'
+
+export function clusterKeys(cluster: string): ClusterKeys {
+  const prefix = keyOf(`${CLUSTERS}${cluster}/`)
+  const under =
+    (folder: string) =>
+    (name: string): string =>
+      prefix + folder + keyOf(name)
+  return {
+    prefix,
+    view: `${prefix}view`,
+    here: under('here/'),
+    pulse: under('pulse/'),
+    drops: under('drops/'),
+    work: under('work/'),
+  }
+}
+
+/** @param key - a key in the store's encoding, or part of one */
+export const textOfKey = (key: string): string => new TextDecoder().decode(keyBytes(key))
+
+/** @throws StackError `ERR_BAD_ARGUMENT` */
+export function checkName(name: unknown, what: string): asserts name is string {
+  check(name, what, NAME_BYTES)
+  if (name.includes('/'))
+    throw new StackError('ERR_BAD_ARGUMENT', `the name of a ${what} has no slash, and "${name}" has one`)
+}
+
+/** @throws StackError `ERR_BAD_ARGUMENT` */
+export function checkPieceName(name: unknown): asserts name is string {
+  check(name, 'piece of work', PIECE_BYTES)
+}
+
+function check(name: unknown, what: string, most: number): asserts name is string {
+  if (typeof name !== 'string' || name === '' || Buffer.byteLength(name) > most)
+    throw new StackError('ERR_BAD_ARGUMENT', `a ${what} needs a name of 1 to ${most} bytes`)
+}

@@ -1,0 +1,63 @@
+/** A piece of work, as seen by the member that does it. */
+import { StackError } from '../../stack/base/errors.ts'
+import type { StoreClient } from '../store/client/client.ts'
+import type { MemberSeat } from './seat.ts'
+
+export class Piece {
+  readonly group: string
+  readonly name: string
+  /**
+   * Fencing token that grows with each new owner. Pass it to resources outside the store; see `Fence` in
+   * `putnext/lease`.
+   */
+  readonly number: bigint
+  /** Changes through this client are refused once this member has dropped out. */
+  readonly store: StoreClient
+  private readonly seat: MemberSeat
+  private readonly controller = new AbortController()
+  /** Whether the work is complete, not merely stopped. */
+  isFinished = false
+
+  constructor(seat: MemberSeat, group: string, name: string, number: bigint) {
+    this.seat = seat
+    this.group = group
+    this.name = name
+    this.number = number
+    this.store = seat.store
+  }
+
+  /**
+   * Aborted when this piece must move to another member; the program should then stop. No other member starts the piece
+   * until the program has returned or this member has dropped out.
+   */
+  get signal(): AbortSignal {
+    return this.controller.signal
+  }
+
+  /** Time in ms that this member may keep working if the store does not answer. 0 if it must stop. */
+  get remainingMs(): number {
+    return this.signal.aborted ? 0 : this.seat.life.remainingMs
+  }
+
+  /**
+   * Checks that this member still owns the piece. Call it right before an action that only one member may take: a
+   * program that was suspended may have lost its work before {@link signal} is aborted.
+   * @throws StackError `ERR_TIMED_OUT`, `ERR_CONFLICT`
+   */
+  check(): void {
+    this.seat.life.check()
+    this.signal.throwIfAborted()
+  }
+
+  /** Marks the work as complete. The piece is removed when its program returns. */
+  finish(): void {
+    this.isFinished = true
+  }
+
+  /** @param reason - the member's abort reason; by default an error saying that the piece was reassigned */
+  stop(reason?: unknown): void {
+    this.controller.abort(
+      reason ?? new StackError('ERR_CONFLICT', `another member is to do ${this.group}/${this.name}`),
+    )
+  }
+}

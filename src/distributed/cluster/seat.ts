@@ -1,0 +1,123 @@
+/**
+ * One incarnation of a member, from its registration in the store until its renewals stop. It renews two leases. The
+ * short "pulse" lease shows other members that this member is healthy. While the long "life" lease lasts, no other
+ * member gets this member's work.
+ */
+
+import { anyAborted } from '../../stack/base/again.ts'
+import { delay } from '../../stack/base/delay.ts'
+import type { XdrBytes } from '../rpc/xdr/bytes.ts'
+import type { StoreClient } from '../store/client/client.ts'
+import { KeptLease, type LeaseTime } from '../store/lease/lease.ts'
+import { type Latency, measured, UNKNOWN } from './health.ts'
+import { type Presence, presenceXdr } from './member-types.ts'
+import type { ClusterKeys } from './names.ts'
+import { doIf, madeAt, put, unchanged } from './steps.ts'
+
+/** Missed heartbeats until other members suspect a member. Thus the pulse lease is renewed three times per TTL. */
+const PULSE_HEARTBEATS = 3
+/** Missed heartbeats until a member drops out. */
+export const LIFE_HEARTBEATS = 9
+
+export interface SeatPlace {
+  readonly store: StoreClient
+  readonly time: LeaseTime
+  readonly keys: ClusterKeys
+  readonly xdr: XdrBytes
+  readonly name: string
+}
+
+export class MemberSeat {
+  /** Larger for members that join later. */
+  readonly incarnation: bigint
+  readonly life: KeptLease
+  /** Changes through this client are refused once this incarnation has dropped out. */
+  readonly store: StoreClient
+  private readonly place: SeatPlace
+  /** The presence that this member last reported. */
+  presence: Presence
+  private latency: Latency = UNKNOWN
+  private publishing: Promise<unknown> = Promise.resolve()
+
+  private constructor(place: SeatPlace, life: KeptLease, incarnation: bigint, presence: Presence) {
+    this.place = place
+    this.life = life
+    this.incarnation = incarnation
+    this.presence = presence
+    this.store = place.store.under(life.grant)
+  }
+
+  /** @returns null if the name is taken @throws StackError if the store does not answer */
+  static async take(place: SeatPlace, presence: Presence): Promise<MemberSeat | null> {
+    const { store, time, keys, xdr, name } = place
+    const askedAt = time.clock.now()
+    const grant = await store.grant({ ttlMs: presence.heartbeatMs * LIFE_HEARTBEATS, savepoint: false })
+    const life = new KeptLease(store, time, grant, askedAt, { everyMs: presence.heartbeatMs })
+    try {
+      const key = keys.here(name)
+      const written = put(key, xdr.encode(presenceXdr, presence), grant.lease)
+      const { revision, result } = await doIf(store.under(grant), [unchanged(key, 0n)], [written])
+      if (result.succeeded) {
+        const seat = new MemberSeat(place, life, revision, presence)
+        void seat.beat()
+        return seat
+      }
+    } catch (error) {
+      await life.release().catch(() => {})
+      throw error
+    }
+    await life.release().catch(() => {})
+    return null
+  }
+
+  get signal(): AbortSignal {
+    return this.life.signal
+  }
+
+  /** Renews the short (pulse) lease until this incarnation ends, and reacquires the lease if it is lost. */
+  private async beat(): Promise<void> {
+    const { time, keys, name, store } = this.place
+    const { heartbeatMs } = this.presence
+    while (!this.signal.aborted)
+      try {
+        const askedAt = time.clock.now()
+        const grant = await store.grant({ ttlMs: heartbeatMs * PULSE_HEARTBEATS, savepoint: false })
+        const pulse = new KeptLease(store, time, grant, askedAt, {
+          onRenewed: us => this.measure(us),
+        })
+        try {
+          await doIf(this.store, [], [put(keys.pulse(name), new Uint8Array(0), grant.lease)])
+          await anyAborted(pulse.signal, this.signal)
+        } finally {
+          void pulse.release().catch(() => {})
+        }
+      } catch {
+        await delay(time, heartbeatMs)
+      }
+  }
+
+  private measure(us: number): void {
+    this.latency = measured(this.latency, us, this.presence.heartbeatMs)
+    const { toldUs: latencyUs } = this.latency
+    if (latencyUs !== this.presence.latencyUs) void this.publish({ latencyUs }).catch(() => {})
+  }
+
+  /** Updates this member's published presence. */
+  publish(more: Partial<Presence>): Promise<void> {
+    this.presence = { ...this.presence, ...more }
+    const { keys, xdr, name } = this.place
+    const published = this.publishing.then(async () => {
+      const written = put(keys.here(name), xdr.encode(presenceXdr, this.presence), this.life.grant.lease)
+      await doIf(this.store, [madeAt(keys.here(name), this.incarnation)], [written])
+    })
+    this.publishing = published.catch(() => {})
+    return published
+  }
+
+  /** Releases the seat, so that others can take over its work at once. Call it only after all its work has stopped. */
+  async release(): Promise<void> {
+    if (!this.signal.aborted) return this.life.release()
+    // Release the lease in the store anyway: it has expired by our clock, but perhaps not by the store's.
+    await this.place.store.api.release(this.life.grant)
+  }
+}

@@ -1,0 +1,153 @@
+/** Runs a member's pieces of work: starts them, stops them, and hands each to its next owner once it has stopped. */
+
+import { Again } from '../../stack/base/again.ts'
+import { backoff, delay } from '../../stack/base/delay.ts'
+import type { XdrBytes } from '../rpc/xdr/bytes.ts'
+import type { LeaseTime } from '../store/lease/lease.ts'
+import type { Operation } from '../store/protocol/store-types.ts'
+import type { Cluster, KnownPiece } from './cluster.ts'
+import { startMark } from './marks.ts'
+import { pieceXdr } from './member-types.ts'
+import { Piece } from './piece.ts'
+import type { MemberSeat } from './seat.ts'
+import { doIf, ifUnchanged, put, remove } from './steps.ts'
+
+/** Works on one piece. It should return when `piece.signal` is aborted. */
+export type Program = (piece: Piece) => Promise<unknown> | unknown
+
+export interface WorkerContext {
+  readonly cluster: Cluster
+  readonly time: LeaseTime
+  readonly xdr: XdrBytes
+  readonly heartbeatMs: number
+  /** The program for each group. */
+  readonly programs: ReadonlyMap<string, Program>
+  /**
+   * This member's runs, keyed by GROUP/NAME. Includes runs of former incarnations, because a piece may start only after
+   * its previous run has stopped.
+   */
+  readonly running: Map<string, PieceRun>
+  readonly onFailed: (piece: Piece, error: unknown) => void
+  /** Called when a program has returned: the piece's new owner may begin. */
+  readonly onStopped: () => void
+}
+
+export interface PieceRun {
+  readonly piece: Piece
+  readonly seat: MemberSeat
+  /** Its program has returned. */
+  hasStopped: boolean
+}
+
+/** Initial backoff before restarting a failed program, in heartbeats. Doubles after each failure. */
+const FAILED_HEARTBEATS = 2
+const FAILED_HEARTBEATS_MAX = 256
+
+export class PieceWorker {
+  private readonly place: WorkerContext
+  private readonly seat: MemberSeat
+  private readonly releases: Again
+  private isClosed = false
+
+  constructor(place: WorkerContext, seat: MemberSeat) {
+    this.place = place
+    this.seat = seat
+    this.releases = new Again(place.time, () => this.release())
+    seat.signal.addEventListener('abort', () => this.close(seat.signal.reason), { once: true })
+  }
+
+  /** Starts and stops pieces after a change. */
+  look(): void {
+    const { cluster, running } = this.place
+    // Check the lease directly: after a stall, it may have expired before the member was notified.
+    if (this.isClosed || this.seat.life.remainingMs === 0) return
+    for (const [key, piece] of cluster.pieces) {
+      if (piece.owner !== this.seat.incarnation) continue
+      if (piece.next === 0n && !piece.isOver) this.begin(key, piece)
+    }
+    for (const [key, run] of running) {
+      if (run.seat === this.seat && !this.isOurs(key)) run.piece.stop()
+      if (run.hasStopped && cluster.pieces.get(key)?.owner !== run.seat.incarnation) running.delete(key)
+    }
+    this.releases.now()
+  }
+
+  /** Whether this member should keep working on a piece. */
+  private isOurs(key: string): boolean {
+    const piece = this.place.cluster.pieces.get(key)
+    return piece?.owner === this.seat.incarnation && piece.next === 0n && !piece.isOver
+  }
+
+  private begin(key: string, { group, name, number }: KnownPiece): void {
+    const { running, programs, onStopped } = this.place
+    const before = running.get(key)
+    if (before !== undefined && (!before.hasStopped || !before.piece.signal.aborted)) return
+    // A finished piece is about to be removed, so do not restart it.
+    if (before?.seat === this.seat && before.piece.isFinished) return
+    const program = programs.get(group)
+    if (program === undefined) return
+    const run: PieceRun = {
+      piece: new Piece(this.seat, group, name, number),
+      seat: this.seat,
+      hasStopped: false,
+    }
+    running.set(key, run)
+    const { time } = this.place
+    time.watcher?.mark(startMark(key, number))
+    void this.run(run, program).then(() => {
+      time.watcher?.mark({
+        kind: 'job',
+        text: `${run.piece.isFinished ? 'finishes' : 'stops'} the piece ${key}`,
+        key,
+      })
+      run.hasStopped = true
+      onStopped()
+    })
+  }
+
+  private async run({ piece }: PieceRun, program: Program): Promise<void> {
+    const { time, heartbeatMs, onFailed } = this.place
+    for (let failures = 0; !piece.signal.aborted; failures++)
+      try {
+        await program(piece)
+        return
+      } catch (error) {
+        if (piece.signal.aborted) return
+        onFailed(piece, error)
+        await delay(time, heartbeatMs * backoff(FAILED_HEARTBEATS, FAILED_HEARTBEATS_MAX, failures))
+      }
+  }
+
+  /** Stops all pieces and starts no new ones. */
+  close(reason: unknown): void {
+    this.isClosed = true
+    this.releases.end()
+    for (const { piece, seat } of this.place.running.values()) if (seat === this.seat) piece.stop(reason)
+  }
+
+  /** Whether any program is still running. */
+  get isBusy(): boolean {
+    return [...this.place.running.values()].some(({ seat, hasStopped }) => seat === this.seat && !hasStopped)
+  }
+
+  /** Hands over stopped pieces and removes finished ones. */
+  private async release(): Promise<void> {
+    const { cluster, running, xdr, heartbeatMs } = this.place
+    const operations: Operation[] = []
+    for (const [key, piece] of cluster.pieces) {
+      if (piece.owner !== this.seat.incarnation) continue
+      const run = running.get(key)
+      if (run !== undefined && !run.hasStopped) continue
+      const place = cluster.keys.work(key)
+      const isFinished = run?.seat === this.seat && run.piece.isFinished
+      if (piece.isOver || isFinished) operations.push(ifUnchanged(place, piece.revision, remove(place)))
+      else if (piece.next !== 0n) {
+        const now = { owner: piece.next, number: cluster.revision, next: 0n, isOver: false }
+        operations.push(ifUnchanged(place, piece.revision, put(place, xdr.encode(pieceXdr, now))))
+      }
+    }
+    if (operations.length === 0 || this.seat.signal.aborted) return
+    this.releases.in(heartbeatMs)
+    await doIf(this.seat.store, [], operations).catch(() => {})
+  }
+}

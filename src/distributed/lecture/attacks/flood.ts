@@ -1,0 +1,37 @@
+/** An attacker opens connections until a server has no room for other clients. */
+import { delay } from '../../../stack/base/delay.ts'
+import { TcpConnection, TcpListener } from '../../../stack/socket/tcp-endpoint.ts'
+import { PORT } from '../fallacies/scene.ts'
+import type { Attack } from './bank.ts'
+
+/** Connections that the bank serves at once. */
+const TELLERS = 64
+const FLOOD_CONNECTIONS = 500
+/** Time for all handshakes, in ms. */
+const SETTLE_MS = 500
+
+export const flood: Attack = {
+  plan: `opens ${FLOOD_CONNECTIONS} connections, and sends nothing`,
+  async play({ nodes: [client, attacker, bank], addresses }) {
+    const served: TcpConnection[] = []
+    const listener = TcpListener.open(bank.runtime, { port: PORT })
+    listener.onConnection = () => {
+      for (let next = listener.accept(); next !== null; next = listener.accept())
+        if (served.length < TELLERS) served.push(next)
+        else next.abort()
+    }
+    const bankPort = { address: addresses[2]!, port: PORT }
+    const calls = Array.from({ length: FLOOD_CONNECTIONS }, () =>
+      TcpConnection.connect(attacker.runtime, bankPort),
+    )
+    await delay(bank.runtime, SETTLE_MS)
+    const held = served.length
+    calls.push(TcpConnection.connect(client.runtime, bankPort))
+    await delay(bank.runtime, SETTLE_MS)
+    const isServed = served.length > held
+    listener.close()
+    for (const connection of [...calls, ...served]) connection.abort()
+    const text = `she holds ${held} of ${TELLERS} tellers, and ${client.name} is ${isServed ? 'served' : 'not served'}`
+    return { succeeded: !isServed, text }
+  },
+}

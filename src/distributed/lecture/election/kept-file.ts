@@ -1,0 +1,94 @@
+/** Stores an election member's promises in a small file: a header line and a line of JSON. */
+
+import { crc32c } from '../../../stack/base/crc32c.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { Disk, DiskLock } from '../../../stack/machine/disk.ts'
+import { readWhole, removeRest, replaceWhole, temporaryName } from '../../../stack/machine/whole-file.ts'
+import type { ElectionRecord } from './election.ts'
+
+export interface KeptElection extends ElectionRecord {
+  /** Election number, starting at 1. 0 before the first. */
+  readonly election: number
+  /** Checksum of the member list and rule, without which member numbers are meaningless. */
+  readonly group: number
+}
+
+const NAME = 'election'
+const LOCK = 'lock'
+const VERSION = 1
+const TITLE = 'putnext-election'
+
+export class KeptFile {
+  private readonly disk: Disk
+  private readonly folder: string
+  private readonly lock: DiskLock
+
+  private constructor(disk: Disk, folder: string, lock: DiskLock) {
+    this.disk = disk
+    this.folder = folder
+    this.lock = lock
+  }
+
+  /**
+   * Opens the folder, or creates it with the state of a new member. An existing folder without the file is refused: its
+   * disk may not be mounted, and a member that forgets its promises would break them.
+   * @throws StackError `ERR_BUSY`, `ERR_NOT_FOUND`
+   */
+  static async open(disk: Disk, folder: string, first: KeptElection): Promise<KeptFile> {
+    const names = await disk.list(folder).catch(error => {
+      if (error instanceof StackError && error.code === 'ERR_NOT_FOUND') return null
+      throw error
+    })
+    // A folder with only the lock is valid: its member died right after locking, and has promised nothing.
+    if (names !== null && !names.includes(NAME) && !names.includes(LOCK))
+      throw new StackError('ERR_NOT_FOUND', `${folder} is there, and has nothing of an election`, {
+        hint: `if it is on a disk of its own, mount that; to begin a new member there, run "putnext kv init ${folder}"`,
+      })
+    await disk.makeFolder(folder)
+    const lock = await disk.lock(`${folder}/${LOCK}`)
+    const file = new KeptFile(disk, folder, lock)
+    try {
+      await removeRest(disk, `${folder}/${temporaryName(NAME)}`)
+      if (names?.includes(NAME) !== true) await file.write(first)
+      // Sync the folder: a previous run may have ended before the file with its last promise was durable.
+      else await disk.syncFolder(folder)
+      return file
+    } catch (error) {
+      await lock.release()
+      throw error
+    }
+  }
+
+  /** @throws StackError `ERR_DAMAGED`, `ERR_NOT_SUPPORTED` */
+  async read(): Promise<KeptElection> {
+    const path = `${this.folder}/${NAME}`
+    const [title = '', body = ''] = new TextDecoder().decode(await readWhole(this.disk, path)).split('\n')
+    const [name, version, sum] = title.split(' ')
+    if (name === TITLE && Number(version) > VERSION)
+      throw new StackError(
+        'ERR_NOT_SUPPORTED',
+        `${path} has format ${version}, newer than this program knows`,
+        {
+          hint: 'use the version of putnext that wrote it, or a later one',
+        },
+      )
+    if (name !== TITLE || sum !== sumOf(body))
+      throw new StackError('ERR_DAMAGED', `${path} is damaged: the promises of this member are lost`, {
+        hint: 'let the others end their election without it, remove the folder, and start this node again',
+      })
+    return JSON.parse(body) as KeptElection
+  }
+
+  /** Writes the promises. They are durable when this resolves. */
+  async write(kept: KeptElection): Promise<void> {
+    const body = JSON.stringify(kept)
+    const bytes = new TextEncoder().encode(`${TITLE} ${VERSION} ${sumOf(body)}\n${body}\n`)
+    await replaceWhole(this.disk, `${this.folder}/${NAME}`, bytes)
+  }
+
+  async close(): Promise<void> {
+    await this.lock.release()
+  }
+}
+
+const sumOf = (text: string): string => (crc32c(new TextEncoder().encode(text)) >>> 0).toString(16)

@@ -1,0 +1,107 @@
+/** Drives the steps of `election.ts` with a clock. */
+import { after, between, type Duration, type Instant } from '../../../stack/base/time.ts'
+import { type Envelope, has, type SiteStep } from '../../store/commit/sites.ts'
+import {
+  type ElectionMember,
+  type ElectionMessage,
+  enter,
+  giveUp,
+  judgeElection,
+  receive,
+  sayAgain,
+} from './election.ts'
+
+export interface ElectionPace {
+  /** Time that a member waits for nominations in the first round: several times the delay of a message. */
+  readonly patience: Duration
+}
+
+/** Repeats of each message per waiting period. Two members must answer each other before a nomination counts. */
+const BEATS = 8
+/** Waiting periods after which a round is abandoned. */
+const ROUND = 3
+/**
+ * Maximum backoff factor. Each round waits twice as long as the previous one, in case messages are slower than
+ * expected.
+ */
+const LONGEST = 16
+
+export interface Paced {
+  readonly member: ElectionMember
+  /** When the member entered its current round. */
+  readonly since: Instant
+  /** When to call {@link tick}; null for never: the election has not begun, or is over. */
+  readonly pollAt: Instant | null
+}
+
+export interface PacedStep {
+  /** As in {@link SiteStep}: save the member's `kept` before sending the messages. */
+  readonly paced: Paced
+  readonly sendAfterKept: readonly Envelope<ElectionMessage>[]
+}
+
+export const atRest = (member: ElectionMember, now: Instant): Paced => ({ member, since: now, pollAt: null })
+
+/** Time that a member waits for nominations in a round. */
+export const waitIn = (round: number, { patience }: ElectionPace): Duration =>
+  (patience * Math.min(2 ** Math.max(0, round - 1), LONGEST)) as Duration
+
+/**
+ * Longest duration of an election once a majority is connected, if messages take at most an eighth of the longest wait.
+ */
+export const boundOf = (pace: ElectionPace): Duration =>
+  (waitIn(Number.MAX_SAFE_INTEGER, pace) * 3 * ROUND) as Duration
+
+/** Starts a member, or resumes it after a restart. */
+export function wake({ member }: Paced, now: Instant, pace: ElectionPace): PacedStep {
+  const begun = member.kept.round === 0 ? enter(member, 1) : member
+  return tick(atRest(begun, now), now, pace)
+}
+
+export function tick(paced: Paced, now: Instant, pace: ElectionPace): PacedStep {
+  const wait = waitIn(paced.member.kept.round, pace)
+  const waited = between(paced.since, now)
+  const sent: Envelope<ElectionMessage>[] = []
+  let next = paced
+  const due = waited >= ROUND * wait ? [giveUp] : waited >= wait ? [judgeElection] : []
+  for (const act of [...due, sayAgain]) {
+    const step = take(next, act(next.member), now)
+    next = step.paced
+    sent.push(...step.sendAfterKept)
+  }
+  return { paced: { ...next, pollAt: nextBeat(next.member, now, pace) }, sendAfterKept: sent }
+}
+
+export function receivePaced(
+  paced: Paced,
+  envelope: Envelope<ElectionMessage>,
+  now: Instant,
+  pace: ElectionPace,
+): PacedStep {
+  const step = take(paced, receive(paced.member, envelope), now)
+  const { kept } = step.paced.member
+  if (kept.winner !== null) return { ...step, paced: { ...step.paced, pollAt: null } }
+  if (kept.round === paced.member.kept.round) return step
+  // A member that learns of an election, or of a later round, joins at once.
+  const { paced: next, sendAfterKept } = tick(step.paced, now, pace)
+  return { paced: next, sendAfterKept: [...step.sendAfterKept, ...sendAfterKept] }
+}
+
+function take(
+  paced: Paced,
+  { site, sendAfterKept }: SiteStep<ElectionMember, ElectionMessage>,
+  now: Instant,
+): PacedStep {
+  const since = site.kept.round === paced.member.kept.round ? paced.since : now
+  return { paced: { ...paced, member: site, since }, sendAfterKept }
+}
+
+function nextBeat(
+  { self, kept, over }: ElectionMember,
+  now: Instant,
+  { patience }: ElectionPace,
+): Instant | null {
+  if (kept.winner !== null) return null
+  // A member that is only waiting for others can send less often.
+  return after(now, (has(over, self) ? patience : Math.ceil(patience / BEATS)) as Duration)
+}

@@ -1,0 +1,56 @@
+/** The wire format of members' messages. */
+import { unreachable } from '../../../stack/base/assert.ts'
+import type { ElectionMessage } from './election.ts'
+import { type Vote, VoteKind } from './election-types.ts'
+
+type Said = Omit<Vote, 'group' | 'election' | 'from' | 'to' | 'time'>
+
+export const NOBODY = -1
+const NOTHING = { round: 0, who: NOBODY, agreedRound: 0, hears: 0, isOver: false }
+
+export function writeVote(message: ElectionMessage): Said {
+  switch (message.kind) {
+    case 'nominate': {
+      const { round, nominee, hears, isOver } = message
+      return { ...NOTHING, kind: VoteKind.NOMINATE, round, who: nominee ?? NOBODY, hears, isOver }
+    }
+    case 'acknowledge': {
+      const { round, agreed } = message
+      const before = agreed === null ? {} : { agreedRound: agreed.round, who: agreed.winner }
+      return { ...NOTHING, kind: VoteKind.ACKNOWLEDGE, round, ...before }
+    }
+    case 'announce':
+      return { ...NOTHING, kind: VoteKind.ANNOUNCE, round: message.round, who: message.winner }
+    case 'agree':
+      return { ...NOTHING, kind: VoteKind.AGREE, round: message.round }
+    case 'elected':
+      return { ...NOTHING, kind: VoteKind.ELECTED, who: message.winner }
+    default:
+      return unreachable(message)
+  }
+}
+
+/** @param count - number of members @returns null for an invalid vote */
+export function readVote(
+  { kind, round, who, agreedRound, hears, isOver }: Said,
+  count: number,
+): ElectionMessage | null {
+  const isSomebody = who >= 0 && who < count
+  if (!isSomebody && who !== NOBODY) return null
+  if (round === 0 && kind !== VoteKind.ELECTED) return null
+  switch (kind) {
+    case VoteKind.NOMINATE:
+      return { kind: 'nominate', round, nominee: isSomebody ? who : null, hears, isOver }
+    case VoteKind.ACKNOWLEDGE:
+      if (isSomebody !== agreedRound > 0) return null
+      return { kind: 'acknowledge', round, agreed: isSomebody ? { round: agreedRound, winner: who } : null }
+    case VoteKind.ANNOUNCE:
+      return isSomebody ? { kind: 'announce', round, winner: who } : null
+    case VoteKind.AGREE:
+      return { kind: 'agree', round }
+    case VoteKind.ELECTED:
+      return isSomebody ? { kind: 'elected', winner: who } : null
+    default:
+      return unreachable(kind)
+  }
+}

@@ -1,0 +1,30 @@
+/** The key `audit` of node files. */
+import * as v from 'valibot'
+import { directoryOption, size, wholeNumber } from '../../../node/services/options.ts'
+
+export const auditSchema = v.pipe(
+  v.strictObject({
+    directory: directoryOption('Directory of the log; relative to this file, made if it is not there'),
+    fileBytes: v.pipe(
+      v.optional(size(4_096, 256 * 1024 * 1024), '16MiB'),
+      v.description('Size at which the next file begins (16MiB)'),
+    ),
+    files: v.pipe(
+      v.optional(wholeNumber(2, 65_536), 64),
+      v.description('Number of files that are kept (64)'),
+    ),
+    requireSigned: v.pipe(
+      v.optional(v.boolean(), false),
+      v.description("Refuse changes at the control port that are not signed with a ticket's key"),
+    ),
+    whenFull: v.pipe(
+      v.optional(v.picklist(['refuse', 'continue'], 'must be refuse or continue'), 'refuse'),
+      v.description('If an entry cannot be written: refuse its action, or continue and count it as lost'),
+    ),
+  }),
+  v.description(
+    'A signed log of changes at the control port, in the store, with jobs and with modules. Needs trust',
+  ),
+)
+
+export type AuditConfig = v.InferOutput<typeof auditSchema>

@@ -1,0 +1,62 @@
+/** The parts of a live change that each processor of a node makes for itself. */
+import { isDeepStrictEqual } from 'node:util'
+import type { NodeConfig } from '../../../../node/config/config.ts'
+import { startFilter } from '../../../../node/config/filter.ts'
+import { isWireguard, loadWireguard, type NodeLink, withContext } from '../../../../node/links/links.ts'
+import type { OwnModules } from '../../../../node/modules/own-modules.ts'
+import type { Network } from '../../../../node/network/network.ts'
+import type { RunningServices } from '../../../../node/services/running-services.ts'
+import type { Runtime } from '../../../../stack/streams/runtime.ts'
+import { changeModules } from './link-modules.ts'
+import { isSameButModules } from './live-keys.ts'
+
+export interface ConfiguredNode {
+  config: NodeConfig
+  readonly network: Network
+  readonly runtime: Runtime
+}
+
+export interface ConfiguredParts {
+  /** Base directory for the paths of the node file. */
+  readonly directory: string
+  readonly links: Map<string, NodeLink>
+  readonly modules: OwnModules
+  readonly services: RunningServices
+}
+
+export const hasKey = (keys: readonly string[], ...tops: string[]): boolean =>
+  keys.some(key => tops.includes(key.split('.')[0]!))
+
+/**
+ * Changes the filter, the settings of IP and TCP, the loaded modules and those on the links that stay open.
+ * @returns the configuration's links, with module names in place of files and packages
+ */
+export async function applySettings(
+  node: ConfiguredNode,
+  parts: ConfiguredParts,
+  config: NodeConfig,
+  keys: readonly string[],
+): Promise<NodeConfig['links']> {
+  const before = node.config
+  let { links } = config
+  if (hasKey(keys, 'modules', 'links', 'autopush', 'filter'))
+    await parts.services.still(async () => {
+      if (links.some(isWireguard)) await loadWireguard()
+      if (hasKey(keys, 'filter')) await startFilter(node.network, config.filter ?? {}, parts.directory)
+      links = await parts.modules.change(before, config, parts.directory)
+    })
+  if (hasKey(keys, 'forwarding', 'limits', 'tcp')) node.network.configure?.(before, config)
+  for (const wanted of hasKey(keys, 'links') ? links : []) {
+    const link = parts.links.get(wanted.name)
+    if (link === undefined || isDeepStrictEqual(link.config.modules, wanted.modules)) continue
+    // Only the first processor has a link's whole configuration, and can see that it will be opened again.
+    if ((node.runtime.siblings?.index ?? 0) === 0 && !isSameButModules(link.config, wanted)) continue
+    try {
+      changeModules(link.stream, link.config.modules, wanted.modules)
+    } catch (error) {
+      throw withContext(`link ${wanted.name}`, error)
+    }
+    parts.links.set(wanted.name, { ...link, config: { ...link.config, modules: wanted.modules } })
+  }
+  return links
+}

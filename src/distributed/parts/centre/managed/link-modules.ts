@@ -1,0 +1,51 @@
+/** Changes the modules of an open link. Instances that both lists have keep their state. */
+import { isDeepStrictEqual } from 'node:util'
+import type { LinkConfig } from '../../../../node/config/config.ts'
+import { ETHER, splitAtEther } from '../../../../node/links/links.ts'
+import type { AnyQueue } from '../../../../stack/streams/module.ts'
+import type { Stream } from '../../../../stack/streams/stream.ts'
+
+type Pushes = LinkConfig['modules']
+
+const below = (read: AnyQueue): AnyQueue => read.other.next!.other
+
+/** Modules that were pushed by hand or by `autopush` stay. @throws StackError if a new one fails; nothing changes then */
+export function changeModules(stream: Stream, before: Pushes, after: Pushes): void {
+  const [old, wanted] = [splitAtEther(stream, before), splitAtEther(stream, after)]
+  const added: AnyQueue[] = []
+  const stale: AnyQueue[] = []
+  const change = (start: AnyQueue, from: Pushes, to: Pushes): void => {
+    const present = instancesOf(start, from)
+    let above = start
+    for (const push of to) {
+      const at = present.findIndex(each => isDeepStrictEqual(each.push, push))
+      if (at < 0) {
+        stream.insert(push.module, push.options, above)
+        above = below(above)
+        added.push(above)
+      } else {
+        stale.push(...present.splice(0, at).map(({ queue }) => queue))
+        above = present.shift()!.queue
+      }
+    }
+    stale.push(...present.map(({ queue }) => queue))
+  }
+  try {
+    change(stream.top, old.above, wanted.above)
+    if (stream.modules.includes(ETHER)) change(stream.find(ETHER), old.below, wanted.below)
+  } catch (error) {
+    for (const queue of added) stream.remove(queue)
+    throw error
+  }
+  for (const queue of stale) stream.remove(queue)
+}
+
+/** Finds the instance of each push between `start` and "ether" or the driver. One that threw has none. */
+function instancesOf(start: AnyQueue, pushes: Pushes): { push: Pushes[number]; queue: AnyQueue }[] {
+  const queues: AnyQueue[] = []
+  for (let q = below(start); q !== start.stream.bottom && q.info.name !== ETHER; q = below(q)) queues.push(q)
+  return pushes.flatMap(push => {
+    const at = queues.findIndex(({ info }) => info.name === push.module)
+    return at < 0 ? [] : { push, queue: queues.splice(0, at + 1).at(-1)! }
+  })
+}

@@ -1,0 +1,87 @@
+/** Attacks in a simulated lab. The lab file alone decides whether one succeeds: by `trust`, or by a filter. */
+import { cidrAddress } from '../../../lab/file/addressing.ts'
+import { nodeOf } from '../../../lab/file/topology.ts'
+import type { InprocLab } from '../../../lab/inproc/inproc-lab.ts'
+import { markProgram, runtimeEnd } from '../../../lab/sim/lab-programs.ts'
+import type { World } from '../../../lab/sim/world.ts'
+import type { Attack, AttackOutcome, AttackScene } from '../../lecture/attacks/bank.ts'
+import type { AttackName } from './fallacies.ts'
+
+export interface AttackReport {
+  readonly that: AttackName
+  readonly target: string
+  /** Null if the story could not be played to its end. */
+  readonly outcome: AttackOutcome | null
+}
+
+let loaded: Readonly<Record<AttackName, Attack>> | null = null
+
+/** Loads the attacks, with certificates and TLS. That takes real time, so a lab that will need them does it first. */
+export async function loadAttacks(): Promise<NonNullable<typeof loaded>> {
+  loaded = (await import('../../lecture/attacks/attacks.ts')).attacks
+  return loaded
+}
+
+export class LabAttacks {
+  private readonly world: World
+  private readonly lab: InprocLab
+  private readonly say: (text: string) => void
+  /** Runs the attacks one at a time, since they share the attacker's node. */
+  private last: Promise<unknown> = Promise.resolve()
+  readonly reported: AttackReport[] = []
+
+  constructor(world: World, lab: InprocLab, say: (text: string) => void) {
+    this.world = world
+    this.lab = lab
+    this.say = say
+  }
+
+  begin(names: readonly string[], that: AttackName): void {
+    this.last = this.last.then(async () => {
+      this.reported.push({ that, target: names[2]!, outcome: await this.play(names, that) })
+    })
+  }
+
+  private async play(names: readonly string[], that: AttackName): Promise<AttackOutcome | null> {
+    const [client, attacker, bank] = names as [string, string, string]
+    try {
+      const attacks = loaded ?? (await loadAttacks())
+      const scene = this.sceneOf(names)
+      const dead = scene.nodes.map(async node => {
+        await runtimeEnd(node)
+        throw new Error(`${node.name} has ended`)
+      })
+      this.say(`${client} calls ${bank}; ${attacker} ${attacks[that].plan}`)
+      markProgram(this.lab, attacker, attacks[that].plan)
+      const outcome = await Promise.race([attacks[that].play(scene), ...dead])
+      this.say(`the attack on ${bank} ${outcome.succeeded ? 'succeeded' : 'failed'}: ${outcome.text}`)
+      markProgram(this.lab, attacker, `${outcome.succeeded ? 'succeeds' : 'fails'}: ${outcome.text}`)
+      return outcome
+    } catch (error) {
+      this.say(`the attack on ${bank} could not be played: ${(error as Error).message}`)
+      return null
+    }
+  }
+
+  private sceneOf(names: readonly string[]): AttackScene {
+    const { lab, world, say } = this
+    const nodes = [lab.node(names[0]!), lab.node(names[1]!), lab.node(names[2]!)] as const
+    const { network } = nodes[1]
+    return {
+      world,
+      say,
+      nodes,
+      addresses: names.map(name => cidrAddress(nodeOf(lab.topology, name).addresses[0]!)),
+      takeAddress(address) {
+        network.holdAddress?.(address)
+        return () => network.releaseAddress?.(address)
+      },
+      certify: subject => lab.authority!.issue(subject),
+    }
+  }
+
+  async reports(): Promise<readonly AttackReport[]> {
+    await this.last
+    return this.reported
+  }
+}

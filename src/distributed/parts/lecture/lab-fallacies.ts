@@ -1,0 +1,105 @@
+/**
+ * Demonstrations in a simulated lab: a naive program that believes a fallacy of distributed computing does a job, then
+ * a Putnext program does the same job.
+ */
+import { cidrAddress } from '../../../lab/file/addressing.ts'
+import { type LabEvent, nodeOf } from '../../../lab/file/topology.ts'
+import type { InprocLab } from '../../../lab/inproc/inproc-lab.ts'
+import { markProgram, runtimeEnd } from '../../../lab/sim/lab-programs.ts'
+import type { World } from '../../../lab/sim/world.ts'
+import { fallacies } from '../../lecture/fallacies/fallacies.ts'
+import type { Ending, Scene } from '../../lecture/fallacies/scene.ts'
+import { RpcError } from '../../rpc/index.ts'
+import { Names } from '../../service/naming/names.ts'
+import type { FallacyName } from './fallacies.ts'
+
+/** Time limit for each of the two programs, in ms of virtual time. */
+const LIMIT_MS = 1_500_000
+
+export interface BeliefReport {
+  readonly that: FallacyName
+  readonly sentence: string
+  /** The naive program's outcome; null if it did not finish. */
+  readonly naive: Ending | null
+  readonly ours: Ending | null
+}
+
+export class LabFallacies {
+  private readonly world: World
+  private readonly lab: InprocLab
+  private readonly print: (text: string) => void
+  /** The node whose program plays now. */
+  private player = ''
+  /** Runs the stories one at a time, so that they do not interfere. */
+  private last: Promise<unknown> = Promise.resolve()
+  readonly reported: BeliefReport[] = []
+  /** Whether a program that timed out is still running and holding its port. */
+  private isStuck = false
+
+  constructor(world: World, lab: InprocLab, say: (text: string) => void) {
+    this.world = world
+    this.lab = lab
+    this.print = say
+  }
+
+  private readonly say = (text: string): void => {
+    this.print(text)
+    markProgram(this.lab, this.player, `reports: ${text}`)
+  }
+
+  begin(names: readonly string[], { that, times }: LabEvent['options']): void {
+    this.last = this.last.then(() => this.report(names, that as FallacyName, times))
+  }
+
+  private async report(
+    names: readonly string[],
+    that: FallacyName,
+    times: string | undefined,
+  ): Promise<void> {
+    const { sentence, belief, remedy, naive, ours } = fallacies[that]
+    this.player = names[0]!
+    const scene = (): Scene => ({
+      world: this.world,
+      nodes: names.map(name => this.lab.node(name)),
+      addresses: names.map(name => cidrAddress(nodeOf(this.lab.topology, name).addresses[0]!)),
+      ...(times === undefined ? {} : { times: Number(times) }),
+      say: this.say,
+      names: (store, node) => new Names(store, node.runtime),
+    })
+    this.say(`the naive program believes that ${sentence[0]!.toLowerCase()}${sentence.slice(1)}: ${belief}`)
+    const first = await this.play('the naive program', naive, scene)
+    this.say(`our program does not: ${remedy}`)
+    const second = await this.play('our program', ours, scene)
+    this.reported.push({ that, sentence, naive: first, ours: second })
+  }
+
+  /** @returns null if a node died, a request went unanswered, or the time limit was reached */
+  private async play(who: string, act: (scene: Scene) => Promise<Ending>, scene: () => Scene) {
+    if (this.isStuck) return null
+    try {
+      const place = scene()
+      const dead = place.nodes.map(async node => {
+        await runtimeEnd(node)
+        throw new Error(`${node.name} has ended`)
+      })
+      const late = this.world.delay(LIMIT_MS).then(() => {
+        this.isStuck = true
+        throw new Error(
+          `it was not done after ${LIMIT_MS / 60_000} minutes; give it less to do, as in times=10`,
+        )
+      })
+      const ending = await Promise.race([act(place), late, ...dead])
+      this.say(`${who} ${ending.text}`)
+      return ending
+    } catch (error) {
+      const isUnanswered = error instanceof RpcError && error.outcome !== 'answered'
+      this.say(`${who} did not get to its end: ${isUnanswered ? 'no answer came' : (error as Error).message}`)
+      return null
+    }
+  }
+
+  async reports(): Promise<readonly BeliefReport[]> {
+    await this.last
+    return this.reported
+  }
+}

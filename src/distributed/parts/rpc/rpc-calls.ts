@@ -1,0 +1,214 @@
+/**
+ * Remote calls with raw bytes as arguments and results. The `putnext rpc …` commands run them on a node's stack, or
+ * directly on the kernel's.
+ */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { ControlContext } from '../../../node/control/context.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { SocketHost } from '../../../stack/socket/host.ts'
+import { type OpaqueAuth, sysAuth } from '../../rpc/auth.ts'
+import { RpcClient } from '../../rpc/client.ts'
+import { RpcError, type RpcOutcome } from '../../rpc/outcome.ts'
+import { rpcbindLookup } from '../../rpc/rpcbind/client.ts'
+import { RPCBIND_PROGRAM } from '../../rpc/rpcbind/well-known.ts'
+import type { RpcProcedure } from '../../rpc/stub-types.ts'
+import { RAFT_RULE } from '../../store/protocol/port.ts'
+
+export interface RpcCallsRequest {
+  readonly address: string
+  /** See `RpcConnectOptions.serverName`. */
+  readonly serverName?: string | undefined
+  /** Server port. If omitted, it is looked up with rpcbind. */
+  readonly port?: number | undefined
+  readonly transport: 'tcp' | 'udp'
+  readonly program: number
+  readonly version: number
+  readonly procedure: number
+  /** XDR-encoded arguments, in base64. */
+  readonly args: string
+  /** Number of calls, made one after the other. */
+  readonly count: number
+  readonly intervalMs: number
+  /** Timeout for each call and for the port lookup, in ms. */
+  readonly timeoutMs: number
+  /** User id for AUTH_SYS; without it the call is anonymous (AUTH_NONE). */
+  readonly uid?: number | undefined
+}
+
+/** The rules that name the servers of Putnext's own programs, by program number. See `RpcConnectOptions.serverRule`. */
+const SERVER_RULES = new Map([
+  [0x20706e01, RAFT_RULE], // store
+  [0x20706e02, RAFT_RULE],
+  [0x20706e03, 'election'],
+  [0x20706e04, RAFT_RULE], // witness
+  [0x20706e05, 'jobs'],
+  [0x20706e08, 'mapreduce'],
+  [0x20706e11, 'centre-nodes'],
+])
+
+/** POST /rpc: remote calls on the node's own stack, each result a line of JSON. */
+export async function postRpc({ node, url, body, response, signal }: ControlContext): Promise<void> {
+  const serverName = url.searchParams.get('serverName') ?? undefined
+  // Send the HTTP header only with the first result, so that a missing server can still get its own status code.
+  await rpcCalls({ runtime: node.runtime }, { ...(body as RpcCallsRequest), serverName }, signal, line => {
+    if (!response.headersSent) response.writeHead(200, { 'content-type': 'application/x-ndjson' })
+    if (!response.destroyed) response.write(`${JSON.stringify(line)}\n`)
+  })
+}
+
+/** The outcome of one call. */
+export type RpcCallLine =
+  | {
+      readonly kind: 'answer'
+      readonly sequence: number
+      /** Address and port of the server. */
+      readonly from: string
+      readonly milliseconds: number
+      /** XDR-encoded result, in base64. */
+      readonly result: string
+    }
+  | {
+      readonly kind: 'failed'
+      readonly sequence: number
+      readonly milliseconds: number
+      readonly code: string
+      readonly message: string
+      readonly hint?: string | undefined
+      /** Whether the call may have run; see `RpcError`. */
+      readonly outcome: RpcOutcome
+      /** Status of the server's answer: `PROG_MISMATCH`, … */
+      readonly status: string | null
+      readonly versions: readonly [low: number, high: number] | null
+    }
+
+/**
+ * Makes the calls and reports the outcome of each.
+ * @throws StackError if the server cannot be found or reached; a failed call is reported, not thrown
+ */
+export async function rpcCalls(
+  host: SocketHost,
+  request: RpcCallsRequest,
+  signal: AbortSignal,
+  report: (line: RpcCallLine) => void,
+): Promise<void> {
+  const { address, port, transport, program, version, timeoutMs } = request
+  const credentials = credentialsOf(request)
+  const place = port === undefined ? { lookup: rpcbindLookup(host, { address, timeoutMs }) } : { port }
+  const serverRule = SERVER_RULES.get(program)
+  const client = await RpcClient.connect(host, {
+    address,
+    serverName: request.serverName,
+    transport,
+    program,
+    version,
+    timeoutMs,
+    persistent: false,
+    lazy: true,
+    ...place,
+    ...(serverRule === undefined ? {} : { serverRule }),
+    ...(credentials === null ? {} : { credentials }),
+  })
+  // On abort, stop waiting for a server that may never be reached.
+  const giveUp = () => client.close()
+  signal.addEventListener('abort', giveUp)
+  try {
+    await client.ready().catch(error => {
+      if (!signal.aborted) throw withPlace(error, request)
+    })
+    const args = Buffer.from(request.args, 'base64')
+    const procedure = rawProcedure(request)
+    for (let sequence = 1; sequence <= request.count && !signal.aborted; sequence++) {
+      const began = performance.now()
+      const line = await one(client, procedure, args, sequence, signal)
+      if (signal.aborted) return
+      report(line)
+      const rest = request.intervalMs - (performance.now() - began)
+      if (sequence < request.count && rest > 0) await delay(rest, undefined, { signal }).catch(() => {})
+    }
+  } finally {
+    signal.removeEventListener('abort', giveUp)
+    client.close()
+  }
+}
+
+/** Adds the server that refused to a "connection refused" error. */
+function withPlace(error: unknown, { address, port, transport, program }: RpcCallsRequest): unknown {
+  if (!(error instanceof StackError) || error.code !== 'ERR_CONN_REFUSED') return error
+  const explained = (message: string, hint: string) =>
+    new StackError(error.code, message, { cause: error, hint })
+  if (port !== undefined) {
+    const hint =
+      program === RPCBIND_PROGRAM
+        ? 'without an rpcbind a server is reached by its own port: --port'
+        : `"putnext rpc info ${address}" shows what an rpcbind there knows`
+    return explained(`nothing listens at ${address} on ${transport} port ${port}`, hint)
+  }
+  // An error that is not from connecting comes from the lookup's own calls to rpcbind.
+  if (!error.message.startsWith('connect:'))
+    return explained(`no rpcbind listens at ${address}`, "give the server's port: --port")
+  return explained(
+    `nothing listens at ${address} where its rpcbind says that program ${program} is`,
+    'the server is gone, and did not unregister from its rpcbind: start it',
+  )
+}
+
+async function one(
+  client: RpcClient,
+  procedure: RpcProcedure<Uint8Array, Uint8Array>,
+  args: Uint8Array,
+  sequence: number,
+  signal: AbortSignal,
+): Promise<RpcCallLine> {
+  const began = performance.now()
+  try {
+    const result = await client.call(procedure, args, { signal })
+    return {
+      kind: 'answer',
+      sequence,
+      from: client.peer,
+      milliseconds: millisecondsSince(began),
+      result: Buffer.from(result).toString('base64'),
+    }
+  } catch (error) {
+    if (!(error instanceof RpcError)) throw error
+    const { code, message, hint, outcome, status, versions } = error
+    const milliseconds = millisecondsSince(began)
+    return { kind: 'failed', sequence, milliseconds, code, message, hint, outcome, status, versions }
+  }
+}
+
+function millisecondsSince(began: number): number {
+  return Math.round((performance.now() - began) * 1_000) / 1_000
+}
+
+function credentialsOf({ uid }: RpcCallsRequest): OpaqueAuth | null {
+  if (uid === undefined) return null
+  return sysAuth({ stamp: 0, machineName: 'putnext', uid, gid: uid, gids: [] })
+}
+
+/** @throws StackError `ERR_BAD_ARGUMENT` if the arguments are not valid XDR */
+function rawProcedure(request: RpcCallsRequest): RpcProcedure<Uint8Array, Uint8Array> {
+  const { program, version, procedure, args } = request
+  if (Buffer.from(args, 'base64').length % 4 !== 0)
+    throw new StackError('ERR_BAD_ARGUMENT', 'the arguments are not XDR, which comes in words of four bytes')
+  return {
+    name: `procedure ${procedure} of program ${program} version ${version}`,
+    program,
+    version,
+    procedure,
+    // Assume that only the NULL procedure is idempotent. Other calls are resent only by a transport that relies on
+    // retransmission.
+    isIdempotent: procedure === 0,
+    argument: {
+      encode: (xdr, bytes) => xdr.putOpaqueFixed('args', bytes, bytes.length),
+      decode: xdr => xdr.opaqueFixed('args', xdr.left),
+    },
+    result: {
+      encode: (xdr, bytes) => xdr.putOpaqueFixed('result', bytes, bytes.length),
+      decode: xdr => xdr.opaqueFixed('result', xdr.left),
+    },
+  }
+}
+
+/** Makes the calls of a request. */
+export type CallMaker = (request: RpcCallsRequest, report: (line: RpcCallLine) => void) => Promise<void>

@@ -1,0 +1,36 @@
+import { describe, expect, it } from 'vitest'
+import { eventText, readEvent } from '../../../../lab/file/events.ts'
+import { parseLab, readLab } from '../../../../lab/file/lab-file.ts'
+import { drawFaults } from './faults.ts'
+import { runCampaign } from './run.ts'
+
+const STORES = readLab(new URL('../../../../../docs/examples/labs/stores.yaml', import.meta.url).pathname)
+
+describe('sim/campaign', () => {
+  it('a seed stands for its faults, which a lab file can say, and for its run', async () => {
+    const faults = drawFaults(STORES, 7, 3_000)
+    for (const fault of faults) {
+      const [when = '', what = ''] = eventText(fault).split(/: (.*)/)
+      expect(readEvent(when, what, STORES)).toEqual(fault)
+      expect(fault.atMs + fault.forMs!).toBeLessThanOrEqual(3_000)
+    }
+    const result = await runCampaign(STORES, 1, { seconds: 1 })
+    expect(result.problems).toEqual([])
+    expect(result.history.length).toBeGreaterThan(20)
+    expect(await runCampaign(STORES, 1, { seconds: 1 })).toEqual(result)
+    expect((await runCampaign(STORES, 1, { seconds: 1, faults: [] })).trace).not.toBe(result.trace)
+  })
+
+  it('what does not come back is told: a link that the lab itself loses everything on', async () => {
+    const lab = parseLab(
+      'f',
+      'version: 1\nname: x\nnodes: {a: , b: }\nlinks: [{endpoints: [a, b], impair: {loss: 100%}}]\n',
+      { mode: 'sim' },
+    )
+    const { problems } = await runCampaign(lab, 1, { seconds: 1 })
+    expect(problems).toEqual([
+      'after the faults: no ping from a to b is answered',
+      'after the faults: no ping from b to a is answered',
+    ])
+  })
+})

@@ -1,0 +1,29 @@
+/** Puts a node's services behind its `trust`. Only a node that has the key loads this file. */
+
+import { configured, portsOf, type ServicesConfig } from '../../../node/config/services.ts'
+import { setPlainPeers } from '../../../stack/socket/trusted.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { setGate } from '../../../stack/transport/gate.ts'
+import type { Trust } from '../../../stack/transport/trust.ts'
+import { type GatedService, NodeGate } from '../../trust/gate/node-gate.ts'
+
+/**
+ * Starts the gate, or updates the one that a node has.
+ * @param plain - addresses and prefixes that the node calls without TLS
+ */
+export function startGate(
+  runtime: Runtime,
+  trust: Trust,
+  services: ServicesConfig,
+  plain: readonly string[],
+  gate = new NodeGate(runtime, trust),
+): NodeGate {
+  gate.services = configured(services).flatMap(({ name, info, options }): GatedService[] => {
+    const { protocols, checksCalls, hosted, hasOwnTls = false } = info.underTrust ?? {}
+    const users = (hosted?.(options) ?? []).map(each => ({ name: each, ports: [], isUsers: true }))
+    return [{ name, ports: portsOf(info, options, true), protocols, checksCalls, hasOwnTls }, ...users]
+  })
+  setPlainPeers(runtime, plain)
+  setGate(runtime, gate)
+  return gate
+}

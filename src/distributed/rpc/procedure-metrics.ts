@@ -1,0 +1,140 @@
+/** Per-procedure metrics of clients and servers: how calls ended, and how long they took. */
+import { type Counters, makeCounters } from '../../stack/base/counters.ts'
+import type { RpcProcedure } from './stub-types.ts'
+
+/** Log2 of the number of buckets per power of two. Values read from the histogram are at most an eighth too large. */
+const PARTS_BITS = 3
+const PARTS = 1 << PARTS_BITS
+/** The histogram covers up to 2^32 µs, over an hour. Longer durations count in the last bucket. */
+const POWERS = 32
+const BUCKETS = (POWERS - PARTS_BITS + 1) * PARTS
+
+const NO_BUCKETS = new Float64Array(0)
+
+/** A histogram of durations in µs, with a fixed number of buckets. Recording a duration is an addition. */
+export class LatencyHistogram {
+  count = 0
+  sumUs = 0
+  maxUs = 0
+  /** Allocated on first use, since most procedures are never called. */
+  private buckets = NO_BUCKETS
+
+  record(us: number): void {
+    if (this.buckets === NO_BUCKETS) this.buckets = new Float64Array(BUCKETS)
+    this.count++
+    this.sumUs += us
+    if (us > this.maxUs) this.maxUs = us
+    this.buckets[bucketOf(us)]!++
+  }
+
+  /**
+   * Returns a quantile of the recorded durations.
+   * @param share - 0.5 for the median, 0.99 for the 99th percentile
+   * @returns the duration in µs, at most an eighth too large; 0 if nothing was recorded
+   */
+  quantile(share: number): number {
+    const wanted = Math.max(1, Math.ceil(share * this.count))
+    let seen = 0
+    for (let bucket = 0; bucket < BUCKETS; bucket++) {
+      seen += this.buckets[bucket] ?? 0
+      if (seen >= wanted) return bucket === BUCKETS - 1 ? this.maxUs : Math.min(this.maxUs, endOf(bucket))
+    }
+    return this.maxUs
+  }
+
+  describe(): LatencySummary {
+    const { count, sumUs, maxUs } = this
+    return {
+      count,
+      meanUs: count === 0 ? 0 : sumUs / count,
+      p50Us: this.quantile(0.5),
+      p99Us: this.quantile(0.99),
+      maxUs,
+    }
+  }
+}
+
+/** Durations of calls, in microseconds; 0 where there were none. */
+export interface LatencySummary {
+  readonly count: number
+  readonly meanUs: number
+  readonly p50Us: number
+  readonly p99Us: number
+  readonly maxUs: number
+}
+
+/** Returns a duration's bucket. Small values have one bucket each; larger ones have eight per power of two. */
+function bucketOf(us: number): number {
+  const whole = us >= 2 ** POWERS ? 0xffff_ffff : us < 0 ? 0 : us >>> 0
+  if (whole < PARTS) return whole
+  const power = 31 - Math.clz32(whole)
+  return (power - PARTS_BITS + 1) * PARTS + ((whole >>> (power - PARTS_BITS)) & (PARTS - 1))
+}
+
+/** Returns a bucket's exclusive upper bound. */
+function endOf(bucket: number): number {
+  if (bucket < PARTS) return bucket + 1
+  const shift = Math.floor(bucket / PARTS) - 1
+  return (PARTS + (bucket % PARTS) + 1) * 2 ** shift
+}
+
+/** The metrics of one procedure. */
+export class ProcedureMetrics<Name extends string> {
+  /** Procedure name, as in the interface file. */
+  readonly name: string
+  readonly counters: Counters<Name>
+  /**
+   * Latency of answered calls. Client: from the start of the call to its end. Server: from the call's last byte to the
+   * reply.
+   */
+  readonly latency = new LatencyHistogram()
+
+  constructor(name: string, names: readonly Name[]) {
+    this.name = name
+    this.counters = makeCounters(names)
+  }
+}
+
+/** Maximum procedures with their own metrics. The rest share one entry. */
+const PROCEDURES_MAX = 1_024
+
+/** Metrics of all procedures that were called. At most 1,024 have their own entry. */
+export class MetricsTable<Name extends string> {
+  private readonly names: readonly Name[]
+  private readonly table = new Map<object, ProcedureMetrics<Name>>()
+  private readonly others: ProcedureMetrics<Name>
+  private lastProcedure: object | null = null
+  private last: ProcedureMetrics<Name>
+
+  /** @param names - names of the counters that each procedure has */
+  constructor(names: readonly Name[]) {
+    this.names = names
+    this.others = new ProcedureMetrics('others', names)
+    this.last = this.others
+  }
+
+  /** @param procedure - compared by identity: generated code has one object per procedure */
+  of<A, R>(procedure: RpcProcedure<A, R>): ProcedureMetrics<Name> {
+    if (procedure === this.lastProcedure) return this.last
+    const known = this.table.get(procedure) ?? this.add(procedure)
+    this.lastProcedure = procedure
+    this.last = known
+    return known
+  }
+
+  private add<A, R>(procedure: RpcProcedure<A, R>): ProcedureMetrics<Name> {
+    if (this.table.size >= PROCEDURES_MAX) return this.others
+    const metrics = new ProcedureMetrics(procedure.name, this.names)
+    this.table.set(procedure, metrics)
+    return metrics
+  }
+
+  /**
+   * The procedures that were called, in the order of their first call; any that did not fit come last, combined as
+   * `others`.
+   */
+  *[Symbol.iterator](): Generator<ProcedureMetrics<Name>> {
+    yield* this.table.values()
+    if (this.table.size >= PROCEDURES_MAX) yield this.others
+  }
+}

@@ -1,0 +1,20 @@
+/** TLS for calls that bring no certificate of their own: a node's may have expired, or not exist yet. */
+import type { SocketHost } from '../../../../stack/socket/host.ts'
+import type { Trust } from '../../../../stack/transport/trust.ts'
+import type { Credentials } from '../../../trust/credentials.ts'
+import { TlsTrust } from '../../../trust/tls/enable.ts'
+
+/** Verifies servers as `credentials` do. */
+export function anonymousTrust({ runtime }: SocketHost, credentials: Omit<Credentials, 'own'>): Trust {
+  const { roots } = credentials
+  const [verify, lapseOf] = [credentials.verify.bind(credentials), credentials.lapseOf.bind(credentials)]
+  return new TlsTrust(runtime, { own: null, roots, verify, lapseOf }, {})
+}
+
+/** Accepts every server. Only for public content that is checked in another way. */
+export const credulousTrust = (host: SocketHost): Trust =>
+  anonymousTrust(host, {
+    roots: '',
+    verify: () => ({ kind: 'host', name: '', groups: [], serial: '', untilMs: Number.POSITIVE_INFINITY }),
+    lapseOf: () => null,
+  })

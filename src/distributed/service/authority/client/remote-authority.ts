@@ -1,0 +1,68 @@
+/** A node's ACME client. Each order has an account with a new key, bound by a code or by the node's certificate. */
+import type { KeyObject } from 'node:crypto'
+import { isIPv6 } from 'node:net'
+import * as v from 'valibot'
+import { httpField } from '../../../../node/services/http1/http-head.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import type { Certificate } from '../../../trust/certificates/certificate.ts'
+import type { KeyHolder } from '../../../trust/certificates/issue.ts'
+import { isPem } from '../../../trust/certificates/pem.ts'
+import { makeRequest } from '../../../trust/certificates/request.ts'
+import type { CodeBinding } from '../codes.ts'
+import { AUTHORITY_PORT } from '../settings.ts'
+import { AcmeClient, type AcmeClientAccount } from './acme-client.ts'
+import type { CertificateSource } from './renewal.ts'
+
+const DIRECTORY_PATH = '/acme/directory'
+const REFRESH_MS = 60_000
+const REFRESH_MS_MAX = 86_400_000
+
+const ACCOUNT = v.object({ node: v.object({ name: v.string(), names: v.array(v.string()) }) })
+
+/** @param text - `HOST`, `HOST:PORT` or `https://HOST:PORT` @throws StackError `ERR_BAD_ADDRESS` */
+export function authorityUrl(text: string): URL {
+  const place = isIPv6(text) ? `[${text}]` : text.replace(/^https:\/\/([^/]*).*$/, '$1')
+  const whole = `https://${place}${/:[0-9]+$/.test(place) ? '' : `:${AUTHORITY_PORT}`}`
+  if (/^[\w.:[\]-]+$/.test(place) && URL.canParse(whole)) return new URL(whole)
+  throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is not the address of an authority`, {
+    hint: `write ADDRESS or ADDRESS:PORT, as 10.77.1.1 or [fd00::1]:${AUTHORITY_PORT}`,
+  })
+}
+
+export class RemoteAuthority extends AcmeClient implements CertificateSource {
+  /** @returns the certificate of `key`, followed by the authority's */
+  async join({ id, key: secret }: CodeBinding, key: KeyObject): Promise<Certificate[]> {
+    return this.order(
+      await this.openAccount(DIRECTORY_PATH, { key: Buffer.from(secret, 'base64url'), header: { kid: id } }),
+      key,
+    )
+  }
+
+  async register(holder: KeyHolder): Promise<void> {
+    await this.accountOf(holder)
+  }
+
+  async renew(holder: KeyHolder): Promise<Certificate[]> {
+    return this.order(await this.accountOf(holder), holder.key)
+  }
+
+  async revocations(): Promise<{ readonly pem: string; readonly refreshMs: number }> {
+    const { body, fields } = await this.get('/crl.pem')
+    const seconds = Number(/max-age=([0-9]+)/.exec(httpField(fields, 'cache-control'))?.[1])
+    const pem = body.toString()
+    // Any other text would be taken for the path of a file.
+    if (!isPem(pem)) throw new StackError('ERR_PROTOCOL', 'the authority sent no revocation list')
+    return { pem, refreshMs: Math.min(seconds * 1_000 || REFRESH_MS, REFRESH_MS_MAX) }
+  }
+
+  private accountOf({ key, chain }: KeyHolder): Promise<AcmeClientAccount> {
+    const x5c = chain.map(({ der }) => Buffer.from(der).toString('base64'))
+    return this.openAccount(DIRECTORY_PATH, { key, header: { x5c } })
+  }
+
+  /** A node's authorizations are valid from the start. */
+  private async order(account: AcmeClientAccount, key: KeyObject): Promise<Certificate[]> {
+    const { name, names } = this.read(ACCOUNT, account.created).node
+    return this.finalize(account, await this.placeOrder(account, names), makeRequest(key, name, names))
+  }
+}

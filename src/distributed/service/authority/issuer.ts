@@ -1,0 +1,236 @@
+/** The decisions of an authority: codes, issuing and revocation. It changes the tables, and its caller saves them. */
+import type { KeyObject } from 'node:crypto'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { Random } from '../../../stack/base/prng.ts'
+import type { AuditAsker } from '../../../stack/transport/audit.ts'
+import {
+  type Certificate,
+  certificatesPem,
+  holderOf,
+  identityOf,
+  parseCertificates,
+  timeText,
+} from '../../trust/certificates/certificate.ts'
+import { checkUse, hasIssued, trustedPath } from '../../trust/certificates/chain.ts'
+import {
+  BACKDATE_MS,
+  type CertificateSubject,
+  issueCertificate,
+  type KeyHolder,
+} from '../../trust/certificates/issue.ts'
+import { hasUniqueSerial, makeRevocationList } from '../../trust/certificates/revocation-list.ts'
+import { bindingOfCode, makeCode } from './codes.ts'
+import { isReplaced, recordAsLast } from './last-certificate.ts'
+import { canonicalSubject } from './policy.ts'
+import type { AuthorityRecords, CertificateRecord, NodeGrant } from './records.ts'
+
+export const CODE_MS = 3_600_000
+/** Age at which the revocation list is signed again, in ms. It is valid for a day. */
+const LIST_MS = 3_600_000
+
+/** The cause of a decision, as `account ID`; with its asker, if a person caused it. */
+export type DecisionCause = string | { readonly cause: string; readonly asker: AuditAsker }
+
+export interface IssuerSetup {
+  readonly signer: KeyHolder
+  readonly roots: readonly Certificate[]
+  readonly records: AuthorityRecords
+  readonly lifetimeMs: number
+  readonly wallMs: () => number
+  readonly random: Random
+  /** Reports a decision, for the logs. */
+  readonly report: (action: 'code' | 'joined' | 'issued' | 'revoked', text: string, by: DecisionCause) => void
+}
+
+export interface CertificateOrder extends CertificateSubject {
+  /** The caller has checked that the holder has the private key. */
+  readonly publicKey: KeyObject
+  /** The authority's option `lifetime` by default. */
+  readonly lifetimeMs?: number | undefined
+}
+
+export interface JoinCode extends NodeGrant {
+  readonly code: string
+  readonly untilMs: number
+  /** The code as an External Account Binding, for other ACME clients. */
+  readonly eabKid: string
+  readonly eabHmacKey: string
+}
+
+const recordOf = (certificate: Certificate, account: string | null): CertificateRecord => {
+  const { hostNames: _, ...identity } = identityOf(certificate)
+  return {
+    ...identity,
+    names: [...certificate.dnsNames, ...certificate.addresses],
+    account,
+    revoked: null,
+  }
+}
+
+export class Issuer {
+  readonly setup: IssuerSetup
+  private list: { readonly der: Uint8Array; readonly madeMs: number } | null = null
+  private listNumber = 0
+
+  constructor(setup: IssuerSetup) {
+    this.setup = setup
+    const pem = certificatesPem(setup.signer.chain)
+    if (!setup.records.signers.has(pem)) setup.records.changes++
+    setup.records.signers.add(pem)
+  }
+
+  /** @throws StackError `ERR_ALREADY` if the name or an address belongs to a node */
+  makeCode(wanted: NodeGrant, by: string, lifetimeMs = CODE_MS, replaces = false): JoinCode {
+    const { records, wallMs, report } = this.setup
+    const { name, groups } = wanted
+    const names = [...new Set([name, ...wanted.names].flatMap(one => canonicalSubject(one) ?? []))]
+    if (!replaces && records.certificatesOf('node', name).some(({ revoked }) => revoked === null))
+      throw new StackError('ERR_ALREADY', `the node ${name} has joined already`, {
+        hint: `to replace it, first run "putnext ca revoke node:${name}"`,
+      })
+    const claim = records.claimOn(names, wallMs(), name)
+    if (claim !== null)
+      throw new StackError('ERR_ALREADY', `${claim.name} belongs to the node ${claim.node}`, {
+        hint: `choose another, or free it with "putnext ca revoke node:${claim.node}"`,
+      })
+    const code = makeCode()
+    const { id, key } = bindingOfCode(code)
+    const [grant, untilMs] = [{ name, groups, names }, wallMs() + lifetimeMs]
+    records.addCode({ id, key, grant, untilMs, status: 'open', ...(replaces && { replaces }) }, wallMs())
+    report('code', `${id} for node:${name}, groups [${groups.join(', ')}], names [${names.join(', ')}]`, by)
+    return { ...grant, code, untilMs, eabKid: id, eabHmacKey: key }
+  }
+
+  /** @returns the certificate and the authority's @throws StackError `ERR_BAD_ARGUMENT`, `ERR_BUSY` */
+  issue(order: CertificateOrder, by: DecisionCause, account: string | null = null): Certificate[] {
+    const { signer, records, wallMs, random, report } = this.setup
+    const [nowMs, lifetimeMs] = [wallMs(), order.lifetimeMs ?? this.setup.lifetimeMs]
+    const chain = issueCertificate(signer, order.publicKey, order, { nowMs, random, lifetimeMs })
+    const record = recordOf(chain[0]!, account)
+    records.addCertificate(record, nowMs)
+    if (record.kind === 'node') recordAsLast(records, chain[0]!, nowMs)
+    report(
+      'issued',
+      `${record.serial} to ${record.kind}:${record.name}, until ${timeText(record.untilMs)}`,
+      by,
+    )
+    return chain
+  }
+
+  /**
+   * Accepts a node's last certificate as the proof for its next one, even if it has expired. One that was issued by
+   * hand becomes known in this way. The caller has checked that the node has the key.
+   * @throws StackError `ERR_ACCESS`
+   */
+  admit(chain: readonly Certificate[]): NodeGrant {
+    const { roots, records, wallMs } = this.setup
+    const path = trustedPath(chain, roots)
+    checkUse(path, 'client')
+    const certificate = path[0]!
+    const record = this.findRecord(certificate)
+    const { kind, name, groups, names, revoked } = record
+    if (kind !== 'node')
+      throw new StackError(
+        'ERR_ACCESS',
+        `the certificate of ${holderOf(certificate)} is a ${kind}'s, not a node's`,
+        {
+          hint: 'only nodes renew with their certificate; make one with "putnext ca code NAME"',
+        },
+      )
+    if (revoked !== null)
+      throw new StackError('ERR_ACCESS', `the node ${name} was revoked at ${timeText(revoked.atMs)}`, {
+        hint: `join again, with a new code from "putnext ca code ${name}"`,
+      })
+    // An earlier authority under the same root counts, for as long as it is valid.
+    if (path.slice(1).some(({ untilMs }) => untilMs < wallMs()))
+      throw new StackError('ERR_ACCESS', `the authority of the node ${name} has expired`, {
+        hint: `revoke the node, and join again with a new code from "putnext ca code ${name}"`,
+      })
+    if (isReplaced(records, certificate, wallMs()))
+      throw new StackError(
+        'ERR_ACCESS',
+        `the node ${name} has a later certificate, with another key, group or name`,
+        {
+          hint: `use that one; or revoke the node, and join again with a new code from "putnext ca code ${name}"`,
+        },
+      )
+    if (!records.certificates.has(record.serial)) records.addCertificate(record, wallMs())
+    // The node's accounts would go on ordering the former groups.
+    if (recordAsLast(records, certificate, wallMs())) records.withdraw(name)
+    return { name, groups, names }
+  }
+
+  /** A node's certificate that is not in the table counts as revoked if the node was revoked after it was issued. */
+  private findRecord(certificate: Certificate): CertificateRecord {
+    const { records } = this.setup
+    const record = recordOf(certificate, null)
+    const known = records.certificates.get(record.serial)
+    // Another authority under the same root may use the same serial number.
+    if (known?.kind === record.kind && known.name === record.name) return known
+    const others = record.kind === 'node' ? records.certificatesOf('node', record.name) : []
+    const issuedMs = certificate.fromMs + BACKDATE_MS
+    return {
+      ...record,
+      revoked: others.find(({ revoked }) => revoked !== null && revoked.atMs >= issuedMs)?.revoked ?? null,
+    }
+  }
+
+  /**
+   * The record of a certificate, which may have been issued by hand, or by a former authority.
+   * @param offered - the authorities that came with it
+   * @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS`
+   */
+  recordFor(certificate: Certificate, ...offered: Certificate[]): CertificateRecord {
+    const { signer, records, roots } = this.setup
+    if (hasIssued(signer.chain[0]!, certificate)) return this.findRecord(certificate)
+    const chains = [...[...records.signers].map(pem => parseCertificates(pem)), offered]
+    const former = chains.find(([first]) => first !== undefined && hasIssued(first, certificate))
+    if (former !== undefined && hasUniqueSerial(certificate) && !certificate.isAuthority)
+      return this.findRecord(trustedPath([certificate, ...former], roots)[0]!)
+    throw new StackError(
+      'ERR_NOT_FOUND',
+      `the certificate of ${holderOf(certificate)} is not from this authority`,
+      {
+        hint: '"putnext ca show FILE" names its issuer',
+      },
+    )
+  }
+
+  /**
+   * Revokes certificates. Those of a node all have one key, so they are revoked together, with its codes and accounts.
+   * @param reason - of RFC 5280 §5.3.1
+   * @returns the records that were not revoked before
+   */
+  revoke(chosen: readonly CertificateRecord[], reason: number, by: DecisionCause): CertificateRecord[] {
+    const { records, wallMs, report } = this.setup
+    const valid = chosen.filter(({ revoked }) => revoked === null)
+    // No bound of a table may prevent a revocation.
+    for (const record of valid) records.certificates.set(record.serial, record)
+    const nodes = new Set(valid.filter(({ kind }) => kind === 'node').map(({ name }) => name))
+    const all = new Set([...valid, ...[...nodes].flatMap(name => records.certificatesOf('node', name))])
+    const revoked = [...all].filter(one => one.revoked === null)
+    for (const name of nodes) records.withdraw(name)
+    for (const record of revoked) record.revoked = { atMs: wallMs(), reason }
+    records.changes++
+    this.list = null
+    for (const { serial, kind, name } of revoked) report('revoked', `${serial} of ${kind}:${name}`, by)
+    return revoked
+  }
+
+  /** The revocation list, as DER. */
+  revocationList(): Uint8Array {
+    const { signer, records, wallMs } = this.setup
+    const nowMs = wallMs()
+    if (this.list !== null && Math.abs(nowMs - this.list.madeMs) < LIST_MS) return this.list.der
+    const entries = [...records.certificates.values()].flatMap(({ kind, name, serial, untilMs, revoked }) => {
+      if (revoked === null || (kind !== 'node' && untilMs < nowMs)) return []
+      return { serial, ...revoked, holder: kind === 'node' ? `putnext:node:${name}` : undefined }
+    })
+    this.listNumber = Math.max(this.listNumber + 1, Math.floor(nowMs))
+    this.list = {
+      der: makeRevocationList(signer, entries, { nowMs, number: this.listNumber, namesNodes: true }),
+      madeMs: nowMs,
+    }
+    return this.list.der
+  }
+}

@@ -1,0 +1,18 @@
+/** The file with an authority's tables. */
+import type { Disk } from '../../../stack/machine/disk.ts'
+import { StateFile } from '../state-file.ts'
+import { AuthorityRecords, type SavedRecords } from './records.ts'
+
+export type RecordsFile = StateFile<AuthorityRecords>
+
+/** @throws StackError as `StateFile.open` */
+export const openRecords = (disk: Disk, folder: string): Promise<RecordsFile> =>
+  StateFile.open(disk, folder, {
+    name: 'authority.state',
+    lock: 'authority.lock',
+    title: 'putnext-authority',
+    version: 1,
+    owner: 'the authority',
+    ifDamaged: 'restore it from a copy; without it the authority starts, but has forgotten all revocations',
+    read: saved => new AuthorityRecords(saved as SavedRecords | undefined),
+  })

@@ -1,0 +1,400 @@
+/**
+ * One balanced service of a node: checks the health of its backends, and passes the usable ones to the packet
+ * forwarder.
+ */
+
+import type { PacketService } from '../../../node/network/packet-balancer.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { after, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
+import type { SocketHost } from '../../../stack/socket/host.ts'
+import { type Check, type CheckResult, examine } from './checks.ts'
+import {
+  type Backend,
+  type BackendConfig,
+  checked,
+  type HealthLimits,
+  isStarting,
+  membersOf,
+  othersCarry,
+  sameBackend,
+  withConfigs,
+} from './farm.ts'
+import type { NamedInstance, NameWatcher } from './named.ts'
+
+/** `http` and `rpc` are balanced per request, the others per connection. */
+export type BalancedProtocol = 'tcp' | 'udp' | 'http' | 'rpc'
+export type BalancedMode = 'direct' | 'nat' | 'requests'
+
+export interface FarmConfig {
+  readonly address: string
+  readonly ports: readonly number[]
+  readonly protocol: BalancedProtocol
+  readonly mode: BalancedMode
+  /** The backends from the configuration; null if they come from naming. */
+  readonly backends: readonly BackendConfig[] | null
+  /** Service name under which the backends register. */
+  readonly service: string | null
+  readonly check: Check
+  readonly checkMs: number
+  readonly slowStartMs: number
+  /** In `requests` mode: how long a backend may take to respond, in ms. */
+  readonly answerMs: number
+  /** How long a body, an upgraded connection or a half-closed connection may be idle; an hour if left out. */
+  readonly idleMs?: number
+  /** With the protocol `rpc`: procedures that may run twice. */
+  readonly idempotent: readonly number[]
+}
+
+/** One backend's status, for display. */
+export interface BackendView {
+  readonly address: string
+  readonly port: number
+  /** `well` and `ill` mean healthy and unhealthy. `silent`: was healthy, but has stopped responding. */
+  readonly state: 'checking' | 'well' | 'silent' | 'ill' | 'leaving'
+  readonly weight: number
+  /** Share of new connections, from 0 to 1. */
+  readonly share: number
+  /** Open connections, or pending requests when requests are balanced. */
+  readonly connections: number
+  /** Requests that the backend has answered; null when connections are balanced. */
+  readonly requests: number | null
+  /** Connections that the backend did not answer and that went to another one. */
+  readonly unanswered: number
+  /** Whether the backend has answered no connection. If it is healthy, its answers are not reaching clients. */
+  readonly isMute: boolean
+}
+
+export interface FarmView {
+  readonly address: string
+  readonly ports: readonly number[]
+  readonly protocol: BalancedProtocol
+  readonly mode: BalancedMode
+  readonly service: string | null
+  readonly backends: readonly BackendView[]
+}
+
+const LIMITS: HealthLimits = { fall: 2, rise: 2 }
+/** Timeout for probing a backend that seems unresponsive, in ms. */
+const DOUBT_MS = 80
+/** Number of steps in which a starting backend ramps up to its full share. */
+const STARTING_STEPS = 10
+
+export class BalancedFarm {
+  readonly config: FarmConfig
+  private readonly host: SocketHost
+  private readonly packets: PacketService
+  private backends: readonly Backend[] = []
+  /** Backends drained by hand; naming has no record of that. */
+  private readonly drained = new Set<string>()
+  /**
+   * Backends that are no longer registered and are finishing their work. They may return if the cause was only a store
+   * outage.
+   */
+  private readonly gone = new Set<string>()
+  private readonly asked = new Set<string>()
+  /** Backends being checked because they seem unresponsive. */
+  private readonly suspected = new Set<string>()
+  /** Backends whose certificate was refused. Until one is accepted, a check by TCP includes the costly handshake. */
+  private readonly refused = new Set<string>()
+  private readonly nextCheck = new Timer(() => this.checkAll())
+  private readonly nextStep = new Timer(() => this.apply())
+  private readonly endWatch: () => void
+  private isClosed = false
+
+  /** @param names - null if the node has no naming service @throws StackError */
+  constructor(host: SocketHost, packets: PacketService, config: FarmConfig, names: NameWatcher | null) {
+    this.host = host
+    this.packets = packets
+    this.config = config
+    const { backends, service } = config
+    if (service !== null && names === null)
+      throw new StackError(
+        'ERR_BAD_CONFIG',
+        `balancer: the backends of "${service}" come from naming, which this node does not have`,
+        {
+          hint: 'add services: {names: true}, or list the backends',
+        },
+      )
+    packets.onSilent = (address, port, isRefused) => {
+      if (!isRefused) void this.suspect(address, port)
+      else if (config.check.kind === 'tcp') this.refused.add(keyOf({ address, port }))
+    }
+    this.endWatch =
+      service === null || names === null ? () => {} : names.watch(service, found => this.named(found))
+    if (backends !== null) this.setBackends(backends)
+    this.checkAll()
+  }
+
+  private get now(): number {
+    return this.host.runtime.clock.now() / 1_000
+  }
+
+  private named(instances: readonly NamedInstance[]): void {
+    const { address, mode, ports, protocol } = this.config
+    const isV6 = address.includes(':')
+    const found = instances.flatMap((instance): BackendConfig[] => {
+      // When requests are forwarded, the backend may use another address family than the client.
+      const same = instance.addresses.find(each => each.includes(':') === isV6)
+      const own = same ?? (mode === 'requests' ? instance.addresses[0] : undefined)
+      // In direct mode ports are not translated, so a backend must listen on the farm's own port.
+      if (own === undefined || instance.protocol !== (protocol === 'udp' ? 'udp' : 'tcp')) return []
+      if (mode === 'direct' && !ports.includes(instance.port)) return []
+      const { health, priority, weight } = instance
+      return [
+        {
+          address: own,
+          port: mode === 'direct' ? 0 : instance.port,
+          weight,
+          priority,
+          isLeaving: health !== 'well',
+        },
+      ]
+    })
+    this.gone.clear()
+    const left = this.backends.filter(each => !found.some(one => sameBackend(one, each)) && this.isBusy(each))
+    for (const each of left) this.gone.add(keyOf(each))
+    try {
+      this.setBackends([...found, ...left])
+    } catch (error) {
+      this.host.runtime.event('warn', 'farm.names', `${this.text}: ${(error as Error).message}`)
+    }
+  }
+
+  /** Whether a backend has connections. Always false without health checks, since a dead backend would seem busy. */
+  private isBusy(backend: Backend): boolean {
+    const view = this.packets.describe().find(each => sameBackend(each, backend))
+    return this.config.check.kind !== 'none' && (view?.connections ?? 0) > 0
+  }
+
+  private forgetGone(): void {
+    const over = this.backends.filter(each => this.gone.has(keyOf(each)) && !this.isBusy(each))
+    if (over.length === 0) return
+    for (const each of over) this.gone.delete(keyOf(each))
+    this.setBackends(this.backends.filter(each => !over.includes(each)))
+  }
+
+  get text(): string {
+    return `${this.config.address} port ${this.config.ports.join(', ')}`
+  }
+
+  private setBackends(configs: readonly BackendConfig[]): void {
+    const before = this.backends
+    this.backends = withConfigs(
+      before,
+      configs.map(config => {
+        const key = keyOf(config)
+        return this.drained.has(key) || this.gone.has(key) ? { ...config, isLeaving: true } : config
+      }),
+      this.config.check.kind !== 'none',
+    )
+    try {
+      this.apply()
+    } catch (error) {
+      this.backends = before
+      throw error
+    }
+    if (this.backends.some(({ condition }) => condition === 'checking')) this.checkAll()
+  }
+
+  private apply(): void {
+    if (this.isClosed) return
+    const { now } = this
+    const { slowStartMs } = this.config
+    this.packets.set(membersOf(this.backends, now, slowStartMs))
+    const { clock, timers } = this.host.runtime
+    if (isStarting(this.backends, now, slowStartMs))
+      timers.arm(this.nextStep, after(clock.now(), milliseconds(slowStartMs / STARTING_STEPS)))
+  }
+
+  private checkAll(): void {
+    const { check, checkMs } = this.config
+    if (this.isClosed || check.kind === 'none') return
+    const { clock, timers } = this.host.runtime
+    timers.arm(this.nextCheck, after(clock.now(), milliseconds(checkMs)))
+    if (this.gone.size > 0) this.forgetGone()
+    for (const key of this.refused)
+      if (!this.backends.some(each => keyOf(each) === key)) this.refused.delete(key)
+    for (const backend of this.backends) if (!this.asked.has(keyOf(backend))) void this.ask(backend)
+  }
+
+  private async ask(backend: Backend): Promise<void> {
+    const { check, checkMs, ports } = this.config
+    const key = keyOf(backend)
+    const place = { address: backend.address, port: backend.port || ports[0]! }
+    this.asked.add(key)
+    const chosen: Check = this.refused.has(key) ? { kind: 'tcp', isSealed: true } : check
+    const finding = await examine(this.host, chosen, place, checkMs).catch((): CheckResult => 'silent')
+    this.asked.delete(key)
+    if (finding === 'well' && chosen !== check) this.refused.delete(key)
+    if (!this.isClosed) this.answered(backend, finding)
+  }
+
+  /**
+   * Probes a backend that seems to be down, without waiting for the next health check. If the probe is not answered
+   * promptly, the backend gets no new traffic until that check. Existing traffic stays, since the backend may only be
+   * slow.
+   */
+  private async suspect(address: string, port: number): Promise<void> {
+    const { check, ports, protocol } = this.config
+    const backend = this.backends.find(each => sameBackend(each, { address, port }))
+    if (backend?.condition !== 'well' || backend.isDoubted || check.kind === 'none') return
+    const key = keyOf(backend)
+    if (this.suspected.has(key)) return
+    this.suspected.add(key)
+    const quick: Check = protocol === 'udp' ? check : { kind: 'tcp' }
+    const place = { address, port: port || ports[0]! }
+    const finding = await examine(this.host, quick, place, DOUBT_MS).catch((): CheckResult => 'silent')
+    this.suspected.delete(key)
+    const index = this.backends.findIndex(each => sameBackend(each, backend))
+    if (finding === 'well' || this.isClosed || index < 0) return
+    this.backends = this.backends.with(index, { ...this.backends[index]!, isDoubted: true })
+    this.apply()
+  }
+
+  private answered(asked: Backend, finding: CheckResult): void {
+    const index = this.backends.findIndex(each => sameBackend(each, asked))
+    const before = this.backends[index]
+    if (before === undefined) return
+    const beginsSlowly =
+      before.condition === 'ill' && othersCarry(this.backends, before, this.now, this.config.slowStartMs)
+    const backend = checked(before, finding, this.now, LIMITS, beginsSlowly)
+    this.backends = this.backends.with(index, backend)
+    const isLost = backend.condition === 'ill' && backend.wasSilent && !before.wasSilent
+    if (backend.condition === before.condition && backend.isDoubted === before.isDoubted && !isLost) return
+    this.apply()
+    if (backend.condition === before.condition) return
+    const serving = this.backends.filter(
+      ({ condition, isLeaving }) => condition === 'well' && !isLeaving,
+    ).length
+    const isGood = finding === 'well'
+    if (backend.condition !== 'ill' && before.condition !== 'ill') return
+    const { runtime } = this.host
+    const left = `${serving} of ${this.backends.length} serve`
+    const change = isGood ? 'answers again' : 'does not answer'
+    runtime.event(
+      isGood ? 'info' : 'warn',
+      isGood ? 'farm.well' : 'farm.ill',
+      `${this.text}: ${keyOf(backend)} ${change}; ${left}`,
+    )
+    runtime.watcher?.mark({
+      kind: 'service',
+      text: `finds that the backend ${backend.address} ${change}; ${left}`,
+      key: this.text,
+      ...(finding === 'silent' && { misses: backend.address }),
+    })
+  }
+
+  // ---- by hand
+
+  /** @param isLeaving - false cancels the drain @throws StackError `ERR_NOT_FOUND` */
+  drain(address: string, port: number | null, isLeaving: boolean): void {
+    const meant = this.matching(address, port)
+    for (const backend of meant)
+      if (isLeaving) this.drained.add(keyOf(backend))
+      else this.drained.delete(keyOf(backend))
+    this.setBackends(
+      this.backends.map(backend => (meant.includes(backend) ? { ...backend, isLeaving } : backend)),
+    )
+  }
+
+  /**
+   * @throws StackError `ERR_ALREADY`, `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`; `ERR_NOT_SUPPORTED` if the backends come
+   * from the naming service
+   */
+  add(backend: BackendConfig): void {
+    this.refuseNamed()
+    const { address } = this.config
+    if (backend.address === address)
+      throw new StackError('ERR_BAD_ARGUMENT', `${address} is the address of the farm, not of a server`)
+    const port = this.portOf(backend)
+    if (this.backends.some(each => each.address === backend.address && this.portOf(each) === port))
+      throw new StackError('ERR_ALREADY', `${keyOf(backend)} serves ${this.text} already`)
+    if (this.config.mode === 'direct' && backend.port !== 0)
+      throw new StackError(
+        'ERR_BAD_ARGUMENT',
+        'with direct return a backend has the port that clients ask for',
+        {
+          hint: 'leave the port out',
+        },
+      )
+    this.setBackends([...this.backends, backend])
+  }
+
+  /** Removes a backend and ends its connections. @throws StackError `ERR_NOT_FOUND`, `ERR_NOT_SUPPORTED` */
+  remove(address: string, port: number | null): void {
+    this.refuseNamed()
+    const meant = this.matching(address, port)
+    for (const backend of meant) this.drained.delete(keyOf(backend))
+    this.setBackends(this.backends.filter(backend => !meant.includes(backend)))
+  }
+
+  private refuseNamed(): void {
+    if (this.config.service === null) return
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      `the backends of ${this.text} register as "${this.config.service}"`,
+      {
+        hint: 'register there, or end the registration',
+      },
+    )
+  }
+
+  /** Returns a backend's port, which defaults to the farm's; 0 if the farm has several ports. */
+  private portOf({ port }: BackendConfig): number {
+    const { ports } = this.config
+    return port || (ports.length === 1 ? ports[0]! : 0)
+  }
+
+  private matching(address: string, port: number | null): readonly Backend[] {
+    const found = this.backends.filter(
+      each => each.address === address && (port === null || this.portOf(each) === port),
+    )
+    if (found.length > 0) return found
+    const known = this.backends.map(keyOf).join(', ') || 'none'
+    throw new StackError(
+      'ERR_NOT_FOUND',
+      `${keyOf({ address, port: port ?? 0 })} is not a backend of ${this.text}`,
+      {
+        hint: `backends: ${known}`,
+      },
+    )
+  }
+
+  describe(): FarmView {
+    const { address, mode, ports, protocol, service } = this.config
+    const views = this.packets.describe()
+    const backends = this.backends.map((backend): BackendView => {
+      const {
+        share = 0,
+        connections = 0,
+        unanswered = 0,
+        isMute = false,
+        requests = null,
+      } = views.find(each => sameBackend(each, backend)) ?? {}
+      const { condition, isDoubted, isLeaving, weight } = backend
+      const state = condition === 'ill' ? 'ill' : isLeaving ? 'leaving' : isDoubted ? 'silent' : condition
+      return {
+        address: backend.address,
+        port: backend.port,
+        state,
+        weight,
+        share,
+        connections,
+        unanswered,
+        isMute,
+        requests,
+      }
+    })
+    return { address, ports, protocol, mode, service, backends }
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.endWatch()
+    for (const timer of [this.nextCheck, this.nextStep]) this.host.runtime.timers.cancel(timer)
+  }
+}
+
+const keyOf = ({ address, port }: Pick<BackendConfig, 'address' | 'port'>): string =>
+  port === 0 ? address : address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`

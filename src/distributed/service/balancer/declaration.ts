@@ -1,0 +1,327 @@
+/** Declares the service `balancer`: a node as a load balancer in front of several servers. */
+
+import { isIP } from 'node:net'
+import * as v from 'valibot'
+import { IDLE_MS } from '../../../node/network/packet-balancer.ts'
+import { declareService, type NodeOutline } from '../../../node/services/declaration.ts'
+import { wholeNumber } from '../../../node/services/options.ts'
+import { formatAddress, isMulticast, isUnspecified, parseAddress } from '../../../stack/base/address.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { splitHostPort } from '../../../stack/base/hosts.ts'
+import { HOPS_MAX } from '../../../stack/transport/next-hops.ts'
+import { locateStore, optionalStore } from '../../parts/cluster/options.ts'
+import { names } from '../naming/declaration.ts'
+import type { BalancedProtocol, FarmConfig } from './balanced-farm.ts'
+import type { Check } from './checks.ts'
+import type { BackendConfig } from './farm.ts'
+import type { BalancerConfig } from './service.ts'
+
+const FARMS_MAX = 64
+const PORTS_MAX = 64
+const BACKENDS_MAX = 512
+const WEIGHT_MAX = 1_000
+const CHECK_MS = 500
+const SLOW_START_MS = 10_000
+const TAKE_OVER_MS = 2_000
+const ANSWER_MS = 60_000
+/** Upper limit of `idleMs`: a week. */
+const IDLE_MS_MAX = 604_800_000
+const IDEMPOTENT_MAX = 256
+
+const port = wholeNumber(1, 65_535)
+
+/** Returns an address in canonical form, so that all its spellings compare equal; null if a server cannot have it. */
+function readHost(text: string): string | null {
+  const found = parseAddress(text)
+  return found === null || isMulticast(found) || isUnspecified(found) ? null : formatAddress(found)
+}
+
+const host = (description: string) =>
+  v.pipe(
+    v.string('must be an address'),
+    v.check(text => readHost(text) !== null, 'must be an address, as 10.77.1.9'),
+    v.description(description),
+    v.transform(text => readHost(text)!),
+  )
+
+/** Parses `10.0.0.1`, `10.0.0.1:8080` or `[fd00::1]:8080`; returns null for anything else. */
+export function readBackend(text: string): { readonly address: string; readonly port: number } | null {
+  const alone = readHost(text)
+  if (alone !== null) return { address: alone, port: 0 }
+  const [given = '', port] = splitHostPort(text)
+  const host = readHost(given)
+  const number = Number(port)
+  return host !== null && number >= 1 && number <= 65_535 ? { address: host, port: number } : null
+}
+
+const PLACE = 'must be an address, as 10.0.0.1 or 10.0.0.1:8080'
+const backend = v.pipe(
+  v.union(
+    [
+      v.pipe(
+        v.string(),
+        v.check(text => readBackend(text) !== null, PLACE),
+        v.transform(text => readBackend(text)!),
+      ),
+      v.strictObject({
+        address: host('Address of the server'),
+        port: v.pipe(v.optional(port), v.description('The port that the client asked for by default')),
+        weight: v.pipe(
+          v.optional(wholeNumber(1, WEIGHT_MAX)),
+          v.description('Share of the load, relative to the others (1)'),
+        ),
+        spare: v.pipe(v.optional(v.boolean()), v.description('Serves when no other backend is healthy')),
+      }),
+    ],
+    PLACE,
+  ),
+  v.transform((given): BackendConfig => {
+    const { address, port = 0 } = given
+    const { spare = false, weight = 1 } = given as { readonly spare?: boolean; readonly weight?: number }
+    return { address, port, weight: spare ? 0 : weight, priority: 0, isLeaving: false }
+  }),
+)
+
+const check = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.picklist(['tcp', 'none']),
+        v.strictObject({ http: v.pipe(v.string(), v.regex(/^\/[!-~]*$/, 'must be a path, as /health')) }),
+        v.strictObject({
+          rpc: wholeNumber(0, 0xffff_ffff),
+          version: v.optional(wholeNumber(0, 0xffff_ffff), 1),
+        }),
+      ],
+      'must be tcp, none, {http: PATH}, or {rpc: PROGRAM, version: N}',
+    ),
+  ),
+  v.description(
+    'Health check of backends: tcp, none, {http: PATH}, which expects a status from 200 to 399, or ' +
+      '{rpc: PROGRAM, version: 1} (tcp; none for UDP)',
+  ),
+)
+
+const isByRequests = (protocol: BalancedProtocol | undefined): boolean =>
+  protocol === 'http' || protocol === 'rpc'
+
+const farm = v.pipe(
+  v.strictObject({
+    address: host('The virtual address; other nodes may have it only under the key silent of a link'),
+    port: v.pipe(
+      v.union(
+        [port, v.pipe(v.array(port), v.minLength(1), v.maxLength(PORTS_MAX))],
+        'must be a port, or a list',
+      ),
+      v.description(`One port, or a list of up to ${PORTS_MAX}`),
+    ),
+    protocol: v.pipe(
+      v.optional(v.picklist(['tcp', 'udp', 'http', 'rpc'], 'must be tcp, udp, http or rpc')),
+      v.description(
+        'tcp and udp balance connections, and need forwarding: true on the node. http and rpc balance ' +
+          'requests (tcp; http with mode: requests)',
+      ),
+    ),
+    mode: v.pipe(
+      v.optional(v.picklist(['direct', 'nat', 'requests'], 'must be direct, nat or requests')),
+      v.description(
+        'nat: translates addresses. direct: backends on the same link answer clients by themselves. ' +
+          'requests: with http and rpc (nat, or requests for those two)',
+      ),
+    ),
+    answerMs: v.pipe(
+      v.optional(wholeNumber(10, 3_600_000), ANSWER_MS),
+      v.description(`With http: milliseconds that a backend may take until its answer begins (${ANSWER_MS})`),
+    ),
+    idleMs: v.pipe(
+      v.optional(wholeNumber(1_000, IDLE_MS_MAX), IDLE_MS),
+      v.description(
+        'Milliseconds that a body, an upgraded connection or a half-closed connection may be idle, up ' +
+          `to a week (${IDLE_MS})`,
+      ),
+    ),
+    idempotent: v.pipe(
+      v.optional(v.pipe(v.array(wholeNumber(0, 0xffff_ffff)), v.maxLength(IDEMPOTENT_MAX)), []),
+      v.description(
+        'With rpc: numbers of procedures that may run twice, so that another backend gets them (only ' +
+          'the null procedure)',
+      ),
+    ),
+    backends: v.pipe(
+      v.optional(v.pipe(v.array(backend), v.maxLength(BACKENDS_MAX))),
+      v.description(
+        `Up to ${BACKENDS_MAX} backends: [10.0.0.1, 10.0.0.2:8080, {address: 10.0.0.3, weight: 2, spare: true}]`,
+      ),
+    ),
+    service: v.pipe(
+      v.optional(v.pipe(v.string(), v.nonEmpty('must be a name'))),
+      v.description('The name under which backends register, instead of a list; needs the service names'),
+    ),
+    check,
+    checkMs: v.pipe(
+      v.optional(wholeNumber(10, 60_000), CHECK_MS),
+      v.description(`Milliseconds between two checks, and for an answer (${CHECK_MS}); two in a row count`),
+    ),
+    slowStartMs: v.pipe(
+      v.optional(wholeNumber(0, 3_600_000), SLOW_START_MS),
+      v.description(
+        `Milliseconds until a backend that is healthy again has its whole share (${SLOW_START_MS})`,
+      ),
+    ),
+    store: optionalStore('balancers with the same farms then take turns'),
+    takeOverMs: v.pipe(
+      v.optional(wholeNumber(200, 600_000), TAKE_OVER_MS),
+      v.description(
+        `Milliseconds without a sign of life after which another balancer takes over (${TAKE_OVER_MS})`,
+      ),
+    ),
+  }),
+  v.check(
+    ({ backends, service }) => (backends === undefined) !== (service === undefined),
+    'needs backends: [ADDRESS], or service: NAME',
+  ),
+  v.check(
+    ({ mode, protocol }) =>
+      mode === undefined || protocol === undefined || (mode === 'requests') === isByRequests(protocol),
+    'http and rpc go with {mode: requests}, tcp and udp with nat or direct',
+  ),
+  v.check(
+    ({ backends = [], mode }) => mode !== 'direct' || backends.every(each => each.port === 0),
+    'with {mode: direct}, backends have the port that clients ask for',
+  ),
+  v.check(
+    ({ address, backends = [], mode, protocol }) =>
+      mode === 'requests' ||
+      isByRequests(protocol) ||
+      backends.every(each => isIP(each.address) === isIP(address)),
+    'with tcp and udp, backends are IPv4 if the address is, else IPv6',
+  ),
+  v.check(({ backends = [], port }) => {
+    const places = backends.map(each => `${each.address} ${each.port || port}`)
+    return new Set(places).size === places.length
+  }, 'a backend is there twice: to give it more than others, write {address: ADDRESS, weight: 2}'),
+  v.check(
+    ({ address, backends = [] }) => backends.every(each => each.address !== address),
+    'the address of the farm is none of its backends',
+  ),
+)
+
+type FarmInput = v.InferOutput<typeof farm>
+
+function farmConfig(given: FarmInput): FarmConfig {
+  const { address, answerMs, backends = null, idempotent, service = null } = given
+  const protocol = given.protocol ?? (given.mode === 'requests' ? 'http' : 'tcp')
+  const mode = given.mode ?? (isByRequests(protocol) ? 'requests' : 'nat')
+  const ports = typeof given.port === 'number' ? [given.port] : given.port
+  const { checkMs, idleMs, slowStartMs } = given
+  return {
+    address,
+    ports,
+    protocol,
+    mode,
+    backends,
+    service,
+    answerMs,
+    idempotent,
+    check: checkOf(given),
+    checkMs,
+    idleMs,
+    slowStartMs,
+  }
+}
+
+/** There is no generic health check for a UDP service, so its default is none. */
+function checkOf({ check, protocol }: FarmInput): Check {
+  if (check === undefined) return { kind: protocol === 'udp' ? 'none' : 'tcp' }
+  if (typeof check === 'string') return { kind: check }
+  if ('http' in check) return { kind: 'http', path: check.http }
+  return {
+    kind: 'rpc',
+    program: check.rpc,
+    version: check.version,
+    transport: protocol === 'udp' ? 'udp' : 'tcp',
+  }
+}
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [v.literal(false), farm, v.pipe(v.array(farm), v.minLength(1), v.maxLength(FARMS_MAX))],
+      'must be {address: ADDRESS, port: N, backends: [ADDRESS]}, a list of these, or false',
+    ),
+    false,
+  ),
+  v.check(given => {
+    if (!Array.isArray(given)) return true
+    return new Set(given.map(each => JSON.stringify([each.store, each.takeOverMs]))).size === 1
+  }, 'all farms of a node fall to the same balancer: they need the same store and takeOverMs'),
+  v.transform((given): BalancerConfig | null => {
+    if (given === false) return null
+    const farms = Array.isArray(given) ? given : [given]
+    const { store: addresses, takeOverMs: ttlMs } = farms[0]!
+    const store = addresses === undefined ? null : { addresses, port: 0, ttlMs }
+    return { farms: farms.map(farmConfig), store }
+  }),
+  v.description(
+    'Front of several servers: {address: ADDRESS, port: 80, backends: [ADDRESS, ADDRESS]}, or a list of these',
+  ),
+)
+
+function mistakeIn(farms: readonly FarmConfig[], { kind, forwarding, services }: NodeOutline): string | null {
+  const taken = new Set<string>()
+  for (const { address, ports, protocol, service } of farms) {
+    if (service !== null && services['names'] === null)
+      return `the backends of "${service}" come from naming: add {names: true}`
+    for (const port of new Set(ports)) {
+      const place = `${protocol === 'udp' ? 'udp' : 'tcp'} port ${port} of ${address}`
+      if (taken.has(place)) return `${place} is balanced twice`
+      taken.add(place)
+    }
+  }
+  const ofPackets = farms.filter(({ mode }) => mode !== 'requests')
+  const backends = ofPackets.flatMap(farm => farm.backends ?? []).length
+  if (backends > HOPS_MAX) return `${backends} backends: a balancer has at most ${HOPS_MAX}`
+  if (kind === 'host' && (forwarding || ofPackets.length === 0)) return null
+  return 'it passes on packets for others: add {forwarding: true}'
+}
+
+export const balancer = declareService({
+  // A stack gets its balancer once, and the service keeps the names that it found.
+  fixes: ['balancer', 'names'],
+  options,
+  required: ['an address', 'address: ADDRESS, port: 80, backends: [ADDRESS]'],
+  describe: ({ farms }) => [...new Set(farms.map(({ address }) => `balancer of ${address}`))],
+  inLab: { store: 'node', backends: 'node', 'backends.address': 'node' },
+  forwards: true,
+  // Not `broken`: a good upgrade breaks connections too, when it restarts a backend.
+  errorRate: {
+    done: ['connections', 'requests-answered'],
+    failed: ['refused', 'ports-exhausted', 'requests-failed'],
+  },
+  underTrust: { protocols: ['http/1.1'] },
+  inCluster({ farms, store: given }, cluster) {
+    if (given === null) return { farms, store: null }
+    const { store, port } = locateStore({ store: given.addresses, port: given.port }, cluster)
+    return { farms, store: { ...given, addresses: store, port } }
+  },
+  check({ farms }, node) {
+    const message = mistakeIn(farms, node)
+    return message === null ? null : { message }
+  },
+  async start(given, { host, network, find, store }) {
+    const { BalancerService } = await import('./service.ts')
+    const packets = await network.balance?.()
+    if (packets === undefined)
+      throw new StackError('ERR_NOT_SUPPORTED', 'the network of this node cannot balance load')
+    const shared =
+      given.store && (await store({ store: given.store.addresses, port: given.store.port }, 'farm.no-store'))
+    const service = new BalancerService(host, packets, given, find(names)?.running.names ?? null, shared)
+    return {
+      service,
+      get counters() {
+        return service.counters
+      },
+      close: () => service.close(),
+    }
+  },
+})

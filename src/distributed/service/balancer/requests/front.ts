@@ -1,0 +1,115 @@
+/**
+ * Balances requests instead of packets: listens at the virtual address, and talks to backends over its own connections.
+ */
+
+import { ServiceLimit } from '../../../../node/services/service-limit.ts'
+import { after, milliseconds } from '../../../../stack/base/time.ts'
+import { Timer } from '../../../../stack/base/timers.ts'
+import type { SocketHost } from '../../../../stack/socket/host.ts'
+import { type TcpConnection, TcpListener } from '../../../../stack/socket/tcp-endpoint.ts'
+import { sealedListeners } from '../../../../stack/transport/gate.ts'
+import type { BackendTargets } from './places.ts'
+
+/** Maximum client connections per farm. */
+export const SESSIONS_MAX = 16_384
+const TEND_MS = 50
+
+/** A client's connection. */
+export interface FrontSession {
+  /** Does periodic housekeeping; call it regularly. @param now - milliseconds */
+  tend(now: number): void
+  close(): void
+}
+
+export interface FrontOptions {
+  readonly address: string
+  readonly ports: readonly number[]
+  /** Under `trust`: whether the sessions begin TLS and check the rule themselves. */
+  readonly hasOwnTls?: boolean
+}
+
+export class Front<S extends FrontSession> {
+  readonly sessions = new Set<S>()
+  readonly places: BackendTargets
+  private readonly host: SocketHost
+  private readonly options: FrontOptions
+  private readonly begin: (client: TcpConnection) => S
+  private readonly limit: ServiceLimit
+  private readonly tending = new Timer(() => this.tend())
+  private listeners: readonly TcpListener[] = []
+
+  /** @param begin - creates the session that owns a new connection */
+  constructor(
+    host: SocketHost,
+    places: BackendTargets,
+    options: FrontOptions,
+    begin: (client: TcpConnection) => S,
+  ) {
+    this.host = host
+    this.places = places
+    this.options = options
+    this.begin = begin
+    const text = `${options.address} has ${SESSIONS_MAX} connections, which is the most; others are reset`
+    this.limit = new ServiceLimit(
+      (name, what) => host.runtime.event('warn', name, what),
+      'farm.full',
+      text,
+      () => this.now,
+    )
+  }
+
+  get now(): number {
+    return this.host.runtime.recent[0]! / 1_000
+  }
+
+  /** Starts listening on the virtual address. @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE` */
+  listen(): void {
+    const { address, ports, hasOwnTls = false } = this.options
+    const rule = this.host.service
+    const service = hasOwnTls ? null : rule
+    const listeners: TcpListener[] = []
+    try {
+      for (const port of ports)
+        listeners.push(TcpListener.open(this.host.runtime, { address, port, service }))
+    } catch (error) {
+      for (const listener of listeners) listener.close()
+      throw error
+    }
+    for (const listener of listeners) {
+      listener.onConnection = () => this.accept(listener)
+      if (typeof rule === 'string') sealedListeners.set(listener.stream, [rule])
+    }
+    this.listeners = listeners
+  }
+
+  private accept(listener: TcpListener): void {
+    for (let client = listener.accept(); client !== null; client = listener.accept()) {
+      if (this.sessions.size >= SESSIONS_MAX) {
+        this.limit.refuse()
+        client.abort()
+        continue
+      }
+      this.sessions.add(this.begin(client))
+      if (!this.tending.armed) this.armTending()
+    }
+  }
+
+  private armTending(): void {
+    const { clock, timers } = this.host.runtime
+    timers.arm(this.tending, after(clock.now(), milliseconds(TEND_MS)))
+  }
+
+  private tend(): void {
+    const { now } = this
+    for (const session of [...this.sessions]) session.tend(now)
+    if (this.sessions.size > 0) this.armTending()
+  }
+
+  /** Stops listening and ends all connections, because this node no longer answers for the address. */
+  stop(): void {
+    for (const listener of this.listeners) listener.close()
+    this.listeners = []
+    for (const session of [...this.sessions]) session.close()
+    this.host.runtime.timers.cancel(this.tending)
+  }
+}

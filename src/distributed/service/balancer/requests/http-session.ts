@@ -1,0 +1,444 @@
+/**
+ * One client's HTTP/1 connection. Its requests are answered one after the other, each by the backend whose turn it is.
+ * A request that a backend does not answer goes to another one, provided that nothing can take effect twice.
+ */
+
+import type { HttpBody } from '../../../../node/services/http1/http-body.ts'
+import type { HttpRefusal } from '../../../../node/services/http1/http-head.ts'
+import { headText } from '../../../../node/services/http1/http-head.ts'
+import type { TcpConnection } from '../../../../stack/socket/tcp-endpoint.ts'
+import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../../../stack/streams/mblk/message.ts'
+import { readMessage } from '../../../../stack/streams/mblk/pullup.ts'
+import { HttpRequest } from './http-request.ts'
+import { responseTo } from './http-response.ts'
+import { Inlet } from './inlet.ts'
+import { Outlet } from './outlet.ts'
+import type { BackendTarget, BackendTargets } from './places.ts'
+import type { Upstream, Upstreams, UpstreamUser } from './upstream.ts'
+
+/** Maximum number of backends tried for one request. */
+const TRIES_MAX = 5
+/** Longest wait for a client's next request. */
+const KEEP_ALIVE_MS = 60_000
+/** Timeout for receiving a complete request head, in ms. */
+const HEAD_MS = 20_000
+const CONNECT_MS = 3_000
+/** Time without a response after which the backend's health is checked, in ms. */
+const SILENT_MS = 100
+/** Time that a refused client gets to read the error response, in ms. */
+const LEAVING_MS = 2_000
+
+/** State shared by the sessions of one farm. */
+export interface HttpFarm {
+  readonly places: BackendTargets
+  readonly upstreams: Upstreams
+  /** Timeout for a response head, in ms. */
+  readonly answerMs: number
+  /** Longest time without a byte in a body or an upgraded connection. */
+  readonly idleMs: number
+  /** Current time, in ms. */
+  readonly now: number
+  ended(session: HttpSession): void
+}
+
+type Phase = 'request' | 'exchange' | 'tunnel' | 'leaving' | 'closed'
+
+const latin1 = (text: string): Uint8Array => Buffer.from(text, 'latin1')
+
+export class HttpSession implements UpstreamUser {
+  private phase: Phase = 'request'
+  private readonly farm: HttpFarm
+  private readonly client: TcpConnection
+  private readonly port: number
+  private readonly inlet: Inlet
+  private readonly outlet: Outlet
+  private request: HttpRequest | null = null
+  private upstream: Upstream | null = null
+  /** Body of the response that the client is receiving. */
+  private answer: HttpBody | null = null
+  /** Whether the backend's connection, and the client's, may carry another request after this response. */
+  private keepsUpstream = false
+  private keepsClient = false
+  private hasShut = false
+  /** When data last moved. */
+  private movedAt: number
+  private wasAsked = false
+  /** {@link undelivered} when it was last checked. */
+  private lastUndelivered = 0
+
+  /** @param client - owned by the session from now on */
+  constructor(farm: HttpFarm, client: TcpConnection) {
+    this.farm = farm
+    this.client = client
+    this.port = client.local.port
+    this.inlet = new Inlet(client)
+    this.outlet = new Outlet(client)
+    this.movedAt = farm.now
+    client.set({ noDelay: true })
+    client.onReadable = client.onWritable = () => this.move()
+    client.onEnd = () => this.clientEnded()
+    client.onClosed = () => this.close()
+  }
+
+  move(): void {
+    while (this.step());
+    if (this.outlet.isBroken && this.phase !== 'closed') this.close()
+  }
+
+  /** @returns whether there is more to do at once */
+  private step(): boolean {
+    switch (this.phase) {
+      case 'request':
+        return this.readRequest()
+      case 'exchange':
+        return this.exchange()
+      case 'tunnel':
+        this.passAll()
+        return false
+      case 'leaving':
+        this.shut()
+        return false
+      default:
+        return false
+    }
+  }
+
+  private readRequest(): boolean {
+    // Read no further request while the client is not reading its responses.
+    if (!this.outlet.hasRoom) return false
+    const hadBegun = this.inlet.hasBegun
+    const text = this.inlet.head()
+    if (text === null) {
+      if (this.inlet.isTooLong)
+        this.refuse({
+          status: '431 Request Header Fields Too Large',
+          why: 'the head of the request is too long',
+        })
+      else if (!hadBegun && this.inlet.hasBegun) this.movedAt = this.farm.now
+      return false
+    }
+    const request = HttpRequest.read(text, this.client.remote.address)
+    if (!(request instanceof HttpRequest)) {
+      this.refuse(request)
+      return false
+    }
+    this.request = request
+    this.phase = 'exchange'
+    this.ask(request)
+    if (request.body.isOver) this.inlet.listen()
+    return this.upstream !== null
+  }
+
+  // ---- to a backend
+
+  private ask(request: HttpRequest): void {
+    const { places, upstreams } = this.farm
+    this.movedAt = this.farm.now
+    this.wasAsked = false
+    while (request.tried.length < TRIES_MAX) {
+      const place = places.next(each => !request.tried.includes(each))
+      if (place === null) break
+      try {
+        this.upstream = upstreams.take(place, this.port, request.isTunnel, this)
+      } catch {
+        request.tried.push(place)
+        continue
+      }
+      place.busy++
+      const { outlet } = this.upstream
+      outlet.write(latin1(request.text))
+      for (const piece of request.held ?? []) outlet.write(piece)
+      return
+    }
+    const count = request.tried.length
+    if (count === 0) this.refuse({ status: '503 Service Unavailable', why: 'no server is healthy' })
+    else
+      this.refuse({
+        status: '502 Bad Gateway',
+        why: count === 1 ? 'the server did not answer' : `${count} servers did not answer`,
+      })
+  }
+
+  private exchange(): boolean {
+    const { request, upstream } = this
+    if (request === null || upstream === null) return false
+    // Read no body until the backend is connected, so that any request can still be retried on another backend.
+    if (upstream.isConnected) {
+      if (request.isTunnel) {
+        this.phase = 'tunnel'
+        return true
+      }
+      if (!request.body.isOver && !this.passRequest(request, upstream)) return false
+    }
+    if (this.answer === null && !this.readAnswer(request, upstream)) return false
+    // The response may have upgraded the connection to a tunnel.
+    return this.answer === null ? true : this.passAnswer(this.answer, upstream)
+  }
+
+  /** @returns false if the exchange has ended */
+  private passRequest(request: HttpRequest, { outlet }: Upstream): boolean {
+    while (outlet.hasRoom) {
+      const mp = this.inlet.body(request.body)
+      if (mp === null) break
+      this.movedAt = this.farm.now
+      if (request.holds) hold(request, mp)
+      outlet.put(mp)
+    }
+    if (request.body.isBroken) {
+      this.refuse({ status: '400 Bad Request', why: 'the body does not match its headers' })
+      return false
+    }
+    // Keep listening, to notice when the client goes away.
+    if (request.body.isOver) this.inlet.listen()
+    return true
+  }
+
+  // ---- from a backend
+
+  /** Reads response heads until the final one. @returns false if it has not arrived yet, or the exchange has ended */
+  private readAnswer(request: HttpRequest, upstream: Upstream): boolean {
+    for (;;) {
+      const text = upstream.inlet.head()
+      if (text === null && !upstream.inlet.isTooLong) return false
+      const response = text === null ? null : responseTo(request, text)
+      if (response === null) {
+        this.refuse({ status: '502 Bad Gateway', why: 'the answer of the server is not HTTP/1' })
+        return false
+      }
+      this.movedAt = this.farm.now
+      // Drop interim responses while the client is not reading, or they could pile up without limit.
+      if (response.kind !== 'interim' || this.outlet.flush()) this.outlet.write(latin1(response.text))
+      if (response.kind === 'interim') continue
+      if (response.kind === 'final') {
+        this.answer = response.body
+        this.keepsUpstream = response.keepsUpstream
+        this.keepsClient = response.keepsClient
+      } else this.phase = 'tunnel'
+      return true
+    }
+  }
+
+  private passAnswer(answer: HttpBody, upstream: Upstream): boolean {
+    while (this.outlet.hasRoom) {
+      const mp = upstream.inlet.body(answer)
+      if (mp === null) break
+      this.movedAt = this.farm.now
+      this.outlet.put(mp)
+    }
+    // Reset: without chunked coding, a graceful close would look like the end of the body.
+    if (answer.isBroken && answer.kind === 'decoded') this.client.abort()
+    if (answer.isBroken) this.close()
+    return answer.isOver && this.finish()
+  }
+
+  /** @returns whether the client may have more requests */
+  private finish(): boolean {
+    this.leaveUpstream(this.keepsUpstream, true)
+    this.answer = this.request = null
+    this.movedAt = this.farm.now
+    if (this.keepsClient && !this.client.ended) {
+      this.phase = 'request'
+      return true
+    }
+    this.leave()
+    return false
+  }
+
+  private leaveUpstream(mayGoOn: boolean, hasAnswered: boolean): void {
+    const { upstream } = this
+    if (upstream === null) return
+    this.upstream = null
+    upstream.place.busy--
+    if (hasAnswered) {
+      upstream.place.answered++
+      this.farm.places.requests.answered++
+    }
+    if (mayGoOn) this.farm.upstreams.giveBack(upstream)
+    else upstream.abort()
+  }
+
+  upstreamEnded(): void {
+    if (this.phase === 'tunnel') return this.move()
+    if (this.answer?.framing.kind === 'rest') this.finish()
+    else this.upstreamLost()
+    this.move()
+  }
+
+  upstreamLost(): void {
+    const { request, upstream } = this
+    if (request === null || upstream === null) return
+    const { isConnected, isUsed, place, seal } = upstream
+    if (this.answer !== null || (this.phase === 'tunnel' && isConnected)) {
+      // The client has a partial response. Reset, so that it is not mistaken for a complete one.
+      this.client.abort()
+      return this.close()
+    }
+    this.leaveUpstream(false, false)
+    place.unanswered++
+    // Blame the backend only if the connection was new: a reused idle connection may close at any time.
+    if (!isUsed) {
+      request.tried.push(place)
+      this.farm.places.onSilent(place.address, place.port, seal !== null && seal.refusal !== null)
+    }
+    if (!isConnected || request.isRepeatable) {
+      this.ask(request)
+      return this.move()
+    }
+    const why = `the server went away, and may have done this ${request.method}`
+    this.refuse({ status: '502 Bad Gateway', why })
+  }
+
+  /** Called when a backend is dead, or did not answer another client. */
+  troubled(place: BackendTarget): void {
+    const { request, upstream } = this
+    if (upstream?.place !== place || request === null) return
+    if (place.isDead) return this.upstreamLost()
+    const canMove = this.answer === null && (!upstream.isConnected || request.isRepeatable)
+    if (canMove && this.farm.places.hasNext(each => each !== place && !request.tried.includes(each)))
+      this.upstreamLost()
+  }
+
+  // ---- all that comes, both ways
+
+  private passAll(): void {
+    const { client, inlet, outlet, upstream } = this
+    if (upstream === null) return
+    this.passRest(inlet, upstream.outlet)
+    this.passRest(upstream.inlet, outlet)
+    if (client.ended && upstream.outlet.flush()) upstream.tcp.shutdown()
+    if (upstream.tcp.ended && outlet.flush()) client.shutdown()
+    if (!client.ended || !upstream.tcp.ended || !upstream.outlet.flush()) return
+    // Close without a reset: the last bytes may still be in flight to the backend.
+    upstream.tcp.close()
+    this.leaveUpstream(false, false)
+    this.leave()
+  }
+
+  private passRest(from: Inlet, to: Outlet): void {
+    while (to.hasRoom) {
+      const mp = from.rest()
+      if (mp === null) return
+      this.movedAt = this.farm.now
+      to.put(mp)
+    }
+  }
+
+  // ---- the end
+
+  private clientEnded(): void {
+    const { phase, request } = this
+    if (phase === 'tunnel') return this.move()
+    // A client that has half-closed still wants the response (RFC 9112 §9.6).
+    if (phase === 'exchange' && request?.body.isOver === true) return
+    if (phase === 'leaving') this.shut()
+    else if (phase === 'request') this.leave()
+    else this.close()
+  }
+
+  private refuse({ status, why }: HttpRefusal): void {
+    if (/^50[234]/.test(status)) this.farm.places.requests.failed++
+    this.leaveUpstream(false, false)
+    const isHead = this.request?.method === 'HEAD'
+    const fields = [
+      { name: 'content-type', value: 'text/plain; charset=utf-8' },
+      { name: 'content-length', value: String(why.length + 1) },
+      { name: 'connection', value: 'close' },
+    ]
+    this.outlet.write(latin1(`${headText(`HTTP/1.1 ${status}`, fields)}${isHead ? '' : `${why}\n`}`))
+    this.leave()
+  }
+
+  /** Ends the session; data already written still goes out. */
+  private leave(): void {
+    this.phase = 'leaving'
+    this.movedAt = this.farm.now
+    this.shut()
+  }
+
+  /** Lingering close: closing at once would reset a client that is still sending, before it reads the response. */
+  private shut(): void {
+    this.inlet.drain()
+    if (this.phase !== 'leaving' || !this.outlet.flush()) return
+    if (this.client.ended && this.undelivered === 0) return this.close()
+    if (this.hasShut) return
+    this.client.shutdown()
+    this.hasShut = true
+    this.movedAt = this.farm.now
+  }
+
+  close(): void {
+    if (this.phase === 'closed') return
+    this.phase = 'closed'
+    this.leaveUpstream(false, false)
+    this.outlet.clear()
+    this.client.close()
+    this.farm.ended(this)
+  }
+
+  /** Enforces the timeouts. */
+  tend(now: number): void {
+    const waited = now - this.movedAt
+    switch (this.phase) {
+      case 'request':
+        if (this.inlet.hasBegun && waited > HEAD_MS)
+          this.refuse({ status: '408 Request Timeout', why: 'the head of the request did not come in time' })
+        else if (waited > KEEP_ALIVE_MS) this.tendDelivery(waited, KEEP_ALIVE_MS)
+        return
+      case 'exchange':
+        return this.tendExchange(waited)
+      case 'leaving':
+        if (waited > LEAVING_MS) this.tendDelivery(waited, LEAVING_MS)
+        return
+      default:
+        if (waited > this.farm.idleMs) this.close()
+    }
+  }
+
+  /** Bytes that TCP still holds for the client. */
+  private get undelivered(): number {
+    const info = this.client.info()
+    return info === null ? 0 : info.notSentBytes + info.unackedBytes
+  }
+
+  /**
+   * Keeps the connection open while TCP still has undelivered data of a paused download. After a close, TCP would give
+   * up much sooner than `idleMs`.
+   */
+  private tendDelivery(waited: number, limitMs: number): void {
+    const { undelivered } = this
+    if (undelivered !== this.lastUndelivered) this.movedAt = this.farm.now
+    else if (waited > (undelivered === 0 ? limitMs : this.farm.idleMs)) this.close()
+    this.lastUndelivered = undelivered
+  }
+
+  private tendExchange(waited: number): void {
+    const { answer, request, upstream } = this
+    if (request === null || upstream === null) return
+    if (answer !== null) {
+      if (waited <= this.farm.idleMs) return
+      this.client.abort()
+      return this.close()
+    }
+    if (waited > SILENT_MS && !this.wasAsked) {
+      this.wasAsked = true
+      this.farm.places.onSilent(upstream.place.address, upstream.place.port)
+    }
+    if (!upstream.isConnected) {
+      if (waited > CONNECT_MS) this.upstreamLost()
+    } else if (!request.body.isOver) {
+      if (waited > this.farm.idleMs)
+        this.refuse({ status: '408 Request Timeout', why: 'the body of the request did not come in time' })
+    } else if (waited > this.farm.answerMs)
+      this.refuse({ status: '504 Gateway Timeout', why: 'the server did not answer in time' })
+  }
+}
+
+function hold(request: HttpRequest, mp: Mblk): void {
+  const size = messageBytes(mp)
+  request.hold(size, () => {
+    const bytes = new Uint8Array(size)
+    readMessage(mp, 0, bytes, 0, size, 'edge')
+    return bytes
+  })
+}

@@ -1,0 +1,110 @@
+/**
+ * Reads an HTTP/1 connection: heads as text, bodies as the blocks they arrived in. Unread data stays queued, and closes
+ * the window.
+ */
+
+import type { HttpBody } from '../../../../node/services/http1/http-body.ts'
+import type { TcpConnection } from '../../../../stack/socket/tcp-endpoint.ts'
+import { dupmsg, freemsg } from '../../../../stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
+import { adjmsg, dropEmptyHead, messageBytes } from '../../../../stack/streams/mblk/message.ts'
+import { readMessage } from '../../../../stack/streams/mblk/pullup.ts'
+import { putbq, qenable } from '../../../../stack/streams/queue.ts'
+
+/** Largest head in bytes, including its empty line. */
+export const HEAD_BYTES_MAX = 32 * 1024
+/** Scratch buffer for the bytes examined at one time, shared by all connections. */
+const piece = Buffer.allocUnsafeSlow(2_048)
+/** The empty line that ends a head. The head's parser decides whether such line endings are allowed. */
+const END = /\n\r?\n/g
+/** Empty lines in front of a request are passed over (RFC 9112 §2.2). */
+const EMPTY_LINES = /^(?:\r?\n)+/
+
+export class Inlet {
+  /** Text of an incomplete head. */
+  private begun = ''
+  private readonly tcp: TcpConnection
+
+  constructor(tcp: TcpConnection) {
+    this.tcp = tcp
+  }
+
+  /** Whether part of a head has arrived. */
+  get hasBegun(): boolean {
+    return this.begun !== ''
+  }
+
+  get isTooLong(): boolean {
+    return this.begun.length > HEAD_BYTES_MAX
+  }
+
+  /** @returns the next head, including the final empty line; null if it is incomplete, or {@link isTooLong} */
+  head(): string | null {
+    while (!this.isTooLong) {
+      const mp = this.tcp.getmsg()
+      if (mp === null) return null
+      const size = messageBytes(mp)
+      const part = Math.min(size, piece.length)
+      readMessage(mp, 0, piece, 0, part, 'edge')
+      const known = this.begun.length
+      this.begun += piece.toString('latin1', 0, part)
+      this.begun = this.begun.replace(EMPTY_LINES, '')
+      END.lastIndex = Math.max(0, known - 2)
+      if (!END.test(this.begun)) {
+        this.putBack(mp, size, part)
+        continue
+      }
+      const head = this.begun.slice(0, END.lastIndex)
+      this.putBack(mp, size, part - (this.begun.length - head.length))
+      this.begun = ''
+      return head
+    }
+    return null
+  }
+
+  /** @returns the available body data, owned; null if there is none, or the body is complete or malformed */
+  body(body: HttpBody): Mblk | null {
+    while (!body.isOver && !body.isBroken) {
+      const mp = this.tcp.getmsg()
+      if (mp === null) break
+      const size = messageBytes(mp)
+      let taken = 0
+      for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
+        const end = body.pass(bp.bytes, bp.rptr, bp.wptr)
+        taken += end - bp.rptr
+        if (end < bp.wptr) break
+      }
+      if (taken === size) return mp
+      const part = taken === 0 ? null : dupmsg(mp)
+      if (taken > 0 && part === null) body.isBroken = true
+      this.putBack(mp, size, taken + body.dropped)
+      if (part === null) continue
+      adjmsg(part, taken - size)
+      return part
+    }
+    return null
+  }
+
+  /** Returns any available data, owned. */
+  rest(): Mblk | null {
+    return this.tcp.getmsg()
+  }
+
+  /** Requests a check for the end of the connection, which is queued behind the data and not reported otherwise. */
+  listen(): void {
+    qenable(this.tcp.stream.topNow)
+  }
+
+  /** @param mp - consumed; its first `taken` bytes have been processed */
+  private putBack(mp: Mblk, size: number, taken: number): void {
+    if (taken === size) return freemsg(mp)
+    adjmsg(mp, taken)
+    this.tcp.bytesRead -= size - taken
+    putbq(this.tcp.stream.topNow, dropEmptyHead(mp))
+  }
+
+  /** Discards all received data. */
+  drain(): void {
+    for (let mp = this.tcp.getmsg(); mp !== null; mp = this.tcp.getmsg()) freemsg(mp)
+  }
+}

@@ -1,0 +1,80 @@
+/** A client's connection to one backend, with the calls pending there. */
+
+import type { SocketHost } from '../../../../stack/socket/host.ts'
+import { freemsg } from '../../../../stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
+import { StreamChannel } from '../../../rpc/stream-channel.ts'
+import { type BackendTarget, backendPort } from './places.ts'
+import { type ForwardedCall, freeRecord } from './rpc-calls.ts'
+
+export class RpcUpstream {
+  readonly place: BackendTarget
+  readonly channel: StreamChannel
+  /** Pending calls, by the client's xid. */
+  readonly calls = new Map<number, ForwardedCall>()
+  /** Whether the connection was ever established. If so, sent calls may have run. */
+  wasOpen = false
+  /** When the current wait for a reply began, in ms. */
+  askedAt = 0
+  wasReported = false
+  /** Calls that the connection has not accepted yet. */
+  private waiting: Mblk | null = null
+
+  /** @throws StackError as `TcpConnection.connect` */
+  constructor(
+    host: SocketHost,
+    place: BackendTarget,
+    port: number,
+    move: () => void,
+    lost: (one: RpcUpstream) => void,
+  ) {
+    this.place = place
+    const backend = { address: place.address, port: backendPort(place, port) }
+    this.channel = StreamChannel.connect(host, backend, {}, { isForwarded: true })
+    this.channel.onReadable = this.channel.onWritable = move
+    this.channel.onOpen = () => {
+      this.wasOpen = true
+      for (const call of this.calls.values()) if (!call.isIdempotent && call.life === null) freeRecord(call)
+    }
+    this.channel.onClosed = () => lost(this)
+  }
+
+  /** Sends a call. Use only after {@link flush} returned true. @param mp - consumed */
+  send(call: ForwardedCall, mp: Mblk, now: number): void {
+    if (this.calls.size === 0) this.askedAt = now
+    this.place.busy++
+    this.calls.set(call.xid, call)
+    this.waiting = mp
+    this.flush()
+  }
+
+  /** @returns whether the connection can accept more */
+  flush(): boolean {
+    const mp = this.waiting
+    if (mp === null) return true
+    this.waiting = null
+    try {
+      if (this.channel.send(mp)) return true
+      this.waiting = mp
+    } catch {
+      // The connection has closed, which it reports separately.
+    }
+    return false
+  }
+
+  /** Removes a call from the pending calls. */
+  forget(call: ForwardedCall): void {
+    if (this.calls.delete(call.xid)) this.place.busy--
+  }
+
+  close(): void {
+    for (const call of [...this.calls.values()]) {
+      this.forget(call)
+      freeRecord(call)
+    }
+    if (this.waiting === null) return this.channel.close()
+    freemsg(this.waiting)
+    this.waiting = null
+    this.channel.abort()
+  }
+}

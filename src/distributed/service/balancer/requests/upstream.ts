@@ -1,0 +1,150 @@
+/** Pooled connections to backends, reused for successive requests from any client. */
+import { after, milliseconds } from '../../../../stack/base/time.ts'
+import { Timer } from '../../../../stack/base/timers.ts'
+import { TcpConnection } from '../../../../stack/socket/tcp-endpoint.ts'
+import { sealOrAbort } from '../../../../stack/socket/trusted.ts'
+import { freemsg } from '../../../../stack/streams/mblk/alloc.ts'
+import type { Runtime } from '../../../../stack/streams/runtime.ts'
+import { FORWARDED_PROTOCOL, type Seal } from '../../../../stack/transport/trust.ts'
+import { Inlet } from './inlet.ts'
+import { Outlet } from './outlet.ts'
+import { type BackendTarget, backendPort } from './places.ts'
+
+/** Most idle connections to one backend. */
+const IDLE_MAX = 64
+/**
+ * Maximum idle time after which a connection is not reused, in ms. It is below the few seconds after which servers may
+ * close idle connections, so that a request does not race that close.
+ */
+const IDLE_MS = 2_000
+
+/** The owner of the request that a connection is carrying. */
+export interface UpstreamUser {
+  /** Something can be read or written. */
+  move(): void
+  /** The backend closed its side gracefully. */
+  upstreamEnded(): void
+  /** The connection was lost, or could not be established. */
+  upstreamLost(): void
+}
+
+export class Upstream {
+  readonly place: BackendTarget
+  readonly port: number
+  readonly tcp: TcpConnection
+  readonly seal: Seal | null
+  readonly inlet: Inlet
+  readonly outlet: Outlet
+  user: UpstreamUser | null = null
+  isConnected = false
+  /** Whether this connection has served a request before. */
+  isUsed = false
+  /** When it was last used, in milliseconds. */
+  idleSince = 0
+
+  /** @throws StackError as `TcpConnection.connect` */
+  constructor(runtime: Runtime, place: BackendTarget, port: number, onUnused: (upstream: Upstream) => void) {
+    this.place = place
+    this.port = port
+    const { address } = place
+    this.tcp = TcpConnection.connect(runtime, {
+      address,
+      port: backendPort(place, port),
+      settings: { noDelay: true },
+    })
+    this.seal = sealOrAbort(this.tcp, { address }, ['http/1.1', FORWARDED_PROTOCOL])
+    this.inlet = new Inlet(this.tcp)
+    this.outlet = new Outlet(this.tcp)
+    const move = (): void => (this.user === null ? onUnused(this) : this.user.move())
+    this.tcp.onReadable = move
+    this.tcp.onWritable = () => this.user?.move()
+    const connected = (): void => {
+      this.isConnected = true
+      this.user?.move()
+    }
+    // A backend whose certificate is refused has seen nothing of the request, so another backend may get it.
+    if (this.seal === null) this.tcp.onConnect = connected
+    else this.seal.onSealed = error => error === null && connected()
+    this.tcp.onEnd = () => (this.user === null ? onUnused(this) : this.user.upstreamEnded())
+    this.tcp.onClosed = () => (this.user === null ? onUnused(this) : this.user.upstreamLost())
+  }
+
+  abort(): void {
+    this.user = null
+    this.outlet.clear()
+    this.tcp.abort()
+  }
+}
+
+export class Upstreams {
+  private readonly runtime: Runtime
+  private readonly idle = new Map<BackendTarget, Upstream[]>()
+  private readonly cleaning = new Timer(() => this.clean())
+
+  constructor(runtime: Runtime) {
+    this.runtime = runtime
+  }
+
+  private get now(): number {
+    return this.runtime.recent[0]! / 1_000
+  }
+
+  /** @param isNew - require a connection that has not served a request @throws StackError as `TcpConnection.connect` */
+  take(place: BackendTarget, port: number, isNew: boolean, user: UpstreamUser): Upstream {
+    const waiting = this.idle.get(place) ?? []
+    // Reuse the most recent connection: it is the warmest, and surplus ones can then expire.
+    const at = isNew ? -1 : waiting.findLastIndex(each => each.port === port && each.seal?.isStale !== true)
+    const upstream =
+      at >= 0
+        ? waiting.splice(at, 1)[0]!
+        : new Upstream(this.runtime, place, port, unused => this.forget(unused))
+    upstream.user = user
+    return upstream
+  }
+
+  /** Returns a connection to the pool after its request. */
+  giveBack(upstream: Upstream): void {
+    const { place } = upstream
+    const waiting = this.idle.get(place) ?? []
+    // Extra bytes after the response must not be taken for the response to the next request.
+    const more = upstream.inlet.rest()
+    if (more !== null) freemsg(more)
+    if (more !== null || waiting.length >= IDLE_MAX || place.isDead) return upstream.abort()
+    upstream.user = null
+    upstream.isUsed = true
+    upstream.idleSince = this.now
+    waiting.push(upstream)
+    this.idle.set(place, waiting)
+    upstream.inlet.listen()
+    if (!this.cleaning.armed) this.armCleaning()
+  }
+
+  private armCleaning(): void {
+    const { clock, timers } = this.runtime
+    timers.arm(this.cleaning, after(clock.now(), milliseconds(IDLE_MS / 2)))
+  }
+
+  /** Drops an idle connection that ended or sent unsolicited data. */
+  private forget(upstream: Upstream): void {
+    const waiting = this.idle.get(upstream.place) ?? []
+    const at = waiting.indexOf(upstream)
+    if (at >= 0) waiting.splice(at, 1)
+    if (waiting.length === 0) this.idle.delete(upstream.place)
+    upstream.abort()
+  }
+
+  private clean(): void {
+    const old = this.now - IDLE_MS
+    for (const waiting of [...this.idle.values()])
+      for (const upstream of [...waiting]) if (upstream.idleSince <= old) this.forget(upstream)
+    if (this.idle.size > 0) this.armCleaning()
+  }
+
+  /** Closes all idle connections, or only those of `place` if given. */
+  close(place?: BackendTarget): void {
+    for (const waiting of [...this.idle.values()])
+      for (const upstream of [...waiting])
+        if (place === undefined || upstream.place === place) this.forget(upstream)
+    if (this.idle.size === 0) this.runtime.timers.cancel(this.cleaning)
+  }
+}

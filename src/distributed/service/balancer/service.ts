@@ -1,0 +1,165 @@
+/** All farms that a node balances, and whether this node is the active balancer. */
+
+import { IDLE_MS, type PacketBalancer, type PacketService } from '../../../node/network/packet-balancer.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { after, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
+import type { SocketHost } from '../../../stack/socket/host.ts'
+import { lateStore, noStore, storeAt } from '../../cluster/late-store.ts'
+import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import { BalancedFarm, type FarmConfig, type FarmView } from './balanced-farm.ts'
+import { HandOver } from './hand-over.ts'
+import type { NameWatcher } from './named.ts'
+import { httpFront } from './requests/http-front.ts'
+import type { RequestFront } from './requests/request-front.ts'
+import { rpcFront } from './requests/rpc-front.ts'
+
+export interface BalancerConfig {
+  readonly farms: readonly FarmConfig[]
+  /** The store with the lease that selects the active balancer; null if this is the only balancer. */
+  readonly store: {
+    readonly addresses: readonly string[]
+    readonly port: number
+    readonly ttlMs: number
+  } | null
+}
+
+export interface BalancerStatus {
+  /** Whether this node currently holds the virtual addresses. */
+  readonly serves: boolean
+  readonly farms: readonly FarmView[]
+  readonly counters: Readonly<Record<string, number>>
+}
+
+const TEND_MS = 250
+
+export class BalancerService {
+  private readonly packets: PacketBalancer
+  private readonly host: SocketHost
+  private readonly farms: BalancedFarm[] = []
+  /** The fronts of the farms whose requests are balanced, by their virtual addresses. */
+  private readonly fronts: { readonly address: string; readonly front: RequestFront }[] = []
+  private readonly store: StoreClient | null = null
+  private readonly turn: HandOver | null = null
+  private readonly tending = new Timer(() => this.tend())
+
+  /**
+   * @param store - a client of the store in `config`; if omitted, the balancer creates its own
+   * @throws StackError if a farm cannot be created; nothing is left running then
+   */
+  constructor(
+    host: SocketHost,
+    packets: PacketBalancer,
+    config: BalancerConfig,
+    names: NameWatcher | null,
+    store: StoreClient | null = null,
+  ) {
+    this.host = host
+    this.packets = packets
+    try {
+      for (const farm of config.farms) {
+        this.farms.push(new BalancedFarm(host, this.serviceOf(farm), farm, names))
+      }
+      const addresses = [...new Set(config.farms.map(({ address }) => address))].toSorted()
+      if (config.store === null) for (const address of addresses) this.hold(address)
+      else {
+        const { port, ttlMs } = config.store
+        const { runtime } = host
+        this.store =
+          store ?? lateStore(host, storeAt(config.store.addresses, port), noStore(runtime, 'farm.no-store'))
+        const onEvent: ConstructorParameters<typeof HandOver>[4]['onEvent'] = (level, event, text) =>
+          runtime.event(level, event, text)
+        this.turn = new HandOver(packets, this.store, runtime, new XdrBytes(), {
+          addresses,
+          ttlMs,
+          onEvent,
+          hold: each => this.hold(each),
+          release: each => this.release(each),
+        })
+      }
+    } catch (error) {
+      for (const farm of this.farms) farm.close()
+      for (const { front } of this.fronts) front.stop()
+      throw error
+    }
+    this.tend()
+  }
+
+  private serviceOf(farm: FarmConfig): PacketService {
+    const { address, answerMs, idleMs = IDLE_MS, mode, ports, protocol } = farm
+    if (mode !== 'requests') {
+      const transport = protocol === 'udp' ? 'udp' : 'tcp'
+      return this.packets.add({ address, ports, protocol: transport, translates: mode === 'nat', idleMs })
+    }
+    const place = { address, ports }
+    const front =
+      protocol === 'rpc'
+        ? rpcFront(this.host, place, farm.idempotent)
+        : httpFront(this.host, place, { answerMs, idleMs })
+    this.fronts.push({ address, front })
+    return front.places
+  }
+
+  /** Takes over a virtual address. @throws StackError */
+  private hold(address: string): void {
+    this.packets.hold(address)
+    for (const each of this.fronts) if (each.address === address) each.front.listen()
+  }
+
+  private release(address: string): void {
+    for (const each of this.fronts) if (each.address === address) each.front.stop()
+    this.packets.release(address)
+  }
+
+  private tend(): void {
+    const { clock, timers } = this.host.runtime
+    this.packets.tend()
+    timers.arm(this.tending, after(clock.now(), milliseconds(TEND_MS)))
+  }
+
+  /** The counters of connections that are balanced by packets, and those of requests. */
+  get counters(): Readonly<Record<string, number>> {
+    const sum = (name: 'answered' | 'failed'): number =>
+      this.fronts.reduce((all, { front }) => all + front.places.requests[name], 0)
+    return {
+      ...this.packets.counters,
+      'requests-answered': sum('answered'),
+      'requests-failed': sum('failed'),
+    }
+  }
+
+  status(): BalancerStatus {
+    return {
+      serves: this.turn?.holds ?? true,
+      farms: this.farms.map(farm => farm.describe()),
+      counters: this.counters,
+    }
+  }
+
+  /**
+   * @param address - the farm's virtual address, with or without a port; optional if there is only one farm
+   * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_ARGUMENT`
+   */
+  farm(address: string | null, port: number | null): BalancedFarm {
+    const found = this.farms.filter(
+      ({ config }) =>
+        (address === null || config.address === address) && (port === null || config.ports.includes(port)),
+    )
+    const hint = `farms: ${this.farms.map(({ text }) => text).join('; ')}`
+    if (found.length === 0)
+      throw new StackError('ERR_NOT_FOUND', 'this node balances no such address', { hint })
+    if (found.length > 1)
+      throw new StackError('ERR_BAD_ARGUMENT', 'which farm is meant? Say --of with its address', { hint })
+    return found[0]!
+  }
+
+  /** Releases the addresses first, so that another balancer can take over immediately. */
+  async close(): Promise<void> {
+    await this.turn?.close()
+    for (const farm of this.farms) farm.close()
+    for (const { front } of this.fronts) front.stop()
+    this.host.runtime.timers.cancel(this.tending)
+    await this.store?.close()
+  }
+}

@@ -1,0 +1,204 @@
+/** Declares the service `boot`: DHCP, TFTP and HTTP for machines that start from the network. */
+import { isIPv4 } from 'node:net'
+import * as v from 'valibot'
+import { declareService, type RunningService, type ServicePort } from '../../../node/services/declaration.ts'
+import {
+  byName,
+  certificateGroup,
+  directoryOption,
+  labelsSchema,
+  nodeName,
+  portOption,
+  timeOption,
+} from '../../../node/services/options.ts'
+import { DHCP_SERVER_PORT } from '../../../stack/base/dhcp.ts'
+import { isHostMac, parseMac } from '../../../stack/base/mac.ts'
+import { admitsPlainText } from '../../../stack/socket/trusted.ts'
+import { BOOT_PORT } from './contract.ts'
+import type { BootService } from './service.ts'
+import { type BootConfig, bootProblem, PXE_PORT, subnetsOf, TFTP_PORT, wordPrefixOf } from './settings.ts'
+
+const MACHINES_MAX = 10_000
+const LIST_MAX = 64
+const NAME_SERVERS_MAX = 8
+
+const textThat = (isValid: (text: string) => boolean, message: string) =>
+  v.pipe(v.string(message), v.check(isValid, message))
+const matching = (pattern: RegExp, message: string) => v.pipe(v.string(message), v.regex(pattern, message))
+
+/** One item stands for a list of it. */
+const listOf = <Item>(item: v.GenericSchema<Item>, text: string, most = LIST_MAX) =>
+  v.pipe(
+    v.optional(v.union([item, v.pipe(v.array(item), v.maxLength(most, `at most ${most} entries`))]), []),
+    v.description(text),
+    v.transform(given => [given].flat() as Item[]),
+  )
+
+const address = textThat(isIPv4, 'must be an IPv4 address')
+const network = textThat(
+  text => text.includes('/') && wordPrefixOf(text) !== null,
+  'must be an IPv4 prefix, as 10.0.0.0/24',
+)
+const kernelArguments = (text: string) =>
+  v.pipe(
+    v.optional(matching(/^[ -~]{1,1024}$/, 'must be one line of up to 1024 ASCII characters')),
+    v.description(text),
+  )
+
+const subnet = v.strictObject({
+  subnet: v.pipe(network, v.description('The subnet of a link or of a relay, as 10.0.0.0/24')),
+  pool: v.pipe(
+    v.optional(
+      textThat(
+        text => /^[^-]+-[^-]+$/.test(text) && text.split('-').every(end => isIPv4(end.trim())),
+        'must be FIRST-LAST, as 10.0.0.100-10.0.0.200',
+      ),
+    ),
+    v.description(
+      'Addresses for any client, as 10.0.0.100-10.0.0.200; without it, only fixed ones are given out',
+    ),
+  ),
+  router: v.pipe(v.optional(address), v.description('Default gateway of the clients')),
+  dns: listOf(address, 'Name servers of the clients', NAME_SERVERS_MAX),
+  domain: v.pipe(
+    v.optional(matching(/^[a-z0-9][a-z0-9.-]{0,127}$/i, 'must be a domain name')),
+    v.description('Domain of the clients'),
+  ),
+  lease: timeOption('12h', '10s', '365d', 'Lease time'),
+})
+
+const traits = {
+  labels: v.optional(labelsSchema, {}),
+  groups: listOf(certificateGroup, 'Groups in its certificate', 32),
+  arguments: kernelArguments('Further arguments of its kernel'),
+}
+
+const machine = v.strictObject({
+  mac: v.pipe(
+    textThat(
+      text => isHostMac(parseMac(text) ?? { high: 0, low: 0 }),
+      'must be the hardware address of a card, as "02:00:5e:10:00:01"',
+    ),
+    v.toLowerCase(),
+    v.description('Hardware address of the card from which it boots'),
+  ),
+  address: v.pipe(v.optional(address), v.description('Its fixed address; it gets its answer only there')),
+  ...traits,
+})
+
+const anyone = v.strictObject({
+  prefix: v.pipe(
+    v.optional(
+      matching(/^[a-z][a-z0-9-]{0,18}$/, 'must be 1 to 19 lower-case letters, digits and dashes'),
+      'node',
+    ),
+    v.description('A machine is named PREFIX-MAC (node)'),
+  ),
+  ...traits,
+})
+
+const settings = v.strictObject({
+  directory: directoryOption('Directory with the image, and place of the leases; relative to this file'),
+  dhcp: v.pipe(
+    v.optional(
+      v.union(
+        [
+          v.literal('proxy'),
+          v.literal(false),
+          subnet,
+          v.pipe(
+            v.array(subnet),
+            v.minLength(1, 'needs a subnet'),
+            v.maxLength(LIST_MAX, `at most ${LIST_MAX} subnets`),
+          ),
+        ],
+        'must be proxy, false, {subnet: PREFIX, pool: FIRST-LAST}, or a list of subnets',
+      ),
+      'proxy',
+    ),
+    v.description(
+      'proxy (default): beside another DHCP server. {subnet, pool, router, dns, domain, lease}, or a list of them: the server. false: no DHCP',
+    ),
+    v.transform(given => (typeof given === 'object' ? [given].flat() : given)),
+  ),
+  machines: v.pipe(
+    v.optional(byName(nodeName, machine, 'must be a map, as {pc1: {mac: "02:00:5e:10:00:01"}}'), {}),
+    v.check(machines => Object.keys(machines).length <= MACHINES_MAX, `at most ${MACHINES_MAX} machines`),
+    v.description('The machines that may boot and join: {NAME: {mac, address, labels, groups, arguments}}'),
+  ),
+  anyone: v.pipe(
+    v.optional(v.union([v.boolean(), anyone], 'must be true, false, or {prefix, labels, groups}'), false),
+    v.description('Every other machine may boot and join, too: true, or {prefix, labels, groups, arguments}'),
+    v.transform(given => (given === true ? v.parse(anyone, {}) : given)),
+  ),
+  links: listOf(
+    v.string(),
+    'Links on which it answers; by default the only link, or those in a subnet under dhcp',
+  ),
+  networks: listOf(
+    network,
+    'Further prefixes whose machines and relays may ask, beside the subnets of links and dhcp',
+  ),
+  port: portOption(BOOT_PORT, `TCP port of HTTP (${BOOT_PORT})`),
+  arguments: kernelArguments('Further arguments of every kernel, as console=ttyS0'),
+  centre: listOf(
+    v.string(),
+    "Addresses of the centres that machines follow; by default this node's centre",
+    16,
+  ),
+  trusted: listOf(
+    v.string(),
+    'Public keys, or their files, with which machines verify packages; by default those of this node',
+  ),
+})
+
+const options = v.pipe(
+  v.optional(v.union([v.literal(false), settings], 'must be {directory: PATH}, or false'), false),
+  v.transform((value): BootConfig | null => (value === false ? null : value)),
+  v.description(
+    'DHCP, TFTP and HTTP for machines that boot from the network: {directory: PATH, machines: {NAME: {mac: MAC}}}',
+  ),
+)
+
+function ports({ dhcp, port }: BootConfig): ServicePort[] {
+  const udp = [
+    ...(dhcp === false ? [] : [DHCP_SERVER_PORT]),
+    TFTP_PORT,
+    ...(dhcp === 'proxy' ? [PXE_PORT] : []),
+  ]
+  return [
+    ...udp.map((one): ServicePort => ({ protocol: 'udp', port: one })),
+    { protocol: 'tcp', port, plain: true },
+  ]
+}
+
+export const boot = declareService({
+  precedesCentre: true,
+  options,
+  required: ['a directory', 'directory: PATH'],
+  inLab: { directory: 'path', centre: 'node', 'dhcp.router': 'node', 'dhcp.dns': 'node' },
+  ports,
+  // A bare machine has no certificate, and its firmware has no TLS.
+  underTrust: { rules: { boot: ['anyone'] } },
+  describe: given => subnetsOf(given).map(({ subnet: prefix }) => `DHCP server of ${prefix}`),
+  check: bootProblem,
+  async start(given, context): Promise<RunningService & { readonly service: BootService | null }> {
+    if (!admitsPlainText(context.host.runtime, 'boot')) {
+      context.warn(
+        'boot.closed',
+        'firmware has no TLS, so the ports stay closed; to open them, remove trust.allow.boot',
+      )
+      return { service: null }
+    }
+    const service = await (await import('./service.ts')).BootService.start(given, context)
+    const close = (): Promise<void> => service.close()
+    return {
+      service,
+      get counters() {
+        return service.counters
+      },
+      close,
+      abandon: () => void close().catch(() => {}),
+    }
+  },
+})

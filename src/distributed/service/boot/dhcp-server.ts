@@ -1,0 +1,120 @@
+/** The ports of DHCP: receives messages, saves leases, and sends each reply to its place (RFC 2131 §4.1). */
+import { LIMITED_BROADCAST } from '../../../stack/base/address.ts'
+import {
+  DHCP_ACK,
+  DHCP_CLIENT_PORT,
+  DHCP_NAK,
+  DHCP_OFFER,
+  DHCP_SERVER_PORT,
+} from '../../../stack/base/dhcp.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { type DatagramPath, DatagramPort } from './datagrams.ts'
+import {
+  type ClientMessage,
+  emitServerMessage,
+  readClientMessage,
+  type ServerMessage,
+} from './dhcp-message.ts'
+import { type DhcpSetup, replyTo } from './dhcp-replies.ts'
+import type { ServedLinks } from './served-links.ts'
+import { PXE_PORT } from './settings.ts'
+
+/** Most replies that wait for the disk. Further messages are dropped, and their clients repeat them. */
+const WAITING_MAX = 1_024
+
+export class DhcpServer {
+  readonly counters = {
+    offers: 0,
+    acks: 0,
+    naks: 0,
+    released: 0,
+    declined: 0,
+    ignored: 0,
+    malformed: 0,
+    'not-admitted': 0,
+    'no-address': 0,
+    'not-saved': 0,
+  }
+  private readonly runtime: Runtime
+  private readonly setup: DhcpSetup
+  private readonly links: ServedLinks
+  private readonly save: () => Promise<void>
+  private readonly ports = new Map<number, DatagramPort>()
+  private waiting = 0
+
+  /** @param save - makes the leases durable */
+  constructor(runtime: Runtime, setup: DhcpSetup, links: ServedLinks, save: () => Promise<void>) {
+    this.runtime = runtime
+    this.setup = setup
+    this.links = links
+    this.save = save
+  }
+
+  /** @throws StackError `ERR_ADDR_IN_USE` */
+  listen(): void {
+    for (const port of this.setup.subnets.length > 0 ? [DHCP_SERVER_PORT] : [DHCP_SERVER_PORT, PXE_PORT])
+      this.ports.set(
+        port,
+        new DatagramPort(this.runtime, port, (...datagram) => this.receive(port, ...datagram)),
+      )
+  }
+
+  private receive(port: number, bytes: Buffer, from: DatagramPath, isBroadcast: boolean): void {
+    const { counters, links } = this
+    const message = readClientMessage(bytes)
+    if (message === null) return void counters.malformed++
+    const link = links.withIndex(from.link)
+    const isForProxy = port === PXE_PORT
+    // A reply goes to this address, so it must not be a stranger's. A broadcast from the wrong network gets a NAK.
+    const asker = isForProxy ? from.remote : message.relay || (isBroadcast ? 0 : message.client)
+    if (link === undefined || (asker !== 0 && !links.admits(asker))) return void counters.ignored++
+    if (this.waiting >= WAITING_MAX) return void counters['not-saved']++
+    const reply = replyTo(this.setup, message, {
+      own: link.own,
+      isBroadcast,
+      isForProxy,
+      nowMs: this.runtime.wallMs(),
+    })
+    if (typeof reply === 'string') {
+      counters[reply]++
+      if (reply === 'released' || reply === 'declined') this.afterSaving(() => {})
+      return
+    }
+    const send = (): void => {
+      counters[reply.type === DHCP_OFFER ? 'offers' : reply.type === DHCP_ACK ? 'acks' : 'naks']++
+      const to =
+        isForProxy && from.remote !== 0 ? { ...from, link: 0 } : this.destination(message, reply, from.link)
+      this.ports.get(port)!.send(emitServerMessage(message, reply), { ...to, local: reply.server })
+    }
+    // RFC 2131 §3.1: the lease is durable before the client has it.
+    if (reply.type === DHCP_ACK && reply.yours) this.afterSaving(send)
+    else send()
+  }
+
+  /** A client without an address gets a broadcast, also if it did not ask for one, which RFC 2131 §4.1 allows. */
+  private destination(
+    { relay, client }: ClientMessage,
+    reply: ServerMessage,
+    link: number,
+  ): Omit<DatagramPath, 'local'> {
+    if (relay !== 0) return { remote: relay, port: DHCP_SERVER_PORT, link: 0 }
+    if (reply.type !== DHCP_NAK && this.links.admits(client) && client !== 0)
+      return { remote: client, port: DHCP_CLIENT_PORT, link: 0 }
+    return { remote: LIMITED_BROADCAST, port: DHCP_CLIENT_PORT, link }
+  }
+
+  private afterSaving(next: () => void): void {
+    this.waiting++
+    void this.save()
+      .then(next)
+      .catch((error: Error) => {
+        this.counters['not-saved']++
+        this.setup.warn('boot.not-saved', `no address is given out: ${error.message}`)
+      })
+      .finally(() => this.waiting--)
+  }
+
+  close(): void {
+    for (const port of this.ports.values()) port.close()
+  }
+}

@@ -1,0 +1,215 @@
+/** Finds the nodes that a change reaches, and refuses a change that would give any node a file with mistakes. */
+import { StackError } from '../../../../stack/base/errors.ts'
+import type { NodeFile } from '../protocol/messages.ts'
+import type { KnownNode } from '../server/parts.ts'
+import { type ConfigTarget, targetText } from './document.ts'
+import { longForm, nodeFileOf, packagesIn, runsOnlySigned } from './node-file.ts'
+import { type ConfigResolver, cached, type NodeValues } from './resolver.ts'
+import { editsBetween, isTree, keyText, parseKey, startsWith, type ValueTree, withValue } from './tree.ts'
+
+/** Keys that are checked against each other. No other key is checked against links and routes. */
+const NETWORK_KEYS = ['kind', 'links', 'routes', 'forwarding', 'autopush']
+/** Keys that differ from node to node. They matter for the check of a change only if it has them, or is of the network. */
+const PER_NODE_KEYS = ['name', 'links', 'routes', 'hosts', 'centre', 'control', 'seed', 'power']
+/** Number of checked files after which the centre first does its other work. */
+const CHECKS_PER_TURN = 100
+/** Largest number of mistakes in one error, and of nodes with mistakes after which the check ends. */
+const [MISTAKES_MAX, REFUSING_MAX] = [10, 4]
+
+export interface ChangeChecks {
+  mistakesOf(file: NodeFile): readonly string[]
+  hasPackage(name: string): boolean
+  /** Returns the differing keys that a running node cannot apply, as `arena.size` or `links`. */
+  restartKeysOf(before: NodeFile, after: NodeFile): readonly string[]
+  pause(): Promise<void>
+}
+
+/** The effect of a change on some nodes. */
+export interface ChangeEffect {
+  readonly nodes: string[]
+  /** Keys whose values change. */
+  readonly keys: readonly string[]
+  /** The part of `keys` that applies only after a restart. */
+  readonly restart: readonly string[]
+  /** The packages that the nodes get or lose. They restart for these by themselves, which applies all keys. */
+  readonly packages: readonly string[]
+}
+
+export const namesText = (names: readonly string[], most = 4): string =>
+  names.length <= most + 1
+    ? names.join(', ')
+    : `${names.slice(0, most).join(', ')} and ${names.length - most} more`
+
+function refuse(mistakes: ReadonlyMap<string, readonly string[]>, isPartial = false): void {
+  if (mistakes.size === 0) return
+  const lines = [...mistakes]
+    .slice(0, MISTAKES_MAX)
+    .map(([mistake, names]) => `${namesText(names)}: ${mistake}`)
+  if (isPartial) lines.push('further nodes were not checked')
+  throw new StackError('ERR_BAD_CONFIG', lines.join('\n'), {
+    hint: 'the change was refused, and no node has changed',
+  })
+}
+
+const lackingPackages = (file: NodeFile, checks: ChangeChecks): string[] =>
+  packagesIn(file)
+    .filter(name => !checks.hasPackage(name))
+    .map(name => `the centre has no package ${name}; add it with "putnext upgrade start"`)
+
+/** Returns a driver that takes the given keys of a link. */
+const driverFor = (link: ValueTree): string =>
+  'file' in link
+    ? 'wireguard'
+    : 'wire' in link || 'ethernet' in link
+      ? 'wire'
+      : 'memory' in link
+        ? 'ethernet'
+        : 'tap'
+
+/**
+ * Finds values that no node could accept, whatever its own file and its other groups add. The sample file has no name,
+ * so its check ends before it compares keys with each other; missing keys may still come from elsewhere.
+ */
+function mistakesAlone(values: NodeFile, checks: ChangeChecks): string[] {
+  const links = Object.entries(isTree(values['links']) ? values['links'] : {}).flatMap(([name, link]) =>
+    isTree(link) ? { name, driver: driverFor(link) } : [],
+  )
+  const own = { version: 1, links, trust: { root: 'root', certificate: 'certificate', key: 'key' } }
+  const file = nodeFileOf(own, { values, local: [] })
+  // Most values are complete, and a file without mistakes is checked much faster.
+  const isComplete = checks.mistakesOf({ ...file, name: 'sample' }).length === 0
+  const mistakes = isComplete
+    ? []
+    : checks.mistakesOf(file).filter(mistake => !/the key \S+ is missing/.test(mistake))
+  // Rules are read only in a file without other mistakes.
+  if (!isComplete && mistakes.length === 0 && typeof file['filter'] === 'string')
+    mistakes.push(...checks.mistakesOf({ version: 1, name: 'sample', filter: file['filter'] }))
+  return [...mistakes, ...lackingPackages(file, checks)]
+}
+
+/** @throws StackError `ERR_BAD_CONFIG` for a key that no node file can have */
+export function checkKey(key: string, checks: ChangeChecks): void {
+  const values = withValue({}, parseKey(key), true) as NodeFile
+  const unknown = mistakesAlone(values, checks).find(mistake => mistake.includes('unknown key'))
+  if (unknown !== undefined) throw new StackError('ERR_BAD_CONFIG', unknown)
+}
+
+/** Checks the values of each target by themselves, equal ones only once. @throws StackError `ERR_BAD_CONFIG` */
+export async function checkValues(
+  targets: readonly ConfigTarget[],
+  resolver: ConfigResolver,
+  checks: ChangeChecks,
+): Promise<void> {
+  const done = new Set<string>()
+  for (const target of targets) {
+    const { values = {} } = resolver.layerOf(target)
+    if (done.size === done.add(JSON.stringify(values)).size) continue
+    refuse(new Map(mistakesAlone(values, checks).map(one => [one, [targetText(target)]])))
+    if (done.size % CHECKS_PER_TURN === 0) await checks.pause()
+  }
+}
+
+/** The difference between two versions of the values that some nodes share. */
+interface ValuesChange {
+  /** The top-level keys that differ. */
+  readonly keys: readonly string[]
+  /** By the text of those keys in a node's own file. Null if the node's file stays as it is. */
+  readonly effects: Map<string, ChangeEffect | null>
+  /** The shapes of own files that were checked with the new values, and had no mistake. */
+  readonly validShapes: Set<string>
+  /** The new services as JSON. */
+  readonly services: string
+}
+
+function valuesChange(before: NodeValues, after: NodeValues): ValuesChange {
+  const local = [...before.local, ...after.local].filter(
+    key => before.local.includes(key) !== after.local.includes(key),
+  )
+  const paths = [...editsBetween(before.values, after.values).map(({ path }) => path), ...local.map(parseKey)]
+  const keys = [...new Set(paths.flatMap(path => path[0] ?? []))]
+  return {
+    keys,
+    effects: new Map(),
+    validShapes: new Set(),
+    services: JSON.stringify(after.values['services'] ?? {}),
+  }
+}
+
+/** Returns the part of a node's own file that decides whether a change gives it a mistake. */
+function shapeOf({ name, own }: KnownNode, { keys, services }: ValuesChange): string {
+  // The options of a service may have to list the node's name.
+  const isNamed = `${services}${JSON.stringify(own['services'])}`.includes(`"${name}"`)
+  if (isNamed || keys.some(key => NETWORK_KEYS.includes(key))) return name
+  const shared = Object.entries(own).filter(([key]) => keys.includes(key) || !PER_NODE_KEYS.includes(key))
+  return JSON.stringify(
+    shared.map(([key, value]) =>
+      key === 'trust' && isTree(value) ? { allow: value['allow'] } : [key, value],
+    ),
+  )
+}
+
+/** The leaves in which two files differ. An empty map at the top means the same as none. */
+export const fileEdits = (a: NodeFile, b: NodeFile) =>
+  editsBetween(longForm(a), longForm(b)).filter(
+    ({ path, before, after }) => path.length > 1 || !isTree(before ?? after),
+  )
+
+function mistakesWith({ own }: KnownNode, values: NodeValues, checks: ChangeChecks): string[] {
+  const file = nodeFileOf(own, values)
+  return [...checks.mistakesOf(file), ...lackingPackages(file, checks)]
+}
+
+/** @throws StackError `ERR_BAD_CONFIG` with the mistakes and their nodes */
+export async function reachOf(
+  nodes: readonly KnownNode[],
+  [old, next]: readonly [ConfigResolver, ConfigResolver],
+  checks: ChangeChecks,
+): Promise<ChangeEffect[]> {
+  const changes = new Map<NodeValues, Map<NodeValues, ValuesChange>>()
+  const effects = new Map<string, ChangeEffect>()
+  const mistakes = new Map<string, string[]>()
+  const refusing = new Set<string>()
+  let checkCount = 0
+  for (const node of nodes) {
+    if (refusing.size === REFUSING_MAX) refuse(mistakes, true)
+    const [before, after] = [old.valuesOf(node), next.valuesOf(node)]
+    const change = cached(
+      cached(changes, before, () => new Map<NodeValues, ValuesChange>()),
+      after,
+      () => valuesChange(before, after),
+    )
+    if (change.keys.length === 0) continue
+    const ownText = JSON.stringify([runsOnlySigned(node.own), change.keys.map(key => node.own[key])])
+    const effect = cached(change.effects, ownText, () => {
+      const files = [nodeFileOf(node.own, before), nodeFileOf(node.own, after)] as const
+      const paths = fileEdits(...files).map(({ path }) => path)
+      if (paths.length === 0) return null
+      const [had, has] = [packagesIn(files[0]), packagesIn(files[1])]
+      const packages = [...had, ...has].filter(name => had.includes(name) !== has.includes(name))
+      const fixed = packages.length > 0 ? [] : checks.restartKeysOf(...files).map(parseKey)
+      const keys = paths.map(keyText)
+      const restart = paths.filter(path => fixed.some(one => startsWith(path, one))).map(keyText)
+      return cached(effects, JSON.stringify([keys, restart, packages]), () => ({
+        nodes: [],
+        keys,
+        restart,
+        packages,
+      }))
+    })
+    if (effect === null) continue
+    effect.nodes.push(node.name)
+    const shape = shapeOf(node, change)
+    if (change.validShapes.has(shape)) continue
+    if (++checkCount % CHECKS_PER_TURN === 0) await checks.pause()
+    const found = mistakesWith(node, after, checks)
+    if (found.length === 0) change.validShapes.add(shape)
+    // A node whose file has mistakes already must not block the changes of all others, nor its own repair.
+    const known = found.length === 0 ? [] : mistakesWith(node, before, checks)
+    for (const mistake of found.filter(one => !known.includes(one))) {
+      cached(mistakes, mistake, () => []).push(node.name)
+      refusing.add(node.name)
+    }
+  }
+  refuse(mistakes)
+  return [...effects.values()]
+}

@@ -1,0 +1,172 @@
+/** Decides which of the centres of one store is active: the holder of a lease. */
+
+import { Again, anyAborted, within } from '../../../../stack/base/again.ts'
+import { delay } from '../../../../stack/base/delay.ts'
+import type { Runtime } from '../../../../stack/streams/runtime.ts'
+import { isAway } from '../../../store/client/away.ts'
+import type { StoreClient } from '../../../store/client/client.ts'
+import type { Lease } from '../../../store/lease/lease.ts'
+import { Leases } from '../../../store/lease/leases.ts'
+import { leaseMarkName } from '../../../store/lease/marks.ts'
+import { CENTRE_MARK } from '../../../store/people/centre-keys.ts'
+import type { CentrePlace } from '../protocol/centre-types.ts'
+import { ACTIVE_KEY, LEASE_NAME, LOADING_KEY, STORE_IS_LOADING } from './keys.ts'
+import type { CentreTerm } from './term.ts'
+
+/** Pause after a failure that will probably recur, as a damaged record, in ms. */
+const BROKEN_MS = 10_000
+/** Pause while the store is away, and between two reads of the active centre's address, in ms. */
+const PAUSE_MS = 1_000
+/** Longest time for which a call waits for this centre to become active, or a closing centre for its store, in ms. */
+const WAIT_MS = 2_000
+/** The same while another centre seems active, in ms. Its nodes arrive before its lease does when it is stopped. */
+const HAND_OVER_MS = 250
+
+export interface SuccessionOptions {
+  readonly runtime: Runtime
+  readonly store: StoreClient
+  readonly place: () => CentrePlace
+  readonly leaseMs: number
+  readonly makeTerm: (store: StoreClient) => CentreTerm
+}
+
+export class Succession {
+  /** The other centre that was active at the last read. */
+  other: CentrePlace | null = null
+  /** The reason why this centre could not become active. */
+  failure: Error | null = null
+  private readonly options: SuccessionOptions
+  private readonly stopped = new AbortController()
+  private readonly reader: Again
+  private held: { readonly lease: Lease; readonly term: CentreTerm; isOpen: boolean } | null = null
+  /** All calls that wait for this centre share one promise. */
+  private waiting: { readonly over: Promise<void>; readonly end: () => void } | null = null
+  private acquiring: Promise<unknown> = Promise.resolve()
+
+  constructor(options: SuccessionOptions) {
+    this.options = options
+    this.reader = new Again(options.runtime, () => this.readOther())
+    this.reader.now()
+    void this.run()
+  }
+
+  /** Null on standby. It checks the clock, so a centre that was paused beyond its lease answers no call. */
+  get term(): CentreTerm | null {
+    const { held } = this
+    return held?.isOpen === true && held.lease.remainingMs > 0 ? held.term : null
+  }
+
+  /** Waits a moment for this centre to become active. */
+  async termSoon(): Promise<CentreTerm | null> {
+    if (this.stopped.signal.aborted) return null
+    if (this.waiting === null) {
+      let end!: () => void
+      const ended = new Promise<void>(resolve => {
+        end = resolve
+      })
+      const over = within(this.options.runtime, this.other === null ? WAIT_MS : HAND_OVER_MS, ended).then(
+        () => {
+          this.waiting = null
+        },
+      )
+      this.waiting = { over, end }
+    }
+    await this.waiting.over
+    return this.term
+  }
+
+  private async readOther(): Promise<void> {
+    if (this.held === null)
+      try {
+        const found = await this.options.store.get(ACTIVE_KEY)
+        const { node, address, port } = JSON.parse(Buffer.from(found?.value ?? []).toString()) as CentrePlace
+        const isOther = this.held === null && node !== this.options.place().node
+        this.other = isOther ? { node, address, port } : null
+        if (isOther) this.waiting?.end()
+      } catch {
+        this.other = null
+      }
+    this.reader.in(PAUSE_MS)
+  }
+
+  private async run(): Promise<void> {
+    const { runtime, store, leaseMs } = this.options
+    const { signal } = this.stopped
+    while (!signal.aborted && runtime.gone === null)
+      try {
+        if ((await store.get(CENTRE_MARK)) === null) await store.put(CENTRE_MARK, '{"format":1}')
+        const acquired = new Leases(store, runtime).acquire(LEASE_NAME, { ttlMs: leaseMs, signal })
+        this.acquiring = acquired.catch(() => {})
+        await this.serve(await acquired)
+      } catch (error) {
+        if (signal.aborted) return
+        const { message, hint } = error as Error & { readonly hint?: string }
+        if (message !== this.failure?.message)
+          runtime.event('warn', 'centre.not-active', hint === undefined ? message : `${message} (${hint})`)
+        this.failure = error as Error
+        await delay(runtime, isAway(error) || error === STORE_IS_LOADING ? PAUSE_MS : BROKEN_MS)
+      }
+  }
+
+  private async serve(lease: Lease): Promise<void> {
+    const { runtime, place, makeTerm } = this.options
+    const held = { lease, term: makeTerm(lease.store), isOpen: false }
+    this.held = held
+    this.other = null
+    lease.signal.addEventListener('abort', () => held.term.end())
+    try {
+      if ((await lease.store.get(LOADING_KEY)) !== null) throw STORE_IS_LOADING
+      await held.term.open()
+      await lease.store.put(ACTIVE_KEY, JSON.stringify({ format: 1, ...place() }), {
+        lease: lease.holder.lease,
+      })
+      held.isOpen = true
+      this.failure = null
+      this.waiting?.end()
+      runtime.event(
+        'info',
+        'centre.active',
+        `this centre is active, and knows ${held.term.table.nodes.size} nodes`,
+      )
+      const because = [leaseMarkName(lease.holder.lease, 'held')]
+      runtime.markRole({ kind: 'service', text: 'is the active centre', because, role: ['centre', 'active'] })
+      await anyAborted(lease.signal)
+      runtime.markRole({
+        kind: 'service',
+        text: 'is no longer the active centre',
+        because: [leaseMarkName(lease.holder.lease, 'given up')],
+        role: ['centre', null],
+      })
+      if (!this.stopped.signal.aborted) runtime.event('warn', 'centre.standby', lease.signal.reason.message)
+    } catch (error) {
+      // The end of the lease is no fault of the records.
+      if (!lease.signal.aborted) throw error
+    } finally {
+      this.held = null
+      await lease.release().catch(() => {})
+    }
+  }
+
+  /** Writes the last reports, and hands the lease to the next centre. */
+  async close(): Promise<void> {
+    const { held } = this
+    const { runtime } = this.options
+    if (held !== null)
+      await within(
+        runtime,
+        WAIT_MS,
+        held.term.records.flush().catch(() => {}),
+      )
+    this.abandon()
+    await within(runtime, WAIT_MS, this.held?.lease.release().catch(() => {}) ?? this.acquiring)
+  }
+
+  abandon(): void {
+    this.stopped.abort()
+    this.reader.end()
+    this.waiting?.end()
+    if (this.held === null) return
+    this.held.isOpen = false
+    this.held.term.end()
+  }
+}

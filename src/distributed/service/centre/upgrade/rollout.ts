@@ -1,0 +1,370 @@
+/**
+ * The pure core of an upgrade: from its record and the nodes' reports it decides the next record. The caller makes that
+ * durable before it acts on it. The core itself only remembers how long it has seen each node in its condition, so a
+ * centre that takes over watches the current batch again, and never counts time in which no centre looked.
+ */
+import { counted } from '../../../../stack/base/counted.ts'
+import { chooseBatch, isVital, vitalRolesOf } from './batches.ts'
+import { BASELINE_CALLS_MIN, ERRORS_MIN, judgeRates, type RateSample } from './error-rates.ts'
+import { MemoryTrend } from './memory-trend.ts'
+import { BusyNodes, silentPartOf } from './traffic.ts'
+import {
+  type NodeBaseline,
+  namesIn,
+  namesText,
+  type PackageUser,
+  type PackageUsers,
+  runs,
+  sumOf,
+  type Upgrade,
+  type UpgradeBatch,
+  type UpgradeProbeCounts,
+  WARM_UP_MS,
+} from './upgrade.ts'
+
+/** Longest wait for a new report from a chosen node, in ms. A node that was switched off may still count as present. */
+const ROLL_CALL_MS = 5_000
+/** Time that nodes get to find a new centre before it counts them as silent, or ends an upgrade without them, in ms. */
+const RECONNECT_MS = 30_000
+/** A chosen node is listened to for as long as the watch, within these bounds, to see if it is busy, in ms. */
+const [LISTEN_MS_MIN, LISTEN_MS_MAX] = [10_000, 30_000]
+/** A batch with too few calls for a verdict is watched this many times longer. */
+const DOUBT_FACTOR = 3
+/** Share of the upgraded nodes that may vanish in the last stage, at least one: in a large fleet some always do. */
+const LOST_SHARE = 0.02
+const POWERING_MAX = 16
+/** A probe has no baseline: it is expected to succeed. */
+const UNPROBED = { calls: 0, errors: 0, failure: '', before: { calls: 0, errors: 0 } }
+
+/** Either the next record, or what the upgrade waits for. */
+export type RolloutStep = { readonly next: Upgrade } | { readonly waiting: string }
+
+interface Observation {
+  readonly condition: 'healthy' | 'unhealthy' | 'missing'
+  readonly life: number
+  readonly sinceMs: number
+  readonly memory: MemoryTrend
+}
+
+/** The nodes that were chosen for the next batch, until they have reported. */
+interface RollCall {
+  readonly names: readonly string[]
+  readonly sinceMs: number
+  /** True if most nodes are broken, so that these may be too. */
+  readonly isRepair: boolean
+  readonly traffic: BusyNodes
+}
+
+const seconds = (ms: number): string => `${ms / 1_000} s`
+
+export const goBack = (upgrade: Upgrade, reason: string): Upgrade => ({
+  ...upgrade,
+  state: upgrade.given === 0 ? 'taken-back' : 'going-back',
+  reason,
+  given: Math.max(0, upgrade.given - 1),
+})
+
+export class Rollout {
+  private readonly openedMs: number
+  private readonly probed: ReadonlyMap<string, UpgradeProbeCounts>
+  private readonly observed = new Map<string, Observation>()
+  /** Times at which nodes missed a roll call. They are chosen again after their next report. */
+  private readonly missed = new Map<string, number>()
+  private rollCall: RollCall | null = null
+  private phase = ''
+  private phaseMs = 0
+
+  /** @param nowMs - time on any steady clock @param probed - by node; the caller keeps it up to date */
+  constructor(nowMs: number, probed: ReadonlyMap<string, UpgradeProbeCounts> = new Map()) {
+    this.openedMs = nowMs
+    this.probed = probed
+  }
+
+  /** The nodes whose reports are needed every second. */
+  watched({ state, batches, given }: Upgrade): string[] {
+    if (state === 'going-back') return namesIn(batches.slice(given, given + 1))
+    const close = batches.filter(({ stage }, at) => stage < 3 || at === given - 1)
+    return [...namesIn(close), ...(this.rollCall?.names ?? [])]
+  }
+
+  step(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
+    const { state, given, passed, powering } = upgrade
+    const phase = `${state} ${given} ${passed}`
+    if (phase !== this.phase) [this.phase, this.phaseMs, this.rollCall] = [phase, nowMs, null]
+    if (powering.length > 0) return { waiting: `switching ${namesText(powering)} off and on` }
+    if (state === 'going-back') return this.stepBack(upgrade, nodes, nowMs)
+    const step = this.checkGiven(upgrade, nodes, nowMs)
+    if (step !== null) return 'next' in step ? step : this.unlessOverdue(upgrade, step.waiting, nowMs)
+    return passed < given ? this.watchBatch(upgrade, nodes, nowMs) : this.choose(upgrade, nodes, nowMs)
+  }
+
+  /** Ends the power cycles. @param switched - the nodes that have commands for it; they get the timeout once more */
+  powered(upgrade: Upgrade, switched: readonly string[], nowMs: number): Upgrade {
+    for (const name of switched) this.observed.delete(name)
+    if (switched.length > 0) this.phaseMs = nowMs
+    return { ...upgrade, powering: [], cycled: [...upgrade.cycled, ...upgrade.powering] }
+  }
+
+  private isReconnecting(nowMs: number): boolean {
+    return nowMs - this.openedMs < RECONNECT_MS
+  }
+
+  /** Bounds the wait for nodes that keep changing between conditions. */
+  private unlessOverdue(upgrade: Upgrade, waiting: string, nowMs: number): RolloutStep {
+    const limitMs = 2 * upgrade.timeoutMs + RECONNECT_MS + (DOUBT_FACTOR + 1) * upgrade.watchMs
+    if (nowMs - this.phaseMs < limitMs) return { waiting }
+    return {
+      next: goBack(upgrade, `the nodes did not become stable in ${seconds(limitMs)}: still ${waiting}`),
+    }
+  }
+
+  private observe(node: PackageUser, condition: Observation['condition'], nowMs: number): Observation {
+    const last = this.observed.get(node.name)
+    if (last?.condition === condition && (condition === 'missing' || last.life === node.life)) return last
+    const observation = { condition, life: node.life, sinceMs: nowMs, memory: new MemoryTrend() }
+    this.observed.set(node.name, observation)
+    return observation
+  }
+
+  /** Checks all nodes that have the package, also those of earlier stages. @returns null if all are healthy */
+  private checkGiven(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep | null {
+    const { to, timeoutMs, watchMs } = upgrade
+    const back = (reason: string): RolloutStep => ({ next: goBack(upgrade, reason) })
+    const all = baselinesOf(upgrade.batches, nodes, upgrade)
+    const unready: string[] = []
+    const silent: PackageUser[] = []
+    for (const [node, baseline] of all) {
+      const { name, isPresent, refused, health } = node
+      // A node that runs the package has refused something else, such as a value. After a start, a node repeats its last refusal.
+      if (isPresent && node.isCurrent && refused !== null && !runs(node, to))
+        return back(`${name} refused it: ${refused}`)
+      const isUp = isPresent && node.serving && runs(node, to)
+      const isHealthy = health.problems.length <= baseline.problems
+      const { condition, sinceMs, memory } = this.observe(
+        node,
+        isUp ? (isHealthy ? 'healthy' : 'unhealthy') : 'missing',
+        nowMs,
+      )
+      const leak = isUp ? memory.look(node, baseline, watchMs) : null
+      if (leak !== null) return back(leak)
+      if (condition === 'healthy') continue
+      unready.push(name)
+      if (condition === 'unhealthy' && nowMs - sinceMs >= Math.min(timeoutMs, Math.max(watchMs, WARM_UP_MS)))
+        return back(`${name} fails its checks: ${health.problems.join('; ')}`)
+      if (condition === 'unhealthy' || nowMs - sinceMs < timeoutMs) continue
+      if (isPresent) return back(`${name} does not serve with it after ${seconds(timeoutMs)}`)
+      if (!this.isReconnecting(nowMs)) silent.push(node)
+    }
+    const samples = samplesOf(all, upgrade)
+    const worse = samples.find(sample => judgeRates([sample]) === 'higher')
+    if (worse !== undefined) return back(rateText([worse]))
+    if (judgeRates(samples) === 'higher') return back(rateText(samples.filter(({ errors }) => errors > 0)))
+    if (silent.length > 0) return { next: powerCycle(upgrade, silent) ?? this.giveUp(upgrade, silent) }
+    return unready.length === 0
+      ? null
+      : { waiting: `waiting for ${namesText(unready)} to run it and be healthy` }
+  }
+
+  /** Goes on without a few silent nodes if enough others have shown that the package is not the cause. */
+  private giveUp(upgrade: Upgrade, silent: readonly PackageUser[]): Upgrade {
+    const names = silent.map(({ name }) => name)
+    const lost = [...new Set([...upgrade.lost, ...names])]
+    const tolerated = Math.max(1, Math.floor(namesIn(upgrade.batches).length * LOST_SHARE))
+    const isProven = upgrade.passed >= 2 && upgrade.batches.at(-1)!.stage === 3
+    if (isProven && lost.length <= tolerated && !silent.some(isVital)) return { ...upgrade, lost }
+    return goBack(
+      { ...upgrade, lost },
+      `${namesText(names)} did not come back in ${seconds(upgrade.timeoutMs)}`,
+    )
+  }
+
+  /** Passes the newest batch once its reports have shown it healthy for long enough. */
+  private watchBatch(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
+    const batch = baselinesOf(upgrade.batches.slice(-1), nodes, upgrade)
+    const samples = samplesOf(batch, upgrade)
+    const probes =
+      upgrade.probe === undefined
+        ? []
+        : batch.map(([{ name }]) => ({ name, ...UNPROBED, ...this.probed.get(name) }))
+    const doubt = doubtAbout(samples, probes)
+    const neededMs = upgrade.watchMs * (doubt === null ? 1 : DOUBT_FACTOR)
+    const ageOf = (node: PackageUser): number => node.reportedAtMs - this.observed.get(node.name)!.sinceMs
+    const isWatched = batch.every(([node]) => ageOf(node) >= neededMs)
+    const back = (reason: string): RolloutStep => ({ next: goBack(upgrade, reason) })
+    const wait = (text: string): RolloutStep => this.unlessOverdue(upgrade, text, nowMs)
+
+    if (isWatched && judgeRates(samples, true) === 'higher') return back(rateText(samples))
+    const worst = probes.reduce((a, b) => (b.errors > a.errors ? b : a), { name: '', ...UNPROBED })
+    if ([probes, [worst]].some(some => judgeRates(some, isWatched) === 'higher'))
+      return back(
+        `${worst.errors} of ${counted(worst.calls, 'probe')} failed for ${worst.name}: ${worst.failure}`,
+      )
+    const names = namesText(batch.map(([{ name }]) => name))
+    if (!isWatched)
+      return wait(`watching ${names} for ${seconds(neededMs)}${doubt === null ? '' : `, because ${doubt}`}`)
+    if (probes.some(({ calls }) => calls < ERRORS_MIN)) return wait(`probing ${names}`)
+    for (const [node, baseline] of batch) {
+      const { name } = node
+      if (!this.observed.get(name)!.memory.hasSettled)
+        return wait(`watching ${name}, because its memory grows`)
+      const silent = silentPartOf(node, baseline)
+      if (silent === null) continue
+      const limitMs =
+        Math.ceil(Math.max(silent.silenceMs, DOUBT_FACTOR * upgrade.watchMs, WARM_UP_MS) / 1_000) * 1_000
+      if (ageOf(node) < limitMs) return wait(`waiting for a call to ${silent.text}`)
+      return back(`${silent.text} had calls until the upgrade, and none in ${seconds(limitMs)} with it`)
+    }
+    const { calls } = sumOf(samplesOf(baselinesOf(upgrade.batches, nodes, upgrade), upgrade))
+    return { next: { ...upgrade, passed: upgrade.given, hadCalls: upgrade.hadCalls === true || calls > 0 } }
+  }
+
+  /** Gives the package to the next batch, with baselines from reports that are new. */
+  private choose(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
+    const { batches, isAllAtOnce } = upgrade
+    // A batch whose nodes no longer use the package has shown nothing.
+    const proven = batches.filter(batch => batch.nodes.some(({ name }) => nodes.has(name))).length
+    const stage = (isAllAtOnce ? 3 : Math.min(3, proven + 1)) as UpgradeBatch['stage']
+    if (this.rollCall === null) {
+      const given = new Set(namesIn(batches))
+      const present = [...nodes.values()].filter(({ isPresent }) => isPresent)
+      const left = present.filter(({ name }) => !given.has(name))
+      const isRepair = 2 * left.filter(isBroken).length > Math.min(upgrade.expected, nodes.size)
+      const waiting = left.filter(node => this.isReady(node, isRepair))
+      if (waiting.length === 0) return this.finish(upgrade, nodes, nowMs)
+      const batch = chooseBatch(stage, waiting, present, isAllAtOnce)
+      const partner = absentPartnerOf(batch[0]!, nodes)
+      if (partner !== undefined && nowMs - this.phaseMs < upgrade.timeoutMs)
+        return { waiting: `waiting for ${partner.name} to be back before ${batch[0]!.name} restarts` }
+      this.rollCall = {
+        names: batch.map(({ name }) => name),
+        sinceMs: nowMs,
+        isRepair,
+        traffic: new BusyNodes(),
+      }
+    }
+    const { names, sinceMs, isRepair, traffic } = this.rollCall
+    const answered = names.flatMap(name => nodes.get(name) ?? []).filter(node => node.reportedAtMs > sinceMs)
+    const waiting = this.unlessOverdue(upgrade, `asking ${namesText(names)} for a report`, nowMs)
+    const undecided = upgrade.isIdleAllowed === true ? [] : answered.filter(node => traffic.listen(node))
+    const listenMs = Math.min(LISTEN_MS_MAX, Math.max(LISTEN_MS_MIN, upgrade.watchMs))
+    if (answered.length < names.length && nowMs - sinceMs < ROLL_CALL_MS) return waiting
+    if (undecided.length > 0 && nowMs - sinceMs < listenMs)
+      return this.unlessOverdue(upgrade, `counting the calls of ${namesText(names)}`, nowMs)
+    this.rollCall = null
+    for (const name of names) this.missed.set(name, sinceMs)
+    const baselines = answered
+      .filter(node => this.isReady(node, isRepair))
+      .map(node => baselineOf(node, traffic))
+    if (baselines.length === 0) return waiting
+    return {
+      next: { ...upgrade, batches: [...batches, { stage, nodes: baselines }], given: batches.length + 1 },
+    }
+  }
+
+  /**
+   * A broken node may fail with any package, so it is passed over, unless most nodes are broken: then the old version
+   * is the likely cause.
+   */
+  private isReady(node: PackageUser, isRepair: boolean): boolean {
+    const { name, isPresent, serving, reportedAtMs } = node
+    const isFit = isBroken(node) ? isRepair : serving
+    return isPresent && isFit && reportedAtMs > (this.missed.get(name) ?? -Infinity)
+  }
+
+  /** The nodes that are left get the package without stages, so they must be the minority. */
+  private finish(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
+    const given = new Set(namesIn(upgrade.batches))
+    const left = [...nodes.values()].filter(({ name }) => !given.has(name))
+    const waiting = `waiting for ${namesText(left.map(({ name }) => name))}`
+    const isInTime = nowMs - this.phaseMs < upgrade.timeoutMs
+    const mayReconnect = given.size < upgrade.expected && this.isReconnecting(nowMs)
+    const isStarting = left.some(
+      ({ isPresent, serving, refused }) => isPresent && !serving && refused === null,
+    )
+    const isVitalLeft = left.filter(isVital).length > 1
+    if (left.length > 0 && (mayReconnect || (isInTime && (isStarting || isVitalLeft)))) return { waiting }
+    if (2 * given.size >= Math.min(upgrade.expected, nodes.size))
+      return { next: { ...upgrade, state: 'done' } }
+    if (isInTime) return { waiting }
+    const reason = `only ${given.size} of ${counted(upgrade.expected, 'node')} could take it; the others are absent, or refuse their configuration`
+    return { next: goBack(upgrade, reason) }
+  }
+
+  /** Takes the package back batch by batch, the newest first, so that services stay up on the way back too. */
+  private stepBack(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
+    const { batches, given, to, timeoutMs } = upgrade
+    const pending = baselinesOf(batches.slice(given, given + 1), nodes, upgrade)
+      .map(([node]) => node)
+      .filter(node => !(node.isPresent && node.isCurrent && node.serving && !runs(node, to)))
+    const silent = pending.filter(({ isPresent }) => !isPresent)
+    const isInTime = nowMs - this.phaseMs < timeoutMs || (silent.length > 0 && this.isReconnecting(nowMs))
+    if (pending.length > 0 && isInTime)
+      return { waiting: `waiting for ${namesText(pending.map(({ name }) => name))} to go back` }
+    return { next: powerCycle(upgrade, silent) ?? goBack(upgrade, upgrade.reason!) }
+  }
+}
+
+const isBroken = ({ refused, serving, health }: PackageUser): boolean =>
+  refused !== null || (!serving && health.problems.length > 0)
+
+function baselineOf(node: PackageUser, traffic: BusyNodes): NodeBaseline {
+  const { name, life, health } = node
+  const { problems, calls, errors, memoryBytes } = health
+  return { name, life, calls, errors, memoryBytes, problems: problems.length, ...traffic.baselineOf(node) }
+}
+
+type Upgraded = readonly [PackageUser, NodeBaseline]
+
+/** The nodes of some batches, but for those that were given up or no longer use the package. */
+function baselinesOf(batches: readonly UpgradeBatch[], nodes: PackageUsers, { lost }: Upgrade): Upgraded[] {
+  return batches
+    .flatMap(batch => batch.nodes)
+    .flatMap(baseline => {
+      const node = nodes.get(baseline.name)
+      return node === undefined || (!node.isPresent && lost.includes(node.name))
+        ? []
+        : [[node, baseline] as const]
+    })
+}
+
+type NamedSample = RateSample & { readonly name: string }
+
+/** The calls that each node has handled with the new package. */
+function samplesOf(all: readonly Upgraded[], { to, fleet }: Upgrade): NamedSample[] {
+  return all
+    .filter(([node]) => runs(node, to))
+    .map(([{ name, life, health }, baseline]) => ({
+      name,
+      calls: health.calls - (life === baseline.life ? baseline.calls : 0),
+      errors: health.errors - (life === baseline.life ? baseline.errors : 0),
+      before: baseline.calls >= BASELINE_CALLS_MIN ? baseline : fleet,
+    }))
+}
+
+function doubtAbout(samples: readonly RateSample[], probes: readonly RateSample[]): string | null {
+  if (judgeRates(probes) === 'doubtful') return 'some probes failed'
+  if (judgeRates(samples) === 'doubtful') return 'some calls failed'
+  const hadCalls = samples.some(({ before }) => before.calls >= BASELINE_CALLS_MIN)
+  return hadCalls && sumOf(samples).calls < ERRORS_MIN ? 'there are hardly any calls' : null
+}
+
+function rateText(samples: readonly NamedSample[]): string {
+  const [now, before] = [sumOf(samples), sumOf(new Set(samples.map(sample => sample.before)))]
+  const names = namesText(samples.map(({ name }) => name))
+  return `${now.errors} of ${counted(now.calls, 'call')} failed on ${names}; before, ${before.errors} of ${before.calls} did`
+}
+
+/** @returns null if it was tried for all of these nodes */
+function powerCycle(upgrade: Upgrade, silent: readonly PackageUser[]): Upgrade | null {
+  const cycled = new Set(upgrade.cycled)
+  const powering = silent.map(({ name }) => name).filter(name => !cycled.has(name))
+  return powering.length === 0 ? null : { ...upgrade, powering: powering.slice(0, POWERING_MAX) }
+}
+
+/** Finds an absent member of the store, or an absent centre, whose work would stop if `node` restarted too. */
+function absentPartnerOf(node: PackageUser, nodes: PackageUsers): PackageUser | undefined {
+  const vital = vitalRolesOf(node)
+  return [...nodes.values()].find(
+    ({ isPresent, roles }) => !isPresent && vital.some(role => roles.includes(role)),
+  )
+}

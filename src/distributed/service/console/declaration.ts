@@ -1,0 +1,19 @@
+/** Declares the service `console`: the log, the plumbing, a shell and other terminals of a node, for people elsewhere. */
+import { declareService, onTcp } from '../../../node/services/declaration.ts'
+import { addressNeedsKernel } from '../../../node/services/kernel-options.ts'
+import { consoleOptions } from './options.ts'
+
+export const consoleService = declareService({
+  options: consoleOptions,
+  ports: onTcp,
+  needsRealTime: true,
+  inLab: { 'terminals.*.device': 'path' },
+  // A shell can do all that its node can, so the default rule is empty.
+  underTrust: { rules: { console: [] }, checksCalls: true },
+  describe: ({ shell }) => (shell === false ? [] : ['a remote shell']),
+  check: (given, { trust }) =>
+    trust === undefined && given.from === undefined
+      ? { message: 'without trust, list the addresses of its clients: {from: [127.0.0.1, 10.0.0.0/24]}' }
+      : addressNeedsKernel(given),
+  start: async (given, context) => (await import('./service.ts')).ConsoleService.start(given, context),
+})

@@ -1,0 +1,100 @@
+/** Records the use of consoles: entries in the node's log and its audit log, and the folder of transcripts. */
+import { createHash, randomBytes } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { type FileHandle, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { ServiceContext } from '../../../node/services/declaration.ts'
+import type { AuditDetail } from '../../../stack/transport/audit.ts'
+import type { ConsoleClient } from './client.ts'
+
+/** Total size and number of the transcripts that are kept. */
+const KEPT_BYTES = 1024 ** 3
+const KEPT_FILES = 10_000
+/** Suffix of a transcript whose hash is not in the audit log yet. */
+const UNSEALED = '.open'
+
+export class ConsoleRecorder {
+  /** Null if the node keeps no audit log. */
+  readonly folder: string | null
+  /** Whether a session ends if its transcript cannot be written. */
+  readonly isStrict: boolean
+  private readonly context: ServiceContext
+  /** Sealed transcripts, the oldest first. */
+  private readonly kept: { readonly file: string; readonly bytes: number }[] = []
+  private keptBytes = 0
+
+  constructor(context: ServiceContext) {
+    const { audit } = context.node.config
+    this.context = context
+    this.folder = audit === undefined ? null : join(context.path(audit.directory), 'consoles')
+    this.isStrict = audit?.whenFull === 'refuse'
+  }
+
+  /** Reads the folder, and seals the transcripts that a crash has left open. */
+  async start(): Promise<void> {
+    if (this.folder === null) return
+    await mkdir(this.folder, { recursive: true, mode: 0o700 })
+    for (const name of (await readdir(this.folder)).sort())
+      if (name.endsWith('.cast')) await this.keep(name, (await stat(join(this.folder, name))).size)
+      else if (name.endsWith(`.cast${UNSEALED}`)) await this.sealIncomplete(name.slice(0, -UNSEALED.length))
+  }
+
+  nowMs(): number {
+    return this.context.host.runtime.wallMs()
+  }
+
+  warn(event: string, text: string): void {
+    this.context.warn(event, text)
+  }
+
+  /**
+   * Records an action before it begins.
+   * @returns the number of its entry in the audit log, or 0
+   * @throws StackError if that entry cannot be written
+   */
+  async record(action: string, detail: AuditDetail, client?: ConsoleClient): Promise<number> {
+    const all = client === undefined ? detail : { ...detail, from: client.address }
+    const written = this.context.audit?.record({ action: `console.${action}`, detail: all }, client?.asker)
+    if (client !== undefined && action !== 'read')
+      this.context.host.runtime.event('info', `console.${action}`, `${client.name}: ${detail['console']}`)
+    return (await written) ?? 0
+  }
+
+  /** Records a thing that cannot be refused. The audit log reports its own failures. */
+  note(action: string, detail: AuditDetail, client?: ConsoleClient): void {
+    this.record(action, detail, client).catch(() => {})
+  }
+
+  /** Makes a new transcript's file. Its name begins with the time, so names sort by age. */
+  async create(name: string, startMs: number): Promise<{ file: string; handle: FileHandle }> {
+    const time = new Date(startMs).toISOString().replace(/[-:]/g, '')
+    const file = `${time}-${randomBytes(3).toString('hex')}-${name.replace(':', '-')}.cast`
+    return { file, handle: await open(join(this.folder!, file + UNSEALED), 'wx', 0o600) }
+  }
+
+  /** Puts a closed transcript's hash into the audit log. */
+  async seal(file: string, bytes: number, sha256: string, facts: AuditDetail): Promise<void> {
+    await this.record('transcript', { ...facts, file, bytes, sha256 })
+    await rename(join(this.folder!, file + UNSEALED), join(this.folder!, file))
+    await this.keep(file, bytes)
+  }
+
+  /** Seals the part of a transcript that has reached the disk. */
+  async sealIncomplete(file: string): Promise<void> {
+    const hash = createHash('sha256')
+    const reader = createReadStream(join(this.folder!, file + UNSEALED))
+    for await (const bytes of reader) hash.update(bytes)
+    await this.seal(file, reader.bytesRead, hash.digest('hex'), { incomplete: true })
+  }
+
+  private async keep(file: string, bytes: number): Promise<void> {
+    this.kept.push({ file, bytes })
+    this.keptBytes += bytes
+    while (this.keptBytes > KEPT_BYTES || this.kept.length > KEPT_FILES) {
+      const oldest = this.kept.shift()!
+      this.keptBytes -= oldest.bytes
+      this.note('deleted', { file: oldest.file })
+      await rm(join(this.folder!, oldest.file), { force: true })
+    }
+  }
+}

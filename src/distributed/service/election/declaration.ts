@@ -1,0 +1,87 @@
+/** Declares the service `election`: a member of elections by nomination. */
+
+import * as v from 'valibot'
+import { declareService, onUdpAndTcp } from '../../../node/services/declaration.ts'
+import { byName, ipAddress, portOption, wholeNumber } from '../../../node/services/options.ts'
+import { MEMBERS } from '../../lecture/election/election-types.ts'
+import { RULES } from '../../lecture/election/rules.ts'
+import { ELECTION_PORT, PATIENCE_MS } from '../../lecture/election/settings.ts'
+
+const PATIENCE = 'must be 100 to 60000 milliseconds'
+const NAME_MAX = 63
+
+const settings = v.pipe(
+  v.strictObject({
+    directory: v.pipe(
+      v.optional(v.pipe(v.string(), v.nonEmpty('must be a directory'))),
+      v.description('Where its promises are kept; relative to this file; NAME.election by default'),
+    ),
+    members: v.pipe(
+      byName(v.pipe(v.string(), v.nonEmpty('a member has a name'), v.maxLength(NAME_MAX)), ipAddress),
+      v.check(
+        members => Object.keys(members).length <= MEMBERS && Object.keys(members).length > 0,
+        `must be 1 to ${MEMBERS} members`,
+      ),
+      v.description('Up to 30 members by name, with their addresses, in the same order on each node'),
+    ),
+    name: v.pipe(v.optional(v.string()), v.description("Which member this is; the node's name by default")),
+    nominates: v.pipe(
+      v.optional(v.union([v.string(), v.literal(false)], 'must be a member, or false')),
+      v.description('The member that it nominates, or false for none; itself by default'),
+    ),
+    rule: v.pipe(
+      v.optional(v.picklist(RULES), RULES[0]),
+      v.description(
+        'Rule for the winner: largest, the last in the list of members; smallest, the first; or turn, ' +
+          'another one in each election (largest)',
+      ),
+    ),
+    patienceMs: v.pipe(
+      v.optional(wholeNumber(100, 60_000, PATIENCE), PATIENCE_MS),
+      v.description(
+        `Milliseconds until nominations are judged: eight times what a message takes, or more (${PATIENCE_MS})`,
+      ),
+    ),
+    port: portOption(ELECTION_PORT, `Port on UDP and TCP, the same on each node (${ELECTION_PORT})`),
+  }),
+  v.check(
+    ({ members, nominates }) => typeof nominates !== 'string' || Object.hasOwn(members, nominates),
+    'nominates a name that is not a member',
+  ),
+)
+
+export type ElectionConfig = v.InferOutput<typeof settings>
+
+const options = v.pipe(
+  v.optional(v.union([v.literal(false), settings], 'must be {members: {NAME: ADDRESS}}, or false'), false),
+  v.transform((value): ElectionConfig | null => (value === false ? null : value)),
+  v.description(
+    'Member of elections by nomination: {members: {n1: ADDRESS, n2: ADDRESS}}. All nodes need the same ' +
+      'members, rule, patienceMs and port',
+  ),
+)
+
+export const election = declareService({
+  options,
+  required: ['members', 'members: {n1: ADDRESS, n2: ADDRESS}'],
+  inLab: { directory: 'own-folder' },
+  ports: onUdpAndTcp,
+  underTrust: { rules: { election: ['node:*'] } },
+  check({ members, name }, node) {
+    const self = name ?? node.name
+    return Object.hasOwn(members, self) ? null : { key: 'members', message: `${self} is not among them` }
+  },
+  async start(given, { host, disk, path, name: nodeName }) {
+    const { ElectionServer } = await import('../../lecture/election/server.ts')
+    const { name = nodeName, nominates = name, directory = `${name}.election`, ...more } = given
+    const nominee = nominates === false ? null : nominates
+    const server = await ElectionServer.start(host, {
+      ...more,
+      name,
+      nominee,
+      directory: path(directory),
+      disk,
+    })
+    return { server, close: () => server.close(), abandon: () => server.abandon() }
+  },
+})

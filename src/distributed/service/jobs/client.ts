@@ -1,0 +1,341 @@
+/** Jobs of a cluster, as a program submits and follows them. */
+import { randomBytes, randomInt } from 'node:crypto'
+import { basename } from 'node:path'
+import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
+import { RpcClient, type SocketHost } from '../../rpc/index.ts'
+import type { RpcCaller } from '../../rpc/stub-types.ts'
+import { checkOptions, need } from '../../store/client/arguments.ts'
+import { isOwnHost } from './access.ts'
+import { hasJobEnded } from './job.ts'
+import {
+  FILES,
+  type File,
+  JobsV1Client,
+  jobsV1Procedures,
+  type KnownJob,
+  type OutputPiece,
+  type OutputQuestion,
+  type Request,
+  type Start,
+  Stream,
+  type Submitted,
+} from './jobs-types.ts'
+import { JOBS_PORT, SLOW_READER_MS, WAIT_MS_MAX } from './limits.ts'
+import { accepted } from './refusals.ts'
+import { type Sending, sendFile } from './send-file.ts'
+
+export interface JobOptions {
+  /** Display name. Default: the program's name. */
+  readonly name?: string
+  /** Paths of local files. The program finds them in its working directory, under their base names. */
+  readonly files?: readonly string[]
+  readonly environment?: Readonly<Record<string, string>>
+  /** Number of nodes on which the program runs, once on each. Default: 1. */
+  readonly nodes?: number
+  /** Processors per node. Default: 1. */
+  readonly cpus?: number
+  /** Memory per node, in bytes. */
+  readonly memory?: number
+  /** Number of retries after a failure. Default: 0. */
+  readonly retries?: number
+  /** Time limit, in ms. */
+  readonly timeoutMs?: number
+  /** Whether a Node.js program uses the sockets of the node's stack. */
+  readonly onStack?: boolean
+  /**
+   * Set this if you will read the output from the start, with {@link Jobs.output} and `follow`. The program then pauses
+   * rather than lose output.
+   */
+  readonly isFollowed?: boolean
+  /**
+   * A key of your choice: submitting the same job with the same key again returns its existing number. A new key by
+   * default.
+   */
+  readonly key?: string
+  /** Called repeatedly with the progress of a file upload. */
+  readonly onSending?: (sending: Sending) => void
+}
+
+const OPTIONS = [
+  'name',
+  'files',
+  'environment',
+  'nodes',
+  'cpus',
+  'memory',
+  'retries',
+  'timeoutMs',
+  'onStack',
+  'isFollowed',
+  'key',
+  'onSending',
+] as const
+
+/** A piece of a job's output. */
+export interface Printed {
+  readonly task: number
+  /** Identifies the start (run) of the task that printed this piece. Later starts have larger numbers. */
+  readonly number: bigint
+  readonly stream: 'stdout' | 'stderr'
+  readonly bytes: Uint8Array
+  /** Number of bytes before this piece that are no longer kept. */
+  readonly missing: number
+}
+
+export interface OutputOptions {
+  /** The task whose output to read. Default: all tasks. */
+  readonly task?: number
+  /** Whether to keep reading until the job ends. Default: only the existing output. */
+  readonly follow?: boolean
+  readonly signal?: AbortSignal
+}
+
+export interface JobsConnectOptions {
+  /** Address of any node of the cluster that accepts jobs. */
+  readonly address: string
+  readonly port?: number
+}
+
+const NAMES = { [Stream.STDOUT]: 'stdout', [Stream.STDERR]: 'stderr' } as const
+const NAME_BYTES = 63
+const READERS = 2 ** 32
+const SENT_NOTHING: ReadonlySet<ErrorCode> = new Set([
+  'ERR_CONN_REFUSED',
+  'ERR_BAD_ARGUMENT',
+  'ERR_NOT_FOUND',
+])
+/** Timeout for submitting, in ms. Long, because files are copied to a second node before a job is accepted. */
+const SUBMIT_MS = 600_000
+const ANSWER_MS = 10_000
+
+/** @throws StackError if no node accepts jobs at that address */
+export async function connectJobs(host: SocketHost, options: JobsConnectOptions): Promise<Jobs> {
+  checkOptions('connectJobs()', options, ['address', 'port'])
+  const { address, port = JOBS_PORT } = options
+  need(typeof address === 'string', 'connectJobs() needs an address', 'as in { address: "10.77.1.2" }')
+  const { program, version } = jobsV1Procedures.submit
+  const way = { address, port, program, version, transport: 'tcp', atMostOnce: true } as const
+  const client = await RpcClient.connect(host, { ...way, serverRule: 'jobs' })
+  return new Jobs(client, () => client.close(), isOwnHost(address))
+}
+
+export class Jobs {
+  private readonly api: JobsV1Client
+  private readonly end: () => void
+  private readonly isHere: boolean
+
+  /**
+   * @param caller - connection to a node that accepts jobs; see {@link connectJobs}
+   * @param isHere - the node is on this machine, so it can read files directly, which is faster
+   */
+  constructor(caller: RpcCaller, end: () => void = () => {}, isHere = false) {
+    this.api = new JobsV1Client(caller)
+    this.end = end
+    this.isHere = isHere
+  }
+
+  close(): void {
+    this.end()
+  }
+
+  /**
+   * Submits a program, to run as soon as there is capacity.
+   * @returns the job's number
+   * @throws StackError `ERR_BAD_ARGUMENT`, `ERR_NOT_FOUND` if a file is missing, `ERR_PERMISSION`, `ERR_BUSY`
+   */
+  async submit(command: readonly string[], options: JobOptions = {}): Promise<number> {
+    checkOptions('submit()', options, OPTIONS)
+    const isCommand =
+      Array.isArray(command) && command.length > 0 && command.every(word => typeof word === 'string')
+    need(isCommand, 'submit() needs a command', 'submit(["sort", "words.txt"], { files: ["words.txt"] })')
+    const { files: paths = [], environment = {}, nodes = 1, cpus = 1, memory = 0, retries = 0 } = options
+    const { name = basename(command[0]!), timeoutMs = 0, onStack = false } = options
+    for (const [what, value] of Object.entries({ nodes, cpus, memory, retries, timeoutMs }))
+      need(
+        Number.isSafeInteger(value) && value >= 0,
+        `${what} is a whole number, not ${value}`,
+        'leave it out',
+      )
+    const { key = randomBytes(16).toString('hex'), isFollowed = false } = options
+    for (const [what, text] of Object.entries({ name, key }))
+      need(
+        Buffer.byteLength(text) <= NAME_BYTES,
+        `a ${what} has at most ${NAME_BYTES} bytes`,
+        'give a shorter one',
+      )
+    need(paths.length <= FILES, `a job has at most ${FILES} files`, 'pack them with tar, and send that')
+    const twice = paths.find((path, at) => paths.findIndex(one => basename(one) === basename(path)) !== at)
+    need(
+      twice === undefined,
+      `two files are named ${basename(twice ?? '')}`,
+      'the program finds them by their last names: rename one',
+    )
+    const files: File[] = []
+    const { onSending = () => {} } = options
+    for (const path of paths) files.push(await sendFile(path, this.api, this.isHere, onSending))
+    const order = {
+      name,
+      command,
+      files,
+      nodes,
+      cpus,
+      memory,
+      retries,
+      timeoutMs,
+      onStack,
+      environment: Object.entries(environment).map(([variable, value]) => ({ name: variable, value })),
+    }
+    return Number(accepted(await this.request({ key, order, isFollowed })).id)
+  }
+
+  private async request(request: Request): Promise<Submitted> {
+    try {
+      return await this.api.request(request, { timeoutMs: SUBMIT_MS })
+    } catch (error) {
+      if (!(error instanceof StackError) || SENT_NOTHING.has(error.code)) throw error
+      throw new StackError(error.code, error.message, {
+        cause: error,
+        hint: `the job may run all the same: submit it again with the key ${request.key}, and it runs once`,
+      })
+    }
+  }
+
+  /** Lists all waiting and running jobs, and the most recently finished ones. */
+  async list(): Promise<KnownJob[]> {
+    const found: KnownJob[] = []
+    for (;;) {
+      const { jobs } = accepted(await this.api.list(BigInt(found.at(-1)?.id ?? 0)))
+      if (jobs.length === 0) return found
+      found.push(...jobs)
+    }
+  }
+
+  /** @throws StackError `ERR_NOT_FOUND` */
+  async show(id: number): Promise<KnownJob> {
+    return accepted(await this.api.show({ id, waitMs: 0 })).job
+  }
+
+  /** @returns the job when it has ended @throws StackError `ERR_NOT_FOUND`, and the signal's reason */
+  async wait(id: number, signal?: AbortSignal): Promise<KnownJob> {
+    for (;;) {
+      signal?.throwIfAborted()
+      const known = accepted(await this.api.show({ id, waitMs: WAIT_MS_MAX }, waiting(signal))).job
+      if (hasJobEnded(known.job)) return known
+    }
+  }
+
+  /**
+   * Cancels a job. Its programs are asked to stop, and killed five seconds later.
+   * @returns the job as it was before; a finished job is unchanged
+   * @throws StackError `ERR_NOT_FOUND`
+   */
+  async cancel(id: number): Promise<KnownJob> {
+    const known = await this.show(id)
+    if (!hasJobEnded(known.job)) accepted(await this.api.cancel(BigInt(id)))
+    return known
+  }
+
+  /**
+   * Reads the output of a job's programs.
+   * @param onOutput - called with each part, in the order of its stream; the next part waits until it has returned
+   */
+  async output(
+    id: number,
+    onOutput: (printed: Printed) => unknown,
+    options: OutputOptions = {},
+  ): Promise<void> {
+    checkOptions('output()', options, ['task', 'follow', 'signal'])
+    const { job } = await this.show(id)
+    const tasks = options.task === undefined ? [...job.tasks.keys()] : [options.task]
+    const streams = tasks.flatMap(task => [Stream.STDOUT, Stream.STDERR].map(stream => ({ task, stream })))
+    await Promise.all(streams.map(each => this.follow(id, each, onOutput, options)))
+  }
+
+  /** Lists earlier starts of the job's tasks whose output is still kept: programs that failed, or whose node died. */
+  async earlier(id: number): Promise<readonly Start[]> {
+    return accepted(await this.api.earlier({ id, isOwn: false })).starts
+  }
+
+  /**
+   * Reads the output of one start.
+   * @param onOutput - as for {@link output}
+   */
+  async outputOf(id: number, start: Start, onOutput: (printed: Printed) => unknown): Promise<void> {
+    for (const stream of [Stream.STDOUT, Stream.STDERR]) await this.restOf(id, start, stream, 0, onOutput)
+  }
+
+  private async restOf(
+    id: number,
+    { task, node, number }: Start,
+    stream: Stream,
+    from: number,
+    onOutput: (printed: Printed) => unknown,
+  ): Promise<void> {
+    for (let offset = from; ; ) {
+      const output = { id, task, number, stream, offset, waitMs: 0, reader: 0 }
+      const { piece } = accepted(await this.api.earlierOutput({ node, output }))
+      const { bytes } = piece
+      if (bytes.length === 0) return
+      await onOutput({ task, number, stream: NAMES[stream], bytes, missing: piece.offset - offset })
+      offset = piece.offset + bytes.length
+    }
+  }
+
+  private async follow(
+    id: number,
+    { task, stream }: { readonly task: number; readonly stream: Stream },
+    onOutput: (printed: Printed) => unknown,
+    { follow = false, signal }: OutputOptions,
+  ): Promise<void> {
+    const waitMs = follow ? WAIT_MS_MAX : 0
+    const reader = follow ? randomInt(1, READERS) : 0
+    let number = 0n
+    let offset = 0
+    let coming: Promise<OutputPiece>
+    const ask = (): void => {
+      const question = { id, task, number, stream, offset, waitMs, reader }
+      coming = this.api.output(question, waiting(signal)).then(answer => accepted(answer).piece)
+      // A rejection is handled later, once the previous output is written.
+      coming.catch(() => {})
+    }
+    for (ask(); signal?.aborted !== true; ) {
+      const piece = await coming!
+      const { bytes } = piece
+      const before = { task, stream, number, offset }
+      const isAnew = piece.number !== number
+      const missing = piece.offset - (isAnew ? 0 : offset)
+      number = piece.number
+      if (bytes.length > 0) offset = piece.offset + bytes.length
+      else if (isAnew) offset = 0
+      const isLast = piece.isEnd || (!follow && bytes.length === 0)
+      if (!isLast) ask()
+      // Keep polling while `onOutput` is slow: the job's program pauses for this reader only as long as it polls.
+      const asking = follow && !isLast ? setInterval(ask, SLOW_READER_MS) : undefined
+      try {
+        if (isAnew && before.number !== 0n) await this.restBefore(id, before, number, onOutput)
+        if (bytes.length > 0) await onOutput({ task, number, stream: NAMES[stream], bytes, missing })
+      } finally {
+        clearInterval(asking)
+      }
+      if (isLast) return
+    }
+  }
+
+  /** Reads the rest of a task's earlier output, if the task restarted before all of it was read. */
+  private async restBefore(
+    id: number,
+    { task, stream, number, offset }: Pick<OutputQuestion, 'task' | 'stream' | 'number' | 'offset'>,
+    now: bigint,
+    onOutput: (printed: Printed) => unknown,
+  ): Promise<void> {
+    for (const start of await this.earlier(id))
+      if (start.task === task && start.number >= number && start.number < now)
+        await this.restOf(id, start, stream, start.number === number ? offset : 0, onOutput)
+  }
+}
+
+const waiting = (signal?: AbortSignal) => ({
+  timeoutMs: WAIT_MS_MAX + ANSWER_MS,
+  stepsAside: true,
+  ...(signal === undefined ? {} : { signal }),
+})

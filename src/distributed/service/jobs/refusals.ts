@@ -1,0 +1,27 @@
+/** Passes a node's errors to its callers. */
+import { ERROR_CODES, type ErrorCode, StackError } from '../../../stack/base/errors.ts'
+import { shortened } from './job-node.ts'
+import type { Refusal } from './jobs-types.ts'
+
+interface Refused {
+  readonly isDone: false
+  readonly refusal: Refusal
+}
+
+/** Converts an error to a procedure's reply. */
+export function refusalFor(error: unknown): Refused {
+  if (!(error instanceof StackError)) {
+    const message = shortened(`${(error as Error)?.message ?? error}`)
+    return { isDone: false, refusal: { code: 'ERR_HOST', message, hint: '' } }
+  }
+  const { code, message, hint = '' } = error
+  return { isDone: false, refusal: { code, message: shortened(message), hint: shortened(hint) } }
+}
+
+/** @throws StackError, the same that the node raised */
+export function accepted<T extends { readonly isDone: boolean }>(answer: T): Exclude<T, Refused> {
+  if (answer.isDone) return answer as Exclude<T, Refused>
+  const { code, message, hint } = (answer as unknown as Refused).refusal
+  const known = Object.hasOwn(ERROR_CODES, code) ? (code as ErrorCode) : 'ERR_HOST'
+  throw new StackError(known, message, hint === '' ? {} : { hint })
+}

@@ -1,0 +1,380 @@
+/** A node that accepts jobs: answers authorized clients, and runs its share of the jobs. */
+import { delay } from '../../../stack/base/delay.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { Member } from '../../cluster/member.ts'
+import { RpcServer, type SocketHost } from '../../rpc/index.ts'
+import { peerAddress } from '../../rpc/peer-address.ts'
+import type { RpcContext } from '../../rpc/stub-types.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import { isOwnHost, mayRun } from './access.ts'
+import { checkOrder } from './check-order.ts'
+import { JobFiles } from './files.ts'
+import { hasJobEnded } from './job.ts'
+import { JobNode, type TaskRunner } from './job-node.ts'
+import {
+  type File,
+  type Job,
+  type Start as JobStart,
+  jobsV1Service,
+  type KnownJob,
+  type Offer,
+  type Order,
+  type OutputPiece,
+  type OutputQuestion,
+  type Request,
+  STARTS,
+  type StartQuestion,
+  type StartsQuestion,
+  TaskState,
+  type WaitQuestion,
+} from './jobs-types.ts'
+import { WAIT_MS_MAX } from './limits.ts'
+import { Outputs } from './outputs.ts'
+import { JobPeers } from './peers.ts'
+import { lacking } from './plan.ts'
+import { accepted, refusalFor } from './refusals.ts'
+
+export interface JobServerOptions {
+  readonly cluster: string
+  readonly member: Member
+  readonly store: StoreClient
+  /** Address at which other nodes reach this node. */
+  readonly address: string
+  /** All of this node's addresses. Other nodes recognize its calls by them. */
+  readonly addresses: readonly string[]
+  readonly port: number
+  /** Directory for files and output. */
+  readonly directory: string
+  readonly filesBytes: number
+  readonly cpus: number
+  readonly memory: number
+  /** Addresses and prefixes of clients that may run programs here, in addition to the members of the cluster. */
+  readonly submitters: readonly string[]
+  /** Runs programs, with their files and a place for their output. */
+  readonly runner: (files: (file: File) => Promise<string>, outputs: Outputs) => TaskRunner
+}
+
+const LOOK_MS = 50
+const CLEAN_MS = 60_000
+/** Time within which nodes that start together join their cluster, in ms. */
+const SETTLE_MS = 4_000
+/** Most bytes of jobs in one answer; a single job may exceed it. */
+const LIST_BYTES = 1024 * 1024
+const NOTHING = new Uint8Array(0)
+
+export class JobServer {
+  private readonly host: SocketHost
+  private readonly options: JobServerOptions
+  private readonly files: JobFiles
+  private readonly outputs: Outputs
+  private readonly peers: JobPeers
+  private readonly server: RpcServer
+  private readonly jobs: JobNode
+  /** Time until which other members may still be about to join, in ms. */
+  private readonly settledMs: number
+  private isClosed = false
+
+  private constructor(host: SocketHost, options: JobServerOptions, files: JobFiles) {
+    const { cluster, member, store, address, addresses, port, cpus, memory, submitters, directory, runner } =
+      options
+    const { runtime } = host
+    this.host = host
+    this.options = options
+    this.files = files
+    this.outputs = new Outputs(`${directory}/tasks`)
+    this.peers = new JobPeers(host)
+    this.settledMs = this.nowMs + SETTLE_MS
+    this.server = new RpcServer(host, {
+      onError: error => runtime.event('error', 'jobs.failed', (error as Error).message),
+    })
+    this.jobs = new JobNode({
+      cluster,
+      member,
+      store,
+      time: runtime,
+      offer: { address, addresses, port, cpus, memory, submitters },
+      runner: runner(file => this.need(file), this.outputs),
+      onEvent: (level, name, text) => runtime.event(level, name, text),
+    })
+  }
+
+  /** @throws StackError if the port is in use, or the directory cannot be opened */
+  static async start(host: SocketHost, options: JobServerOptions): Promise<JobServer> {
+    const files = await JobFiles.open(`${options.directory}/files`, options.filesBytes)
+    const server = new JobServer(host, options, files)
+    try {
+      await server.listen()
+      return server
+    } catch (error) {
+      await server.close()
+      throw error
+    }
+  }
+
+  private async listen(): Promise<void> {
+    const answer = async <T>(context: RpcContext, act: (submitter: string) => Promise<T>) => {
+      try {
+        return { isDone: true as const, ...(await act(await this.admit(context))) }
+      } catch (error) {
+        return refusalFor(error)
+      }
+    }
+    this.server.add(
+      jobsV1Service({
+        submit: (order, context) =>
+          answer(context, async by => ({ id: BigInt(await this.submit(order, by)) })),
+        request: (request, context) =>
+          answer(context, async by => ({ id: BigInt(await this.submit(request.order, by, request)) })),
+        list: (last, context) => answer(context, async () => ({ jobs: await this.list(Number(last)) })),
+        show: (question, context) =>
+          answer(context, async () => ({ job: await this.show(question, context) })),
+        cancel: (id, context) => answer(context, async () => this.cancel(Number(id))),
+        output: (question, context) =>
+          answer(context, async () => ({ piece: await this.output(question, context) })),
+        earlier: (question, context) =>
+          answer(context, async () => ({ starts: await this.earlier(question) })),
+        earlierOutput: (question, context) =>
+          answer(context, async () => ({ piece: await this.earlierOutput(question) })),
+        put: (piece, context) => answer(context, async () => ({ next: BigInt(await this.files.put(piece)) })),
+        // A client that may run programs here may also read any file that the node can read.
+        find: (place, context) =>
+          answer(context, async () => ({ next: BigInt(await this.files.takeFrom(place)) })),
+        get: ({ hash, offset }, context) =>
+          answer(context, async () => ({ bytes: await this.files.read(hash, offset) })),
+        copy: (file, context) =>
+          answer(context, async () => {
+            await this.need(file)
+            return { next: BigInt(file.size) }
+          }),
+      }),
+    )
+    await this.server.listen({ port: this.options.port, transports: ['tcp'] })
+    void this.clean()
+  }
+
+  /** @returns the submitter: an address, or '' for the cluster itself @throws StackError `ERR_PERMISSION` */
+  private async admit(context: RpcContext): Promise<string> {
+    const address = peerAddress(context.peer)
+    for (;;) {
+      const submitter = this.submitterAt(address)
+      if (submitter !== null) return submitter
+      if (this.nowMs >= this.settledMs)
+        throw new StackError('ERR_PERMISSION', `${this.options.member.name} takes no jobs from ${address}`, {
+          hint: 'submit it at a node of the cluster, or add the address to services.jobs.submitters there',
+        })
+      context.stepAside()
+      await delay(this.host.runtime, LOOK_MS)
+    }
+  }
+
+  private submitterAt(address: string): string | null {
+    const { member, addresses, submitters } = this.options
+    if (isOwnHost(address) || addresses.includes(address)) return ''
+    if (member.view?.members.some(seat => seat.address === address)) return ''
+    if (this.others.some(offer => offer.addresses.includes(address))) return ''
+    return submitters.length > 0 && mayRun(submitters, address) ? address : null
+  }
+
+  private get nowMs(): number {
+    return Number(this.host.runtime.clock.now()) / 1_000
+  }
+
+  private async known(): Promise<void> {
+    for (let left = WAIT_MS_MAX; !this.jobs.isKnown; left -= LOOK_MS) {
+      if (left <= 0)
+        throw new StackError('ERR_NOT_CONNECTED', `the store of ${this.options.cluster} does not answer`, {
+          hint: 'the node goes on trying: see cluster.store in its file',
+        })
+      await delay(this.host.runtime, LOOK_MS)
+    }
+  }
+
+  private async find(id: number): Promise<Job> {
+    await this.known()
+    const job = this.jobs.board.jobs.get(id)
+    if (job !== undefined) return job
+    throw new StackError('ERR_NOT_FOUND', `there is no job ${id}`, {
+      hint: '"putnext job list" shows those that are known',
+    })
+  }
+
+  private get others(): Offer[] {
+    const { member } = this.options
+    const { offers } = this.jobs.board
+    return (member.view?.members ?? []).flatMap(({ name, incarnation }) => {
+      const offer = offers.get(name)
+      return name !== member.name && offer?.incarnation === incarnation ? [offer] : []
+    })
+  }
+
+  private async submit(order: Order, submitter: string, request?: Request): Promise<number> {
+    checkOrder(order)
+    await this.known()
+    const { others } = this
+    for (const file of order.files) {
+      if ((await this.files.find(file.hash)) === null)
+        throw new StackError('ERR_NOT_FOUND', `the file ${file.name} was not sent`, { hint: 'send it first' })
+      // Copy the file, so that another node has it if this one dies before the job runs.
+      for (const offer of others) if (await this.isCopied(offer, file)) break
+    }
+    return this.jobs.submit(order, submitter, request?.key, request?.isFollowed)
+  }
+
+  private async isCopied(offer: Offer, file: File): Promise<boolean> {
+    try {
+      const timeoutMs = COPY_MS
+      accepted(await this.peers.ask(offer, peer => peer.copy(file, { timeoutMs })))
+      return true
+    } catch {
+      return false
+    }
+  }
+
+  private async list(last: number): Promise<KnownJob[]> {
+    await this.known()
+    const { jobs, bytes } = this.jobs.board
+    const known: KnownJob[] = []
+    let left = LIST_BYTES
+    for (const [id, job] of [...jobs].sort(([a], [b]) => a - b)) {
+      if (id <= last) continue
+      left -= bytes.get(id)!
+      if (left < 0 && known.length > 0) break
+      known.push(this.summary(id, job))
+    }
+    return known
+  }
+
+  private summary(id: number, job: Job): KnownJob {
+    const waits = !hasJobEnded(job) && job.tasks.some(({ state }) => state === TaskState.WAITING)
+    const rooms = [...this.others, ...this.own].map(offer => ({ offer }))
+    const waitsFor = waits ? (lacking(job.order, job.submitter, rooms) ?? 'its turn') : ''
+    return { id, job, waitsFor }
+  }
+
+  private get own(): Offer[] {
+    const offer = this.jobs.board.offers.get(this.options.member.name)
+    return offer === undefined ? [] : [offer]
+  }
+
+  private async show({ id, waitMs }: WaitQuestion, context: RpcContext): Promise<KnownJob> {
+    if (waitMs > 0) context.stepAside()
+    // Poll the local mirror, which may lag behind the other nodes.
+    for (let left = Math.min(waitMs, WAIT_MS_MAX); ; left -= LOOK_MS) {
+      const job = await this.find(id)
+      if (hasJobEnded(job) || left <= 0) return this.summary(id, job)
+      await delay(this.host.runtime, LOOK_MS)
+    }
+  }
+
+  private async cancel(id: number): Promise<void> {
+    await this.find(id)
+    await this.jobs.cancel(id, 'it was cancelled')
+  }
+
+  private async output(question: OutputQuestion, context: RpcContext): Promise<OutputPiece> {
+    const { id, task: index, waitMs, reader } = question
+    if (waitMs > 0) context.stepAside()
+    for (let left = Math.min(waitMs, WAIT_MS_MAX); ; left -= LOOK_MS) {
+      const job = await this.find(id)
+      const task = job.tasks[index]
+      if (task === undefined) throw new StackError('ERR_NOT_FOUND', `job ${id} has ${job.tasks.length} tasks`)
+      const { number, node, state } = task
+      const offset = question.number === number ? question.offset : 0
+      const isOver = state === TaskState.ENDED
+      let piece: OutputPiece = { number, offset, bytes: NOTHING, isEnd: isOver }
+      if (node === this.options.member.name) {
+        const start = { id, task: index, number }
+        if (reader !== 0 && !isOver) this.outputs.followed(start, question.stream, reader, offset)
+        const printed = await this.outputs.read(start, question.stream, offset).catch(error => {
+          if (isOver) throw error
+          return piece
+        })
+        piece = { ...printed, number, isEnd: printed.isEnd && isOver }
+      } else if (node !== '') {
+        const there = this.others.find(one => one === this.jobs.board.offers.get(node))
+        const known =
+          there === undefined
+            ? null
+            : await this.peers
+                .ask(there, peer => peer.output({ ...question, waitMs: left }))
+                .catch(() => null)
+        if (known !== null) return accepted(known).piece
+        // Fail only once the task has ended. Until then, the cluster may not have noticed yet that its node is gone.
+        if (isOver)
+          throw new StackError(
+            'ERR_NOT_FOUND',
+            `the output of job ${id} is on ${node}, which does not answer`,
+            {
+              hint: `it is there again when ${node} is`,
+            },
+          )
+      }
+      if (piece.bytes.length > 0 || piece.isEnd || left <= 0) return piece
+      await delay(this.host.runtime, LOOK_MS)
+    }
+  }
+
+  private async earlier({ id, isOwn }: StartsQuestion): Promise<JobStart[]> {
+    const { tasks } = await this.find(Number(id))
+    const { name: node } = this.options.member
+    const found: JobStart[] = (await this.outputs.starts(Number(id)))
+      .filter(({ task, number }) => tasks[task]?.number !== number)
+      .map(({ task, number }) => ({ task, node, number }))
+    if (isOwn) return found
+    // Ignore a node that fails: it has died, or does not support this request.
+    const ask = async (offer: Offer): Promise<readonly JobStart[]> =>
+      accepted(await this.peers.ask(offer, peer => peer.earlier({ id, isOwn: true }))).starts
+    const others = await Promise.all(this.others.map(offer => ask(offer).catch(() => [])))
+    return [...found, ...others.flat()]
+      .sort((a, b) => a.task - b.task || (a.number < b.number ? -1 : 1))
+      .slice(-STARTS)
+  }
+
+  private async earlierOutput({ node, output }: StartQuestion): Promise<OutputPiece> {
+    const { id, task, number, stream, offset } = output
+    if (node === this.options.member.name)
+      return { number, ...(await this.outputs.read({ id, task, number }, stream, offset)) }
+    const there = this.others.find(one => one === this.jobs.board.offers.get(node))
+    if (there === undefined) throw new StackError('ERR_NOT_FOUND', `${node} does not answer`)
+    return accepted(await this.peers.ask(there, peer => peer.earlierOutput({ node, output }))).piece
+  }
+
+  /** @returns the local path of a job's file, fetched from another node if necessary @throws StackError */
+  private async need(file: File): Promise<string> {
+    const { hash, size } = file
+    const found = await this.files.find(hash)
+    if (found !== null) return found
+    await this.peers.fetch(this.others, file, (offset, bytes) =>
+      this.files.put({ hash, size, offset, bytes }),
+    )
+    return (await this.files.find(hash))!
+  }
+
+  /** Periodically removes data that no job needs. */
+  private async clean(): Promise<void> {
+    const { board } = this.jobs
+    while (!this.isClosed) {
+      if (this.jobs.isKnown) {
+        const open = [...board.jobs.values()].filter(job => !hasJobEnded(job))
+        const needed = open.flatMap(({ order }) =>
+          order.files.map(({ hash }) => Buffer.from(hash).toString('hex')),
+        )
+        const nowMs = this.host.runtime.wallMs()
+        await this.files.clean(new Set(needed), nowMs).catch(() => {})
+        await this.outputs.clean(id => board.jobs.has(id)).catch(() => {})
+      }
+      await delay(this.host.runtime, CLEAN_MS)
+    }
+  }
+
+  /** Stops the tasks running here, so that other nodes take them over. The member must leave afterwards. */
+  async close(): Promise<void> {
+    this.isClosed = true
+    await this.jobs.close()
+    await this.peers.close()
+    await this.server.close()
+  }
+}
+
+/** Timeout for copying a file, in ms. Long, because files may be large. */
+const COPY_MS = 600_000

@@ -1,0 +1,56 @@
+/** Declares the service `mapreduce`: a node runs tasks of MapReduce jobs. */
+
+import * as v from 'valibot'
+import { declareService, onTcp } from '../../../node/services/declaration.ts'
+import { portOption, wholeNumber } from '../../../node/services/options.ts'
+import { MAPREDUCE_PORT } from './limits.ts'
+import type { MapReduceConfig } from './start.ts'
+
+const TASKS_MAX = 256
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.boolean(),
+        v.strictObject({
+          port: portOption(
+            MAPREDUCE_PORT,
+            `TCP port, the same on all nodes of the cluster (${MAPREDUCE_PORT})`,
+          ),
+          tasks: v.pipe(
+            v.optional(wholeNumber(1, TASKS_MAX)),
+            v.description('Tasks at a time; as many as there are processors by default'),
+          ),
+          directory: v.pipe(
+            v.optional(v.pipe(v.string(), v.nonEmpty('must be a directory'))),
+            v.description(
+              "Directory for the data between map and reduce; relative to this file. One in the system's temporary directory by default",
+            ),
+          ),
+        }),
+      ],
+      'must be true, false, or {tasks: N}',
+    ),
+    false,
+  ),
+  v.transform((value): MapReduceConfig | null => {
+    if (value === false) return null
+    if (value === true) return { port: MAPREDUCE_PORT, tasks: null }
+    return { ...value, tasks: value.tasks ?? null }
+  }),
+  v.description(
+    'Does tasks of MapReduce jobs, which run programs of any client that can write to the store of its cluster: true, or {tasks: N}. Needs member',
+  ),
+)
+
+export const mapreduce = declareService({
+  options,
+  needs: { member: 'it works for a cluster: add {member: true}' },
+  inLab: { directory: 'own-folder' },
+  needsRealTime: true,
+  ports: onTcp,
+  // A task can do all that its node can.
+  underTrust: { rules: { mapreduce: ['node:*'] } },
+  start: async (given, context) => (await import('./start.ts')).startMapReduce(given, context),
+})

@@ -1,0 +1,56 @@
+/** Declares the service `member`: a node as a member of a cluster. */
+
+import * as v from 'valibot'
+import { declareService } from '../../../node/services/declaration.ts'
+import { serviceOptions, wholeNumber } from '../../../node/services/options.ts'
+import { HEARTBEAT_MS, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN } from '../../cluster/limits.ts'
+import { clusterName, locateStore, storeKeys } from '../../parts/cluster/options.ts'
+
+export const member = declareService({
+  options: serviceOptions('Member of a cluster, whose members share work: true, or a map of options', {
+    cluster: v.pipe(
+      v.optional(clusterName, () => undefined),
+      v.description("Name of its cluster; that of the node's by default"),
+      v.transform(given => given ?? ''),
+    ),
+    ...storeKeys,
+    name: v.pipe(
+      v.optional(clusterName),
+      v.description("Its name in the cluster; the node's name by default"),
+    ),
+    heartbeatMs: v.pipe(
+      v.optional(wholeNumber(HEARTBEAT_MS_MIN, HEARTBEAT_MS_MAX), HEARTBEAT_MS),
+      v.description(`Milliseconds between heartbeats (${HEARTBEAT_MS}); a member that misses nine drops out`),
+    ),
+  }),
+  inLab: { store: 'node' },
+  usesClusterStore: true,
+  inCluster: (given, cluster) => ({
+    ...given,
+    ...locateStore(given, cluster),
+    cluster: given.cluster || (cluster.name ?? ''),
+  }),
+  check({ cluster }, { kind }) {
+    if (kind === 'switch') return { message: 'a switch has no addresses, so it cannot reach a store' }
+    return cluster === ''
+      ? { message: 'it needs a cluster: add cluster: {name: NAME, store: ADDRESS}' }
+      : null
+  },
+  describe: ({ cluster }) => [`member of ${cluster}`],
+  async start(given, context) {
+    const { Member } = await import('../../cluster/member.ts')
+    const { cluster, name = context.name, heartbeatMs } = given
+    const { runtime } = context.host
+    const store = await context.store(given, 'member.no-store')
+    // It joins as soon as the store can be reached.
+    const member = new Member(store, runtime, {
+      cluster,
+      name,
+      heartbeatMs,
+      address: context.address() ?? '',
+      onEvent: (level, event, text) => runtime.event(level, event, text),
+    })
+    let left: Promise<void> | null = null
+    return { member, store, close: () => (left ??= member.leave()) }
+  },
+})

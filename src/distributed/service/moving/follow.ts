@@ -1,0 +1,104 @@
+/** A client that calls a service by name, and follows it when it moves. */
+import { StackError } from '../../../stack/base/errors.ts'
+import { RpcClient } from '../../rpc/client.ts'
+import type { RpcClientOptions, RpcConnectOptions } from '../../rpc/client-options.ts'
+import type { SocketHost } from '../../rpc/index.ts'
+import { StreamChannel } from '../../rpc/stream-channel.ts'
+import type { Instance } from '../naming/instance.ts'
+import type { Names } from '../naming/names.ts'
+
+/** Call timeout, in ms. When a node dies, the next one takes over ten seconds later. */
+const TIMEOUT_MS = 30_000
+
+/**
+ * Creates a client for the instance registered under a name. If that instance ends, calls in flight go to the next one.
+ * Each call runs at most once if `atMostOnce` is set and the state is handed over too.
+ * @param options - `timeoutMs` is 30,000 by default, and `serverRule` is the service's name
+ * @returns at once: calls wait for a healthy instance
+ * @throws StackError `ERR_BAD_ARGUMENT`
+ */
+export function callByName(
+  host: SocketHost,
+  names: Names,
+  service: string,
+  { serverRule = service, ...options }: RpcClientOptions & Pick<RpcConnectOptions, 'serverRule'> = {},
+): RpcClient {
+  const way = new Way(host, names, service, serverRule, options.maxMessageBytes)
+  return RpcClient.over(
+    host,
+    Object.assign(() => way.open(), { end: () => way.stop() }),
+    true,
+    { timeoutMs: TIMEOUT_MS, ...options },
+  )
+}
+
+/** The healthy instance that was registered last: the entry of a dead one may linger for a while. */
+const newest = (instances: readonly Instance[]): Instance | undefined =>
+  instances
+    .filter(({ health, protocol }) => health === 'well' && protocol === 'tcp')
+    .sort((a, b) => (a.number < b.number ? 1 : -1))[0]
+
+class Way {
+  /** Stops watching the names. */
+  stop: () => void = () => {}
+  private readonly host: SocketHost
+  private readonly names: Names
+  private readonly service: string
+  private readonly serverRule: string
+  private readonly limits: { readonly maxRecordBytes?: number }
+  private channel: StreamChannel | null = null
+  /** Counts attempts, to try the instance's next address after a failure: not all may be reachable from here. */
+  private tries = 0
+
+  constructor(
+    host: SocketHost,
+    names: Names,
+    service: string,
+    serverRule: string,
+    maxRecordBytes: number | undefined,
+  ) {
+    this.host = host
+    this.names = names
+    this.service = service
+    this.serverRule = serverRule
+    this.limits = maxRecordBytes === undefined ? {} : { maxRecordBytes }
+  }
+
+  open(): Promise<StreamChannel> {
+    const { names, service } = this
+    this.stop()
+    if (this.channel?.isOpen === false) this.tries++
+    let at: bigint | null = null
+    return new Promise((resolve, reject) => {
+      this.stop = names.watch(service, instances => {
+        if (at !== null) {
+          if (!instances.some(({ number }) => number === at)) this.gone()
+          return
+        }
+        const found = newest(instances)
+        if (found === undefined) return
+        at = found.number
+        try {
+          resolve(this.connect(found))
+        } catch (error) {
+          reject(error)
+        }
+      })
+    })
+  }
+
+  private connect({ addresses, port }: Instance): StreamChannel {
+    const address = addresses[this.tries % addresses.length]!
+    this.channel = StreamChannel.connect(this.host, { address, port }, this.limits, {
+      serverRule: this.serverRule,
+    })
+    return this.channel
+  }
+
+  /** Reports the connection as reset, since a dead node does not close its connections. */
+  private gone(): void {
+    this.stop()
+    const why = `this instance of ${this.service} is gone`
+    this.channel?.onClosed?.(new StackError('ERR_CONN_RESET', why))
+  }
+}

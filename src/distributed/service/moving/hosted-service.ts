@@ -1,0 +1,349 @@
+/**
+ * A service that this node can run. Exactly one candidate node runs it: the one that has put the key `running` into the
+ * store, under a lease. The state is saved to the store in the same step that releases the key, so the next instance
+ * always gets the complete state.
+ */
+
+import { Again, within } from '../../../stack/base/again.ts'
+import { untilAnswered } from '../../../stack/base/delay.ts'
+import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
+import { Mirror } from '../../cluster/mirror.ts'
+import { doIf, ifUnchanged, madeAt, put, remove, unchanged } from '../../cluster/steps.ts'
+import type { SavedSession } from '../../rpc/saved-sessions.ts'
+import type { Awaitable } from '../../rpc/stub-types.ts'
+import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import { KeptLease } from '../../store/lease/lease.ts'
+import { StoreRefusal } from '../../store/protocol/refusal.ts'
+import { checkLabel, checkServiceName } from '../naming/instance.ts'
+import { TTL_MS } from '../naming/limits.ts'
+import { dutyOf, ServiceBoard } from './board.ts'
+import { errorText, type InstancePlace, ServiceInstance } from './instance.ts'
+import type { State } from './moving-types.ts'
+import type { ServiceModule } from './service.ts'
+import { readSessions, readState, serviceKeys, storedPlace, storedSessions, storedState } from './stored.ts'
+
+export interface HostOptions extends Omit<InstancePlace, 'port' | 'onEvent'> {
+  readonly store: StoreClient
+  /** Port to listen on. Default: any free port. */
+  readonly port?: number
+  /** How long the service is down after its node has died; 10 seconds by default. */
+  readonly ttlMs?: number
+  /**
+   * Returns the module that the next instance here runs; `module` by default. An exception keeps that instance from
+   * starting.
+   */
+  readonly latest?: () => Awaitable<ServiceModule>
+  /** Called with events to log. */
+  readonly onEvent?: InstancePlace['onEvent']
+}
+
+/** Delay between attempts to reach the store, in ms. */
+const RETRY_MS = 500
+/** How long a node that failed to start a service is not a candidate, in ms. */
+const FAILED_MS = 10_000
+/** Timeout for closing when the node stops, in ms. Running calls get five seconds of it. */
+const CLOSE_MS = 10_000
+
+export class HostedService {
+  private readonly place: InstancePlace
+  private readonly latest: () => Awaitable<ServiceModule>
+  private readonly store: StoreClient
+  private readonly ttlMs: number
+  private readonly xdr = new XdrBytes()
+  private readonly board: ServiceBoard
+  private readonly mirror: Mirror
+  private readonly again: Again
+  /** The lease under which this node is a candidate. */
+  private seat: KeptLease | null = null
+  private instance: ServiceInstance | null = null
+  /** The last module version that ran on this node. */
+  private proven: ServiceModule | null = null
+  private retryAt: Instant | null = null
+  /** Requests to move here that are older than this revision were already tried, and failed. */
+  private failedRevision = 0n
+  private acting: Promise<void> = Promise.resolve()
+  private isOver = false
+
+  /** @throws StackError `ERR_BAD_ARGUMENT` */
+  constructor(options: HostOptions) {
+    const { store, ttlMs = TTL_MS, port = 0, onEvent = () => {}, latest, ...place } = options
+    checkServiceName(place.name)
+    checkLabel(place.node, 'a node')
+    this.place = { ...place, port, onEvent }
+    this.latest = latest ?? (() => place.module)
+    this.store = store
+    this.ttlMs = ttlMs
+    this.board = new ServiceBoard(serviceKeys(place.name), this.xdr)
+    this.mirror = new Mirror(store, this.time, this.board)
+    this.again = new Again(this.time, () => {
+      this.acting = this.act()
+      return this.acting
+    })
+    this.mirror.listen(() => this.again.now())
+    void this.mirror.run()
+    this.again.now()
+  }
+
+  /** Whether this node runs the service. */
+  get isRunning(): boolean {
+    return this.instance !== null
+  }
+
+  private get time() {
+    return this.place.host.runtime
+  }
+
+  private async act(): Promise<void> {
+    try {
+      await this.step()
+    } catch (error) {
+      // A refusal means that another node changed the state; the mirror will show the change.
+      if (!this.isOver) this.place.onEvent('warn', 'service.waits', `${this.place.name}: ${errorText(error)}`)
+      this.again.in(RETRY_MS)
+    }
+  }
+
+  private async step(): Promise<void> {
+    if (this.seat === null || this.seat.signal.aborted) await this.enter()
+    const { board, mirror, instance, place } = this
+    // Wait if the local mirror does not show this node's last action yet.
+    if (this.isOver || !mirror.isKnown || (instance !== null && board.revision < instance.number)) return
+    if (this.retryAt !== null) await this.comeBack(this.retryAt)
+    const duty = dutyOf(board, place.node, instance !== null)
+    if (duty === 'begin') await this.begin()
+    else if (duty === 'hand-over') await this.move()
+    else if (duty === 'keep') await this.keep(`${board.home!.node} is gone`)
+  }
+
+  /** Registers this node as a candidate for the service. */
+  private async enter(): Promise<void> {
+    const askedAt = this.time.clock.now()
+    const grant = await this.store.grant({ ttlMs: this.ttlMs, savepoint: false })
+    const seat = new KeptLease(this.store, this.time, grant, askedAt)
+    if (this.isOver) return void seat.release().catch(() => {})
+    this.seat = seat
+    seat.signal.addEventListener('abort', () => this.lost())
+    this.retryAt = null
+    await this.reportTrouble('')
+  }
+
+  private async reportTrouble(trouble: string): Promise<void> {
+    const { node } = this.place
+    const { grant } = this.seat!
+    const value = storedPlace(this.xdr, node, trouble)
+    await this.store.put(this.board.keys.at + node, value, { lease: grant.lease, holder: grant })
+  }
+
+  /** Handles the loss of the lease: another node may run the service from now on. */
+  private lost(): void {
+    const { instance, place } = this
+    this.instance = null
+    if (this.isOver) return
+    if (instance !== null) {
+      place.onEvent('warn', 'service.lost', `${place.name} is stopped: the store was not reached in time`)
+      void instance.end()
+    }
+    this.again.now()
+  }
+
+  /** Retries after a while, or as soon as the service is moved here: the cause of the failure may have been fixed. */
+  private async comeBack(at: Instant): Promise<void> {
+    const { home, homeRevision } = this.board
+    const leftMs = (at - this.time.clock.now()) / 1_000
+    if (home?.node === this.place.node && homeRevision > this.failedRevision) {
+      this.failedRevision = homeRevision
+      try {
+        await this.latest()
+      } catch (error) {
+        // The current instance keeps running meanwhile.
+        return this.refuse(errorText(error))
+      }
+    } else if (leftMs > 0) return this.again.in(leftMs)
+    this.retryAt = null
+    await this.reportTrouble('')
+  }
+
+  private async refuse(why: string): Promise<void> {
+    const { board, xdr } = this
+    const { keys, homeRevision, running } = board
+    this.pauseTrying()
+    await this.reportTrouble(why)
+    if (running === null) return
+    const there = storedPlace(xdr, running.node, why)
+    await doIf(this.store, [unchanged(keys.home, homeRevision)], [put(keys.home, there)])
+  }
+
+  private pauseTrying(): void {
+    this.retryAt = after(this.time.clock.now(), milliseconds(FAILED_MS))
+    this.again.in(FAILED_MS)
+  }
+
+  private async begin(): Promise<void> {
+    const { board, place, xdr } = this
+    const { keys, homeRevision } = board
+    const seat = this.seat!
+    const store = this.store.under(seat.grant)
+    const wayBack = board.wayBack(place.node)
+    const here = storedPlace(xdr, place.node)
+    const starting = storedPlace(xdr, place.node, 'it starts')
+    const { revision, result } = await doIf(
+      store,
+      [unchanged(keys.running, 0n), unchanged(keys.home, homeRevision)],
+      [put(keys.running, starting, seat.grant.lease), put(keys.home, here)],
+    )
+    if (!result.succeeded) return
+    let instance: ServiceInstance | null = null
+    try {
+      const [state, sessions] = [await store.get(keys.state), await store.get(keys.sessions)]
+      const left = state === null ? null : readState(xdr, state.value)
+      // After a move, do not fall back to an older module: the user wants the current one, or the reason why it fails.
+      const former = wayBack === null ? this.proven : null
+      const begin = (module: ServiceModule): Promise<ServiceInstance> =>
+        ServiceInstance.start({ ...place, module }, store, revision, seat, left)
+      instance = await this.start(begin, former)
+      // Remove the saved sessions: they go stale once calls run, and an instance that dies saves no new ones.
+      if (sessions !== null) await store.remove(keys.sessions)
+      await instance.open(sessions === null ? [] : readSessions(xdr, sessions.value))
+      await store.put(keys.running, here, { lease: seat.grant.lease })
+      seat.check()
+      this.instance = instance
+      place.onEvent('info', 'service.begun', `${place.name} runs here, as instance ${revision}`)
+    } catch (error) {
+      void instance?.end()
+      if (!seat.signal.aborted) await this.failed(store, errorText(error), revision, wayBack)
+    }
+  }
+
+  /** Starts an instance from the latest module. @param former - fallback if the latest module fails to start */
+  private async start(
+    begin: (module: ServiceModule) => Promise<ServiceInstance>,
+    former: ServiceModule | null,
+  ): Promise<ServiceInstance> {
+    let module: ServiceModule | null = null
+    try {
+      module = await this.latest()
+      const instance = await begin(module)
+      this.proven = module
+      return instance
+    } catch (error) {
+      if (former === null || former === module) throw error
+      const { name, onEvent } = this.place
+      onEvent('error', 'service.failed', `${name} goes on with its former module: ${errorText(error)}`)
+      return begin(former)
+    }
+  }
+
+  /**
+   * Handles a failed start; another node may succeed.
+   * @param begunAt - store revision on which the start was based
+   * @param wayBack - the node that continues the service; null if any node may
+   */
+  private async failed(
+    store: StoreClient,
+    why: string,
+    begunAt: bigint,
+    wayBack: string | null,
+  ): Promise<void> {
+    const { board, place, xdr } = this
+    const { home, running } = board.keys
+    place.onEvent('error', 'service.failed', `${place.name} does not start: ${why}`)
+    this.failedRevision = begunAt
+    this.pauseTrying()
+    await this.reportTrouble(why)
+    const goBack =
+      wayBack === null ? [] : [ifUnchanged(home, begunAt, put(home, storedPlace(xdr, wayBack, why)))]
+    await doIf(store, [], [...goBack, remove(running)])
+  }
+
+  private async move(): Promise<void> {
+    const instance = this.instance!
+    const { name, onEvent } = this.place
+    const to = this.board.home!.node
+    const sessions = await instance.shut()
+    let state: State | null
+    try {
+      state = await instance.save()
+    } catch (error) {
+      if (this.instance !== instance) return
+      await instance.open(sessions)
+      return this.keep(errorText(error))
+    }
+    await this.giveUp(instance, state, sessions)
+    onEvent('info', 'service.moved', `${name} goes to ${to}`)
+  }
+
+  /**
+   * Releases the service and stores its state and sessions for the next instance. If the store's reply is lost, the
+   * outcome is unknown, so this instance does not resume. Instead it retries, for as long as no other node can have the
+   * service.
+   */
+  private async giveUp(
+    instance: ServiceInstance,
+    state: State | null,
+    sessions: readonly SavedSession[],
+  ): Promise<void> {
+    const { keys } = this.board
+    const seat = this.seat!
+    const steps = [
+      ...(state === null ? [] : [put(keys.state, storedState(this.xdr, state))]),
+      put(keys.sessions, storedSessions(this.xdr, sessions)),
+      remove(keys.running),
+    ]
+    const store = this.store.under(seat.grant)
+    const save = (): Promise<unknown> => {
+      seat.check()
+      return doIf(store, [madeAt(keys.running, instance.number)], steps)
+    }
+    await untilAnswered(this.time, RETRY_MS, save, error => {
+      if (error instanceof StoreRefusal && error.reason === 'lease-lost') seat.lose()
+      return !seat.signal.aborted
+    })
+    this.instance = null
+    await instance.end()
+  }
+
+  /** Cancels a move and keeps the service on this node. */
+  private async keep(why: string): Promise<void> {
+    const { board, place, xdr } = this
+    const { keys, homeRevision } = board
+    const here = storedPlace(xdr, place.node, why)
+    await doIf(this.store, [unchanged(keys.home, homeRevision)], [put(keys.home, here)])
+    place.onEvent('warn', 'service.stays', `${place.name} stays here: ${why}`)
+  }
+
+  /** Stops the service here. Its state stays in the store for another node, or for this node's next start. */
+  async close(): Promise<void> {
+    if (this.isOver) return
+    this.stopLooking()
+    // An unresponsive store must not block the node's shutdown.
+    await within(this.time, CLOSE_MS, this.leave())
+  }
+
+  private async leave(): Promise<void> {
+    await this.acting
+    const { instance, seat, place } = this
+    if (instance !== null)
+      try {
+        const sessions = await instance.shut()
+        await this.giveUp(instance, await instance.save(), sessions)
+      } catch (error) {
+        place.onEvent('error', 'service.unsaved', `the state of ${place.name} is lost: ${errorText(error)}`)
+        await instance.end()
+      }
+    // If the store is unreachable, the lease expires by itself.
+    await seat?.release().catch(() => {})
+  }
+
+  /** Stops as if the node's process had died. */
+  abandon(): void {
+    this.stopLooking()
+    this.instance?.abandon()
+  }
+
+  private stopLooking(): void {
+    this.isOver = true
+    this.mirror.end()
+    this.again.end()
+  }
+}

@@ -1,0 +1,178 @@
+/** One instance of a service on a node: starts from its predecessor's state, and saves state for its successor. */
+import { StackError } from '../../../stack/base/errors.ts'
+import { after, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
+import type { SocketHost } from '../../rpc/index.ts'
+import type { SavedSession } from '../../rpc/saved-sessions.ts'
+import { RpcServer } from '../../rpc/server.ts'
+import type { RpcService } from '../../rpc/stub-types.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import type { KeptLease } from '../../store/lease/lease.ts'
+import type { Names } from '../naming/names.ts'
+import type { Registration } from '../naming/registration.ts'
+import { STATE_BYTES, type State } from './moving-types.ts'
+import type { ServiceContext, ServiceModule, StartedService } from './service.ts'
+
+/** Timeout for saving, in ms. Shorter than a node's timeout for closing the service. */
+const SAVE_MS = 8_000
+
+export interface InstancePlace {
+  /** Name of the service. */
+  readonly name: string
+  readonly node: string
+  readonly module: ServiceModule
+  readonly host: SocketHost
+  readonly names: Names
+  /** Port to listen on; 0 for any free port. */
+  readonly port: number
+  readonly onEvent: (level: 'info' | 'warn' | 'error', event: string, text: string) => void
+}
+
+/** Time that running calls get to finish when the service moves, in ms. */
+const GRACE_MS = 5_000
+
+export class ServiceInstance {
+  readonly number: bigint
+  private readonly place: InstancePlace
+  private readonly kept: KeptLease
+  private readonly started: StartedService
+  private server: RpcServer | null = null
+  private registration: Registration | null = null
+
+  private constructor(place: InstancePlace, number: bigint, kept: KeptLease, started: StartedService) {
+    this.place = place
+    this.number = number
+    this.kept = kept
+    this.started = started
+  }
+
+  /**
+   * @param store - refuses changes once the lease has ended
+   * @param kept - the lease; no other node runs the service while it lasts
+   * @throws the module's exception; StackError `ERR_NOT_SUPPORTED` the module is too old for the state
+   */
+  static async start(
+    place: InstancePlace,
+    store: StoreClient,
+    number: bigint,
+    kept: KeptLease,
+    state: State | null,
+  ): Promise<ServiceInstance> {
+    const { module, host, names, name } = place
+    const { stateVersion = 1 } = module
+    if (state !== null && state.stateVersion > stateVersion)
+      throw new StackError(
+        'ERR_NOT_SUPPORTED',
+        `the state of ${name} has version ${state.stateVersion}, and this module knows ${stateVersion}`,
+        { hint: 'install the newer module there first' },
+      )
+    const context: ServiceContext = {
+      host,
+      names,
+      store,
+      number,
+      signal: kept.signal,
+      state: state?.bytes ?? null,
+      stateVersion: state?.stateVersion ?? stateVersion,
+    }
+    const started = await module.start(context)
+    if (!Array.isArray(started?.services))
+      throw new StackError('ERR_BAD_CONFIG', `start() of ${name} returns no services`, {
+        hint: 'return { services: [...] }, with what the ...Service() functions of the generated file give',
+      })
+    return new ServiceInstance(place, number, kept, started)
+  }
+
+  /**
+   * Starts accepting calls, and registers the service's name.
+   * @param sessions - the client sessions of the previous instance
+   */
+  async open(sessions: readonly SavedSession[]): Promise<void> {
+    const { host, names, name, node, port, onEvent } = this.place
+    const server = new RpcServer(host, {
+      onError: (error, where) => onEvent('warn', 'service.error', `${name}: ${where}: ${errorText(error)}`),
+    })
+    this.server = server
+    for (const service of this.started.services) server.add(this.fenced(service))
+    server.takeOver(sessions)
+    const [at] = await server.listen({ port })
+    this.registration = await names.register(name, { name: node, port: at!.port })
+  }
+
+  /**
+   * Fences the handlers, so that a process that was paused too long does not run a call that another instance may have
+   * run.
+   */
+  private fenced(service: RpcService): RpcService {
+    const { kept } = this
+    const handlers = service.handlers.map(handler => ({
+      procedure: handler.procedure,
+      handle: (argument: unknown, context: Parameters<typeof handler.handle>[1]) => {
+        kept.check()
+        return handler.handle(argument, context)
+      },
+    }))
+    return { ...service, handlers }
+  }
+
+  /** Accepts no more calls. Calls already received are run and answered; clients then look for the next instance. */
+  async shut(): Promise<readonly SavedSession[]> {
+    const { server, registration } = this
+    // Make clients wait for the next instance. If the store is unavailable, the update is sent once the store is back.
+    await registration?.update({ health: 'leaving' }).catch(() => {})
+    const sessions = (await server?.handOver({ graceMs: GRACE_MS })) ?? []
+    void registration?.close().catch(() => {})
+    return sessions
+  }
+
+  /**
+   * Saves the service's state. Call it after {@link shut}.
+   * @throws any error from the service; StackError `ERR_MSG_TOO_LONG`
+   */
+  async save(): Promise<State | null> {
+    const { started, place } = this
+    if (started.save === undefined) return null
+    const bytes = await this.inTime(Promise.resolve(started.save()))
+    const { name, module } = place
+    if (!(bytes instanceof Uint8Array))
+      throw new StackError('ERR_BAD_ARGUMENT', `save() of ${name} returns no Uint8Array`)
+    if (bytes.length > STATE_BYTES)
+      throw new StackError(
+        'ERR_MSG_TOO_LONG',
+        `the state of ${name} has ${bytes.length} bytes, and ${STATE_BYTES} are allowed`,
+        { hint: 'keep what is large in the store, or in files' },
+      )
+    return { stateVersion: module.stateVersion ?? 1, bytes }
+  }
+
+  /** Limits the time for saving, because the service cannot be called meanwhile. */
+  private inTime<T>(saving: Promise<T>): Promise<T> {
+    const { clock, timers } = this.place.host.runtime
+    return new Promise((resolve, reject) => {
+      const late = new Timer(() =>
+        reject(new StackError('ERR_TIMED_OUT', `save() did not end within ${SAVE_MS / 1_000} s`)),
+      )
+      timers.arm(late, after(clock.now(), milliseconds(SAVE_MS)))
+      saving.then(resolve, reject).finally(() => timers.cancel(late))
+    })
+  }
+
+  /** Ends as if its process had died: peers are not notified. */
+  abandon(): void {
+    void this.server?.close()
+  }
+
+  /** Stops the instance immediately and permanently, whatever it is doing. */
+  async end(): Promise<void> {
+    const { name, onEvent } = this.place
+    void this.registration?.close().catch(() => {})
+    void this.server?.close()
+    try {
+      await this.started.close?.()
+    } catch (error) {
+      onEvent('warn', 'service.error', `${name}: close(): ${errorText(error)}`)
+    }
+  }
+}
+
+export const errorText = (error: unknown): string => (error instanceof Error ? error.message : String(error))

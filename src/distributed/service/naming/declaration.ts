@@ -1,0 +1,50 @@
+/** Declares the service `names`: a node registers and finds services by name. */
+
+import * as v from 'valibot'
+import { declareService } from '../../../node/services/declaration.ts'
+import { byName, portNumber, serviceOptions, wholeNumber } from '../../../node/services/options.ts'
+import { locateStore, storeKeys } from '../../parts/cluster/options.ts'
+import { isServiceName } from './instance.ts'
+import { TTL_MS, TTL_MS_MAX, TTL_MS_MIN } from './limits.ts'
+
+const ANNOUNCE_MAX = 64
+const announced = v.pipe(
+  v.optional(
+    v.pipe(
+      byName(
+        v.pipe(
+          v.string(),
+          v.check(
+            text => isServiceName(text),
+            'a service has 1 to 62 lower-case letters, digits and inner hyphens',
+          ),
+        ),
+        portNumber,
+      ),
+      v.check(given => Object.keys(given).length <= ANNOUNCE_MAX, `has at most ${ANNOUNCE_MAX} services`),
+    ),
+    {},
+  ),
+  v.description('Services of this node on TCP, which others find as long as it runs: {web: 80}'),
+)
+
+export const names = declareService({
+  options: serviceOptions('Registers and finds services by name: true, or a map of options', {
+    ...storeKeys,
+    ttlMs: v.pipe(
+      v.optional(wholeNumber(TTL_MS_MIN, TTL_MS_MAX), TTL_MS),
+      v.description(
+        `Milliseconds for which others find what this node has registered, after it has died (${TTL_MS})`,
+      ),
+    ),
+    announce: announced,
+  }),
+  inLab: { store: 'node' },
+  usesClusterStore: true,
+  inCluster: (given, cluster) => ({ ...given, ...locateStore(given, cluster) }),
+  describe: () => ['names'],
+  async start(given, context) {
+    const { NodeNames } = await import('./start.ts')
+    return new NodeNames(given, context, await context.store(given, 'names.no-store'))
+  },
+})

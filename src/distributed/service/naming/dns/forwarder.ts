@@ -1,0 +1,108 @@
+/** Forwards queries that this server cannot answer, and caches the answers for their TTL. */
+
+import { FLAG, HEADER_BYTES } from '../../../../node/dns/constants.ts'
+import { withOpt } from '../../../../node/dns/edns.ts'
+import { askServers, type Inquiry, type ServerAddress } from '../../../../node/dns/exchange.ts'
+import { DnsQuestion, LOWER } from '../../../../node/dns/question.ts'
+import { aged, shortestTtl } from '../../../../node/dns/ttl.ts'
+import { BoundedMap } from '../../../../stack/base/bounded-map.ts'
+import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
+import type { SocketHost } from '../../../../stack/socket/host.ts'
+
+export type { ServerAddress } from '../../../../node/dns/exchange.ts'
+
+/** Maximum concurrent forwarded queries. Further ones get SERVFAIL. */
+const ASKED_MAX = 256
+const ANSWERS_MAX = 1_000
+/** Timeout for one server before the next is tried, in ms. */
+const TIMEOUT_MS = 1_500
+
+interface Kept {
+  readonly answer: Uint8Array
+  readonly since: Instant
+  readonly until: Instant
+}
+
+export class Forwarder {
+  private readonly host: SocketHost
+  private readonly servers: readonly ServerAddress[]
+  /** Answers without OPT records, by flags and question; the oldest first. */
+  private readonly kept = new BoundedMap<string, Kept>(ANSWERS_MAX)
+  private readonly asked = new Map<string, Promise<Uint8Array | null>>()
+  private readonly question = new DnsQuestion()
+  private isClosed = false
+
+  constructor(host: SocketHost, servers: readonly ServerAddress[]) {
+    this.host = host
+    this.servers = servers
+  }
+
+  /**
+   * @param query - already validated
+   * @param limit - maximum answer size in bytes; a longer answer is truncated, so that the client retries over TCP
+   * @returns null if no server answers
+   */
+  async ask(query: Uint8Array, limit: number): Promise<Uint8Array | null> {
+    this.question.read(query, 0, query.length)
+    const { end, hasEdns, isSecure, ownBytes } = this.question
+    const bare = bareQuery(query, end)
+    const key = `${isSecure} ${Buffer.from(bare).toString('latin1')}`
+    const found =
+      this.find(key) ?? (await this.askOnce(key, { query: bare, isSecure, timeoutMs: TIMEOUT_MS }))
+    if (found === null) return null
+    const isLong = found.length + ownBytes > limit
+    const answer = isLong ? found.slice(0, end) : found.slice()
+    answer.set(query.subarray(0, 2))
+    answer.set(query.subarray(HEADER_BYTES, end), HEADER_BYTES)
+    if (isLong) {
+      answer[2] = answer[2]! | (FLAG.TC >> 8)
+      answer.fill(0, 6, HEADER_BYTES)
+    }
+    return hasEdns ? withOpt(answer, isSecure) : answer
+  }
+
+  private find(key: string): Uint8Array | null {
+    const kept = this.kept.get(key)
+    if (kept === undefined) return null
+    const now = this.host.runtime.clock.now()
+    if (kept.until > now) return aged(kept.answer, Math.floor((now - kept.since) / 1_000_000))
+    this.kept.delete(key)
+    return null
+  }
+
+  /** Clients with the same question share one inquiry. */
+  private askOnce(key: string, inquiry: Inquiry): Promise<Uint8Array | null> {
+    const known = this.asked.get(key)
+    if (known !== undefined) return known
+    if (this.asked.size >= ASKED_MAX || this.isClosed) return Promise.resolve(null)
+    const asked = askServers(this.host, this.servers, inquiry).then(answer => {
+      this.asked.delete(key)
+      if (answer !== null) this.keep(key, answer)
+      return answer
+    })
+    this.asked.set(key, asked)
+    return asked
+  }
+
+  private keep(key: string, answer: Uint8Array): void {
+    const seconds = shortestTtl(answer)
+    if (seconds === 0 || this.isClosed) return
+    const since = this.host.runtime.clock.now()
+    this.kept.set(key, { answer, since, until: after(since, milliseconds(seconds * 1_000)) })
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.kept.clear()
+  }
+}
+
+/**
+ * Reduces a query to its flags and question. The ID, letter case and EDNS options such as cookies differ between
+ * clients.
+ */
+function bareQuery(query: Uint8Array, questionEnd: number): Uint8Array {
+  const bare = query.slice(0, questionEnd).fill(0, 0, 2).fill(0, 6, HEADER_BYTES)
+  for (let i = HEADER_BYTES; i < questionEnd - 4; i++) bare[i] = LOWER[bare[i]!]!
+  return bare
+}

@@ -1,0 +1,185 @@
+/**
+ * An instance that this program has registered. It stays in the store while its lease lasts, and is registered again if
+ * the lease is lost.
+ */
+
+import { anyAborted } from '../../../stack/base/again.ts'
+import { delay } from '../../../stack/base/delay.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { doIf, madeAt, put, remove, unchanged } from '../../cluster/steps.ts'
+import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { StoreClient } from '../../store/client/client.ts'
+import { KeptLease, type LeaseTime } from '../../store/lease/lease.ts'
+import { StoreRefusal } from '../../store/protocol/refusal.ts'
+import { keyOfInstance } from './book.ts'
+import { checkDescribed, type Instance, type InstanceFields, storedInstance } from './instance.ts'
+
+export type InstanceUpdate = Partial<Pick<Instance, 'health' | 'weight' | 'text'>>
+
+export interface Registration {
+  readonly instance: Instance
+  /** Aborted when the registration is closed, or when another program takes over its name. */
+  readonly signal: AbortSignal
+  /** Updates the registered instance. @throws StackError once {@link signal} is aborted */
+  update(changes: InstanceUpdate): Promise<void>
+  /** Unregisters the instance. */
+  close(): Promise<void>
+}
+
+export interface RegistrationPlace {
+  readonly store: StoreClient
+  readonly time: LeaseTime
+  readonly ttlMs: number
+  /** Called with the reason when the registration is lost. */
+  readonly onEvent: (level: 'info' | 'warn', event: string, text: string) => void
+  /** Called when the store has granted a lease, before the name is written under it. */
+  readonly onLease: () => void
+  /** Called after registering again. By then another program may already have replaced the instance. */
+  readonly onAgain: (made: KeptRegistration) => void
+}
+
+/** Maximum attempts to claim a contended name. */
+const ATTEMPTS_MAX = 10
+/** Delay between attempts to reach the store, in ms. */
+const RETRY_MS = 500
+
+export class KeptRegistration implements Registration {
+  private readonly place: RegistrationPlace
+  private readonly xdr = new XdrBytes()
+  /** The instance's key in the store. */
+  readonly key: string
+  private readonly over = new AbortController()
+  private described: InstanceFields
+  private kept: KeptLease | null = null
+  private number = 0n
+  /** Store revision at which this was last written. */
+  revision = 0n
+  /** Serializes the writes to the store. */
+  private writing: Promise<unknown> = Promise.resolve()
+
+  private constructor(place: RegistrationPlace, described: InstanceFields) {
+    this.place = place
+    this.described = described
+    this.key = keyOfInstance(described.service, described.name)
+  }
+
+  /** Claims a name, even from an earlier incarnation whose lease has not expired yet. */
+  static async make(place: RegistrationPlace, described: InstanceFields): Promise<KeptRegistration> {
+    const made = new KeptRegistration(place, described)
+    for (let attempt = 1; ; attempt++)
+      try {
+        await made.enter()
+        void made.stay()
+        return made
+      } catch (error) {
+        // The store is so busy that the lease expired before anything was written under it.
+        const isLate = error instanceof StoreRefusal && error.reason === 'lease-missing'
+        if (!isLate || attempt === ATTEMPTS_MAX) throw error
+      }
+  }
+
+  get instance(): Instance {
+    return { ...this.described, number: this.number }
+  }
+
+  get signal(): AbortSignal {
+    return this.over.signal
+  }
+
+  /** Treats the registration as lost if, at `revision`, the store has something else under this name. */
+  compare(found: Instance | null, revision: bigint): void {
+    if (revision >= this.number && found?.number !== this.number) this.kept?.lose()
+  }
+
+  private inTurn<T>(act: () => Promise<T>): Promise<T> {
+    const done = this.writing.then(act)
+    this.writing = done.catch(() => {})
+    return done
+  }
+
+  /** @throws StackError `ERR_CONFLICT` if another program took the name after this one registered it */
+  private enter(): Promise<void> {
+    return this.inTurn(async () => {
+      this.signal.throwIfAborted()
+      const { store, time, ttlMs } = this.place
+      const askedAt = time.clock.now()
+      const grant = await store.grant({ ttlMs, savepoint: false })
+      const kept = new KeptLease(store, time, grant, askedAt)
+      this.place.onLease()
+      try {
+        this.number = this.revision = await this.take(grant.lease)
+        this.signal.throwIfAborted()
+        this.kept = kept
+      } catch (error) {
+        void kept.release().catch(() => {})
+        throw error
+      }
+    })
+  }
+
+  private async take(lease: bigint): Promise<bigint> {
+    const { store } = this.place
+    const isFirst = this.number === 0n
+    for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
+      const value = storedInstance(this.xdr, this.described)
+      const { revision, result } = await doIf(store, [unchanged(this.key, 0n)], [put(this.key, value, lease)])
+      if (result.succeeded) return revision
+      const other = (await store.get(this.key))?.createRevision ?? 0n
+      if (!isFirst && other > this.number) break
+      if (other > 0n) await doIf(store, [madeAt(this.key, other)], [remove(this.key)])
+    }
+    const { service, name } = this.described
+    throw new StackError('ERR_CONFLICT', `another program has registered ${service}/${name}`, {
+      hint: 'give each instance a name of its own',
+    })
+  }
+
+  /** Registers again whenever the lease was lost. */
+  private async stay(): Promise<void> {
+    while (!this.signal.aborted) {
+      await anyAborted(this.kept!.signal, this.signal)
+      await this.enterAgain()
+    }
+  }
+
+  private async enterAgain(): Promise<void> {
+    const { service, name } = this.described
+    while (!this.signal.aborted)
+      try {
+        await this.enter()
+        this.place.onAgain(this)
+        this.place.onEvent('warn', 'names.lost', `${service}/${name} was lost, and is registered again`)
+        return
+      } catch (error) {
+        if (this.signal.aborted) return
+        if (error instanceof StackError && error.code === 'ERR_CONFLICT') {
+          this.place.onEvent('warn', 'names.replaced', error.message)
+          this.over.abort(error)
+        } else await delay(this.place.time, RETRY_MS)
+      }
+  }
+
+  async update(changes: InstanceUpdate): Promise<void> {
+    this.signal.throwIfAborted()
+    const described = { ...this.described, ...changes }
+    checkDescribed(described)
+    this.described = described
+    await this.inTurn(async () => {
+      this.signal.throwIfAborted()
+      const { kept, key, number } = this
+      // While unregistered, write nothing: registering again uses the current description.
+      if (kept === null || kept.signal.aborted) return
+      const written = put(key, storedInstance(this.xdr, this.described), kept.grant.lease)
+      const { result, revision } = await doIf(this.place.store, [madeAt(key, number)], [written])
+      if (result.succeeded) this.revision = revision
+      else kept.lose()
+    })
+  }
+
+  async close(): Promise<void> {
+    if (this.signal.aborted) return
+    const { service, name } = this.described
+    this.over.abort(new StackError('ERR_STREAM_CLOSED', `the registration of ${service}/${name} was closed`))
+    await this.kept?.release()
+  }
+}

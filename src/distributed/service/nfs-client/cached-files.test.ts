@@ -1,0 +1,207 @@
+import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { Served } from '../../../../test/support/nfs/served.ts'
+import { CachedFiles, type CachedFilesOptions, type Conflict, type Files } from './index.ts'
+
+let served: Served
+let files: CachedFiles
+let other: Files
+let conflicts: Conflict[]
+/** The folder of changes that wait. */
+let unsent: string
+
+beforeEach(async () => {
+  served = await Served.start()
+  conflicts = []
+  unsent = mkdtempSync(join(tmpdir(), 'putnext-unsent-'))
+  files = await connect()
+  other = await served.connect()
+})
+afterEach(async () => {
+  await files.close().catch(() => {})
+  await served.end()
+  rmSync(unsent, { recursive: true })
+})
+
+const connect = (options: Partial<CachedFilesOptions> = {}): Promise<CachedFiles> =>
+  CachedFiles.connect(served.node, 'nfs://127.0.0.1/data', {
+    uid: 0,
+    gid: 0,
+    patienceMs: 300,
+    directory: unsent,
+    onConflict: conflict => conflicts.push(conflict),
+    ...options,
+  })
+const text = async (path: string, from: Pick<Files, 'read'> = files): Promise<string> =>
+  Buffer.from(await from.read(path)).toString()
+/** Calls that the server had of NFS. */
+const asked = (): number =>
+  served
+    .server!.rpc.describe()
+    .filter(({ name }) => name.startsWith('NFS'))
+    .reduce((sum, { counters }) => sum + counters.calls, 0)
+
+describe('nfs-client/cached-files', () => {
+  it('reads from the cache while it has a lease, and sees the change of another client at once', async () => {
+    await other.mkdir('d')
+    await other.write('d/a', 'one')
+    expect(await text('d/a')).toBe('one')
+    const before = asked()
+    for (let i = 0; i < 10; i++) expect(await text('d/a')).toBe('one')
+    expect(asked()).toBe(before)
+    for (const change of ['two', 'three']) {
+      await other.write('d/a', change)
+      expect(await text('d/a')).toBe(change)
+    }
+    await other.writeAt('d/a', 0, Buffer.from('T'))
+    expect(await text('d/a')).toBe('Three')
+    await other.rename('d', 'e')
+    await expect(files.read('d/a')).rejects.toMatchObject({ status: 'NFS3ERR_NOENT' })
+    expect(await files.write('e/a', 'mine')).toBe(true)
+    expect(await text('e/a')).toBe('mine')
+  })
+
+  it('a change waits until the leases of a silent client have ended', async () => {
+    await other.write('a', 'one')
+    await text('a')
+    files.files.close() // as a program that died
+    await other.write('a', 'two')
+    expect(await text('a', other)).toBe('two')
+  })
+
+  it('works on while the server is away; what nobody else touched is written when it is back', async () => {
+    await other.write('a', 'one')
+    await text('a')
+    await served.stop()
+    expect(await text('a')).toBe('one')
+    expect(await files.write('a', 'two')).toBe(false)
+    expect(await files.write('a', 'three')).toBe(false)
+    expect(await files.write('new', 'x')).toBe(false)
+    expect([await text('a'), files.waiting]).toEqual(['three', ['a', 'new']])
+    await served.serve()
+    await files.synced()
+    expect([readFileSync(served.path('a'), 'utf8'), readFileSync(served.path('new'), 'utf8')]).toEqual([
+      'three',
+      'x',
+    ])
+    expect(conflicts).toEqual([])
+  })
+
+  it("what this client has written itself is nobody else's change, and can be read while the server is away", async () => {
+    for (const path of ['a', 'b']) expect(await files.write(path, 'one')).toBe(true)
+    await served.stop()
+    expect([await text('a'), await text('b')]).toEqual(['one', 'one'])
+    expect(await files.write('a', 'two')).toBe(false)
+    // As if the server had taken it, and the answer had been lost.
+    writeFileSync(served.path('a'), 'two')
+    for (const path of ['a', 'b']) expect(await files.write(path, 'three')).toBe(false)
+    await served.serve()
+    await files.synced()
+    expect([conflicts, await text('a', other), await text('b', other)]).toEqual([[], 'three', 'three'])
+  })
+
+  it('a program that goes on writing while the server comes back has no conflict with itself', async () => {
+    await files.write('a', 'one')
+    await served.stop()
+    await files.write('a', 'two')
+    await served.serve()
+    // The server has it, and the folder of changes does not know yet.
+    while (files.waiting.length > 0) await new Promise(resolve => setImmediate(resolve))
+    await files.write('a', 'three')
+    await files.synced()
+    expect([conflicts, await text('a', other)]).toEqual([[], 'three'])
+  })
+
+  it('knows what it has written after the cache had no more room for it', async () => {
+    await files.close()
+    files = await connect({ cacheBytes: 1 })
+    await files.write('a', 'one')
+    await served.stop()
+    await files.write('a', 'two')
+    await served.serve()
+    await files.synced()
+    expect([conflicts, await text('a', other)]).toEqual([[], 'two'])
+  })
+
+  it('a file that somebody else changed meanwhile keeps both versions, and the program hears of it', async () => {
+    await other.write('a', 'one')
+    await text('a')
+    await served.stop()
+    await files.write('a', 'mine')
+    await files.write('b', 'mine too')
+    writeFileSync(served.path('a'), 'theirs')
+    writeFileSync(served.path('b'), 'theirs too')
+    await served.serve()
+    await files.synced()
+    expect(conflicts.map(({ path, error }) => [path, error])).toEqual([
+      ['a', null],
+      ['b', null],
+    ])
+    expect([await text('a'), await text(conflicts[0]!.copy!), await text('b')]).toEqual([
+      'theirs',
+      'mine',
+      'theirs too',
+    ])
+    expect(readdirSync(served.directory).filter(name => name.includes('conflict'))).toHaveLength(2)
+  })
+
+  it('what is written while a conflict is being told is in conflict, too', async () => {
+    await other.write('a', 'one')
+    await text('a')
+    await served.stop()
+    await files.write('a', 'mine')
+    writeFileSync(served.path('a'), 'theirs')
+    const write = files.files.write.bind(files.files)
+    files.files.write = async (path, ...more) => {
+      // It fails as long as the server is not quite back.
+      await write(path, ...more)
+      files.files.write = write
+      await files.write('a', 'mine, newer')
+    }
+    await served.serve()
+    await files.synced()
+    expect(await text('a', other)).toBe('theirs')
+    expect(conflicts.map(({ bytes }) => Buffer.from(bytes).toString())).toEqual(['mine', 'mine, newer'])
+  })
+
+  it('a program that ends meanwhile leaves its changes to the next one, which finds conflicts, too', async () => {
+    await other.write('a', 'one')
+    await text('a')
+    await served.stop()
+    for (const path of ['a', 'b']) expect(await files.write(path, `my ${path}`)).toBe(false)
+    await files.close()
+    expect(readdirSync(unsent)).toHaveLength(2)
+    writeFileSync(served.path('a'), 'theirs')
+    await served.serve()
+    files = await connect()
+    expect(files.waiting).toEqual(expect.arrayContaining(['a', 'b']))
+    await files.synced()
+    expect([await text('a'), await text('b'), await text(conflicts[0]!.copy!)]).toEqual([
+      'theirs',
+      'my b',
+      'my a',
+    ])
+    expect([conflicts.length, readdirSync(unsent).filter(name => name.endsWith('.change'))]).toEqual([1, []])
+  })
+
+  it('a damaged change stays where it is', async () => {
+    await served.stop()
+    await files.write('a', 'x')
+    await files.close()
+    const [name] = readdirSync(unsent)
+    appendFileSync(join(unsent, name!), 'y')
+    await served.serve()
+    await expect(connect()).rejects.toMatchObject({ code: 'ERR_DAMAGED' })
+    expect(readdirSync(unsent)).toEqual([name])
+  })
+
+  it('changes that wait are bounded', async () => {
+    await served.stop()
+    await files.write('a', 'x')
+    await expect(files.write('b', new Uint8Array(64 * 1024 * 1024))).rejects.toMatchObject({
+      code: 'ERR_NO_BUFFERS',
+    })
+  })
+})

@@ -1,0 +1,135 @@
+/**
+ * Unsent changes, stored as files in a folder. Each file has a format line, a line of JSON, then the bytes. File names
+ * begin with the owning program's ID (see `OwnerMark`), so several programs can share a folder. A program that opens
+ * the folder takes over the files of programs that have ended.
+ */
+
+import { createHash } from 'node:crypto'
+import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { crc32c } from '../../../stack/base/crc32c.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { HostDisk } from '../../../stack/machine/host-disk.ts'
+import { replaceWhole } from '../../../stack/machine/whole-file.ts'
+import { OwnerMark } from './owner-mark.ts'
+
+const TITLE = 'putnext-change'
+const VERSION = 1
+const NAME = /^([0-9a-f]+)-[0-9a-f]{32}\.change(\.new|\.tmp)?$/
+const LINE_END = 10
+
+export interface StoredChange {
+  /** The server, as given when connecting. Changes for other servers are left alone. */
+  readonly server: string
+  readonly path: string
+  readonly base: string | null
+  /** Checksums of earlier versions that the server may have. */
+  readonly sent?: readonly string[]
+  readonly bytes: Uint8Array
+}
+
+export class ChangeFiles {
+  private readonly folder: string
+  private readonly server: string
+  private readonly mark: OwnerMark
+
+  private constructor(folder: string, server: string, mark: OwnerMark) {
+    this.folder = folder
+    this.server = server
+    this.mark = mark
+  }
+
+  /** Opens the folder, creating it if necessary. @throws StackError if the folder cannot be used */
+  static async open(folder: string, server: string): Promise<ChangeFiles> {
+    await explained(folder, mkdir(folder, { recursive: true, mode: 0o700 }))
+    return new ChangeFiles(folder, server, await explained(folder, OwnerMark.set(folder)))
+  }
+
+  /**
+   * The changes left by programs that ended before the server was back.
+   * @throws StackError `ERR_DAMAGED`, `ERR_NOT_SUPPORTED`
+   */
+  async left(): Promise<StoredChange[]> {
+    const changes: StoredChange[] = []
+    for (const name of (await explained(this.folder, readdir(this.folder))).sort()) {
+      const [, owner = '', draft] = NAME.exec(name) ?? []
+      if (owner === '' || (await this.mark.runs(owner))) continue
+      const path = join(this.folder, name)
+      if (draft !== undefined) {
+        await rm(path, { force: true })
+        continue
+      }
+      const change = read(path, await explained(path, readFile(path)))
+      if (change.server !== this.server) continue
+      // If two programs start at the same time, only one rename succeeds.
+      const isOurs = await rename(path, this.placeOf(change.path)).then(
+        () => true,
+        () => false,
+      )
+      if (isOurs) changes.push(change)
+    }
+    return changes
+  }
+
+  /** Stores a change durably, replacing any earlier change to the same path. */
+  async put(change: Omit<StoredChange, 'server'>): Promise<void> {
+    const { path, base, sent, bytes } = change
+    const about = Buffer.from(`${JSON.stringify({ server: this.server, path, base, sent })}\n`)
+    const title = `${TITLE} ${VERSION} ${sumOf(about)} ${sumOf(bytes)}\n`
+    const content = Buffer.concat([Buffer.from(title), about, bytes])
+    await explained(this.folder, replaceWhole(new HostDisk(null), this.placeOf(path), content))
+  }
+
+  async remove(path: string): Promise<void> {
+    await explained(this.folder, rm(this.placeOf(path), { force: true }))
+  }
+
+  /** Pending changes stay for the next program. */
+  close(): Promise<void> {
+    return this.mark.remove()
+  }
+
+  private placeOf(path: string): string {
+    const hash = createHash('sha256').update(`${this.server}\0${path}`).digest('hex').slice(0, 32)
+    return join(this.folder, `${this.mark.id}-${hash}.change`)
+  }
+}
+
+function read(file: string, all: Uint8Array): StoredChange {
+  const first = all.indexOf(LINE_END)
+  const second = all.indexOf(LINE_END, first + 1)
+  const [title, version, aboutSum, sum] = Buffer.from(all.subarray(0, Math.max(0, first)))
+    .toString()
+    .split(' ')
+  if (title === TITLE && Number(version) > VERSION)
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      `${file} has format ${version}, newer than this program knows`,
+      {
+        hint: 'use the version of putnext that wrote it, or a later one',
+      },
+    )
+  const about = all.subarray(first + 1, second + 1)
+  const bytes = all.subarray(second + 1)
+  if (title !== TITLE || sumOf(about) !== aboutSum || sumOf(bytes) !== sum)
+    throw new StackError('ERR_DAMAGED', `${file} is damaged: it has a change that a server did not get`, {
+      hint: 'move it out of its folder; its text may still be read there',
+    })
+  return { ...(JSON.parse(Buffer.from(about).toString()) as Omit<StoredChange, 'bytes'>), bytes }
+}
+
+const sumOf = (bytes: Uint8Array): string => (crc32c(bytes) >>> 0).toString(16)
+
+const explained = <T>(path: string, work: Promise<T>): Promise<T> =>
+  work.catch(error => {
+    throw failure(path, error)
+  })
+
+function failure(path: string, error: unknown): StackError {
+  const { code, message } = error as NodeJS.ErrnoException
+  return new StackError(
+    code === 'ENOSPC' || code === 'EDQUOT' || code === 'ERR_DISK_FULL' ? 'ERR_DISK_FULL' : 'ERR_ACCESS',
+    `${path} cannot keep changes for a server that is away: ${message}`,
+    { cause: error, hint: 'name another folder, or make room there' },
+  )
+}

@@ -1,0 +1,138 @@
+/** Copies between this host and servers, by the rules of cp(1). */
+import { StackError } from '../../../stack/base/errors.ts'
+import { isVague, toWireName } from '../nfs/protocol/names.ts'
+import { type Copied, Copy, type CopyProgress, isOfOneFile } from './copy.ts'
+import { noFile } from './failure.ts'
+import type { Files } from './files.ts'
+import { LocalTree } from './local-tree.ts'
+import { RemoteTree } from './remote-tree.ts'
+import type { Item, SourceTree, TargetTree } from './tree.ts'
+
+/** A path of this host, or one of a server. */
+export type CopyPlace = string | { readonly files: Files; readonly path: string }
+
+export interface CopyOptions {
+  /** Whether to copy directories and their contents. */
+  readonly recursive?: boolean
+  /** Whether copies keep the times and permissions of their originals, regardless of the umask. */
+  readonly preserve?: boolean
+  readonly onProgress?: (progress: CopyProgress) => void
+  /** Aborts the copy. Completed files are kept. */
+  readonly signal?: AbortSignal
+}
+
+interface Seat {
+  readonly parent: Item<unknown>
+  /** Name of the copy; null puts a directory's contents directly into `parent`. */
+  readonly name: string | null
+}
+
+/** One end of a copy: a tree, and how its paths are looked up. */
+interface End extends SourceTree<unknown>, TargetTree<unknown> {
+  /** Looks up a path, following symbolic links. */
+  find(path: string): Promise<Item<unknown> | null>
+  /** Returns the directory and name of a found file, which may be a link's target. */
+  seat(file: Item<unknown>): Promise<Seat>
+}
+
+/**
+ * Copies a file or directory. If the target is a directory, the copy goes into it under its original name. Files are
+ * replaced atomically; other files in a target directory are kept. Permissions are kept, symbolic links stay links, and
+ * devices, sockets and pipes are skipped.
+ * @returns what was copied, and which files of a directory failed
+ * @throws StackError if nothing could be copied, or if continuing is pointless, as with a full disk
+ */
+export async function copyFiles(from: CopyPlace, to: CopyPlace, options: CopyOptions = {}): Promise<Copied> {
+  const [source, target] = [endOf(from, to), endOf(to, from)]
+  const item = await source.tree.find(source.path)
+  if (item === null)
+    throw new StackError('ERR_NOT_FOUND', `${source.path}: there is no such file`, {
+      hint: 'list its directory to see what is there',
+    })
+  if (item.type === 'directory' && options.recursive !== true)
+    throw new StackError('ERR_BAD_ARGUMENT', `${source.path} is a directory`, {
+      hint: 'copy it with -r (recursive)',
+    })
+  if (item.type !== 'directory' && item.type !== 'file')
+    throw new StackError(
+      'ERR_BAD_ARGUMENT',
+      `${source.path} is not a file or directory, but a ${item.type}`,
+      {
+        hint: 'to copy what it says, write that to the target: putnext fs put URL <PATH',
+      },
+    )
+  const { parent, name } = await seatOf(target, item, lastName(source.path))
+  const copy = new Copy(source.tree, target.tree, options.onProgress, options.signal, options.preserve)
+  return copy.run(item, parent, name)
+}
+
+/** Copies several files or directories into a directory. A failure of one does not stop the others. */
+export async function copyAllFiles(
+  sources: readonly CopyPlace[],
+  to: CopyPlace,
+  options: CopyOptions,
+): Promise<Copied> {
+  if (sources.length === 1) return copyFiles(sources[0]!, to, options)
+  const target = endOf(to, sources[0]!)
+  if ((await target.tree.find(target.path))?.type !== 'directory')
+    throw new StackError('ERR_BAD_ARGUMENT', `${target.path} is not a directory`, {
+      hint: 'several files are copied into a directory that exists: make it first',
+    })
+  const all: Copied = { files: 0, directories: 0, bytes: 0, skipped: [], failed: [] }
+  const onProgress = ({ files, bytes, path }: CopyProgress): void =>
+    options.onProgress?.({ files: all.files + files, bytes: all.bytes + bytes, path })
+  for (const from of sources)
+    try {
+      const done = await copyFiles(from, to, { ...options, onProgress })
+      for (const count of ['files', 'directories', 'bytes'] as const) all[count] += done[count]
+      for (const path of done.skipped) all.skipped.push(path)
+      for (const failure of done.failed) all.failed.push(failure)
+    } catch (error) {
+      if (!isOfOneFile(error)) throw error
+      all.failed.push({ path: typeof from === 'string' ? from : from.path, error })
+    }
+  return all
+}
+
+function endOf(place: CopyPlace, other: CopyPlace): { readonly tree: End; readonly path: string } {
+  if (typeof place === 'string') {
+    if (typeof other === 'string')
+      throw new StackError('ERR_BAD_ARGUMENT', 'both places are on this host', {
+        hint: 'use cp, or name a server: nfs://HOST/EXPORT/PATH',
+      })
+    return { tree: new LocalTree(other.files.runtime) as End, path: place }
+  }
+  return { tree: new RemoteTree(place.files, place.files.runtime) as unknown as End, path: place.path }
+}
+
+/** @returns where the copy goes */
+async function seatOf(
+  { tree, path }: { readonly tree: End; readonly path: string },
+  item: Item<unknown>,
+  ownName: string,
+): Promise<Seat> {
+  const there = await tree.find(path)
+  if (there?.type === 'directory')
+    return { parent: there, name: ownName === '.' ? null : nameFrom(ownName, item) }
+  if (there !== null && item.type === 'directory')
+    throw new StackError('ERR_BAD_ARGUMENT', `${path} is there already, and is not a directory`)
+  if (path.endsWith('/') && item.type !== 'directory')
+    throw new StackError('ERR_NOT_FOUND', `${path}: there is no such directory`)
+  if (there !== null) {
+    if (there.type !== 'file') throw noFile(path, there.type)
+    return tree.seat(there)
+  }
+  const above = path.replace(/\/+$/, '').replace(/[^/]+$/s, '')
+  const parent = await tree.find(above === '' ? '.' : above)
+  if (parent === null) throw new StackError('ERR_NOT_FOUND', `${above}: there is no such directory`)
+  if (parent.type !== 'directory') throw new StackError('ERR_BAD_ARGUMENT', `${above} is not a directory`)
+  return { parent, name: toWireName(lastName(path)) }
+}
+
+/** Returns the copy's name. A followed link keeps its own name, not its target's. */
+function nameFrom(ownName: string, item: Item<unknown>): string {
+  const name = toWireName(ownName)
+  return name === '' || isVague(name) ? item.name : name
+}
+
+const lastName = (path: string): string => path.replace(/\/+$/, '').replace(/^.*\//s, '')

@@ -1,0 +1,201 @@
+/** Copies files and whole directories, several files at a time. */
+import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
+import { isDraft } from './replacing.ts'
+import type { FileChunk, Item, SourceTree, TargetTree } from './tree.ts'
+
+/** Number of files copied concurrently. Small files are limited by latency, not bandwidth. */
+const AT_ONCE = 8
+/**
+ * Permission bits that are copied. As in cp(1), setuid and similar bits are dropped: a copy must not run as another
+ * user.
+ */
+const PERMISSIONS = 0o777
+
+export interface CopyProgress {
+  readonly files: number
+  readonly bytes: number
+  /** Path of the file most recently started. */
+  readonly path: string
+}
+
+export interface Copied {
+  files: number
+  directories: number
+  bytes: number
+  /** Paths of the skipped devices, sockets and pipes. */
+  readonly skipped: string[]
+  /** Files and directories of a directory that could not be copied, with the reason. */
+  readonly failed: { readonly path: string; readonly error: StackError }[]
+}
+
+/** Error codes that concern one file only: the other files can still be copied. */
+const OF_ONE_FILE = new Set<ErrorCode>([
+  ...(['ERR_ACCESS', 'ERR_ALREADY', 'ERR_BAD_ARGUMENT', 'ERR_BUSY'] as const),
+  ...(['ERR_CONFLICT', 'ERR_NOT_FOUND', 'ERR_NOT_SUPPORTED'] as const),
+])
+
+export const isOfOneFile = (error: unknown): error is StackError =>
+  error instanceof StackError && OF_ONE_FILE.has(error.code)
+
+export class Copy<S, T> {
+  readonly done: Copied = { files: 0, directories: 0, bytes: 0, skipped: [], failed: [] }
+  private readonly source: SourceTree<S>
+  private readonly target: TargetTree<T>
+  private readonly onProgress: (progress: CopyProgress) => void
+  private readonly signal: AbortSignal | undefined
+  private readonly preserves: boolean
+  /** Directories whose times are set at the end, since copying a file into a directory changes its times. */
+  private readonly directories: { readonly original: Item<S>; readonly copy: Item<T> }[] = []
+  private readonly running = new Set<Promise<void>>()
+  private failure: unknown = null
+  /** Where the copy goes. */
+  private into = ''
+
+  constructor(
+    source: SourceTree<S>,
+    target: TargetTree<T>,
+    onProgress: (progress: CopyProgress) => void = () => {},
+    signal?: AbortSignal,
+    preserves = false,
+  ) {
+    this.preserves = preserves
+    this.source = source
+    this.target = target
+    this.onProgress = onProgress
+    this.signal = signal
+  }
+
+  /**
+   * Copies a file, or a directory with its contents. Each file appears atomically.
+   * @param name - the copy's name in `parent`; null puts a directory's contents directly into `parent`
+   * @throws the error that prevented or ended the copy; completed files are kept
+   */
+  async run(item: Item<S>, parent: Item<T>, name: string | null): Promise<Copied> {
+    this.into = parent.id
+    checkApart(item, parent)
+    try {
+      if (name === null) await this.inside(item, parent)
+      else await this.one(item, parent, name)
+    } catch (error) {
+      this.failure ??= error
+    }
+    await Promise.all(this.running)
+    if (this.failure !== null) throw this.failure
+    // Inner directories first: an outer one's mode may block access to them.
+    for (const { original, copy } of this.directories.reverse())
+      await this.orNot(original, () => this.preserve(original, copy, null))
+    const { failed, files, directories } = this.done
+    if (failed.length > 0 && files + directories === 0) throw failed[0]!.error
+    return this.done
+  }
+
+  private async one(item: Item<S>, parent: Item<T>, name: string): Promise<void> {
+    this.check()
+    const { type, path } = item
+    if (type === 'directory') {
+      await this.orNot(item, async () => {
+        const directory = await this.target.directory(parent, name, item.mode & PERMISSIONS)
+        this.done.directories++
+        if (this.preserves) this.directories.push({ original: item, copy: directory })
+        await this.inside(item, directory)
+      })
+    } else if (type === 'file' || type === 'link') {
+      while (this.running.size >= AT_ONCE) await Promise.race(this.running)
+      this.check()
+      this.start(
+        this.orNot(item, () =>
+          type === 'file' ? this.file(item, parent, name) : this.link(item, parent, name),
+        ),
+      )
+    } else this.done.skipped.push(path)
+  }
+
+  private async inside(item: Item<S>, directory: Item<T>): Promise<void> {
+    checkApart(item, directory)
+    if (item.id === this.into) throw intoItself(item)
+    for (const each of await this.source.list(item))
+      if (!isDraft(each.name)) await this.one(each, directory, each.name)
+  }
+
+  /** @throws only errors that must end the whole copy */
+  private async orNot({ path }: Item<S>, act: () => Promise<void>): Promise<void> {
+    try {
+      await act()
+    } catch (error) {
+      if (!isOfOneFile(error) || error instanceof IntoItself) throw error
+      this.done.failed.push({ path, error })
+    }
+  }
+
+  private start(work: Promise<void>): void {
+    const running = work.catch(error => {
+      this.failure ??= error
+    })
+    this.running.add(running)
+    void running.then(() => this.running.delete(running))
+  }
+
+  private async file(item: Item<S>, parent: Item<T>, name: string): Promise<void> {
+    const own = { bytes: 0 }
+    try {
+      const like = { mode: item.mode & PERMISSIONS, hasHoles: item.hasHoles }
+      await this.target.file(parent, name, like, this.counted(item, own))
+      await this.preserve(item, parent, name)
+    } catch (error) {
+      this.done.bytes -= own.bytes
+      throw error
+    }
+    this.done.files++
+    this.report(item.path)
+  }
+
+  private async link(item: Item<S>, parent: Item<T>, name: string): Promise<void> {
+    await this.target.link(parent, name, await this.source.readlink(item))
+    await this.preserve(item, parent, name)
+    this.done.files++
+  }
+
+  private async preserve(
+    { type, mode, times }: Item<S>,
+    parent: Item<T>,
+    name: string | null,
+  ): Promise<void> {
+    if (this.preserves) await this.target.preserve(parent, name, { type, mode: mode & PERMISSIONS, times })
+  }
+
+  private async *counted(item: Item<S>, own: { bytes: number }): AsyncGenerator<FileChunk> {
+    for await (const bytes of this.source.bytes(item, this.target.keeps)) {
+      this.check()
+      yield bytes
+      const length = typeof bytes === 'number' ? bytes : bytes.length
+      this.done.bytes += length
+      own.bytes += length
+      this.report(item.path)
+    }
+  }
+
+  private report(path: string): void {
+    const { files, bytes } = this.done
+    this.onProgress({ files, bytes, path })
+  }
+
+  /** @throws the error that ended the copy, if any */
+  private check(): void {
+    if (this.failure !== null) throw this.failure
+    if (this.signal?.aborted === true)
+      throw new StackError('ERR_CONN_ABORTED', 'the copy was interrupted', { cause: this.signal.reason })
+  }
+}
+
+/** @throws StackError if a directory would be copied into itself */
+function checkApart(item: Item<unknown>, target: Item<unknown>): void {
+  if (item.type === 'directory' && item.id === target.id) throw intoItself(item)
+}
+
+class IntoItself extends StackError {}
+
+function intoItself({ path }: Item<unknown>): StackError {
+  return new IntoItself('ERR_BAD_ARGUMENT', `${path} cannot be copied into itself`, {
+    hint: 'name a target outside of it',
+  })
+}

@@ -1,0 +1,120 @@
+/** A server's refusals, as errors for the caller. */
+import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
+import type { Mountstat3 } from '../nfs/protocol/mount3-types.ts'
+import { Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
+import type { FileType } from './file-stat.ts'
+
+type StatusName = keyof typeof Nfsstat3 | keyof typeof Mountstat3
+
+const USER =
+  'the server decides by user and group, and many map root to the user nobody: name others with uid and gid (--uid, --gid). On a server of your own, "squash: none" lets root in'
+const FREE = 'remove files there, then do it again: nothing half written is left at the target'
+
+/** Error code, message and hint for each `nfsstat3` value. `mountstat3` values have the same meanings. */
+const MEANINGS: Readonly<Record<number, readonly [code: ErrorCode, text: string, hint?: string]>> = {
+  [Nfsstat3.NFS3ERR_PERM]: ['ERR_ACCESS', 'only its owner may do that', USER],
+  [Nfsstat3.NFS3ERR_NOENT]: [
+    'ERR_NOT_FOUND',
+    'there is no such file',
+    'list its directory to see what is there',
+  ],
+  [Nfsstat3.NFS3ERR_IO]: [
+    'ERR_HOST',
+    "the server's disk failed",
+    "look at the server's log before you try again",
+  ],
+  [Nfsstat3.NFS3ERR_ACCES]: ['ERR_ACCESS', 'the server does not permit that', USER],
+  [Nfsstat3.NFS3ERR_EXIST]: ['ERR_ALREADY', 'it is there already', 'remove it first, or take another name'],
+  [Nfsstat3.NFS3ERR_XDEV]: [
+    'ERR_NOT_SUPPORTED',
+    'files cannot move to another file system',
+    'copy it, and remove the old one',
+  ],
+  [Nfsstat3.NFS3ERR_NOTDIR]: [
+    'ERR_BAD_ARGUMENT',
+    'a file stands where a directory has to be',
+    'name a directory, or the file without a slash behind it',
+  ],
+  [Nfsstat3.NFS3ERR_ISDIR]: ['ERR_BAD_ARGUMENT', 'it is a directory', 'name a file in it'],
+  [Nfsstat3.NFS3ERR_INVAL]: [
+    'ERR_BAD_ARGUMENT',
+    'the server takes no such name or value',
+    'take another name',
+  ],
+  [Nfsstat3.NFS3ERR_FBIG]: [
+    'ERR_DISK_FULL',
+    'the server takes no file of that size',
+    'split it, or copy it to another export',
+  ],
+  [Nfsstat3.NFS3ERR_NOSPC]: ['ERR_DISK_FULL', "the server's disk is full", FREE],
+  [Nfsstat3.NFS3ERR_ROFS]: [
+    'ERR_ACCESS',
+    'the server allows no changes to it',
+    'write to another place: exports may be for reading only, and snapshots always are',
+  ],
+  [Nfsstat3.NFS3ERR_NAMETOOLONG]: [
+    'ERR_BAD_ARGUMENT',
+    'the name is too long',
+    'take a shorter one: most servers allow 255 bytes',
+  ],
+  [Nfsstat3.NFS3ERR_NOTEMPTY]: ['ERR_BUSY', 'the directory is not empty', 'remove first what is in it'],
+  [Nfsstat3.NFS3ERR_DQUOT]: ['ERR_DISK_FULL', 'the quota is used up', FREE],
+  [Nfsstat3.NFS3ERR_STALE]: [
+    'ERR_NOT_FOUND',
+    'it was removed or replaced meanwhile (stale handle)',
+    'do it again',
+  ],
+  [Nfsstat3.NFS3ERR_BADHANDLE]: [
+    'ERR_PROTOCOL',
+    'the server does not know its own file handle',
+    'do it again: the export may be another one by now',
+  ],
+  [Nfsstat3.NFS3ERR_NOT_SYNC]: [
+    'ERR_CONFLICT',
+    'another client changed it meanwhile',
+    'read it, and do it again',
+  ],
+  [Nfsstat3.NFS3ERR_NOTSUPP]: ['ERR_NOT_SUPPORTED', 'the server cannot do that'],
+  [Nfsstat3.NFS3ERR_JUKEBOX]: [
+    'ERR_BUSY',
+    'it is locked, or the server is busy with it',
+    'do it again later, or wait longer (patienceMs, --wait)',
+  ],
+}
+
+/** An error reply from an NFS server: `status` is the server's status name, `path` the file concerned. */
+export class FilesError extends StackError {
+  override readonly name = 'FilesError'
+  readonly status: StatusName | null
+  readonly path: string
+
+  /** @param other - a more specific message and hint than the status's default */
+  constructor(status: number, path: string, other?: { readonly text: string; readonly hint: string }) {
+    const [code, usual, advice] = MEANINGS[status] ?? ['ERR_HOST', 'the server failed']
+    const { text, hint } = other ?? { text: usual, hint: advice }
+    const name = nameOf(status)
+    super(
+      code,
+      `${path}: ${text}${name === null ? ` (status ${status})` : ''}`,
+      hint === undefined ? {} : { hint },
+    )
+    this.status = name
+    this.path = path
+  }
+}
+
+/** The error for a target that is not a regular file and must not be replaced, such as a device that programs need. */
+export function noFile(path: string, type: FileType): StackError {
+  return new StackError('ERR_ALREADY', `${path} is a ${type}, which a file cannot replace`, {
+    hint: 'name another target; to write into it, use the output of putnext fs cat',
+  })
+}
+
+function nameOf(status: number): StatusName | null {
+  const found = Object.entries(Nfsstat3).find(([, number]) => number === status)
+  return (found?.[0] ?? null) as StatusName | null
+}
+
+export function isStatus(error: unknown, ...names: readonly StatusName[]): boolean {
+  return error instanceof FilesError && error.status !== null && names.includes(error.status)
+}

@@ -1,0 +1,30 @@
+/** The location of files, as users write it: `nfs://HOST[:PORT]/EXPORT/PATH`. */
+import { StackError } from '../../../stack/base/errors.ts'
+
+export interface FilesPlace {
+  /** A name or an IP address; a zone may follow, as in `fe80::1%eth0`. */
+  readonly host: string
+  readonly port: number | null
+  /** The path, taken literally without percent-decoding; `/` for the server itself. */
+  readonly path: string
+}
+
+const PLACE = /^nfs:\/\/(\[[^\]/]+\]|[^/:]+)(?::([0-9]{1,5}))?(\/[^\0]*)?$/s
+
+export const isFilesPlace = (text: string): boolean => text.startsWith('nfs://')
+
+/** @throws StackError `ERR_BAD_ARGUMENT` */
+export function readPlace(text: string): FilesPlace {
+  const found = PLACE.exec(text)
+  const port = found?.[2] === undefined ? null : Number(found[2])
+  if (found === null || port === 0 || (port !== null && port > 65_535))
+    throw new StackError('ERR_BAD_ARGUMENT', `${JSON.stringify(text)} is not an NFS URL`, {
+      hint: 'write nfs://HOST/EXPORT/PATH, or nfs://HOST:PORT/EXPORT/PATH',
+    })
+  return { host: found[1]!.replace(/^\[(.*)\]$/, '$1'), port, path: found[3] ?? '/' }
+}
+
+/** Splits a path into segments, dropping empty ones and `.`. */
+export function pathNames(path: string): string[] {
+  return path.split('/').filter(name => name !== '' && name !== '.')
+}

@@ -1,0 +1,138 @@
+/** Files of a server, as one end of a copy. */
+import { StackError } from '../../../stack/base/errors.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { fromWireName } from '../nfs/protocol/names.ts'
+import { Ftype3, type NfsFh3 } from '../nfs/protocol/nfs3-types.ts'
+import { isStatus } from './failure.ts'
+import { statOf } from './file-stat.ts'
+import type { Files } from './files.ts'
+import { readViews } from './reading.ts'
+import { draftName, replaceFile } from './replacing.ts'
+import type { FileChunk, FileLike, Item, SourceTree, TargetTree } from './tree.ts'
+import type { FoundFile, Volume } from './volume.ts'
+
+interface RemotePlace extends FoundFile {
+  readonly volume: Volume
+  /** The parent directory, if the file was found by its path. */
+  readonly dir?: NfsFh3 | null
+}
+
+export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePlace> {
+  readonly keeps = true
+  private readonly files: Files
+  private readonly runtime: Runtime
+
+  constructor(files: Files, runtime: Runtime) {
+    this.files = files
+    this.runtime = runtime
+  }
+
+  /** @returns null if the path does not exist */
+  async find(path: string): Promise<Item<RemotePlace> | null> {
+    try {
+      const { volume, dir, name, handle, attributes } = await this.files.find(path)
+      const item = itemOf(volume, name, path, { handle, attributes })
+      return { ...item, place: { ...item.place, dir } }
+    } catch (error) {
+      if (isStatus(error, 'NFS3ERR_NOENT')) return null
+      throw error
+    }
+  }
+
+  async seat({ place, path, name }: Item<RemotePlace>): Promise<{ parent: Item<RemotePlace>; name: string }> {
+    const { volume, dir } = place
+    const above = path.replace(/[^/]+\/*$/, '')
+    const attributes = await volume.attributes(dir!, above)
+    return { parent: itemOf(volume, '', above, { handle: dir!, attributes }), name }
+  }
+
+  async list({ place, path }: Item<RemotePlace>): Promise<readonly Item<RemotePlace>[]> {
+    const { volume, handle } = place
+    const listed = await volume.list(handle, path)
+    return listed.map(one => itemOf(volume, one.name, below(path, one.name), one))
+  }
+
+  readlink({ place, path }: Item<RemotePlace>): Promise<string> {
+    return place.volume.readlink(place.handle, path)
+  }
+
+  async *bytes({ place, path, size }: Item<RemotePlace>, keeps: boolean): AsyncGenerator<Uint8Array> {
+    for await (const view of readViews(place.volume, place.handle, path, size))
+      try {
+        if (keeps) yield view.toBytes()
+        else yield* view.chunks()
+      } finally {
+        view.free()
+      }
+  }
+
+  async directory(
+    { place, path }: Item<RemotePlace>,
+    name: string,
+    mode: number,
+  ): Promise<Item<RemotePlace>> {
+    const { volume, handle } = place
+    const own = below(path, name)
+    const made = await volume.mkdir(handle, name, mode | 0o700, own).catch(error => {
+      if (isStatus(error, 'NFS3ERR_EXIST')) return volume.lookup(handle, name, own)
+      throw error
+    })
+    if (made.attributes.type !== Ftype3.NF3DIR)
+      throw new StackError('ERR_ALREADY', `${own} is there already, and is not a directory`, {
+        hint: 'move it away, or name another target',
+      })
+    return itemOf(volume, name, own, made)
+  }
+
+  async file(
+    { place, path }: Item<RemotePlace>,
+    name: string,
+    { mode, hasHoles }: FileLike,
+    source: AsyncIterable<FileChunk>,
+  ): Promise<void> {
+    const { volume, handle: dir } = place
+    const seat = { volume, dir, name, path: below(path, name), attributes: null }
+    await replaceFile(seat, source, mode, this.runtime, { hasHoles })
+  }
+
+  async link({ place, path }: Item<RemotePlace>, name: string, target: string): Promise<void> {
+    const { volume, handle } = place
+    const draft = draftName(this.runtime)
+    const own = below(path, name)
+    await volume.symlink(handle, draft, target, own)
+    await volume.rename(handle, draft, handle, name, own)
+  }
+
+  async preserve(
+    { place, path }: Item<RemotePlace>,
+    name: string | null,
+    { type, mode, times }: Pick<Item<unknown>, 'type' | 'mode' | 'times'>,
+  ): Promise<void> {
+    const { volume } = place
+    const own = name === null ? path : below(path, name)
+    const { handle, attributes } = name === null ? place : await volume.lookup(place.handle, name, own)
+    // A directory keeps the set-group-ID bit that it has inherited.
+    const inherited = type === 'directory' ? attributes.mode & 0o2000 : 0
+    await volume.setTimes(handle, times, type === 'link' ? null : mode | inherited, own)
+  }
+}
+
+function itemOf(volume: Volume, name: string, path: string, found: FoundFile): Item<RemotePlace> {
+  const { handle, attributes } = found
+  const { type, size, mode } = statOf(attributes)
+  const id = `${volume.name} ${attributes.fsid} ${attributes.fileid}`
+  const hasHoles = attributes.used < size
+  return {
+    name,
+    type,
+    size,
+    hasHoles,
+    mode,
+    times: attributes,
+    id,
+    place: { volume, handle, attributes },
+    path,
+  }
+}
+
+const below = (path: string, name: string): string => `${path.replace(/\/$/, '')}/${fromWireName(name)}`

@@ -1,0 +1,58 @@
+/** Declares the service `rpcbind`, which reports the ports of RPC programs. */
+
+import * as v from 'valibot'
+import { declareService, onUdpAndTcp } from '../../../node/services/declaration.ts'
+import { portOption } from '../../../node/services/options.ts'
+import { RPCBIND_PORT } from '../../rpc/rpcbind/well-known.ts'
+
+/** The port of a node's rpcbind, and the callers it accepts entries from. */
+export interface RpcbindConfig {
+  readonly port: number
+  readonly changes: 'local' | 'anyone'
+}
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.boolean(),
+        v.strictObject({
+          port: portOption(RPCBIND_PORT, `Port on UDP and TCP (${RPCBIND_PORT})`),
+          changes: v.pipe(
+            v.optional(v.picklist(['local', 'anyone']), 'local'),
+            v.description('Servers that may register: local for those of this node, or anyone (local)'),
+          ),
+        }),
+      ],
+      'must be true, false, or {port: N, changes: local}',
+    ),
+    false,
+  ),
+  v.transform((value): RpcbindConfig | null => {
+    if (value === false) return null
+    return value === true ? { port: RPCBIND_PORT, changes: 'local' } : value
+  }),
+  v.description(
+    `rpcbind and port mapper, which report the ports of RPC programs: true for port ${RPCBIND_PORT} on ` +
+      'UDP and TCP, or {port: N}',
+  ),
+)
+
+export const rpcbind = declareService({
+  options,
+  belongsToNetwork: true,
+  ports: onUdpAndTcp,
+  async start(given, { host }) {
+    const { RpcbindServer } = await import('../../rpc/rpcbind/server.ts')
+    const server = await RpcbindServer.start(host, given)
+    return {
+      server,
+      get counters() {
+        return Object.fromEntries(
+          Object.entries(server.counters).map(([name, value]) => [`rpcbind-${name}`, value]),
+        )
+      },
+      release: () => server.close(),
+    }
+  },
+})

@@ -1,0 +1,112 @@
+/** Stores a service's tables in one file: a header line with version and checksum, and a line of JSON. */
+
+import { crc32c } from '../../stack/base/crc32c.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import type { Disk, DiskLock } from '../../stack/machine/disk.ts'
+import { readWhole, removeRest, replaceWhole, temporaryName } from '../../stack/machine/whole-file.ts'
+
+/** Tables that `JSON.stringify` can write. Code that changes them increments `changes`. */
+interface CountedState {
+  readonly changes: number
+}
+
+export interface StateFormat<State> {
+  /** Names of the file and of its lock. */
+  readonly name: string
+  readonly lock: string
+  /** First word of the header. */
+  readonly title: string
+  readonly version: number
+  /** The service, for messages. */
+  readonly owner: string
+  /** The hint for a damaged file. */
+  readonly ifDamaged: string
+  /** @param saved - undefined if there is no file yet */
+  read(saved: unknown): State
+}
+
+const sumOf = (text: string): string => (crc32c(Buffer.from(text)) >>> 0).toString(16)
+
+function parseState(text: string, path: string, format: StateFormat<unknown>): unknown {
+  const [header = '', body = ''] = text.split('\n')
+  const [title, version, sum] = header.split(' ')
+  if (title === format.title && Number(version) > format.version)
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      `${path} has format ${version}, newer than this program knows`,
+      {
+        hint: 'use the version of putnext that wrote it, or a later one',
+      },
+    )
+  if (title !== format.title || sum !== sumOf(body))
+    throw new StackError('ERR_DAMAGED', `${path} is damaged`, { hint: format.ifDamaged })
+  return JSON.parse(body)
+}
+
+export class StateFile<State extends CountedState> {
+  readonly state: State
+  private readonly disk: Disk
+  private readonly folder: string
+  private readonly format: StateFormat<State>
+  private readonly lock: DiskLock
+  /** Value of `state.changes` that is durable. */
+  private saved = 0
+  private writing: Promise<void> | null = null
+  private isClosed = false
+
+  private constructor(disk: Disk, folder: string, format: StateFormat<State>, lock: DiskLock, state: State) {
+    this.disk = disk
+    this.folder = folder
+    this.format = format
+    this.lock = lock
+    this.state = state
+  }
+
+  /** @throws StackError `ERR_BUSY`, `ERR_DAMAGED`, `ERR_NOT_SUPPORTED` */
+  static async open<State extends CountedState>(
+    disk: Disk,
+    folder: string,
+    format: StateFormat<State>,
+  ): Promise<StateFile<State>> {
+    const path = `${folder}/${format.name}`
+    await disk.makeFolder(folder)
+    const lock = await disk.lock(`${folder}/${format.lock}`)
+    try {
+      await removeRest(disk, `${folder}/${temporaryName(format.name)}`)
+      await disk.syncFolder(folder)
+      const saved = (await disk.list(folder)).includes(format.name)
+        ? parseState(Buffer.from(await readWhole(disk, path)).toString(), path, format)
+        : undefined
+      return new StateFile(disk, folder, format, lock, format.read(saved))
+    } catch (error) {
+      await lock.release()
+      throw error
+    }
+  }
+
+  /** Resolves when all changes so far are durable. Callers that wait together share a write. */
+  async save(): Promise<void> {
+    for (const wanted = this.state.changes; this.saved < wanted; ) {
+      if (this.isClosed) throw new StackError('ERR_HANGUP', `${this.format.owner} has stopped`)
+      this.writing ??= this.write().finally(() => {
+        this.writing = null
+      })
+      await this.writing
+    }
+  }
+
+  private async write(): Promise<void> {
+    const { name, title, version } = this.format
+    const { changes } = this.state
+    const body = JSON.stringify(this.state)
+    const bytes = Buffer.from(`${title} ${version} ${sumOf(body)}\n${body}\n`)
+    await replaceWhole(this.disk, `${this.folder}/${name}`, bytes)
+    this.saved = changes
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true
+    if (this.writing !== null) await this.writing.catch(() => {})
+    await this.lock.release()
+  }
+}

@@ -1,0 +1,190 @@
+/** Declares the service `store`: keys, leases and transactions, on this node or kept in etcd. */
+
+import * as v from 'valibot'
+import type { ServiceContext } from '../../../node/services/declaration.ts'
+import { declareService, onTcp } from '../../../node/services/declaration.ts'
+import { addressNeedsKernel, type KernelPlace, kernelKeys } from '../../../node/services/kernel-options.ts'
+import { directoryOption, portOption, size, wholeNumber } from '../../../node/services/options.ts'
+import { trustOf } from '../../../stack/transport/trust.ts'
+import { RAFT_RULE, STORE_PORT } from '../../store/protocol/port.ts'
+import { CLIENT_LIMITS, type ClientLimits } from '../../store/server/client-limits.ts'
+import type { StoreServer } from '../../store/server/server.ts'
+import { isEtcdUrl } from '../etcd-client/endpoints.ts'
+
+const STORE_NAME_MAX = 63
+/** Smallest segment of a store's log, in bytes: with less, each transaction would have its own file. */
+const SEGMENT_BYTES_MIN = 16_384
+
+/** Where a node keeps its store, and how clients reach it. */
+export interface StoreConfig extends KernelPlace {
+  readonly directory: string
+  readonly port: number
+  readonly name?: string | undefined
+  readonly segmentBytes?: number | undefined
+  readonly snapshotBytes?: number | undefined
+  readonly replicated?: boolean | undefined
+  readonly electionMs?: number | undefined
+  /** Limits for each client; omitted ones have their defaults. */
+  readonly limits?: Partial<ClientLimits> | undefined
+}
+
+/** A store that is kept in a cluster of etcd. */
+export interface EtcdStoreConfig {
+  /** The cluster's URL, such as `etcd://10.0.0.5:2379,10.0.0.6:2379`. */
+  readonly url: string
+  readonly port: number
+}
+
+const etcdStore = v.pipe(
+  v.string(),
+  v.check(isEtcdUrl, 'must be etcd://ADDRESS:PORT, with commas between several'),
+  v.transform((url): EtcdStoreConfig => ({ url, port: STORE_PORT })),
+  v.description('Members of a cluster of etcd that keeps it: etcd://10.0.0.5:2379,10.0.0.6:2379'),
+)
+
+const COUNT = 'must be a whole number, 1 or more'
+const clientLimit = (text: string) =>
+  v.pipe(v.optional(v.pipe(v.number(COUNT), v.integer(COUNT), v.minValue(1, COUNT))), v.description(text))
+
+const clientLimits = v.pipe(
+  v.optional(
+    v.strictObject({
+      requests: clientLimit(
+        `Unanswered transactions and reads (${CLIENT_LIMITS.requests}, as many as one connection sends ` +
+          'before it waits)',
+      ),
+      bytes: v.pipe(
+        v.optional(size(1_024, 2 ** 40)),
+        v.description('Bytes of unanswered requests (16MiB, four of the largest)'),
+      ),
+      transactions: clientLimit(
+        `Undecided transactions over several stores, each of which locks keys (${CLIENT_LIMITS.transactions})`,
+      ),
+      watches: clientLimit(
+        `Watches and waiters for leases, about 1 KiB each (${CLIENT_LIMITS.watches}); all clients ` +
+          'together may have 100,000',
+      ),
+      leases: clientLimit(
+        `Leases, about 1 KB each (${CLIENT_LIMITS.leases}, a quarter of what a store holds); after a ` +
+          'restart, each counts from its next renewal',
+      ),
+    }),
+  ),
+  v.description('Limits for each client address'),
+  v.transform(given => given as Partial<ClientLimits> | undefined),
+)
+
+/**
+ * Range of the election timeout, in ms. Below it, members mistake a busy machine for a dead one; above it, a dead
+ * machine would go unnoticed.
+ */
+const ELECTION_MS_MIN = 10
+const ELECTION_MS_MAX = 60_000
+const ELECTION = `must be a whole number of milliseconds, ${ELECTION_MS_MIN} to ${ELECTION_MS_MAX}`
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.literal(false),
+        etcdStore,
+        v.strictObject({
+          directory: directoryOption(
+            'Data directory, relative to this file; created if missing. If it exists without a store, ' +
+              'the node does not start, since its disk may not be mounted: for a mount point, run ' +
+              '"putnext kv init DIRECTORY" once while it is mounted',
+          ),
+          port: portOption(STORE_PORT, `TCP port (${STORE_PORT})`),
+          name: v.pipe(
+            v.optional(
+              v.pipe(
+                v.string(),
+                v.nonEmpty('must be a name'),
+                v.maxLength(STORE_NAME_MAX, `has at most ${STORE_NAME_MAX} characters`),
+              ),
+            ),
+            v.description(
+              "Owner of the directory: another name does not open it; the node's name by default",
+            ),
+          ),
+          segmentBytes: v.pipe(
+            v.optional(size(SEGMENT_BYTES_MIN, 2 ** 30)),
+            v.description('Size of each file of its log (16MiB)'),
+          ),
+          snapshotBytes: v.pipe(
+            v.optional(size(1_024, 2 ** 40)),
+            v.description('Size of the log after which it makes a snapshot (64MiB)'),
+          ),
+          replicated: v.pipe(
+            v.optional(v.boolean()),
+            v.description(
+              'Replicate it with Raft: it waits until "putnext cluster" bootstraps it, or adds this node to one',
+            ),
+          ),
+          electionMs: v.pipe(
+            v.optional(wholeNumber(ELECTION_MS_MIN, ELECTION_MS_MAX, ELECTION)),
+            v.description(
+              `Election timeout in milliseconds, ${ELECTION_MS_MIN} to ${ELECTION_MS_MAX} (500): ` +
+                'members wait up to twice as long for a silent leader, and less if its guard or a router ' +
+                'refuses their connections. Raise it for slow machines or links',
+            ),
+          ),
+          limits: clientLimits,
+          ...kernelKeys,
+        }),
+      ],
+      'must be {directory: PATH}, etcd://ADDRESS:PORT, or false',
+    ),
+    false,
+  ),
+  v.transform((value): StoreConfig | EtcdStoreConfig | null => (value === false ? null : value)),
+  v.description(
+    `Store of keys, leases and transactions: {directory: PATH, port: ${STORE_PORT}}, or etcd://ADDRESS:PORT`,
+  ),
+)
+
+export const store = declareService({
+  precedesCentre: true,
+  options,
+  required: ['a directory', 'directory: PATH'],
+  inLab: { directory: 'own-folder' },
+  ports: onTcp,
+  underTrust: {
+    rules: { [RAFT_RULE]: ['node:*'] },
+    onlyNodes: given =>
+      'url' in given
+        ? 'a store that is kept in etcd has no permissions per user, and calls etcd as this node'
+        : null,
+  },
+  usesUdpToo: true,
+  check: addressNeedsKernel,
+  async start(given, context) {
+    const server = await open(given, context)
+    return { server, close: () => server.close(), abandon: () => server.abandon() }
+  },
+  // With `kernel: true` the store still listens on the node too, where other members and commands reach it.
+  listenAgain: ({ port }, { server }) => (server as StoreServer).listen(port),
+})
+
+async function open(
+  given: StoreConfig | EtcdStoreConfig,
+  { host, name, disk, path, address }: ServiceContext,
+) {
+  if ('url' in given)
+    return (await import('../etcd-client/store-server.ts')).EtcdStoreServer.start(host, given)
+  const { StoreServer } = await import('../../store/server/server.ts')
+  const { THREE_PHASE } = await import('../../lecture/commit/protocol.ts')
+  const { isBarred } = await import('./centre-access.ts')
+  const { replicated, electionMs, ...rest } = given
+  const member = replicated === true ? { replicated: { address: address() ?? '127.0.0.1', electionMs } } : {}
+  return StoreServer.start(host, {
+    ...rest,
+    ...member,
+    name: given.name ?? name,
+    directory: path(given.directory),
+    disk,
+    threePhase: THREE_PHASE,
+    callerOf: trustOf(host.runtime) === null ? undefined : ({ principal }) => principal.identity ?? null,
+    isBarred: (store, { principal }) => isBarred(trustOf(host.runtime), store, principal.identity ?? null),
+  })
+}

@@ -1,0 +1,54 @@
+/** Declares the service `witness`: a third vote for other nodes' stores. */
+
+import * as v from 'valibot'
+import { declareService, onTcp } from '../../../node/services/declaration.ts'
+import { addressNeedsKernel, type KernelPlace, kernelKeys } from '../../../node/services/kernel-options.ts'
+import { directoryOption, portOption } from '../../../node/services/options.ts'
+import { WITNESS_PORT } from '../../store/device/port.ts'
+
+/** Configuration of a witness, which keeps state for the clusters in which it has the third vote. */
+export interface WitnessConfig extends KernelPlace {
+  readonly directory: string
+  readonly port: number
+}
+
+const options = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.literal(false),
+        v.strictObject({
+          directory: directoryOption(
+            'Where it keeps its votes; relative to this file, made if it is not there',
+          ),
+          port: portOption(WITNESS_PORT, `TCP port (${WITNESS_PORT})`),
+          ...kernelKeys,
+        }),
+      ],
+      'must be {directory: PATH}, or false',
+    ),
+    false,
+  ),
+  v.transform((value): WitnessConfig | null => (value === false ? null : value)),
+  v.description(
+    'Third vote for up to 1,000 replicated stores of other nodes, without their data: {directory: PATH, ' +
+      `port: ${WITNESS_PORT}}`,
+  ),
+)
+
+export const witness = declareService({
+  precedesCentre: true,
+  options,
+  required: ['a directory', 'directory: PATH'],
+  inLab: { directory: 'own-folder' },
+  ports: onTcp,
+  underTrust: { rules: { witness: ['node:*'] } },
+  usesUdpToo: true,
+  check: addressNeedsKernel,
+  async start(given, { host, disk, path }) {
+    const { WitnessServer } = await import('../../store/device/server.ts')
+    const server = await WitnessServer.start(host, { ...given, directory: path(given.directory), disk })
+    const close = (): void => void server.close()
+    return { close, abandon: close }
+  },
+})

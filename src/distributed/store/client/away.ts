@@ -1,0 +1,48 @@
+/** Decides whether a store's failure to answer, or its refusal, is temporary. */
+import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
+import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
+import type { StoreStatus } from '../protocol/store-types.ts'
+
+const AWAY: ReadonlySet<string> = new Set<ErrorCode>([
+  ...(['ERR_HOST', 'ERR_BUSY', 'ERR_TIMED_OUT'] as const),
+  ...(['ERR_CONN_REFUSED', 'ERR_CONN_RESET', 'ERR_CONN_ABORTED'] as const),
+  ...(['ERR_HOST_UNREACHABLE', 'ERR_NETWORK_UNREACHABLE', 'ERR_NETWORK_DOWN'] as const),
+])
+
+/** Refusals that are temporary. */
+const OPENED_ANEW: ReadonlySet<string> = new Set<RefusalReason>([
+  'disk-full',
+  'reopening',
+  'not-leader',
+  'leader-lost',
+  'etcd-away',
+])
+
+/** Whether an error means that the store is down, starting, unreachable or overloaded. */
+export const isAway = (error: unknown): boolean =>
+  error instanceof StoreRefusal
+    ? OPENED_ANEW.has(error.reason)
+    : error instanceof StackError && AWAY.has(error.code)
+
+export const NOT_LEADER = 'not-leader' satisfies RefusalReason
+
+/** Extracts the refusal reason from any kind of reply; null if it is not a refusal. */
+function reasonIn(answer: unknown): string | null {
+  if (answer === -1) return NOT_LEADER
+  if (typeof answer === 'string') return answer === '' ? null : answer
+  const { refusal = null, cluster, compacted } = (answer ?? {}) as Partial<StoreStatus> & { refusal?: string }
+  // A member that is not the leader reports a status with cluster 0.
+  return cluster === 0n && compacted !== undefined ? NOT_LEADER : refusal
+}
+
+export const isNotLeading = (answer: unknown): boolean => reasonIn(answer) === NOT_LEADER
+
+/** True for a refusal that is temporary. */
+export const isAwayReply = ({ refusal }: { readonly refusal: string }): boolean => OPENED_ANEW.has(refusal)
+
+/** @throws StoreRefusal if the refusal is temporary, or another member can answer instead */
+export function answered<T>(answer: T): T {
+  const reason = reasonIn(answer)
+  if (reason !== null && OPENED_ANEW.has(reason)) throw new StoreRefusal(reason)
+  return answer
+}

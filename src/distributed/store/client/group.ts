@@ -1,0 +1,181 @@
+/** Joins several nodes into one replicated store. */
+import { delay } from '../../../stack/base/delay.ts'
+import type { SocketHost } from '../../rpc/index.ts'
+import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
+import {
+  type MemberRequest,
+  MemberStage,
+  type MembersTold,
+  MemberWish,
+  type StoreV1Client,
+} from '../protocol/store-types.ts'
+import { LeaderLink, type MemberAddress } from './leader-link.ts'
+import { isTemporary } from './sent-changes.ts'
+
+export interface GroupOptions {
+  /** Aborts an operation that takes too long. */
+  readonly signal?: AbortSignal
+  readonly say?: (text: string) => void
+}
+
+/** A link to the leader, such as {@link LeaderLink}. */
+export interface WayToLeader {
+  call<T>(waitsFor: 'answer', act: (api: StoreV1Client) => Promise<T>): Promise<T>
+  /** Pauses after a failed call, and looks up the leader meanwhile. */
+  back(): Promise<void>
+  close(): void
+}
+
+/** Sends requests to a store's current leader, and retries them while its members change. */
+export class Group {
+  private readonly link: WayToLeader
+  private readonly options: GroupOptions
+
+  constructor(link: WayToLeader, options: GroupOptions = {}) {
+    this.link = link
+    this.options = options
+  }
+
+  /** @throws RpcError if nothing answers at `place` */
+  static async at(host: SocketHost, place: MemberAddress, options: GroupOptions = {}): Promise<Group> {
+    const link = await LeaderLink.connect(host, [place])
+    const back = async (): Promise<void> => {
+      await link.back()
+      await delay(host.runtime, LOOK_MS)
+    }
+    return new Group({ call: link.call.bind(link), back, close: () => link.close() }, options)
+  }
+
+  /** Returns the members as seen by the node that was contacted first. */
+  here(): Promise<MembersTold> {
+    return this.link.call('answer', api => api.members())
+  }
+
+  /**
+   * Returns the members as the leader sees them. The contacted node answers instead if it has not joined a store yet,
+   * is alone, or finds no leader.
+   */
+  async members(): Promise<MembersTold> {
+    for (let looks = 0; ; looks++) {
+      const reported = await this.again(api => api.members())
+      if (reported.stage !== MemberStage.FOLLOWING || looks === LOOKS_MAX) return reported
+      await this.wait()
+    }
+  }
+
+  /** Founds a new store with the contacted node as its first member. */
+  async found(): Promise<void> {
+    let attempts = 0
+    const refusal = await this.again(api => {
+      attempts++
+      return api.found()
+    })
+    // An earlier attempt whose reply was lost may have founded the store.
+    const hasBegun = refusal === FOUNDED && attempts > 1 && (await this.members()).members.length === 1
+    if (refusal !== '' && !hasBegun) throw new StoreRefusal(refusal)
+    this.options.say?.('founded')
+    await this.until(({ stage }) => stage === MemberStage.LEADING)
+  }
+
+  /** Adds a node, and waits until it has the log and a vote. */
+  async add({ address, port }: MemberAddress): Promise<void> {
+    await this.change({ wish: MemberWish.ADD_MEMBER, name: '', address, port })
+    // Wait for exactly one member at this address: an old one whose disk was lost stays listed until it is replaced.
+    const isIn = ({ members }: MembersTold): boolean => {
+      const there = members.filter(one => one.address === address && one.port === port)
+      return there.length === 1 && there[0]!.votes
+    }
+    await this.until(isIn)
+    this.options.say?.(`${address} has the log, and a vote`)
+  }
+
+  async remove(name: string): Promise<void> {
+    const isGone = ({ members }: MembersTold): boolean => members.every(one => one.name !== name)
+    if (isGone(await this.members())) throw new StoreRefusal('member-missing')
+    // A leader that removes itself steps down before it can answer, and never learns the new leader.
+    await this.change({ wish: MemberWish.REMOVE_MEMBER, name, address: '', port: 0 }, isGone)
+    await this.until(isGone)
+  }
+
+  /** @throws StoreRefusal if the member does not take over, perhaps because it is down */
+  async lead(name: string): Promise<void> {
+    const leads = ({ members }: MembersTold): boolean => members.some(one => one.name === name && one.leads)
+    for (let requests = 0; requests < REQUESTS_MAX; requests++) {
+      await this.change({ wish: MemberWish.LEAD_NEXT, name, address: '', port: 0 })
+      for (let looks = 0; looks < LOOKS_MAX; looks++) {
+        if (leads(await this.members())) return
+        await this.wait()
+      }
+    }
+    throw new StoreRefusal('member-late')
+  }
+
+  /**
+   * @param place - the quorum device: a witness's address, with a port if it is not the default, or a folder; empty for
+   * none
+   */
+  async setWitness(place: string): Promise<void> {
+    await this.change({ wish: MemberWish.SET_WITNESS, name: '', address: place, port: 0 })
+    await this.until(({ witness }) => witness === place)
+  }
+
+  private async change(
+    request: MemberRequest,
+    isDone: (reported: MembersTold) => boolean = () => false,
+  ): Promise<void> {
+    const refusal = await this.again(async api =>
+      isDone(await api.members()) ? '' : api.changeMembers(request),
+    )
+    if (refusal !== '') throw new StoreRefusal(refusal)
+  }
+
+  private async until(isWanted: (reported: MembersTold) => boolean): Promise<void> {
+    while (!isWanted(await this.members())) await this.wait()
+  }
+
+  private async again<T>(act: (api: StoreV1Client) => Promise<T>): Promise<T> {
+    for (;;)
+      try {
+        const answer = await this.link.call('answer', act)
+        if (!MOVING.has(answer as string)) return answer
+        await this.wait()
+      } catch (error) {
+        if (!isTemporary(error)) throw error
+        await this.wait()
+      }
+  }
+
+  private async wait(): Promise<void> {
+    this.options.signal?.throwIfAborted()
+    await this.link.back()
+  }
+
+  close(): void {
+    this.link.close()
+  }
+}
+
+/** Polling interval during a membership change, in ms. */
+const LOOK_MS = 20
+/** Most polls for the leader while the members elect one. */
+const LOOKS_MAX = 20
+/** Maximum leadership transfer requests. Each lasts for one election timeout. */
+const REQUESTS_MAX = 5
+const FOUNDED = 'founded-before' satisfies RefusalReason
+const MOVING: ReadonlySet<string> = new Set(['not-leader', 'leader-lost', 'members-busy', 'reopening'])
+
+/** Joins waiting nodes into one store. The first node founds it. */
+export async function foundGroup(
+  host: SocketHost,
+  places: readonly [MemberAddress, ...MemberAddress[]],
+  options: GroupOptions = {},
+): Promise<void> {
+  const [first, ...others] = places
+  const group = await Group.at(host, first, options)
+  try {
+    await group.found()
+    for (const place of others) await group.add(place)
+  } finally {
+    group.close()
+  }
+}

@@ -1,0 +1,113 @@
+/** A store on another node, or on several. */
+import { backoff, delay } from '../../../stack/base/delay.ts'
+import { milliseconds } from '../../../stack/base/time.ts'
+import type { SocketHost } from '../../rpc/index.ts'
+import { STORE_PORT } from '../protocol/port.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+import type {
+  Among,
+  Change,
+  ChangesRequest,
+  GrantRequest,
+  Holder,
+  PeopleCommand,
+  StoreStatus,
+  StoreV1Client,
+  Together,
+} from '../protocol/store-types.ts'
+import { checkOptions, need } from './arguments.ts'
+import { answered, isAway } from './away.ts'
+import { StoreClient } from './client.ts'
+import { LeaderLink } from './leader-link.ts'
+import { SentChanges } from './sent-changes.ts'
+import { storeStatus } from './status.ts'
+import type { AskedFor } from './unanswered.ts'
+
+export interface StoreConnectOptions {
+  /** Address of any member, if several nodes have the store: the others are learned from it. */
+  readonly address: string
+  /** Addresses of further members, used if the first is down. */
+  readonly others?: readonly string[]
+  readonly port?: number
+  /** Maximum time to keep retrying a change, in ms. Default: 30 seconds. */
+  readonly timeoutMs?: number
+}
+
+const TIMEOUT_MS = 30_000
+/** Longest pause between attempts of a transaction, in ms. */
+const PAUSE_MS_MAX = 256
+/** Time added to a watch request's wait to get its call timeout, in ms. */
+const ANSWER_MS = 10_000
+
+/** @throws RpcError if the store cannot be reached in time */
+export const connectStore = async (host: SocketHost, options: StoreConnectOptions): Promise<StoreClient> =>
+  (await wayToStore(host, options)).client
+
+/** A store client, plus direct access to the store's leader. */
+export interface WayToStore {
+  readonly client: StoreClient
+  /** Calls the current leader, and retries while there is none. Only for calls that are safe to repeat. */
+  readonly ask: <T>(act: (api: StoreV1Client) => Promise<T>) => Promise<T>
+  /** Disconnects at once. The store's state for this client expires a little later. */
+  readonly abandon: () => void
+}
+
+/** @throws RpcError if the store cannot be reached in time */
+export async function wayToStore(host: SocketHost, options: StoreConnectOptions): Promise<WayToStore> {
+  checkOptions('connectStore()', options, ['address', 'others', 'port', 'timeoutMs'])
+  const { address, others = [], port = STORE_PORT, timeoutMs = TIMEOUT_MS } = options
+  need(typeof address === 'string', 'connectStore() needs an address', 'as in { address: "10.77.1.2" }')
+  const link = await LeaderLink.connect(host, [
+    { address, port },
+    ...others.map(other => ({ address: other, port })),
+  ])
+  const changes = new SentChanges(host, link, milliseconds(timeoutMs), () => client)
+  const { cluster, name } = await firstStatus(link, changes)
+  const sure = <T>(act: (api: StoreV1Client) => Promise<T>, asked?: AskedFor): Promise<T> =>
+    changes.untilBack(async () => answered(await link.call('answer', act)), asked)
+  const calls = {
+    txn: (change: Change) => changes.do(change),
+    // Retrying is safe: if a grant's reply was lost, that lease expires by itself.
+    grant: (request: GrantRequest) => sure(api => api.grant(request), 'lease'),
+    renew: (holder: Holder) => sure(api => api.renew(holder), 'lease'),
+    release: (holder: Holder) => sure(api => api.release(holder), 'lease'),
+    compact: (revision: bigint) => sure(api => api.compact(revision), 'compaction'),
+    jump: (revision: bigint) => sure(api => api.jump(revision), 'compaction'),
+    people: (known: bigint) => sure(api => api.people(known), 'read'),
+    changePeople: (command: PeopleCommand) => sure(api => api.changePeople(command)),
+    changes: (request: ChangesRequest) => {
+      const { waitMs } = request
+      const ask = (api: StoreV1Client) =>
+        api.changes(request, { timeoutMs: waitMs + ANSWER_MS, stepsAside: true })
+      return changes.reads(async () => answered(await link.call('change', ask)), waitMs)
+    },
+    status: () => changes.reads(async () => answered(await link.call('answer', api => api.status()))),
+    together: (together: Together) => changes.untilLed(api => api.together(together, { timeoutMs })),
+    among: (among: Among) => changes.untilLed(api => api.among(among, { timeoutMs })),
+    pause: (attempt: number) => {
+      const { runtime } = host
+      return delay(runtime, 1 + runtime.random.below(backoff(1, PAUSE_MS_MAX, attempt)))
+    },
+    isAway: (error: unknown) => host.runtime.gone === null && isAway(error),
+    close: async () => {
+      await changes.close()
+      link.close()
+    },
+  }
+  const client = new StoreClient(calls, { cluster, name, ...link.place })
+  return { client, ask: sure, abandon: () => link.close() }
+}
+
+/** @throws RpcError if there is no store; no connection stays open then */
+async function firstStatus(link: LeaderLink, changes: SentChanges): Promise<StoreStatus> {
+  try {
+    return await changes.reads(async () => {
+      const status = await link.call('answer', storeStatus)
+      if (status.cluster === 0n) throw new StoreRefusal(link.isWaiting ? 'waiting' : 'not-leader')
+      return status
+    })
+  } catch (error) {
+    link.close()
+    throw error
+  }
+}

@@ -1,0 +1,226 @@
+/**
+ * Sends a client's changes to a remote store. An unanswered change is sent again but takes effect only once, even
+ * across restarts: the store remembers its answers as long as the client's session lasts.
+ */
+import type { ErrorCode } from '../../../stack/base/errors.ts'
+import { after, type Duration, type Instant, milliseconds } from '../../../stack/base/time.ts'
+import { RpcError, type SocketHost } from '../../rpc/index.ts'
+import { KeptLease } from '../lease/lease.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+import { writeSeveral } from '../protocol/several.ts'
+import type { Change, StoreV1Client, TxnReply } from '../protocol/store-types.ts'
+import { isReadOnly } from '../state/execute.ts'
+import { answered, isAway, isAwayReply, isNotLeading, NOT_LEADER } from './away.ts'
+import type { StoreClient } from './client.ts'
+import { gatheringWith, metLocks, type Replies } from './gathered.ts'
+import type { LeaderLink } from './leader-link.ts'
+import { type AskedFor, inWordsOfStore, withCause } from './unanswered.ts'
+
+/** How long the store keeps the answers for an idle client. */
+const SESSION_MS = 60_000
+
+/** Errors for which a retry is pointless. */
+const FINAL: readonly string[] = ['ERR_BAD_ARGUMENT'] satisfies ErrorCode[]
+
+/** Whether the error means that no reply arrived, so that a retry may succeed. */
+const isUnanswered = (error: unknown): boolean =>
+  error instanceof RpcError && error.outcome !== 'answered' && !FINAL.includes(error.code)
+
+export const isTemporary = (error: unknown): boolean => isAway(error) || isUnanswered(error)
+
+/** The changes of one call. They have consecutive numbers. */
+interface Sending {
+  readonly session: bigint
+  readonly first: number
+  readonly end: Instant
+  /** The link's `moves` before the call. */
+  readonly moves: number
+}
+
+const numbered = (
+  { txn, holder }: Change,
+  { session, first }: Sending,
+  at: number,
+  settled: number,
+): Change => ({
+  txn,
+  holder,
+  request: { session, number: first + at, settled },
+})
+
+/** Numbers the changes of a client, and sends them until they are answered. */
+export class SentChanges {
+  private readonly host: SocketHost
+  private readonly link: LeaderLink
+  private readonly timeout: Duration
+  private readonly leases: () => StoreClient
+  private session: Promise<KeptLease> | null = null
+  /** The session's lease, while it lasts. */
+  private lease: bigint | null = null
+  private readonly gathered = gatheringWith(
+    change => this.doAlone(change),
+    changes => this.doSeveral(changes),
+  )
+  private next = 1
+  /** The first number of each batch or single change that is not wholly answered, in order. */
+  private readonly open = new Set<number>()
+
+  /** @param leases - returns the client that holds the session's lease */
+  constructor(host: SocketHost, link: LeaderLink, timeout: Duration, leases: () => StoreClient) {
+    this.leases = leases
+    this.host = host
+    this.link = link
+    this.timeout = timeout
+  }
+
+  /** @throws RpcError `unknown`: the change may have been done, and the store could not be asked in time */
+  do(change: Change): Promise<TxnReply> {
+    // A read-only transaction is safe to repeat.
+    if (change.holder === null && isReadOnly(change.txn)) return this.reads(() => this.send(change))
+    return this.gathered(change)
+  }
+
+  private async doAlone(change: Change): Promise<TxnReply> {
+    const sending = this.number(this.lease ?? (await this.begin()).grant.lease, 1)
+    try {
+      return await this.untilDone(change, sending, 0, null)
+    } finally {
+      this.open.delete(sending.first)
+    }
+  }
+
+  private async doSeveral(changes: readonly Change[]): Promise<Replies> {
+    const sending = this.number(this.lease ?? (await this.begin()).grant.lease, changes.length)
+    const retries: Promise<TxnReply>[] = []
+    const retry = (at: number, failure: unknown): Promise<TxnReply> => {
+      retries.push(this.untilDone(changes[at]!, sending, at, failure))
+      return retries.at(-1)!
+    }
+    try {
+      const { oldest } = this
+      const command = writeSeveral(changes.map((change, at) => numbered(change, sending, at, oldest)))
+      const replies = await this.link.call('answer', api => api.changeAll(command))
+      return replies.map((reply, at) => {
+        if (reply.isDone) return reply
+        if (metLocks(reply)) return retry(at, null)
+        return isAwayReply(reply) ? retry(at, new StoreRefusal(reply.refusal)) : reply
+      })
+    } catch (error) {
+      return changes.map((_, at) => retry(at, error))
+    } finally {
+      if (retries.length === 0) this.open.delete(sending.first)
+      else void Promise.allSettled(retries).then(() => this.open.delete(sending.first))
+    }
+  }
+
+  /** Gives `count` changes their numbers. */
+  private number(session: bigint, count: number): Sending {
+    const first = this.next
+    this.next += count
+    this.open.add(first)
+    return { session, first, end: this.end, moves: this.link.moves }
+  }
+
+  /** Sends the change at this place of a call by itself. @param failure - see {@link goOn} */
+  private untilDone(change: Change, sending: Sending, at: number, failure: unknown): Promise<TxnReply> {
+    const send = (): Promise<TxnReply> => this.send(numbered(change, sending, at, this.oldest))
+    return this.goOn(send, sending.end, isTemporary, failure, sending.moves)
+  }
+
+  private get oldest(): number {
+    return this.open.values().next().value!
+  }
+
+  private send(change: Change): Promise<TxnReply> {
+    return this.link.call('answer', api => api.txn(change)).then(answered)
+  }
+
+  /** Makes a call that must not run twice. Retries only if the contacted member is not the leader. */
+  async untilLed<T>(act: (api: StoreV1Client) => Promise<T>): Promise<T> {
+    return this.untilBack(
+      async () => {
+        const answer = await this.link.call('answer', act)
+        if (isNotLeading(answer)) throw new StoreRefusal(NOT_LEADER)
+        return answer
+      },
+      'change',
+      error => error instanceof StoreRefusal && error.reason === NOT_LEADER,
+    )
+  }
+
+  private begin(): Promise<KeptLease> {
+    this.session ??= this.untilBack(() => this.grant(), 'lease')
+    this.session.catch(() => {
+      this.session = null
+    })
+    return this.session
+  }
+
+  /**
+   * Retries while the store is temporarily unavailable, or it is unknown whether the store received the call.
+   * @throws the error of an attempt that may have taken effect, if there was one, since a later refusal does not rule
+   * that out
+   */
+  untilBack<T>(act: () => Promise<T>, asked: AskedFor = 'change', mayRepeat = isTemporary): Promise<T> {
+    return this.goOn(act, this.end, mayRepeat, null, this.link.moves, asked)
+  }
+
+  /** Like {@link untilBack}, for read-only calls. */
+  reads<T>(act: () => Promise<T>, waitMs = 0): Promise<T> {
+    return this.goOn(act, after(this.end, milliseconds(waitMs)), isTemporary, null, this.link.moves, 'read')
+  }
+
+  /** The deadline for a change that starts now. */
+  private get end(): Instant {
+    return after(this.host.runtime.clock.now(), this.timeout)
+  }
+
+  /**
+   * @param failure - error of the attempt just made; null if there was no attempt
+   * @param movesBefore - the link's `moves` when that attempt began
+   */
+  private async goOn<T>(
+    act: () => Promise<T>,
+    end: Instant,
+    mayRepeat: (error: unknown) => boolean,
+    failure: unknown,
+    movesBefore = this.link.moves,
+    asked: AskedFor = 'change',
+  ): Promise<T> {
+    let [unsure, last]: [RpcError | StoreRefusal | null, unknown] = [null, failure]
+    for (let moves = movesBefore; ; moves = this.link.moves, last = null)
+      try {
+        if (last !== null) throw last
+        return await act()
+      } catch (error) {
+        if ((error instanceof RpcError || error instanceof StoreRefusal) && error.mayHaveRun) unsure = error
+        const { gone, clock } = this.host.runtime
+        if (!mayRepeat(error) || this.link.isClosed || gone !== null || clock.now() >= end)
+          throw inWordsOfStore(
+            this.link.isClosed || gone !== null
+              ? (unsure ?? error)
+              : withCause(unsure ?? error, this.link.isLeaderless),
+            asked,
+          )
+        await this.link.back(moves)
+      }
+  }
+
+  private async grant(): Promise<KeptLease> {
+    const { runtime } = this.host
+    const askedAt = runtime.clock.now()
+    const client = this.leases()
+    const grant = await client.grant({ ttlMs: SESSION_MS, savepoint: false })
+    const kept = new KeptLease(client, runtime, grant, askedAt)
+    this.lease = grant.lease
+    kept.signal.addEventListener('abort', () => {
+      this.session = this.lease = null
+    })
+    return kept
+  }
+
+  async close(): Promise<void> {
+    const session = await this.session?.catch(() => null)
+    await session?.release().catch(() => {})
+  }
+}

@@ -1,0 +1,152 @@
+/**
+ * A textbook transaction of several steps: begin, read and write in isolation, then commit or abort. It sees the store
+ * as it was at its first read. The commit fails if anything that it read has changed since; so it holds no lock and
+ * blocks no other client. A transaction that is never committed has no effect.
+ */
+import { StackError } from '../../../stack/base/errors.ts'
+import { type Bytes, keyBytes, keyOf, prefixEnd, storedValue } from '../protocol/bytes.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+import {
+  type Change,
+  type Compare,
+  CompareTarget,
+  Comparison,
+  type Holder,
+  type KeyValue,
+  type Operation,
+  OperationKind,
+  type Txn,
+  type TxnDone,
+} from '../protocol/store-types.ts'
+import { type Look, look } from './pages.ts'
+
+/** Runs a single-step transaction. @throws StackError if it had no effect */
+export type Execute = (txn: Txn, holder: Holder | null) => Promise<TxnDone>
+
+const NOTHING = new Uint8Array(0)
+
+export class Transaction {
+  /** The revision of the first read. All later reads use it too. */
+  private revision: Promise<bigint> | null = null
+  private readonly execute: Execute
+  private readonly holder: Holder | null
+  private readonly reads = new Map<string, Compare>()
+  /** New values; null for what is removed. */
+  private readonly writes = new Map<string, Uint8Array | null>()
+  private isOver = false
+
+  constructor(execute: Execute, holder: Holder | null) {
+    this.execute = execute
+    this.holder = holder
+  }
+
+  /** @returns null if the key does not exist */
+  async get(key: Bytes): Promise<Uint8Array | null> {
+    this.assertOpen()
+    const name = keyOf(key)
+    const written = this.writes.get(name)
+    if (written !== undefined) return written
+    return (await this.values(name, ''))[0]?.value ?? null
+  }
+
+  /** All keys that begin with `prefix`, in order, including this transaction's own writes. */
+  async list(prefix: Bytes): Promise<{ key: Uint8Array; value: Uint8Array }[]> {
+    this.assertOpen()
+    const start = keyOf(prefix)
+    const found = new Map((await this.values(start, prefixEnd(start))).map(({ key, value }) => [key, value]))
+    for (const [key, value] of this.writes)
+      if (value === null) found.delete(key)
+      else if (key.startsWith(start)) found.set(key, value)
+    const keys = [...found.keys()].sort((a, b) => (a < b ? -1 : 1))
+    return keys.map(key => ({ key: keyBytes(key), value: found.get(key)! }))
+  }
+
+  put(key: Bytes, value: Bytes): void {
+    this.assertOpen()
+    this.writes.set(keyOf(key), storedValue(value))
+  }
+
+  remove(key: Bytes): void {
+    this.assertOpen()
+    this.writes.set(keyOf(key), null)
+  }
+
+  /**
+   * Applies all changes atomically.
+   * @returns the store's revision after the commit
+   * @throws StackError `ERR_CONFLICT` data that was read has changed: nothing is done, start over
+   */
+  async commit(): Promise<bigint> {
+    const { txn, holder } = this.finish()
+    const done = await this.execute(txn, holder)
+    if (done.result.succeeded) return done.revision
+    throw new StoreRefusal('conflict')
+  }
+
+  /** Ends the transaction, for `commitTogether`. @returns the change to commit */
+  finish(): Change {
+    this.end()
+    const success = [...this.writes].map(([key, value]) => operationOf(key, value))
+    return {
+      txn: { compares: [...this.reads.values()], success, failure: [] },
+      holder: this.holder,
+      request: null,
+    }
+  }
+
+  /** Aborts the transaction. None of its writes take effect. */
+  abort(): void {
+    this.end()
+  }
+
+  private end(): void {
+    this.assertOpen()
+    this.isOver = true
+  }
+
+  private assertOpen(): void {
+    if (this.isOver) throw new StackError('ERR_ALREADY', 'the transaction was committed or aborted')
+  }
+
+  private async values(key: string, end: string): Promise<readonly KeyValue[]> {
+    // The first read uses the latest revision: it may wait for another transaction on its keys, and must see that
+    // outcome.
+    const isFirst = this.revision === null
+    const reading = isFirst ? this.read(key, end, 0n) : this.read(key, end, await this.revision!)
+    if (isFirst) {
+      this.revision = reading.then(({ revision }) => revision)
+      this.revision.catch(() => {
+        this.revision = null
+      })
+    }
+    const { range } = await reading
+    this.reads.set(`${key.length} ${key}${end}`, {
+      key,
+      end,
+      target: CompareTarget.COMPARE_CHANGED,
+      result: Comparison.LESS,
+      number: (await this.revision!) + 1n,
+      value: NOTHING,
+    })
+    return range.values
+  }
+
+  /** @throws StoreRefusal `conflict` if this transaction's revision was compacted */
+  private async read(key: string, end: string, revision: bigint): Promise<Look> {
+    try {
+      return await look(txn => this.execute(txn, null), { key, end, revision })
+    } catch (error) {
+      throw error instanceof StoreRefusal && error.reason === 'compacted'
+        ? new StoreRefusal('conflict')
+        : error
+    }
+  }
+}
+
+function operationOf(key: string, value: Uint8Array | null): Operation {
+  if (value === null) return { kind: OperationKind.REMOVE, remove: { key, end: '', previous: false } }
+  return {
+    kind: OperationKind.PUT,
+    put: { key, value, lease: 0n, previous: false, keepValue: false, keepLease: false },
+  }
+}

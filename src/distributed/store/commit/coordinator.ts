@@ -1,0 +1,255 @@
+/**
+ * The coordinator of two-phase commits with presumed abort. Each participant makes its yes vote durable before sending
+ * it. The coordinator makes a commit durable, together with its own part, before announcing it. It writes nothing for
+ * an abort: a query for an unknown transaction is answered with "aborted". Read-only parts are checked once all other
+ * parts are locked, and need no decision.
+ */
+
+import type { MarkTarget } from '../../../stack/base/mark.ts'
+import type { Random } from '../../../stack/base/prng.ts'
+import type { Clock } from '../../../stack/base/time.ts'
+import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
+import {
+  type Change,
+  type Commit,
+  Outcome,
+  type OutcomeRequest,
+  type Part,
+  type Prepare,
+  type StorePlace,
+  type Together,
+  TXN_ID_BYTES,
+  type TxnDone,
+  type TxnReply,
+} from '../protocol/store-types.ts'
+import { txnWords } from '../server/marks.ts'
+import type { Store } from '../server/store.ts'
+import { isReadOnly } from '../state/execute.ts'
+import { txnName } from '../state/state.ts'
+import { addressesOf, txnMark } from './marks.ts'
+import type { PeerAt, StorePeer } from './store-peer.ts'
+
+export interface CoordinatorOptions {
+  readonly store: () => Store
+  readonly peerAt: PeerAt
+  readonly random: Random
+  /** The time of day, shown to users who list open transactions. */
+  readonly wallMs: () => number
+  readonly clock: Clock
+  readonly timers: Timers
+  readonly marks?: MarkTarget
+}
+
+export class Coordinator {
+  private readonly options: CoordinatorOptions
+  /** Undecided transactions. Those from before a restart are aborted. */
+  private readonly open = new Set<string>()
+  /** For each committed transaction, the participants that have not received the decision. */
+  private readonly unconfirmed = new Map<string, readonly StorePlace[]>()
+  private readonly sending = new Set<string>()
+  /** Commits to announce in the next turn, so that the waiting client gets its answer first. */
+  private unsent: Commit[] = []
+  private readonly soon = new Timer(() => {
+    const commits = this.unsent
+    this.unsent = []
+    for (const commit of commits) void this.sendToAll(commit)
+  })
+
+  constructor(options: CoordinatorOptions) {
+    this.options = options
+  }
+
+  /** Commits all parts or none. */
+  async together({ coordinator, own, parts }: Together): Promise<TxnReply> {
+    const { random } = this.options
+    const clusters = new Set([coordinator, ...parts.map(({ store }) => store)].map(({ cluster }) => cluster))
+    if (clusters.size <= parts.length) return { isDone: false, refusal: 'store-twice' }
+    const id = Uint8Array.from({ length: TXN_ID_BYTES }, () => random.below(256))
+    const writers = parts.filter(({ change }) => !isReadOnly(change.txn))
+    const readers = parts.filter(({ change }) => isReadOnly(change.txn))
+    const name = txnName(id)
+    this.open.add(name)
+    this.watcher?.mark(
+      txnMark(
+        id,
+        `coordinates "${txnWords(own.txn).text}", and asks ${addressesOf(parts.map(({ store }) => store))} to prepare`,
+        'asked',
+      ),
+    )
+    const votes: string[] = []
+    try {
+      const done = await this.decide({ id, coordinator, own, writers, readers, votes })
+      return { isDone: true, done }
+    } catch (error) {
+      // After a disk error or a leader change the commit may be durable anyway, so announce no abort. Participants ask
+      // for the outcome once the store is back.
+      if (!(error instanceof StoreRefusal)) throw error
+      if (!error.mayHaveRun) {
+        this.watcher?.mark(txnMark(id, `decides to abort: ${error.reason}`, 'decided', votes))
+        for (const { store } of writers) void this.sendOutcome(store, id, false)
+      }
+      return { isDone: false, refusal: error.reason }
+    } finally {
+      this.open.delete(name)
+    }
+  }
+
+  /** @throws StoreRefusal if the transaction is aborted */
+  private async decide(plan: Plan): Promise<TxnDone> {
+    const { id, coordinator, own, writers, readers, votes } = plan
+    const store = this.options.store()
+    const { leadership } = store
+    const atMs = this.options.wallMs()
+    const places = writers.map(part => part.store)
+    const question = (participant: bigint, change: Change): Prepare => {
+      const others = places.filter(({ cluster }) => cluster !== participant)
+      return { id, participant, coordinator, others, change, atMs }
+    }
+    await this.ask(plan, writers, (peer, part) => peer.prepare(question(part.store.cluster, part.change)))
+    // Lock the local writes too, before other stores validate their reads. Otherwise two transactions could each read
+    // what the other changes.
+    const isLocked = readers.length > 0 && !isReadOnly(own.txn)
+    if (isLocked) await store.joint.prepare(question(store.cluster, own))
+    try {
+      await this.ask(plan, readers, (peer, part) => peer.check(question(part.store.cluster, part.change)))
+    } catch (error) {
+      if (isLocked)
+        await store.joint.decide({ id, participant: store.cluster, isCommitted: false, byHand: false })
+      throw error
+    }
+    const commit = { id, change: own, participants: places, atMs }
+    // Refuse if another member has led meanwhile: not knowing this transaction, it may have reported it as aborted.
+    refuseIf(store.leadership !== leadership, 'not-leader')
+    const done = await store.joint.commit(commit)
+    this.watcher?.mark(txnMark(id, 'decides to commit, and has that on its disk', 'decided', votes))
+    if (writers.length > 0) {
+      const { clock, timers } = this.options
+      this.unsent.push(commit)
+      if (!this.soon.armed) timers.arm(this.soon, clock.now())
+    }
+    return done
+  }
+
+  /** @throws StoreRefusal for the first no vote */
+  private async ask(
+    plan: Plan,
+    parts: readonly Part[],
+    question: (peer: StorePeer, part: Part) => string | Promise<string>,
+  ): Promise<void> {
+    const answers = await Promise.all(
+      parts.map(async part => {
+        let answer: string | null = null
+        try {
+          answer = await question(await this.options.peerAt(part.store), part)
+        } catch {
+          // No answer counts as a no.
+        }
+        this.markVote(plan, part.store, answer)
+        return answer ?? 'unreachable'
+      }),
+    )
+    const refusal = answers.find(answer => answer !== '')
+    if (refusal === undefined) return
+    const no = new StoreRefusal(refusal)
+    // Even if that store has prepared its part, nothing is committed, so the client may start over.
+    throw no.mayHaveRun && no.code === 'ERR_BUSY' ? new StoreRefusal('aborted') : no
+  }
+
+  private get watcher(): MarkTarget['watcher'] | undefined {
+    return this.options.marks?.watcher
+  }
+
+  /** @param answer - empty for yes; null if none came */
+  private markVote({ id, votes }: Plan, { address, cluster }: StorePlace, answer: string | null): void {
+    const { watcher } = this
+    if (watcher == null) return
+    const step = `counted ${cluster}`
+    if (answer === null)
+      watcher.mark({ ...txnMark(id, `gets no vote from ${address}`, step, ['asked']), misses: address })
+    else
+      watcher.mark(
+        txnMark(id, `has the ${answer === '' ? 'yes' : 'no'} of ${address}`, step, [`voted ${cluster}`]),
+      )
+    // The vote that spoils a transaction comes first among the causes.
+    if (answer === '') votes.push(step)
+    else votes.unshift(step)
+  }
+
+  /** Resends all commits that some participant has not received. Called periodically. */
+  resendOutcomes(): void {
+    for (const commit of this.options.store().joint.committed) void this.sendToAll(commit)
+  }
+
+  /** Sends a commit to its participants. Once all have received it, none will ask for it, so it is forgotten. */
+  private async sendToAll({ id, participants }: Commit): Promise<void> {
+    const name = txnName(id)
+    if (this.sending.has(name)) return
+    this.sending.add(name)
+    try {
+      const left = this.unconfirmed.get(name) ?? participants
+      const outcome = await Promise.all(left.map(place => this.sendOutcome(place, id, true)))
+      const still = left.filter((_, at) => !outcome[at])
+      this.unconfirmed.set(name, still)
+      if (still.length > 0) return
+      await this.options.store().joint.forget(id)
+      this.unconfirmed.delete(name)
+    } catch {
+      // The store is being reopened: the commit is announced again later.
+    } finally {
+      this.sending.delete(name)
+    }
+  }
+
+  private async sendOutcome(place: StorePlace, id: Uint8Array, isCommitted: boolean): Promise<boolean> {
+    try {
+      const peer = await this.options.peerAt(place)
+      const decide = { id, participant: place.cluster, isCommitted, byHand: false }
+      return (await peer.decide(decide)) === ''
+    } catch {
+      return false
+    }
+  }
+
+  /** The participants that have not received a commit. */
+  waitsFor({ id, participants }: Commit): readonly StorePlace[] {
+    return this.unconfirmed.get(txnName(id)) ?? participants
+  }
+
+  /** The outcome of a transaction that this store coordinates, or whose decision it has received. */
+  outcome(request: OutcomeRequest): Outcome {
+    const store = this.options.store()
+    const outcome = this.outcomeIn(store, request)
+    if (outcome === Outcome.COMMITTED || outcome === Outcome.ABORTED) {
+      const isPresumed = outcome === Outcome.ABORTED && request.coordinator === store.cluster
+      const text = outcome === Outcome.COMMITTED ? 'answers "committed"' : 'answers "aborted"'
+      this.watcher?.mark(
+        txnMark(
+          request.id,
+          isPresumed ? `${text}: it has no record of a commit` : text,
+          `answered ${store.cluster}`,
+        ),
+      )
+    }
+    return outcome
+  }
+
+  private outcomeIn(store: Store, { id, coordinator }: OutcomeRequest): Outcome {
+    if (coordinator !== store.cluster) {
+      const outcome = store.joint.outcomeOf(id)
+      return outcome === null ? Outcome.MOVED : outcome ? Outcome.COMMITTED : Outcome.ABORTED
+    }
+    if (this.open.has(txnName(id))) return Outcome.UNDECIDED
+    return store.joint.hasCommitted(id) ? Outcome.COMMITTED : Outcome.ABORTED
+  }
+}
+
+interface Plan {
+  readonly id: Uint8Array
+  readonly coordinator: StorePlace
+  readonly own: Change
+  readonly writers: readonly Part[]
+  readonly readers: readonly Part[]
+  /** Names of the marks of the votes so far. */
+  readonly votes: string[]
+}

@@ -1,0 +1,86 @@
+/** Marks of transactions over several stores. A transaction's number names them at every store. */
+import type { Mark } from '../../../stack/base/mark.ts'
+import type { SiteSays, SiteState, StorePlace } from '../protocol/store-types.ts'
+import { shortTxn, txnName } from '../state/state.ts'
+import { decisionIn, type Said } from './site-machine.ts'
+import { has, type SiteSet } from './sites.ts'
+
+/** @param step - the name of this mark within the transaction @param after - those of its causes */
+export function txnMark(id: Uint8Array, text: string, step: string, after: readonly string[] = []): Mark {
+  const nameOf = (one: string): string => `${txnName(id)} ${one}`
+  const key = shortTxn(id)
+  return {
+    kind: 'transaction',
+    text: `${text} (${key})`,
+    key,
+    name: nameOf(step),
+    because: after.map(nameOf),
+  }
+}
+
+export const addressesOf = (places: readonly StorePlace[]): string =>
+  places.map(({ address }) => address).join(' and ')
+
+// ---- stores that decide among themselves
+
+type About = Pick<SiteState, 'id' | 'sites' | 'self'>
+
+/** The messages of E3PC and of textbook three-phase commit: the step of sending one, and its noun. */
+const MESSAGES: Readonly<Record<string, readonly [sends: string, noun: string]>> = {
+  'vote?': ['locks its part, and asks for votes', 'the request for its vote'],
+  'conflicts?': ['locks its part, and asks for conflicts', 'the question about conflicts'],
+  yes: ['votes yes, and locks its part', 'a yes'],
+  no: ['votes no', 'a no'],
+  prepare: ['asks the others to prepare', 'the request to prepare'],
+  ready: ['is prepared', 'the report "prepared"'],
+  elect: ['takes over as coordinator, and asks how far the others are', 'the question how far it is'],
+  'how far?': ['takes over as coordinator, and asks how far the others are', 'the question how far it is'],
+  state: ['reports its state', 'the state'],
+  late: ['refuses: a later round has begun', 'the refusal of a later round'],
+  'what happened?': ['has started again, and asks for the decision', 'the question about the decision'],
+}
+
+function wordsOf(says: SiteSays): readonly [sends: string, noun: string] {
+  const { kind, phase, round } = says
+  const isCommitted = decisionIn(says)
+  if (isCommitted !== null)
+    return isCommitted ? ['commits', 'the decision to commit'] : ['aborts', 'the decision to abort']
+  const [sends, noun] = Object.hasOwn(MESSAGES, kind) ? MESSAGES[kind]! : MESSAGES['state']!
+  const state = kind.startsWith('at ') ? kind.slice(3) : phase
+  const more = `${state && ` "${state}"`}${round > 0 ? ` in round ${round}` : ''}`
+  return [sends + more, noun + more]
+}
+
+const sentStep = (site: number, says: SiteSays): string => `${site} says ${decisionIn(says) ?? says.kind}`
+
+/** The event that made a site take a step: its name within the transaction. */
+export const receivedStep = (self: number, from: number, { kind }: SiteSays): string =>
+  `${self} has ${kind} ${from}`
+export const silenceStep = (self: number): string => `${self} waits`
+
+export const receivedMark = ({ id, sites, self }: About, from: number, says: SiteSays): Mark =>
+  txnMark(id, `gets ${wordsOf(says)[1]} from ${sites[from]!.address}`, receivedStep(self, from, says), [
+    sentStep(from, says),
+  ])
+
+/** @param reached - the sites that answer; 0 if the protocol does not ask */
+export function silenceMark({ id, sites, self }: About, silentMs: number, reached: SiteSet): Mark {
+  const missing = reached === 0 ? [] : sites.filter((_, at) => !has(reached, at))
+  const assumes = missing.length === 0 ? '' : `, and takes ${addressesOf(missing)} for dead`
+  const mark = txnMark(id, `has no decision, and no message for ${silentMs} ms${assumes}`, silenceStep(self))
+  const silent = missing[0] ?? (self === 0 ? undefined : sites[0])
+  return silent === undefined ? mark : { ...mark, misses: silent.address }
+}
+
+/** One mark for each kind of message of a step. @param decision - null while the site has none */
+export function stepMarks(
+  { id, self }: About,
+  said: readonly Said[],
+  decision: SiteSays | null,
+  cause: string | null,
+): Mark[] {
+  const all = [...said.map(({ says }) => says), ...(decision === null ? [] : [decision])]
+  return [...new Map(all.map(says => [sentStep(self, says), says]))].map(([step, says]) =>
+    txnMark(id, wordsOf(says)[0], step, cause === null ? [] : [cause]),
+  )
+}

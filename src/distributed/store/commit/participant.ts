@@ -1,0 +1,193 @@
+/**
+ * A participant of two-phase commits. After a yes vote its part stays locked until the decision arrives, even across
+ * restarts. It periodically asks the coordinator, or the other participants if the coordinator does not answer. The
+ * answers are kept for operators who have to decide by hand.
+ */
+
+import type { MarkTarget } from '../../../stack/base/mark.ts'
+import { refuseIf } from '../protocol/refusal.ts'
+import { type Decide, Outcome, type Prepare, type StorePlace } from '../protocol/store-types.ts'
+import type { Store } from '../server/store.ts'
+import { txnName } from '../state/state.ts'
+import { txnMark } from './marks.ts'
+import type { PeerAt } from './store-peer.ts'
+
+export interface ParticipantOptions {
+  readonly store: () => Store
+  readonly peerAt: PeerAt
+  readonly wallMs: () => number
+  readonly marks?: MarkTarget
+}
+
+/** A transaction whose outcome must be requested from the coordinator. */
+interface Question {
+  readonly id: Uint8Array
+  readonly coordinator: StorePlace
+  readonly others: readonly StorePlace[]
+}
+
+const ANSWERS = {
+  [Outcome.UNDECIDED]: 'the coordinator has not decided yet',
+  [Outcome.COMMITTED]: 'the coordinator committed it',
+  [Outcome.ABORTED]: 'the coordinator aborted it',
+  [Outcome.MOVED]: "another store answers at the coordinator's address",
+  [Outcome.ELSEWHERE]: 'no member of the coordinator leads, or it is being opened',
+}
+
+export class Participant {
+  private readonly options: ParticipantOptions
+  /** Results of the last queries, by transaction. */
+  private evidence = new Map<string, string>()
+  private readonly asking = new Set<bigint>()
+
+  constructor(options: ParticipantOptions) {
+    this.options = options
+  }
+
+  /** Votes yes. @throws StoreRefusal to vote no */
+  async prepare(prepare: Prepare): Promise<void> {
+    try {
+      await this.storeFor(prepare.participant).joint.prepare({ ...prepare, atMs: this.options.wallMs() })
+    } catch (error) {
+      this.markVote(prepare, `votes no: ${(error as Error).message}`)
+      throw error
+    }
+    this.markVote(prepare, 'votes yes, and locks its part')
+  }
+
+  private markVote({ id, participant }: Prepare, text: string): void {
+    this.options.marks?.watcher?.mark(txnMark(id, text, `voted ${participant}`, ['asked']))
+  }
+
+  /** @throws StoreRefusal if a read-only part is no longer valid */
+  async check(prepare: Prepare): Promise<void> {
+    try {
+      const store = this.storeFor(prepare.participant)
+      const confirmed = store.confirm()
+      if (confirmed !== null) await confirmed
+      store.joint.check(prepare.change)
+    } catch (error) {
+      this.markVote(prepare, `votes no: ${(error as Error).message}`)
+      throw error
+    }
+    this.markVote(prepare, 'votes yes: the keys that were read are unchanged')
+  }
+
+  /** @throws StoreRefusal */
+  async decide(decide: Decide): Promise<void> {
+    await this.finish(this.storeFor(decide.participant), decide, null)
+  }
+
+  /** @param source - the store that answered a query; null if the decision came unasked */
+  private finish(store: Store, decide: Decide, source: StorePlace | null): Promise<void> {
+    const { id, isCommitted, byHand } = decide
+    const watcher = this.options.marks?.watcher
+    if (watcher != null && store.joint.outcomeOf(id) === null) {
+      const text = `${isCommitted ? 'commits' : 'aborts'} its part${byHand ? ', as an operator has decided' : ''}`
+      const cause = source === null ? 'decided' : `answered ${source.cluster}`
+      watcher.mark(txnMark(id, text, `finished ${store.cluster}`, byHand ? [] : [cause]))
+    }
+    return store.joint.decide(decide)
+  }
+
+  private storeFor(cluster: bigint): Store {
+    const store = this.options.store()
+    refuseIf(store.cluster !== cluster, 'moved')
+    return store
+  }
+
+  evidenceOf(id: Uint8Array): string {
+    return this.evidence.get(txnName(id)) ?? 'the coordinator was not asked yet'
+  }
+
+  /**
+   * Queries the coordinators of all undecided transactions concurrently, and applies their decisions. Called
+   * periodically.
+   */
+  askAgain(): void {
+    const { prepared, decided } = this.options.store().joint
+    const byCluster = new Map<bigint, Question[]>()
+    const ask = (question: Question): void => {
+      const { cluster } = question.coordinator
+      byCluster.set(cluster, [...(byCluster.get(cluster) ?? []), question])
+    }
+    // Transactions that stores decide among themselves have no coordinator.
+    for (const prepare of prepared) if (prepare.coordinator.cluster !== 0n) ask(prepare)
+    for (const { id, byHand } of decided)
+      if (byHand !== null && !byHand.isContradicted && byHand.coordinator.cluster !== 0n)
+        ask({ id, coordinator: byHand.coordinator, others: [] })
+    const names = new Set([...byCluster.values()].flat().map(({ id }) => txnName(id)))
+    this.evidence = new Map([...this.evidence].filter(([name]) => names.has(name)))
+    for (const [cluster, questions] of byCluster) void this.askOne(cluster, questions)
+  }
+
+  /** Queries one coordinator. If a query gets no answer, the remaining ones wait for the next attempt. */
+  private async askOne(cluster: bigint, questions: readonly Question[]): Promise<void> {
+    if (this.asking.has(cluster)) return this.markBlocked(questions[0]!)
+    this.asking.add(cluster)
+    try {
+      for (const question of questions)
+        if (!(await this.askCoordinator(question)) && !(await this.askOthers(question))) {
+          const evidence = this.evidenceOf(question.id)
+          this.markBlocked(question)
+          for (const { id } of questions) this.evidence.set(txnName(id), evidence)
+          return
+        }
+    } catch {
+      // The store is being reopened; the next round retries.
+    } finally {
+      this.asking.delete(cluster)
+    }
+  }
+
+  private markBlocked({ id, coordinator: { address }, others }: Question): void {
+    const watcher = this.options.marks?.watcher
+    if (watcher == null || this.options.store().joint.outcomeOf(id) !== null) return
+    const why = `${address} gives no decision${others.length > 0 ? ', and no other participant has one' : ''}`
+    const cause = `voted ${this.options.store().cluster}`
+    watcher.mark({
+      ...txnMark(id, `is blocked with its keys locked: ${why}`, 'blocked', [cause]),
+      misses: address,
+    })
+  }
+
+  /** @returns whether the coordinator answered */
+  private async askCoordinator({ id, coordinator }: Question): Promise<boolean> {
+    const outcome = await this.outcomeAt(coordinator, id, coordinator.cluster)
+    if (typeof outcome === 'string') {
+      this.evidence.set(txnName(id), `the coordinator could not be asked: ${outcome}`)
+      return false
+    }
+    this.evidence.set(txnName(id), ANSWERS[outcome])
+    await this.applyOutcome(id, outcome, coordinator)
+    return outcome !== Outcome.MOVED && outcome !== Outcome.ELSEWHERE
+  }
+
+  /** @returns whether another participant knew the decision */
+  private async askOthers({ id, coordinator, others }: Question): Promise<boolean> {
+    const answers = await Promise.all(others.map(place => this.outcomeAt(place, id, coordinator.cluster)))
+    const at = answers.findIndex(answer => answer === Outcome.COMMITTED || answer === Outcome.ABORTED)
+    if (at === -1) return false
+    const outcome = answers[at] as Outcome
+    const what = outcome === Outcome.COMMITTED ? 'committed' : 'aborted'
+    this.evidence.set(txnName(id), `${others[at]!.name} learned that it was ${what}`)
+    await this.applyOutcome(id, outcome, others[at]!)
+    return true
+  }
+
+  /** @returns the outcome, or a text that says why there is none */
+  private async outcomeAt(place: StorePlace, id: Uint8Array, coordinator: bigint): Promise<Outcome | string> {
+    try {
+      return await (await this.options.peerAt(place)).outcome({ id, coordinator })
+    } catch (error) {
+      return (error as Error).message
+    }
+  }
+
+  private async applyOutcome(id: Uint8Array, outcome: Outcome, source: StorePlace): Promise<void> {
+    if (outcome !== Outcome.COMMITTED && outcome !== Outcome.ABORTED) return
+    const store = this.options.store()
+    const isCommitted = outcome === Outcome.COMMITTED
+    await this.finish(store, { id, participant: store.cluster, isCommitted, byHand: false }, source)
+  }
+}

@@ -1,0 +1,365 @@
+/**
+ * Transactions that stores decide among themselves: a store runs one site per transaction. A site's state is written to
+ * the store's log before its messages are sent, together with the locks of a yes vote and the changes of a commit. So
+ * the protocol resumes when the store is reopened.
+ */
+import { delay } from '../../../stack/base/delay.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { MarkTarget } from '../../../stack/base/mark.ts'
+import type { Random } from '../../../stack/base/prng.ts'
+import { after, type Clock, type Instant, milliseconds } from '../../../stack/base/time.ts'
+import type { Timers } from '../../../stack/base/timers.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+import {
+  type Among,
+  type Change,
+  CommitProtocol,
+  type Prepare,
+  type SiteMessage,
+  type SiteSays,
+  type SiteState,
+  type StorePlace,
+  TXN_ID_BYTES,
+} from '../protocol/store-types.ts'
+import type { Store } from '../server/store.ts'
+import { txnName } from '../state/state.ts'
+import { receivedMark, receivedStep, silenceMark, silenceStep, stepMarks } from './marks.ts'
+import { decisionIn, E3PC, type Said, type SiteMachine, type SiteProtocol } from './site-machine.ts'
+import { type SiteSet, setOf } from './sites.ts'
+import type { PeerAt } from './store-peer.ts'
+
+export interface StoreSitesOptions {
+  readonly store: () => Store
+  readonly peerAt: PeerAt
+  readonly random: Random
+  readonly clock: Clock
+  readonly timers: Timers
+  readonly wallMs: () => number
+  readonly marks?: MarkTarget
+  /** Textbook three-phase commit, from `src/distributed/lecture`. Without it, a store refuses that protocol. */
+  readonly threePhase?: SiteProtocol | undefined
+}
+
+/** Time without messages after which a site proceeds on its own, in ms. */
+const SILENCE_MS = 1_000
+/** A site that does not answer within this time counts as unreachable. */
+const PROBE_MS = 500
+/** How long a client's call waits for a decision, in ms. Shorter than the client's call timeout. */
+const DECISION_MS = 8_000
+
+type About = Pick<SiteState, 'id' | 'protocol' | 'sites' | 'self' | 'atMs'>
+
+/** Result of {@link StoreSites.among} meaning that the transaction is undecided, not refused: it may still commit. */
+export const UNDECIDED = 'undecided'
+
+interface Live {
+  readonly about: About
+  machine: SiteMachine
+  /** The change for each site. Only the site that began the transaction has them. */
+  readonly changes: readonly Change[]
+  /** Serializes this site's steps. */
+  last: Promise<void>
+  heardAt: Instant
+  /** Sites that do not know the decision. */
+  readonly untold: Set<number>
+  isTelling: boolean
+  /** Why this site's own part cannot be done. */
+  refusal: string
+  readonly onDecided: (() => void)[]
+}
+
+const isDecided = ({ phase }: SiteMachine['kept']): boolean => phase === 'committed' || phase === 'aborted'
+const isOver = ({ machine }: Live): boolean => isDecided(machine.kept)
+
+export class StoreSites {
+  private readonly options: StoreSitesOptions
+  private readonly live = new Map<string, Live>()
+
+  constructor(options: StoreSitesOptions) {
+    this.options = options
+  }
+
+  /** Begins a transaction; the first part is this store's. @returns why it is not committed; empty if it is */
+  async among({ protocol, parts }: Among): Promise<string> {
+    const { random, wallMs } = this.options
+    const sites = parts.map(({ store }) => store)
+    if (new Set(sites.map(({ cluster }) => cluster)).size < sites.length) return 'store-twice'
+    if (sites.length < 2)
+      throw new StackError('ERR_BAD_ARGUMENT', 'at least two stores decide together', {
+        hint: 'one store alone has txn()',
+      })
+    const id = Uint8Array.from({ length: TXN_ID_BYTES }, () => random.below(256))
+    const about = { id, protocol, sites, self: 0, atMs: wallMs() }
+    const live = this.add(
+      about,
+      this.protocol(protocol).start(0, parts.length, true),
+      parts.map(({ change }) => change),
+    )
+    const decided = new Promise<void>(resolve => live.onDecided.push(resolve))
+    await this.step(live, machine => machine.begin(), null, parts[0]!.change)
+    await Promise.race([decided, this.pause(DECISION_MS)])
+    if (!isOver(live)) return UNDECIDED
+    return live.machine.kept.phase === 'committed' ? '' : live.refusal
+  }
+
+  private protocol(which: CommitProtocol): SiteProtocol {
+    const protocol = which === CommitProtocol.E3PC ? E3PC : this.options.threePhase
+    if (protocol !== undefined) return protocol
+    throw new StackError('ERR_BAD_ARGUMENT', 'this store does not run three-phase commit', {
+      hint: 'use e3pc',
+    })
+  }
+
+  private add(about: About, machine: SiteMachine, changes: readonly Change[] = []): Live {
+    const others = about.sites.map((_, at) => at).filter(at => at !== about.self)
+    const live = {
+      about,
+      machine,
+      changes,
+      last: Promise.resolve(),
+      heardAt: this.options.clock.now(),
+      untold: new Set(others),
+      isTelling: false,
+      refusal: 'aborted',
+      onDecided: [],
+    }
+    this.live.set(txnName(about.id), live)
+    return live
+  }
+
+  /** @throws StoreRefusal `moved` if the message is for a different store */
+  async receive({ from, to, change, says, ...rest }: SiteMessage): Promise<void> {
+    const { id, protocol, sites } = rest
+    const store = this.options.store()
+    if (sites[to]?.cluster !== store.cluster || sites[from] === undefined) throw new StoreRefusal('moved')
+    const about = { id, protocol, sites, self: to, atMs: this.options.wallMs() }
+    const live = this.find(id)
+    if (live === null && (await this.isKnown(about, from, says))) return
+    const site = live ?? this.add(about, this.protocol(protocol).start(to, sites.length, true))
+    site.heardAt = this.options.clock.now()
+    // Unless its message carries the decision, the sender still has to be sent it.
+    if (decisionIn(says) === null) site.untold.add(from)
+    else site.untold.delete(from)
+    if (isOver(site)) void this.sendOutcome(site)
+    else {
+      const watcher = this.options.marks?.watcher
+      watcher?.mark(receivedMark(about, from, says))
+      await this.step(
+        site,
+        machine => machine.receive(from, says),
+        watcher ? receivedStep(to, from, says) : null,
+        change,
+      )
+    }
+  }
+
+  /**
+   * Handles a message that needs no site: one about a transaction that has ended here, or a decision on one that never
+   * arrived here. @returns whether the message was handled
+   */
+  private async isKnown(about: About, from: number, says: SiteSays): Promise<boolean> {
+    const { id } = about
+    const store = this.options.store()
+    const known = store.joint.decisionOf(id)
+    const isCommitted = decisionIn(says)
+    if (isCommitted === null) {
+      // A manual decision for this store is not passed on to others.
+      if (known?.byHand === null)
+        void this.send(about, from, this.protocol(about.protocol).decision(known.isCommitted))
+      return known !== undefined
+    }
+    if (known !== undefined && known.byHand !== null)
+      await store.joint.decide({ id, participant: store.cluster, isCommitted, byHand: false })
+    return true
+  }
+
+  /** Finds a site in memory, or restores it from the store. */
+  private find(id: Uint8Array): Live | null {
+    const live = this.live.get(txnName(id))
+    if (live !== undefined) return live
+    const kept = this.options.store().joint.siteOf(id)
+    return kept === undefined ? null : this.add(kept, this.protocol(kept.protocol).restart(kept))
+  }
+
+  /** @param cause - name of the mark that caused the step; null if there is none */
+  private async step(
+    live: Live,
+    act: (machine: SiteMachine) => readonly Said[],
+    cause: string | null,
+    change: Change | null = null,
+  ): Promise<void> {
+    const step = live.last.then(() => this.take(live, act, cause, change))
+    live.last = step.catch(() => {})
+    return step
+  }
+
+  /** Makes a step durable, then sends its messages. */
+  private async take(
+    live: Live,
+    act: (machine: SiteMachine) => readonly Said[],
+    cause: string | null,
+    change: Change | null,
+  ): Promise<void> {
+    const { about } = live
+    const before = live.machine.kept
+    const isNew = before.phase === 'idle'
+    let said = act(live.machine)
+    try {
+      if (isNew && live.machine.kept.phase === 'waiting' && !(await this.vote(live, change))) {
+        // Repeat the step, this time voting no.
+        live.machine = this.protocol(about.protocol).start(about.self, about.sites.length, false)
+        said = act(live.machine)
+      }
+      if (!isNew && !isSame(before, live.machine.kept)) await this.keep(live, null)
+      if (isNew && isOver(live)) await this.refuse(live)
+    } catch (error) {
+      // Drop the in-memory site. It will resume from its state in the log.
+      this.live.delete(txnName(about.id))
+      throw error
+    }
+    const watcher = this.options.marks?.watcher
+    if (watcher != null && !isDecided(before)) {
+      const { phase } = live.machine.kept
+      const decision = isOver(live) ? this.protocol(about.protocol).decision(phase === 'committed') : null
+      for (const mark of stepMarks(about, said, decision, cause)) watcher.mark(mark)
+    }
+    if (isOver(live) && !isNew) return this.end(live)
+    for (const { to, says } of said) void this.send(about, to, says, live.changes[to] ?? null)
+  }
+
+  /** @returns whether this site's part can be done; if so, it is now locked */
+  private async vote(live: Live, change: Change | null): Promise<boolean> {
+    if (change === null) return false
+    try {
+      await this.keep(live, this.partOf(live.about, change))
+      return true
+    } catch (error) {
+      if (!(error instanceof StoreRefusal)) throw error
+      live.refusal = error.reason
+      return false
+    }
+  }
+
+  /** Aborts after a no vote. The other sites are not notified: none can commit without this site's yes vote. */
+  private async refuse({ about: { id }, onDecided }: Live): Promise<void> {
+    const store = this.options.store()
+    await store.joint.decide({ id, participant: store.cluster, isCommitted: false, byHand: false })
+    this.live.delete(txnName(id))
+    for (const wake of onDecided) wake()
+  }
+
+  private keep({ about, machine }: Live, prepare: Prepare | null): Promise<void> {
+    return this.options.store().joint.keepSite({ ...about, ...machine.kept, prepare })
+  }
+
+  private partOf({ id, sites, atMs }: About, change: Change): Prepare {
+    const { cluster } = this.options.store()
+    return {
+      id,
+      participant: cluster,
+      coordinator: togetherOf(sites),
+      others: [],
+      change,
+      atMs,
+    }
+  }
+
+  private async send(
+    { id, protocol, sites, self }: About,
+    to: number,
+    says: SiteSays,
+    part: Change | null = null,
+  ): Promise<boolean> {
+    const change = says.kind.endsWith('?') ? part : null
+    try {
+      const peer = await this.options.peerAt(sites[to]!)
+      return (await peer.site({ id, protocol, sites, from: self, to, change, says })) === ''
+    } catch {
+      return false
+    }
+  }
+
+  /** Wakes the callers that wait for the decision, and sends it to the sites that lack it. */
+  private end(live: Live): void {
+    for (const wake of live.onDecided.splice(0)) wake()
+    void this.sendOutcome(live)
+  }
+
+  private async sendOutcome(live: Live): Promise<void> {
+    const { about, machine, untold } = live
+    if (live.isTelling) return
+    live.isTelling = true
+    const says = this.protocol(about.protocol).decision(machine.kept.phase === 'committed')
+    await Promise.all(
+      [...untold].map(async to => {
+        if (await this.send(about, to, says)) untold.delete(to)
+      }),
+    )
+    live.isTelling = false
+    if (untold.size > 0 || this.live.get(txnName(about.id)) !== live) return
+    try {
+      await this.options.store().joint.forget(about.id)
+      this.live.delete(txnName(about.id))
+    } catch {
+      // The store is being reopened: the decision is sent again later.
+    }
+  }
+
+  /** Resumes stalled sites. Called periodically. */
+  lookAgain(): void {
+    for (const site of this.options.store().joint.sites)
+      if (!this.live.has(txnName(site.id))) this.add(site, this.protocol(site.protocol).restart(site))
+    const { clock, random } = this.options
+    for (const live of this.live.values())
+      if (isOver(live)) void this.sendOutcome(live)
+      // Randomize, so that sites do not all take over at once: each new coordinator preempts the previous one.
+      else if (clock.now() >= after(live.heardAt, milliseconds(SILENCE_MS)) && random.below(2) === 0)
+        void this.goOn(live).catch(() => {})
+  }
+
+  private async goOn(live: Live): Promise<void> {
+    const isRelying = live.about.protocol === CommitProtocol.THREE_PHASE
+    const reached = isRelying ? await this.reach(live.about) : 0
+    const { clock, marks } = this.options
+    const watcher = isOver(live) ? null : marks?.watcher
+    watcher?.mark(silenceMark(live.about, Math.round((clock.now() - live.heardAt) / 1_000), reached))
+    await this.step(live, machine => machine.goOn(reached), watcher ? silenceStep(live.about.self) : null)
+  }
+
+  /** The sites that do not know the decision of a transaction that has ended here. */
+  waitsFor({ id, sites }: SiteState): readonly StorePlace[] {
+    const unreported = this.live.get(txnName(id))?.untold
+    return sites.filter((_, at) => unreported?.has(at))
+  }
+
+  private async reach({ sites, self }: About): Promise<SiteSet> {
+    const answers = await Promise.all(
+      sites.map(
+        async (place, at) => at === self || (await Promise.race([this.answers(place), this.pause(PROBE_MS)])),
+      ),
+    )
+    return setOf(...answers.flatMap((isThere, at) => (isThere ? [at] : [])))
+  }
+
+  private async answers(place: StorePlace): Promise<boolean> {
+    try {
+      await (await this.options.peerAt(place)).status()
+      return true
+    } catch {
+      return false
+    }
+  }
+
+  private pause(ms: number): Promise<false> {
+    return delay(this.options, ms).then(() => false)
+  }
+}
+
+const isSame = (a: SiteMachine['kept'], b: SiteMachine['kept']): boolean =>
+  a.phase === b.phase && a.elected === b.elected && a.attempt === b.attempt
+
+/** Builds a placeholder coordinator for a transaction that has none. Its cluster is 0, so it is never queried. */
+function togetherOf(sites: readonly StorePlace[]): StorePlace {
+  const name = sites.map(site => site.name).join(', ')
+  return { cluster: 0n, name: name.length > 60 ? `${sites.length} stores` : name, address: '', port: 0 }
+}

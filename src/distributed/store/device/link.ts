@@ -1,0 +1,94 @@
+/** A member's link to its group's quorum device. It never throws: null means no answer. */
+import { splitHostPort } from '../../../stack/base/hosts.ts'
+import type { Disk } from '../../../stack/machine/disk.ts'
+import type { SocketHost } from '../../rpc/index.ts'
+import type { QuorumDevice } from './device.ts'
+import { DeviceFolder } from './folder.ts'
+import { WITNESS_PORT } from './port.ts'
+import { RemoteWitness } from './remote.ts'
+import { type Answer, type Question, QuestionKind, Verdict } from './witness-types.ts'
+
+/** Identifies a quorum device and the group that uses it. */
+export interface DevicePlace {
+  readonly cluster: bigint
+  /** A folder, as `/mnt/votes`; or the address of a witness process, as `10.0.0.3` or `[fd00::3]:7382`. */
+  readonly place: string
+  readonly number: number
+}
+
+export class DeviceLink {
+  private readonly host: SocketHost
+  private readonly disk: Disk
+  private device: { readonly key: string; readonly open: Promise<QuorumDevice> } | null = null
+  /** Key of the device that was asked last. */
+  private key = ''
+  /**
+   * The latest revision of the device's state seen so far. A lower revision later means that an old copy was restored.
+   */
+  private seen = 0
+  private isSilent = false
+
+  constructor(host: SocketHost, disk: Disk) {
+    this.host = host
+    this.disk = disk
+  }
+
+  async ask({ cluster, place, number }: DevicePlace, question: Question): Promise<Answer | null> {
+    try {
+      const device = await this.deviceAt(place, number)
+      const answer = await device.ask({ cluster, number, seen: this.seen, question })
+      this.seen = Math.max(this.seen, answer.revision)
+      this.reportTrouble(
+        answer.verdict === Verdict.EMPTY ? 'it is new, or has forgotten what it knew' : null,
+        place,
+      )
+      return answer
+    } catch (error) {
+      this.reportTrouble((error as Error).message, place)
+      // Drop the connection. If its host is dead it would back off for minutes, while a new connection reaches the
+      // device as soon as the host is back.
+      this.close()
+      return null
+    }
+  }
+
+  private deviceAt(place: string, number: number): Promise<QuorumDevice> {
+    const key = `${number} ${place}`
+    if (this.device?.key === key) return this.device.open
+    this.close()
+    if (this.key !== key) this.seen = 0
+    this.key = key
+    this.device = { key, open: this.open(place) }
+    return this.device.open
+  }
+
+  /** Probes a prospective device without changing its state. @throws StackError if it cannot serve as a device */
+  async try(place: string, cluster: bigint): Promise<void> {
+    const device = await this.open(place)
+    try {
+      await device.ask({ cluster, number: 0, seen: 0, question: { kind: QuestionKind.LOOK } })
+    } finally {
+      await device.close()
+    }
+  }
+
+  private async open(place: string): Promise<QuorumDevice> {
+    if (place.startsWith('/')) return new DeviceFolder(this.disk, place, this.host.runtime.identity)
+    const [address = place, port = WITNESS_PORT] = splitHostPort(place)
+    return RemoteWitness.at(this.host, address, Number(port))
+  }
+
+  /** Logs each change of the device's health once, so that a failure is known before the device is needed. */
+  private reportTrouble(trouble: string | null, place: string): void {
+    if ((trouble !== null) === this.isSilent) return
+    this.isSilent = trouble !== null
+    const { runtime } = this.host
+    if (trouble === null) runtime.event('info', 'witness.back', `the quorum device ${place} votes`)
+    else runtime.event('warn', 'witness.silent', `the quorum device ${place} gives no vote: ${trouble}`)
+  }
+
+  close(): void {
+    this.device?.open.then(device => device.close()).catch(() => {})
+    this.device = null
+  }
+}

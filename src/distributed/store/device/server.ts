@@ -1,0 +1,109 @@
+/** A witness process: the quorum device of any number of clusters, on a host that stores none of their data. */
+import { StackError } from '../../../stack/base/errors.ts'
+import type { Random } from '../../../stack/base/prng.ts'
+import type { Disk } from '../../../stack/machine/disk.ts'
+import { RpcServer, type SocketHost } from '../../rpc/index.ts'
+import { peerAddress } from '../../rpc/peer-address.ts'
+import { DeviceFolder } from './folder.ts'
+import { deviceMark } from './marks.ts'
+import { WITNESS_PORT } from './port.ts'
+import { type Answer, type Ask, QuestionKind, Verdict, witnessV1Service } from './witness-types.ts'
+
+/** Maximum number of clusters, since any client may name a new one. */
+const CLUSTERS_MAX = 1_000
+const NAME = /^cluster-/
+
+export interface WitnessOptions {
+  readonly disk: Disk
+  readonly directory: string
+  readonly port?: number
+}
+
+export class Witness {
+  private readonly disk: Disk
+  private readonly directory: string
+  private readonly random: Random
+  private readonly clusters = new Map<bigint, DeviceFolder>()
+  /** The attempt in progress, shared by all callers that ask meanwhile. */
+  private trying: Promise<void> | null = null
+
+  constructor(disk: Disk, directory: string, random: Random) {
+    this.disk = disk
+    this.directory = directory
+    this.random = random
+  }
+
+  /** @throws StackError as {@link DeviceFolder.ask}; `ERR_BUSY` if the cluster limit is exceeded */
+  async ask(ask: Ask): Promise<Answer> {
+    const { cluster, question } = ask
+    let device = this.clusters.get(cluster)
+    if (device === undefined) {
+      const name = `cluster-${BigInt.asUintN(64, cluster).toString(16)}`
+      const names = (await this.disk.list(this.directory)).filter(one => NAME.test(one))
+      if (!names.includes(name)) {
+        if (question.kind === QuestionKind.LOOK) await this.tryToWrite()
+        const isBegun = question.kind === QuestionKind.HOLD && question.hold.isWhole
+        if (!isBegun) return { verdict: Verdict.EMPTY, revision: 0, term: 0 }
+        if (names.length >= CLUSTERS_MAX)
+          throw new StackError('ERR_BUSY', `this witness has ${CLUSTERS_MAX} clusters already`, {
+            hint: `remove those from ${this.directory} that no longer exist`,
+          })
+      }
+      const folder = `${this.directory}/${name}`
+      await this.disk.makeFolder(folder)
+      device = new DeviceFolder(this.disk, folder, this.random)
+      this.clusters.set(cluster, device)
+    }
+    return device.ask(ask)
+  }
+
+  /** @throws StackError if the directory is not writable */
+  private tryToWrite(): Promise<void> {
+    this.trying ??= new DeviceFolder(this.disk, this.directory, this.random).tryToWrite().finally(() => {
+      this.trying = null
+    })
+    return this.trying
+  }
+}
+
+export class WitnessServer {
+  private readonly server: RpcServer
+
+  private constructor(server: RpcServer) {
+    this.server = server
+  }
+
+  /** @throws StackError `ERR_ADDR_IN_USE`, or if the directory cannot be used */
+  static async start(
+    host: SocketHost,
+    { disk, directory, port = WITNESS_PORT }: WitnessOptions,
+  ): Promise<WitnessServer> {
+    const { runtime } = host
+    await disk.makeFolder(directory)
+    const witness = new Witness(disk, directory, runtime.identity)
+    const onError = (error: unknown): void =>
+      runtime.event('error', 'witness.failed', (error as Error).message)
+    const server = new RpcServer(host, { onError })
+    server.add(
+      witnessV1Service({
+        async ask(ask, { peer }) {
+          const answer = await witness.ask(ask)
+          if (ask.question.kind !== QuestionKind.LOOK)
+            runtime.watcher?.mark(deviceMark(ask.question, answer, peerAddress(peer)))
+          return answer
+        },
+      }),
+    )
+    try {
+      await server.listen({ port })
+    } catch (error) {
+      await server.close()
+      throw error
+    }
+    return new WitnessServer(server)
+  }
+
+  close(): Promise<void> {
+    return this.server.close()
+  }
+}

@@ -1,0 +1,293 @@
+/** Why a store refuses a command. Nothing was changed then. */
+import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
+
+export const REFUSALS = {
+  'key-empty': ['ERR_BAD_ARGUMENT', 'a key has at least one byte'],
+  'key-twice': ['ERR_BAD_ARGUMENT', 'a transaction changes each key once'],
+  'key-missing': ['ERR_NOT_FOUND', 'the key does not exist, so it has no value or lease to keep'],
+  'value-given': ['ERR_BAD_ARGUMENT', 'a value or lease was given, although the previous one is to be kept'],
+  'lease-missing': ['ERR_NOT_FOUND', 'the lease does not exist: it has expired, or never was'],
+  'lease-lost': ['ERR_PERMISSION', 'this lease has ended, and another client may hold it'],
+  conflict: ['ERR_CONFLICT', 'another client changed what this transaction had read'],
+  unreachable: ['ERR_TIMED_OUT', 'a store that the transaction needs cannot be reached'],
+  locked: ['ERR_BUSY', 'a transaction over several stores that is not decided yet has these keys'],
+  moved: ['ERR_NOT_FOUND', 'another store has this address now'],
+  decided: ['ERR_ALREADY', 'this transaction was decided before'],
+  aborted: ['ERR_CONFLICT', 'a store could not do its part, or was not reached in time'],
+  'not-in-doubt': ['ERR_NOT_FOUND', 'this transaction does not wait for a decision here'],
+  'store-twice': ['ERR_BAD_ARGUMENT', 'a transaction over several stores names one of them twice'],
+  'savepoint-shared': [
+    'ERR_NOT_SUPPORTED',
+    'a lease with a savepoint covers one store, and this transaction changes several',
+  ],
+  'key-claimed': [
+    'ERR_BUSY',
+    'a lease with a savepoint has changed this key, and may have to give it back what it was',
+  ],
+  'savepoint-full': ['ERR_BUSY', 'too many keys were changed under a lease with a savepoint'],
+  'session-lost': [
+    'ERR_PERMISSION',
+    'the session has ended, so it is not known whether the change was done before',
+  ],
+  'lease-taken': ['ERR_ALREADY', 'a lease with this id exists'],
+  compacted: ['ERR_NOT_FOUND', 'this revision is compacted: its values are no longer kept'],
+  future: ['ERR_BAD_ARGUMENT', 'this revision is in the future'],
+  'requests-limit': [
+    'ERR_BUSY',
+    'this client has as many requests under way as services.store.limits.requests allows',
+  ],
+  'bytes-limit': [
+    'ERR_BUSY',
+    'this client has as many bytes of requests under way as services.store.limits.bytes allows',
+  ],
+  'transactions-limit': [
+    'ERR_BUSY',
+    'this client has as many transactions over several stores under way as services.store.limits.transactions allows',
+  ],
+  'watches-limit': ['ERR_BUSY', 'this client has as many watches as services.store.limits.watches allows'],
+  'leases-limit': ['ERR_BUSY', 'this client has as many leases as services.store.limits.leases allows'],
+  'leases-full': ['ERR_BUSY', 'the store has as many leases as it can'],
+  'ttl-range': ['ERR_BAD_ARGUMENT', 'a lease lasts at least a millisecond, and no longer than 285 years'],
+  settled: [
+    'ERR_ALREADY',
+    'the client has the answer to this change, or does not wait for it any more: it is not done again',
+  ],
+  'session-full': ['ERR_BUSY', 'too many answers are kept that the client has not settled'],
+  'disk-full': ['ERR_DISK_FULL', 'the disk of the store is full; what was under way may have been done'],
+  'member-older': [
+    'ERR_NOT_SUPPORTED',
+    'that node runs an older version, which does not know all that this store uses',
+  ],
+  'upgrade-needed': [
+    'ERR_NOT_SUPPORTED',
+    'a member of this store runs an older version, which knows neither values above 1 MiB nor a jump of the revision',
+  ],
+  reopening: [
+    'ERR_BUSY',
+    'the disk of the store refused something, and it is opened anew; what was under way may have been done',
+  ],
+  'not-leader': [
+    'ERR_BUSY',
+    'no member leads this store now: that needs a majority of members that can reach each other',
+  ],
+  'leader-lost': [
+    'ERR_BUSY',
+    'this member stopped leading its store meanwhile; what was under way may have been done',
+  ],
+  waiting: ['ERR_BUSY', 'this store waits to be founded, or added to one that is there'],
+  'one-node': ['ERR_NOT_SUPPORTED', 'one node has this store alone'],
+  'founded-before': ['ERR_ALREADY', 'this node belongs to a store already'],
+  'member-taken': ['ERR_CONFLICT', 'that node belongs to another store, or was removed from this one'],
+  'member-missing': ['ERR_NOT_FOUND', 'that node is not a member of this store'],
+  'member-unreachable': ['ERR_TIMED_OUT', 'no store answers there'],
+  'member-silent': ['ERR_TIMED_OUT', 'that member does not answer, so it cannot lead'],
+  'member-late': ['ERR_TIMED_OUT', 'that member did not take over: it is too slow, or lacks something'],
+  'member-name': ['ERR_ALREADY', 'this store has another member of that name'],
+  'members-busy': ['ERR_BUSY', 'the members of this store are changing'],
+  'members-down': [
+    'ERR_BUSY',
+    'the members that would be left have no majority: too many of them do not answer, or lack something',
+  ],
+  'witness-missing': ['ERR_NOT_FOUND', 'the member that leads finds no such folder for a quorum device'],
+  'witness-taken': ['ERR_BAD_CONFIG', 'that folder is the quorum device of another store'],
+  'witness-unwritable': [
+    'ERR_ACCESS',
+    "that quorum device cannot write to its folder: it is read-only, full, no folder, or another user's",
+  ],
+  'witness-unreachable': ['ERR_TIMED_OUT', 'no quorum device answers the member that leads at that address'],
+  'last-member': ['ERR_BAD_ARGUMENT', 'that is the last member of this store'],
+  'too-deep': ['ERR_BAD_ARGUMENT', 'transactions are nested too deeply'],
+  'txn-too-long': ['ERR_MSG_TOO_LONG', 'a transaction has 4 MiB at most, less 16 KiB'],
+  'answer-too-long': ['ERR_MSG_TOO_LONG', 'the answer to this transaction would be too long'],
+  'too-many-wait': ['ERR_BUSY', 'too many clients wait for changes of this store'],
+  'answer-lost': ['ERR_HOST', 'the change was done, but what it answered is lost'],
+  denied: ['ERR_ACCESS', 'permission denied: no group of the caller may do this with these keys'],
+  'not-administrator': [
+    'ERR_ACCESS',
+    'permission denied: only nodes and users in the group root may do this',
+  ],
+  'centre-keys': [
+    'ERR_ACCESS',
+    'permission denied: this store has a centre, and reserves its keys (centre/, lease/centre/), its users and its members',
+  ],
+  'user-empty': ['ERR_BAD_ARGUMENT', 'the name of the user is empty'],
+  'role-empty': ['ERR_BAD_ARGUMENT', 'the name of the group is empty'],
+  'name-invalid': [
+    'ERR_BAD_ARGUMENT',
+    'the name of a user or group has at most 64 characters, and no control characters',
+  ],
+  'user-taken': ['ERR_ALREADY', 'a user of this name exists'],
+  'role-taken': ['ERR_ALREADY', 'a group of this name exists'],
+  'user-missing': ['ERR_NOT_FOUND', 'there is no user of this name'],
+  'role-missing': ['ERR_NOT_FOUND', 'there is no group of this name'],
+  'role-not-granted': ['ERR_NOT_FOUND', 'the user is not in this group'],
+  'roles-limit': ['ERR_BAD_ARGUMENT', 'a user is in at most 32 groups'],
+  'permission-missing': ['ERR_NOT_FOUND', 'the group has no permission for exactly these keys'],
+  'permission-range': ['ERR_BAD_ARGUMENT', 'the range of this permission contains no key'],
+  'password-cost': ['ERR_BAD_ARGUMENT', 'the cost of a password hash is from 1 to 17'],
+  'root-needed': ['ERR_CONFLICT', 'the user root and the group root stay while permissions are enforced'],
+  'no-administrator': ['ERR_CONFLICT', 'enforced permissions need at least one user in the group root'],
+  'people-full': ['ERR_BUSY', 'users, groups and permissions have reached their limit of 3 MiB'],
+  'people-upgrade': ['ERR_NOT_SUPPORTED', 'a member of this store runs an older version, which has no users'],
+  'etcd-people': ['ERR_NOT_SUPPORTED', 'this store is kept in etcd, which has users of its own'],
+  'etcd-stores': [
+    'ERR_NOT_SUPPORTED',
+    'a store that is kept in etcd takes no part in transactions over several',
+  ],
+  'etcd-away': ['ERR_BUSY', 'no member of etcd answers; what was under way may have been done'],
+  'etcd-members': ['ERR_NOT_SUPPORTED', 'this store is kept in etcd, which has members of its own'],
+  'etcd-jump': ['ERR_NOT_SUPPORTED', 'the revision of a store that is kept in etcd cannot jump'],
+  'etcd-savepoint': ['ERR_NOT_SUPPORTED', 'a lease that is kept in etcd has no savepoint'],
+  'etcd-compare': ['ERR_NOT_SUPPORTED', 'etcd cannot compare with the last change of a range in this way'],
+  'etcd-operations': [
+    'ERR_MSG_TOO_LONG',
+    'this transaction has more operations or comparisons than etcd takes',
+  ],
+  'etcd-large': ['ERR_MSG_TOO_LONG', 'this transaction is larger than etcd takes'],
+  'etcd-full': ['ERR_DISK_FULL', 'the database of etcd has reached its quota'],
+  'etcd-key': ['ERR_BAD_ARGUMENT', 'keys that begin with the bytes FF FF are for Putnext itself'],
+  'etcd-access': ['ERR_ACCESS', 'etcd wants a user and a password, which Putnext does not send'],
+} as const satisfies Readonly<Record<string, readonly [code: ErrorCode, text: string]>>
+
+const HINTS = new Map([
+  ['disk-full', 'make room on that disk: the store goes on by itself'],
+  ['lease-lost', 'stop what is done under it, and acquire it again'],
+  ['conflict', 'nothing was done: begin the transaction again'],
+  [
+    'locked',
+    'nothing was done: begin again after a short random pause; "putnext txn list NODE" shows the store that has to decide',
+  ],
+  ['upgrade-needed', 'upgrade all members, and start those that are down'],
+  ['people-upgrade', 'upgrade all members, and start those that are down'],
+  ['denied', '"putnext whoami" shows your groups; an administrator permits keys with "putnext group allow"'],
+  ['not-administrator', 'log in as an administrator, or run the command on a node and name that node'],
+  [
+    'centre-keys',
+    "leave those keys out, or add the caller to trust.allow.centre-keys on the store's nodes. A replicated store must also name its members in trust.allow.raft",
+  ],
+  ['user-taken', '"putnext user passwd" and "putnext user groups" change a user'],
+  ['user-missing', '"putnext user list" lists the users'],
+  ['role-missing', '"putnext group list" lists the groups'],
+  ['role-not-granted', '"putnext user list" shows the groups of each user'],
+  ['permission-missing', '"putnext group list" shows the permissions'],
+  ['root-needed', 'run "putnext user enforce NODE off" first'],
+  ['no-administrator', 'add an administrator first: "putnext user add NODE NAME --group root"'],
+  ['people-full', 'remove some, or permit a prefix in place of many keys'],
+  ['store-twice', 'change all that is in one store by one transaction'],
+  ['savepoint-shared', 'take a lease without a savepoint: the transaction is done as a whole or not at all'],
+  ['key-claimed', 'nothing was done: try again when the lease has ended, or name its holder if that is you'],
+  ['unreachable', 'nothing was done: begin again when all stores answer'],
+  ['answer-too-long', 'nothing was done: ask for fewer values, by "limit", "keysOnly" or without "previous"'],
+  ['txn-too-long', 'do it in smaller steps'],
+  ['ttl-range', 'give its time in milliseconds, as 10_000'],
+  ['too-many-wait', 'ask again later'],
+  [
+    'watches-limit',
+    'end some, watch a prefix instead of many keys, or raise that limit in the configuration of the node',
+  ],
+  ['answer-lost', 'read what it has changed'],
+  ['etcd-stores', 'change all that belongs together by one transaction'],
+  ['etcd-members', '"etcdctl member list" shows them'],
+  ['etcd-savepoint', 'undo by your own transaction what an unfinished holder left'],
+  ['etcd-operations', 'do it in smaller steps, or start etcd with a larger --max-txn-ops'],
+  ['etcd-large', 'do it in smaller steps, or start etcd with a larger --max-request-bytes'],
+  ['etcd-full', 'compact and defragment it, and disarm its alarm: "etcdctl alarm disarm"'],
+  [
+    'etcd-away',
+    'look at the addresses in services.store of the node, and whether etcd runs there; the node asks over its own links, where 127.0.0.1 is the node itself and not its host',
+  ],
+  ['etcd-access', 'let Putnext have a cluster without authentication'],
+  ['waiting', '"putnext cluster found" begins a store, and "putnext cluster add" takes this node into one'],
+  [
+    'one-node',
+    'copy what it has, write "replicated: true" and a new directory in services.store, and start the node again',
+  ],
+  ['founded-before', 'add other nodes to it; or remove its directory, if its data may be deleted'],
+  ['member-taken', 'stop it, remove its directory, if its data may be deleted, and start it again'],
+  [
+    'not-leader',
+    'start members, or repair the network between them: "putnext cluster members" lists the members',
+  ],
+  ['leader-lost', 'read whether it was done, and do it again if not: another member leads in a moment'],
+  ['reopening', 'read whether it was done, and do it again if not, in a moment'],
+  ['session-lost', 'read whether it was done, and connect anew'],
+  ['member-missing', '"putnext cluster members" lists the members'],
+  ['member-unreachable', 'look at the address, and whether that node has a store with "replicated: true"'],
+  ['member-silent', 'start it, or choose another one: "putnext cluster members" shows which members answer'],
+  [
+    'member-late',
+    'try again when "putnext cluster members" shows it without "behind", or choose another one',
+  ],
+  ['member-name', 'remove that one first; or give the new one another "name" in services.store'],
+  ['members-busy', 'try again in a moment'],
+  [
+    'members-down',
+    'nothing was changed: start those that are down, and wait until "putnext cluster members" shows no member behind; or remove them first',
+  ],
+  ['witness-missing', 'make it, or mount it, on all members'],
+  ['witness-taken', 'name a folder of its own for each store'],
+  ['witness-unwritable', 'make room there, or let the user of the node write to it, then try again'],
+  [
+    'witness-unreachable',
+    'start a node there with services: {witness: {directory: DIRECTORY}}, or look at address and port',
+  ],
+  ['last-member', 'to end a store that is not needed, stop its node and remove its directory'],
+])
+
+export type RefusalReason = keyof typeof REFUSALS
+
+const UNSURE: readonly string[] = [
+  'disk-full',
+  'reopening',
+  'leader-lost',
+  'session-lost',
+  'answer-lost',
+  'etcd-away',
+] satisfies RefusalReason[]
+
+export class StoreRefusal extends StackError {
+  override readonly name = 'StoreRefusal'
+  /** A key of {@link REFUSALS}. A newer store may send other reasons. */
+  readonly reason: string
+  /** For `compacted`: the revision before which history is gone. Null for other reasons. */
+  readonly revision: bigint | null
+  /** The refusal as stores send it to each other and to their clients. */
+  readonly told: string
+
+  /** @param reported - the refusal in the form that stores send, as in {@link told} */
+  constructor(reported: string) {
+    const [, reason, revision] = /^(.*?)(?: (\d+))?$/s.exec(reported) as unknown as [string, string, string?]
+    const [code, text] = Object.hasOwn(REFUSALS, reason)
+      ? REFUSALS[reason as RefusalReason]
+      : (['ERR_PROTOCOL', reason] as const)
+    const hint = revision === undefined ? HINTS.get(reason) : `revision ${revision} and later ones are known`
+    super(code, text, hint === undefined ? {} : { hint })
+    this.reason = reason
+    this.revision = revision === undefined ? null : BigInt(revision)
+    this.told = reported
+  }
+
+  /** Whether the change may have been done all the same, as in `RpcError`. */
+  get mayHaveRun(): boolean {
+    return UNSURE.includes(this.reason)
+  }
+}
+
+export function refuseIf(condition: boolean, reason: RefusalReason): void {
+  if (condition) throw new StoreRefusal(reason)
+}
+
+/** @param compacted - the revision before which history is gone */
+export function refuseCompacted(condition: boolean, compacted: bigint): void {
+  if (condition) throw new StoreRefusal(`${'compacted' satisfies RefusalReason} ${compacted}`)
+}
+
+/** The result of `act`, or its refusal in the form that a store sends. */
+export async function refusalOr<T>(act: () => Promise<T>): Promise<T | string> {
+  try {
+    return await act()
+  } catch (error) {
+    if (error instanceof StoreRefusal) return error.told
+    throw error
+  }
+}

@@ -1,0 +1,492 @@
+/**
+ * The core of Raft: one member of a replicated log. It calls its log synchronously, is notified later when entries are
+ * durable, and outputs the messages to send. After any calls, {@link Raft.take} returns the work to do.
+ */
+import { assert, unreachable } from '../../../stack/base/assert.ts'
+import { between, type Instant } from '../../../stack/base/time.ts'
+import { type Answer, type Question, Verdict } from '../device/witness-types.ts'
+import { Candidate } from './candidate.ts'
+import type {
+  Ballot,
+  ElectionObserver,
+  MembersAt,
+  MembersChange,
+  RaftOptions,
+  RaftOutput,
+  ReadPoint,
+  Role,
+} from './core-types.ts'
+import { ElectionClock } from './election-clock.ts'
+import { Follower } from './follower.ts'
+import { Leader } from './leader.ts'
+import { MemberHistory } from './members.ts'
+import {
+  type Append,
+  type AskVote,
+  type Entry,
+  type Members,
+  RaftKind,
+  type RaftMessage,
+} from './raft-types.ts'
+import { FORGOTTEN, Standing } from './standing.ts'
+
+const LIVES = 0x7fff_ffff
+
+export class Raft {
+  /**
+   * Number of messages refused from a second leader in one term. Only a faulty member, or two members with the same ID,
+   * can cause them.
+   */
+  rivalMessages = 0
+  private readonly self: Standing
+  private readonly clock: ElectionClock
+  private part: Follower | Candidate | Leader
+
+  constructor({ id, log, members, changes = [], settings, random, now, mayHaveForgotten }: RaftOptions) {
+    const membership = new MemberHistory(members, changes)
+    // `life` starts at 1, since it is reported as `forgot`, where 0 means that nothing was lost.
+    this.self = new Standing({
+      id,
+      log,
+      settings,
+      membership,
+      life: 1 + random.below(LIVES),
+      commitIndex: members.index,
+    })
+    if (mayHaveForgotten === true) log.keepVote({ term: log.vote.term, candidate: FORGOTTEN })
+    this.clock = new ElectionClock(settings, random, now)
+    this.part = new Follower(this.self, null)
+    if (membership.isAlone(id)) this.ask(now)
+  }
+
+  observe(observer: ElectionObserver): void {
+    this.self.observer = observer
+  }
+
+  get id(): bigint {
+    return this.self.id
+  }
+
+  get role(): Role {
+    return this.part.role
+  }
+
+  get term(): number {
+    return this.self.term
+  }
+
+  /** The leader of this term, as far as this member knows. */
+  get leader(): bigint | null {
+    return this.part.leader
+  }
+
+  /** True if this member knows no leader, or its leader is silent. */
+  get missesLeader(): boolean {
+    return this.role !== 'leader' && (this.leader === null || this.clock.isProbing)
+  }
+
+  /** Entries up to this index never change. Entries that are not commands ({@link isCommand}) are not applied. */
+  get commitIndex(): number {
+    return this.self.commitIndex
+  }
+
+  /** The latest membership in the log, even if its entry is not committed yet. */
+  get members(): Members {
+    return this.self.membership.latest.members
+  }
+
+  /** Index of the entry that holds `members`. A change is done when that entry is committed and `leaving` is empty. */
+  get membersIndex(): number {
+    return this.self.membership.latest.index
+  }
+
+  /** Returns the index up to which a member is known to have the log; 0 if this member is not the leader. */
+  matchOf(member: bigint): number {
+    return this.part.role === 'leader' ? this.part.matchOf(member) : 0
+  }
+
+  /** Whether a member is unresponsive. Always false unless this member is the leader. */
+  isSilent(member: bigint, now: Instant): boolean {
+    return this.part.role === 'leader' && this.part.isSilent(member, now)
+  }
+
+  get isDeviceSilent(): boolean {
+    return this.part.role === 'leader' && this.part.isDeviceSilent
+  }
+
+  /** True while this member leads, and its quorum device cannot vote yet. */
+  get awaitsDevice(): boolean {
+    return this.part.role === 'leader' && !this.part.isDeviceReady
+  }
+
+  /** The members to record in a snapshot that ends with this entry. */
+  membersAsOf(index: number): Members {
+    return this.self.membership.asOf(index)
+  }
+
+  /** Whether this member has lost entries, and perhaps votes, and no leader has brought it up to date yet. */
+  get hasLost(): boolean {
+    return this.hasForgotten || this.self.lacksEntries
+  }
+
+  private get hasForgotten(): boolean {
+    return this.self.hasForgotten
+  }
+
+  /** When to call {@link tick}. */
+  get pollAt(): Instant {
+    if (this.part.role === 'leader') return this.part.pollAt
+    const { electionAt, probeAt } = this.clock
+    return this.leader === null ? electionAt : (Math.min(electionAt, probeAt) as Instant)
+  }
+
+  /**
+   * Until this time the leader may answer reads without asking other members; 0 for never. This requires that its state
+   * machine has applied `commitIndex`, and that no two clocks drift apart by more than 1 %. Read the clock after the
+   * read, not before.
+   */
+  get mayServeUntil(): Instant {
+    return this.part.role === 'leader' ? this.part.mayServeUntil : (0 as Instant)
+  }
+
+  /** Handles a message. Ignores stale messages and those for another member. */
+  receive({ from, to, term, body }: RaftMessage, now: Instant): void {
+    // Reject the reserved sender IDs too: 0 means "no vote", and FORGOTTEN a forgotten vote.
+    if (to !== this.id || from === to || from === 0n || from === FORGOTTEN) return
+    switch (body.kind) {
+      case RaftKind.RAFT_APPEND:
+        return this.append(from, term, body.append, now)
+      case RaftKind.RAFT_APPENDED:
+        if (term > this.term) this.follow(term, null, now, from)
+        else if (term === this.term && this.part.role === 'leader')
+          this.part.onAppended(from, body.appended, now)
+        return this.endLeadership(now)
+      case RaftKind.RAFT_PRE_VOTE:
+        return this.preVote(from, term, body.preVote, now)
+      case RaftKind.RAFT_PRE_VOTED:
+        return this.count(from, body.preVoted, term, false, now)
+      case RaftKind.RAFT_VOTE:
+        return this.vote(from, term, body.vote, now)
+      case RaftKind.RAFT_VOTED:
+        return this.count(from, body.voted, term, true, now)
+      case RaftKind.RAFT_TIMEOUT_NOW:
+        if (this.isFromLeader(from, term) && this.mayLead) this.campaign(now, true)
+        return
+      case RaftKind.RAFT_WHOLE:
+        if (this.isFromLeader(from, term) && body.forgot === this.self.forgot) this.heal(term, from)
+        return
+      default:
+        unreachable(body)
+    }
+  }
+
+  /**
+   * Clears the data-loss state, once the leader confirms that this member again has all entries that others may rely
+   * on.
+   */
+  private heal(term: number, leader: bigint): void {
+    const { log } = this.self
+    if (this.hasForgotten) log.keepVote({ term, candidate: leader })
+    else log.healed?.()
+  }
+
+  private isFromLeader(from: bigint, term: number): boolean {
+    return term === this.term && from === this.leader
+  }
+
+  private append(from: bigint, term: number, append: Append, now: Instant): void {
+    if (!this.isLedBy(from, term, append.round, now)) this.refuse(from)
+    else if (this.part.role === 'follower') this.part.accept(append)
+  }
+
+  /** Follows the sender, unless its term is stale. */
+  private isLedBy(from: bigint, term: number, round: number | null, now: Instant): boolean {
+    if (term < this.term) return false
+    if (!this.isFromLeader(from, term)) {
+      if (term === this.term && this.leader !== null) {
+        this.rivalMessages++
+        return false
+      }
+      this.follow(term, from, now)
+      this.clock.newLeader()
+    }
+    this.clock.noteLeader(now, round)
+    return true
+  }
+
+  private follow(term: number, leader: bigint | null, now: Instant, sender = leader): void {
+    this.self.observer?.follows(term, leader, sender)
+    if (this.part.role === 'leader') this.clock.rest(now)
+    if (term > this.term) this.self.enter(term)
+    this.part = new Follower(this.self, leader)
+  }
+
+  /** Rejects a stale leader's message, so that the sender steps down. */
+  private refuse(from: bigint): void {
+    const appended = { isAccepted: false, index: 0, term: 0, round: 0, forgot: 0 }
+    this.self.send(from, { kind: RaftKind.RAFT_APPENDED, appended })
+  }
+
+  private preVote(from: bigint, term: number, ask: AskVote, now: Instant): void {
+    if (this.isAsMissing(term - 1, ask)) return
+    const isYes =
+      term > this.term && !this.isLoyal(now) && this.self.isUpToDate(ask) && !this.isAhead(from, ask)
+    this.self.observer?.answers(from, term, false, isYes ? 'yes' : this.whyNot(term - 1, ask, now))
+    // A pre-vote promises nothing, so nothing has to be durable.
+    const body = { kind: RaftKind.RAFT_PRE_VOTED, preVoted: isYes }
+    this.self.outbox.send({ from: this.id, to: from, term: isYes ? term : this.term, body })
+    if (!isYes || this.role !== 'candidate') return
+    this.follow(this.term, null, now, from)
+    this.clock.lost(now)
+  }
+
+  /** @param term - the candidate's term */
+  private whyNot(term: number, ask: AskVote, now: Instant): Ballot {
+    if (term < this.term) return 'old-term'
+    if (!ask.isTransfer && this.isLoyal(now)) return 'has-leader'
+    return this.self.isUpToDate(ask) ? 'taken' : 'old-log'
+  }
+
+  /**
+   * Whether to leave a vote request unanswered, so that the quorum device can stand in for this member; a refusal would
+   * prevent that. Applies if this member may have forgotten its votes, or has lost entries that the candidate lacks too
+   * (the device knows whether they matter). A member that knows a later term always answers.
+   * @param term - the candidate's term
+   */
+  private isAsMissing(term: number, ask: AskVote): boolean {
+    const isSilent = this.hasForgotten || (this.self.lacksEntries && !this.self.isUpToDate(ask))
+    return isSilent && term >= this.term
+  }
+
+  /**
+   * Tie-break between two candidates with the same log that ask each other at the same time. The winner alternates by
+   * term.
+   */
+  private isAhead(from: bigint, ask: AskVote): boolean {
+    return this.role === 'candidate' && this.self.isSameLog(ask) && from > this.id === (this.term % 2 === 0)
+  }
+
+  private isLoyal(now: Instant): boolean {
+    return this.role === 'leader' || this.clock.isLoyal(now)
+  }
+
+  private vote(from: bigint, term: number, ask: AskVote, now: Instant): void {
+    const isFree = ask.isTransfer || !this.isLoyal(now)
+    if (isFree && term > this.term) this.follow(term, null, now, from)
+    if (this.isAsMissing(term, ask)) return
+    const { candidate } = this.self.log.vote
+    const isYes =
+      isFree && term === this.term && (candidate === 0n || candidate === from) && this.self.isUpToDate(ask)
+    this.self.observer?.answers(from, term, true, isYes ? 'yes' : this.whyNot(term, ask, now))
+    const body = { kind: RaftKind.RAFT_VOTED, voted: isYes }
+    if (!isYes) return this.self.outbox.send({ from: this.id, to: from, term: this.term, body })
+    if (candidate === 0n) this.self.enter(term, from)
+    assert(this.self.log.vote.candidate === from, 'a member has one vote in a term')
+    this.clock.rest(now)
+    this.self.sendAfterFlush(from, body)
+  }
+
+  /** @param term - the requested term if the answer is yes; otherwise the sender's term */
+  private count(from: bigint, isYes: boolean, term: number, isReal: boolean, now: Instant): void {
+    if (!isYes && term > this.term) this.follow(term, null, now, from)
+    const { part } = this
+    if (part.role !== 'candidate' || part.isReal !== isReal) return
+    if (isYes && term !== (isReal ? this.term : this.term + 1)) return
+    this.self.observer?.counts(from, term, isReal, isYes)
+    part.count(from, isYes)
+    if (part.hasLost) this.clock.lost(now)
+    else this.endCampaign(part, now)
+  }
+
+  private endCampaign(candidate: Candidate, now: Instant): void {
+    if (!candidate.hasWon) return
+    if (candidate.isReal) this.lead(candidate, now)
+    else this.campaign(now, false, candidate.there !== null)
+  }
+
+  /**
+   * Handles the quorum device's answer to a request from `toDevice`. Must be called for every request.
+   * @param answer - null on timeout
+   */
+  deviceSaid(question: Question, answer: Answer | null, now: Instant): void {
+    const { part } = this
+    this.self.observer?.deviceSaid(question, answer)
+    if (answer?.verdict === Verdict.OLD_TERM && answer.term > this.term)
+      return this.follow(answer.term, null, now)
+    if (part.role === 'leader') part.deviceSaid(question, answer, now)
+    if (part.role !== 'candidate' || part.hasLost) return
+    part.deviceSaid(question, answer)
+    this.endCampaign(part, now)
+  }
+
+  private get mayLead(): boolean {
+    const { id, log, membership, commitIndex } = this.self
+    // Never stand for election without voters, or if the term cannot be incremented. Only a faulty member can cause
+    // either.
+    if (this.members.voters.length === 0 || this.term >= Number.MAX_SAFE_INTEGER) return false
+    // Between receiving a snapshot and `restored()`, the membership is unknown.
+    return !this.hasLost && log.baseIndex <= commitIndex && membership.mayLead(id, commitIndex)
+  }
+
+  /** Starts a pre-vote: asks the others whether they would elect this member. */
+  private ask(now: Instant): void {
+    const { leader, clock } = this
+    if (leader !== null) this.self.observer?.missesLeader(leader, between(clock.heardAt, now), clock.isGone)
+    this.clock.asked(now)
+    if (!this.mayLead) return this.missLeader(now)
+    // If the last attempt was not rejected but got too few votes, members may be down: allow asking the quorum device.
+    const isAgain = this.part.role === 'candidate' && !this.part.hasLost
+    this.begin(new Candidate(this.self, false, isAgain), false, now)
+  }
+
+  /**
+   * Forgets the silent leader, so that clients learn that this member is cut off even though it cannot start an
+   * election.
+   */
+  private missLeader(now: Instant): void {
+    if (this.leader !== null && this.members.all.length > 0) this.follow(this.term, null, now)
+  }
+
+  private campaign(now: Instant, isTransfer: boolean, mayAskDevice = false): void {
+    this.clock.rest(now)
+    this.self.enter(this.term + 1, this.id)
+    this.begin(new Candidate(this.self, true, mayAskDevice), isTransfer, now)
+  }
+
+  private begin(candidate: Candidate, isTransfer: boolean, now: Instant): void {
+    this.part = candidate
+    this.self.observer?.stands(candidate.isReal, isTransfer)
+    candidate.ask(isTransfer)
+    candidate.askDevice()
+    this.endCampaign(candidate, now)
+  }
+
+  private lead(candidate: Candidate, now: Instant): void {
+    assert(this.self.log.vote.candidate === this.id, 'a leader has voted for itself')
+    // An elected member has all committed entries.
+    this.self.log.healed?.()
+    this.part = new Leader(this.self, now, candidate.there)
+    this.self.observer?.leads()
+  }
+
+  private endLeadership(now: Instant): void {
+    if (this.part.role === 'leader' && this.part.isOver) this.follow(this.term, null, now)
+  }
+
+  /** Call when {@link pollAt} is reached, after handling the messages received by then. */
+  tick(now: Instant): void {
+    if (this.part.role !== 'leader') {
+      if (this.clock.isDue(now)) this.ask(now)
+      else if (this.leader !== null && now >= this.clock.probeAt) {
+        this.clock.probed(now)
+        this.self.outbox.probe(this.leader)
+      }
+      return
+    }
+    this.part.tick(now)
+    this.endLeadership(now)
+  }
+
+  /** Reports that a member named in `toProbe` is no longer at its address. */
+  gone(member: bigint, now: Instant): void {
+    if (this.part.role === 'follower' && this.leader === member) this.clock.gone(now)
+  }
+
+  /** Call when `log.durableIndex` or `log.durableTerm` has changed. */
+  flushed(now: Instant): void {
+    if (this.part.role === 'leader') this.part.flushed(now)
+    this.endLeadership(now)
+  }
+
+  /**
+   * Appends a command to the log. Commands of one turn are sent in one message per member.
+   * @param data - owned from now on; not empty, and its first byte is not 255: see {@link isCommand}
+   * @returns its index; null if this member is not the leader or is handing over. The command is committed once
+   * `commitIndex` reaches that index and the entry there still has the same term
+   */
+  propose(data: Uint8Array, _now: Instant): number | null {
+    return this.part.role === 'leader' ? this.part.propose(data) : null
+  }
+
+  /**
+   * Changes the group's members. Only one change at a time.
+   * @returns null if this member does not lead; the change is done when `membersIndex` is committed and `leaving` is
+   * empty
+   * @throws StackError `ERR_BUSY` the previous change is not done, the leader is too new, or a new voter does not have
+   * the log; `ERR_BAD_ARGUMENT`
+   */
+  changeMembers(change: MembersChange, _now: Instant): number | null {
+    return this.part.role === 'leader' ? this.part.changeMembers(change) : null
+  }
+
+  /**
+   * Transfers leadership to another voter. Proposals are refused until it takes over or an election timeout passes.
+   * @returns false if this member is not the leader
+   * @throws StackError `ERR_BAD_ARGUMENT` if `member` is not another voter
+   */
+  transferTo(member: bigint, now: Instant): boolean {
+    if (this.part.role !== 'leader') return false
+    this.part.transferTo(member, now)
+    return true
+  }
+
+  /** Returns the responsive voters that could take over soon, the most up to date first. */
+  successors(now: Instant): readonly bigint[] {
+    return this.part.role === 'leader' ? this.part.successors(now) : []
+  }
+
+  /** Starts a linearizable read. @returns null if this member is not the leader */
+  confirm(now: Instant): ReadPoint | null {
+    return this.part.role === 'leader' ? this.part.confirm(now) : null
+  }
+
+  announceCommit(): void {
+    if (this.part.role === 'leader') this.part.announceCommit()
+  }
+
+  /**
+   * @returns `void` if this member is no longer the leader: the read must be requested again. Reads are confirmed in
+   * order.
+   */
+  stateOf(read: ReadPoint): 'waiting' | 'confirmed' | 'void' {
+    if (this.part.role !== 'leader' || read.term !== this.term) return 'void'
+    return this.part.hasConfirmed(read) ? 'confirmed' : 'waiting'
+  }
+
+  /** Supplies the entries that `toLoad` asked for. An empty list means that they were compacted meanwhile. */
+  loaded(member: bigint, first: number, entries: readonly Entry[], _now: Instant): void {
+    if (this.part.role === 'leader') this.part.loaded(member, first, entries)
+  }
+
+  /** Reports that a member has installed a snapshot ending at `index`, or already has more. */
+  snapshotSent(member: bigint, index: number, _now: Instant): void {
+    if (this.part.role === 'leader') this.part.snapshotSent(member, index)
+  }
+
+  /** Reports that messages or a snapshot to a member may have been lost. */
+  unreachable(member: bigint, _now: Instant): void {
+    if (this.part.role === 'leader') this.part.unreachable(member)
+  }
+
+  /**
+   * Handles a snapshot piece, which also counts as a heartbeat.
+   * @param index - the snapshot's last entry
+   * @returns false if the sender is not the leader, or this member already has those entries
+   */
+  takesSnapshot(from: bigint, term: number, index: number, now: Instant): boolean {
+    return this.isLedBy(from, term, null, now) && index > this.commitIndex
+  }
+
+  /** Reports that a snapshot from the leader is stored. Call it right after any resulting change to the log. */
+  restored(snapshot: MembersAt, _now: Instant): void {
+    const { self } = this
+    self.membership.restart(snapshot, self.log.lastIndex)
+    self.commitUpTo(snapshot.index)
+  }
+
+  /** The work that has accumulated since the last call. */
+  take(): RaftOutput {
+    if (this.part.role !== 'candidate') this.part.act()
+    return this.self.outbox.take()
+  }
+}

@@ -1,0 +1,97 @@
+/** A follower makes its log match the leader's, and reports how much of it is durable. */
+import { assert } from '../../../stack/base/assert.ts'
+import { readMembers } from './members.ts'
+import { type Append, type Entry, RaftKind } from './raft-types.ts'
+import { lastOfTerm, type Standing } from './standing.ts'
+
+export class Follower {
+  readonly role = 'follower'
+  /** Null until this member learns of a leader in this term. */
+  readonly leader: bigint | null
+  private readonly self: Standing
+  /** Index up to which the log matches the leader's. */
+  private matched = 0
+  /** The latest round received, and the latest answered. */
+  private round = 0
+  private answeredRound = 0
+  private isAnswerDue = false
+
+  constructor(self: Standing, leader: bigint | null) {
+    this.self = self
+    this.leader = leader
+  }
+
+  accept(append: Append): void {
+    const { previousIndex, entries, commit, round } = append
+    this.round = Math.max(this.round, round)
+    if (!this.fits(append)) return this.refuse(append)
+    this.store(previousIndex + 1, entries)
+    const last = previousIndex + entries.length
+    assert(last <= this.self.log.lastIndex, 'the log has each entry that was accepted')
+    this.matched = Math.max(this.matched, last)
+    this.self.commitUpTo(Math.min(commit, last))
+    // A message that only updates the commit index needs no answer.
+    this.isAnswerDue ||= entries.length > 0 || round > this.answeredRound
+  }
+
+  /** Entries up to this index are the same on all members. */
+  private get settledIndex(): number {
+    return Math.max(this.self.commitIndex, this.self.log.baseIndex)
+  }
+
+  private fits({ previousIndex, previousTerm }: Append): boolean {
+    return previousIndex <= this.settledIndex || this.self.log.termAt(previousIndex) === previousTerm
+  }
+
+  private refuse({ previousIndex, previousTerm, round }: Append): void {
+    const { log } = this.self
+    const last = Math.min(log.lastIndex, previousIndex - 1)
+    const index = lastOfTerm(log, this.settledIndex, last, previousTerm)
+    this.answeredRound = Math.max(this.answeredRound, round)
+    this.answer(false, index)
+  }
+
+  private store(first: number, entries: readonly Entry[]): void {
+    const { log, membership } = this.self
+    let at = 0
+    // A message may be duplicated or late, so keep the entries that already match.
+    while (at < entries.length && first + at <= log.lastIndex && this.has(first + at, entries[at]!)) at++
+    if (at === entries.length) return
+    if (first + at <= log.lastIndex) {
+      assert(first + at > this.settledIndex, 'a committed entry never changes')
+      log.truncate(first + at)
+      membership.truncate(first + at)
+    }
+    for (; at < entries.length; at++) {
+      const { term, data } = entries[at]!
+      const index = log.append(term, data)
+      assert(index === first + at, 'an entry has the same index on all members')
+      const members = readMembers(data)
+      if (members !== null) membership.add({ index, members }, log.baseIndex)
+    }
+  }
+
+  private has(index: number, { term }: Entry): boolean {
+    return index <= this.settledIndex || this.self.log.termAt(index) === term
+  }
+
+  /** Sends one reply for all messages received in a turn. */
+  act(): void {
+    if (!this.isAnswerDue) return
+    this.isAnswerDue = false
+    const durable = Math.min(this.matched, this.self.log.durableIndex)
+    // Answer a new heartbeat round at once: confirming leadership need not wait for the disk.
+    if (durable === this.matched || this.round > this.answeredRound) this.answer(true, durable)
+    this.answeredRound = this.round
+    if (durable < this.matched) this.answer(true, this.matched, true)
+  }
+
+  private answer(isAccepted: boolean, index: number, isAfterFlush = false): void {
+    const { self, round } = this
+    const term = isAccepted ? 0 : (self.log.termAt(index) ?? 0)
+    const appended = { isAccepted, index, term, round, forgot: self.forgot }
+    const body = { kind: RaftKind.RAFT_APPENDED, appended }
+    if (isAfterFlush) self.sendAfterFlush(this.leader!, body)
+    else self.send(this.leader!, body)
+  }
+}

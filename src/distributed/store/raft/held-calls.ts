@@ -1,0 +1,63 @@
+/**
+ * Holds other members' calls open until there is a Raft reply for them, so that the reply needs no call of its own.
+ * That halves the packets per commit.
+ */
+import { after, type Clock, milliseconds } from '../../../stack/base/time.ts'
+import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import { Heard, RaftKind, type RaftMessage, type Said } from './raft-types.ts'
+
+/** Maximum time that a call is held, in ms. Shorter than the caller's timeout. */
+const HELD_MS = 100
+/** Message kinds that may travel in the reply to a held call: only Raft responses, never requests. */
+const ANSWERS: ReadonlySet<RaftKind> = new Set([
+  RaftKind.RAFT_PRE_VOTED,
+  RaftKind.RAFT_VOTED,
+  RaftKind.RAFT_APPENDED,
+])
+
+interface Time {
+  readonly clock: Clock
+  readonly timers: Timers
+}
+
+type Reply = (said: Said) => void
+
+export const said = (heard: Heard, messages: readonly RaftMessage[] = []): Said => ({ heard, messages })
+
+export class HeldCalls {
+  private readonly runtime: Time
+  /** Held calls, by calling member. */
+  private held = new Map<bigint, Reply[]>()
+  private readonly timer = new Timer(() => this.answerAll())
+
+  constructor(runtime: Time) {
+    this.runtime = runtime
+  }
+
+  hold(member: bigint): Promise<Said> {
+    const { clock, timers } = this.runtime
+    if (!this.timer.armed) timers.arm(this.timer, after(clock.now(), milliseconds(HELD_MS)))
+    return new Promise(resolve => {
+      const calls = this.held.get(member)
+      if (calls === undefined) this.held.set(member, [resolve])
+      else calls.push(resolve)
+    })
+  }
+
+  /** @returns whether the messages were sent as the reply to a held call */
+  answer(member: bigint, messages: readonly RaftMessage[]): boolean {
+    const calls = this.held.get(member)
+    if (calls === undefined || !messages.every(({ body }) => ANSWERS.has(body.kind))) return false
+    this.held.delete(member)
+    for (const [i, reply] of calls.entries()) reply(said(Heard.HEARD, i === 0 ? messages : []))
+    return true
+  }
+
+  /** Answers all held calls with empty replies, on timeout or shutdown. */
+  answerAll(): void {
+    this.runtime.timers.cancel(this.timer)
+    const { held } = this
+    this.held = new Map()
+    for (const calls of held.values()) for (const reply of calls) reply(said(Heard.HEARD))
+  }
+}

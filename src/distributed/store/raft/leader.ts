@@ -1,0 +1,358 @@
+/** A leader writes the log for all members, and must verify that it still leads. */
+import { assert } from '../../../stack/base/assert.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { after, type Duration, type Instant, milliseconds } from '../../../stack/base/time.ts'
+import type { Answer, Question } from '../device/witness-types.ts'
+import { asOfEntry, changed, settled } from './change-members.ts'
+import type { MembersChange, ReadPoint } from './core-types.ts'
+import { mayVote, writeMembers } from './members.ts'
+import type { RaftPeer } from './peer.ts'
+import { type Appended, type Entry, type Members, RaftKind } from './raft-types.ts'
+import { Replication } from './replication.ts'
+import { Rounds } from './rounds.ts'
+import { hasVote, type Standing } from './standing.ts'
+import { WitnessTalk } from './witness.ts'
+
+/** Upper bound on the relative drift between two clocks. */
+const DRIFT = 0.01
+/** Election timeouts after which a leader that reaches no majority steps down. */
+const QUIET_TIMEOUTS = 2
+/** Election timeouts without an answer after which a member may be gone. */
+const ANSWER_TIMEOUTS = 0.5
+/** Election timeouts without an answer after which a member is shown as silent: a busy machine is late at times. */
+const SILENT_TIMEOUTS = 1
+/** Maximum wait for a message on which to piggyback the commit index. */
+const COMMIT_NEWS: Duration = milliseconds(10)
+/** Maximum entries that a learner may lag when it is promoted. With more, it would hold up the others. */
+const PROMOTE_LAG = 10_000
+const NOTHING = new Uint8Array(0)
+
+interface Transfer {
+  readonly to: bigint
+  readonly until: Instant
+  isAsked: boolean
+}
+
+export class Leader {
+  readonly role = 'leader'
+  readonly leader: bigint
+  /** The first entry of its term. Earlier entries are committed only together with it. */
+  readonly firstIndex: number
+  /** Whether the leader must step down, because it was removed or cannot reach a majority. */
+  isOver = false
+  private readonly self: Standing
+  private readonly replication: Replication
+  private readonly rounds = new Rounds()
+  private readonly witness: WitnessTalk
+  private signOfLifeAt: Instant
+  private isSignOfLifeDue = true
+  private commitNewsAt: Instant | null = null
+  private isCommitNewsDue = false
+  /** Time from which the followers' silence is measured. */
+  private awakeSince: Instant
+  /**
+   * Whether membership changes must wait. Also true until this leader has committed an entry, since a majority may know
+   * of another change (Ongaro, raft-dev, July 2015).
+   */
+  private isChanging = true
+  private transfer: Transfer | null = null
+  private hasTransferred = false
+  private readonly leadsSince: Instant
+  private point: ReadPoint | null = null
+
+  /**
+   * @param there - the members that form a majority with the quorum device, if the device helped to elect this member
+   */
+  constructor(self: Standing, now: Instant, there: readonly bigint[] | null = null) {
+    this.self = self
+    this.leader = self.id
+    this.replication = new Replication(self)
+    this.firstIndex = self.log.append(self.term, NOTHING)
+    this.awakeSince = this.leadsSince = now
+    this.rounds.begin(now)
+    this.signOfLifeAt = after(now, self.settings.heartbeat)
+    this.countRounds()
+    this.witness = new WitnessTalk(self, this.replication, this.firstIndex)
+    if (there !== null) this.goOnWith(there)
+  }
+
+  get pollAt(): Instant {
+    const { commitNewsAt, transfer } = this
+    let at = Math.min(this.signOfLifeAt, this.quietUntil)
+    if (commitNewsAt !== null) at = Math.min(at, commitNewsAt)
+    if (transfer !== null) at = Math.min(at, transfer.until)
+    return at as Instant
+  }
+
+  private get quietUntil(): Instant {
+    const since = Math.max(this.rounds.confirmed, this.awakeSince)
+    return (since + QUIET_TIMEOUTS * this.self.settings.electionTimeout) as Instant
+  }
+
+  tick(now: Instant): void {
+    const { heartbeat } = this.self.settings
+    // This member was stalled, so replies may be waiting unread: restart the timeout. Only once, since its timer may be
+    // late every time.
+    if (now > this.signOfLifeAt + heartbeat && this.awakeSince < this.rounds.confirmed) this.awakeSince = now
+    if (now >= this.quietUntil) this.giveUp(now)
+    if (this.transfer !== null && now >= this.transfer.until) this.transfer = null
+    if (this.commitNewsAt !== null && now >= this.commitNewsAt) this.isCommitNewsDue = true
+    if (now < this.signOfLifeAt) return
+    this.signOfLifeAt = after(now, heartbeat)
+    this.isSignOfLifeDue = true
+    this.rounds.begin(now)
+    const there = this.witness.review(now, this.awakeSince)
+    if (there !== null) this.goOnWith(there)
+    this.witness.ask(now)
+  }
+
+  private giveUp(now: Instant): void {
+    this.isOver = true
+    const silence = (now - Math.max(this.rounds.confirmed, this.leadsSince)) as Duration
+    this.self.observer?.missesMajority(silence, member => this.isSilent(member, now))
+  }
+
+  /**
+   * Logs the holders: the members that form a majority with the quorum device. An empty list returns to a plain
+   * majority.
+   */
+  private goOnWith(holders: readonly bigint[]): void {
+    const { members } = this.self.membership.latest
+    if (members.witness !== null) this.enter({ ...members, witness: { ...members.witness, holders } })
+  }
+
+  /** Handles the quorum device's answer, or its timeout. */
+  deviceSaid(question: Question, answer: Answer | null, now: Instant): void {
+    this.witness.said(question, answer, now)
+    this.countRounds()
+    this.commit(now)
+    this.witness.ask(now)
+  }
+
+  /** The next {@link act} sends the commit index to the followers that lack it. */
+  announceCommit(): void {
+    this.isCommitNewsDue = true
+  }
+
+  /** Sends all pending messages. */
+  act(): void {
+    this.rounds.leave(this.isSignOfLifeDue)
+    this.replication.send(this.rounds.reported, this.isCommitNewsDue)
+    if (this.isSignOfLifeDue || this.isCommitNewsDue) this.commitNewsAt = null
+    this.isSignOfLifeDue = this.isCommitNewsDue = false
+  }
+
+  flushed(now: Instant): void {
+    this.replication.flushed()
+    this.commit(now)
+    this.witness.ask(now)
+  }
+
+  onAppended(from: bigint, appended: Appended, now: Instant): void {
+    const peer = this.replication.peer(from)
+    const { isAccepted, index, term, round } = appended
+    if (peer === undefined || index > this.self.log.lastIndex || peer.isOutdated(appended)) return
+    this.noticeLife(peer, appended)
+    if (round > peer.answeredRound) {
+      peer.answeredRound = round
+      this.countRounds()
+    }
+    if (!isAccepted) return this.replication.refused(peer, index, term)
+    // Ignore a reply sent before the member restarted: its report about its log is stale.
+    if (appended.forgot !== peer.forgot && hasVote(peer.forgot)) return
+    peer.accepted(index)
+    if (index > this.self.commitIndex) this.commit(now)
+    if (peer.forgot !== 0) this.heal(peer)
+    this.witness.ask(now)
+    this.handOver()
+  }
+
+  private noticeLife(peer: RaftPeer, appended: Appended): void {
+    const { forgot } = appended
+    if (forgot === peer.forgot) return
+    if (forgot !== 0) peer.forget(forgot, this.self.log.append(this.self.term, NOTHING), this.rounds.reported)
+    else if (peer.hasAll(appended)) peer.remember()
+  }
+
+  /**
+   * Tells a member that lost state when it has recovered: once it has an entry that the others committed without it,
+   * after its return. The others would elect no candidate that lacks this entry, so a forgotten vote can do no harm.
+   */
+  private heal({ id, match, wholeAt, forgot }: RaftPeer): void {
+    // A member that still has its vote needs only this leader's log, which has all committed entries.
+    const reached = hasVote(forgot) ? match : Math.min(match, this.self.commitIndex)
+    if (reached >= wholeAt) this.self.send(id, { kind: RaftKind.RAFT_WHOLE, forgot })
+  }
+
+  private countRounds(): void {
+    this.rounds.confirmed = this.replication.reachedRound
+  }
+
+  private commit(now: Instant): void {
+    const index = this.replication.reachedIndex
+    // Raft §5.4.2: an entry of an earlier term is not committed by counting replicas.
+    if (index < this.firstIndex || index <= this.self.commitIndex) return
+    assert(
+      this.self.log.termAt(index) === this.self.term,
+      'a leader commits only by an entry of its own term',
+    )
+    this.self.commitUpTo(index)
+    this.commitNewsAt ??= after(now, COMMIT_NEWS)
+    if (this.isChanging) this.finishChange()
+  }
+
+  private finishChange(): void {
+    const { id, commitIndex, membership } = this.self
+    const { index, members } = membership.latest
+    if (index > commitIndex) return
+    if (members.leaving.length > 0) this.enter(settled(members))
+    else {
+      this.isChanging = false
+      if (!mayVote(members, id)) this.resign()
+    }
+  }
+
+  private enter(next: Members): number {
+    const { log, membership, term } = this.self
+    const members = asOfEntry(next, log.lastIndex + 1)
+    const index = log.append(term, writeMembers(members))
+    membership.add({ index, members }, log.baseIndex)
+    this.isChanging = true
+    this.replication.regroup()
+    this.countRounds()
+    return index
+  }
+
+  /** Steps down after being removed, so that the others need not wait for an election timeout. */
+  private resign(): void {
+    this.isCommitNewsDue = true
+    this.act()
+    const successor = this.replication.successor
+    if (successor !== undefined) this.askToTakeOver(successor.id)
+    this.isOver = true
+  }
+
+  /** @returns null while another member is about to take over */
+  propose(data: Uint8Array): number | null {
+    return this.transfer === null ? this.self.log.append(this.self.term, data) : null
+  }
+
+  changeMembers(change: MembersChange): number {
+    const { membership } = this.self
+    if (this.isChanging) throw busy('the members are changing, or this leader has not committed anything yet')
+    if (this.transfer !== null) throw busy('another member is about to lead')
+    const before = membership.latest.members
+    // The current device would have to learn of its replacement, which is impossible while half of the voters are
+    // missing.
+    if (change.witness !== undefined && (before.witness?.holders.length ?? 0) > 0)
+      throw busy('the group needs its quorum device now')
+    const members = changed(before, change)
+    for (const id of members.voters) if (!mayVote(before, id)) this.checkNewVoter(id)
+    return this.enter(members)
+  }
+
+  private checkNewVoter(id: bigint): void {
+    const peer = this.replication.peer(id)
+    if (
+      peer === undefined ||
+      peer.forgot !== 0 ||
+      peer.match + PROMOTE_LAG < this.self.commitIndex ||
+      peer.match === 0
+    )
+      throw busy(`member ${id} does not have the log yet`)
+  }
+
+  transferTo(to: bigint, now: Instant): void {
+    const { id, membership, settings } = this.self
+    if (to === id || !membership.latest.members.voters.includes(to))
+      throw new StackError('ERR_BAD_ARGUMENT', `member ${to} cannot take over`, {
+        hint: 'choose another member that has a vote',
+      })
+    this.transfer = { to, until: after(now, settings.electionTimeout), isAsked: false }
+    this.hasTransferred = true
+    this.handOver()
+  }
+
+  successors(now: Instant): readonly bigint[] {
+    const { membership, settings } = this.self
+    const since = now - ANSWER_TIMEOUTS * settings.electionTimeout
+    return membership.latest.members.voters
+      .flatMap(id => this.replication.peer(id) ?? [])
+      .filter(
+        ({ state, forgot, answeredRound }) => state === 'streaming' && forgot === 0 && answeredRound > since,
+      )
+      .sort((a, b) => b.match - a.match || b.answeredRound - a.answeredRound)
+      .map(({ id }) => id)
+  }
+
+  private handOver(): void {
+    const { transfer } = this
+    if (transfer === null || transfer.isAsked) return
+    if (this.replication.peer(transfer.to)?.match !== this.self.log.lastIndex) return
+    transfer.isAsked = true
+    this.askToTakeOver(transfer.to)
+  }
+
+  private askToTakeOver(member: bigint): void {
+    this.self.observer?.handsOver(member)
+    this.self.send(member, { kind: RaftKind.RAFT_TIMEOUT_NOW })
+  }
+
+  confirm(now: Instant): ReadPoint {
+    const round = this.rounds.beginForRead(now)
+    const index = Math.max(this.self.commitIndex, this.firstIndex)
+    if (this.point?.round !== round || this.point.index !== index)
+      this.point = { term: this.self.term, round, index }
+    return this.point
+  }
+
+  hasConfirmed({ round }: ReadPoint): boolean {
+    return round <= this.rounds.confirmed
+  }
+
+  /**
+   * A member votes for no other leader for `loyalty` after it first saw a round, unless this leader has started a
+   * transfer.
+   */
+  get mayServeUntil(): Instant {
+    if (this.self.commitIndex < this.firstIndex || this.hasTransferred) return 0 as Instant
+    const { electionTimeout, loyalty = electionTimeout } = this.self.settings
+    return (this.rounds.confirmed + loyalty * (1 - DRIFT)) as Instant
+  }
+
+  /** Returns the index up to which a member's log matches the leader's. */
+  matchOf(member: bigint): number {
+    return member === this.self.id ? this.self.log.lastIndex : (this.replication.peer(member)?.match ?? 0)
+  }
+
+  isSilent(member: bigint, now: Instant): boolean {
+    const peer = this.replication.peer(member)
+    if (peer === undefined) return false
+    const repliedAt = Math.max(peer.answeredRound, this.leadsSince)
+    return now > repliedAt + SILENT_TIMEOUTS * this.self.settings.electionTimeout
+  }
+
+  get isDeviceSilent(): boolean {
+    return this.witness.isSilent
+  }
+
+  get isDeviceReady(): boolean {
+    return this.witness.isReady
+  }
+
+  loaded(member: bigint, first: number, entries: readonly Entry[]): void {
+    this.replication.loaded(member, first, entries)
+  }
+
+  snapshotSent(member: bigint, index: number): void {
+    const peer = this.replication.peer(member)
+    // Probe in any state: the peer may have been marked unreachable while it reopened its store.
+    if (peer !== undefined && peer.next <= index) peer.probe(index + 1)
+  }
+
+  unreachable(member: bigint): void {
+    this.replication.peer(member)?.lose()
+  }
+}
+
+const busy = (message: string): StackError => new StackError('ERR_BUSY', message, { hint: 'try again soon' })

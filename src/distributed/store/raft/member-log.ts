@@ -1,0 +1,471 @@
+/**
+ * One member of a replicated log: it runs the Raft core, which has no clock, disk or network, against real ones.
+ *
+ * Theory of operation
+ *
+ * Every event (a message, a proposal, the timer, the end of a flush) goes into the core at once and asks for a turn.
+ * All events of one run of the microtask queue share that turn, and so one message to each member and one sync.
+ * A turn takes the core's output and does it in this order:
+ *
+ *   1. Send the messages that promise nothing. A leader's entries leave here, so followers write while it does.
+ *   2. Flush the journal: entries, term and vote. The turn does not wait for that.
+ *   3. After the flush, send the messages that promise something: votes, acknowledgements, questions to the quorum
+ *      device. A member that sent them earlier could break its word by crashing. The flush is then an event, too.
+ *   4. Apply committed entries, in portions, so that a member that catches up still answers its leader. A follower
+ *      that has something to write leaves this to the next turn.
+ *   5. When all are applied, answer the callers that wait for a commit or for a confirmed read.
+ *
+ * The core calls itself leader from its election on. `leads` follows later, when an entry of its own term is applied:
+ * only then does the state have everything that earlier leaders answered. When `leads` ends, all waiting callers get
+ * `LeaderLost`, which leaves the outcome open, since the next leader may still commit their entries.
+ *
+ * Always: applied <= commit index <= last index, terms and the commit index only grow, and a committed entry never
+ * changes. A member whose last flush was cut off may have acknowledged it, so it votes and stands for election late.
+ * After a failed flush or a leader's snapshot this object stops for good, and its owner opens the journal again.
+ */
+
+import { assert } from '../../../stack/base/assert.ts'
+import { delay } from '../../../stack/base/delay.ts'
+import type { Random } from '../../../stack/base/prng.ts'
+import { after, type Clock, type Instant, microseconds, milliseconds } from '../../../stack/base/time.ts'
+import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import type { Answer, Question } from '../device/witness-types.ts'
+import { type CommandLog, LeaderLost } from '../journal/command-log.ts'
+import type { Journal } from '../journal/journal.ts'
+import { isDamage } from '../journal/recover.ts'
+import { Raft } from './core.ts'
+import type { MembersAt, MembersChange, RaftSettings, ReadPoint } from './core-types.ts'
+import { ElectionMarks } from './election-marks.ts'
+import { EntryMarks, type EntryMarksOptions } from './entry-marks.ts'
+import { isCommand, writeMembers } from './members.ts'
+import { type Entry, type Members, RaftKind, type RaftMessage } from './raft-types.ts'
+import { RecentLog } from './recent-log.ts'
+
+/** The transport to the other members. Its methods never block and never throw. */
+export interface Others {
+  send(messages: readonly RaftMessage[], members: Members): void
+  /** Sends the latest snapshot. @returns its last index; null if it did not arrive */
+  sendSnapshot(to: bigint, members: Members, term: number): Promise<number | null>
+  /** @returns whether it is certain that nothing runs at the member's address; false also if that is unknown */
+  isGone(member: bigint, members: Members): Promise<boolean>
+  /** @returns null if the quorum device did not answer */
+  askDevice(question: Question, members: Members): Promise<Answer | null>
+}
+
+export interface MemberLogOptions {
+  readonly id: bigint
+  readonly journal: Journal
+  /**
+   * The membership in the last snapshot, and that snapshot's last index. Without a snapshot: no members, and index 0.
+   */
+  readonly members: MembersAt
+  readonly settings: RaftSettings
+  /** Bytes of entries kept for slightly lagging members, both in memory and, after a snapshot, in the log. */
+  readonly keptBytes: number
+  readonly random: Random
+  readonly clock: Clock
+  readonly timers: Timers
+  readonly others: Others
+  /** Without it, the member reports no marks. */
+  readonly marks?: EntryMarksOptions
+  /**
+   * Makes the state machine apply the committed entries, or a part if there are many.
+   * @returns the last applied index
+   */
+  readonly onCommitted: () => number
+  /** Reports whether this member answers clients: it leads, and has applied all that earlier leaders acknowledged. */
+  readonly onLeads: (leads: boolean) => void
+  /** Called when data that other members need is corrupt on disk. This member still has the data in memory. */
+  readonly onDamaged: () => void
+  /** Called once if two members claim to lead in the same term. */
+  readonly onRival?: () => void
+  /** Called when the journal has failed. Reopening it shows what is durable. */
+  readonly onEnded: (error: Error) => void
+}
+
+/** Maximum bytes read from disk at once for a lagging member. */
+const LOADED_BYTES = 1024 * 1024
+
+/**
+ * Delay before a member that discarded its last flush may vote, or stand for election, in ms. That flush may have been
+ * complete and then corrupted, so members with a whole log get to go first. The delay ends early once a leader sends
+ * the missing entries.
+ */
+const NO_VOTE_MS = 3_000
+const NO_CANDIDACY_MS = 5_000
+
+const WARY_PAUSE = milliseconds(10)
+/** Delay before resending a snapshot that did not arrive. */
+const SNAPSHOT_PAUSE_MS = 200
+const SOON = microseconds(1)
+/** Pause that lets pending input be read. */
+const READ_PAUSE = milliseconds(1)
+const LATE = milliseconds(5)
+const DONE = Promise.resolve()
+
+interface Waiter<T> {
+  readonly for: T
+  readonly done: Promise<void>
+  readonly resolve: () => void
+  readonly reject: (error: Error) => void
+}
+
+function waiterFor<T>(what: T): Waiter<T> {
+  let [resolve, reject] = [() => {}, (_: Error) => {}]
+  const done = new Promise<void>((yes, no) => {
+    resolve = yes
+    reject = no
+  })
+  // Avoid an unhandled rejection: callers that await `done` get the error.
+  done.catch(() => {})
+  return { for: what, done, resolve, reject }
+}
+
+export class MemberLog implements CommandLog {
+  readonly journal: Journal
+  readonly core: Raft
+  private readonly log: RecentLog
+  private readonly options: MemberLogOptions
+  private readonly electionMarks: ElectionMarks | undefined
+  private readonly entryMarks: EntryMarks | undefined
+  private readonly timer = new Timer(() => this.event(now => this.tick(now)))
+  /** Waiters for the commit of an entry, in order. All callers of one turn share a waiter. */
+  private readonly commits: Waiter<number>[] = []
+  private nextCommit: Waiter<number> | null = null
+  private readonly reads: Waiter<ReadPoint>[] = []
+  /** Members to which a snapshot is being sent. */
+  private readonly restoring = new Set<bigint>()
+  private isDue = false
+  /** When the timer was due, and whether it last fired late. */
+  private dueAt = 0 as Instant
+  private wasLate = false
+  private readonly startedAt: Instant
+  /** Whether some committed entries are not applied yet. */
+  private hasMore = false
+  private applied = 0
+  private leads = false
+  /** The term in which this member leads. */
+  private leadTerm = 0
+  private isClosed = false
+
+  private constructor(options: MemberLogOptions, log: RecentLog) {
+    const { id, members, settings, random, clock, marks } = options
+    this.options = options
+    this.startedAt = this.now
+    this.journal = options.journal
+    this.log = log
+    this.core = new Raft({ id, log, members, changes: log.changes, settings, random, now: clock.now() })
+    this.electionMarks = marks && new ElectionMarks(this.core, marks)
+    this.entryMarks = marks && new EntryMarks(this.core, log, marks)
+  }
+
+  /** Opens the log, which stays inactive until {@link begin}. */
+  static async open(options: MemberLogOptions): Promise<MemberLog> {
+    return new MemberLog(options, await RecentLog.open(options.journal, options.keptBytes))
+  }
+
+  begin(): void {
+    this.soon()
+  }
+
+  get committedIndex(): number {
+    return this.core.commitIndex
+  }
+
+  get level(): number {
+    return this.core.members.level
+  }
+
+  isSilent(member: bigint): boolean {
+    return this.core.isSilent(member, this.now)
+  }
+
+  get isCertain(): boolean {
+    return this.leads && this.options.clock.now() < this.core.mayServeUntil
+  }
+
+  append(data: Uint8Array): number {
+    const index = this.leads ? this.core.propose(data, this.now) : null
+    if (index === null) throw new LeaderLost()
+    return index
+  }
+
+  decide(): void {
+    this.soon()
+  }
+
+  announceCommit(caller?: string): void {
+    if (caller !== undefined && !this.core.members.all.some(({ address }) => address === caller)) return
+    this.core.announceCommit()
+    this.soon()
+  }
+
+  /** Resolves when all appended entries are committed. @throws LeaderLost; the entries may be committed anyway */
+  private flushed(): Promise<void> {
+    if (this.isClosed || !this.leads) return Promise.reject(new LeaderLost())
+    const { lastIndex } = this.log
+    if (lastIndex <= this.committedIndex) return Promise.resolve()
+    if (this.nextCommit?.for !== lastIndex) {
+      this.nextCommit = waiterFor(lastIndex)
+      this.commits.push(this.nextCommit)
+    }
+    return this.nextCommit.done
+  }
+
+  commandAt(index: number): Uint8Array | null {
+    const data = this.log.dataAt(index)
+    return isCommand(data) ? data : null
+  }
+
+  confirm(): Promise<void> | null {
+    const read = this.leads ? this.core.confirm(this.now) : null
+    if (read === null) return Promise.reject(new LeaderLost())
+    if (this.core.stateOf(read) === 'confirmed') return null
+    const last = this.reads.at(-1)
+    if (last?.for.round === read.round && last.for.term === read.term) return last.done
+    const waiter = waiterFor(read)
+    this.reads.push(waiter)
+    this.soon()
+    return waiter.done
+  }
+
+  membersAt(index: number): Uint8Array {
+    return writeMembers(this.core.membersAsOf(index))
+  }
+
+  compact(): Promise<void> {
+    return this.journal.compact(Math.min(this.journal.snapshot?.index ?? 0, this.log.firstIndex - 1))
+  }
+
+  /** @throws LeaderLost; StackError as `Raft.changeMembers` */
+  async change(change: MembersChange): Promise<void> {
+    if (this.core.changeMembers(change, this.now) === null) throw new LeaderLost()
+    this.soon()
+    await this.flushed()
+  }
+
+  /** @throws LeaderLost; StackError as `Raft.transferTo` */
+  transferTo(member: bigint): void {
+    this.event(now => {
+      if (!this.core.transferTo(member, now)) throw new LeaderLost()
+    })
+  }
+
+  receive(messages: readonly RaftMessage[]): void {
+    const hadRival = this.core.rivalMessages > 0
+    this.event(now => {
+      for (const message of messages) if (!this.isWaryOf(message, now)) this.core.receive(message, now)
+    })
+    if (!hadRival && this.core.rivalMessages > 0) this.options.onRival?.()
+  }
+
+  /**
+   * Handles the timer. If it fired late, first lets unread messages be processed, since they may have arrived in time.
+   */
+  private tick(now: Instant): void {
+    const isLate = now > after(this.dueAt, LATE)
+    if (isLate && !this.wasLate) {
+      this.wasLate = true
+      return
+    }
+    this.wasLate = false
+    if (this.core.members.voters.length === 1) this.journal.healed()
+    if (this.isCandidate(now)) this.core.tick(now)
+  }
+
+  /**
+   * Whether this member may stand for election. Not while it is still applying committed entries: another member could
+   * lead sooner.
+   */
+  private isCandidate(now: Instant): boolean {
+    if (this.hasMore && this.core.role !== 'leader') return false
+    return !this.isWary || now >= after(this.startedAt, milliseconds(NO_CANDIDACY_MS))
+  }
+
+  /** Whether recovery discarded this member's last flush, and no leader has brought the member up to date yet. */
+  private get isWary(): boolean {
+    return this.journal.isCut
+  }
+
+  private isWaryOf({ body: { kind } }: RaftMessage, now: Instant): boolean {
+    const isQuestion = kind === RaftKind.RAFT_VOTE || kind === RaftKind.RAFT_PRE_VOTE
+    return isQuestion && this.isWary && now < after(this.startedAt, milliseconds(NO_VOTE_MS))
+  }
+
+  /** @returns false if this member rejects the snapshot */
+  takesSnapshot(from: bigint, term: number, index: number): boolean {
+    let takes = false
+    this.event(now => {
+      takes = this.core.takesSnapshot(from, term, index, now)
+    })
+    return takes
+  }
+
+  unreachable(member: bigint): void {
+    this.event(now => this.core.unreachable(member, now))
+  }
+
+  /** The current time in whole microseconds, since round numbers are based on it. */
+  private get now(): Instant {
+    return Math.floor(this.options.clock.now()) as Instant
+  }
+
+  private event(happened: (now: Instant) => void): void {
+    if (this.isClosed) return
+    happened(this.now)
+    this.soon()
+  }
+
+  /** Batches the work of one turn. */
+  private soon(): void {
+    if (this.isDue || this.isClosed) return
+    this.isDue = true
+    void DONE.then(() => {
+      this.isDue = false
+      if (!this.isClosed) this.turn()
+    })
+  }
+
+  private turn(): void {
+    const { core, options } = this
+    const { messages, messagesAfterFlush, toLoad, toSnapshot, toProbe, toDevice } = core.take()
+    this.entryMarks?.turn()
+    if (messages.length > 0) options.others.send(messages, core.members)
+    const isWriting = this.log.isDirty
+    if (isWriting || messagesAfterFlush.length + toDevice.length > 0)
+      void this.makeDurable(messagesAfterFlush, toDevice, messages.length > 0)
+    for (const { member, first } of toLoad) void this.load(member, first)
+    for (const member of toSnapshot) void this.sendSnapshot(member)
+    for (const member of toProbe) void this.probe(member)
+    // The leader waits for a follower's write, so that starts first. The next turn applies in any case.
+    const appliesLater = isWriting && !this.hasMore && !this.leads && this.applied < core.commitIndex
+    this.hasMore = appliesLater || !this.settle()
+    // Always pause: a past deadline that changes nothing would otherwise cause a busy loop.
+    const pause = this.isWary ? WARY_PAUSE : this.wasLate ? READ_PAUSE : SOON
+    const at = Math.max(this.hasMore ? 0 : core.pollAt, after(this.now, pause)) as Instant
+    this.dueAt = at
+    options.timers.arm(this.timer, at)
+  }
+
+  /** @param hasSent - messages were just sent; let them leave first, since a fast disk is written synchronously */
+  private async makeDurable(
+    messages: readonly RaftMessage[],
+    toDevice: readonly Question[],
+    hasSent: boolean,
+  ): Promise<void> {
+    const { log } = this
+    const { term } = log.vote
+    log.isDirty = false
+    if (hasSent) await delay(this.options, 0)
+    try {
+      await this.journal.flush()
+    } catch (error) {
+      return this.end(error as Error)
+    }
+    if (this.isClosed) return
+    log.durableTerm = Math.max(log.durableTerm, term)
+    if (messages.length > 0) this.options.others.send(messages, this.core.members)
+    for (const question of toDevice) void this.askDevice(question)
+    this.event(now => this.core.flushed(now))
+  }
+
+  private async askDevice(question: Question): Promise<void> {
+    const answer = await this.options.others.askDevice(question, this.core.members)
+    this.event(now => this.core.deviceSaid(question, answer, now))
+  }
+
+  /** Reports committed entries and changes of leadership. @returns whether all committed entries are applied */
+  private settle(): boolean {
+    const { core, log, options } = this
+    const { commitIndex, term } = core
+    const isLeader = core.role === 'leader'
+    assert(commitIndex <= log.lastIndex, 'the log has each committed entry')
+    if (this.leads && (!isLeader || term !== this.leadTerm)) this.stopLeading()
+    const applied = options.onCommitted()
+    this.applied = applied
+    log.trim(applied)
+    if (applied < commitIndex) return false
+    while (this.commits.length > 0 && this.commits[0]!.for <= commitIndex) this.commits.shift()!.resolve()
+    while (this.reads.length > 0 && core.stateOf(this.reads[0]!.for) !== 'waiting') {
+      const { for: read, resolve, reject } = this.reads.shift()!
+      core.stateOf(read) === 'confirmed' ? resolve() : reject(new LeaderLost())
+    }
+    // Once an entry of this term is committed and applied, so is everything that an earlier leader acknowledged.
+    if (!this.leads && isLeader && log.termAt(commitIndex) === term) {
+      this.leads = true
+      this.leadTerm = term
+      options.onLeads(true)
+    }
+    return true
+  }
+
+  private stopLeading(): void {
+    this.leads = false
+    this.options.onLeads(false)
+    const lost = new LeaderLost()
+    for (const { reject } of [...this.commits.splice(0), ...this.reads.splice(0)]) reject(lost)
+    this.nextCommit = null
+  }
+
+  private async load(member: bigint, first: number): Promise<void> {
+    let entries: readonly Entry[] = []
+    if (first > this.log.baseIndex)
+      try {
+        entries = await this.log.read(first, LOADED_BYTES)
+      } catch (error) {
+        // Any other error means that the entries were compacted meanwhile.
+        if (isDamage(error)) {
+          this.options.onDamaged()
+          return this.event(now => this.core.unreachable(member, now))
+        }
+      }
+    this.event(now => this.core.loaded(member, first, entries, now))
+  }
+
+  private async probe(member: bigint): Promise<void> {
+    if (await this.options.others.isGone(member, this.core.members))
+      this.event(now => this.core.gone(member, now))
+  }
+
+  private async sendSnapshot(member: bigint): Promise<void> {
+    // A second transfer would abort the first, which is further along.
+    if (this.restoring.has(member)) return
+    this.restoring.add(member)
+    const index = await this.options.others.sendSnapshot(member, this.core.members, this.core.term)
+    // The member may be starting or opening its store, which can take seconds.
+    if (index === null) await delay(this.options, SNAPSHOT_PAUSE_MS)
+    this.restoring.delete(member)
+    this.event(now => {
+      if (index === null) this.core.unreachable(member, now)
+      else this.core.snapshotSent(member, index, now)
+    })
+  }
+
+  private end(error: Error): void {
+    if (this.isClosed) return
+    this.stop()
+    this.options.onEnded(error)
+  }
+
+  /** Stops all activity until the journal is reopened. */
+  pause(): void {
+    if (!this.isClosed) this.stop()
+  }
+
+  private stop(): void {
+    this.isClosed = true
+    this.options.timers.cancel(this.timer)
+    if (this.leads) this.stopLeading()
+  }
+
+  async close(): Promise<void> {
+    this.pause()
+    this.electionMarks?.closes()
+    await this.journal.close()
+  }
+
+  async abandon(): Promise<void> {
+    this.pause()
+    await this.journal.abandon()
+  }
+}

@@ -1,0 +1,140 @@
+/**
+ * How a leader continues when only half of the voters are reachable: that half plus a quorum device (src/distributed/store/device)
+ * is a majority.
+ * A membership entry lists the reachable members, called *holders*. Half of the voters may commit if all of them are
+ * holders, as soon as the device knows the holders. Any two such halves have a member in common, so the device never
+ * votes for a half that lacks a commit. The index of the membership entry is the subterm. The device must be notified
+ * of each subterm only once, and not at all while a majority of the voters answers.
+ */
+import type { Instant } from '../../../stack/base/time.ts'
+import { type Answer, type Holding, type Question, QuestionKind, Verdict } from '../device/witness-types.ts'
+import { reached } from './quorum.ts'
+import type { Members, Witness } from './raft-types.ts'
+import type { Replication } from './replication.ts'
+import type { Standing } from './standing.ts'
+
+/**
+ * Silence after which a voter counts as missing, in election timeouts. Short enough to act before the others start an
+ * election.
+ */
+const MISSING_TIMEOUTS = 0.5
+/** Interval between checks of the device, in election timeouts, so that its failure is known before it is needed. */
+const LOOK_TIMEOUTS = 10
+
+export class WitnessTalk {
+  private readonly self: Standing
+  private readonly replication: Replication
+  private readonly firstIndex: number
+  private asked: Question | null = null
+  /** The log's last index when the device was found empty; null if it is not known to be empty. */
+  private emptyAt: number | null = null
+  private lookAt = 0
+  private restUntil = 0
+  /** Number of the device that this state refers to. */
+  private number: number | null = null
+  /** The number of a device that did not answer. */
+  private silent: number | null = null
+  /** The number of a device that has shown that it knows the members. */
+  private ready: number | null = null
+
+  constructor(self: Standing, replication: Replication, firstIndex: number) {
+    this.self = self
+    this.replication = replication
+    this.firstIndex = firstIndex
+  }
+
+  get isSilent(): boolean {
+    const { witness } = this.members
+    return witness !== null && witness.number === this.silent
+  }
+
+  /** False while a new device is empty, and so cannot vote. */
+  get isReady(): boolean {
+    return this.members.witness?.number === this.ready
+  }
+
+  private get members(): Members {
+    return this.self.membership.latest.members
+  }
+
+  /**
+   * @param awakeSince - the time from which silence counts
+   * @returns the new holders, or an empty list to return to a plain majority; null if nothing changes
+   */
+  review(now: Instant, awakeSince: Instant): readonly bigint[] | null {
+    const { voters, leaving, witness } = this.members
+    const since = now - MISSING_TIMEOUTS * this.self.settings.electionTimeout
+    if (witness === null || awakeSince > since) return null
+    const there = new Set([...voters, ...leaving].filter(id => this.replication.isThere(id, since)))
+    const isEnough = (holders: readonly bigint[]): boolean =>
+      reached(
+        voters,
+        leaving,
+        id => (there.has(id) ? 1 : 0),
+        id => holders.includes(id),
+      ) >= 1
+    if (isEnough([])) return witness.holders.length > 0 || this.isToRenew(witness) ? [] : null
+    return isEnough(witness.holders) || !isEnough([...there]) ? null : [...there]
+  }
+
+  /**
+   * Whether a new membership entry is needed. An empty device is initialized only with an entry written after it was
+   * found empty: a member that has such an entry was not elected with the device's vote meanwhile.
+   */
+  private isToRenew({ since }: Witness): boolean {
+    return this.emptyAt !== null && since <= this.emptyAt
+  }
+
+  /**
+   * Switches to a new device, and forgets the previous device's past and pending answers. A new device is empty, and
+   * cannot vote until the leader has noticed that.
+   */
+  private begin(number: number): void {
+    this.number = number
+    this.asked = this.emptyAt = null
+    this.lookAt = this.restUntil = 0
+  }
+
+  /** Sends the device any request that is due. */
+  ask(now: Instant): void {
+    const { witness } = this.members
+    if (witness === null) return
+    if (witness.number !== this.number) this.begin(witness.number)
+    if (now < this.restUntil) return
+    const hold = this.holding(witness)
+    if (hold !== null) {
+      if (this.asked?.kind === QuestionKind.HOLD && this.asked.hold.last.subterm === witness.since) return
+      this.asked = { kind: QuestionKind.HOLD, hold }
+    } else if (this.asked === null && now >= this.lookAt) this.asked = { kind: QuestionKind.LOOK }
+    else return
+    this.lookAt = now + LOOK_TIMEOUTS * this.self.settings.electionTimeout
+    this.self.outbox.askDevice(this.asked)
+  }
+
+  /** @returns the update to send to the device; null until the holders have the membership entry */
+  private holding({ holders, since }: Witness): Holding | null {
+    const { replication, self } = this
+    const { voters, leaving } = this.members
+    const reported = { leader: self.id, last: { term: self.term, subterm: since } }
+    if (holders.length > 0) {
+      const isHeld = replication.reachedWith(holders) >= Math.max(since, this.firstIndex)
+      return isHeld && replication.holders !== holders ? { ...reported, holders, isWhole: false } : null
+    }
+    const isWhole = this.emptyAt !== null && since > this.emptyAt && leaving.length === 0
+    return isWhole && replication.isOnAllMembers(since) ? { ...reported, holders: voters, isWhole } : null
+  }
+
+  /** @param answer - null if the device did not answer */
+  said(question: Question, answer: Answer | null, now: Instant): void {
+    if (question !== this.asked) return
+    this.asked = null
+    this.silent = answer === null ? (this.members.witness?.number ?? null) : null
+    if (answer?.verdict === Verdict.EMPTY) this.emptyAt ??= this.self.log.lastIndex
+    if (answer?.verdict === Verdict.YES) this.ready = this.number
+    if (question.kind !== QuestionKind.HOLD) return
+    const { isWhole, last, holders } = question.hold
+    if (answer?.verdict !== Verdict.YES) this.restUntil = now + this.self.settings.heartbeat
+    else if (isWhole) this.emptyAt = null
+    else if (last.subterm === this.members.witness?.since) this.replication.holders = holders
+  }
+}

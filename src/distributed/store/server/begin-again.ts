@@ -1,0 +1,97 @@
+/**
+ * Recovers a member whose disk has lost data that it acknowledged: it starts afresh, and the others bring it up to
+ * date.
+ */
+import { crc32c } from '../../../stack/base/crc32c.ts'
+import type { Disk } from '../../../stack/machine/disk.ts'
+import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import { beginAnew, readRemains, type TakeRemains } from '../journal/anew.ts'
+import { fileName, numbersOf } from '../journal/files.ts'
+import type { Journal } from '../journal/journal.ts'
+import { isLatest, readMark } from '../journal/mark.ts'
+import { isDamage } from '../journal/recover.ts'
+import { readSnapshot, readSnapshotHeader, type SnapshotInfo } from '../journal/snapshot.ts'
+import { PartKind, savedPartXdr } from '../protocol/store-types.ts'
+import { readMembers } from '../raft/members.ts'
+import type { Members } from '../raft/raft-types.ts'
+import { FORGOTTEN } from '../raft/standing.ts'
+
+/**
+ * Derives a member ID from its name and journal. A new disk gives a new ID, since it lacks the old member's promises.
+ */
+export function idOf(name: string, { number }: Pick<Journal, 'number'>): bigint {
+  const half = BigInt(crc32c(new TextEncoder().encode(name)) >>> 2)
+  return ((half + 1n) << 32n) | BigInt(number)
+}
+
+interface Place {
+  readonly disk: Disk
+  readonly folder: string
+  readonly name: string
+}
+
+/**
+ * Sets damaged files aside, and keeps the last snapshot if it is intact. The member keeps its identity. If its log was
+ * idle when it was damaged, the member knows which entries it had, and votes only for candidates that have them too.
+ * Otherwise it has no vote until it has an entry that the others committed without it.
+ * @param error - why the store could not be opened
+ * @throws `error`, with nothing changed, if it is not damage, or if no file shows that there are other voters
+ */
+export async function beginAgain({ disk, folder, name }: Place, error: unknown): Promise<void> {
+  if (!isDamage(error)) throw error
+  const lock = await disk.lock(`${folder}/lock`)
+  try {
+    const found = new MembersFound()
+    const { salt, term } = await readRemains(disk, folder, name, found.take)
+    const snapshot = await lastSnapshot(disk, folder)
+    const mark = await readMark(disk, folder)
+    const latest = mark?.salt === salt && (await isLatest(disk, folder, mark)) ? mark : null
+    // If this journal was still recovering from earlier damage, keep the earlier one: it may hold the only remaining
+    // data, as on a store's last member.
+    const isUseless = mark?.isLost === true || mark?.vote.candidate === FORGOTTEN
+    // Starting afresh needs other members. A member that has already done so once must have them.
+    if (salt === null || !(isUseless || hasOthers(found.latest, idOf(name, { number: salt >>> 0 }))))
+      throw error
+    const vote = latest?.vote ?? { term, candidate: FORGOTTEN }
+    await beginAnew(disk, folder, { owner: name, salt, snapshot, vote, had: latest, isUseless })
+  } finally {
+    await lock.release()
+  }
+}
+
+const hasOthers = (members: Members | null, self: bigint): boolean =>
+  members !== null && [...members.voters, ...members.leaving].some(id => id !== self)
+
+/** Finds the latest membership in a store's files. */
+export class MembersFound {
+  latest: Members | null = null
+  private index = 0
+  private readonly xdr = new XdrBytes()
+
+  readonly take: TakeRemains = (kind, data, index) => {
+    const members = kind === 'entry' ? readMembers(data) : this.partOf(data)
+    if (members === null || index < this.index) return
+    this.latest = members
+    this.index = index
+  }
+
+  private partOf(snapshot: Uint8Array): Members | null {
+    const part = this.xdr.decode(savedPartXdr, snapshot)
+    return part.kind === PartKind.MEMBERS ? readMembers(part.members) : null
+  }
+}
+
+/** @returns null if no snapshot is intact */
+async function lastSnapshot(disk: Disk, folder: string): Promise<SnapshotInfo | null> {
+  for (const number of numbersOf('snapshot', await disk.list(folder)).reverse()) {
+    const path = `${folder}/${fileName('snapshot', number)}`
+    try {
+      const { index, term } = await readSnapshotHeader(disk, path)
+      for await (const _ of readSnapshot(disk, path));
+      return { index, term }
+    } catch (error) {
+      if (!isDamage(error)) throw error
+    }
+  }
+  return null
+}

@@ -1,0 +1,44 @@
+/**
+ * A new store may start only in a folder created for it. An existing empty folder may be the mount point of an
+ * unmounted disk, and a new store there could grant a lease that is already held.
+ */
+import { StackError } from '../../../stack/base/errors.ts'
+import type { Disk } from '../../../stack/machine/disk.ts'
+import { ANEW, isOfJournal, refuseIncomplete } from '../journal/files.ts'
+
+/** The first file that a journal creates. If it is the only file, a new store may start in the folder. */
+const LOCK = 'lock'
+
+const hasStore = (names: readonly string[]): boolean => names.some(name => isOfJournal(name) || name === ANEW)
+
+/** @returns false if the folder has a store @throws StackError `ERR_NOT_FOUND` J1; `ERR_DAMAGED` */
+export async function mayBegin(disk: Disk, folder: string): Promise<boolean> {
+  let names: string[]
+  try {
+    names = await disk.list(folder)
+  } catch (error) {
+    if (error instanceof StackError && error.code === 'ERR_NOT_FOUND') return true
+    throw error
+  }
+  refuseIncomplete(folder, names)
+  if (hasStore(names)) return false
+  if (names.includes(LOCK)) return true
+  throw new StackError(
+    'ERR_NOT_FOUND',
+    `J1: there is no store in ${folder}, and the folder is there already`,
+    {
+      hint: `if it is on a disk of its own, mount that; to begin a new store there, run "putnext kv init ${folder}"`,
+    },
+  )
+}
+
+/**
+ * Allows a new store to start in an existing folder.
+ * @throws StackError `ERR_ALREADY` if the folder has a store; `ERR_NOT_FOUND`
+ */
+export async function allowBeginning(disk: Disk, folder: string): Promise<void> {
+  if (hasStore(await disk.list(folder)))
+    throw new StackError('ERR_ALREADY', `${folder} has a store already`, { hint: 'start its node' })
+  await (await disk.lock(`${folder}/${LOCK}`)).release()
+  await disk.syncFolder(folder)
+}

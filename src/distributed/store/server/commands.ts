@@ -1,0 +1,243 @@
+/** Appends a store's commands to the log, applies them once they are committed, and answers the waiting callers. */
+import { assert } from '../../../stack/base/assert.ts'
+import type { StackError } from '../../../stack/base/errors.ts'
+import { after, type Clock, milliseconds } from '../../../stack/base/time.ts'
+import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import { type CommandLog, LeaderLost } from '../journal/command-log.ts'
+import { isKnownAt, SEVERAL_LEVEL } from '../protocol/levels.ts'
+import { arePlainPuts, PlainPuts } from '../protocol/plain-puts.ts'
+import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
+import { type Change, type Command, CommandKind, commandXdr, type TxnReply } from '../protocol/store-types.ts'
+import { doneOf, refusalReply, replyOf } from '../state/replies.ts'
+import type { Applied, OneCommand, StoreState } from '../state/state.ts'
+
+type Answer<T> = (applied: Applied) => T
+
+/** A command whose caller waits for the result. */
+interface Pending {
+  readonly index: number
+  readonly command: Command
+  /** Converts the command's result to the value that the caller awaits. */
+  readonly answer: Answer<unknown>
+  /** Whether the command may be retried after a refusal, as for locked keys; see `onRefused`. */
+  readonly isPatient: boolean
+  readonly resolve: (answer: unknown) => void
+  readonly reject: (error: unknown) => void
+}
+
+export interface CommandsOptions {
+  readonly log: CommandLog
+  readonly state: StoreState
+  /** Index of the last applied entry. */
+  readonly applied: number
+  readonly time: { readonly clock: Clock; readonly timers: Timers }
+  /** Called for each command that was not refused. It must not keep a change, whose object may be reused. */
+  readonly onApplied: (command: Command, applied: Applied) => void
+  /** @returns a result that replaces the refusal of an `isPatient` command; null to keep the refusal */
+  readonly onRefused: (command: Command, refusal: unknown) => Promise<unknown> | null
+  /** Called after commands were applied. */
+  readonly onLook: (bytes: number) => void
+}
+
+/** Maximum command size. Messages between members are limited to 4 MiB, and must fit at least one command. */
+const COMMAND_BYTES_MAX = 4 * 1024 * 1024 - 16 * 1024
+
+/**
+ * Maximum bytes of other members' commands applied at once. A returning member must apply everything after its
+ * snapshot, and keep answering meanwhile.
+ */
+const OTHERS_BYTES_AT_ONCE = 64 * 1024
+
+const asItIs: Answer<Applied> = applied => applied
+
+export class Commands {
+  /** Index of the last applied entry. */
+  applied: number
+  private readonly options: CommandsOptions
+  private readonly xdr = new XdrBytes()
+  /** Local commands that are not applied yet, in log order. */
+  private readonly pending: Pending[] = []
+  private readonly late = new Timer(() => this.hurry())
+  private bytes = 0
+
+  constructor(options: CommandsOptions) {
+    this.options = options
+    this.applied = options.applied
+  }
+
+  /** @throws StoreRefusal `not-leader`, synchronously; any other refusal as a rejection */
+  propose(command: Command): Promise<Applied> {
+    return this.ask(command, asItIs, false)
+  }
+
+  /**
+   * Like `propose`, but `answer` selects the part of the result to return.
+   * @param isPatient - see {@link CommandsOptions.onRefused}
+   */
+  ask<T>(command: Command, answer: Answer<T>, isPatient: boolean): Promise<T> {
+    const answered = this.append(command, answer, isPatient)
+    this.options.log.decide()
+    return answered
+  }
+
+  /** Several changes in one entry of the log. @param written - see `Store.changeAll` @returns a reply for each */
+  changeEach(several: readonly Change[], written: Uint8Array | null): Promise<readonly TxnReply[]> {
+    if (several.length === 0) return Promise.resolve([])
+    if (this.options.log.level < SEVERAL_LEVEL) return this.changeOneByOne(several)
+    // The result is a list of replies, not one `Applied`: see `applyOwn`.
+    const replies = this.append({ kind: CommandKind.SEVERAL, several }, asItIs, false, written)
+    this.options.log.decide()
+    return replies as Promise<unknown> as Promise<readonly TxnReply[]>
+  }
+
+  /** Fallback for members that do not support {@link CommandKind.SEVERAL}. */
+  private changeOneByOne(several: readonly Change[]): Promise<readonly TxnReply[]> {
+    const replies = several.map(async change => {
+      try {
+        return replyOf(await this.append({ kind: CommandKind.CHANGE, change }, doneOf, false))
+      } catch (refusal) {
+        return refusalReply(refusal)
+      }
+    })
+    this.options.log.decide()
+    return Promise.all(replies)
+  }
+
+  /**
+   * Proposes a command that no client waits for. It shares the sync of the next urgent command, if one comes within
+   * `ms`.
+   */
+  proposeLater(command: Command, ms: number): Promise<Applied> {
+    const { time } = this.options
+    const answered = this.append(command, asItIs, false)
+    const at = after(time.clock.now(), milliseconds(ms))
+    if (!this.late.armed || at < this.late.at) time.timers.arm(this.late, at)
+    return answered
+  }
+
+  hurry(): void {
+    this.options.log.decide()
+  }
+
+  private append<T>(
+    command: Command,
+    answer: Answer<T>,
+    isPatient: boolean,
+    written: Uint8Array | null = null,
+  ): Promise<T> {
+    const data = written ?? this.xdr.encode(commandXdr, command)
+    refuseIf(data.length > COMMAND_BYTES_MAX, 'txn-too-long')
+    const ifUnknown = command.kind === CommandKind.PEOPLE ? 'people-upgrade' : 'upgrade-needed'
+    refuseIf(!isKnownAt(this.options.log.level, command, data.length), ifUnknown)
+    const index = this.place(data)
+    assert(index > this.applied, 'a new command comes after all that are applied')
+    this.bytes += data.length
+    return new Promise((resolve, reject) => {
+      const reported = resolve as Pending['resolve']
+      this.pending.push({ index, command, answer, isPatient, resolve: reported, reject })
+    })
+  }
+
+  private place(data: Uint8Array): number {
+    try {
+      return this.options.log.append(data)
+    } catch (error) {
+      throw error instanceof LeaderLost ? new StoreRefusal('not-leader') : error
+    }
+  }
+
+  /**
+   * Applies committed commands, and answers their callers. Commands from other members are applied in portions.
+   * @returns the last entry that the state has
+   */
+  apply(): number {
+    const { committedIndex } = this.options.log
+    assert(this.applied <= committedIndex, 'only committed commands are applied')
+    if (this.applied === committedIndex) return this.applied
+    const enough = this.bytes + OTHERS_BYTES_AT_ONCE
+    let own = 0
+    while (this.applied < committedIndex && this.bytes < enough) {
+      const index = ++this.applied
+      const pending = this.pending[own]
+      assert(
+        pending === undefined || pending.index >= index,
+        'each caller gets its answer in the order of the log',
+      )
+      if (pending?.index === index) {
+        own++
+        this.applyOwn(pending)
+      } else this.applyOthers(index)
+    }
+    this.pending.splice(0, own)
+    const { bytes } = this
+    this.bytes = 0
+    this.options.onLook(bytes)
+    return this.applied
+  }
+
+  private applyOwn({ command, answer, isPatient, resolve, reject }: Pending): void {
+    const { state, onApplied, onRefused } = this.options
+    try {
+      if (command.kind === CommandKind.SEVERAL) return resolve(changeEach(state, command.several, onApplied))
+      const applied = state.apply(command)
+      onApplied(command, applied)
+      resolve(answer(applied))
+    } catch (refusal) {
+      const instead = isPatient ? onRefused(command, refusal) : null
+      if (instead === null) reject(refusal)
+      else resolve(instead)
+    }
+  }
+
+  private applyOthers(index: number): void {
+    const { log, state, onApplied } = this.options
+    const data = log.commandAt(index)
+    if (data === null) return
+    this.bytes += data.length
+    applyEntry(state, this.xdr, data, onApplied)
+  }
+
+  /** Rejects the pending commands, whose outcome will not be known here: they may still take effect. */
+  fail(error: StackError): void {
+    for (const { reject } of this.pending.splice(0)) reject(error)
+  }
+
+  end(): void {
+    this.options.time.timers.cancel(this.late)
+  }
+}
+
+type OnApplied = CommandsOptions['onApplied']
+
+/** Applies an entry for which no caller waits here. @param onApplied - called for each command that is not refused */
+export function applyEntry(state: StoreState, xdr: XdrBytes, entry: Uint8Array, onApplied: OnApplied): void {
+  if (arePlainPuts(entry)) {
+    for (const puts = new PlainPuts(entry); puts.next(); ) applyOrRefuse(state, puts.command, onApplied)
+    return
+  }
+  const command = xdr.decode(commandXdr, entry)
+  if (command.kind !== CommandKind.SEVERAL) return applyOrRefuse(state, command, onApplied)
+  for (const change of command.several) applyOrRefuse(state, { kind: CommandKind.CHANGE, change }, onApplied)
+}
+
+function applyOrRefuse(state: StoreState, command: OneCommand, onApplied: OnApplied): void {
+  try {
+    onApplied(command, state.apply(command))
+  } catch (refusal) {
+    if (!(refusal instanceof StoreRefusal)) throw refusal
+  }
+}
+
+function changeEach(state: StoreState, several: readonly Change[], onApplied: OnApplied): TxnReply[] {
+  return several.map(change => {
+    const command = { kind: CommandKind.CHANGE, change }
+    try {
+      const applied = state.apply(command)
+      onApplied(command, applied)
+      return replyOf(doneOf(applied))
+    } catch (refusal) {
+      return refusalReply(refusal)
+    }
+  })
+}

@@ -1,0 +1,245 @@
+/** The members of a store: queries about them, and changes to them. */
+
+import { delay } from '../../../stack/base/delay.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { RpcClient, type SocketHost } from '../../rpc/index.ts'
+import { LeaderLost } from '../journal/command-log.ts'
+import { RAFT_RULE } from '../protocol/port.ts'
+import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
+import {
+  type LeaderTold,
+  type MemberRequest,
+  MemberStage,
+  type MembersTold,
+  MemberWish,
+  StoreV1Client,
+} from '../protocol/store-types.ts'
+import type { MembersChange } from '../raft/core-types.ts'
+import { type Member, RaftV1Client } from '../raft/raft-types.ts'
+import type { Replica } from './replica.ts'
+
+/** Timeout for contacting a node that is being added, in ms. */
+const ASK_MS = 3_000
+/** Longest wait for a new quorum device to learn the members, and the time between two looks, in ms. */
+const DEVICE_MS = 2_000
+const LOOK_MS = 10
+
+export interface MembershipService {
+  leader(): LeaderTold
+  members(): MembersTold
+  /** See `Replica.untilElected`. */
+  untilElected(): Promise<void> | null
+  /** @throws StoreRefusal */
+  found(): Promise<void>
+  change(request: MemberRequest): Promise<void>
+}
+
+const NOWHERE: LeaderTold = { address: '', port: 0 }
+
+const refuse = (reason: RefusalReason): never => {
+  throw new StoreRefusal(reason)
+}
+
+/** The membership service of a store that is not replicated. */
+export function aloneWith(describe: () => Pick<MembersTold, 'cluster' | 'name'>): MembershipService {
+  const none = {
+    self: 0n,
+    address: '',
+    port: 0,
+    stage: MemberStage.ALONE,
+    term: 0,
+    members: [],
+    witness: '',
+    witnessSilent: false,
+  }
+  return {
+    leader: () => NOWHERE,
+    members: () => ({ ...describe(), ...none }),
+    untilElected: () => null,
+    found: async () => refuse('one-node'),
+    change: async () => refuse('one-node'),
+  }
+}
+
+export class ReplicaMembership implements MembershipService {
+  private readonly host: SocketHost
+  private readonly replica: () => Replica
+  private readonly ended: (error: StackError) => StoreRefusal
+  private raising: Promise<void> | null = null
+
+  /**
+   * @param replica - throws StoreRefusal while the store is being reopened
+   * @param ended - called if the journal fails while the store is being founded, since a log without members does not
+   * notice that. Returns the error for the client
+   */
+  constructor(host: SocketHost, replica: () => Replica, ended: (error: StackError) => StoreRefusal) {
+    this.host = host
+    this.replica = replica
+    this.ended = ended
+  }
+
+  leader(): LeaderTold {
+    try {
+      const { address, port } = this.replica().leader ?? NOWHERE
+      return { address, port }
+    } catch (error) {
+      // The store is being reopened.
+      if (error instanceof StoreRefusal) return NOWHERE
+      throw error
+    }
+  }
+
+  members(): MembersTold {
+    return this.replica().describeMembers()
+  }
+
+  untilElected(): Promise<void> | null {
+    return this.replica().untilElected()
+  }
+
+  async found(): Promise<void> {
+    const replica = this.replica()
+    try {
+      await replica.found()
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error
+      if (error.code === 'ERR_ALREADY') refuse('founded-before')
+      throw this.ended(error)
+    }
+  }
+
+  async change(request: MemberRequest): Promise<void> {
+    const replica = this.replica()
+    if (!replica.store.isLeading) refuse(replica.isWaiting ? 'waiting' : 'not-leader')
+    const { wish, name, address } = request
+    if (wish === MemberWish.ADD_MEMBER) return this.add(replica, request)
+    if (wish === MemberWish.SET_WITNESS) return this.setWitness(replica, address)
+    const { id: self, members } = replica.log.core
+    const member = members.all.find(one => one.name === name)
+    if (member === undefined) return refuse('member-missing')
+    if (wish !== MemberWish.LEAD_NEXT) {
+      if (!this.goesOnWithout(replica, member.id)) refuse('members-down')
+      return this.enter(replica, { remove: [member.id] })
+    }
+    // Already done: a retried transfer request may reach the member that has taken over.
+    if (member.id === self) return
+    if (!members.voters.includes(member.id)) refuse('members-busy')
+    if (replica.log.isSilent(member.id)) refuse('member-silent')
+    replica.log.transferTo(member.id)
+  }
+
+  /**
+   * Whether enough responding voters would remain without this member. If not, even its removal could not be committed.
+   */
+  private goesOnWithout({ log: { core } }: Replica, id: bigint): boolean {
+    const { voters, witness } = core.members
+    if (!voters.includes(id)) return true
+    const left = voters.filter(one => one !== id)
+    const answering = core.successors(this.host.runtime.clock.now())
+    const there = left.filter(one => one === core.id || answering.includes(one)).length
+    return left.length === 0 || there * 2 > left.length || (witness !== null && there * 2 === left.length)
+  }
+
+  /** @param place - location of the quorum device; empty for none */
+  private async setWitness(replica: Replica, place: string): Promise<void> {
+    if (place === '') return this.enter(replica, { witness: null })
+    const trouble = await replica.tryDevice(place)
+    if (trouble !== null) refuse(trouble)
+    await this.enter(replica, { witness: place })
+    // A leader that died before this would leave the others without the device's vote.
+    for (let ms = 0; ms < DEVICE_MS && replica.log.core.awaitsDevice; ms += LOOK_MS)
+      await delay(this.host.runtime, LOOK_MS)
+  }
+
+  private async add(replica: Replica, { address, port }: MemberRequest): Promise<void> {
+    const {
+      self: id,
+      name,
+      stage,
+      cluster,
+    } = await this.ask(address, port, rpc => new StoreV1Client(rpc).members())
+    if (stage === MemberStage.ALONE) refuse('one-node')
+    const isMember = replica.log.core.members.all.some(one => one.id === id)
+    if (!isMember && stage !== MemberStage.WAITING) refuse('member-taken')
+    if (isMember && cluster !== 0n && cluster !== replica.store.cluster) refuse('member-taken')
+    // Allow the same name at the same address: a node with a new disk replaces its old member.
+    const isNamesake = (one: Member): boolean => one.id !== id && one.name === name && one.address !== address
+    if (replica.log.core.members.all.some(isNamesake)) refuse('member-name')
+    const level = await this.ask(address, port, rpc => new RaftV1Client(rpc).level())
+    if (level < replica.log.core.members.level) refuse('member-older')
+    await this.enter(replica, { add: [{ id, name, address, port }] })
+  }
+
+  private async ask<T>(address: string, port: number, question: (rpc: RpcClient) => Promise<T>): Promise<T> {
+    let rpc: RpcClient | null = null
+    try {
+      rpc = await RpcClient.connect(this.host, {
+        address,
+        port,
+        transport: 'tcp',
+        timeoutMs: ASK_MS,
+        serverRule: RAFT_RULE,
+      })
+      return await question(rpc)
+    } catch {
+      return refuse('member-unreachable')
+    } finally {
+      rpc?.close()
+    }
+  }
+
+  private async enter({ log }: Replica, change: MembersChange): Promise<void> {
+    try {
+      await log.change(change)
+    } catch (error) {
+      if (error instanceof LeaderLost) refuse('leader-lost')
+      if (error instanceof StackError && error.code === 'ERR_BUSY') refuse('members-busy')
+      if (error instanceof StackError && error.code === 'ERR_BAD_ARGUMENT') refuse('last-member')
+      throw error
+    }
+  }
+
+  /**
+   * Raises the log's command level to what all members now support; see levels.ts.
+   * @throws StoreRefusal if a member does not answer
+   */
+  private async raise(replica: Replica): Promise<void> {
+    const { core } = replica.log
+    const { members } = core
+    if (members.level >= replica.level()) return
+    const levels = await Promise.all(
+      members.all.map(({ address, port }) => this.ask(address, port, rpc => new RaftV1Client(rpc).level())),
+    )
+    const level = Math.min(replica.level(), ...levels)
+    // Raise the level only if the membership has not changed while the members were being asked.
+    if (level > members.level && core.members === members) await replica.log.change({ level })
+  }
+
+  /**
+   * Gives a vote to members that have caught up. A node that came back with a new disk replaces its former identity.
+   * Called periodically.
+   */
+  tend(): void {
+    const { store, log, self } = this.replica()
+    const { all, voters, leaving } = log.core.members
+    if (!store.isLeading || leaving.length > 0) return
+    // Raising is refused during a membership change, and retried later.
+    this.raising ??= this.raise(this.replica())
+      .catch(() => {})
+      .finally(() => {
+        this.raising = null
+      })
+    // Update this member's address in the log if it has changed, or clients would look for their leader at the old one.
+    const isMoved = ({ id, address, port }: Member): boolean =>
+      id === self.id && (address !== self.address || port !== self.port)
+    if (all.some(isMoved)) return void log.change({ add: [self] }).catch(() => {})
+    const next = all.find(({ id }) => !voters.includes(id))
+    if (next === undefined) return
+    const former = all.filter(one => one.name === next.name && isOlder(one, next, all)).map(({ id }) => id)
+    // The promotion is refused until the new member has caught up.
+    log.change({ promote: [next.id], remove: former }).catch(() => {})
+  }
+}
+
+const isOlder = (one: Member, next: Member, all: readonly Member[]): boolean =>
+  one.id !== next.id && one.address === next.address && all.indexOf(one) < all.indexOf(next)

@@ -1,0 +1,92 @@
+/** A store in a folder of this machine, for one program. */
+import { HostMachine } from '../../../stack/machine/host.ts'
+import type { Machine } from '../../../stack/machine/machine.ts'
+import { timersOf } from '../../../stack/machine/timers.ts'
+import type { RpcCaller, RpcContext, RpcProcedure } from '../../rpc/stub-types.ts'
+import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import { StoreClient } from '../client/client.ts'
+import { gathering } from '../client/gathered.ts'
+import { writeSeveral } from '../protocol/several.ts'
+import { StoreV1Client, storeV1Service } from '../protocol/store-types.ts'
+import { StoreService } from './service.ts'
+import { Store } from './store.ts'
+
+export interface OpenStoreOptions {
+  /** Name of the store's owner. The store cannot be opened under another name. Default: `store`. */
+  readonly name?: string
+  /** The machine to run on. Default: this host. */
+  readonly machine?: Machine
+}
+
+/**
+ * Opens a store, or creates one if the folder has none. Closing it is optional: no acknowledged change is lost.
+ * @throws StackError `ERR_BUSY` if another program has it open; `ERR_DAMAGED`; `ERR_BAD_CONFIG` if it has another owner
+ */
+export async function openStore(folder: string, options: OpenStoreOptions = {}): Promise<StoreClient> {
+  const { name = 'store', machine = new HostMachine() } = options
+  const { disk, identity: random } = machine.beginLife()
+  const time = { clock: machine.clock, timers: timersOf(machine) }
+  const store = await Store.open({ disk, folder, name, found: true, random, ...time })
+  const caller = new LocalCaller(new StoreService(() => store, name, time), machine)
+  const close = (): Promise<void> => {
+    caller.end()
+    return store.close()
+  }
+  const api = new StoreV1Client(caller)
+  const txn = gathering(
+    change => api.txn(change),
+    changes => api.changeAll(writeSeveral(changes)),
+  )
+  return new StoreClient(Object.assign(new StoreV1Client(caller), { txn, close }))
+}
+
+/**
+ * Copies arguments and results as a network would, so that neither the program nor its store can modify the other's
+ * data.
+ */
+class LocalCaller implements RpcCaller {
+  private readonly xdr = new XdrBytes()
+  private readonly handlers
+  private readonly context = {
+    signal: new AbortController().signal,
+    stepAside: () => {},
+  } as unknown as RpcContext
+
+  private readonly machine: Machine
+  /** Number of pending calls. Like network calls, they keep the process alive until the store is closed. */
+  private open = 0
+  private isClosed = false
+  private letGo: (() => void) | null = null
+
+  constructor(service: StoreService, machine: Machine) {
+    this.machine = machine
+    const { handlers } = storeV1Service(service)
+    this.handlers = new Map(handlers.map(handler => [handler.procedure.procedure, handler]))
+  }
+
+  async call<A, R>({ procedure, argument, result }: RpcProcedure<A, R>, value: A): Promise<R> {
+    const given = this.xdr.decode(argument, this.xdr.encode(argument, value))
+    this.count(1)
+    try {
+      const answer = (await this.handlers.get(procedure)!.handle(given, this.context)) as R
+      return this.xdr.decode(result, this.xdr.encode(result, answer))
+    } finally {
+      this.count(-1)
+    }
+  }
+
+  end(): void {
+    this.isClosed = true
+    this.count(0)
+  }
+
+  private count(calls: number): void {
+    this.open += calls
+    const holds = this.open > 0 && !this.isClosed
+    if (holds) this.letGo ??= this.machine.hold()
+    else {
+      this.letGo?.()
+      this.letGo = null
+    }
+  }
+}

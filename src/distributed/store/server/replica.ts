@@ -1,0 +1,365 @@
+/** One node's replica of a replicated store. */
+import { StackError } from '../../../stack/base/errors.ts'
+import type { MarkTarget } from '../../../stack/base/mark.ts'
+import { milliseconds } from '../../../stack/base/time.ts'
+import type { SocketHost } from '../../rpc/index.ts'
+import type { DeviceTrouble } from '../device/trouble.ts'
+import { DAMAGED } from '../journal/files.ts'
+import { Journal } from '../journal/journal.ts'
+import { LEVEL } from '../protocol/levels.ts'
+import { MemberStage, type MembersTold } from '../protocol/store-types.ts'
+import { said } from '../raft/held-calls.ts'
+import { Links } from '../raft/links.ts'
+import { MemberLog } from '../raft/member-log.ts'
+import { readMembers, writeMembers } from '../raft/members.ts'
+import {
+  Heard,
+  type Member,
+  type Members,
+  type Piece,
+  type RaftV1Service,
+  type Said,
+  type Say,
+} from '../raft/raft-types.ts'
+import { SnapshotIntake, snapshotName } from '../raft/snapshot-transfer.ts'
+import { beginAgain, idOf } from './begin-again.ts'
+import { describeCommand } from './marks.ts'
+import { NextLeader } from './next-leader.ts'
+import { clusterIn, type Restored, restore } from './restored.ts'
+import { Store, type StoreOptions } from './store.ts'
+import { SNAPSHOT_BYTES } from './upkeep.ts'
+
+export interface ReplicaSettings {
+  /** Address at which the other members reach this node. */
+  readonly address: string
+  readonly port: number
+  /**
+   * Election timeout, in ms. After one to two times this long without a heartbeat, the others elect a new leader;
+   * sooner if a probe finds the leader gone.
+   */
+  readonly electionMs?: number | undefined
+  /** The command level that this replica supports; upgrade tests set an older level. */
+  readonly level?: number | undefined
+}
+
+export const ELECTION_MS = 500
+/**
+ * Heartbeats per election timeout; and the election timeout divided by Raft's `loyalty` (how long after a heartbeat a
+ * member votes for no other leader).
+ */
+const SIGNS = 25
+const LOYALTIES = 10
+const NO_MEMBERS: Members = { all: [], voters: [], leaving: [], removed: [], witness: null, level: 1 }
+const TERM = 1
+const TWO_LEADERS =
+  'two members claim to lead in one term, and the second is ignored: stop any node that runs on a copy of the directory of another'
+
+export interface ReplicaEvents {
+  /** Called when the replica must be reopened: the journal failed, or another member's snapshot replaced it. */
+  readonly onOver: (error: Error | null) => void
+  readonly onLeads: (leads: boolean) => void
+}
+
+export class Replica implements RaftV1Service {
+  readonly store: Store
+  readonly log: MemberLog
+  /** This member with its current address. The log may still have an older one. */
+  readonly self: Member
+  private readonly ownLevel: number
+  private readonly links: Links
+  private readonly events: ReplicaEvents
+  private readonly nextLeader: NextLeader
+  private readonly marks: MarkTarget
+  private intake: SnapshotIntake | null = null
+  private saved: Promise<void> = Promise.resolve()
+  private savedAnew: Promise<void> | null = null
+  private isClosed = false
+
+  private constructor(
+    store: Store,
+    log: MemberLog,
+    self: Member,
+    links: Links,
+    events: ReplicaEvents,
+    ownLevel: number,
+    runtime: SocketHost['runtime'],
+  ) {
+    this.nextLeader = new NextLeader(runtime)
+    this.marks = runtime
+    this.ownLevel = ownLevel
+    this.store = store
+    this.log = log
+    this.self = self
+    this.links = links
+    this.events = events
+  }
+
+  /** @throws StackError as `Journal.open`, except for damage that the other members can repair */
+  static async open(
+    host: SocketHost,
+    options: StoreOptions,
+    settings: ReplicaSettings,
+    events: ReplicaEvents,
+  ): Promise<Replica> {
+    try {
+      return await Replica.read(host, options, settings, events)
+    } catch (error) {
+      await beginAgain(options, error)
+      const what = 'The other members send what is missing, and this one has no vote until then'
+      const files = `The damaged files are in ${options.folder}, as *${DAMAGED}`
+      host.runtime.event('warn', 'store.damaged', `${(error as Error).message}. ${what}. ${files}`)
+      return Replica.read(host, options, settings, events)
+    }
+  }
+
+  private static async read(
+    host: SocketHost,
+    options: StoreOptions,
+    settings: ReplicaSettings,
+    events: ReplicaEvents,
+  ): Promise<Replica> {
+    const { name, ...rest } = options
+    const journal = await Journal.open({ ...rest, owner: name })
+    try {
+      const restored = await restore(journal)
+      const self = { id: idOf(name, journal), name, address: settings.address, port: settings.port }
+      return await Replica.join(host, options, { journal, restored, self, settings, events })
+    } catch (error) {
+      await journal.abandon()
+      throw error
+    }
+  }
+
+  private static async join(
+    host: SocketHost,
+    options: StoreOptions,
+    { journal, restored, self, settings, events }: Parts,
+  ): Promise<Replica> {
+    const { clock, timers } = host.runtime
+    const electionMs = settings.electionMs ?? ELECTION_MS
+    let replica: Replica
+    const founded = restored.state.cluster || (await clusterIn(journal))
+    const links = new Links(host, {
+      journal,
+      self,
+      disk: options.disk,
+      // Fall back to the ID in the journal: the quorum device is asked before any entry is applied.
+      cluster: () => restored.state.cluster || founded,
+      onAnswers: messages => replica.log.receive(messages),
+      onDamaged: () => replica.saveAnew(),
+      onUnreachable: member => replica.log.unreachable(member),
+    })
+    const log = await MemberLog.open({
+      id: self.id,
+      journal,
+      clock,
+      timers,
+      random: options.random,
+      others: links,
+      members: {
+        index: restored.applied,
+        members: (restored.members === null ? null : readMembers(restored.members)) ?? NO_MEMBERS,
+      },
+      marks: {
+        target: host.runtime,
+        addressOf: member => links.addressOf(member, replica.log.core.members),
+        describe: describeCommand,
+      },
+      keptBytes: (options.snapshotBytes ?? SNAPSHOT_BYTES) / 2,
+      settings: {
+        electionTimeout: milliseconds(electionMs),
+        heartbeat: milliseconds(electionMs / SIGNS),
+        loyalty: milliseconds(electionMs / LOYALTIES),
+      },
+      onCommitted: () => replica.store.apply(),
+      onLeads: leads => replica.leads(leads),
+      onDamaged: () => replica.saveAnew(),
+      onEnded: error => events.onOver(error),
+      onRival: () => host.runtime.event('error', 'store.two-leaders', TWO_LEADERS),
+    })
+    const { level = LEVEL } = settings
+    if (log.core.members.level > level) throw tooOld(level, log.core.members.level)
+    const store = Store.join(options, log, restored)
+    replica = new Replica(store, log, self, links, events, level, host.runtime)
+    log.begin()
+    return replica
+  }
+
+  /** Announces this member to the others, once its node is listening. */
+  greet(): void {
+    this.links.greet(this.log.core.members)
+  }
+
+  private leads(leads: boolean): void {
+    // Ignore a failure here: a caller that waits for the first command gets the error.
+    if (leads) this.store.lead().catch(() => {})
+    else this.store.follow()
+    this.events.onLeads(leads)
+    this.nextLeader.release()
+  }
+
+  /** During an election, waits briefly for this member to win it. @returns null if there is no election */
+  untilElected(): Promise<void> | null {
+    const { core } = this.log
+    const isOpen = core.role === 'leader' ? !this.store.isLeading : core.missesLeader
+    return isOpen && !this.isClosed && core.members.voters.includes(this.id) ? this.nextLeader.wait() : null
+  }
+
+  /** Saves the state again after the disk lost data that another member needs. */
+  private saveAnew(): void {
+    this.savedAnew ??= this.store
+      .scrub(async () => !this.isClosed)
+      .catch(() => {})
+      .finally(() => {
+        this.savedAnew = null
+      })
+  }
+
+  /** Whether this node has no log yet, and has not been asked to join a store. */
+  get isWaiting(): boolean {
+    const { core } = this.log
+    return core.members.all.length === 0 && core.leader === null && !core.hasLost
+  }
+
+  /** Begins a new store with this member alone. @throws StackError `ERR_ALREADY` */
+  async found(): Promise<void> {
+    const { journal } = this.log
+    if (!this.isWaiting || journal.lastIndex > 0)
+      throw new StackError('ERR_ALREADY', `${this.self.name} belongs to a store already`, {
+        hint: 'add other nodes to it; or remove its directory, if its data may be deleted',
+      })
+    journal.append(
+      TERM,
+      writeMembers({ ...NO_MEMBERS, all: [this.self], voters: [this.self.id], level: this.ownLevel }),
+    )
+    await journal.flush()
+    this.events.onOver(null)
+  }
+
+  /** @returns why `place` cannot be a quorum device; null if it can */
+  tryDevice(place: string): Promise<DeviceTrouble | null> {
+    return this.links.tryDevice(place)
+  }
+
+  level(): number {
+    return this.ownLevel
+  }
+
+  get id(): bigint {
+    return this.self.id
+  }
+
+  get leader(): Member | null {
+    const { leader, members } = this.log.core
+    return members.all.find(({ id }) => id === leader) ?? null
+  }
+
+  describeMembers(): MembersTold {
+    const { core } = this.log
+    const { all, voters, witness } = core.members
+    const stage = this.isWaiting
+      ? MemberStage.WAITING
+      : this.store.isLeading
+        ? MemberStage.LEADING
+        : MemberStage.FOLLOWING
+    const members = all.map(member => ({
+      ...member,
+      votes: voters.includes(member.id),
+      leads: member.id === core.leader,
+      behind: this.store.isLeading ? Math.max(0, core.commitIndex - core.matchOf(member.id)) : 0,
+      silent: this.log.isSilent(member.id),
+    }))
+    const { id, ...self } = this.self
+    return {
+      ...self,
+      cluster: this.store.cluster,
+      self: id,
+      stage,
+      term: core.term,
+      members,
+      witness: witness?.place ?? '',
+      witnessSilent: core.isDeviceSilent,
+    }
+  }
+
+  say({ cluster, from, messages }: Say): Promise<Said> {
+    if (this.isOther(cluster)) return Promise.resolve(said(Heard.OTHER_CLUSTER))
+    const answer = this.links.receiveFrom(from, messages.length === 0)
+    this.log.receive(messages)
+    return answer
+  }
+
+  private isOther(cluster: bigint): boolean {
+    const own = this.store.cluster
+    return own !== 0n && cluster !== 0n && own !== cluster
+  }
+
+  async piece(piece: Piece): Promise<Heard> {
+    const { cluster, from, to, term, index, number } = piece
+    if (this.isOther(cluster)) return Heard.OTHER_CLUSTER
+    if (this.isClosed || to !== this.self.id) return Heard.OUT_OF_ORDER
+    if (!this.log.takesSnapshot(from, term, index))
+      return index <= this.log.committedIndex ? Heard.HAS_ALL : Heard.OUT_OF_ORDER
+    if (number === 0) this.take(piece)
+    const { intake } = this
+    if (intake === null || !intake.isOf(piece) || !(await intake.add(piece))) return Heard.OUT_OF_ORDER
+    if (!piece.isLast) return Heard.HEARD
+    this.marks.watcher?.mark({
+      kind: 'entry',
+      text: `replaces its log with a snapshot that ends with entry ${index}`,
+      because: [snapshotName(to, term)],
+    })
+    await this.saved
+    return Heard.HEARD
+  }
+
+  private take(piece: Piece): void {
+    this.intake?.giveUp()
+    const before = this.saved.catch(() => {})
+    // The snapshot's last piece invalidates the old log, so this member stays inactive until it is reopened.
+    const intake = new SnapshotIntake(piece, () => this.log.pause())
+    this.intake = intake
+    this.saved = before.then(() => this.save(intake))
+    this.saved.catch(() => {})
+  }
+
+  private async save(intake: SnapshotIntake): Promise<void> {
+    await this.log.journal.saveSnapshot(intake.info, intake.parts())
+    if (!this.isClosed) this.events.onOver(null)
+  }
+
+  async close(): Promise<void> {
+    this.end()
+    await this.saved.catch(() => {})
+    await this.store.close()
+  }
+
+  abandon(): void {
+    this.end()
+    this.store.abandon()
+  }
+
+  private end(): void {
+    this.isClosed = true
+    this.intake?.giveUp()
+    this.links.close()
+    this.nextLeader.release()
+  }
+}
+
+const tooOld = (own: number, used: number): StackError =>
+  new StackError(
+    'ERR_NOT_SUPPORTED',
+    `the store uses commands of level ${used}, and this version knows ${own}`,
+    {
+      hint: 'start the version that the other members run, or a later one',
+    },
+  )
+
+interface Parts {
+  readonly journal: Journal
+  readonly restored: Restored
+  readonly self: Member
+  readonly settings: ReplicaSettings
+  readonly events: ReplicaEvents
+}

@@ -1,0 +1,93 @@
+/** The state of a store, as its files have it. */
+
+import { StackError } from '../../../stack/base/errors.ts'
+import type { Disk } from '../../../stack/machine/disk.ts'
+import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { StoreClient } from '../client/client.ts'
+import { look } from '../client/pages.ts'
+import { fileName, refuseIncomplete } from '../journal/files.ts'
+import type { Journal } from '../journal/journal.ts'
+import { recover, recoveredEntries } from '../journal/recover.ts'
+import { readSnapshot } from '../journal/snapshot.ts'
+import {
+  CommandKind,
+  commandXdr,
+  PartKind,
+  type PeopleRecords,
+  savedPartXdr,
+} from '../protocol/store-types.ts'
+import { isCommand } from '../raft/members.ts'
+import { execute } from '../state/execute.ts'
+import { StoreState } from '../state/state.ts'
+import { applyEntry } from './commands.ts'
+
+export interface Restored {
+  readonly state: StoreState
+  /** Index of the last applied entry. */
+  readonly applied: number
+  /** The members of the log, from a snapshot; null if the log is not replicated. */
+  readonly members: Uint8Array | null
+}
+
+/** Reads the last snapshot. */
+export async function restore(journal: Pick<Journal, 'snapshot' | 'readSnapshot'>): Promise<Restored> {
+  const state = new StoreState()
+  const xdr = new XdrBytes()
+  let members: Uint8Array | null = null
+  if (journal.snapshot !== null)
+    for await (const bytes of journal.readSnapshot()) {
+      const part = xdr.decode(savedPartXdr, bytes)
+      if (part.kind === PartKind.MEMBERS) members = part.members
+      state.load(part)
+    }
+  return { state, members, applied: journal.snapshot?.index ?? 0 }
+}
+
+/** The cluster that owns the log, from one of its first commands; 0n if none names it. */
+export async function clusterIn(journal: Journal): Promise<bigint> {
+  const xdr = new XdrBytes()
+  for await (const { data } of journal.read(undefined, false)) {
+    if (!isCommand(data)) continue
+    const command = xdr.decode(commandXdr, data)
+    if (command.kind === CommandKind.FOUND) return command.cluster
+  }
+  return 0n
+}
+
+export interface Survivor extends Pick<StoreClient, 'look'> {
+  readonly people: PeopleRecords
+  /** Term and index of its last entry. */
+  readonly term: number
+  readonly index: number
+}
+
+/**
+ * Reads the state of one member, without changing its folder. It applies the whole log: a member does not record which
+ * entries are committed, and leaving one out could lose an acknowledged change.
+ * @throws StackError `ERR_DAMAGED`, `ERR_NOT_FOUND`
+ */
+export async function readSurvivor(disk: Disk, folder: string): Promise<Survivor> {
+  refuseIncomplete(folder, await disk.list(folder))
+  const found = await recover(disk, folder, null)
+  const { snapshot, index: log } = found
+  const parts = () => readSnapshot(disk, `${folder}/${fileName('snapshot', snapshot!.index)}`)
+  const { state, applied } = await restore({ snapshot, readSnapshot: parts })
+  const xdr = new XdrBytes()
+  let last = snapshot ?? { term: 0, index: 0 }
+  // J13: a snapshot from the leader voids a log that does not lead up to it.
+  if (snapshot === null || log.termAt(applied) === snapshot.term)
+    for await (const { at, data } of recoveredEntries(disk, folder, found, applied + 1)) {
+      // The state may keep the bytes of a value, and must not keep their whole segment.
+      if (isCommand(data)) applyEntry(state, xdr, data.slice(), () => {})
+      last = { term: log.termAt(at)!, index: at }
+    }
+  if (state.cluster === 0n) throw new StackError('ERR_NOT_FOUND', `${folder} has no data of a store`)
+  const { history, leases, people } = state
+  return {
+    ...last,
+    people: people.saved.records,
+    // Not `state.read`: it refuses the keys of undecided transactions, which no member will decide now.
+    look: range =>
+      look(async txn => ({ revision: history.revision, result: execute(history, leases, txn) }), range),
+  }
+}

@@ -1,0 +1,65 @@
+/**
+ * Slowly rereads a store's files from time to time. Corruption is thus found while the data is still in memory and can
+ * be saved again. Otherwise only the next start would find it, when no copy is left.
+ */
+import { StackError } from '../../../stack/base/errors.ts'
+import { after, type Clock, milliseconds } from '../../../stack/base/time.ts'
+import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import type { Journal } from '../journal/journal.ts'
+import { isDamage } from '../journal/recover.ts'
+
+/** Interval between scrubs, in ms. */
+const REST_MS = 24 * 3_600_000
+/** Pause between snapshot parts or batches of log entries, in ms, to leave the disk to other work. */
+const PAUSE_MS = 50
+const ENTRIES_AT_ONCE = 1_000
+
+/** @returns whether to go on */
+export type Pause = () => Promise<boolean>
+
+/** @returns the damage found; null if there is none, or the data read is no longer needed */
+export async function damageOf(journal: Journal, pause: Pause): Promise<StackError | null> {
+  try {
+    if (journal.snapshot !== null)
+      for await (const _ of journal.readSnapshot()) if (!(await pause())) return null
+    let entries = 0
+    for await (const _ of journal.read())
+      if (++entries % ENTRIES_AT_ONCE === 0 && !(await pause())) return null
+  } catch (error) {
+    if (isDamage(error)) return error as StackError
+    // Not found means that a newer snapshot replaced the data meanwhile.
+    if (!(error instanceof StackError && error.code === 'ERR_NOT_FOUND')) throw error
+  }
+  return null
+}
+
+export class Scrubber {
+  private readonly time: { readonly clock: Clock; readonly timers: Timers }
+  private readonly timer = new Timer(() => this.next())
+  private next: () => void = () => {}
+  private isOver = false
+
+  /** @param scrub - never fails */
+  constructor(time: Scrubber['time'], scrub: (pause: Pause) => Promise<void>) {
+    this.time = time
+    void this.run(scrub)
+  }
+
+  private async run(scrub: (pause: Pause) => Promise<void>): Promise<void> {
+    while (await this.wait(REST_MS)) await scrub(() => this.wait(PAUSE_MS))
+  }
+
+  private wait(ms: number): Promise<boolean> {
+    return new Promise(resolve => {
+      this.next = () => resolve(!this.isOver)
+      if (this.isOver) return this.next()
+      this.time.timers.arm(this.timer, after(this.time.clock.now(), milliseconds(ms)))
+    })
+  }
+
+  end(): void {
+    this.isOver = true
+    this.time.timers.cancel(this.timer)
+    this.next()
+  }
+}

@@ -1,0 +1,261 @@
+/** A store's service for its clients, the same in this process and over RPC. */
+import { StackError } from '../../../stack/base/errors.ts'
+import type { Clock } from '../../../stack/base/time.ts'
+import type { Timers } from '../../../stack/base/timers.ts'
+import type { Awaitable, RpcContext } from '../../rpc/stub-types.ts'
+import type { Coordinator } from '../commit/coordinator.ts'
+import { openTxns } from '../commit/open-txns.ts'
+import type { Participant } from '../commit/participant.ts'
+import type { StoreSites } from '../commit/store-sites.ts'
+import { refusalOr, StoreRefusal } from '../protocol/refusal.ts'
+import { readSeveral } from '../protocol/several.ts'
+import {
+  type Among,
+  type Change,
+  type ChangesReply,
+  type ChangesRequest,
+  type Decide,
+  type Grant,
+  type GrantReply,
+  type GrantRequest,
+  type Holder,
+  type LeaderTold,
+  type LeaseQuestion,
+  type LeaseSeen,
+  type LeasesTold,
+  type MemberRequest,
+  type MembersTold,
+  type OpenTxns,
+  Outcome,
+  type OutcomeRequest,
+  type PeopleCommand,
+  type PeopleSeen,
+  type Prepare,
+  type SiteMessage,
+  type StoreStatus,
+  type StoreV1Service,
+  type Together,
+  type TxnReply,
+} from '../protocol/store-types.ts'
+import { refusalReply, replyOf, replyThatFits } from '../state/replies.ts'
+import { leaseTime } from './leases-by-id.ts'
+import { aloneWith, type MembershipService } from './membership.ts'
+import { Questions } from './questions.ts'
+import type { Store } from './store.ts'
+
+/** The roles that a store plays in transactions across several stores. */
+export interface CommitParts {
+  readonly coordinator: Coordinator
+  readonly participant: Participant
+  readonly sites: StoreSites
+  readonly wallMs: () => number
+}
+
+export class StoreService implements StoreV1Service {
+  protected readonly current: () => Store
+  private readonly name: string
+  private readonly questions: Questions
+  private readonly parts: CommitParts | null
+  private readonly membership: MembershipService
+
+  /** @param current - returns the current store, which is reopened after a disk error */
+  constructor(
+    current: () => Store,
+    name: string,
+    time: { readonly clock: Clock; readonly timers: Timers },
+    parts: CommitParts | null = null,
+    membership: MembershipService = aloneWith(() => ({ cluster: current().cluster, name })),
+  ) {
+    this.parts = parts
+    this.membership = membership
+    this.current = current
+    this.name = name
+    this.questions = new Questions(time)
+  }
+
+  /** @param context - the call's context; omitted for the store's own program */
+  txn(change: Change, context?: RpcContext): Promise<TxnReply> {
+    try {
+      return this.current()
+        .change(change)
+        .then(context === undefined ? replyOf : replyThatFits, refusalReply)
+    } catch (refusal) {
+      return Promise.resolve(refusalReply(refusal))
+    }
+  }
+
+  changeAll(command: Uint8Array, context?: RpcContext): Promise<readonly TxnReply[]> {
+    return this.changeEach(readSeveral(command), command, context)
+  }
+
+  /** @param command - these changes as an encoded command; null if the original command has other changes too */
+  protected async changeEach(
+    changes: readonly Change[],
+    command: Uint8Array | null,
+    _context?: RpcContext,
+  ): Promise<readonly TxnReply[]> {
+    try {
+      return await this.current().changeAll(changes, command)
+    } catch (refusal) {
+      const reply = refusalReply(refusal)
+      return changes.map(() => reply)
+    }
+  }
+
+  grant(request: GrantRequest, context?: RpcContext): Promise<GrantReply> {
+    return this.granted(store => store.grant(request, undefined, context?.peer))
+  }
+
+  grantAs(grant: Grant): Promise<GrantReply> {
+    return this.granted(store => store.grantAs(grant))
+  }
+
+  private async granted(act: (store: Store) => Promise<Grant>): Promise<GrantReply> {
+    const outcome = await refusalOr(() => act(this.current()))
+    return typeof outcome === 'string'
+      ? { isGranted: false, refusal: outcome }
+      : { isGranted: true, grant: outcome }
+  }
+
+  /** @returns 0 if the lease has ended; -1 if another member is the leader */
+  async renew(holder: Holder, context?: RpcContext): Promise<number> {
+    try {
+      const store = this.current()
+      const leftMs = store.renew(holder) ?? 0
+      if (leftMs > 0) store.leasesById.noteHolder(holder.lease, context?.peer)
+      if (store.isCertain) return leftMs
+      await store.confirm()
+      return store.renew(holder) ?? 0
+    } catch (error) {
+      if (error instanceof StoreRefusal) return -1
+      throw error
+    }
+  }
+
+  async lease({ lease, renews }: LeaseQuestion): Promise<LeaseSeen> {
+    const outcome = await refusalOr(() => leaseTime(this.current(), lease, renews))
+    return typeof outcome === 'string'
+      ? { refusal: outcome, ttlMs: 0, leftMs: 0, revision: 0n }
+      : { refusal: '', ...outcome }
+  }
+
+  async release(holder: Holder): Promise<string> {
+    return (await refusalOr(() => this.current().release(holder))) ?? ''
+  }
+
+  leases(): LeasesTold {
+    return this.current().leases()
+  }
+
+  async revoke(lease: bigint): Promise<string> {
+    return (await refusalOr(() => this.current().revoke(lease))) ?? ''
+  }
+
+  async compact(revision: bigint): Promise<string> {
+    return (await refusalOr(() => this.current().compact(revision))) ?? ''
+  }
+
+  async jump(revision: bigint): Promise<string> {
+    return (await refusalOr(() => this.current().jump(revision))) ?? ''
+  }
+
+  /** @param known - the revision of users and roles that the caller has */
+  async people(known: bigint): Promise<PeopleSeen> {
+    const people = await refusalOr(async () => {
+      await this.current().confirm()
+      return this.current().people
+    })
+    if (typeof people === 'string') return { refusal: people, revision: 0n, records: null }
+    const { revision, records } = people.saved
+    return { refusal: '', revision, records: revision === known ? null : records }
+  }
+
+  async changePeople(command: PeopleCommand): Promise<string> {
+    return (await refusalOr(() => this.current().changePeople(command))) ?? ''
+  }
+
+  together(together: Together): Promise<TxnReply> {
+    return this.commitParts().coordinator.together(together)
+  }
+
+  async prepare(prepare: Prepare): Promise<string> {
+    return (await refusalOr(() => this.commitParts().participant.prepare(prepare))) ?? ''
+  }
+
+  async check(prepare: Prepare): Promise<string> {
+    return (await refusalOr(() => this.commitParts().participant.check(prepare))) ?? ''
+  }
+
+  async decide(decide: Decide): Promise<string> {
+    return (await refusalOr(() => this.commitParts().participant.decide(decide))) ?? ''
+  }
+
+  async outcome(request: OutcomeRequest): Promise<Outcome> {
+    try {
+      await this.current().confirm()
+      return this.commitParts().coordinator.outcome(request)
+    } catch (error) {
+      if (error instanceof StoreRefusal) return Outcome.ELSEWHERE
+      throw error
+    }
+  }
+
+  async site(message: SiteMessage): Promise<string> {
+    return (await refusalOr(() => this.commitParts().sites.receive(message))) ?? ''
+  }
+
+  among(among: Among): Promise<string> {
+    return this.commitParts().sites.among(among)
+  }
+
+  openTxns(): OpenTxns {
+    const { wallMs, ...parts } = this.commitParts()
+    return openTxns({ ...parts, store: this.current(), nowMs: wallMs() })
+  }
+
+  private commitParts(): CommitParts {
+    if (this.parts !== null) return this.parts
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      'a store of one program takes no part in transactions over several',
+    )
+  }
+
+  leader(): LeaderTold {
+    return this.membership.leader()
+  }
+
+  members(): Awaitable<MembersTold> {
+    const { membership } = this
+    return membership.untilElected()?.then(() => membership.members()) ?? membership.members()
+  }
+
+  async found(): Promise<string> {
+    return (await refusalOr(() => this.membership.found())) ?? ''
+  }
+
+  async changeMembers(request: MemberRequest): Promise<string> {
+    return (await refusalOr(() => this.membership.change(request))) ?? ''
+  }
+
+  /** Returns changes from a revision on: immediately if there are any, otherwise as soon as one occurs. */
+  async changes(request: ChangesRequest, context?: RpcContext): Promise<ChangesReply> {
+    const reported = await refusalOr(() => this.questions.answer(this.current(), request, context ?? null))
+    return typeof reported === 'string'
+      ? { isTold: false, refusal: reported }
+      : { isTold: true, told: reported }
+  }
+
+  /** A member that does not lead reports only its name. */
+  status(): StoreStatus {
+    const { name } = this
+    try {
+      const { cluster, revision, compactedRevision: compacted, keyCount, leaseCount } = this.current()
+      return { cluster, name, revision, compacted, keys: BigInt(keyCount), leases: BigInt(leaseCount) }
+    } catch (error) {
+      if (error instanceof StoreRefusal)
+        return { cluster: 0n, name, revision: 0n, compacted: 0n, keys: 0n, leases: 0n }
+      throw error
+    }
+  }
+}

@@ -1,0 +1,503 @@
+/**
+ * A store on one node: a state machine behind a log of commands.
+ *
+ * Theory of operation
+ *
+ * The state (keys with their history, leases, prepared transactions) is in memory, and changes only by commands of the
+ * log. Applying one reads no clock and no random number, so a restart and every member reach the same state. Ids and
+ * cookies are therefore drawn here, and travel inside the command. The log is `OwnLog`, where durable means committed,
+ * or `MemberLog`, where a majority decides; apart from leadership, this class does not distinguish them.
+ *
+ * A change is appended, committed, applied, and only then answered (`commands.ts`), so no reader sees data that a crash
+ * could take back. Its conditions are checked as it is applied: a refused command is in the log too, and changes
+ * nothing. Each change of keys gets the next revision. A client numbers its changes within a session, and the state
+ * keeps the answers, so a change that is sent twice takes effect once.
+ *
+ * A read does not enter the log. It waits until the log confirms that no other member can have taken over.
+ *
+ * Time is not part of the state. Only the leader times leases (`lease-clock.ts`): a renewal moves a timer, and an expiry
+ * is proposed as a command. A new leader does not know the last renewals, so it gives each lease its full time again.
+ *
+ * Keys of a prepared transaction over several stores are locked, and changes to them wait (`lock-waits.ts`).
+ * `upkeep.ts` compacts the history and writes snapshots. Opening reads the last snapshot and applies the log after it.
+ * If the journal fails, pending changes have an unknown outcome: the store ends, and its owner opens it again.
+ */
+import { StackError } from '../../../stack/base/errors.ts'
+import type { MarkTarget } from '../../../stack/base/mark.ts'
+import type { Random } from '../../../stack/base/prng.ts'
+import { Pacer } from '../../../stack/base/steps.ts'
+import type { Clock } from '../../../stack/base/time.ts'
+import type { Timers } from '../../../stack/base/timers.ts'
+import type { Disk } from '../../../stack/machine/disk.ts'
+import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { Finding } from '../journal/cases.ts'
+import { type CommandLog, OwnLog } from '../journal/command-log.ts'
+import { Journal } from '../journal/journal.ts'
+import { grantedMark } from '../lease/marks.ts'
+import type { People } from '../people/people.ts'
+import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
+import {
+  type Change,
+  type ChangesTold,
+  COOKIE_BYTES,
+  type Command,
+  CommandKind,
+  type Grant,
+  type GrantRequest,
+  type Holder,
+  LEASES_TOLD,
+  type LeasesTold,
+  type LeaseTold,
+  type PeopleCommand,
+  type Request,
+  type Txn,
+  type TxnDone,
+  type TxnReply,
+} from '../protocol/store-types.ts'
+import { isCommand } from '../raft/members.ts'
+import { isReadOnly } from '../state/execute.ts'
+import type { History } from '../state/history.ts'
+import { doneOf, refusalReply, replyOf } from '../state/replies.ts'
+import type { Applied, StoreState } from '../state/state.ts'
+import { applyEntry, Commands } from './commands.ts'
+import { JointTxns } from './joint-txns.ts'
+import { LeaseClock } from './lease-clock.ts'
+import { LeasesById } from './leases-by-id.ts'
+import { isLocked, LockWaits } from './lock-waits.ts'
+import { type ChangesPlace, changesFrom } from './reported-changes.ts'
+import { reportedKeys } from './reported-keys.ts'
+import { type Restored, restore } from './restored.ts'
+import type { Pause } from './scrubber.ts'
+import { Upkeep, type UpkeepOptions } from './upkeep.ts'
+import { type Watch, Watches } from './watches.ts'
+
+export interface StoreOptions extends UpkeepOptions {
+  readonly disk: Disk
+  readonly folder: string
+  /** Name of the store's owner. The store cannot be opened under another name. */
+  readonly name: string
+  /** Whether to create a new store if the folder has none. */
+  readonly found?: boolean
+  /** Must be unpredictable: ids and cookies of leases come from it. */
+  readonly random: Random
+  readonly clock: Clock
+  readonly timers: Timers
+  /** Called once if the journal fails. Reopening the store shows what is durable. */
+  readonly onEnded?: (error: StackError) => void
+  /** Gives the error for the commands that were pending then. Default: the journal's own. */
+  readonly refusalFor?: (error: StackError) => StackError
+  readonly onLeaseEnded?: (lease: bigint) => void
+  readonly marks?: MarkTarget
+  /** As in `JournalOptions`. */
+  readonly segmentBytes?: number | undefined
+}
+
+/** Refuses a read: this member does not lead. */
+function refuseToAnswer(): never {
+  throw new StoreRefusal('not-leader')
+}
+
+/** Highest revision to jump to. Revisions have 53 bits, and this leaves room for decades of changes. */
+const JUMP_MAX = 2n ** 53n - 2n ** 50n
+
+/** Commands that may finish a cross-store transaction and so unlock keys. */
+const FREES_KEYS: ReadonlySet<CommandKind> = new Set([
+  CommandKind.DECIDE,
+  CommandKind.COMMIT,
+  CommandKind.SITE,
+])
+
+export class Store {
+  readonly findings: readonly Finding[]
+  readonly leasesById: LeasesById
+  /** This store's parts in cross-store transactions. */
+  readonly joint: JointTxns
+  private readonly options: StoreOptions
+  private readonly log: CommandLog
+  private readonly state: StoreState
+  private readonly commands: Commands
+  private readonly watches: Watches
+  private readonly clock: LeaseClock
+  private readonly upkeep: Upkeep
+  private isEnded = false
+  /** Whether this member leads. Only the leader tracks lease times and answers clients. */
+  private leads: boolean
+  /** Number of times this member has become the leader. */
+  leadership = 0
+  private readonly locked: LockWaits
+  /** Called after each batch of commands was applied. */
+  onApplied: (() => void) | null = null
+
+  private constructor(options: StoreOptions, log: CommandLog, { state, applied }: Restored) {
+    const { journal } = log
+    this.options = options
+    this.log = log
+    this.leads = log instanceof OwnLog
+    this.findings = journal.findings
+    this.state = state
+    state.history.run = steps => Pacer.of(options).run(steps)
+    this.commands = new Commands({
+      log,
+      state,
+      applied,
+      time: options,
+      onApplied: this.after.bind(this),
+      onLook: bytes => {
+        this.upkeep.logged(bytes)
+        if (!this.isEnded) this.upkeep.look()
+        this.onApplied?.()
+      },
+      onRefused: (command, refusal) =>
+        command.kind === CommandKind.CHANGE && isLocked(refusal)
+          ? this.changeLater(command.change, refusal)
+          : null,
+    })
+    this.upkeep = new Upkeep(
+      {
+        log,
+        state,
+        applied: () => ({ index: this.commands.applied, term: journal.termAt(this.commands.applied)! }),
+        leads: () => this.leads,
+        compact: compacted => this.commands.propose({ kind: CommandKind.COMPACT, compacted }),
+        touch: () => this.commands.propose({ kind: CommandKind.FOUND, cluster: this.cluster }),
+      },
+      options,
+    )
+    this.watches = new Watches()
+    this.locked = new LockWaits(options, () => this.commands.hurry())
+    this.clock = new LeaseClock(options.clock, options.timers, lease => this.revoke(lease))
+    this.leasesById = new LeasesById(state.leases, this.clock)
+    this.joint = new JointTxns(state, this.commands, holder => this.checkTime(holder))
+    if (this.leads) this.startClock()
+  }
+
+  /** @throws StackError as `Journal.open` */
+  static async open(options: StoreOptions): Promise<Store> {
+    const { name, ...rest } = options
+    const journal = await Journal.open({ ...rest, owner: name })
+    try {
+      const restored = await restore(journal)
+      if (restored.members !== null) throw ofSeveral(options.folder)
+      const xdr = new XdrBytes()
+      for await (const { data } of journal.read(restored.applied + 1)) {
+        if (!isCommand(data)) throw ofSeveral(options.folder)
+        applyEntry(restored.state, xdr, data, () => {})
+      }
+      const applied = journal.durableIndex
+      const log = new OwnLog(journal, {
+        onCommitted: () => store.apply(),
+        onEnded: error => store.lost(error),
+      })
+      const store: Store = new Store(options, log, { ...restored, applied })
+      await store.found()
+      return store
+    } catch (error) {
+      // Release the journal, or it could not be opened again while this program runs.
+      await journal.abandon()
+      throw error
+    }
+  }
+
+  /**
+   * Creates a replica on a shared log. The owner calls `lead` and `follow` on role changes, and `apply` when more is
+   * committed.
+   */
+  static join(options: StoreOptions, log: CommandLog, restored: Restored): Store {
+    return new Store(options, log, restored)
+  }
+
+  private async found(): Promise<void> {
+    if (this.state.cluster === 0n)
+      await this.commands.propose({ kind: CommandKind.FOUND, cluster: this.newId() })
+  }
+
+  /**
+   * This member answers clients from now on. Each lease gets its full time again, since its last renewal is unknown.
+   */
+  async lead(): Promise<void> {
+    this.leads = true
+    this.leadership++
+    this.startClock()
+    await this.found()
+  }
+
+  /** Steps down. Commands in progress fail with `leader-lost`; the new leader decides their outcome. */
+  follow(): void {
+    this.leads = false
+    this.commands.fail(new StoreRefusal('leader-lost'))
+    this.clock.stopAll()
+    this.watches.follow()
+  }
+
+  private startClock(): void {
+    for (const grant of this.state.leases.grants) this.clock.start(grant)
+  }
+
+  get isLeading(): boolean {
+    return this.leads
+  }
+
+  /** Whether no other member can lead now: see {@link CommandLog.isCertain}. */
+  get isCertain(): boolean {
+    return this.log.isCertain
+  }
+
+  /** ID of this store. It stays the same if the store moves to other nodes. */
+  get cluster(): bigint {
+    return this.state.cluster
+  }
+
+  /** The history of all keys since the last compaction; read-only. */
+  get history(): History {
+    return this.state.history
+  }
+
+  /** Index and term of the last applied command. */
+  get applied(): { readonly index: number; readonly term: number } {
+    const index = this.commands.applied
+    return { index, term: this.log.journal.termAt(index) ?? 0 }
+  }
+
+  get revision(): bigint {
+    return this.state.history.revision
+  }
+
+  get compactedRevision(): bigint {
+    return this.state.history.compacted
+  }
+
+  /** Number of existing keys. */
+  get keyCount(): number {
+    return this.state.history.count
+  }
+
+  get leaseCount(): number {
+    return this.state.leases.size
+  }
+
+  /**
+   * Runs a transaction. Its changes are durable when it resolves.
+   * @param holder - lease on which it is conditional: it is refused if the lease has ended
+   * @throws StoreRefusal if nothing was changed
+   * @throws StackError `ERR_DISK_FULL` or `ERR_HOST` if the journal failed; the transaction may have taken effect
+   */
+  txn(txn: Txn, holder: Holder | null = null, request: Request | null = null): Promise<TxnDone> {
+    return this.change({ txn, holder, request })
+  }
+
+  /** Like `txn`, with the arguments in the form that clients send. */
+  change(change: Change): Promise<TxnDone> {
+    try {
+      return this.tryChange(change, true)
+    } catch (refusal) {
+      return isLocked(refusal) ? this.changeLater(change, refusal) : Promise.reject(refusal)
+    }
+  }
+
+  /**
+   * Applies several changes, each independently. A change that meets locked keys is refused at once.
+   * @param command - the changes encoded for the log; null if they are not encoded yet
+   * @returns a reply for each
+   */
+  changeAll(changes: readonly Change[], command: Uint8Array | null = null): Promise<readonly TxnReply[]> {
+    if (changes.every(({ holder }) => holder === null)) return this.commands.changeEach(changes, command)
+    // Check each change separately: a lease may have expired before the log records it.
+    return Promise.all(changes.map(change => this.change(change).then(replyOf, refusalReply)))
+  }
+
+  /** Retries a change that was refused because keys were locked. */
+  private changeLater(change: Change, refusal: unknown): Promise<TxnDone> {
+    return this.locked.again(refusal, async () => this.tryChange(change, false))
+  }
+
+  private tryChange(change: Change, isPatient: boolean): Promise<TxnDone> {
+    const { txn, holder, request } = change
+    if (holder === null && isReadOnly(txn)) {
+      const confirmed = this.confirm()
+      if (confirmed === null) return Promise.resolve(this.read(txn))
+      const read = confirmed.then(() => this.read(txn))
+      return isPatient ? read.catch(refusal => this.changeLater(change, refusal)) : read
+    }
+    const before = request === null ? null : this.state.leases.answered(request)
+    if (before !== null) return Promise.resolve(before)
+    this.checkTime(holder)
+    return this.commands.ask({ kind: CommandKind.CHANGE, change }, doneOf, isPatient)
+  }
+
+  /** Reads this member's local state, which may be stale if it is not the leader. */
+  read(txn: Txn): TxnDone {
+    return { revision: this.revision, result: this.state.read(txn) }
+  }
+
+  /** Refuses an expired lease by the clock, since the log records the expiry slightly later. */
+  private checkTime(holder: Holder | null): void {
+    if (holder !== null) refuseIf(!this.clock.isRunning(holder.lease), 'lease-lost')
+  }
+
+  /** @param id - chosen by the caller; by default one that was never used */
+  grant({ ttlMs, savepoint }: GrantRequest, id: bigint = this.newId(), peer?: string): Promise<Grant> {
+    const { random } = this.options
+    const cookie = Uint8Array.from({ length: COOKIE_BYTES }, () => random.below(256))
+    return this.grantAs({ lease: id, ttlMs, cookie, savepoint }, peer)
+  }
+
+  /** Grants a lease whose number and cookie the client chose. Idempotent. */
+  async grantAs(grant: Grant, peer?: string): Promise<Grant> {
+    const { leases } = this.state
+    if (leases.holds(grant)) return grant
+    leases.checkNew(grant)
+    await this.commands.propose({ kind: CommandKind.GRANT, grant }).catch(error => {
+      if (!leases.holds(grant)) throw error
+    })
+    this.clock.noteHolder(grant.lease, peer)
+    this.options.marks?.watcher?.mark(grantedMark(grant))
+    return grant
+  }
+
+  private newId(): bigint {
+    const { random } = this.options
+    return (BigInt(random.int32() >>> 1) << 32n) | BigInt(random.int32() >>> 0) || this.newId()
+  }
+
+  /** @returns the lease's remaining time in ms, counted from before the call; null if it has ended */
+  renew(holder: Holder): number | null {
+    return this.state.leases.holds(holder) ? this.clock.renew(holder.lease) : null
+  }
+
+  /** Lists the leases that have keys, for display. */
+  leases(): LeasesTold {
+    const leases: LeaseTold[] = []
+    for (const { grant, keys } of this.state.leases.withKeys()) {
+      if (leases.length === LEASES_TOLD) break
+      const { lease, ttlMs } = grant
+      leases.push({ lease, ttlMs, leftMs: this.clock.leftMs(lease), ...reportedKeys(keys) })
+    }
+    return { leases, others: this.leaseCount - leases.length }
+  }
+
+  /** Releases a lease whose holder has finished. @throws StoreRefusal `lease-lost` */
+  async release(holder: Holder): Promise<void> {
+    refuseIf(!this.state.leases.holds(holder), 'lease-lost')
+    this.options.marks?.watcher?.mark(this.leasesById.endMark(holder.lease, true))
+    await this.commands.propose({ kind: CommandKind.FINISH, finished: holder.lease })
+  }
+
+  /** Ends a lease that its holder has not released. Changes under a savepoint are rolled back. */
+  async revoke(lease: bigint): Promise<void> {
+    this.options.marks?.watcher?.mark(this.leasesById.endMark(lease, false))
+    await this.commands.propose({ kind: CommandKind.REVOKE, revoked: lease })
+  }
+
+  /**
+   * Resolves when it is certain that this member still leads.
+   * @returns null if that is already certain
+   * @throws StoreRefusal `not-leader`
+   */
+  confirm(): Promise<void> | null {
+    const confirmed = this.log.confirm()
+    return confirmed?.catch(refuseToAnswer) ?? null
+  }
+
+  /** See {@link CommandLog.announceCommit}. */
+  announceCommit(caller?: string): void {
+    this.log.announceCommit(caller)
+  }
+
+  /** Discards the history before `revision`. */
+  compact(revision: bigint): Promise<void> {
+    return this.upkeep.compact(revision)
+  }
+
+  /**
+   * Jumps to `revision` if it is later, and compacts all history before it. Clients at an earlier revision must read
+   * again.
+   */
+  async jump(revision: bigint): Promise<void> {
+    refuseIf(revision > JUMP_MAX, 'future')
+    await this.commands.propose({ kind: CommandKind.JUMP, jumped: revision })
+  }
+
+  /** Users and roles, as far as this member has applied the log. */
+  get people(): People {
+    return this.state.people
+  }
+
+  async changePeople(people: PeopleCommand): Promise<void> {
+    await this.commands.propose({ kind: CommandKind.PEOPLE, people })
+    // Followers check permissions against their own copy.
+    this.announceCommit()
+  }
+
+  /** Makes a snapshot now. */
+  save(): Promise<void> {
+    return this.upkeep.save()
+  }
+
+  /** Rereads the store's files, and saves the state again if they are corrupt. */
+  scrub(pause: Pause): Promise<void> {
+    return this.upkeep.scrub(pause)
+  }
+
+  /** @returns a function that cancels the watch */
+  watch(watch: Watch): () => void {
+    return this.watches.add(watch)
+  }
+
+  /** The changes from a revision on. @throws StoreRefusal `compacted` */
+  changesFrom(place: ChangesPlace): ChangesTold {
+    return changesFrom(this.state.history, place)
+  }
+
+  /** Handles the failure of the log. */
+  private lost(error: StackError): void {
+    this.commands.fail(this.options.refusalFor?.(error) ?? error)
+    if (this.isEnded) return
+    this.stop()
+    this.options.onEnded?.(error)
+  }
+
+  private stop(): void {
+    this.isEnded = true
+    this.clock.stopAll()
+    this.watches.end()
+    this.commands.end()
+  }
+
+  /** Applies newly committed entries. @returns the last applied index */
+  apply(): number {
+    return this.commands.apply()
+  }
+
+  private after(command: Command, { hasChanged }: Applied): void {
+    if (command.kind === CommandKind.GRANT && this.leads) this.clock.start(command.grant)
+    if (command.kind === CommandKind.REVOKE) this.leaseEnded(command.revoked)
+    if (command.kind === CommandKind.FINISH) this.leaseEnded(command.finished)
+    if (command.kind === CommandKind.JUMP && command.jumped === this.revision)
+      this.watches.skip(command.jumped - 1n)
+    if (FREES_KEYS.has(command.kind)) this.locked.wake()
+    if (hasChanged && this.watches.hasSome) this.watches.publish(this.state.history)
+  }
+
+  private leaseEnded(lease: bigint): void {
+    this.clock.stop(lease)
+    this.options.onLeaseEnded?.(lease)
+  }
+
+  /** Stops as if the process had died. */
+  abandon(): void {
+    this.stop()
+    void this.log.abandon()
+  }
+
+  async close(): Promise<void> {
+    this.stop()
+    await this.upkeep.end()
+    await this.log.close()
+  }
+}
+
+/** Returns the error for opening a replica as a single-node store, which could diverge from the other replicas. */
+const ofSeveral = (folder: string): StackError =>
+  new StackError('ERR_CONFLICT', `the store in ${folder} is replicated`, {
+    hint: 'write "replicated: true" in the configuration of this one, too',
+  })

@@ -1,0 +1,62 @@
+/**
+ * Outcomes of the last transactions that this store took part in. A late or duplicate query or decision finds the
+ * outcome here and changes nothing. Manual decisions are kept apart until the coordinator confirms them.
+ */
+import { BoundedMap } from '../../../stack/base/bounded-map.ts'
+import type { Decide, Decided, Prepare } from '../protocol/store-types.ts'
+
+/**
+ * Maximum decisions kept. A message about an older transaction is treated as new; by then its coordinator has long
+ * given up.
+ */
+const DECISIONS_MAX = 10_000
+
+export class Decisions {
+  private readonly decided = new BoundedMap<string, Decided>(DECISIONS_MAX)
+  /**
+   * Manual decisions, with the same size limit. Kept separately, so that later decisions cannot evict them before an
+   * operator sees them.
+   */
+  private readonly byHand = new BoundedMap<string, Decided>(DECISIONS_MAX)
+
+  has(name: string): boolean {
+    return this.get(name) !== undefined
+  }
+
+  get(name: string): Decided | undefined {
+    return this.byHand.get(name) ?? this.decided.get(name)
+  }
+
+  /**
+   * @returns the coordinator's decision; null if it is not known. A manual decision does not count, since it proves
+   * nothing to other stores
+   */
+  outcomeOf(name: string): boolean | null {
+    const known = this.get(name)
+    return known === undefined || known.byHand !== null ? null : known.isCommitted
+  }
+
+  all(): Decided[] {
+    return [...this.byHand.values(), ...this.decided.values()]
+  }
+
+  /** @param prepared - the prepared part that awaited this decision; null if there was none */
+  add(name: string, { id, isCommitted, byHand }: Decide, prepared: Prepare | null): void {
+    const known = this.get(name)
+    if (known === undefined) {
+      const { coordinator, atMs } = prepared ?? {}
+      const hand =
+        byHand && coordinator !== undefined ? { coordinator, atMs: atMs!, isContradicted: false } : null
+      this.restore(name, { id, isCommitted, byHand: hand })
+    } else if (known.byHand !== null) {
+      const byHand = isCommitted === known.isCommitted ? null : { ...known.byHand, isContradicted: true }
+      this.restore(name, { ...known, byHand })
+    }
+  }
+
+  restore(name: string, decided: Decided): void {
+    if (decided.byHand === null) this.byHand.delete(name)
+    const kept = decided.byHand === null ? this.decided : this.byHand
+    kept.set(name, decided)
+  }
+}

@@ -1,0 +1,445 @@
+/** All values that keys had since the last compaction, by revision. */
+import { assert } from '../../../stack/base/assert.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { atOnce, Budget, type Steps } from '../../../stack/base/steps.ts'
+import type { KeyValue, SavedOrder } from '../protocol/store-types.ts'
+import { RevisionLog } from './revision-log.ts'
+import { type Keyed, SortedKeys } from './sorted-keys.ts'
+import { NOWHERE, type VersionPosition, Versions } from './versions.ts'
+
+/**
+ * One change of one key: its new and its previous value. `now.changes` is 0 for a deletion. Values are views of the
+ * store's memory: copy one to keep it, see {@link owned}.
+ */
+export interface KeyRevision {
+  readonly now: KeyValue
+  readonly before: KeyValue | null
+}
+
+interface Key extends Keyed {
+  readonly number: number
+  /** The key's latest version, which may be a deletion. */
+  latest: VersionPosition
+}
+
+const NOTHING = new Uint8Array(0)
+/** Number of keys read per batch when iterating over all values. */
+const PORTION = 1_000
+
+/** Interprets the `end` of a range: see store.x. */
+export function rangeEnd(key: string, end: string): string | null {
+  if (end === '') return `${key}\0`
+  return end === '\0' ? null : end
+}
+
+export const exists = (value: KeyValue): boolean => value.changes > 0n
+
+/** A copy that the caller may keep. */
+export const owned = (value: KeyValue): KeyValue => ({ ...value, value: value.value.slice() })
+
+export class History {
+  /** Revision of the last change. An empty store is at 1, as in etcd. */
+  revision = 1n
+  /** `revision` as a number. */
+  last = 1
+  /** The compaction revision. Values at earlier revisions are gone; the changes of this revision are kept. */
+  compacted = 0n
+  /** Number of existing keys. */
+  count = 0
+  /** Bytes of the keys' earlier values. */
+  pastBytes = 0
+  private readonly keys = new SortedKeys<Key>()
+  /** Keys by their numbers. */
+  private readonly numbered: Key[] = []
+  private readonly freeNumbers: number[] = []
+  /** Others only read them. */
+  readonly versions = new Versions()
+  private readonly log = new RevisionLog()
+  /** For each reader that defers compaction with {@link hold}, the value of `compacted` when it began. Oldest first. */
+  private readonly holds = new Set<{ readonly compacted: bigint }>()
+  /**
+   * Revision up to which old versions have actually been freed. It lags behind `compacted` during a {@link hold} or a
+   * multi-step compaction.
+   */
+  private forgotten = 0n
+  private isForgetting = false
+  /** Number of versions that compactions have moved. */
+  private moves = 0
+  /** Runs the work of a compaction. Its progress is invisible to readers, so a store spreads it over turns. */
+  run: (steps: Steps<void>) => unknown = atOnce
+  /** The last key loaded, cached because a key's values are loaded consecutively. */
+  private loaded: Key | null = null
+  /** Changes of the transaction in progress. */
+  private changes: VersionPosition[] = []
+
+  /** Memory used by all versions, in bytes. */
+  get bytes(): number {
+    return this.versions.bytes
+  }
+
+  /** The revision that the changes made before the next {@link commit} will get. */
+  get next(): bigint {
+    return this.revision + 1n
+  }
+
+  /** The current value of a key. */
+  get(key: string): KeyValue | null {
+    const found = this.keys.get(key)
+    return found === undefined ? null : this.existing(found.latest)
+  }
+
+  private existing(place: VersionPosition): KeyValue | null {
+    return place === NOWHERE || this.versions.changes(place) === 0 ? null : this.valueOf(place)
+  }
+
+  /** @param place - valid only until the next compaction is carried out; the returned value stays valid */
+  valueOf(place: VersionPosition): KeyValue {
+    const { versions } = this
+    return {
+      key: this.numbered[versions.owner(place)]!.key,
+      value: versions.value(place),
+      createRevision: BigInt(versions.created(place)),
+      modRevision: BigInt(versions.modified(place)),
+      changes: BigInt(versions.changes(place)),
+      lease: versions.lease(place),
+    }
+  }
+
+  /** The version that a key had at a revision; {@link NOWHERE} if it did not exist then. */
+  private placeAt({ latest }: Key, revision: number): VersionPosition {
+    const { versions } = this
+    let place = latest
+    if (revision <= this.last)
+      while (place !== NOWHERE && versions.modified(place) > revision) place = versions.before(place)
+    return place === NOWHERE || versions.changes(place) === 0 ? NOWHERE : place
+  }
+
+  /** Visits the keys that exist in a range, in order. @param visit - returns false to stop */
+  visit(key: string, end: string, revision: bigint, visit: (value: KeyValue) => boolean): void {
+    this.scan(key, end, revision, Number.POSITIVE_INFINITY, place => visit(this.valueOf(place)))
+  }
+
+  /**
+   * Visits part of a range without building its values; see {@link valueOf}.
+   * @param most - maximum keys to examine, including deleted ones
+   * @param visit - returns false to stop
+   * @returns the key at which the next part begins; null if there is none, or `visit` stopped
+   */
+  scan(
+    start: string,
+    end: string,
+    revision: bigint,
+    most: number,
+    visit: (place: VersionPosition) => boolean,
+  ): string | null {
+    const last = Number(revision)
+    let next: string | null = null
+    let count = 0
+    this.visitKeys(start, end, found => {
+      if (count++ === most) next = found.key
+      if (next !== null) return false
+      const place = this.placeAt(found, last)
+      return place === NOWHERE || visit(place)
+    })
+    return next
+  }
+
+  private visitKeys(key: string, end: string, visit: (found: Key) => boolean): void {
+    if (end !== '') return this.keys.visit(key, rangeEnd(key, end), visit)
+    const found = this.keys.get(key)
+    if (found !== undefined) visit(found)
+  }
+
+  /**
+   * Revision of the latest change in a range, including deletions. Changes before the last compaction are forgotten: if
+   * there may have been one, this returns the compaction's revision.
+   */
+  lastChangeIn(key: string, end: string): bigint {
+    const { versions } = this
+    const compacted = Number(this.compacted)
+    let last = 0
+    this.keys.visit(key, rangeEnd(key, end), ({ latest }) => {
+      const modified = versions.modified(latest)
+      // Ignore a compacted deletion that only remains because a reader has deferred compaction.
+      const isKnown = versions.changes(latest) > 0 || modified >= compacted
+      if (isKnown && modified > last) last = modified
+      return true
+    })
+    return last > compacted || (last > 0 && end === '') ? BigInt(last) : this.compacted
+  }
+
+  /** Copies the value. @returns the lease that the key had; 0n for none */
+  put(key: string, value: Uint8Array, lease: bigint): bigint {
+    const { versions } = this
+    const next = this.last + 1
+    const known = this.keys.get(key) ?? this.newKey(key)
+    const before = known.latest
+    const changes = before === NOWHERE ? 0 : versions.changes(before)
+    const made = this.follow(known, value)
+    this.changes.push(made)
+    versions.date(made, changes === 0 ? next : versions.created(before), next, changes + 1, lease)
+    if (changes > 0) return versions.lease(before)
+    this.count++
+    return 0n
+  }
+
+  /** @param key - must exist */
+  remove(key: string): void {
+    const known = this.keys.get(key)
+    assert(known !== undefined && this.versions.changes(known.latest) > 0, 'only what exists is removed')
+    this.removeKey(known!)
+  }
+
+  /** Removes the keys that exist in a range. @param onLeased - called for each that had a lease @returns how many */
+  removeRange(key: string, end: string, onLeased: (key: string, lease: bigint) => void): number {
+    const { versions, count } = this
+    this.visitKeys(key, end, found => {
+      if (versions.changes(found.latest) === 0) return true
+      const lease = versions.lease(found.latest)
+      this.removeKey(found)
+      if (lease !== 0n) onLeased(found.key, lease)
+      return true
+    })
+    return count - this.count
+  }
+
+  private removeKey(key: Key): void {
+    this.count--
+    const made = this.follow(key, NOTHING)
+    this.changes.push(made)
+    this.versions.date(made, 0, this.last + 1, 0, 0n)
+  }
+
+  private newKey(key: string): Key {
+    const number = this.freeNumbers.pop() ?? this.numbered.length
+    const made = { key, number, latest: NOWHERE }
+    this.numbered[number] = made
+    this.keys.add(made)
+    return made
+  }
+
+  /** Gives a key one more version. */
+  private follow(key: Key, value: Uint8Array): VersionPosition {
+    const { latest } = key
+    if (latest !== NOWHERE) this.pastBytes += this.versions.valueBytes(latest)
+    key.latest = this.versions.add(key.number, value, latest)
+    return key.latest
+  }
+
+  /** Ends a transaction, whose changes share one revision. @returns whether there were any changes */
+  commit(): boolean {
+    const { changes } = this
+    if (changes.length === 0) return false
+    assert(this.versions.modified(changes[0]!) === this.last + 1, 'a change has the next revision')
+    if (changes.length === 1) this.log.push(changes.pop()!)
+    else {
+      this.log.push(changes)
+      this.changes = []
+    }
+    this.last++
+    this.revision = BigInt(this.last)
+    return true
+  }
+
+  /** The versions that a revision made, in the order of its changes. */
+  placesAt(revision: bigint): readonly VersionPosition[] {
+    return this.log.at(Number(revision))
+  }
+
+  keyOf(place: VersionPosition): string {
+    return this.numbered[this.versions.owner(place)]!.key
+  }
+
+  changeOf(place: VersionPosition): KeyRevision {
+    return { now: this.valueOf(place), before: this.existing(this.versions.before(place)) }
+  }
+
+  /** The changes of a revision that is not compacted. */
+  changesAt(revision: bigint): readonly KeyRevision[] {
+    return this.placesAt(revision).map(place => this.changeOf(place))
+  }
+
+  /** Forgets values from before `revision`. Those that are current at that revision stay. */
+  compact(revision: bigint): void {
+    assert(
+      revision > this.compacted && revision <= this.revision,
+      'compaction goes forward, to what is known',
+    )
+    this.compacted = revision
+    this.forgetAll()
+  }
+
+  /** Jumps to a later revision without changes, and compacts all history before it. */
+  jump(revision: bigint): void {
+    assert(revision > this.revision, 'a jump goes forward')
+    this.revision = revision
+    this.last = Number(revision)
+    this.log.continueAt(this.last + 1)
+    this.compact(revision)
+  }
+
+  /** Defers compactions for a reader that needs several turns. @returns a function that releases the hold */
+  hold(): () => void {
+    const hold = { compacted: this.compacted }
+    this.holds.add(hold)
+    return () => {
+      this.holds.delete(hold)
+      this.forgetAll()
+    }
+  }
+
+  /** Whether {@link pastBytes} still counts versions that are compacted. */
+  get isCompacting(): boolean {
+    return this.forgotten < this.compacted
+  }
+
+  private get forgettable(): bigint {
+    return this.holds.values().next().value?.compacted ?? this.compacted
+  }
+
+  private forgetAll(): void {
+    if (!this.isForgetting && this.forgettable > this.forgotten) this.run(this.forgetInSteps())
+  }
+
+  private *forgetInSteps(): Steps<void> {
+    const budget = new Budget()
+    this.isForgetting = true
+    for (let revision = this.forgettable; revision > this.forgotten; revision = this.forgettable) {
+      // Only keys that changed since the last compaction have anything to forget.
+      for (const place of this.log.removeBefore(Number(revision))) {
+        this.forget(place, true)
+        if (budget.spend()) yield
+      }
+      for (const place of this.placesAt(revision)) {
+        this.forget(place, false)
+        if (budget.spend()) yield
+      }
+      yield* this.versions.tidy(budget, (from, to) => this.moved(from, to))
+      this.forgotten = revision
+    }
+    this.isForgetting = false
+  }
+
+  /** Drops a key's versions before `place`, and `place` itself if it is a deletion before the compacted revision. */
+  private forget(place: VersionPosition, isOlder: boolean): void {
+    const { versions } = this
+    for (let old = versions.before(place); old !== NOWHERE; old = versions.before(place)) {
+      this.pastBytes -= versions.valueBytes(old)
+      versions.drop(old)
+    }
+    if (!isOlder || versions.changes(place) > 0) return
+    const key = this.numbered[versions.owner(place)]!
+    if (key.latest === place) {
+      key.latest = NOWHERE
+      this.keys.delete(key.key)
+      this.freeNumbers.push(key.number)
+    }
+    versions.drop(place)
+  }
+
+  private moved(from: VersionPosition, to: VersionPosition): void {
+    const { versions } = this
+    const key = this.numbered[versions.owner(to)]!
+    this.moves++
+    if (key.latest === from) key.latest = to
+    this.log.move(versions.modified(to), from, to)
+  }
+
+  /**
+   * Yields all uncompacted versions by key, oldest first. Each must be read at once, since a compaction that is under
+   * way may move it. The history may grow during the iteration, but must be held with {@link hold}.
+   */
+  *places(revision: bigint, compacted: bigint): Generator<VersionPosition> {
+    const [last, first] = [Number(revision), Number(compacted)]
+    for (let start: string | null = ''; start !== null; ) {
+      const keys: Key[] = []
+      this.keys.visit(start, null, key => keys.push(key) <= PORTION)
+      start = keys.length > PORTION ? keys.pop()!.key : null
+      for (const key of keys) {
+        let places = this.placesOf(key, last, first)
+        for (let i = 0; i < places.length; i++) {
+          const { moves } = this
+          yield places[i]!
+          if (moves !== this.moves) places = this.placesOf(key, last, first)
+        }
+      }
+    }
+  }
+
+  /** The values of {@link places}. */
+  *values(revision = this.revision, compacted = this.compacted): Generator<KeyValue> {
+    for (const place of this.places(revision, compacted)) yield this.valueOf(place)
+  }
+
+  /**
+   * The versions of a key up to a revision, oldest first, without compacted ones that only remain for a {@link hold}.
+   */
+  private placesOf({ latest }: Key, last: number, compacted: number): VersionPosition[] {
+    const { versions } = this
+    const places: VersionPosition[] = []
+    for (let place = latest; place !== NOWHERE; place = versions.before(place)) {
+      const modified = versions.modified(place)
+      if (modified <= last && (modified >= compacted || versions.changes(place) > 0)) places.push(place)
+      if (modified <= compacted && modified <= last) break
+    }
+    return places.reverse()
+  }
+
+  /**
+   * Yields the order of changes for each revision whose changes are not in key order. Needs a hold, like
+   * {@link values}.
+   */
+  *orders(last = this.revision, compacted = this.compacted): Generator<SavedOrder> {
+    for (let revision = Number(firstKept(compacted)), end = Number(last); revision <= end; revision++) {
+      if (!this.log.hasSeveral(revision)) continue
+      const keys = this.log.at(revision).map(place => this.keyOf(place))
+      if (keys.every((key, i) => i === 0 || keys[i - 1]! < key)) continue
+      const places = Array.from(keys, (_, i) => i)
+      places.sort((a, b) => (keys[a]! < keys[b]! ? -1 : 1))
+      yield { revision: BigInt(revision), places }
+    }
+  }
+
+  /** Restores the order of the changes of a loaded revision. */
+  arrange({ revision, places }: SavedOrder): void {
+    const changes = this.placesAt(revision)
+    const arranged = [...changes]
+    for (const [i, place] of places.entries()) arranged[place] = changes[i]!
+    this.log.set(Number(revision), arranged)
+  }
+
+  /** Prepares an empty history for {@link load}, which then gets another history's values in order. */
+  begin(revision: bigint, compacted: bigint): void {
+    if (compacted > revision)
+      throw new StackError('ERR_DAMAGED', 'a snapshot is compacted beyond its last revision')
+    this.revision = revision
+    this.last = Number(revision)
+    this.compacted = this.forgotten = compacted
+    const first = Number(firstKept(compacted))
+    this.log.continueAt(first)
+    for (let i = first; i <= this.last; i++) this.log.push()
+  }
+
+  /** Loads one version, copying its value. @returns the lease of the key's previous version; 0n for none */
+  load(now: KeyValue): bigint {
+    const { versions } = this
+    const key = this.loaded?.key === now.key ? this.loaded : this.newKey(now.key)
+    const before = key.latest
+    this.loaded = key
+    this.follow(key, now.value)
+    versions.date(
+      key.latest,
+      Number(now.createRevision),
+      Number(now.modRevision),
+      Number(now.changes),
+      now.lease,
+    )
+    const existed = before !== NOWHERE && versions.changes(before) > 0
+    this.count += (exists(now) ? 1 : 0) - (existed ? 1 : 0)
+    this.log.add(Number(now.modRevision), key.latest)
+    return existed ? versions.lease(before) : 0n
+  }
+}
+
+/** The first revision whose changes are known. An empty store is at 1. */
+const firstKept = (compacted: bigint): bigint => (compacted > 2n ? compacted : 2n)

@@ -1,0 +1,234 @@
+/**
+ * The versions of all keys, in pages of plain memory: a store has millions of versions, and a garbage collector that
+ * visited each would take longer than everything else. A page is written once, from start to end, and freed as a whole
+ * when none of its versions is needed any more.
+ */
+
+import { assert } from '../../../stack/base/assert.ts'
+import type { Budget, Steps } from '../../../stack/base/steps.ts'
+import { unfilled } from '../../../stack/base/unfilled.ts'
+
+/** The location of a version, as a comparable number. It may later be reused for another version. */
+export type VersionPosition = number
+export const NOWHERE: VersionPosition = -1
+
+/** Page size. A version that does not fit gets its own page. Untouched memory costs nothing. */
+const PAGE_BYTES = 256 * 1024
+const WORD = 8
+/** Number of low bits of a `VersionPosition` that hold the word offset. The higher bits hold the page number. */
+const PAGE_BITS = Math.log2(PAGE_BYTES / WORD)
+const PAGE_WORDS = 2 ** PAGE_BITS
+const IN_PAGE = PAGE_WORDS - 1
+/** Maximum number of pages: 32 GiB in total. */
+const PAGES_MAX = 2 ** (32 - PAGE_BITS)
+
+/** Word offsets of a version's header fields, which precede its value. */
+const CREATED = 0
+const MODIFIED = 1
+const CHANGES = 2
+const LEASE = 3
+/** Links to the previous and the next version. */
+const BEFORE = 4
+const AFTER = 5
+/** This word's halves hold the key's number and the value's length. */
+const SIZES = 6
+const HEAD_WORDS = 7
+/** Key number that marks a dropped version. */
+const DROPPED = -1
+
+interface Page {
+  readonly bytes: Uint8Array
+  readonly leases: BigInt64Array
+  /** The page as doubles, for revisions, version positions and counts. A store needs centuries to reach 2^53. */
+  readonly numbers: Float64Array
+  readonly halves: Int32Array
+  /** Number of words written, and of words in live versions. */
+  used: number
+  live: number
+}
+
+const wordsOf = (valueBytes: number): number => HEAD_WORDS + Math.ceil(valueBytes / WORD)
+
+export class Versions {
+  private readonly pages: (Page | null)[] = []
+  /** Numbers of freed pages, for reuse. */
+  private readonly free: number[] = []
+  private current = -1
+  /** Pages that are less than half live. */
+  private readonly sparse = new Set<number>()
+
+  private pageOf(place: VersionPosition): Page {
+    return this.pages[place >>> PAGE_BITS]!
+  }
+
+  /**
+   * Adds a version with a copy of the value. {@link date} sets its other fields.
+   * @param owner - the key's number
+   * @param before - the previous version, or {@link NOWHERE}
+   */
+  add(owner: number, value: Uint8Array, before: VersionPosition): VersionPosition {
+    const at = this.room(wordsOf(value.length))
+    const page = this.pageOf(at)
+    const word = at & IN_PAGE
+    const { numbers, halves } = page
+    numbers[word + BEFORE] = before
+    numbers[word + AFTER] = NOWHERE
+    if (before !== NOWHERE) this.setAfter(before, at)
+    halves[2 * (word + SIZES)] = owner
+    halves[2 * (word + SIZES) + 1] = value.length
+    page.bytes.set(value, (word + HEAD_WORDS) * WORD)
+    return at
+  }
+
+  /** @param changes - 0 for a deletion */
+  date(place: VersionPosition, created: number, modified: number, changes: number, lease: bigint): void {
+    const { numbers, leases } = this.pageOf(place)
+    const word = place & IN_PAGE
+    numbers[word + CREATED] = created
+    numbers[word + MODIFIED] = modified
+    numbers[word + CHANGES] = changes
+    leases[word + LEASE] = lease
+  }
+
+  private room(words: number): VersionPosition {
+    if (words > PAGE_WORDS / 2) return this.newPage(words) * PAGE_WORDS
+    let page = this.pages[this.current]
+    if (page === undefined || page === null || page.used + words > PAGE_WORDS) {
+      this.retire(this.current)
+      this.current = this.newPage(PAGE_WORDS)
+      page = this.pages[this.current]!
+      page.used = page.live = 0
+    }
+    const at = this.current * PAGE_WORDS + page.used
+    page.used += words
+    page.live += words
+    return at
+  }
+
+  /** @returns the new page's number; the whole page counts as used */
+  private newPage(words: number): number {
+    const bytes = unfilled(words * WORD)
+    const { buffer } = bytes
+    const number = this.free.pop() ?? this.pages.length
+    assert(number < PAGES_MAX, 'a store has no more memory than that')
+    this.pages[number] = {
+      bytes,
+      leases: new BigInt64Array(buffer),
+      numbers: new Float64Array(buffer),
+      halves: new Int32Array(buffer),
+      used: words,
+      live: words,
+    }
+    return number
+  }
+
+  /** Memory used by all pages, in bytes. */
+  get bytes(): number {
+    return this.pages.reduce((sum, page) => sum + (page?.bytes.length ?? 0), 0)
+  }
+
+  modified(place: VersionPosition): number {
+    return this.pageOf(place).numbers[(place & IN_PAGE) + MODIFIED]!
+  }
+
+  created(place: VersionPosition): number {
+    return this.pageOf(place).numbers[(place & IN_PAGE) + CREATED]!
+  }
+
+  /** Returns a version's change count; 0 for a deletion. */
+  changes(place: VersionPosition): number {
+    return this.pageOf(place).numbers[(place & IN_PAGE) + CHANGES]!
+  }
+
+  lease(place: VersionPosition): bigint {
+    return this.pageOf(place).leases[(place & IN_PAGE) + LEASE]!
+  }
+
+  before(place: VersionPosition): VersionPosition {
+    return this.pageOf(place).numbers[(place & IN_PAGE) + BEFORE]!
+  }
+
+  private setBefore(place: VersionPosition, before: VersionPosition): void {
+    this.pageOf(place).numbers[(place & IN_PAGE) + BEFORE] = before
+  }
+
+  private after(place: VersionPosition): VersionPosition {
+    return this.pageOf(place).numbers[(place & IN_PAGE) + AFTER]!
+  }
+
+  private setAfter(place: VersionPosition, after: VersionPosition): void {
+    this.pageOf(place).numbers[(place & IN_PAGE) + AFTER] = after
+  }
+
+  owner(place: VersionPosition): number {
+    return this.pageOf(place).halves[2 * ((place & IN_PAGE) + SIZES)]!
+  }
+
+  valueBytes(place: VersionPosition): number {
+    return this.pageOf(place).halves[2 * ((place & IN_PAGE) + SIZES) + 1]!
+  }
+
+  /** @returns a view: it never changes, but holding it keeps the whole page alive */
+  value(place: VersionPosition): Uint8Array {
+    const start = ((place & IN_PAGE) + HEAD_WORDS) * WORD
+    return this.pageOf(place).bytes.subarray(start, start + this.valueBytes(place))
+  }
+
+  /** Drops a version, and links its neighbours to each other. */
+  drop(place: VersionPosition): void {
+    const [before, after] = [this.before(place), this.after(place)]
+    if (before !== NOWHERE) this.setAfter(before, after)
+    if (after !== NOWHERE) this.setBefore(after, before)
+    const number = place >>> PAGE_BITS
+    const page = this.pages[number]!
+    page.live -= wordsOf(this.valueBytes(place))
+    page.halves[2 * ((place & IN_PAGE) + SIZES)] = DROPPED
+    if (number !== this.current) this.retire(number)
+  }
+
+  /**
+   * For a page that is no longer written to: frees it if no version is live, or marks it sparse if less than half is.
+   */
+  private retire(number: number): void {
+    const page = this.pages[number]
+    if (page === undefined || page === null || page.live * 2 >= page.used) return
+    if (page.live > 0) this.sparse.add(number)
+    else {
+      this.sparse.delete(number)
+      this.pages[number] = null
+      this.free.push(number)
+    }
+  }
+
+  /**
+   * Moves live versions out of pages that are mostly empty.
+   * @param moved - called with each version's old and new position
+   */
+  *tidy(budget: Budget, moved: (from: VersionPosition, to: VersionPosition) => void): Steps<void> {
+    for (const number of [...this.sparse]) {
+      // Read these first: the page is freed with its last version.
+      const { used, halves } = this.pages[number]!
+      for (let word = 0; word < used; ) {
+        const sizes = 2 * (word + SIZES)
+        const from = number * PAGE_WORDS + word
+        word += wordsOf(halves[sizes + 1]!)
+        if (halves[sizes] === DROPPED) continue
+        moved(from, this.move(from))
+        if (budget.spend(halves[sizes + 1]!)) yield
+      }
+    }
+  }
+
+  private move(from: VersionPosition): VersionPosition {
+    const after = this.after(from)
+    const to = this.add(this.owner(from), this.value(from), this.before(from))
+    this.date(to, this.created(from), this.modified(from), this.changes(from), this.lease(from))
+    this.setAfter(to, after)
+    if (after !== NOWHERE) this.setBefore(after, to)
+    // Unlink the old copy: its neighbours now point to the new one.
+    this.setBefore(from, NOWHERE)
+    this.setAfter(from, NOWHERE)
+    this.drop(from)
+    return to
+  }
+}

@@ -1,0 +1,47 @@
+/** Signs a stack's audited calls to nodes that keep an audit log. */
+
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import type { AuditAction } from '../../../stack/transport/audit.ts'
+import { callSigners } from '../../rpc/call-audit.ts'
+import { identityOf, parseCertificates } from '../certificates/certificate.ts'
+import type { CertifiedKey, Credentials } from '../credentials.ts'
+import { actionOfBytes, type CallFinder, callFinder, type KnownCall } from './audited-calls.ts'
+import { signRequest } from './signed-request.ts'
+import { AuditSigner } from './signing.ts'
+import { STORE_CALLS } from './store-calls.ts'
+
+function actionOf(call: KnownCall, args: Uint8Array): AuditAction | null {
+  try {
+    return actionOfBytes(call, args)
+  } catch {
+    // The server will refuse these arguments too.
+    return null
+  }
+}
+
+function holderOf(own: CertifiedKey): { readonly name: string; readonly signer: AuditSigner } {
+  const { kind, name } = identityOf(parseCertificates(own.chain)[0]!)
+  return { name: `${kind}:${name}`, signer: new AuditSigner(own) }
+}
+
+/** @param find - the declared calls; those of the store by default */
+export function signCalls(
+  runtime: Runtime,
+  credentials: Pick<Credentials, 'own'>,
+  find: CallFinder = callFinder(STORE_CALLS),
+): void {
+  let holder: ReturnType<typeof holderOf> | null = null
+  callSigners.set(runtime, {
+    isAudited: procedure => find(procedure)?.rule !== undefined,
+    sign(procedure, args, server, run) {
+      const { own } = credentials
+      if (own === null) return null
+      if (holder?.signer.own !== own) holder = holderOf(own)
+      const node = `${server.kind}:${server.name}`
+      // A node signs each entry of its own log anyway.
+      const action = node === holder.name ? null : actionOf(find(procedure)!, args)
+      if (action === null) return null
+      return signRequest(holder.signer, { node, run }, action, args, Math.floor(runtime.wallMs()))
+    },
+  })
+}

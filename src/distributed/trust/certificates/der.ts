@@ -1,0 +1,81 @@
+/** The steps that certificates, requests and revocation lists share when they are encoded and decoded. */
+import { createPublicKey, type KeyObject } from 'node:crypto'
+import { AsnConvert, OctetString } from '@peculiar/asn1-schema'
+import { Extension, SubjectPublicKeyInfo } from '@peculiar/asn1-x509'
+import { StackError } from '../../../stack/base/errors.ts'
+import { publicKeyOf } from './keys.ts'
+
+export const encode = (value: unknown): Buffer => Buffer.from(AsnConvert.serialize(value))
+
+/** Every element has at least two bytes, so the callers' limits of size also bound their number. */
+export const decode = <T>(der: ArrayBuffer | ArrayBufferView, type: new () => T): T =>
+  AsnConvert.parse(der as ArrayBuffer, type, { berOptions: { maxNodes: der.byteLength } })
+
+export const arrayBufferOf = (bytes: Uint8Array): ArrayBuffer => Uint8Array.from(bytes).buffer
+
+export const extension = (extnID: string, value: unknown, critical = false): Extension =>
+  new Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) })
+
+/** Decodes the extension with this identifier; null if there is none. */
+export function extensionIn<T>(all: readonly Extension[], id: string, type: new () => T): T | null {
+  const found = all.filter(({ extnID }) => extnID === id)
+  // RFC 5280 §4.2: two programs could each believe a different one.
+  if (found.length > 1) throw new Error(`it has the extension ${id} twice`)
+  return found[0] === undefined ? null : decode(found[0].extnValue.buffer, type)
+}
+
+export const keyInfoOf = (key: KeyObject): SubjectPublicKeyInfo =>
+  decode(publicKeyOf(key).export({ type: 'spki', format: 'der' }), SubjectPublicKeyInfo)
+
+export const keyFromInfo = (info: SubjectPublicKeyInfo): KeyObject =>
+  createPublicKey({ key: encode(info), type: 'spki', format: 'der' })
+
+/** A serial number as OpenSSL and Node print it: upper-case hexadecimal in whole bytes, without the sign's byte. */
+export const serialText = (integer: ArrayBuffer): string =>
+  Buffer.from(integer)
+    .toString('hex')
+    .toUpperCase()
+    .replace(/^(?:00)+(?=.)/, '')
+
+export function serialInteger(serial: string): ArrayBuffer {
+  const even = serial.length % 2 === 0 ? serial : `0${serial}`
+  return arrayBufferOf(Buffer.from(/^[0-7]/.test(even) ? even : `00${even}`, 'hex'))
+}
+
+/** Size of the SEQUENCE that `der` begins with, including its header; -1 if there is none. */
+function sequenceBytes(der: Uint8Array): number {
+  const first = der[1] ?? 0x80
+  if (der[0] !== 0x30 || first === 0x80 || first > 0x83) return -1
+  if (first < 0x80) return 2 + first
+  const digits = der.subarray(2, 2 + (first & 3))
+  return 2 + digits.length + digits.reduce((length, byte) => length * 256 + byte, 0)
+}
+
+/**
+ * Runs a decoder on untrusted bytes, and turns each of its failures into one kind of error.
+ * @param what - as `a certificate`
+ * @throws StackError `ERR_BAD_ARGUMENT`
+ */
+export function decodeWhole<T>(
+  der: Uint8Array,
+  source: string,
+  what: string,
+  maxBytes: number,
+  read: () => T,
+): T {
+  try {
+    const size = sequenceBytes(der)
+    if (der.length > maxBytes) throw new Error(`it has more than ${maxBytes} bytes`)
+    if (size < 0) throw new Error('it is neither PEM nor DER')
+    if (size !== der.length)
+      throw new Error(size > der.length ? 'it is cut off' : 'other bytes follow its end')
+    return read()
+  } catch (cause) {
+    const { message } = cause as Error
+    const reason = /^(it|other) /.test(message) ? message : 'its structure is different'
+    throw new StackError('ERR_BAD_ARGUMENT', `${source} is not ${what}: ${reason}`, {
+      cause,
+      hint: 'get it again from its source, as PEM or DER',
+    })
+  }
+}

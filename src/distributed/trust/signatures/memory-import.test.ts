@@ -1,0 +1,51 @@
+/** Every way to import, on every version of Node: each has other loader hooks. */
+import { execFileSync } from 'node:child_process'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
+
+const NODES = [
+  ['this Node', process.execPath],
+  ...[26, 22, 24].map(v => [`Node ${v}`, `${PACKAGE_ROOT}build/peers/node_modules/node-${v}/bin/node`]),
+] as [string, string][]
+const WAYS = [
+  'static',
+  'dynamic',
+  'json',
+  'commonjs',
+  'import in commonjs',
+  'createRequire',
+  'package',
+  'typescript',
+]
+const each = (value: unknown): object => Object.fromEntries(WAYS.map(way => [way, value]))
+
+describe('trust/signatures: imports', () => {
+  for (const [name, node] of NODES) {
+    const isThere = existsSync(node) && existsSync(`${PACKAGE_ROOT}dist/trust/signatures/hooks.js`)
+    const why = isThere ? '' : ' (skipped: it is not installed, or dist is not built)'
+    it.skipIf(!isThere)(
+      `${name} runs the verified bytes although the files change, and no others${why}`,
+      () => {
+        const folder = mkdtempSync(join(tmpdir(), 'putnext-signed-'))
+        onTestFinished(() => rmSync(folder, { recursive: true }))
+        const script = `${PACKAGE_ROOT}test/support/signed-imports.mjs`
+        expect(
+          JSON.parse(execFileSync(node, ['--no-warnings', script, folder], { encoding: 'utf8' })),
+        ).toEqual({
+          swapped: { itself: 'signed', ...each('signed') },
+          unlisted: each(expect.stringContaining('is not among the signed files')),
+          refused: {
+            'add-on': expect.stringContaining('loads no native add-on'),
+            'data URL': expect.stringContaining('imports only files'),
+            worker: expect.stringContaining('cannot use a Worker'),
+            hooks: expect.stringContaining('cannot use loader hooks'),
+          },
+          own: 'function',
+        })
+      },
+    )
+  }
+})

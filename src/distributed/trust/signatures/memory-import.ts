@@ -1,0 +1,121 @@
+/** Imports a module and all that it imports from bytes in memory. */
+import * as nodeModule from 'node:module'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { MessageChannel } from 'node:worker_threads'
+import { type FilesInMemory, resolveIn } from '../../../node/modules/memory-resolve.ts'
+import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
+import { MOUNT_ROOT, markOf, resolve, type ServedSource, type SourceAnswer } from './hooks.ts'
+import { MemoryModules, REGISTRY_NAME, type VerifiedBytes } from './memory-modules.ts'
+import { sha256 } from './signed-files.ts'
+
+/** Verified files in a form that can be sent to a thread. */
+export interface VerifiedModule {
+  /** Absolute path of the signed file, without symbolic links. */
+  readonly path: string
+  readonly digest: string
+  /** The bytes of all files, by such paths. */
+  readonly files: ReadonlyMap<string, Uint8Array>
+}
+
+export interface PreparedImport {
+  /** The module's name in stack traces. */
+  readonly url: string
+  run(): Promise<Record<string, unknown>>
+}
+
+type ModulesByMark = Map<string, MemoryModules>
+
+/** Exists in Node 22.15 and later; our type definitions are for an earlier version. */
+const { registerHooks } = nodeModule as { registerHooks?: (hooks: object) => void }
+
+/** The table is global, because hooks are too: a process may have this file twice, from the bundle and from the package. */
+function registry(): ModulesByMark {
+  const global = globalThis as Record<symbol, ModulesByMark | undefined>
+  const key = Symbol.for(REGISTRY_NAME)
+  global[key] ??= installHooks(new Map())
+  return global[key]
+}
+
+function installHooks(all: ModulesByMark): ModulesByMark {
+  const modulesOf = (url: string): MemoryModules => {
+    const modules = all.get(markOf(url)!)
+    if (modules === undefined) throw new Error(`${url} belongs to no signed module`)
+    return modules
+  }
+  const serve = (url: string): ServedSource => modulesOf(url).serve(url)
+  const locate = (url: string, name: string): string => modulesOf(url).locate(url, name)
+  if (registerHooks !== undefined) {
+    const load = (url: string, context: object, next: (url: string, context: object) => unknown): unknown =>
+      markOf(url) === null ? next(url, context) : { ...serve(url), shortCircuit: true }
+    const resolveHere: typeof resolve = (name, context, next) => resolve(name, context, next, locate)
+    registerHooks({ resolve: resolveHere, load })
+    return all
+  }
+  const { port1, port2 } = new MessageChannel()
+  port1.on('message', ({ id, url, name }: { id: number; url: string; name?: string }) => {
+    try {
+      port1.postMessage({
+        id,
+        served: name === undefined ? serve(url) : locate(url, name),
+      } satisfies SourceAnswer)
+    } catch (error) {
+      port1.postMessage({
+        id,
+        error: error instanceof Error ? error : new Error(String(error)),
+      } satisfies SourceAnswer)
+    }
+  })
+  port1.unref()
+  nodeModule.register(pathToFileURL(`${PACKAGE_ROOT}dist/trust/signatures/hooks.js`), {
+    data: port2,
+    transferList: [port2],
+  })
+  return all
+}
+
+/** @param digest - identifies the bytes: the same path and digest give the same instance of the module */
+export function prepareImport(path: string, digest: string, source: VerifiedBytes): PreparedImport {
+  const mark = sha256(`${digest} ${path}`).slice(0, 32)
+  const modules = registry().get(mark) ?? new MemoryModules(mark, source)
+  registry().set(mark, modules)
+  const url = modules.urlOf(path)
+  // A test runner would read a file: URL itself, from the disk. It leaves a data: URL to Node.
+  const entry = `data:text/javascript,${encodeURIComponent(`export * as exported from ${JSON.stringify(url)}`)}`
+  return { url, run: async () => (await import(entry)).exported }
+}
+
+export const prepareVerified = (
+  { path, digest, files }: VerifiedModule,
+  strip?: VerifiedBytes['strip'],
+): PreparedImport => prepareImport(path, digest, { bytesOf: file => files.get(file), strip })
+
+/**
+ * Gives the files of a verified package paths that exist only in this process.
+ * @param label - name and version, for stack traces
+ * @returns the path of `entry`, and the way to import it
+ */
+export function mountPackage(
+  label: string,
+  digest: string,
+  files: FilesInMemory,
+  entry: string,
+): { path: string; prepare(strip: VerifiedBytes['strip']): PreparedImport } {
+  const root = `${MOUNT_ROOT}${label}-${digest.slice(0, 16)}/`
+  const source: VerifiedBytes = {
+    bytesOf: path => (path.startsWith(root) ? files.get(path.slice(root.length)) : undefined),
+    resolve(name, from, how) {
+      const isUrl = how === 'import' && /^(?:\.{0,2}\/|file:\/\/\/)/.test(name)
+      const path = isUrl ? fileURLToPath(new URL(name, pathToFileURL(from))) : name
+      const found = path.startsWith(root)
+        ? resolveIn(files, `./${path.slice(root.length)}`, 'package.json', how)
+        : resolveIn(files, path, from.slice(root.length), how)
+      if (found !== null) return files.has(found) ? root + found : found
+      const error = new Error(
+        `the package ${label} lacks "${name}", which ${from.slice(root.length)} imports`,
+      )
+      // Libraries test for these codes to do without an optional dependency.
+      throw Object.assign(error, { code: how === 'import' ? 'ERR_MODULE_NOT_FOUND' : 'MODULE_NOT_FOUND' })
+    },
+  }
+  return { path: root + entry, prepare: strip => prepareImport(root + entry, digest, { ...source, strip }) }
+}

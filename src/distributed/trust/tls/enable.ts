@@ -1,0 +1,171 @@
+/** Gives a stack its `Trust`. */
+import { StackError } from '../../../stack/base/errors.ts'
+import { tryTlsShim } from '../../../stack/host/tls-shim.ts'
+import { getq, putq, qenable } from '../../../stack/streams/queue.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import type { Stream } from '../../../stack/streams/stream.ts'
+import {
+  type PeerIdentity,
+  type Seal,
+  type SealOptions,
+  setTrust,
+  type Trust,
+} from '../../../stack/transport/trust.ts'
+import { signCalls } from '../audit/call-signer.ts'
+import type { CertifiedKey, Credentials } from '../credentials.ts'
+import { type AllowRules, ServiceRules } from '../rules.ts'
+import type { EngineMaker } from './engine.ts'
+import { tlsModule } from './module.ts'
+import { nodeEngine } from './node-engine.ts'
+import { HandshakePacer } from './pacer.ts'
+import { PeerWatch } from './peer-watch.ts'
+import {
+  makeTlsCounters,
+  type SessionSetup,
+  type TlsCounters,
+  type TlsFault,
+  type TlsSession,
+} from './session.ts'
+import { shimEngine } from './shim-engine.ts'
+
+/** Shortest time between two log lines about the same kind of fault, in µs. The counters have all of them. */
+const LOG_PAUSE_US = 1_000_000
+
+export interface TrustOptions {
+  /** The callers that each service admits. A service without an entry admits all nodes, people and balancers. */
+  readonly allow?: AllowRules | undefined
+  /** Recognizes the stack's own identity, which every service then admits. */
+  readonly isSelf?: ((peer: PeerIdentity) => boolean) | undefined
+  /** The way to OpenSSL: the native shim, or Node's slower `tls`. Default: the shim, if it loads. */
+  readonly engine?: 'shim' | 'node' | undefined
+}
+
+/**
+ * Makes a stack use TLS: from now on its RPC clients and servers, and its services, seal their connections.
+ * @throws StackError `ERR_BAD_CONFIG` for a wrong rule or an unusable key; `ERR_SHIM_MISSING`
+ */
+export function enableTrust(
+  runtime: Runtime,
+  credentials: Credentials,
+  options: TrustOptions = {},
+): TlsTrust {
+  const trust = new TlsTrust(runtime, credentials, options)
+  setTrust(runtime, trust)
+  signCalls(runtime, credentials)
+  return trust
+}
+
+export class TlsTrust implements Trust {
+  /** Counters of all TLS connections of the stack. */
+  readonly counters: TlsCounters = makeTlsCounters()
+  readonly engine: 'shim' | 'node'
+  readonly credentials: Credentials
+  private readonly runtime: Runtime
+  private readonly makeEngine: EngineMaker
+  private readonly isSelf: TrustOptions['isSelf']
+  private readonly pacer: HandshakePacer
+  private readonly watch: PeerWatch
+  private rules: ServiceRules
+  private own: CertifiedKey | null
+  private openEngine: SessionSetup['openEngine']
+  private readonly loggedAt = new Map<TlsFault, number>()
+
+  constructor(runtime: Runtime, credentials: Credentials, { allow = {}, isSelf, engine }: TrustOptions) {
+    const shim = engine === 'node' ? null : tryTlsShim()
+    if (shim === null && engine === 'shim')
+      throw new StackError('ERR_SHIM_MISSING', 'the native shim cannot do TLS here', {
+        hint: 'leave out the option "engine"',
+      })
+    this.runtime = runtime
+    this.pacer = new HandshakePacer(runtime)
+    this.watch = new PeerWatch(runtime)
+    this.credentials = credentials
+    this.isSelf = isSelf
+    this.rules = new ServiceRules(allow)
+    this.engine = shim === null ? 'node' : 'shim'
+    this.makeEngine = shim === null ? nodeEngine : shimEngine(shim)
+    this.own = credentials.own
+    this.openEngine = this.load(this.own)
+  }
+
+  /** Replaces the rules, for open connections too. @throws StackError `ERR_BAD_CONFIG`; nothing changes then */
+  setRules(allow: AllowRules): void {
+    this.rules = new ServiceRules(allow)
+  }
+
+  seal(stream: Stream, options: SealOptions): Seal {
+    const { credentials, counters, onFault, pacer } = this
+    const { own } = credentials
+    if (own === null && options.role === 'server')
+      throw new StackError('ERR_BAD_CONFIG', 'a TLS server needs a certificate, and this stack has none', {
+        hint: 'set trust.certificate and trust.key, or get them with "putnext node join"',
+      })
+    if (options.protocols?.some(name => !/^[!-~]{1,255}$/.test(name)))
+      throw new StackError(
+        'ERR_BAD_ARGUMENT',
+        'the name of an application protocol has 1 to 255 printable characters',
+      )
+    if (own !== this.own) this.openEngine = this.load(own)
+    this.own = own
+    const setup: SessionSetup = {
+      options,
+      credentials,
+      own,
+      openEngine: this.openEngine,
+      pacer,
+      watch: this.watch,
+      counters,
+      onFault,
+    }
+    stream.push(tlsModule, setup)
+    const q = stream.top.other.next!.other
+    // Bytes that arrived before the push belong to the handshake. They must never pass as the peer's data.
+    for (let mp = getq(stream.top); mp !== null; mp = getq(stream.top)) putq(q, mp)
+    qenable(q)
+    return q.state as TlsSession
+  }
+
+  refusalOf(service: string, peer: PeerIdentity | null, needsName = false): StackError | null {
+    if (peer === null) return this.rules.refusalOf(service, null, needsName)
+    const lapse = this.credentials.lapseOf(peer)
+    return lapse !== null || this.isSelf?.(peer) === true
+      ? lapse
+      : this.rules.refusalOf(service, peer, needsName)
+  }
+
+  private load(own: CertifiedKey | null): SessionSetup['openEngine'] {
+    try {
+      return this.makeEngine(own)
+    } catch (cause) {
+      throw new StackError(
+        'ERR_BAD_CONFIG',
+        `TLS cannot use this key and certificate: ${(cause as Error).message}`,
+        {
+          hint: 'both must be PEM, belong together, and have no passphrase',
+          cause,
+        },
+      )
+    }
+  }
+
+  private readonly onFault = (
+    fault: TlsFault,
+    error: StackError,
+    { connection, isSealed }: TlsSession,
+  ): void => {
+    this.counters[fault]++
+    if (fault !== 'truncated')
+      this.runtime.watcher?.mark({
+        kind: 'trust',
+        text: `breaks off the ${isSealed ? 'connection' : 'handshake'} with ${connection.remote.address}: ${error.message}`,
+      })
+    const now = this.runtime.clock.now()
+    // Peers that stop, and checks of whether a port is open, are too common for the log.
+    if (fault === 'truncated' || fault === 'handshakes-cut-off') return
+    if (now < (this.loggedAt.get(fault) ?? Number.NEGATIVE_INFINITY) + LOG_PAUSE_US) return
+    this.loggedAt.set(fault, now)
+    const { address, port } = connection.remote
+    const hint = error.hint === undefined ? '' : `; ${error.hint}`
+    this.runtime.event('warn', `tls.${fault}`, `${address} port ${port}: ${error.message}${hint}`)
+  }
+}

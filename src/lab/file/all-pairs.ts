@@ -1,0 +1,134 @@
+/** Checks which nodes reach each other in a lab that is up. */
+import { setMaxListeners } from 'node:events'
+import { setTimeout as delay } from 'node:timers/promises'
+import { ControlClient } from '../../node/control/client.ts'
+import { netnsPath } from '../../stack/host/namespace.ts'
+import { readJournal, summarize } from '../journal.ts'
+import type { LabDirectory } from '../lab-directory.ts'
+import { controlAnswers } from '../netns/health.ts'
+import { isAlive, isPaused } from '../netns/marks.ts'
+import type { NamespaceSite } from '../netns/namespaces.ts'
+import { timesTo } from '../reach.ts'
+import { cidrAddress } from './addressing.ts'
+import { type LabNode, namespaceName, type Topology } from './topology.ts'
+import { Turns } from './turns.ts'
+
+const TIMEOUT_MS = 2_000
+/** Retries for a node that does not answer, each a little later, since a link may lose packets. */
+const TRIES_MORE = 8
+const TRY_EVERY_MS = 100
+/**
+ * Maximum nodes that ping at the same time. Their neighbour requests reach all nodes, so with hundreds at once no
+ * answer would come in time.
+ */
+const ASKERS = 4
+
+export interface Reached {
+  readonly from: string
+  readonly to: string
+  readonly address: string
+  readonly isReached: boolean
+  /** Round-trip time. Null if no answer came. */
+  readonly milliseconds: number | null
+  /** Pings without an answer. */
+  readonly lost: number
+  /** Name of the source or target node if it is not running, in which case no ping was sent; null if both run. */
+  readonly stopped: string | null
+}
+
+/** A lab that is up. */
+export interface AskedLab {
+  readonly topology: Topology
+  readonly directory: LabDirectory
+  /** The lab's namespaces. Null for a single-process lab, where stacks replace the kernel hosts. */
+  readonly site: NamespaceSite | null
+}
+
+interface Target {
+  readonly to: string
+  readonly address: string
+}
+
+/** Pings each address once. @returns round-trip times in milliseconds, null where no answer came */
+type Ask = (addresses: readonly string[]) => Promise<readonly (number | null)[]>
+
+/** Pings every node from every other, at the first address of each family. */
+export async function pingAllPairs(lab: AskedLab, signal?: AbortSignal): Promise<Reached[]> {
+  const nodes = lab.topology.nodes.filter(({ kind }) => kind !== 'switch')
+  // Each ping adds an abort listener.
+  if (signal !== undefined) setMaxListeners(0, signal)
+  const stopped = await stoppedNodes(lab, nodes)
+  const turns = new Turns(ASKERS)
+  const rows = await Promise.all(
+    nodes.map(async (from, i) => {
+      const targetsOf = (to: LabNode): Target[] =>
+        to.addresses.map(address => ({ to: to.name, address: cidrAddress(address) }))
+      // Later nodes first: a pinged node learns the sender's hardware address, and need not broadcast for it.
+      const targets = [...nodes.slice(i + 1), ...nodes.slice(0, i)].flatMap(targetsOf)
+      const runs = ({ to }: Target): boolean => !stopped.has(from.name) && !stopped.has(to)
+      const found = await turns.take(() => askPatiently(askerOf(lab, from, signal), targets.filter(runs)))
+      const unasked = targets
+        .filter(target => !runs(target))
+        .map(target => ({
+          ...target,
+          isReached: false,
+          milliseconds: null,
+          lost: 0,
+          stopped: stopped.has(from.name) ? from.name : target.to,
+        }))
+      return [...found, ...unasked].map(one => ({ from: from.name, ...one }))
+    }),
+  )
+  return rows.flat()
+}
+
+/** Lists the nodes that are not running. Kernel hosts always run. */
+async function stoppedNodes(
+  { directory, site }: AskedLab,
+  nodes: readonly LabNode[],
+): Promise<ReadonlySet<string>> {
+  const { processes } = summarize(readJournal(directory.journal))
+  const runs = ({ name, kind }: LabNode): boolean | Promise<boolean> => {
+    if (site === null) return controlAnswers(directory.socket(name))
+    const record = processes.get(name)
+    return kind === 'linux' || (record !== undefined && isAlive(record) && !isPaused(record))
+  }
+  const running = await Promise.all(nodes.map(runs))
+  return new Set(nodes.filter((_, i) => !running[i]).map(({ name }) => name))
+}
+
+function askerOf({ topology, directory, site }: AskedLab, from: LabNode, signal?: AbortSignal): Ask {
+  if (from.kind === 'linux' && site !== null) {
+    const namespace = netnsPath(namespaceName(topology.name, from.name), site.directory)
+    return addresses => timesTo(site.shim, namespace, addresses, TIMEOUT_MS, signal)
+  }
+  const client = new ControlClient(directory.socket(from.name))
+  return addresses =>
+    client.reach(addresses, TIMEOUT_MS, signal).catch(() => {
+      signal?.throwIfAborted()
+      // The node has exited meanwhile.
+      return addresses.map(() => null)
+    })
+}
+
+/** A target that answers one ping counts as reached. */
+async function askPatiently(
+  ask: Ask,
+  targets: readonly Target[],
+): Promise<(Target & Omit<Reached, 'from'>)[]> {
+  if (targets.length === 0) return []
+  const first = await ask(targets.map(({ address }) => address))
+  const missing = targets.filter((_, i) => first[i] === null)
+  const later = Array.from({ length: missing.length === 0 ? 0 : TRIES_MORE }, async (_, i) => {
+    await delay(i * TRY_EVERY_MS)
+    return await ask(missing.map(({ address }) => address))
+  })
+  const more = await Promise.all(later)
+  return targets.map((target, i) => {
+    const place = missing.indexOf(target)
+    const times = [first[i] ?? null, ...(place < 0 ? [] : more.map(answers => answers[place] ?? null))]
+    const milliseconds = times.find(time => time !== null) ?? null
+    const lost = times.filter(time => time === null).length
+    return { ...target, isReached: milliseconds !== null, milliseconds, lost, stopped: null }
+  })
+}

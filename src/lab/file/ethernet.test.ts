@@ -1,0 +1,38 @@
+import { describe, expect, it } from 'vitest'
+import { inprocConfigOf, wiresOf } from '../inproc/inproc-wiring.ts'
+import { ethernetConfigOf } from './ethernet.ts'
+import { parseLab } from './lab-file.ts'
+import { type LabMode, nodeOf } from './topology.ts'
+
+const TEXT = `version: 1
+name: f
+ethernet: true
+nodes:
+  a: { modules: ['null', { impair: { delay: 1ms } }] }
+  b:
+  c:
+links:
+  - { endpoints: [a, b], modules: [capture, ether, 'null'], impair: { loss: 1% } }
+  - a -- c
+`
+
+describe('lab/ethernet', () => {
+  it.each<LabMode>(['netns', 'inproc', 'sim'])(
+    "%s: a node's modules are on each of its links, nearest to IP",
+    mode => {
+      const topology = parseLab('f', TEXT, { mode })
+      const node = nodeOf(topology, 'a')
+      const { links = [] } =
+        mode === 'netns'
+          ? ethernetConfigOf(topology, node, { control: false, ipc: '' })
+          : inprocConfigOf(topology, node, wiresOf(topology), null)
+      const own = ['null', { impair: { delay: '1ms' } }]
+      const below = ['ether', 'null', { impair: { loss: '1%', direction: 'out' } }]
+      expect(links.map(({ name, modules = [] }) => [name, modules])).toEqual([
+        ['self', []],
+        ['eth0', [...own, 'capture', ...below]],
+        ['eth1', own],
+      ])
+    },
+  )
+})

@@ -1,0 +1,121 @@
+/** Reads a lab file: YAML, shape, meaning. Errors are reported with line and column. */
+
+import { dirname } from 'node:path'
+import * as v from 'valibot'
+import { servicesSchema } from '../../node/config/services.ts'
+import { ConfigFile, problemText } from '../../node/config/yaml-reader.ts'
+import { checkOwnServices } from '../../node/services/check-own-services.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { readTextFile } from '../../stack/host/text-file.ts'
+import type { Complaint } from './complaints.ts'
+import { expandLab } from './expand.ts'
+import { placeLinkModules, placeModules } from './modules.ts'
+import { checkNodes } from './node-check.ts'
+import { spellOutRanges } from './ranges.ts'
+import { type LabInput, labSchema } from './schema.ts'
+import { placeServices } from './service-places.ts'
+import type { LabMode, Topology } from './topology.ts'
+import { unitlessNumbers } from './unitless.ts'
+
+const withServices = v.object({ services: servicesSchema })
+/** The places of services, whose options are checked with the file of each node. */
+const SERVICES_IN_LAB = v.object({
+  nodes: v.record(v.string(), withServices),
+  defaults: v.object({ node: withServices }),
+})
+
+export interface LabFileOptions {
+  /** Overrides the file's mode. */
+  readonly mode?: string
+  /** Overrides the file's seed. */
+  readonly seed?: number
+  /** Base directory for paths in the file; the working directory by default. */
+  readonly directory?: string
+  /** Looks up the running lab of that name. Values that the file omits are kept from it. */
+  readonly running?: (name: string) => Topology | null
+  /** Called for valid but possibly misleading settings. The text includes the line number. */
+  readonly warn?: (text: string) => void
+}
+
+/**
+ * @param name - for messages
+ * @throws {@link ConfigError} for a file that is wrong
+ */
+export function parseLab(name: string, text: string, options: LabFileOptions = {}): Topology {
+  const file = new ConfigFile(name, text)
+  const { input, refuse } = inputOf(file)
+  const mode = labMode(options.mode ?? input.mode)
+  const directory = options.directory ?? '.'
+  const { links, complaints: ofLinks } = placeLinkModules(input, directory)
+  const { topology: expanded, complaints: misfits } = expandLab(
+    { ...input, links },
+    mode,
+    // A simulation must give the same run for the same file, whatever other labs are up.
+    mode === 'netns' ? options.running?.(input.name)?.numbers : undefined,
+  )
+  const { nodes, complaints: ofNodes } = placeModules(input, expanded, directory)
+  const events = expanded.events?.map(event => ('file' in event.options ? { ...event, directory } : event))
+  const topology = { ...expanded, nodes, ...(events && { events }) }
+  const complaints = [...misfits, ...ofNodes, ...ofLinks]
+  const placed = {
+    ...topology,
+    nodes: placeServices(
+      input,
+      topology,
+      directory,
+      (path, message) => void complaints.push({ path, message }),
+    ),
+  }
+  refuse(complaints)
+  // Node files can be built and checked only for a consistent lab.
+  refuse(checkNodes(placed))
+  if (options.warn !== undefined)
+    for (const { path, message } of unitlessNumbers(file.value))
+      options.warn(problemText(name, file.problem(path, message)))
+  return options.seed === undefined ? placed : { ...placed, seed: options.seed }
+}
+
+/** @throws {@link StackError} what `readTextFile` and {@link parseLab} throw */
+export function readLab(path: string, options: LabFileOptions = {}): Topology {
+  return parseLab(path, readTextFile(path), { directory: dirname(path), ...options })
+}
+
+/**
+ * Loads the user-defined services that a lab file names, and checks their options.
+ * @param topology - as read from that file
+ * @throws {@link ConfigError} for invalid options; StackError for a file that does not load
+ */
+export async function checkOwnOptions(path: string, { nodes }: Topology): Promise<void> {
+  const complaints: Complaint[] = []
+  for (const { name, services, signing } of nodes.filter(node => Object.hasOwn(node.services, 'own')))
+    for (const { path, message } of await checkOwnServices(v.parse(servicesSchema, services), '/', signing))
+      complaints.push({ path: ['nodes', name, ...path], message })
+  if (complaints.length > 0) inputOf(new ConfigFile(path, readTextFile(path))).refuse(complaints)
+}
+
+/**
+ * Checks a file's shape, and spells out its ranges. `refuse` reports complaints at their place in the file: under
+ * `defaults` for services that a node inherits from there.
+ */
+function inputOf(file: ConfigFile): { input: LabInput; refuse(complaints: readonly Complaint[]): void } {
+  const written = file.check(labSchema, SERVICES_IN_LAB)
+  const ofRanges: Complaint[] = []
+  const { input, asWritten } = spellOutRanges(
+    written,
+    (path, message) => void ofRanges.push({ path, message }),
+  )
+  file.refuse(ofRanges)
+  const placed = ({ path, message }: Complaint): Complaint => {
+    const [top, name = '', key] = path
+    const isDefault = top === 'nodes' && key === 'services' && written.nodes[name]?.services === undefined
+    return { path: isDefault ? ['defaults', 'node', ...path.slice(2)] : path, message }
+  }
+  return { input, refuse: complaints => file.refuse(complaints.map(asWritten).map(placed)) }
+}
+
+function labMode(mode: string): LabMode {
+  if (mode === 'netns' || mode === 'inproc' || mode === 'sim') return mode
+  throw new StackError('ERR_BAD_ARGUMENT', `no mode is called ${mode}`, {
+    hint: 'modes: netns, inproc, sim',
+  })
+}

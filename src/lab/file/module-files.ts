@@ -1,0 +1,36 @@
+/** Checks that the user's module files load, before any node is stopped in order to use them. */
+
+import { isAbsolute } from 'node:path'
+import { checkModules } from '../../node/modules/check-modules.ts'
+import { importFile, prepareFile, trialCode } from '../../node/modules/module-loader.ts'
+import { serviceFiles } from './service-places.ts'
+import { type LabModule, type LabNode, linksOf, type Topology } from './topology.ts'
+
+const fileOf = (push: LabModule): string => (typeof push === 'string' ? push : Object.keys(push)[0]!)
+
+/**
+ * Loads each file once into this process.
+ * @param nodes - the nodes that will be started
+ * @throws StackError `ERR_BAD_CONFIG` with the line for the first file that fails to load; `ERR_NOT_FOUND` for a module
+ * that is in no file
+ */
+export async function checkModuleFiles(topology: Topology, nodes: readonly LabNode[]): Promise<void> {
+  for (const node of nodes) {
+    const pushed = [
+      ...node.modules,
+      ...Object.values(node.autopush ?? {}).flat(),
+      ...linksOf(topology, node.name).flatMap(({ modules = [] }) => modules),
+    ].map(push => ({ module: fileOf(push) }))
+    // After a lab file is read, its paths are absolute. Anything else is a module name.
+    if (node.kind !== 'linux')
+      await checkModules(node.load ?? [], { [`node ${node.name}`]: pushed }, '/', node.signing)
+    // To load the program of `app` would run it.
+    const imported = serviceFiles({ ...node, services: { ...node.services, app: false } })
+    for (const file of serviceFiles(node).filter(isAbsolute))
+      await (imported.includes(file) ? importFile : prepareFile)(
+        file,
+        '/',
+        await trialCode(node.signing, '/'),
+      )
+  }
+}

@@ -1,0 +1,140 @@
+/** Resolves the user's module files in a lab file once, so that each node finds them whenever it starts. */
+
+import { resolve } from 'node:path'
+import { publicKeyWord } from '../../distributed/trust/signatures/minisign.ts'
+import { readPublicKey } from '../../distributed/trust/signatures/signed-files.ts'
+import { LAZY_MODULES, registerBuiltinModules } from '../../node/modules/builtin-modules.ts'
+import { noModuleFile } from '../../node/modules/module-loader.ts'
+import { findModuleFile, isModulePath } from '../../node/modules/module-path.ts'
+import { didYouMean } from '../../stack/base/did-you-mean.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { Registry } from '../../stack/streams/registry.ts'
+import type { Complaint } from './complaints.ts'
+import { ETHER } from './ethernet.ts'
+import { withFilter } from './filters.ts'
+import type { LabInput } from './schema.ts'
+import { replaceOptions } from './service-places.ts'
+import type { LabModule, LabNode, Topology } from './topology.ts'
+import { tunnelFileOf } from './tunnels.ts'
+
+const BUILTIN = new Registry()
+registerBuiltinModules(BUILTIN)
+
+interface PlacedModules {
+  readonly nodes: readonly LabNode[]
+  readonly complaints: readonly Complaint[]
+}
+
+/** @returns the result of `find`; or `otherwise` if it fails, with the error added to the complaints */
+function attemptInto(complaints: Complaint[]) {
+  return <T>(path: Complaint['path'], find: () => T, otherwise: T): T => {
+    try {
+      return find()
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error
+      const hint = error.hint === undefined ? '' : `; ${error.hint}`
+      complaints.push({ path, message: `${error.message}${hint}` })
+      return otherwise
+    }
+  }
+}
+
+/**
+ * Returns a lab file's links with their module files resolved.
+ * @param directory - base for relative paths
+ */
+export function placeLinkModules(
+  input: LabInput,
+  directory: string,
+): { readonly links: LabInput['links']; readonly complaints: readonly Complaint[] } {
+  const complaints: Complaint[] = []
+  const attempt = attemptInto(complaints)
+  const loads = filesOf(input).length > 0
+  const links = input.links.map((link, i) => {
+    if (typeof link === 'string' || link.modules === undefined) return link
+    const modules = link.modules.map((push, at) =>
+      attempt(['links', i, 'modules', at], () => placed(push, directory, loads), push),
+    )
+    return { ...link, modules }
+  })
+  return { links, complaints }
+}
+
+/**
+ * @param topology - the lab, without the file's settings for all nodes
+ * @param directory - base for relative paths
+ */
+export function placeModules(input: LabInput, topology: Topology, directory: string): PlacedModules {
+  const complaints: Complaint[] = []
+  const attempt = attemptInto(complaints)
+  const signed = Array.isArray(input.modules) ? undefined : input.modules
+  const load = filesOf(input).map((name, i) =>
+    attempt(
+      signed === undefined ? ['modules', i] : ['modules', 'files', i],
+      () => fileOf(name, directory),
+      name,
+    ),
+  )
+  const trusted = (signed?.trusted ?? []).map((key, i) =>
+    attempt(['modules', 'trusted', i], () => publicKeyWord(readPublicKey(key, directory)), key),
+  )
+  const signingOf = ({ name }: LabNode): Pick<LabNode, 'signing'> => {
+    if (signed === undefined) return {}
+    const versions = resolve(directory, `${input.name}.${name}.versions.json`)
+    return { signing: { trusted, allowOlder: signed.allowOlder, versions } }
+  }
+  const place = (path: Complaint['path'], pushes: readonly LabModule[]): LabModule[] =>
+    pushes.map(push => attempt(path, () => placed(push, directory, load.length > 0), push))
+  const placeAll = (path: Complaint['path'], drivers: NonNullable<LabNode['autopush']>) =>
+    Object.fromEntries(
+      Object.entries(drivers).map(([driver, pushes]) => [driver, place([...path, driver], pushes)]),
+    )
+  const ofAll = placeAll(['autopush'], input.autopush ?? {})
+  const withModules = (node: LabNode): LabNode => {
+    const path = ['nodes', node.name]
+    if (node.kind === 'linux') return node
+    const autopush = { ...ofAll, ...placeAll([...path, 'autopush'], node.autopush ?? {}) }
+    return {
+      ...node,
+      modules: place([...path, 'modules'], node.modules),
+      services: replaceOptions(node, 'module', (file, at) =>
+        attempt(at, () => fileOf(file, directory), file),
+      ),
+      ...(load.length === 0 ? {} : { load }),
+      ...signingOf(node),
+      ...(Object.keys(autopush).length === 0 ? {} : { autopush }),
+    }
+  }
+  const withTunnel = (node: LabNode): LabNode => {
+    const file = input.nodes[node.name]?.wireguard
+    if (file === undefined) return node
+    const find = (): string => tunnelFileOf(node, file, directory, topology.mode)
+    return { ...node, wireguard: attempt(['nodes', node.name, 'wireguard'], find, file) }
+  }
+  const nodes = topology.nodes.map(node =>
+    withFilter(input, withTunnel(withModules(node)), directory, complaints),
+  )
+  return { nodes, complaints }
+}
+
+const filesOf = ({ modules = [] }: LabInput): readonly string[] =>
+  Array.isArray(modules) ? modules : modules.files
+
+function fileOf(name: string, directory: string): string {
+  const file = findModuleFile(name, directory)
+  if (file === null) throw noModuleFile(name, directory)
+  return file
+}
+
+/** @param loads - whether the node loads files that could define a module of any name */
+function placed(push: LabModule, directory: string, loads: boolean): LabModule {
+  const [name, ...more] = typeof push === 'string' ? [push] : Object.keys(push)
+  // Anything but the push of a single module is reported when the node's file is checked.
+  if (name === undefined || more.length > 0 || name === ETHER || BUILTIN.has(name)) return push
+  const file = isModulePath(name) ? fileOf(name, directory) : findModuleFile(name, directory)
+  if (file !== null) return typeof push === 'string' ? file : { [file]: push[name] }
+  if (loads || LAZY_MODULES.includes(name)) return push
+  throw new StackError('ERR_NOT_FOUND', `no module named "${name}"`, {
+    hint: didYouMean(name, BUILTIN.names()),
+  })
+}

@@ -1,0 +1,126 @@
+/**
+ * Checks that each node can start with its settings from the lab file. Errors are reported at their place in that file.
+ */
+
+import { checkNodeConfig } from '../../node/config/config.ts'
+import { LINKS_MAX, type NodeConfig, type NodeConfigInput } from '../../node/config/schema.ts'
+import { DECLARED } from '../../node/config/services.ts'
+import { ConfigError } from '../../node/config/yaml-reader.ts'
+import { TEXT_BYTES_MAX } from '../../stack/host/text-file.ts'
+import { ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
+import { inprocConfigOf, wiresOf } from '../inproc/inproc-wiring.ts'
+import type { Complaint } from './complaints.ts'
+import { ethernetConfigOf } from './ethernet.ts'
+import { nodeConfigOf } from './node-file.ts'
+import { type LabNode, linksOf, type Topology } from './topology.ts'
+
+/** Maps the node file keys that come from a lab file to their names in the lab file. */
+const HANDED_ON: readonly (readonly [RegExp, string])[] = [
+  [/^links\[0\]\.modules(?:\.|\[|$)/, 'modules'],
+  [/^links\[0\]\.mtu$/, 'mtu'],
+  [/^links\[\d+\]\.driver$/, 'wireguard'],
+  [/^autopush(?:\.|\[|$)/, 'autopush'],
+]
+
+const SOCKETS = { control: 'control', ipc: 'ipc' }
+/** Number of routes that a stack starts with, for its loopback. */
+const LOOPBACK_ROUTES = 2
+
+/** @returns complaints about every node that has its own stack, which in a single-process lab is every node */
+export function checkNodes(topology: Topology): Complaint[] {
+  if (topology.mode === 'netns') {
+    const stacks = topology.nodes.filter(node => node.kind !== 'linux')
+    return stacks.flatMap(node =>
+      checkNode(node, () => checkedFile(withTrust(node, nodeConfigOf(topology, node, SOCKETS)))),
+    )
+  }
+  const wires = wiresOf(topology)
+  return topology.nodes.flatMap(node => {
+    const tooMany = checkWires(topology, node)
+    if (tooMany !== null) return [tooMany]
+    return checkNode(node, () =>
+      checkedRoutes(withTrust(node, inprocConfigOf(topology, node, wires, SOCKETS))),
+    )
+  })
+}
+
+/** Yields the configuration of each stack, without the certificates that the lab issues only when it comes up. */
+export function* trialConfigs(topology: Topology): Generator<NodeConfig> {
+  const wires = topology.mode === 'netns' ? null : wiresOf(topology)
+  const inNamespace = topology.ethernet ? ethernetConfigOf : nodeConfigOf
+  for (const node of topology.nodes.filter(({ kind }) => kind !== 'linux' || wires !== null)) {
+    const input = wires ? inprocConfigOf(topology, node, wires, null) : inNamespace(topology, node, SOCKETS)
+    const { trust, audit, ...config } = checkNodeConfig(withTrust(node, input))
+    const leftOut = DECLARED.filter(([name, info]) =>
+      name === 'authority' ? trust : topology.mode === 'sim' && info.needsRealTime,
+    )
+    yield {
+      ...config,
+      services: { ...config.services, ...Object.fromEntries(leftOut.map(([name]) => [name, null])) },
+    }
+  }
+}
+
+/** Some services check whether their node has `trust`. Its files exist only once the lab is up. */
+const withTrust = ({ trust, audit }: LabNode, input: NodeConfigInput): NodeConfigInput =>
+  trust === undefined
+    ? input
+    : { ...input, ...(audit && { audit }), trust: { root: 'root', certificate: 'certificate', key: 'key' } }
+
+/** Maximum wires per node. One link is reserved for the node's own address. */
+const WIRES_MAX = LINKS_MAX - 1
+
+function checkWires(topology: Topology, node: LabNode): Complaint | null {
+  const count = linksOf(topology, node.name).reduce((sum, link) => sum + link.ends.length - 1, 0)
+  if (count <= WIRES_MAX) return null
+  const message =
+    `${node.name} has ${count} neighbours, and a node in one process takes ${WIRES_MAX}: ` +
+    'use mode netns, or put a node between them (each other member of a segment is a neighbour)'
+  return { path: ['nodes', node.name], message }
+}
+
+/** Validates a node file, including its size, which grows with every address behind an impaired link. */
+function checkedFile(input: NodeConfigInput): NodeConfig {
+  const config = checkNodeConfig(input)
+  if (config.links[0]!.modules.length > 0 && JSON.stringify(input, null, 2).length > TEXT_BYTES_MAX)
+    throw new NodeLimit(
+      'impaired links have too many addresses behind them: impair fewer, or use mode inproc',
+    )
+  return config
+}
+
+function checkedRoutes(input: NodeConfigInput): NodeConfig {
+  const { links = [], routes = [] } = input
+  const connected = links.reduce((sum, link) => sum + (link.addresses?.length ?? 0), LOOPBACK_ROUTES)
+  const count = routes.length + connected
+  if (count > ROUTES_MAX)
+    throw new NodeLimit(
+      `needs ${count} routes, and a stack takes ${ROUTES_MAX}: use mode netns, or fewer links`,
+    )
+  // The lab has made the routes, so the user can mend nothing in them. They are checked when the node starts.
+  return checkNodeConfig({ ...input, routes: [] })
+}
+
+class NodeLimit extends Error {}
+
+function checkNode(node: LabNode, check: () => NodeConfig): Complaint[] {
+  const path = ['nodes', node.name]
+  try {
+    check()
+    return []
+  } catch (error) {
+    if (error instanceof NodeLimit) return [{ path, message: `${node.name} ${error.message}` }]
+    if (!(error instanceof ConfigError)) throw error
+    return error.problems.map(({ where, message }) => {
+      const keys = where.split(/\.|(?=\[)/).map(key => (key.startsWith('[') ? Number(key.slice(1, -1)) : key))
+      if (keys[0] === 'services') return { path: [...path, ...keys], message }
+      if (keys[0] === 'cluster') return { path: keys, message }
+      const key = HANDED_ON.find(([pattern]) => pattern.test(where))?.[1]
+      const rest = where.replace(/^(?:links\[0\]\.)?\w+\.?/, '')
+      return {
+        path: [...path, ...(key === undefined ? [] : [key])],
+        message: rest === '' ? message : `${rest}: ${message}`,
+      }
+    })
+  }
+}

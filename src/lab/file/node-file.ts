@@ -1,0 +1,93 @@
+/** The node file of a lab's stack node: what `putnext node run` is given in the node's namespace. */
+import type { NodeConfigInput } from '../../node/config/schema.ts'
+import { cidrAddress, familyOf } from './addressing.ts'
+import { hostsOf } from './hosts.ts'
+import { type ImpairModule, impairModules } from './impairments.ts'
+import { anyService } from './service-places.ts'
+import { type LabNode, type Topology, TUN_DEVICE } from './topology.ts'
+
+/** The link of a stack node in mode netns. */
+export const NODE_LINK = TUN_DEVICE
+
+type ModuleInput = string | Record<string, unknown>
+
+function asModules(impairments: readonly ImpairModule[]): ModuleInput[] {
+  return impairments.map(({ options }) => ({ impair: options }))
+}
+
+/** Default routes through the kernel's side of the device. */
+function defaultRoutes(node: LabNode): { to: string; via: string; link: string }[] {
+  return node.kernel.map(address => ({
+    to: familyOf(address) === 4 ? '0.0.0.0/0' : '::/0',
+    via: cidrAddress(address),
+    link: NODE_LINK,
+  }))
+}
+
+/** A node's seed, which is distinct per node and stable across runs. */
+export function nodeSeed(topology: Topology, node: LabNode): number {
+  return (topology.seed * 1_000 + topology.nodes.indexOf(node)) % Number.MAX_SAFE_INTEGER
+}
+
+/** Where a node's sockets are. */
+export interface NodeSockets {
+  readonly control: string | false
+  /** Path of the port for programs of other processes, if the lab file wants one. */
+  readonly ipc: string
+}
+
+/** Converts a node's lab file settings to node file format: loaded and auto-pushed modules, DNS servers and cluster. */
+export function inheritedConfig({
+  load,
+  signing,
+  autopush,
+  dns,
+  filter,
+  cluster,
+  centre,
+}: LabNode): Pick<NodeConfigInput, 'modules' | 'autopush' | 'dns' | 'filter' | 'cluster' | 'centre'> {
+  return {
+    ...(cluster === undefined ? {} : { cluster }),
+    ...(centre === undefined ? {} : { centre }),
+    ...(filter === undefined ? {} : { filter }),
+    ...(dns === undefined ? {} : { dns }),
+    ...(load === undefined ? {} : { modules: [...load] }),
+    ...(signing === undefined
+      ? {}
+      : { modules: { ...signing, trusted: [...signing.trusted], files: [...(load ?? [])] } }),
+    ...(autopush === undefined ? {} : { autopush: autopush as NonNullable<NodeConfigInput['autopush']> }),
+  }
+}
+
+/** The node's WireGuard link, if it has one. */
+export const tunnelLinks = ({ wireguard }: LabNode): NonNullable<NodeConfigInput['links']> =>
+  wireguard === undefined ? [] : [{ name: 'wg0', driver: 'wireguard', file: wireguard }]
+
+export function nodeConfigOf(topology: Topology, node: LabNode, sockets: NodeSockets): NodeConfigInput {
+  return {
+    version: 1,
+    name: node.name,
+    seed: nodeSeed(topology, node),
+    control: sockets.control,
+    ...(node.ipc ? { ipc: sockets.ipc } : {}),
+    ...(node.processors === undefined ? {} : { processors: node.processors }),
+    links: [
+      {
+        name: NODE_LINK,
+        driver: 'tun',
+        device: TUN_DEVICE,
+        addresses: [...node.addresses],
+        mtu: node.mtu,
+        offload: node.offload ? 'auto' : 'off',
+        modules: [...node.modules, ...asModules(impairModules(topology, node))],
+        kernel: { addresses: [...node.kernel] },
+      },
+      ...tunnelLinks(node),
+    ],
+    ...(anyService(node.services, 'forwards') ? { forwarding: node.forward ?? true } : {}),
+    routes: defaultRoutes(node),
+    hosts: hostsOf(topology),
+    services: { ...node.services },
+    ...inheritedConfig(node),
+  } as NodeConfigInput
+}

@@ -1,0 +1,356 @@
+/** The schema of a lab file. The committed JSON Schema for editors is made from this. */
+import { isIP } from 'node:net'
+import * as v from 'valibot'
+import { auditSchema } from '../../distributed/parts/audit/options.ts'
+import {
+  centreAddresses,
+  centreList,
+  followerEntries,
+  labelsSchema,
+} from '../../distributed/parts/centre/options.ts'
+import { clusterName, STORES_MAX } from '../../distributed/parts/cluster/options.ts'
+import { labTrustSchema } from '../../distributed/parts/trust/lab-trust.ts'
+import { powerSchema } from '../../distributed/service/power/options.ts'
+import { filterSchema } from '../../node/config/filter.ts'
+import { MODULES_FORMS, signedEntries } from '../../node/config/modules.ts'
+import { processorsSchema } from '../../node/config/processors.ts'
+import { dnsSchema } from '../../node/config/schema.ts'
+import { byName, portNumber } from '../../node/services/options.ts'
+import { IPV6_MTU_MIN, MTU_MAX } from '../../stack/base/wire.ts'
+import { isCidr } from './addressing.ts'
+
+/** Valid names. They appear in namespace names (LAB-NODE) and as interface names, so they have at most 15 bytes. */
+const NAME = /^[a-z0-9](?:[a-z0-9-]{0,13}[a-z0-9])?$/
+export const NODES_MAX = 256
+export const LINKS_MAX = 1_024
+const EVENTS_MAX = 4_096
+
+const name = v.pipe(
+  v.string(),
+  v.regex(NAME, 'a name has 1 to 15 lower-case letters, digits and inner dashes'),
+  v.description('1 to 15 lower-case letters, digits and inner dashes'),
+)
+export const isName = (text: string): boolean => NAME.test(text)
+
+const nameOrRange = v.pipe(
+  v.string(),
+  v.regex(
+    new RegExp(`${NAME.source}|^[a-z0-9-]{0,13}[a-z-]\\d{1,9}\\.\\.\\d{1,9}$`),
+    'a name has 1 to 15 lower-case letters, digits and inner dashes',
+  ),
+  v.description('1 to 15 lower-case letters, digits and inner dashes; or a range, as n1..25'),
+)
+const cidr = v.pipe(
+  v.string(),
+  v.check(isCidr, 'an address with its prefix length, as 10.77.1.2/24 or fd77:1::2/64'),
+  v.description('An address with its prefix length, as 10.77.1.2/24 or fd77:1::2/64'),
+)
+const mtu = v.pipe(
+  v.number(),
+  v.integer(),
+  v.minValue(IPV6_MTU_MIN),
+  v.maxValue(MTU_MAX),
+  v.description('Bytes of the largest IP packet'),
+)
+
+const setting = v.optional(v.union([v.string(), v.number()]))
+
+/** Values such as `10ms`, `0.5%` and `20mbit`. The `impair` module parses and validates them. */
+const impairSchema = v.pipe(
+  v.strictObject({
+    delay: setting,
+    jitter: setting,
+    jitterReorder: v.optional(v.boolean()),
+    loss: setting,
+    duplicate: setting,
+    reorder: setting,
+    gap: setting,
+    corrupt: setting,
+    rate: setting,
+    burst: setting,
+    limit: setting,
+    limitBytes: setting,
+    partition: v.optional(v.boolean()),
+  }),
+  v.description(
+    'Impairment of packets, or of Ethernet frames of any kind, in each direction: delay 10ms, loss 0.5%, rate 20mbit, limit 100',
+  ),
+)
+
+const moduleSchema = v.pipe(
+  v.union([v.string(), byName(v.string(), v.unknown())]),
+  v.description(
+    'A module to push: its name, its file or its package, or one of these with options, as {name: {options}}',
+  ),
+)
+
+/** Drivers that have streams of their own in a node. */
+const DRIVERS = ['tcp', 'udp', 'icmp', 'tun', 'tap', 'ethernet', 'wire'] as const
+
+const autopush = v.pipe(
+  v.optional(byName(v.picklist(DRIVERS, `must be one of ${DRIVERS.join(', ')}`), v.array(moduleSchema))),
+  v.description(
+    'By driver (tcp, udp, icmp, tun, wire): modules pushed on each stream that opens it, first to last',
+  ),
+)
+
+/**
+ * The array type comes before the record type, which would also match a list (such as a balancer's farms) and convert
+ * it.
+ */
+const serviceMap = byName(
+  v.string(),
+  v.union([v.boolean(), v.string(), v.array(v.unknown()), byName(v.string(), v.unknown())]),
+)
+
+/**
+ * A list of service names, or a map as in a node file: `{echo: true, discard: {port: 9009}}`. Normalized to the map.
+ */
+const services = v.pipe(
+  v.union([v.array(v.string()), serviceMap], 'must be a list of services, or {NAME: true}'),
+  v.transform(value =>
+    Array.isArray(value)
+      ? Object.fromEntries(value.map(one => [one, true as const]))
+      : // For a lab, a list is an object that has none of the keys that it looks for.
+        (value as Record<string, boolean | string | Record<string, unknown>>),
+  ),
+  v.description(
+    'Services of the node: [echo, discard, chargen, iperf], or as in a node file {echo: true, files: {directory: PATH}}',
+  ),
+)
+
+/** A forwarded host port: `8080:80` or `ADDRESS:8080:80`. */
+const portOnHost = v.pipe(
+  v.string('must be text, as "8080:80"'),
+  v.rawTransform(({ dataset, addIssue, NEVER }) => {
+    const [to, port, ...address] = dataset.value.split(':').reverse()
+    const host =
+      address
+        .reverse()
+        .join(':')
+        .replace(/^\[(.*)\]$/, '$1') || '127.0.0.1'
+    const found = { address: host, port: Number(port), to: Number(to) }
+    if (isIP(host) !== 0 && [found.port, found.to].every(isPort)) return found
+    addIssue({ message: 'must be HOST_PORT:NODE_PORT, as "8080:80"' })
+    return NEVER
+  }),
+)
+const isPort = (port: number): boolean => Number.isInteger(port) && port > 0 && port <= 65_535
+
+const condition = v.picklist(['healthy', 'started'])
+
+const nodeSchema = v.strictObject({
+  kind: v.pipe(
+    v.optional(v.picklist(['stack', 'linux', 'switch']), 'stack'),
+    v.description(
+      "stack: Putnext's own stack on a TUN device; linux: a host of the kernel's stack; switch: joins nodes in one subnet, in labs with {ethernet: true}",
+    ),
+  ),
+  addresses: v.pipe(
+    v.optional(v.array(cidr)),
+    v.description('Addresses of the node, at most one of each family; from the pool if left out'),
+  ),
+  silent: v.pipe(
+    v.optional(v.array(cidr)),
+    v.description(
+      'Addresses that it takes packets for, while another node answers for them: those of a balancer',
+    ),
+  ),
+  forward: v.pipe(
+    v.optional(v.boolean()),
+    v.description(
+      'Whether the stack passes on packets for others, in labs with {ethernet: true}; true if left out',
+    ),
+  ),
+  kernel: v.pipe(
+    v.optional(v.array(cidr)),
+    v.description("Addresses of the kernel's side of the TUN device; the first of the subnet if left out"),
+  ),
+  mtu: v.optional(mtu),
+  offload: v.pipe(
+    v.optional(v.boolean()),
+    v.description('Checksums and segmentation are left to the device'),
+  ),
+  processors: processorsSchema,
+  services: v.optional(services),
+  modules: v.pipe(
+    v.optional(v.array(moduleSchema)),
+    v.description('Modules pushed on the link, nearest to IP first'),
+  ),
+  autopush,
+  filter: v.optional(filterSchema),
+  wireguard: v.pipe(
+    v.optional(v.pipe(v.string(), v.nonEmpty())),
+    v.description('A .conf file of wg-quick, relative to the lab file: the stack gets the link wg0'),
+  ),
+  dns: v.pipe(
+    v.optional(dnsSchema),
+    v.description(
+      'Name servers for its sockets and for programs in its namespace, as {servers: [10.77.1.2], search: [lan]}',
+    ),
+  ),
+  ipc: v.pipe(
+    v.optional(v.boolean()),
+    v.description(
+      'Programs of other processes may use the sockets of this node: putnext/ipc, the socket NODE.ipc',
+    ),
+  ),
+  trust: v.pipe(
+    v.optional(labTrustSchema),
+    v.description("Changes the lab's trust for this node; false: the node gets no certificate"),
+  ),
+  labels: v.optional(labelsSchema),
+  centre: v.pipe(
+    v.optional(v.boolean()),
+    v.description("false: the stack does not follow the lab's centre. true: a centre follows it, too"),
+  ),
+  ports: v.pipe(
+    v.optional(v.array(portOnHost)),
+    v.description(
+      'Ports of this host that lead to servers on the node: 8080:80, for others too 0.0.0.0:8080:80',
+    ),
+  ),
+  exec: v.pipe(
+    v.optional(v.array(v.string())),
+    v.description('Commands run by sh in the namespace of a linux host when it is up'),
+  ),
+  congestion: v.pipe(
+    v.optional(v.string()),
+    v.description("Congestion control of the kernel's TCP in the namespace, as reno"),
+  ),
+  power: v.optional(powerSchema),
+  depends_on: v.pipe(
+    v.optional(byName(v.string(), condition)),
+    v.description('Nodes that come first: {n1: healthy} or {n1: started}'),
+  ),
+})
+
+/** A link's modules, which may include modules that need a peer. */
+const linkModules = v.pipe(
+  v.optional(v.array(moduleSchema)),
+  v.description('Modules pushed at each end of the link, nearest to IP first'),
+)
+
+const longLink = v.strictObject({
+  endpoints: v.pipe(v.tuple([v.string(), v.string()]), v.description('The two ends, as n1 or n1:eth1')),
+  mtu: v.optional(mtu),
+  impair: v.optional(impairSchema),
+  modules: linkModules,
+})
+
+const segment = v.strictObject({
+  segment: v.pipe(name, v.description('A shared medium: a bridge in the namespace LAB-fabric')),
+  members: v.pipe(v.array(v.string()), v.description('Two nodes or more; a range such as n1..25 will do')),
+  mtu: v.optional(mtu),
+  impair: v.optional(impairSchema),
+  modules: linkModules,
+})
+
+const pool = v.strictObject({ ipv4: v.optional(cidr), ipv6: v.optional(cidr) })
+
+const centreSettings = v.strictObject({
+  nodes: v.pipe(centreAddresses, v.description('The node that has services.centre, or several')),
+  directory: v.pipe(
+    v.optional(v.pipe(v.string(), v.nonEmpty('must be a directory'))),
+    v.description('Keeps the images of each node in DIRECTORY/NODE; without it they end with the lab'),
+  ),
+  ...followerEntries,
+})
+
+const labCentreSchema = v.pipe(
+  v.union([v.string(), centreList, centreSettings], 'must be a node, a list of them, or {nodes, trusted}'),
+  v.description('The node that has services.centre, or several. All other stacks follow it'),
+)
+
+export const labSchema = v.strictObject({
+  version: v.pipe(v.literal(1), v.description('Version of this format')),
+  name,
+  seed: v.pipe(
+    v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 1),
+    v.description('Seed of losses and jitter on the links'),
+  ),
+  mode: v.pipe(
+    v.optional(v.picklist(['netns', 'inproc', 'sim']), 'netns'),
+    v.description(
+      'netns: processes in namespaces; inproc: all in one process; sim: the same in virtual time',
+    ),
+  ),
+  ethernet: v.pipe(
+    v.optional(v.boolean()),
+    v.description('Links carry Ethernet frames between the stacks themselves, without a kernel between them'),
+  ),
+  uplink: v.pipe(
+    v.optional(name),
+    v.description('A node whose namespace leads out: from there all nodes reach what this host reaches'),
+  ),
+  cluster: v.pipe(
+    v.optional(
+      v.strictObject({
+        name: v.pipe(v.optional(clusterName), v.description("The lab's name by default")),
+        store: v.pipe(
+          v.optional(
+            v.union(
+              [v.string(), v.pipe(v.array(v.string()), v.minLength(1), v.maxLength(STORES_MAX))],
+              'must be a node, or a list of them',
+            ),
+          ),
+          v.description(
+            'The node that has the store, or several, by name or address; each node itself by default',
+          ),
+        ),
+        port: v.optional(portNumber),
+      }),
+    ),
+    v.description('The cluster of all nodes, whose store their services use: {name: NAME, store: NODE}'),
+  ),
+  trust: v.pipe(
+    v.optional(labTrustSchema),
+    v.description("Gives every node a certificate of the lab's own authority: true, or {allow, lifetime}"),
+  ),
+  centre: v.optional(labCentreSchema),
+  audit: v.pipe(
+    v.optional(auditSchema),
+    v.description('As in a node file, for every stack that has a certificate. Each log is in DIRECTORY/NODE'),
+  ),
+  addressing: v.optional(
+    v.strictObject({ nodes: v.optional(pool), links: v.optional(pool), segments: v.optional(pool) }),
+  ),
+  defaults: v.optional(
+    v.strictObject({
+      node: v.optional(
+        v.strictObject({
+          mtu: v.optional(mtu),
+          offload: v.optional(v.boolean()),
+          services: v.optional(services),
+          dns: v.optional(dnsSchema),
+          ipc: v.optional(v.boolean()),
+          congestion: v.optional(v.string()),
+        }),
+      ),
+      link: v.optional(v.strictObject({ mtu: v.optional(mtu), impair: v.optional(impairSchema) })),
+    }),
+  ),
+  modules: v.pipe(
+    v.optional(
+      v.union([v.array(v.pipe(v.string(), v.nonEmpty())), v.strictObject(signedEntries)], MODULES_FORMS),
+    ),
+    v.description(
+      'Files with modules that all stacks load, relative to this file, or packages; they are pushed by their names. With {trusted, files} the stacks run only signed code',
+    ),
+  ),
+  autopush,
+  nodes: v.pipe(byName(nameOrRange, v.nullable(nodeSchema)), v.minEntries(1), v.maxEntries(NODES_MAX)),
+  links: v.pipe(
+    v.optional(v.array(v.union([v.pipe(v.string(), v.description('n1 -- n2')), longLink, segment])), []),
+    v.maxLength(LINKS_MAX),
+  ),
+  events: v.pipe(
+    v.optional(v.pipe(v.array(byName(v.string(), v.string())), v.maxLength(EVENTS_MAX))),
+    v.description('Events for mode sim, as "at 5s: cut n1--n2"'),
+  ),
+})
+
+export type LabInput = v.InferOutput<typeof labSchema>
+export type NodeInput = v.InferOutput<typeof nodeSchema>
+export type LinkInput = LabInput['links'][number]
+export type ImpairInput = v.InferOutput<typeof impairSchema>

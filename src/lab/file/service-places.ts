@@ -1,0 +1,114 @@
+/** Resolves service options that name nodes, folders or files. Each service declares these options under `inLab`. */
+
+import { resolve } from 'node:path'
+import { withCentreKeys } from '../../distributed/parts/centre/lab-centre.ts'
+import { placeAuthority } from '../../distributed/parts/trust/lab-renewal.ts'
+import { DECLARED } from '../../node/config/services.ts'
+import type { LabMeaning, ServiceInfo } from '../../node/services/declaration.ts'
+import { suggestion } from '../../stack/base/did-you-mean.ts'
+import { cidrAddress } from './addressing.ts'
+import type { Complain, LabKeyPath } from './complaints.ts'
+import type { LabInput } from './schema.ts'
+import type { LabNode, Topology } from './topology.ts'
+
+type Services = LabNode['services']
+type Replace = (text: string, path: LabKeyPath) => string
+
+/** Whether any of these services has `flag` set in its declaration. */
+export const anyService = (services: Services, flag: keyof ServiceInfo): boolean =>
+  DECLARED.some(([name, info]) => info[flag] === true && Boolean(services[name]))
+
+/**
+ * Copies a value, replacing each string whose key path matches `pattern`. Values of the wrong shape are reported later.
+ */
+function replaceAt(value: unknown, pattern: readonly string[], path: LabKeyPath, replace: Replace): unknown {
+  if (Array.isArray(value)) return value.map((item, i) => replaceAt(item, pattern, [...path, i], replace))
+  const [first, ...rest] = pattern
+  if (first === undefined) return typeof value === 'string' ? replace(value, path) : value
+  if (typeof value !== 'object' || value === null) return value
+  const entries = Object.entries(value).map(([key, inner]) => [
+    key,
+    first === '*' || first === key ? replaceAt(inner, rest, [...path, key], replace) : inner,
+  ])
+  return Object.fromEntries(entries)
+}
+
+/** A node's services, with `replace` applied to every option that `inLab` declares as `meaning`. */
+export function replaceOptions({ name, services }: LabNode, meaning: LabMeaning, replace: Replace): Services {
+  let replaced: unknown = services
+  for (const [service, { inLab = {} }] of DECLARED)
+    for (const [pattern, declared] of Object.entries(inLab))
+      if (declared === meaning && Object.hasOwn(services, service))
+        replaced = replaceAt(
+          replaced,
+          [service, ...pattern.split('.').filter(Boolean)],
+          ['nodes', name, 'services'],
+          replace,
+        )
+  return replaced as Services
+}
+
+/** The user's module files that a node's services refer to. */
+export function serviceFiles(node: LabNode): string[] {
+  const files: string[] = []
+  replaceOptions(node, 'module', file => {
+    files.push(file)
+    return file
+  })
+  return files
+}
+
+/**
+ * Returns the lab's nodes with their cluster filled in, node names replaced by addresses, and paths made absolute,
+ * since node files are written to another folder than the lab file.
+ */
+export function placeServices(
+  input: LabInput,
+  { nodes, mode }: Topology,
+  base: string,
+  complain: Complain,
+): readonly LabNode[] {
+  const names = nodes.map(({ name }) => name)
+  const addressOf: Replace = (text, path) => {
+    const [address] = nodes.find(({ name }) => name === text)?.addresses ?? []
+    if (address !== undefined) return cidrAddress(address)
+    if (names.includes(text)) complain(path, `${text} has no address`)
+    else if (/^[a-z][^:]*$/i.test(text)) complain(path, `there is no node ${text}${suggestion(text, names)}`)
+    return text
+  }
+  const storeOf: Replace = (text, path) => {
+    const node = nodes.find(({ name }) => name === text)
+    // A kernel host may run a store that the file does not show.
+    if (node?.kind === 'stack' && !node.services['store'])
+      complain(
+        path,
+        `${text} has no store: name a node that has one, or add store: {directory: PATH} to its services`,
+      )
+    return addressOf(text, path)
+  }
+  const cluster = input.cluster && {
+    name: input.name,
+    ...(replaceAt(input.cluster, ['store'], ['cluster'], storeOf) as object),
+  }
+  const { audit } = input
+  const placed = nodes.map((given): LabNode => {
+    const node = { ...given, ...(cluster === undefined || given.kind !== 'stack' ? {} : { cluster }) }
+    const commands = input.nodes[node.name]?.power
+    if (commands !== undefined) node.power = { commands, directory: resolve(base) }
+    node.services = replaceOptions(node, 'node', addressOf)
+    node.services = replaceOptions(node, 'path', path => resolve(base, path))
+    // In virtual time every node has a disk of its own.
+    if (mode !== 'sim')
+      node.services = replaceOptions(node, 'own-folder', path => resolve(base, path, node.name))
+    if (audit === undefined || node.kind !== 'stack' || node.trust === undefined) return node
+    const directory =
+      mode === 'sim' ? resolve('/', audit.directory) : resolve(base, audit.directory, node.name)
+    return { ...node, audit: { ...audit, directory } }
+  })
+  if (audit !== undefined && !placed.some(node => node.audit !== undefined))
+    complain(
+      ['audit'],
+      'a log is signed with the certificate of a stack: write "trust: true" into the lab file',
+    )
+  return withCentreKeys(input, placeAuthority(placed, complain), base, complain)
+}

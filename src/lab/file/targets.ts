@@ -1,0 +1,74 @@
+/** Resolves a word on a command line: a lab by its name or its file, or a node or a link of a lab. */
+import { existsSync } from 'node:fs'
+import { didYouMean } from '../../stack/base/did-you-mean.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { knownLabs, LabDirectory } from '../lab-directory.ts'
+import { findLink, type Topology } from './topology.ts'
+
+function looksLikeFile(word: string): boolean {
+  return word.includes('/') || /\.ya?ml$/.test(word)
+}
+
+/** @param word - a lab's name, such as `pair`, or the path of a lab file */
+export async function labNameOf(word: string): Promise<string> {
+  if (!looksLikeFile(word) || !existsSync(word)) return word
+  // Loading what reads a lab file takes longer than most commands do.
+  const { readLab } = await import('./lab-file.ts')
+  return readLab(word).name
+}
+
+export interface LabTarget {
+  readonly lab: string
+  readonly name: string
+}
+
+/**
+ * @param word - `LAB/NAME`, or `NAME` if only one lab has it
+ * @param namesIn - returns a lab's names
+ * @param hasAlias - whether a lab also accepts a name that `namesIn` does not list
+ * @throws StackError `ERR_NOT_FOUND`, listing the existing names
+ */
+function resolve(
+  word: string,
+  what: string,
+  namesIn: (topology: Topology) => string[],
+  state?: string,
+  hasAlias: (topology: Topology, name: string) => boolean = () => false,
+): LabTarget {
+  const slash = word.indexOf('/')
+  const name = word.slice(slash + 1)
+  const labs = slash < 0 ? knownLabs(state) : [word.slice(0, slash)]
+  const known = labs.flatMap(lab => {
+    const topology = new LabDirectory(lab, state).readTopology()
+    if (topology === null) return []
+    const names = new Set([...namesIn(topology), ...(hasAlias(topology, name) ? [name] : [])])
+    return [...names].map(one => ({ lab, name: one }))
+  })
+  const found = known.filter(one => one.name === name)
+  if (found.length === 1) return found[0]!
+  if (found.length > 1) {
+    throw new StackError('ERR_NOT_FOUND', `more than one lab has a ${what} ${name}`, {
+      hint: `say which: ${found.map(one => `${one.lab}/${one.name}`).join(', ')}`,
+    })
+  }
+  throw new StackError('ERR_NOT_FOUND', `no lab that is up has a ${what} ${word}`, {
+    hint:
+      known.length === 0
+        ? 'bring a lab up with: putnext lab up FILE'
+        : didYouMean(
+            name,
+            known.map(one => one.name),
+          ),
+  })
+}
+
+/** @throws StackError `ERR_NOT_FOUND` */
+export function resolveLabNode(word: string, state?: string): LabTarget {
+  return resolve(word, 'node', topology => topology.nodes.map(node => node.name), state)
+}
+
+/** Accepts the names that {@link findLink} does. @throws StackError `ERR_NOT_FOUND` */
+export function resolveLabLink(word: string, state?: string): LabTarget {
+  const names = (topology: Topology): string[] => topology.links.map(link => link.name)
+  return resolve(word, 'link', names, state, (topology, name) => findLink(topology, name) !== undefined)
+}

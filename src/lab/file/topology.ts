@@ -1,0 +1,191 @@
+/** A fully expanded lab as plain values: the file's settings plus all derived ones. */
+
+import type { AuditConfig } from '../../distributed/parts/audit/options.ts'
+import type { LabNodeTrust } from '../../distributed/parts/trust/lab-trust.ts'
+import type { SigningConfig } from '../../distributed/trust/signatures/signed-code.ts'
+import type { NodeConfigInput } from '../../node/config/schema.ts'
+import type { LabAction } from './actions.ts'
+import type { GivenNumbers } from './numbers.ts'
+import type { ImpairInput } from './schema.ts'
+
+export type LabMode = 'netns' | 'inproc' | 'sim'
+/** The kind of a node. A switch forwards frames and has no addresses. */
+export type NodeKind = 'stack' | 'linux' | 'switch'
+
+export interface Dependency {
+  readonly node: string
+  /** `started`: its process runs; `healthy`: it also answers */
+  readonly condition: 'healthy' | 'started'
+}
+
+/** A module's name or the absolute path of its file, optionally with options: `{name: {options}}`. */
+export type LabModule = string | Readonly<Record<string, unknown>>
+
+export interface PortOnHost {
+  readonly address: string
+  readonly port: number
+  /** The port on the node. */
+  readonly to: number
+}
+
+export interface LabNode {
+  readonly name: string
+  readonly kind: NodeKind
+  /** Its addresses, as `10.77.1.2/24`: at most one of each family, except on an Ethernet. */
+  readonly addresses: readonly string[]
+  /** The addresses that are on its links; absent for none. */
+  readonly onLinks?: readonly string[]
+  /** Addresses on the kernel's side of the TUN device. Empty for `linux`. */
+  readonly kernel: readonly string[]
+  readonly mtu: number
+  readonly offload: boolean
+  /** As in a node file; absent for one. Only a node in a namespace has several. */
+  readonly processors?: number | 'auto'
+  /** Services, in the format of a node file. */
+  readonly services: Readonly<Record<string, boolean | string | Readonly<Record<string, unknown>>>>
+  /** Modules in the format of a node file, nearest to IP first. */
+  readonly modules: readonly LabModule[]
+  /** Absolute paths of the module files that the node loads. Absent if there are none. */
+  readonly load?: readonly string[]
+  /** Set if the node runs only signed code. Its paths are absolute. */
+  readonly signing?: SigningConfig
+  /** Auto-pushed modules by driver, in the format of a node file. Absent if there are none. */
+  readonly autopush?: Readonly<Record<string, readonly LabModule[]>>
+  /**
+   * DNS servers for the node and programs in its namespace, as in a node file; absent to use those from DHCP and
+   * routers.
+   */
+  readonly dns?: NonNullable<NodeConfigInput['dns']>
+  /** As in a node file; absent for none. */
+  readonly cluster?: NonNullable<NodeConfigInput['cluster']>
+  /** As in a node file; absent for a node that is not managed. */
+  readonly centre?: NonNullable<NodeConfigInput['centre']>
+  /** Absent for a node without a certificate. */
+  readonly trust?: LabNodeTrust
+  /** As in a node file; absent for none. */
+  readonly audit?: AuditConfig
+  /** Rules and settings of the packet filter; absent for none. */
+  readonly filter?: { readonly rules: string; readonly connections?: number }
+  /** For a node without a certificate: the lab's rules, which apply once it has joined. */
+  readonly allowAfterJoin?: LabNodeTrust['allow']
+  /** Absolute path of the `.conf` file of its WireGuard link; absent for none. */
+  readonly wireguard?: string
+  /** Whether other processes may use the node's sockets. */
+  readonly ipc: boolean
+  /** Addresses for which the node accepts packets, while another node answers neighbour requests for them. */
+  readonly silent?: readonly string[]
+  /** False for a stack that does not forward packets. Absent for the default. */
+  readonly forward?: boolean
+  /** Ports of the host that lead to servers on the node; absent for none. */
+  readonly ports?: readonly PortOnHost[]
+  /** Commands that switch the node's machine, and their working directory; absent for none. */
+  readonly power?: { readonly commands: NodeConfigInput['power']; readonly directory: string }
+  readonly exec: readonly string[]
+  readonly congestion: string | null
+  readonly dependsOn: readonly Dependency[]
+}
+
+/** Where a link ends. */
+export interface LinkEnd {
+  readonly node: string
+  /** Name of the interface in the node's namespace. */
+  readonly interface: string
+  /** Addresses such as `10.76.0.1/30`, one per family. */
+  readonly addresses: readonly string[]
+}
+
+export interface LabLink {
+  /** `n1--n2`, or the segment's name. */
+  readonly name: string
+  /** `pair`: one veth pair; `segment`: a bridge in the fabric */
+  readonly kind: 'pair' | 'segment'
+  readonly ends: readonly LinkEnd[]
+  /** The networks of the ends' addresses. */
+  readonly subnets: readonly string[]
+  readonly mtu: number
+  readonly impair: ImpairInput | null
+  /** Modules pushed at both ends, nearest to IP first. Absent if there are none. */
+  readonly modules?: readonly (string | Readonly<Record<string, unknown>>)[]
+}
+
+export type { LabAction }
+
+/** An event in the file, as `at 5s: cut n1--n2`. */
+export interface LabEvent {
+  readonly atMs: number
+  readonly action: LabAction
+  /** Links, nodes, or groups of nodes such as `n1,n2`. */
+  readonly targets: readonly string[]
+  /** Options, written as `loss=1%`. */
+  readonly options: Readonly<Record<string, string>>
+  /** Time in ms after which the event is undone. Absent for never. */
+  readonly forMs?: number
+  /** Folder of the lab file, for an event with the option `file`. */
+  readonly directory?: string
+}
+
+export interface Topology {
+  readonly name: string
+  readonly seed: number
+  readonly mode: LabMode
+  readonly nodes: readonly LabNode[]
+  readonly links: readonly LabLink[]
+  /** The numbering from which omitted addresses and interfaces are derived. Absent for a lab without a file. */
+  readonly numbers?: GivenNumbers
+  /** Whether links carry frames between the stacks. Absent if they carry packets, or a kernel forwards them. */
+  readonly ethernet?: boolean
+  /** The node whose namespace leads out of the lab; absent for none. */
+  readonly uplink?: string
+  /** Events for mode `sim`, in the order of the file; absent for none. */
+  readonly events?: readonly LabEvent[]
+}
+
+/** Whether the lab runs in one process, without namespaces or node processes. */
+export function isInOneProcess(topology: Topology | null): boolean {
+  return topology !== null && topology.mode !== 'netns'
+}
+
+/** Finds a link by its name. Only if no link has that name, `b--a` means `a--b`, and `b--a-2` means `a--b-2`. */
+export function findLink({ links }: Topology, name: string): LabLink | undefined {
+  return links.find(link => link.name === name) ?? links.find(link => reversedName(link) === name)
+}
+
+function reversedName({ kind, name, ends }: LabLink): string {
+  const reversed = ends
+    .map(end => end.node)
+    .reverse()
+    .join('--')
+  return kind === 'pair' ? reversed + name.slice(reversed.length) : name
+}
+
+/** @throws RangeError for a name that the lab does not have */
+export function nodeOf(topology: Topology, name: string): LabNode {
+  const node = topology.nodes.find(one => one.name === name)
+  if (node === undefined) throw new RangeError(`no node ${name}`)
+  return node
+}
+
+/** Cache of each node's links, by topology: path searches need them again and again. */
+const linkIndexes = new WeakMap<Topology, ReadonlyMap<string, readonly LabLink[]>>()
+
+export function linksOf(topology: Topology, node: string): readonly LabLink[] {
+  let index = linkIndexes.get(topology)
+  if (index === undefined) {
+    const made = new Map<string, LabLink[]>(topology.nodes.map(({ name }) => [name, []]))
+    for (const link of topology.links) for (const end of link.ends) made.get(end.node)?.push(link)
+    linkIndexes.set(topology, made)
+    index = made
+  }
+  return index.get(node) ?? []
+}
+
+/** The namespace of a node, as `ip netns` shows it. */
+export function namespaceName(lab: string, node: string): string {
+  return `${lab}-${node}`
+}
+
+/** The namespace with the bridges; no node may have this name. */
+export const FABRIC = 'fabric'
+
+/** The TUN device of a stack node in its namespace. */
+export const TUN_DEVICE = 'tun0'

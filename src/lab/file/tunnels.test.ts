@@ -1,0 +1,48 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, it, onTestFinished } from 'vitest'
+import { confText, peerSection } from '../../../test/support/driver/wireguard.ts'
+import { freePort } from '../../../test/support/free-port.ts'
+import { InprocLab } from '../inproc/inproc-lab.ts'
+import { ethernetConfigOf } from './ethernet.ts'
+import { parseLab } from './lab-file.ts'
+import { nodeConfigOf } from './node-file.ts'
+
+const directory = mkdtempSync(join(tmpdir(), 'putnext-lab-wg-'))
+afterAll(() => rmSync(directory, { recursive: true }))
+
+const write = (name: string, text: string): void =>
+  writeFileSync(join(directory, name), text, { mode: 0o600 })
+const labOf = (nodes: string, mode: string, more = '') =>
+  parseLab('f', `version: 1\nname: vpn\n${more}\nnodes: {${nodes}}`, { mode, directory })
+
+it('two nodes without a link reach each other through their tunnel', async () => {
+  const port = await freePort()
+  write('a.conf', confText(1, `ListenPort = ${port}`, peerSection(2)))
+  write('b.conf', confText(2, peerSection(1, `Endpoint = 127.0.0.1:${port}`)))
+  const lab = await InprocLab.start(labOf('a: {wireguard: a.conf}, b: {wireguard: b.conf}', 'inproc'))
+  onTestFinished(async () => void (await lab.close()))
+  const echo = { address: '10.9.0.1', sequence: 1, bytes: 56, timeoutMs: 20_000 }
+  expect(await lab.node('b').network.ping(echo)).toMatchObject({ kind: 'reply' })
+})
+
+it.each([
+  ['', nodeConfigOf],
+  ['ethernet: true', ethernetConfigOf],
+])('a node in a namespace gets the link, too: %j', (more, configOf) => {
+  write('c.conf', confText(1))
+  const topology = labOf('c: {wireguard: c.conf}', 'netns', more)
+  const { links } = configOf(topology, topology.nodes[0]!, { control: false, ipc: '' })
+  expect(links).toContainEqual({ name: 'wg0', driver: 'wireguard', file: join(directory, 'c.conf') })
+})
+
+it.each([
+  ['wireguard: none.conf', 'inproc', /none.conf/],
+  ['wireguard: bad.conf', 'inproc', /bad.conf:2/],
+  ['wireguard: bad.conf, kind: linux', 'netns', /for nodes of kind stack/],
+  ['wireguard: bad.conf', 'sim', /use mode inproc or netns/],
+])('refuses %s in mode %s', (node, mode, message) => {
+  write('bad.conf', '[Interface]\nPrivateKey = short\n')
+  expect(() => labOf(`a: {${node}}`, mode)).toThrow(message)
+})

@@ -1,0 +1,37 @@
+/** The addresses at which a lab's node answers besides its own. Its certificate must contain them. */
+import { splitHostPort } from '../../stack/base/hosts.ts'
+import { cidrAddress } from './addressing.ts'
+import type { LabNode, Topology } from './topology.ts'
+
+/** A farm as a lab file writes it. */
+interface WrittenFarm {
+  readonly address: string
+  readonly backends?: readonly (string | { readonly address: string })[]
+}
+
+/** Leaves out malformed ones: the check of the node's file, which comes later, reports them. */
+const farmsOf = ({ services }: LabNode): WrittenFarm[] =>
+  [(services['balancer'] || []) as WrittenFarm | WrittenFarm[]]
+    .flat()
+    .filter(farm => typeof farm?.address === 'string')
+
+/** The virtual addresses that a node announces on its links. */
+export function announcedAddresses(node: LabNode): string[] {
+  const { virtualAddress } = (node.services['nfs'] || {}) as { readonly virtualAddress?: string }
+  return [
+    ...farmsOf(node).map(({ address }) => address),
+    ...(typeof virtualAddress === 'string' ? [virtualAddress] : []),
+  ]
+}
+
+export function virtualAddresses({ nodes }: Topology, node: LabNode): string[] {
+  const own = [node.name, ...node.addresses.map(cidrAddress)]
+  // A farm without a list finds its backends by name, so any node may be one.
+  const serves = ({ backends }: WrittenFarm): boolean =>
+    backends?.some(each => own.includes(hostOf(typeof each === 'string' ? each : each.address))) ?? true
+  const farms = nodes.flatMap(farmsOf).filter(serves)
+  return [...announcedAddresses(node), ...farms.map(({ address }) => address)]
+}
+
+/** Removes the port from `HOST:PORT` or `[ADDRESS]:PORT`. */
+const hostOf = (place: string): string => splitHostPort(place)[0] ?? place

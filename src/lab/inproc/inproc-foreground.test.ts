@@ -1,0 +1,60 @@
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { freePort } from '../../../test/support/free-port.ts'
+import { parseLab } from '../file/lab-file.ts'
+import { resolveLabLink } from '../file/targets.ts'
+import { askLab } from '../lab-client.ts'
+import { LabDirectory } from '../lab-directory.ts'
+import { runInForeground } from './inproc-foreground.ts'
+
+const state = mkdtempSync(join(tmpdir(), 'putnext-'))
+const directory = new LabDirectory('two', state)
+const end = new AbortController()
+let port = 0
+let ended: Promise<boolean>
+
+beforeAll(async () => {
+  port = await freePort()
+  const nodes = `nodes: { a: { services: [echo], ports: ["${port}:7"] }, b: }`
+  const text = `version: 1\nname: two\nmode: inproc\n${nodes}\nlinks: [a -- b, b -- a, a -- b]`
+  await new Promise<void>((resolve, reject) => {
+    const say = (line: string): void => void (line.includes('is up') && resolve())
+    ended = runInForeground(parseLab('two.yaml', text), { say, signal: end.signal, state })
+    ended.catch(reject)
+  })
+})
+
+afterAll(async () => {
+  end.abort()
+  expect(await ended).toBe(true)
+  rmSync(state, { recursive: true })
+})
+
+async function echo(): Promise<string> {
+  const socket = connect(port, '127.0.0.1')
+  socket.end('hello')
+  const [data] = await once(socket, 'data').finally(() => socket.destroy())
+  return `${data}`
+}
+
+it('a port of the host leads to a node in one process, except while that is killed', async () => {
+  expect(await echo()).toBe('hello')
+  await askLab(directory, 'kill a')
+  await expect(echo()).rejects.toThrow()
+  await askLab(directory, 'start a')
+  expect(await echo()).toBe('hello')
+})
+
+it.each([
+  ['a--b', 'a--b'],
+  ['b--a', 'b--a'],
+  ['b--a-2', 'a--b-2'],
+])('of several links between two nodes, %s is %s', async (word, link) => {
+  const { name } = resolveLabLink(word, state)
+  expect((await askLab(directory, `cut ${name} from=b`)).down).toEqual([link])
+  await askLab(directory, `join ${name}`)
+})

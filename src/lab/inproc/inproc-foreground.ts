@@ -1,0 +1,133 @@
+/** The external interface of a single-process lab: its folder, its control sockets and its shutdown. */
+import { randomBytes } from 'node:crypto'
+import type { Server } from 'node:http'
+import { blameModules } from '../../node/modules/stray-faults.ts'
+import { forwardConnections } from '../../node/network/publish.ts'
+import type { Node } from '../../node/node.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { Uncaught } from '../../stack/host/uncaught.ts'
+import { isInOneProcess, type LabNode, type Topology } from '../file/topology.ts'
+import { Journal, readJournal, summarize } from '../journal.ts'
+import { WHOLE_LAB } from '../lab-client.ts'
+import { LabDirectory } from '../lab-directory.ts'
+import { type LiveLab, openLabPort } from '../lab-port.ts'
+import type { LabWatch } from '../lab-watch.ts'
+import { type HostPorts, openHostPorts } from '../netns/host-ports.ts'
+import { isAlive, recordOf } from '../netns/marks.ts'
+import { InprocLab, type InprocOptions } from './inproc-lab.ts'
+
+export interface ForegroundOptions {
+  readonly say: (text: string) => void
+  /** Aborted to stop the lab. */
+  readonly signal: AbortSignal
+  readonly state?: string
+  /** A watch that is followed from the lab's start. */
+  readonly watch?: LabWatch
+  /** Called when the lab is up. */
+  readonly onUp?: (lab: InprocLab) => void
+}
+
+/** Where a lab in one process can be found. */
+export interface LabSite {
+  readonly sockets: NonNullable<InprocOptions['sockets']>
+  /** Makes the running lab reachable for other commands. */
+  up(lab: LiveLab): Promise<void>
+}
+
+/**
+ * Runs a lab until it is asked to end.
+ * @returns whether all memory was freed
+ * @throws StackError `ERR_ALREADY` if a lab of that name is up
+ */
+export function runInForeground(topology: Topology, options: ForegroundOptions): Promise<boolean> {
+  const { say, signal, watch } = options
+  return withSite(topology, options, async site => {
+    const lab = await InprocLab.start(topology, { say, watch, sockets: site.sockets })
+    const opened: HostPorts[] = []
+    try {
+      for (const node of topology.nodes) opened.push(await forwardPorts(lab, node))
+      await site.up(lab)
+      options.onUp?.(lab)
+      await untilAborted(signal)
+    } catch (error) {
+      await lab.close()
+      throw error
+    } finally {
+      for (const ports of opened) ports.close()
+    }
+    const whole = await lab.close()
+    say(`the lab ${topology.name} is gone${whole ? '' : '; not all of its memory was freed'}`)
+    return whole
+  })
+}
+
+/** Forwards host ports to a node. They stay open while it is stopped, and work again once it restarts. */
+async function forwardPorts(lab: InprocLab, node: LabNode): Promise<HostPorts> {
+  const ports = await openHostPorts(node)
+  const target = (): Node | null => (lab.names.includes(node.name) ? lab.node(node.name) : null)
+  for (const { server, to } of ports.published) forwardConnections(server, target, to)
+  return ports
+}
+
+/**
+ * Creates a lab's folder, and removes it after `run` ends.
+ * @throws StackError `ERR_ALREADY` if a lab of that name is up
+ */
+export async function withSite<T>(
+  topology: Topology,
+  options: Omit<ForegroundOptions, 'signal'>,
+  run: (site: LabSite) => Promise<T>,
+): Promise<T> {
+  const directory = new LabDirectory(topology.name, options.state)
+  const owner = recordOf(process.pid) ?? { pid: process.pid, startTime: '0' }
+  const id = randomBytes(8).toString('hex')
+  const first = { kind: 'lab', name: topology.name, id, ...owner } as const
+  while (!directory.claim(first, owner)) takeOver(directory)
+  const journal = new Journal(directory.journal)
+  const ports: Server[] = []
+  const faults = new Uncaught(blameModules)
+  const up = async (lab: LiveLab): Promise<void> => {
+    lab.authority?.save(directory)
+    ports.push(await openLabPort(lab, directory))
+    journal.write({ kind: 'up' })
+    options.say(`the lab ${topology.name} is up in this process; Ctrl-C takes it down`)
+  }
+  try {
+    directory.writeTopology(topology)
+    journal.write({ kind: 'pid', node: WHOLE_LAB, ...owner })
+    return await run({ sockets: node => directory.sockets(node), up })
+  } finally {
+    faults.forget()
+    for (const port of ports) port.close().closeAllConnections()
+    journal.close()
+    directory.remove()
+  }
+}
+
+/** Takes over the folder of a dead single-process lab, which leaves only files behind. */
+function takeOver(directory: LabDirectory): void {
+  const summary = summarize(readJournal(directory.journal))
+  const dead = isInOneProcess(directory.readTopology()) && !(summary.owner !== null && isAlive(summary.owner))
+  if (!dead) {
+    throw new StackError('ERR_ALREADY', `a lab ${directory.lab} is there already`, {
+      hint: `take it down first: putnext lab down ${directory.lab}`,
+    })
+  }
+  directory.remove()
+}
+
+/** Waits for the abort signal, keeping the event loop alive while the lab is idle. */
+export function untilAborted(signal: AbortSignal): Promise<void> {
+  if (signal.aborted) return Promise.resolve()
+  return new Promise(resolve => {
+    const alive = setInterval(() => {}, 60_000)
+    signal.addEventListener(
+      'abort',
+      () => {
+        clearInterval(alive)
+        resolve()
+      },
+      { once: true },
+    )
+  })
+}

@@ -1,0 +1,169 @@
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { HANG_MS, until } from '../../../test/support/until.ts'
+import { connectStore } from '../../distributed/store/client/remote.ts'
+import type { EchoResult } from '../../node/network/network.ts'
+import { missing, titled } from '../../stack/host/testing/requirements.ts'
+import { attach } from '../../stack/ipc/index.ts'
+import { parseLab, readLab } from '../file/lab-file.ts'
+import { nodeOf } from '../file/topology.ts'
+import { InprocLab } from './inproc-lab.ts'
+import { inprocConfigOf, wiresOf } from './inproc-wiring.ts'
+
+const shimReason = missing('shim')
+const PAIR = new URL('../../../docs/examples/labs/pair.yaml', import.meta.url).pathname
+
+function ping(lab: InprocLab, from: string, address: string, timeoutMs = HANG_MS): Promise<EchoResult> {
+  return lab.node(from).network.ping({ address, sequence: 1, bytes: 56, timeoutMs })
+}
+
+const SEGMENT = `version: 1
+name: seg
+nodes: {a: {services: [echo]}, b: , c: , d: }
+links:
+  - {segment: lan, members: [a, b, c]}
+  - c -- d
+`
+
+describe('lab/inproc-wiring', () => {
+  it('a segment is a wire between each two of its members', () => {
+    const topology = parseLab('f', SEGMENT, { mode: 'inproc' })
+    const wires = wiresOf(topology)
+    expect(wires.map(wire => wire.nodes.join('-'))).toEqual(['a-b', 'a-c', 'b-c', 'c-d'])
+    const config = inprocConfigOf(topology, nodeOf(topology, 'c'), wires, null)
+    expect(config.links!.map(link => link.name)).toEqual(['self', 'eth0.0', 'eth0.1', 'eth1'])
+    expect(config.routes).toContainEqual({ to: '10.77.1.0/24', link: 'eth0.0' })
+  })
+})
+
+describe('lab/inproc-lab: one process', () => {
+  it('runs nodes that ask for several processors with one, and says so once', async () => {
+    const pair = readLab(PAIR, { mode: 'inproc' })
+    const said: string[] = []
+    const nodes = pair.nodes.map(node => ({ ...node, processors: 2 }))
+    const lab = await InprocLab.start({ ...pair, nodes }, { say: text => said.push(text) })
+    expect(lab.node('n1').processors).toBe(null)
+    await lab.close()
+    expect(said.filter(text => text.includes('"processors"'))).toHaveLength(1)
+  })
+
+  it('pair.yaml: every node reaches every other, both families, and no memory is lost', async () => {
+    const said: string[] = []
+    const lab = await InprocLab.start(readLab(PAIR, { mode: 'inproc' }), { say: text => said.push(text) })
+    try {
+      expect(said.join('\n')).toContain('host is a kernel host')
+      for (const from of lab.topology.nodes)
+        for (const to of lab.topology.nodes)
+          for (const address of to.addresses)
+            expect(await ping(lab, from.name, address.split('/')[0]!)).toMatchObject({ kind: 'reply' })
+    } finally {
+      expect(await lab.close()).toBe(true)
+    }
+  })
+
+  it('members of a segment reach each other and what lies behind one of them', async () => {
+    await using lab = await InprocLab.start(parseLab('f', SEGMENT, { mode: 'inproc' }))
+    for (const [from, to] of [
+      ['a', '10.77.2.2'],
+      ['b', '10.78.1.1'],
+      ['a', '10.77.4.2'],
+      ['d', 'fd77:1::2'],
+    ] as const)
+      expect([from, to, await ping(lab, from, to)]).toMatchObject([from, to, { kind: 'reply' }])
+  })
+
+  it('a link is cut and joined, made bad and good again, while packets flow', async () => {
+    await using lab = await InprocLab.start(readLab(PAIR, { mode: 'inproc' }))
+    lab.setLink('n1--n2', 'down')
+    expect(await ping(lab, 'n1', '10.77.2.2', 100)).toMatchObject({ kind: 'timeout' })
+    lab.setLink('n1--n2', 'up')
+    expect(await ping(lab, 'n1', '10.77.2.2')).toMatchObject({ kind: 'reply' })
+    lab.impair('n1--n2', { delay: '20ms' })
+    const slow = await ping(lab, 'n1', '10.77.2.2')
+    expect(slow).toMatchObject({ kind: 'reply' })
+    expect((slow as { milliseconds: number }).milliseconds).toBeGreaterThanOrEqual(39)
+    // A packet that met this delay would not come back in time.
+    lab.impair('n1--n2', { delay: '60s' })
+    lab.impair('n1--n2', null)
+    expect(await ping(lab, 'n1', '10.77.2.2')).toMatchObject({ kind: 'reply' })
+    expect(() => lab.impair('n1--n3', null)).toThrow('no link n1--n3')
+  })
+
+  it.skipIf(shimReason !== '')(
+    titled('ipc: a program of another process would reach the node by its port', shimReason),
+    async () => {
+      const folder = mkdtempSync(join(tmpdir(), 'putnext-lab-'))
+      const sockets = (node: string) => ({
+        control: join(folder, `${node}.sock`),
+        ipc: join(folder, `${node}.ipc`),
+      })
+      try {
+        const text = 'version: 1\nname: x\nnodes: {a: {ipc: true}, b: }\nlinks: [a -- b]\n'
+        await using lab = await InprocLab.start(parseLab('f', text, { mode: 'inproc' }), { sockets })
+        expect(readdirSync(folder).sort()).toEqual(['a.ipc', 'a.sock', 'b.sock'])
+        await using client = await attach(sockets('a').ipc)
+        expect(client.node.name).toBe('a')
+        expect(lab.names).toEqual(['a', 'b'])
+      } finally {
+        rmSync(folder, { recursive: true, force: true })
+      }
+    },
+  )
+
+  it('a node that stops is not there any more, the others go on', async () => {
+    await using lab = await InprocLab.start(readLab(PAIR, { mode: 'inproc' }))
+    await lab.stopNode('n2')
+    expect(() => lab.node('n2')).toThrow('no node n2')
+    expect((await ping(lab, 'n1', '10.77.2.2', 100)).kind).not.toBe('reply')
+    expect(await ping(lab, 'n1', '10.77.1.2')).toMatchObject({ kind: 'reply' })
+  })
+
+  it.skipIf(shimReason !== '')(
+    titled(
+      'a store ends behind its users, wherever the file has it, so they leave nothing there',
+      shimReason,
+    ),
+    async () => {
+      const directory = mkdtempSync(join(tmpdir(), 'putnext-lab-'))
+      const keeper = `keeper: {services: {store: {directory: ${directory}}}}`
+      const start = (nodes: string, links = ''): Promise<InprocLab> =>
+        InprocLab.start(parseLab('f', `version: 1\nname: x\nnodes: {${nodes}}\n${links}`, { mode: 'inproc' }))
+      const names = async (lab: InprocLab): Promise<number> => {
+        const store = await connectStore(lab.node('keeper'), { address: '127.0.0.1' })
+        const { values } = await store.list('name/')
+        await store.close()
+        return values.length
+      }
+      try {
+        const user = 'user: {services: {echo: true, names: {store: keeper, announce: {echo: 7}}}}'
+        const first = await start(`${user}, ${keeper}`, 'links: [user -- keeper]')
+        await until(async () => (await names(first)) === 1)
+        await first.close()
+        await using second = await start(keeper)
+        expect(await names(second)).toBe(0)
+      } finally {
+        rmSync(directory, { recursive: true, force: true })
+      }
+    },
+  )
+
+  it('a node that cannot start takes the others with it, and says why', async () => {
+    const text =
+      'version: 1\nname: x\nnodes: {a: , b: {services: {files: {directory: /no/such}}}}\nlinks: [a -- b]\n'
+    await expect(InprocLab.start(parseLab('f', text, { mode: 'inproc' }))).rejects.toThrow('/no/such')
+  })
+
+  it('a chain of 256 nodes: the first reaches what is 60 links away, and nobody goes in circles', async () => {
+    const names = Array.from({ length: 256 }, (_, i) => `n${i}`)
+    const links = names.slice(1).map((name, i) => `${names[i]} -- ${name}`)
+    const text = `version: 1\nname: x\nnodes: {${names.map(name => `${name}: `).join(', ')}}\nlinks: [${links.join(', ')}]\n`
+    await using lab = await InprocLab.start(parseLab('f', text, { mode: 'inproc' }))
+    for (const address of ['10.77.61.2', 'fd77:3d::2', '10.76.0.238'])
+      expect([address, await ping(lab, 'n0', address, 10_000)]).toMatchObject([address, { kind: 'reply' }])
+    expect(await ping(lab, 'n0', '10.77.3.99', 10_000)).toMatchObject({
+      reason: 'no route to the network',
+    })
+  })
+})

@@ -1,0 +1,287 @@
+/**
+ * A whole lab in one process. It needs no privileges or devices and runs on any system. Kernel hosts are replaced by
+ * stacks with the same addresses, and their commands are not run. There are no namespaces to run programs in.
+ */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import type { LifeListener } from '../../distributed/parts/centre/managed/kept-node.ts'
+import type { LabAuthority } from '../../distributed/parts/trust/lab-authority.ts'
+import { joinedTrust, withLabAuthority } from '../../distributed/parts/trust/lab-renewal.ts'
+import { checkNodeConfig, type NodeConfig } from '../../node/config/config.ts'
+import type { ControlPort } from '../../node/control/control.ts'
+import type { Node } from '../../node/node.ts'
+import { counted } from '../../stack/base/counted.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { letRequestsPass } from '../../stack/machine/host.ts'
+import { endingTurn, startingWaves } from '../file/dependencies.ts'
+import { readEvent } from '../file/events.ts'
+import { hostsOf } from '../file/hosts.ts'
+import type { Partition } from '../file/partition.ts'
+import type { ImpairInput } from '../file/schema.ts'
+import { type LabEvent, type LabNode, nodeOf, type Topology } from '../file/topology.ts'
+import type { LiveLab } from '../lab-port.ts'
+import { LabWatch } from '../lab-watch.ts'
+import { inprocConfigOf, type PlannedWire, wiresOf } from './inproc-wiring.ts'
+import { type NodePlace, ThisProcess } from './node-place.ts'
+import { WireFaults, type WireStatus } from './wire-faults.ts'
+
+export interface InprocOptions {
+  /** Receives progress messages, one line each. */
+  readonly say?: (text: string) => void
+  /** Returns the paths of a node's sockets. Default: no sockets. */
+  readonly sockets?: (node: string) => { readonly control: string; readonly ipc: string }
+  /** Where the nodes run. Default: this process, in real time. */
+  readonly place?: NodePlace
+  /** A watch that is followed from the lab's start. */
+  readonly watch?: LabWatch | undefined
+}
+
+export class InprocLab implements LiveLab {
+  readonly topology: Topology
+  /** Null for a lab without `trust`. */
+  authority: LabAuthority | null = null
+  readonly watch: LabWatch
+  private temporary: string | null = null
+  private readonly wires: readonly PlannedWire[]
+  private readonly thisProcess = new ThisProcess()
+  private readonly place: NodePlace
+  private readonly running = new Map<string, { readonly node: Node; readonly port: ControlPort | null }>()
+  private readonly starting = new Set<string>()
+  private readonly options: InprocOptions
+  private readonly faults: WireFaults
+  /**
+   * The hosts table shared by all nodes. In a large lab, validating and storing one per node would dominate startup.
+   */
+  private readonly hosts: NodeConfig['hosts']
+
+  private constructor(topology: Topology, options: InprocOptions) {
+    this.topology = topology
+    this.options = options
+    this.watch = options.watch ?? new LabWatch(topology)
+    this.place = options.place ?? this.thisProcess
+    this.wires = wiresOf(topology)
+    this.hosts = hostsOf(topology)
+    this.faults = new WireFaults(topology, this.wires, name => this.running.get(name)?.node ?? null)
+  }
+
+  /**
+   * Starts all nodes. Cleans up on failure.
+   * @throws StackError from the node that failed to start
+   */
+  static async start(topology: Topology, options: InprocOptions = {}): Promise<InprocLab> {
+    const lab = new InprocLab(topology, options)
+    const say = options.say ?? (() => {})
+    if (topology.nodes.some(({ trust }) => trust !== undefined))
+      lab.authority = new (await import('../../distributed/parts/trust/lab-authority.ts')).LabAuthority(
+        topology,
+        lab.place.virtualMs,
+      )
+    const several = topology.nodes.filter(({ processors }) => processors !== undefined).length
+    if (several > 0)
+      say(`${counted(several, 'node')} with "processors": in one process, each node runs with one`)
+    try {
+      for (const node of startingWaves(topology.nodes).flat()) {
+        if (node.kind === 'linux')
+          say(`${node.name} is a kernel host: in one process a stack at its addresses stands for it`)
+        if (node.exec.length > 0)
+          say(`${node.name}: its commands are not run, there is no namespace for them`)
+        await lab.run(node)
+        // The page of a large lab loads and moves while its nodes start.
+        lab.watch.report()
+        if (lab.watch.isFollowed) await letRequestsPass()
+      }
+      // In a simulation, catching up is a part of the run.
+      if (lab.place.virtualMs === undefined)
+        await Promise.all([...lab.running.values()].map(({ node }) => node.serving()))
+      say(`${counted(topology.nodes.length, 'node')} and ${counted(lab.wires.length, 'wire')} in one process`)
+      return lab
+    } catch (error) {
+      await lab.close()
+      throw error
+    }
+  }
+
+  /** Place for the state of `services.authority`, or the images of a node. It ends with the lab. */
+  private folderFor(name: string, controlSocket: string | undefined): string {
+    if (this.place.virtualMs !== undefined) return name === 'trust' ? '/authority' : `/${name}`
+    if (controlSocket !== undefined) return join(dirname(controlSocket), name)
+    this.temporary ??= mkdtempSync(join(tmpdir(), 'putnext-lab-'))
+    return join(this.temporary, name)
+  }
+
+  private async run(node: LabNode): Promise<void> {
+    const sockets = this.options.sockets?.(node.name) ?? null
+    const file = inprocConfigOf(this.topology, node, this.wires, sockets)
+    const trust = node.trust ? this.authority!.configOf(node) : sockets && joinedTrust(node, sockets.control)
+    const config = checkNodeConfig({
+      ...file,
+      ...(trust && { trust }),
+      ...(node.audit && { audit: node.audit }),
+    })
+    const signer = () => ({ ...this.authority!.signer, directory: this.folderFor('trust', sockets?.control) })
+    const added = { ...(trust && { trust }), ...(node.audit && { audit: node.audit }), hosts: this.hosts }
+    const attach = async (started: Node): Promise<ControlPort | null> => {
+      this.running.set(node.name, { node: started, port: null })
+      if (sockets === null) return null
+      const { ControlPort } = await import('../../node/control/control.ts')
+      return ControlPort.open(started, { path: sockets.control })
+    }
+    const { centre } = config
+    if (centre === undefined) {
+      const services = withLabAuthority(config.services, signer)
+      const started = await this.startWatched({ ...config, ...added, services })
+      this.running.set(node.name, { node: started, port: await attach(started) })
+      return
+    }
+    const directory = centre.directory ?? this.folderFor(`${node.name}.images`, sockets?.control)
+    const services = withLabAuthority(file.services, signer)
+    const own = checkNodeConfig({ ...file, ...added, services, centre: { ...centre, directory } })
+    await this.startWatched(own, async started => {
+      const isRestart = this.running.has(node.name)
+      const opened = attach(started)
+      if (isRestart) this.faults.apply()
+      const port = await opened
+      return async () => port?.close()
+    })
+  }
+
+  private async startWatched(config: NodeConfig, onLife?: LifeListener): Promise<Node> {
+    try {
+      return await this.place.start(config, node => this.watch.started(node), onLife)
+    } catch (error) {
+      this.watch.ended(config.name)
+      throw error
+    }
+  }
+
+  /** @throws StackError `ERR_NOT_FOUND` */
+  node(name: string): Node {
+    const found = this.running.get(name)
+    if (found === undefined)
+      throw new StackError('ERR_NOT_FOUND', `no node ${name} runs in ${this.topology.name}`)
+    return found.node
+  }
+
+  /** Names of the running nodes. */
+  get names(): readonly string[] {
+    return [...this.running.keys()]
+  }
+
+  /**
+   * Sets a link's impairment.
+   * @param impair - null removes it
+   * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`
+   */
+  impair(link: string, impair: ImpairInput | null): void {
+    this.faults.impair(link, impair)
+  }
+
+  /**
+   * Cuts a link, or restores it with its previous impairment.
+   * @param from - drop only the packets that this node sends
+   * @throws StackError `ERR_NOT_FOUND`
+   */
+  setLink(link: string, state: 'up' | 'down', from?: string): void {
+    this.faults.setLink(link, state, from)
+  }
+
+  /**
+   * Cuts all links between the groups. Null heals the partition. @throws StackError `ERR_BAD_ARGUMENT`, `ERR_NOT_FOUND`
+   */
+  setPartition(groups: Partition | null): void {
+    this.faults.setPartition(groups)
+  }
+
+  linkStatus(): WireStatus {
+    return this.faults.status()
+  }
+
+  happen(what: string): Promise<void> {
+    const event = readEvent('at 0s', what, this.topology)
+    return this.watch.during(event, () => this.play(event))
+  }
+
+  /** Executes an event now, ignoring its scheduled time. @throws StackError if it cannot be executed */
+  async play({ action, targets, options }: LabEvent): Promise<void> {
+    const [first = ''] = targets
+    switch (action) {
+      case 'cut':
+        return this.setLink(first, 'down', options['from'])
+      case 'join':
+        return this.setLink(first, 'up')
+      case 'impair':
+        return this.impair(first, options)
+      case 'clear':
+        return this.impair(first, null)
+      case 'partition':
+        return this.setPartition(targets.map(group => group.split(',')))
+      case 'heal':
+        return this.setPartition(null)
+      case 'kill':
+      case 'power-off':
+        return this.killNode(first)
+      case 'stop':
+        return this.stopNode(first)
+      case 'start':
+        return this.startNode(first)
+      case 'restart':
+        if (this.running.has(first)) await this.killNode(first)
+        return this.startNode(first)
+      case 'pause':
+        return this.place.setPaused(this.node(first).name, true)
+      case 'continue':
+        return this.place.setPaused(first, false)
+      default:
+        throw new StackError('ERR_NOT_SUPPORTED', `${action} is an event of mode sim only`)
+    }
+  }
+
+  /** Starts a node that was stopped or killed. @throws StackError `ERR_ALREADY` if it runs, `ERR_NOT_FOUND` */
+  async startNode(name: string): Promise<void> {
+    if (this.running.has(name) || this.starting.has(name)) throw new StackError('ERR_ALREADY', `${name} runs`)
+    if (!this.topology.nodes.some(node => node.name === name))
+      throw new StackError('ERR_NOT_FOUND', `there is no node ${name}`)
+    this.starting.add(name)
+    await this.run(nodeOf(this.topology, name)).finally(() => this.starting.delete(name))
+    this.faults.apply()
+  }
+
+  /** Stops one node gracefully. The other ends of its wires stay attached. */
+  stopNode(name: string): Promise<void> {
+    return this.endNode(name, true)
+  }
+
+  /**
+   * Ends one node abruptly. In-process nodes have no guard process to reset their connections, so peers are not
+   * notified.
+   */
+  killNode(name: string): Promise<void> {
+    return this.endNode(name, false)
+  }
+
+  private async endNode(name: string, isOrderly: boolean): Promise<void> {
+    this.node(name)
+    const { port } = this.running.get(name)!
+    this.running.delete(name)
+    // A node that stops in order still sends; a killed one does nothing more.
+    if (!isOrderly) this.watch.ended(name)
+    await port?.close()
+    await (isOrderly ? this.place.stop(name) : this.place.kill(name))
+    this.watch.ended(name)
+  }
+
+  /** @returns whether all memory was freed */
+  async close(): Promise<boolean> {
+    this.watch.close()
+    const rankOf = (name: string): number => endingTurn(nodeOf(this.topology, name))
+    for (const name of [...this.names].reverse().sort((a, b) => rankOf(a) - rankOf(b)))
+      await this.stopNode(name)
+    if (this.temporary !== null) rmSync(this.temporary, { recursive: true, force: true })
+    return this.thisProcess.isWhole
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+}

@@ -1,0 +1,43 @@
+/** Restarts of managed nodes in a lab in one process. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { until } from '../../../test/support/until.ts'
+import { RemoteAuthority } from '../../distributed/service/authority/client/remote-authority.ts'
+import { parseLab } from '../file/lab-file.ts'
+import { StartQueue } from '../netns/start-queue.ts'
+import { InprocLab } from './inproc-lab.ts'
+import { ThisProcess } from './node-place.ts'
+
+const labIn = (directory: string): string => `version: 1
+name: restarts
+mode: inproc
+trust: { allow: { store: [node:hub] } }
+centre: { nodes: hub }
+nodes:
+  hub: { services: { authority: true, store: { directory: ${join(directory, 'store')} }, centre: true } }
+  n1: { depends_on: { hub: healthy } }
+links: [hub -- n1]
+`
+
+it('a node that restarts waits for its turn, and does not register its certificate again', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'pn-restarts-'))
+  const register = vi.spyOn(RemoteAuthority.prototype, 'register')
+  const wait = vi.spyOn(StartQueue.prototype, 'wait')
+  onTestFinished(() => {
+    vi.restoreAllMocks()
+    rmSync(directory, { recursive: true })
+  })
+  const place = new ThisProcess()
+  await using lab = await InprocLab.start(parseLab('f', labIn(directory)), { place })
+  await until(() => register.mock.settledResults.some(({ type }) => type === 'fulfilled'))
+  const first = lab.node('n1')
+  vi.clearAllMocks()
+
+  await place['kept'].get('n1')!.crash('a test')
+  await until(() => lab.node('n1') !== first)
+  await lab.node('n1').serving()
+  expect(wait).toHaveBeenCalledOnce()
+  expect(register).not.toHaveBeenCalled()
+})

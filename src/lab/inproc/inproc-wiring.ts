@@ -1,0 +1,120 @@
+/**
+ * Wiring of a lab without namespaces. Every node is a stack or a switch, a link is one wire, and a segment is a wire
+ * between each pair of its members. With no kernel between them, the stacks forward packets themselves.
+ */
+
+import type { NodeConfigInput } from '../../node/config/schema.ts'
+import { SELF_LINK } from '../../stack/base/hosts.ts'
+import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
+import { asHostRoute } from '../file/addressing.ts'
+import { endModules } from '../file/ethernet.ts'
+import { inheritedConfig, type NodeSockets, nodeSeed, tunnelLinks } from '../file/node-file.ts'
+import { ownAddresses } from '../file/own-addresses.ts'
+import type { LabLink, LabNode, Topology } from '../file/topology.ts'
+import { carriesFrames, wireRoutes } from './wire-routes.ts'
+
+/** A planned wire between two nodes. */
+export interface PlannedWire {
+  readonly name: string
+  readonly link: LabLink
+  readonly nodes: readonly [string, string]
+}
+
+/** Total packet memory for all nodes, then the minimum and maximum per node. Each node has its own arena. */
+const ARENAS_BYTES = 512 * 1024 * 1024
+const ARENA_BYTES_MIN = 8 * 1024 * 1024
+const ARENA_BYTES_MAX = 64 * 1024 * 1024
+
+/** Maximum length of a node's link names. */
+const LINK_NAME_MAX = 15
+
+export function wiresOf(topology: Topology): PlannedWire[] {
+  const wires: PlannedWire[] = []
+  for (const link of topology.links) {
+    const names = link.ends.map(end => end.node)
+    for (const [i, from] of names.entries())
+      for (const to of names.slice(i + 1)) wires.push({ name: `w${wires.length}`, link, nodes: [from, to] })
+  }
+  return wires
+}
+
+/**
+ * A node's link name for a wire: the interface name from the lab file, with a number if a segment needs several wires.
+ * @param wires - this node's wires, or all wires of the lab
+ */
+export function wireLinkName(wires: readonly PlannedWire[], wire: PlannedWire, node: string): string {
+  const name = wire.link.ends.find(end => end.node === node)!.interface
+  if (wire.link.kind === 'pair') return name
+  const same = wires.filter(one => one.link === wire.link && one.nodes.includes(node))
+  const number = `.${same.indexOf(wire)}`
+  return `${name.slice(0, LINK_NAME_MAX - number.length)}${number}`
+}
+
+/** Whether a full link holds more data than the smallest arena has room for. */
+function isLongAndFast({ impair }: LabLink): boolean {
+  const { out, in: back } = parseImpairOptions(impair)
+  return [out, back].some(({ rate, delay }) => (rate * delay) / 8e6 > ARENA_BYTES_MIN / 8)
+}
+
+/** Arena size per node. Most simulations get the minimum, since each restarted node allocates a new arena. */
+function arenaBytes({ nodes, links, mode }: Topology): number {
+  const share = mode === 'sim' && !links.some(isLongAndFast) ? 0 : Math.floor(ARENAS_BYTES / nodes.length)
+  return Math.max(ARENA_BYTES_MIN, Math.min(ARENA_BYTES_MAX, share))
+}
+
+/**
+ * Builds the node file for a lab node in inproc mode.
+ * @param wires - all wires of the lab
+ * @param sockets - null for none
+ */
+export function inprocConfigOf(
+  topology: Topology,
+  node: LabNode,
+  wires: readonly PlannedWire[],
+  sockets: NodeSockets | null,
+): NodeConfigInput {
+  const own = wires.filter(wire => wire.nodes.includes(node.name))
+  const links = own.map(wire => {
+    const first = own.find(one => one.link === wire.link) === wire
+    const { addresses } = wire.link.ends.find(end => end.node === node.name)!
+    return {
+      name: wireLinkName(own, wire, node.name),
+      driver: 'wire' as const,
+      wire: wire.name,
+      mtu: wire.link.mtu,
+      ethernet: carriesFrames(topology, wire.link),
+      eager: true,
+      // A segment member has one address for all its wires, but it can be assigned to only one of them.
+      addresses: wire.link.kind === 'pair' ? [...addresses] : first ? addresses.map(asHostRoute) : [],
+      modules: endModules(node, wire.link, node.kind !== 'switch' && carriesFrames(topology, wire.link)),
+    }
+  })
+  const common = {
+    version: 1,
+    name: node.name,
+    seed: nodeSeed(topology, node),
+    arena: { size: arenaBytes(topology) },
+    control: sockets?.control ?? false,
+  }
+  if (node.kind === 'switch') return { ...common, kind: 'switch', links } as NodeConfigInput
+  const self = {
+    name: SELF_LINK,
+    driver: 'wire' as const,
+    wire: `self.${node.name}`,
+    mtu: node.mtu,
+    addresses: ownAddresses(node).map(asHostRoute),
+    ...(node.silent === undefined ? {} : { silent: node.silent }),
+  }
+  return {
+    ...common,
+    ...(node.ipc && sockets !== null ? { ipc: sockets.ipc } : {}),
+    forwarding: node.forward ?? true,
+    links: [self, ...links, ...tunnelLinks(node)],
+    routes: wireRoutes(topology, node, (link, to) => {
+      const wire = own.find(one => one.link === link && one.nodes.includes(to))
+      return wire === undefined ? null : wireLinkName(own, wire, node.name)
+    }),
+    services: { ...node.services },
+    ...inheritedConfig(node),
+  } as NodeConfigInput
+}

@@ -1,0 +1,91 @@
+/** The places where the nodes of a lab in one process run. */
+
+import type { KeptNode, LifeListener } from '../../distributed/parts/centre/managed/kept-node.ts'
+import type { NodeConfig } from '../../node/config/config.ts'
+import { Wires } from '../../node/links/wires.ts'
+import { type CloseReport, type CreationListener, Node, type NodeOptions } from '../../node/node.ts'
+import { EventLog } from '../../node/status/event-log.ts'
+import { PausableHost } from '../../stack/machine/pausable-host.ts'
+import { StartQueue } from '../netns/start-queue.ts'
+
+/** Runs a lab's nodes, in real time or in a simulation's virtual time. */
+export interface NodePlace {
+  /** @param onLife - called for each life of a managed node, which its keeper may restart */
+  start(config: NodeConfig, onCreated: CreationListener, onLife?: LifeListener): Promise<Node>
+  /** Stops a node gracefully. */
+  stop(name: string): Promise<unknown>
+  /** Kills a node, like `kill -9`. */
+  kill(name: string): Promise<unknown>
+  /** Stopping or killing a node ends its pause. */
+  setPaused(name: string, isPaused: boolean): void
+  /** The true time of day in a simulation, in ms since 1970. */
+  readonly virtualMs?: () => number
+}
+
+/** Runs nodes in this process in real time, joined by wires whose ends can attach and detach. */
+export class ThisProcess implements NodePlace {
+  private readonly wires = new Wires({ alwaysUp: true })
+  private readonly running = new Map<string, Node>()
+  private readonly kept = new Map<string, KeptNode>()
+  private readonly starts = new StartQueue()
+  /** The machine of each node, and that of its keeper. */
+  private readonly machines = new Map<string, PausableHost[]>()
+  /** True if every node that ended freed all its memory. */
+  isWhole = true
+
+  async start(config: NodeConfig, onCreated: CreationListener, onLife?: LifeListener): Promise<Node> {
+    // An in-process node needs the shim only for its IPC port.
+    const machine = new PausableHost(config.ipc === undefined ? null : undefined)
+    this.machines.set(config.name, [machine])
+    const options = { wires: this.wires, machine, onCreated }
+    if (config.centre !== undefined) return this.startKept(config, options, onLife)
+    const node = await Node.start(config, options)
+    this.running.set(config.name, node)
+    return node
+  }
+
+  private async startKept(config: NodeConfig, options: NodeOptions, onLife?: LifeListener): Promise<Node> {
+    const { KeptNode } = await import('../../distributed/parts/centre/managed/kept-node.ts')
+    const machine = new PausableHost(null)
+    this.machines.get(config.name)!.push(machine)
+    const events = new EventLog()
+    const kept = new KeptNode({
+      machine,
+      disk: machine.beginLife().disk,
+      events,
+      config,
+      onLife,
+      directory: '.',
+      waitToStart: signal => this.starts.wait(signal),
+      start: (whole, given) => Node.start(whole, { ...options, ...given }),
+      onEnded: (_, { arenaWhole }) => {
+        this.isWhole &&= arenaWhole
+      },
+    })
+    this.kept.set(config.name, kept)
+    return kept.first
+  }
+
+  setPaused(name: string, isPaused: boolean): void {
+    for (const machine of this.machines.get(name) ?? []) {
+      if (isPaused) machine.pause()
+      else machine.resume()
+    }
+  }
+
+  stop(name: string): Promise<void> {
+    this.setPaused(name, false)
+    return this.kept.get(name)?.stop() ?? this.end(name, node => node.close())
+  }
+
+  kill(name: string): Promise<void> {
+    this.setPaused(name, false)
+    return this.kept.get(name)?.kill() ?? this.end(name, node => node.kill())
+  }
+
+  private async end(name: string, how: (node: Node) => Promise<CloseReport>): Promise<void> {
+    const node = this.running.get(name)!
+    this.running.delete(name)
+    this.isWhole = (await how(node)).arenaWhole && this.isWhole
+  }
+}

@@ -1,0 +1,106 @@
+/** The routes of a stack whose links are wires to its neighbours. */
+import { asHostRoute, cidrAddress, familyOf, isCidr, numberPrefix, overlaps } from '../file/addressing.ts'
+import { type RouteDestination, RouteTree } from '../file/route-tree.ts'
+import { type Hop, pathsFrom, prefixesOf } from '../file/routes.ts'
+import { asRouted } from '../file/switched.ts'
+import { type LabLink, type LabNode, linksOf, type Topology } from '../file/topology.ts'
+import { announcedAddresses } from '../file/virtual-addresses.ts'
+
+/** An address in the lab, and the node that owns it. */
+interface WireDestination extends RouteDestination {
+  readonly node: string
+  /** The link, if the destination is an address on one. */
+  readonly link: LabLink | null
+}
+
+/**
+ * Whether a link's ends use Ethernet frames and ARP, as in a namespace. A segment does not: it is a set of
+ * point-to-point wires.
+ */
+export function carriesFrames({ ethernet, mode }: Topology, { kind }: LabLink): boolean {
+  return ethernet === true && mode !== 'netns' && kind === 'pair'
+}
+
+const trees = new WeakMap<Topology, RouteTree<WireDestination>>()
+
+/** Virtual addresses in the subnet of a link. A namespace has a route to the whole subnet. */
+function virtualDestinations(lab: Topology, node: LabNode): WireDestination[] {
+  return announcedAddresses(node)
+    .map(asHostRoute)
+    .filter(isCidr)
+    .flatMap(prefix => {
+      const holds = (subnet: string): boolean => overlaps(numberPrefix(subnet), numberPrefix(prefix))
+      const link = linksOf(asRouted(lab), node.name).find(({ subnets }) => subnets.some(holds))
+      return link === undefined || isSegment(lab, link) ? [] : { prefix, node: node.name, link }
+    })
+}
+
+function routeTree(lab: Topology): RouteTree<WireDestination> {
+  const topology = asRouted(lab)
+  let tree = trees.get(topology)
+  if (tree === undefined) {
+    const ofNodes = topology.nodes.flatMap(node =>
+      prefixesOf(node).map(prefix => ({ prefix, node: node.name, link: null })),
+    )
+    const onLinks = topology.links.flatMap(link =>
+      link.ends.flatMap(end =>
+        end.addresses.map(address => ({ prefix: asHostRoute(address), node: end.node, link })),
+      ),
+    )
+    const all: WireDestination[] = [...ofNodes, ...onLinks]
+    for (const virtual of topology.nodes.flatMap(node => virtualDestinations(lab, node)))
+      if (!all.some(({ prefix }) => overlaps(numberPrefix(prefix), numberPrefix(virtual.prefix))))
+        all.push(virtual)
+    tree = new RouteTree(all)
+    trees.set(topology, tree)
+  }
+  return tree
+}
+
+interface WireRoute {
+  readonly to: string
+  readonly link: string
+  readonly via?: string
+}
+
+/**
+ * Computes a node's routes. A wire that carries IP packets has only one neighbour, so its routes need no next hop.
+ * @param wireTo - returns the name of the node's wire to a neighbour on a link; null if switches are between them
+ */
+export function wireRoutes(
+  lab: Topology,
+  node: LabNode,
+  wireTo: (link: LabLink, neighbour: string) => string | null,
+): WireRoute[] {
+  const topology = asRouted(lab)
+  const paths = pathsFrom(topology, node.name)
+  const ways = new Map<Hop, (prefix: string) => string | null>()
+  const wayOver = (hop: Hop): ((prefix: string) => string | null) => {
+    const wire = wireTo(hop.link, hop.node)
+    if (wire !== null && !carriesFrames(lab, hop.link)) return () => wire
+    const name = wire ?? hop.link.ends.find(end => end.node === node.name)!.interface
+    const { addresses } = hop.link.ends.find(end => end.node === hop.node)!
+    const vias = new Map(addresses.map(address => [familyOf(address), `${name} ${cidrAddress(address)}`]))
+    return prefix => vias.get(familyOf(prefix)) ?? null
+  }
+  // A node on the same subnet needs no route: the other end of a pair, and all behind the same switches.
+  const near = new Set(linksOf(topology, node.name).filter(link => !isSegment(lab, link)))
+  const routes = routeTree(lab).routes(({ prefix, node: to, link }) => {
+    const hop = paths.get(to)?.[0]
+    if (hop === undefined || (link !== null && near.has(link))) return null
+    let way = ways.get(hop)
+    if (way === undefined) {
+      way = wayOver(hop)
+      ways.set(hop, way)
+    }
+    return way(prefix)
+  })
+  return routes.map(({ to, link: way }) => {
+    const [link = '', via] = way.split(' ')
+    return via === undefined ? { to, link } : { to, via, link }
+  })
+}
+
+/** Whether a link is a segment from the lab file, as opposed to one formed by switches. */
+const isSegment = ({ links }: Topology, link: LabLink): boolean =>
+  link.kind === 'segment' && links.includes(link)

@@ -1,0 +1,197 @@
+/**
+ * Changes a running lab to match another topology: removes the surplus, makes the missing parts, and notifies the nodes
+ * that keep running. Each step checks the journal for what exists, so that an interrupted change can be resumed.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import { ControlClient } from '../../node/control/client.ts'
+import { IMPAIR_FAULT } from '../file/impairments.ts'
+import { type Difference, differenceOf, type LabPiece, pieceKey, piecesOf } from '../file/pieces.ts'
+import { type LabNode, namespaceName, type Topology } from '../file/topology.ts'
+import type { Journal, JournalSummary } from '../journal.ts'
+import { RunningLab } from '../running-lab.ts'
+import { removeStaleRoutes } from './kernel-routes.ts'
+import { applyLinkFaults, LINK_FAULT } from './link-faults.ts'
+import { asImpairedNow, clearImpairment, impairLink, matchImpairments } from './live-impairments.ts'
+import { endProcesses, isAlive, processesInside } from './marks.ts'
+import { giveWay, makePieces, ownNamespaces, removeLink, removePiece } from './namespaces.ts'
+import { certifyNode, nodeStart, writeNodeFile } from './node-process.ts'
+import { startNodes } from './start-nodes.ts'
+import type { UpOptions } from './up.ts'
+import { updateUplink } from './uplink.ts'
+
+export interface ChangePlan {
+  /** The journal's state before the change. */
+  readonly summary: JournalSummary
+  readonly difference: Difference
+  /** Nodes that the change removes. */
+  readonly gone: readonly string[]
+  /** Nodes to be started, or started again. */
+  readonly starting: readonly LabNode[]
+  /** Stacks that keep running. */
+  readonly running: readonly LabNode[]
+}
+
+export function planChange(lab: RunningLab, topology: Topology): ChangePlan {
+  const summary = lab.summary()
+  const { processes, started, stopped } = summary
+  const { name: labName, nodes } = topology
+  const spaceOf = (name: string): string => `namespace ${namespaceName(labName, name)}`
+  // Rebuild the namespaces of nodes that never started: a kernel host's commands may have run only partly.
+  const halfDone = new Set(nodes.filter(({ name }) => !started.has(name)).map(({ name }) => spaceOf(name)))
+  const difference = differenceOf(summary.pieces, piecesOf(topology), piece => !halfDone.has(pieceKey(piece)))
+  const runs = ({ name }: LabNode): boolean => {
+    const record = processes.get(name)
+    return record !== undefined && isAlive(record)
+  }
+  const goesOn = (node: LabNode): boolean => {
+    if (!difference.stay.has(spaceOf(node.name))) return false
+    if (node.kind === 'linux') return true
+    return (
+      isDeepStrictEqual(started.get(node.name), nodeStart(node)) && (runs(node) || stopped.has(node.name))
+    )
+  }
+  const known = new Set([
+    ...lab.topology.nodes.map(({ name }) => name),
+    ...started.keys(),
+    ...processes.keys(),
+  ])
+  for (const { name } of nodes) known.delete(name)
+  return {
+    summary,
+    difference,
+    gone: [...known],
+    starting: nodes.filter(node => !goesOn(node)),
+    running: nodes.filter(node => node.kind !== 'linux' && goesOn(node) && runs(node)),
+  }
+}
+
+/** @throws StackError from the first step that fails, or the signal's abort reason */
+export async function changeLab(
+  lab: RunningLab,
+  topology: Topology,
+  plan: ChangePlan,
+  journal: Journal,
+  options: UpOptions,
+): Promise<void> {
+  const { shim, signal, state } = options
+  const say = options.say ?? (() => {})
+  for (const line of changeLines(nodeChanges(lab, plan))) say(line)
+  await endNodes(lab, plan)
+  await removeGone(lab, plan, journal, signal)
+  for (const node of topology.nodes)
+    if (plan.difference.stay.has(`namespace ${namespaceName(lab.name, node.name)}`))
+      removeStaleRoutes(lab.site, topology, node)
+  await changeImpairments(lab, topology, plan, say)
+  const before = plan.summary.isWhole ? asImpairedNow(lab.topology, lab.summary()) : null
+  lab.directory.writeTopology(topology)
+  await makePieces(lab.site, journal, plan.difference.missing, signal)
+  const after = new RunningLab(topology.name, shim, state)
+  applyLinkFaults(after)
+  updateUplink(after.site, topology)
+  await updateRunning(after, before, plan, journal, signal)
+  const place = { ...after.place, topology: asImpairedNow(topology, after.summary()) }
+  const { healthTimeoutMs } = options
+  const isStarting = new Set(plan.starting.map(({ name }) => name))
+  const nodes = place.topology.nodes.filter(({ name }) => isStarting.has(name))
+  await startNodes(place, journal, { say, signal, healthTimeoutMs, nodes })
+}
+
+/** Names of the nodes that a change ends, restarts and adds. */
+export interface NodeChanges {
+  readonly ending: readonly string[]
+  readonly restarting: readonly string[]
+  readonly added: readonly string[]
+}
+
+export function nodeChanges({ name: lab }: RunningLab, { gone, starting, summary }: ChangePlan): NodeChanges {
+  const wasThere = (name: string): boolean => summary.pieces.has(`namespace ${namespaceName(lab, name)}`)
+  const names = starting.map(({ name }) => name)
+  return { ending: gone, restarting: names.filter(wasThere), added: names.filter(name => !wasThere(name)) }
+}
+
+export function changeLines({ ending, restarting, added }: NodeChanges): string[] {
+  const groups = { end: ending, 'start again': restarting, 'are new': added }
+  return Object.entries(groups).flatMap(([what, names]) =>
+    names.length === 0 ? [] : [`these nodes ${what}: ${names.join(', ')}`],
+  )
+}
+
+/** Ends the processes of removed or restarted nodes, and all other processes in removed namespaces. */
+async function endNodes({ name: lab, site }: RunningLab, plan: ChangePlan): Promise<void> {
+  const { difference, gone, starting, summary } = plan
+  const ending = [...gone, ...starting.map(({ name }) => name)].flatMap(
+    name => summary.processes.get(name) ?? [],
+  )
+  // A command killed while starting a node may not have recorded its process.
+  const unknown = starting.filter(({ name }) => !summary.processes.has(name))
+  const emptied = ownNamespaces(site, [
+    ...difference.gone.flatMap(piece => (piece.kind === 'namespace' ? [piece.name] : [])),
+    ...unknown.map(({ name }) => namespaceName(lab, name)),
+  ])
+  await endProcesses(() => [...ending.filter(isAlive), ...processesInside(emptied)])
+}
+
+async function removeGone(
+  { directory, site }: RunningLab,
+  { difference, gone, summary }: ChangePlan,
+  journal: Journal,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  for (const { namespace, name } of summary.halfMade) removeLink(site, namespace, name)
+  const whole = new Set(summary.pieces.keys())
+  const halfMade = summary.namespaces
+    .filter(name => !whole.has(`namespace ${name}`))
+    .map((name): LabPiece => ({ kind: 'namespace', name, congestion: null, addresses: [], exec: [] }))
+  for (const piece of [...difference.gone, ...halfMade]) {
+    await giveWay(signal)
+    removePiece(site, piece)
+    const memory = piece.kind === 'pair' ? summary.memories.get(piece.name) : undefined
+    if (memory !== undefined) directory.removeMemory(memory)
+    journal.write({ kind: 'removed', piece: pieceKey(piece) })
+    if (piece.kind === 'pair' || piece.kind === 'bridge')
+      for (const what of [LINK_FAULT, IMPAIR_FAULT].map(kind => `${kind}${piece.name}`))
+        if (summary.faults.has(what)) journal.write({ kind: 'fault', what, value: undefined })
+  }
+  for (const node of gone) {
+    directory.removeNode(node)
+    journal.write({ kind: 'left', node })
+  }
+}
+
+/** Changes the impairments of links that stay, while the nodes still have the old topology. */
+async function changeImpairments(
+  lab: RunningLab,
+  topology: Topology,
+  { difference }: ChangePlan,
+  say: (text: string) => void,
+): Promise<void> {
+  for (const { name, kind, impair } of topology.links) {
+    if (!difference.stay.has(`${kind === 'pair' ? 'pair' : 'bridge'} ${name}`)) continue
+    const before = lab.topology.links.find(link => link.name === name)
+    if (before === undefined || isDeepStrictEqual(before.impair, impair)) continue
+    await (impair === null ? clearImpairment(lab, name) : impairLink(lab, name, impair))
+    say(`${name} has changed`)
+  }
+}
+
+/** Sends the new links, routes and names to the stacks that keep running. */
+async function updateRunning(
+  lab: RunningLab,
+  before: Topology | null,
+  { running }: ChangePlan,
+  journal: Journal,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const summary = lab.summary()
+  const place = { ...lab.place, topology: asImpairedNow(lab.topology, summary) }
+  for (const node of running) {
+    await giveWay(signal)
+    // Its new links have new addresses.
+    await certifyNode(place, node)
+    const config = writeNodeFile(place, node)
+    const client = new ControlClient(lab.directory.socket(node.name))
+    await client.configure(config, [...(summary.newInterfaces.get(node.name) ?? [])])
+    if (lab.topology.ethernet !== true) await matchImpairments(lab, node, before, place.topology)
+    journal.write({ kind: 'settled', node: node.name })
+  }
+}

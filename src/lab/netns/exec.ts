@@ -1,0 +1,56 @@
+/** Runs a program in the namespace of a node. */
+
+import type { StdioOptions } from 'node:child_process'
+import { StackError } from '../../stack/base/errors.ts'
+import { runInForeground } from '../../stack/host/foreground.ts'
+import type { RunningLab } from '../running-lab.ts'
+import { withNodeView } from './namespace-view.ts'
+import { spawnInside } from './node-process.ts'
+
+export interface ExecOptions {
+  readonly stdio?: StdioOptions
+  /** Variables added to this process's environment. */
+  readonly env?: Readonly<Record<string, string>>
+}
+
+/** Advice for a user whose program finds no network in a node's namespace; null if the namespace has one. */
+export function kernelAdvice(lab: RunningLab, name: string): string | null {
+  const { kind } = lab.node(name)
+  if (lab.topology.ethernet !== true || kind === 'linux') return null
+  if (kind === 'switch') return `${name} is a switch: programs have no network there`
+  const node = `${lab.name}/${name}`
+  return (
+    `the links of ${name} belong to its own stack, and the kernel beside it has none. ` +
+    `On the stack: putnext run ${node} -- node app.js, putnext socks ${node} -- curl URL, putnext ping ${node} ADDRESS`
+  )
+}
+
+/**
+ * @param command - the program and its arguments
+ * @param signal - when aborted, the program is asked to exit
+ * @returns the program's exit code
+ * @throws StackError `ERR_NOT_FOUND` if there is no such program, `ERR_ACCESS` if it may not be run
+ */
+export async function execInNode(
+  lab: RunningLab,
+  node: string,
+  command: readonly string[],
+  signal?: AbortSignal,
+  { stdio = 'inherit', env = {} }: ExecOptions = {},
+): Promise<number> {
+  const [asked] = command
+  const seen = { lab: lab.name, node, ...lab.directory.namesOf(node) }
+  const [program, ...args] = withNodeView(seen, command)
+  const { name } = lab.node(node)
+  try {
+    return await runInForeground(() => spawnInside(lab.place, name, program!, args, { stdio, env }), signal)
+  } catch (cause) {
+    const { code, syscall } = cause as NodeJS.ErrnoException
+    if (syscall?.startsWith('spawn') !== true) throw cause
+    if (code !== 'ENOENT') throw new StackError('ERR_ACCESS', `cannot run ${asked}: ${code}`, { cause })
+    throw new StackError('ERR_NOT_FOUND', `there is no program ${asked}`, {
+      hint: 'one in this folder is ./NAME; others are looked up in PATH',
+      cause,
+    })
+  }
+}

@@ -1,0 +1,76 @@
+/** Health checks: a node is healthy if its control port and its addresses answer. */
+
+import { existsSync } from 'node:fs'
+import { request } from 'node:http'
+import { setTimeout as delay } from 'node:timers/promises'
+import { StackError } from '../../stack/base/errors.ts'
+import { netnsPath } from '../../stack/host/namespace.ts'
+import { cidrAddress } from '../file/addressing.ts'
+import { type LabNode, namespaceName } from '../file/topology.ts'
+import { findUnreachable } from '../reach.ts'
+import { type LabPlace, logTail, type StartedNode } from './node-process.ts'
+
+/**
+ * Time in ms that a node may take to become healthy, from its own start. Only a hung node reaches it, since an exit is
+ * noticed at once; it is long to allow for a busy machine.
+ */
+export const HEALTH_TIMEOUT_MS = 60_000
+const POLL_MS = 20
+/** Timeout in ms for a node's control port. Querying a hundred nodes at once takes seconds on a busy machine. */
+const CONTROL_TIMEOUT_MS = 10_000
+
+/** @returns whether a control socket answers */
+export function controlAnswers(socketPath: string): Promise<boolean> {
+  // Check for the file first: that is cheaper than connecting, and a starting node usually has no socket yet.
+  if (!existsSync(socketPath)) return Promise.resolve(false)
+  return new Promise(resolve => {
+    const asked = request({ socketPath, path: '/', timeout: CONTROL_TIMEOUT_MS }, response => {
+      response.resume()
+      response.on('end', () => resolve(true))
+    })
+    asked.on('timeout', () => asked.destroy())
+    asked.on('error', () => resolve(false))
+    asked.end()
+  })
+}
+
+function failed(place: LabPlace, node: LabNode, what: string): StackError {
+  const tail = logTail(place.directory, node.name)
+  return new StackError(
+    'ERR_HOST',
+    `the node ${node.name} ${what}${tail === '' ? '' : `; its log ends:\n${tail}`}`,
+  )
+}
+
+/**
+ * Waits until a node's control port and addresses answer.
+ * @throws StackError `ERR_HOST` with the end of the node's log if it ends or takes too long
+ */
+export async function untilHealthy(
+  place: LabPlace,
+  node: LabNode,
+  started: StartedNode,
+  timeoutMs: number,
+  signal?: AbortSignal,
+): Promise<void> {
+  const deadline = performance.now() + timeoutMs
+  while (!(await controlAnswers(place.directory.socket(node.name)))) {
+    signal?.throwIfAborted()
+    const end = started.ended()
+    if (end !== null) throw failed(place, node, `has ended (${end})`)
+    if (performance.now() > deadline) throw failed(place, node, 'does not answer on its control port')
+    await delay(POLL_MS)
+  }
+  // Skip the address check on an Ethernet, where the namespace's kernel cannot reach the node.
+  if (place.topology.ethernet === true) return
+  const path = netnsPath(namespaceName(place.topology.name, node.name), place.site.directory)
+  const missing = await findUnreachable(
+    place.site.shim,
+    path,
+    node.addresses.map(cidrAddress),
+    Math.max(1_000, deadline - performance.now()),
+    signal,
+  )
+  signal?.throwIfAborted()
+  if (missing.length > 0) throw failed(place, node, `is not reached at ${missing.join(', ')}`)
+}

@@ -1,0 +1,114 @@
+/**
+ * Host ports forwarded into a lab. A socket stays in the namespace where it was opened, so the command opens it and the
+ * node's process inherits it. A command inside a lab's user namespace gets the socket from its parent outside.
+ */
+
+import type { ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+import { createServer, type Server } from 'node:net'
+import { setTimeout } from 'node:timers/promises'
+import { StackError } from '../../stack/base/errors.ts'
+import { onKernel } from '../../stack/base/on-kernel.ts'
+import type { LabNode, PortOnHost } from '../file/topology.ts'
+
+const RETRY_MS = 50
+const TRIES = 20
+
+export interface HostPorts {
+  /** Open sockets, and the ports of the node that they lead to. */
+  readonly published: readonly { readonly server: Server; readonly descriptor: number; readonly to: number }[]
+  /** Closes the sockets. Call it once the node's process has inherited them. */
+  readonly close: () => void
+}
+
+/** @throws StackError `ERR_ADDR_IN_USE`, … */
+export async function openHostPorts({ name, ports = [] }: LabNode): Promise<HostPorts> {
+  const open: { server: Server; to: number }[] = []
+  const close = (): void => {
+    for (const { server } of open) server.close()
+  }
+  const openAt = async (at: PortOnHost): Promise<void> => {
+    open.push({ server: await (hasParentOutside() ? listenOutside(at) : listen(at)), to: at.to })
+  }
+  try {
+    for (const at of ports) await openAt(at)
+    // Programs also try ::1 for localhost. Ignore failures: the host may lack IPv6, or the file may use that port
+    // otherwise.
+    for (const at of ports)
+      if (at.address === '127.0.0.1') await openAt({ ...at, address: '::1' }).catch(() => {})
+  } catch (error) {
+    close()
+    const { code, address, port } = error as NodeJS.ErrnoException & { address: string; port: number }
+    throw new StackError('ERR_ADDR_IN_USE', `${name} cannot have port ${port} of ${address}: ${code}`, {
+      hint: 'choose another one in "ports" of the lab file',
+      cause: error,
+    })
+  }
+  const published = open.map(({ server, to }) => ({
+    server,
+    descriptor: (server as unknown as Listening)._handle.fd,
+    to,
+  }))
+  return { published, close }
+}
+
+/** Listens with retries, because a killed process releases its ports shortly after it exits. */
+async function listen({ address, port }: PortOnHost): Promise<Server> {
+  const server = createServer({ allowHalfOpen: true })
+  for (let left = TRIES; ; left--)
+    try {
+      onKernel(() => server.listen({ host: address, port, exclusive: true }))
+      await once(server, 'listening')
+      return server
+    } catch (error) {
+      if (left === 0 || (error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error
+      await setTimeout(RETRY_MS)
+    }
+}
+
+/** Set for a command whose parent runs {@link listenFor}. */
+export const PARENT_LISTENS_VARIABLE = 'PUTNEXT_PARENT_LISTENS'
+
+const hasParentOutside = (): boolean =>
+  process.env[PARENT_LISTENS_VARIABLE] === '1' && process.connected === true
+
+/** The parent's answer. It comes with the server, unless `code` says why there is none. */
+interface ListenAnswer {
+  readonly code?: string
+}
+
+/** Opens the ports that a child in another network namespace asks for, and sends it the sockets. */
+export function listenFor(child: ChildProcess): void {
+  child.on('message', (at: PortOnHost) => {
+    listen(at).then(
+      server => {
+        server.on('connection', socket => socket.destroy())
+        child.send({} satisfies ListenAnswer, server, () => server.close())
+      },
+      ({ code = 'EIO' }: NodeJS.ErrnoException) => child.send({ code } satisfies ListenAnswer, () => {}),
+    )
+  })
+}
+
+/** The most recent request to the parent. Requests are serialized, so answers need no ids. */
+let lastRequest: Promise<unknown> = Promise.resolve()
+
+function listenOutside(at: PortOnHost): Promise<Server> {
+  const request = lastRequest.then(async () => {
+    const done = new AbortController()
+    const gone = once(process, 'disconnect', done).then(() => [{ code: 'EPIPE' }])
+    process.send!(at, () => {})
+    const [answer, server] = await Promise.race([once(process, 'message', done), gone]).finally(() =>
+      done.abort(),
+    )
+    const { code } = answer as ListenAnswer
+    if (code !== undefined) throw Object.assign(new Error(code), at, { code })
+    return server as Server
+  })
+  lastRequest = request.catch(() => {})
+  return request
+}
+
+interface Listening {
+  readonly _handle: { readonly fd: number }
+}

@@ -1,0 +1,139 @@
+/** Cuts and restores links of a running lab, singly or between groups of nodes. */
+
+import { hostNowUs } from '../../node/watch/host-clock.ts'
+import { addressBytes } from '../../stack/base/address-bytes.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { cidrAddress } from '../file/addressing.ts'
+import { checkPartition, groupOf, type Partition } from '../file/partition.ts'
+import { portName } from '../file/pieces.ts'
+import { FABRIC, type LabLink } from '../file/topology.ts'
+import type { JournalSummary } from '../journal.ts'
+import type { RunningLab } from '../running-lab.ts'
+import { bridgeName } from './bridge-name.ts'
+import { setRoutes } from './kernel-routes.ts'
+
+export const LINK_FAULT = 'link '
+export const PARTITION_FAULT = 'partition'
+
+/** The faults of links that the journal records. */
+interface LinkFaults {
+  readonly down: ReadonlySet<string>
+  readonly partition: Partition | null
+}
+
+export function linkFaults(summary: JournalSummary): LinkFaults {
+  const down = [...summary.faults]
+    .filter(([what, value]) => what.startsWith(LINK_FAULT) && value === 'down')
+    .map(([what]) => what.slice(LINK_FAULT.length))
+  const partition = (summary.faults.get(PARTITION_FAULT) ?? null) as Partition | null
+  return { down: new Set(down), partition }
+}
+
+/** @param value - of a link's fault in the journal @returns the node whose packets alone are lost, if there is one */
+export const senderOf = (value: unknown): string | undefined => (value as { from?: string } | undefined)?.from
+
+export const oneWaySender = ({ faults }: JournalSummary, { name }: LabLink): string | undefined =>
+  senderOf(faults.get(`${LINK_FAULT}${name}`))
+
+/** Whether a link is down. A partition cuts a pair whose ends are in different groups, but splits a segment instead. */
+export function isDown(link: LabLink, faults: LinkFaults): boolean {
+  if (faults.down.has(link.name)) return true
+  if (link.kind === 'segment') return false
+  const groups = link.ends.map(end => groupOf(faults.partition, end.node))
+  return groups[0] !== groups[1]
+}
+
+/**
+ * Takes a link down or up. Records the change in the journal, then applies the journal.
+ * @param from - with `down`: drop only the packets that this node sends
+ * @throws StackError `ERR_BAD_ARGUMENT` unless `from` is an end of a pair
+ */
+export function setLink(lab: RunningLab, name: string, state: 'up' | 'down', from?: string): void {
+  const link = lab.link(name)
+  if (from !== undefined && (link.kind !== 'pair' || !link.ends.some(({ node }) => node === from)))
+    throw new StackError('ERR_BAD_ARGUMENT', `"${from}" is not an end of ${link.name}`, {
+      hint: 'only a link between two nodes can be cut one way',
+    })
+  const us = hostNowUs()
+  const sender = state === 'down' ? from : undefined
+  // A kernel may refuse this, and then the journal must not have it.
+  if (link.kind === 'pair') setOneWay(lab, link, sender)
+  const value = sender === undefined ? state : { from: sender }
+  lab.record(journal => journal.write({ kind: 'fault', what: `${LINK_FAULT}${link.name}`, value, us }))
+  applyLinkFaults(lab)
+}
+
+/** Sets both ends, whatever the journal has: a command may have been killed between the kernel and the journal. */
+function setOneWay(lab: RunningLab, link: LabLink, sender: string | undefined): void {
+  const hasChanged = link.ends.map(end =>
+    lab.links(end.node, control => control.setBlackhole(end.interface, end.node === sender)),
+  )
+  if (sender === undefined && (hasChanged.includes(true) || oneWaySender(lab.summary(), link) !== undefined))
+    pinNeighbours(lab, link, false)
+}
+
+/**
+ * Across a link that is cut one way, neither kernel can ask for the other's MAC address, so the other way would soon
+ * fail too. On an Ethernet that is a part of the fault.
+ */
+function pinNeighbours(lab: RunningLab, { ends }: LabLink, isPermanent: boolean): void {
+  if (lab.topology.ethernet === true) return
+  for (const [at, end] of ends.entries()) {
+    const other = ends[1 - at]!
+    const { hardwareAddress } = lab.links(other.node, control => control.get(other.interface))
+    lab.links(end.node, control => {
+      for (const address of other.addresses.map(cidrAddress).map(addressBytes))
+        control.setNeighbour(end.interface, { address, hardwareAddress, isPermanent })
+    })
+  }
+}
+
+/** @param groups - null heals the partition */
+export function setPartition(lab: RunningLab, groups: Partition | null): void {
+  if (groups !== null) {
+    for (const name of groups.flat()) lab.node(name)
+    checkPartition(lab.topology, groups)
+  }
+  lab.record(journal =>
+    journal.write({ kind: 'fault', what: PARTITION_FAULT, value: groups, us: hostNowUs() }),
+  )
+  applyLinkFaults(lab)
+}
+
+/** Applies the journal's link faults to the kernel's links. Idempotent, and safe to call at any time. */
+export function applyLinkFaults(lab: RunningLab): void {
+  const summary = lab.summary()
+  const faults = linkFaults(summary)
+  for (const link of lab.topology.links) {
+    const up = !isDown(link, faults)
+    if (link.kind === 'segment') splitSegment(lab, link, faults.partition)
+    for (const end of link.ends) lab.links(end.node, control => control.setUp(end.interface, up))
+    // Neighbours disappear whenever their link is down.
+    if (up && oneWaySender(summary, link) !== undefined) pinNeighbours(lab, link, true)
+  }
+  // A route disappears with its link, and has to be added again.
+  for (const node of lab.topology.nodes) {
+    const down = lab.topology.links.filter(link => isDown(link, faults))
+    const devices = down.flatMap(link =>
+      link.ends.filter(end => end.node === node.name).map(end => end.interface),
+    )
+    setRoutes(lab.site, lab.topology, node, device => devices.includes(device))
+  }
+}
+
+/** Splits a segment by moving each group's ports to a separate bridge. */
+function splitSegment(lab: RunningLab, link: LabLink, partition: Partition | null): void {
+  lab.links(FABRIC, control => {
+    for (const end of link.ends) {
+      const bridge = bridgeName(link, groupOf(partition, end.node))
+      if (control.find(bridge) === null) {
+        lab.record(journal =>
+          journal.write({ kind: 'link', namespace: `${lab.name}-${FABRIC}`, name: bridge }),
+        )
+        control.createBridge(bridge, { mtu: link.mtu })
+        control.set(bridge, { alias: lab.site.mark, up: true })
+      }
+      control.setMaster(portName(lab.topology, link, end.node), bridge)
+    }
+  })
+}

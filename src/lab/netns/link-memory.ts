@@ -1,0 +1,42 @@
+/** Shared memory for a lab's links. Large frames between two stacks go through it, without kernel copies. */
+
+import type { NodeConfigInput } from '../../node/config/schema.ts'
+import { FILES_MAX } from '../../stack/driver/slots.ts'
+import type { LabLink, Topology } from '../file/topology.ts'
+
+/** Maximum links that can have shared memory over a lab's lifetime. */
+const LINKS_MAX = FILES_MAX / 2
+
+/** Whether a stack, or a switch, is at each end of the cable. */
+export function joinsStacks({ nodes }: Topology, { kind, ends }: LabLink): boolean {
+  const isStack = (name: string): boolean => nodes.find(node => node.name === name)!.kind !== 'linux'
+  return kind === 'pair' && ends.every(({ node }) => isStack(node))
+}
+
+/**
+ * Adds the memory shared with its neighbours to a node's configuration. Each end of a link has a file for the frames it
+ * sends.
+ * @param numbers - link numbers from the journal
+ * @param config - the node's configuration, in a lab whose links carry frames
+ */
+export function withLinkMemory(
+  topology: Topology,
+  node: string,
+  config: NodeConfigInput,
+  folder: string,
+  numbers: ReadonlyMap<string, number>,
+): NodeConfigInput {
+  const memories = new Map(
+    topology.links.flatMap(link => {
+      const end = link.ends.findIndex(one => one.node === node)
+      const i = numbers.get(link.name)
+      if (end < 0 || i === undefined || i >= LINKS_MAX) return []
+      return [[link.ends[end]!.interface, { folder, out: 2 * i + end, in: 2 * i + 1 - end }] as const]
+    }),
+  )
+  const links = (config.links ?? []).map(link => {
+    const memory = memories.get(link.name)
+    return memory === undefined ? link : { ...link, memory }
+  })
+  return { ...config, links } as NodeConfigInput
+}

@@ -1,0 +1,37 @@
+/** A node's current addresses. Some come from routers or DHCP, and others may have been dropped as duplicates. */
+import { ControlClient } from '../../node/control/client.ts'
+import { isReachable } from '../../node/network/live-addresses.ts'
+import { cidrAddress, usualHost } from '../file/addressing.ts'
+import { type LabLink, type LabNode, linksOf, type Topology } from '../file/topology.ts'
+
+/** Addresses by node; none for nodes that cannot be queried. */
+export type LiveAddresses = ReadonlyMap<string, readonly string[]>
+
+/** @returns null if the node does not answer */
+export async function askAddresses(control: string): Promise<readonly string[] | null> {
+  const status = await new ControlClient(control).status().catch(() => null)
+  return status?.links.flatMap(({ addresses }) => addresses.filter(isReachable).map(usualHost)) ?? null
+}
+
+/** A node's addresses: those from the file that it still has, then those that it got elsewhere. */
+export function nodeAddressesNow(topology: Topology, node: LabNode, live: LiveAddresses): string[] {
+  const now = live.get(node.name)
+  if (now === undefined) return node.addresses.map(cidrAddress)
+  const ends = linksOf(topology, node.name).flatMap(link => link.ends)
+  const known = [...node.addresses, ...ends.flatMap(({ addresses }) => addresses)].map(usualHost)
+  return [
+    ...node.addresses.filter(address => now.includes(usualHost(address))).map(cidrAddress),
+    ...now.filter(address => !known.includes(address)),
+  ]
+}
+
+/** The current addresses at each end of a link. Without Ethernet, they belong to the kernel. */
+export const linkAddressesNow = (
+  { ethernet }: Topology,
+  { ends }: LabLink,
+  live: LiveAddresses,
+): string[][] =>
+  ends.map(({ node, addresses }) => {
+    const now = ethernet === true ? live.get(node) : undefined
+    return addresses.filter(address => now === undefined || now.includes(usualHost(address))).map(cidrAddress)
+  })

@@ -1,0 +1,145 @@
+/**
+ * Marks that identify a lab's own objects. A link carries the mark as its alias, and a namespace as the alias of its
+ * loopback. A process carries it in its environment, or is recognized by being in one of the lab's namespaces. A
+ * process id is valid only together with its start time.
+ */
+
+import { readdirSync, readFileSync } from 'node:fs'
+import { setTimeout as delay } from 'node:timers/promises'
+import { namespaceOf } from '../../stack/host/namespace.ts'
+import { KEEPER_VARIABLE, statFields } from '../../stack/host/processes.ts'
+import { GUARD_VARIABLE } from '../../stack/host/waiting-guard.ts'
+import type { ProcessRecord } from '../journal.ts'
+
+/** The environment variable that every process of a lab has, and hands on to its children. */
+export const MARK_VARIABLE = 'PUTNEXT_LAB'
+
+/** @param id - generated anew each time a lab is brought up */
+export function labMark(lab: string, id: string): string {
+  return `putnext:${lab}:${id}`
+}
+
+/** @returns null if the text is no mark */
+export const labOfMark = (text: string): string | null => /^putnext:([^:]+):/.exec(text)?.[1] ?? null
+
+function readProc(pid: number, file: string): string | null {
+  try {
+    return readFileSync(`/proc/${pid}/${file}`, 'latin1')
+  } catch {
+    return null
+  }
+}
+
+/** @returns null if there is no such process */
+function startTimeOf(pid: number): string | null {
+  return statFields(pid)?.[19] ?? null
+}
+
+/** Whether the recorded process is still running. A zombie counts as ended. */
+export function isAlive(record: ProcessRecord): boolean {
+  const fields = statFields(record.pid)
+  return fields !== null && fields[19] === record.startTime && fields[0] !== 'Z' && fields[0] !== 'X'
+}
+
+/** Whether the recorded process is stopped by a signal. */
+export function isPaused(record: ProcessRecord): boolean {
+  const fields = statFields(record.pid)
+  return fields !== null && fields[19] === record.startTime && fields[0] === 'T'
+}
+
+export function recordOf(pid: number): ProcessRecord | null {
+  const startTime = startTimeOf(pid)
+  return startTime === null ? null : { pid, startTime }
+}
+
+/** This process and its ancestors. */
+function ownFamily(): Set<number> {
+  const family = new Set<number>()
+  for (let pid = process.pid; pid > 1 && !family.has(pid); ) {
+    family.add(pid)
+    pid = Number(statFields(pid)?.[1] ?? 0)
+  }
+  return family
+}
+
+/** Lists live processes that match, except this one and its ancestors. Other users' processes are not visible. */
+function processesThat(belong: (pid: number) => boolean): ProcessRecord[] {
+  const spared = ownFamily()
+  return readdirSync('/proc')
+    .filter(entry => /^\d+$/.test(entry))
+    .map(Number)
+    .filter(pid => !spared.has(pid) && belong(pid))
+    .flatMap(pid => recordOf(pid) ?? [])
+    .filter(isAlive)
+}
+
+export function markedProcesses(mark: string): ProcessRecord[] {
+  const wanted = `${MARK_VARIABLE}=${mark}`
+  return processesThat(pid => (readProc(pid, 'environ') ?? '').split('\0').includes(wanted))
+}
+
+function pidIn({ pid }: ProcessRecord, variable: string): number | null {
+  const entry = (readProc(pid, 'environ') ?? '').split('\0').find(one => one.startsWith(`${variable}=`))
+  return entry === undefined ? null : Number(entry.slice(variable.length + 1))
+}
+
+/** The process id of the node that this process guards. Null if it is not a guard. */
+export const guardedBy = (record: ProcessRecord): number | null => pidIn(record, GUARD_VARIABLE)
+
+/** The process id of this node's keeper. Null if it is not a keeper's child. */
+export const keptBy = (record: ProcessRecord): number | null => pidIn(record, KEEPER_VARIABLE)
+
+/**
+ * Finds processes by namespace. The lab's mark is not enough: servers such as sshd overwrite their environment with
+ * their title.
+ * @param namespaces - identities, see `namespaceIdentity`
+ */
+export function processesInside(namespaces: ReadonlySet<string>): ProcessRecord[] {
+  return namespaces.size === 0 ? [] : processesThat(pid => namespaces.has(namespaceOf(pid) ?? ''))
+}
+
+/** Signals the recorded process, but never another one that has reused its id. */
+export function signalProcess(record: ProcessRecord, signal: NodeJS.Signals): boolean {
+  if (!isAlive(record)) return false
+  try {
+    process.kill(record.pid, signal)
+    return true
+  } catch {
+    return false
+  }
+}
+
+const POLL_MS = 10
+/** Time in ms to wait for a killed process to disappear. */
+const KILLED_MS = 3_000
+
+/**
+ * Ends processes with SIGTERM, then SIGKILL.
+ * @param list - called repeatedly, so that children started meanwhile are ended too
+ * @returns the survivors, which we are not permitted to end
+ */
+export async function endProcesses(
+  list: () => readonly ProcessRecord[],
+  patienceMs = 2_000,
+): Promise<ProcessRecord[]> {
+  /** When SIGTERM was sent, by process id. */
+  const asked = new Map<number, number>()
+  for (;;) {
+    const left = list()
+    if (left.length === 0) return []
+    const now = performance.now()
+    for (const record of left) {
+      const since = asked.get(record.pid)
+      if (since === undefined) asked.set(record.pid, now)
+      const waited = now - (since ?? now)
+      if (waited > patienceMs + KILLED_MS) return [...left]
+      if (waited >= patienceMs) signalProcess(record, 'SIGKILL')
+      else if (since === undefined) {
+        signalProcess(record, 'SIGTERM')
+        // A paused process handles SIGTERM only once it is resumed.
+        signalProcess(record, 'SIGCONT')
+      }
+    }
+    await delay(POLL_MS)
+  }
+}

@@ -1,0 +1,306 @@
+/** The part of a lab that the kernel holds: namespaces, links between them, addresses, routes, settings. */
+import { mkdirSync } from 'node:fs'
+import { StackError } from '../../stack/base/errors.ts'
+import { turnOffFeature } from '../../stack/host/ethtool.ts'
+import { orThrow } from '../../stack/host/host-error.ts'
+import { LinkControl } from '../../stack/host/links.ts'
+import {
+  createNamespace,
+  deleteNamespace,
+  NETNS_DIRECTORY,
+  namespaceExists,
+  namespaceIdentity,
+  namespacePids,
+  netnsPath,
+} from '../../stack/host/namespace.ts'
+import type { Shim } from '../../stack/host/shim.ts'
+import { setSysctl } from '../../stack/host/sysctl.ts'
+import { macOfEnd } from '../file/end-mac.ts'
+import { type CableEnd, cableEnds, type LabPiece } from '../file/pieces.ts'
+import { FABRIC, namespaceName, type Topology } from '../file/topology.ts'
+import type { Journal } from '../journal.ts'
+import { labOfMark } from './marks.ts'
+
+/** Where a lab's namespaces are and how they are marked. */
+export interface NamespaceSite {
+  readonly shim: Shim
+  /** `/run/netns`, or a private folder inside a user namespace. */
+  readonly directory: string
+  readonly mark: string
+}
+
+/** Namespaces forward packets between nodes, and do not wait for duplicate address detection. */
+const SETTINGS: readonly (readonly [string, number])[] = [
+  ['net.ipv4.ip_forward', 1],
+  ['net.ipv4.conf.all.rp_filter', 0],
+  ['net.ipv4.conf.default.rp_filter', 0],
+  ['net.ipv6.conf.all.disable_ipv6', 0],
+  ['net.ipv6.conf.default.disable_ipv6', 0],
+  ['net.ipv6.conf.all.forwarding', 1],
+  ['net.ipv6.conf.default.accept_dad', 0],
+  ['net.ipv6.conf.default.accept_ra', 0],
+  // Without this a link that goes down loses its IPv6 addresses, and `lab fault` takes links down.
+  ['net.ipv6.conf.all.keep_addr_on_down', 1],
+  ['net.ipv6.conf.default.keep_addr_on_down', 1],
+  // Disable automatic link-local addresses, or the kernel would send solicitations and reports into each TUN.
+  ['net.ipv6.conf.default.addr_gen_mode', 1],
+]
+
+/** Settings that may safely be missing, on a kernel that is old or has no IPv6. */
+const OPTIONAL = /^net\.ipv6\./
+
+export function using<T>(site: NamespaceSite, name: string, act: (control: LinkControl) => T): T {
+  const control = new LinkControl(site.shim, netnsPath(name, site.directory))
+  try {
+    return act(control)
+  } finally {
+    control.close()
+  }
+}
+
+/**
+ * Creates a network namespace. A private folder is not turned into a mount, which could be neither seen nor removed
+ * from outside the user namespace.
+ */
+function create(site: NamespaceSite, name: string): string {
+  if (site.directory === NETNS_DIRECTORY) return createNamespace(site.shim, name)
+  mkdirSync(site.directory, { recursive: true, mode: 0o700 })
+  const path = netnsPath(name, site.directory)
+  orThrow(site.shim.nsCreate(path), `make the network namespace ${name}`)
+  return path
+}
+
+/** @throws StackError `ERR_ALREADY` if any namespace of that name exists */
+function makeNamespace(site: NamespaceSite, journal: Journal, name: string): void {
+  if (namespaceExists(name, site.directory)) {
+    const lab = ownerOf(site, name) === 'other' ? labOfMark(using(site, name, loopbackAlias)) : null
+    throw new StackError(
+      'ERR_ALREADY',
+      `there is a network namespace ${name} already, and it is not this lab's`,
+      {
+        hint:
+          lab === null
+            ? `if it is not needed: ip netns delete ${name}`
+            : `it belongs to the lab ${lab}: rename the node, or run "putnext lab down ${lab}"`,
+      },
+    )
+  }
+  journal.write({ kind: 'namespace', name })
+  const path = create(site, name)
+  using(site, name, control => {
+    control.set('lo', { alias: site.mark })
+    control.setUp('lo')
+  })
+  for (const [setting, value] of SETTINGS) {
+    if (OPTIONAL.test(setting)) setIfThere(site, path, setting, value)
+    else setSysctl(site.shim, path, setting, value)
+  }
+}
+
+export function setIfThere(site: NamespaceSite, path: string, setting: string, value: number): void {
+  try {
+    setSysctl(site.shim, path, setting, value)
+  } catch (error) {
+    if (!(error instanceof StackError && error.code === 'ERR_NOT_FOUND')) throw error
+  }
+}
+
+type PieceOf<K extends LabPiece['kind']> = Extract<LabPiece, { kind: K }>
+
+function makeOwnNamespace(site: NamespaceSite, journal: Journal, piece: PieceOf<'namespace'>): void {
+  const { name, congestion, addresses } = piece
+  makeNamespace(site, journal, name)
+  if (congestion !== null)
+    setSysctl(site.shim, netnsPath(name, site.directory), 'net.ipv4.tcp_congestion_control', congestion)
+  if (addresses.length === 0) return
+  using(site, name, control => {
+    for (const address of addresses) control.addAddress('lo', address)
+  })
+}
+
+function makePair(
+  site: NamespaceSite,
+  journal: Journal,
+  { name, ends, mtu, hasMemory }: PieceOf<'pair'>,
+): void {
+  const [first, second] = ends
+  if (hasMemory) journal.write({ kind: 'memory', link: name })
+  journal.write({ kind: 'link', namespace: first!.namespace, name: first!.interface })
+  using(site, first!.namespace, control => {
+    const peer = { name: second!.interface, namespace: netnsPath(second!.namespace, site.directory), mtu }
+    control.createVeth(first!.interface, peer, { mtu })
+  })
+  for (const end of ends) finishEnd(site, end)
+}
+
+function makeBridge(
+  site: NamespaceSite,
+  journal: Journal,
+  { name, namespace, mtu }: PieceOf<'bridge'>,
+): void {
+  journal.write({ kind: 'link', namespace, name })
+  using(site, namespace, control => {
+    control.createBridge(name, { mtu })
+    control.set(name, { alias: site.mark, up: true })
+  })
+}
+
+function makePort(site: NamespaceSite, journal: Journal, piece: PieceOf<'port'>): void {
+  const { name, namespace, bridge, end, mtu } = piece
+  journal.write({ kind: 'link', namespace, name })
+  using(site, namespace, control => {
+    const peer = { name: end.interface, namespace: netnsPath(end.namespace, site.directory), mtu }
+    control.createVeth(name, peer, { mtu })
+    control.set(name, { alias: site.mark, up: true })
+    control.setMaster(name, bridge)
+  })
+  finishEnd(site, end)
+}
+
+/**
+ * Configures one end of a cable. On an Ethernet the stack has the addresses, and the kernel has only the device and
+ * sends nothing.
+ */
+function finishEnd(site: NamespaceSite, end: CableEnd): void {
+  const { namespace, interface: device, addresses, isSilent } = end
+  // If the kernel uses the link, it needs a link-local address to send solicitations for the packets that it forwards.
+  const [setting, value] = isSilent ? (['disable_ipv6', 1] as const) : (['addr_gen_mode', 0] as const)
+  setIfThere(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/${setting}`, value)
+  // Turn off SCTP segmentation offload: a stack at the other end has a packet socket, which cannot receive SCTP
+  // super-packets.
+  if (!isSilent)
+    turnOffFeature(site.shim, netnsPath(namespace, site.directory), device, 'tx-sctp-segmentation')
+  const mac = isSilent ? null : macOfEnd(addresses)
+  using(site, namespace, control => {
+    control.set(device, {
+      alias: site.mark,
+      up: true,
+      ...(mac === null ? {} : { hardwareAddress: Buffer.from(mac.replaceAll(':', ''), 'hex') }),
+    })
+    if (!isSilent) for (const address of addresses) control.addAddress(device, address)
+  })
+}
+
+function makePiece(site: NamespaceSite, journal: Journal, piece: LabPiece): void {
+  switch (piece.kind) {
+    case 'namespace':
+      makeOwnNamespace(site, journal, piece)
+      break
+    case 'bridge':
+      makeBridge(site, journal, piece)
+      break
+    case 'port':
+      makePort(site, journal, piece)
+      break
+    case 'pair':
+      makePair(site, journal, piece)
+      break
+  }
+  journal.write({ kind: 'made', piece })
+}
+
+/** The namespaces of a lab. Includes the fabric only if a segment needs it. */
+export function namespacesOf(topology: Topology): string[] {
+  const names = topology.nodes.map(node => namespaceName(topology.name, node.name))
+  const needsFabric = topology.links.some(link => link.kind === 'segment')
+  return needsFabric ? [...names, namespaceName(topology.name, FABRIC)] : names
+}
+
+/**
+ * Makes pieces of a lab, recording each in the journal before it is made. Yields between the steps, so that an
+ * interrupt is noticed.
+ * @throws StackError if the host refuses; the journal shows what was made until then
+ */
+export async function makePieces(
+  site: NamespaceSite,
+  journal: Journal,
+  pieces: readonly LabPiece[],
+  signal?: AbortSignal,
+): Promise<void> {
+  for (const piece of pieces) {
+    await giveWay(signal)
+    makePiece(site, journal, piece)
+  }
+  for (const end of pieces.flatMap(cableEnds)) if (end.isHost) detectDuplicates(site, end)
+}
+
+/**
+ * Turns duplicate address detection on for addresses that a user adds to a kernel host later. The lab file's addresses
+ * are known to be free, and skipped it.
+ */
+const detectDuplicates = (site: NamespaceSite, { namespace, interface: device }: CableEnd): void =>
+  setIfThere(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/accept_dad`, 1)
+
+/** Yields, so that an interrupt is noticed. @throws the signal's reason */
+export async function giveWay(signal: AbortSignal | undefined): Promise<void> {
+  await new Promise(resolve => setImmediate(resolve))
+  signal?.throwIfAborted()
+}
+
+/** Removes a piece, if it still exists. A namespace's processes must have ended first. */
+export function removePiece(site: NamespaceSite, piece: LabPiece): void {
+  if (piece.kind === 'namespace') removeNamespace(site, piece.name)
+  else if (piece.kind === 'pair') removeLink(site, piece.ends[0]!.namespace, piece.ends[0]!.interface)
+  else removeLink(site, piece.namespace, piece.name)
+}
+
+export function removeLink(site: NamespaceSite, namespace: string, name: string): void {
+  unlessGone(() => using(site, namespace, control => control.remove(name)))
+}
+
+const loopbackAlias = (control: LinkControl): string => control.find('lo')?.alias ?? ''
+
+/** The owner of a namespace, judged by the alias of its loopback. */
+type NamespaceOwner = 'ours' | 'unmarked' | 'not a namespace' | 'other' | 'gone'
+
+function ownerOf(site: NamespaceSite, name: string): NamespaceOwner {
+  if (!namespaceExists(name, site.directory)) return 'gone'
+  try {
+    return using(site, name, control => {
+      const links = control.list()
+      const alias = loopbackAlias(control)
+      if (alias === site.mark) return 'ours'
+      // An unused, unmarked namespace is left over from a command that was killed before it could set the mark.
+      const untouched = alias === '' && links.length === 1 && !links[0]!.up
+      return untouched && namespacePids(name, site.directory).length === 0 ? 'unmarked' : 'other'
+    })
+  } catch (error) {
+    if (error instanceof StackError && error.code === 'ERR_BAD_ARGUMENT') return 'not a namespace'
+    throw error
+  }
+}
+
+/** @returns the identities of the named namespaces that exist and carry the lab's mark */
+export function ownNamespaces(site: NamespaceSite, names: readonly string[]): ReadonlySet<string> {
+  const own = names.filter(name => ownerOf(site, name) === 'ours')
+  return new Set(own.flatMap(name => namespaceIdentity(netnsPath(name, site.directory)) ?? []))
+}
+
+/** Ignores things that are already gone: removed by another process, or by the kernel with their other end. */
+function unlessGone(act: () => void): void {
+  try {
+    act()
+  } catch (error) {
+    if (!(error instanceof StackError && error.code === 'ERR_NOT_FOUND')) throw error
+  }
+}
+
+function removeLinks(site: NamespaceSite, name: string): void {
+  using(site, name, control => {
+    const own = control.list().filter(link => link.alias === site.mark && link.name !== 'lo')
+    for (const link of own) unlessGone(() => control.remove(link.name))
+  })
+}
+
+/**
+ * Removes a namespace that the journal names. Its links go at once; the namespace goes when its last process exits.
+ * @returns false if the namespace is not this lab's and was left alone
+ */
+export function removeNamespace(site: NamespaceSite, name: string): boolean {
+  const owner = ownerOf(site, name)
+  if (owner === 'gone') return true
+  if (owner === 'other') return false
+  if (owner === 'ours') unlessGone(() => removeLinks(site, name))
+  unlessGone(() => deleteNamespace(site.shim, name, site.directory))
+  return true
+}

@@ -1,0 +1,224 @@
+/** The processes of a lab in mode netns: nodes, commands in namespaces, the holder of a user namespace. */
+
+import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { joinedTrust, withLabAuthority } from '../../distributed/parts/trust/lab-renewal.ts'
+import type { NodeConfigInput } from '../../node/config/schema.ts'
+import { hostNowUs } from '../../node/watch/host-clock.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { insideNamespace, netnsPath } from '../../stack/host/namespace.ts'
+import { withholdDescriptors } from '../../stack/host/processes.ts'
+import { removeSocketFile } from '../../stack/host/socket-file.ts'
+import { compiledFile } from '../compiled-file.ts'
+import { ethernetConfigOf } from '../file/ethernet.ts'
+import { nodeConfigOf } from '../file/node-file.ts'
+import { type LabNode, namespaceName, type Topology } from '../file/topology.ts'
+import type { Journal, NodeStart, ProcessRecord } from '../journal.ts'
+import type { LabDirectory } from '../lab-directory.ts'
+import type { HostPorts } from './host-ports.ts'
+import { withLinkMemory } from './link-memory.ts'
+import { MARK_VARIABLE, recordOf } from './marks.ts'
+import { withNodeView } from './namespace-view.ts'
+import type { NamespaceSite } from './namespaces.ts'
+
+const EXEC_TIMEOUT_MS = 30_000
+const LOG_TAIL_LINES = 8
+
+/** The context for starting a process in a lab. */
+export interface LabPlace {
+  readonly site: NamespaceSite
+  readonly directory: LabDirectory
+  readonly topology: Topology
+  /** The number of each link's memory. */
+  readonly memories: ReadonlyMap<string, number>
+}
+
+/** Spawns a process in a namespace, which it inherits from the spawning thread. */
+export function spawnInside(
+  place: LabPlace,
+  node: string,
+  command: string,
+  args: readonly string[],
+  options: SpawnOptions,
+): ChildProcess {
+  const { site, topology } = place
+  const path = netnsPath(namespaceName(topology.name, node), site.directory)
+  const env = { ...process.env, ...options.env, [MARK_VARIABLE]: site.mark }
+  return insideNamespace(site.shim, path, () => spawn(command, args, { ...options, env }))
+}
+
+/** @returns the configuration that was written */
+export function writeNodeFile(place: LabPlace, node: LabNode): NodeConfigInput {
+  const { directory } = place
+  const { allow, plain, authority } = node.trust ?? {}
+  const trust =
+    node.trust === undefined
+      ? joinedTrust(node, directory.socket(node.name))
+      : { ...directory.trustFiles(node.name), allow, plain, authority }
+  const bare = configOf(place, node)
+  const services = withLabAuthority(bare.services, () => ({ directory: directory.trust }))
+  const config = {
+    ...bare,
+    services,
+    ...(trust === undefined ? {} : { trust }),
+    ...(node.audit && { audit: node.audit }),
+  }
+  // JSON is YAML, too.
+  writeFileSync(place.directory.nodeFile(node.name), `${JSON.stringify(config, null, 2)}\n`, { mode: 0o600 })
+  return config
+}
+
+/** Gives a node a new certificate, if it has `trust`. A running node notices the files by itself. */
+export async function certifyNode({ directory, topology }: LabPlace, node: LabNode): Promise<void> {
+  if (node.trust !== undefined)
+    (await import('../../distributed/parts/trust/lab-authority.ts')).writeLabCertificate(
+      directory,
+      topology,
+      node,
+    )
+}
+
+/** The settings that concern a node's own start, and no other node. */
+export function nodeStart({ dependsOn: _, power: __, ...start }: LabNode): NodeStart {
+  return start
+}
+
+/** A node's process as its starter sees it. */
+export interface StartedNode {
+  readonly record: ProcessRecord
+  /** How it ended; null while it runs. */
+  ended(): string | null
+}
+
+function describeEnd(code: number | null, signal: NodeJS.Signals | null): string {
+  return signal === null ? `exit code ${code}` : `signal ${signal}`
+}
+
+/** First descriptor after stdin, stdout and stderr. */
+const FIRST_INHERITED = 3
+const publishing = (published: HostPorts['published']): string[] =>
+  published.flatMap(({ to }, i) => ['--publish', `${FIRST_INHERITED + i}:${to}`])
+
+function configOf({ directory, topology, memories }: LabPlace, node: LabNode): NodeConfigInput {
+  const sockets = directory.sockets(node.name)
+  if (topology.ethernet !== true) return nodeConfigOf(topology, node, sockets)
+  const config = ethernetConfigOf(topology, node, sockets)
+  return directory.hasMemory
+    ? withLinkMemory(topology, node.name, config, directory.memory, memories)
+    : config
+}
+
+/**
+ * Starts a stack node's process, which outlives this one.
+ * @param published - sockets from `openHostPorts`
+ * @throws StackError `ERR_HOST` if it cannot be started
+ */
+export function startNode(
+  place: LabPlace,
+  journal: Journal,
+  node: LabNode,
+  published: HostPorts['published'],
+): StartedNode {
+  const { directory } = place
+  // A killed node leaves its socket files behind, with nothing listening.
+  for (const path of Object.values(directory.sockets(node.name))) removeSocketFile(path)
+  writeNodeFile(place, node)
+  const main = compiledFile('cli/main.js')
+  journal.write({ kind: 'process', node: node.name, us: hostNowUs() })
+  withholdDescriptors()
+  const log = openSync(directory.log(node.name), 'a', 0o600)
+  let child: ChildProcess
+  try {
+    child = spawnInside(
+      place,
+      node.name,
+      process.execPath,
+      [main, 'node', 'run', directory.nodeFile(node.name), ...publishing(published)],
+      {
+        detached: true,
+        stdio: ['ignore', log, log, ...published.map(({ descriptor }) => descriptor)],
+      },
+    )
+  } finally {
+    closeSync(log)
+  }
+  let end: string | null = null
+  child.on('exit', (code, signal) => {
+    end = describeEnd(code, signal)
+  })
+  child.on('error', error => {
+    end = error.message
+  })
+  child.unref()
+  const record = child.pid === undefined ? null : recordOf(child.pid)
+  if (record === null) throw new StackError('ERR_HOST', `the node ${node.name} cannot be started`)
+  journal.write({ kind: 'pid', node: node.name, ...record })
+  journal.write({ kind: 'started', node: node.name, as: nodeStart(node) })
+  return { record, ended: () => end }
+}
+
+/** The last lines of a node's log, for an error message. */
+export function logTail(directory: LabDirectory, node: string): string {
+  try {
+    return readFileSync(directory.log(node), 'utf8').trimEnd().split('\n').slice(-LOG_TAIL_LINES).join('\n')
+  } catch {
+    return ''
+  }
+}
+
+/**
+ * Runs a kernel host's commands in order, writing their output to its log.
+ * @throws StackError `ERR_HOST` at the first that fails
+ */
+export async function runCommands(place: LabPlace, node: LabNode, signal?: AbortSignal): Promise<void> {
+  // Do not pass on our descriptors: a command may leave a daemon behind that would hold them open.
+  withholdDescriptors()
+  for (const command of node.exec) {
+    signal?.throwIfAborted()
+    const log = openSync(place.directory.log(node.name), 'a', 0o600)
+    let child: ChildProcess
+    try {
+      const seen = { lab: place.topology.name, node: node.name, ...place.directory.namesOf(node.name) }
+      const [program, ...args] = withNodeView(seen, ['/bin/sh', '-c', command])
+      child = spawnInside(place, node.name, program!, args, {
+        stdio: ['ignore', log, log],
+        timeout: EXEC_TIMEOUT_MS,
+      })
+    } finally {
+      closeSync(log)
+    }
+    const stop = (): boolean => child.kill('SIGTERM')
+    signal?.addEventListener('abort', stop, { once: true })
+    const [code, by] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null]
+    signal?.removeEventListener('abort', stop)
+    signal?.throwIfAborted()
+    if (code === 0) continue
+    const tail = logTail(place.directory, node.name)
+    throw new StackError(
+      'ERR_HOST',
+      `${node.name}: "${command}" ended with ${describeEnd(code, by)}\n${tail}`,
+      {
+        hint: 'a command that shall stay ends with &',
+      },
+    )
+  }
+}
+
+/** Keeps the user namespace of a lab open when the command that made it has ended. */
+export function startHolder(journal: Journal, mark: string): ProcessRecord {
+  journal.write({ kind: 'process', node: '(holder)' })
+  withholdDescriptors()
+  const child = spawn('sleep', ['infinity'], {
+    detached: true,
+    stdio: 'ignore',
+    env: { ...process.env, [MARK_VARIABLE]: mark },
+  })
+  child.on('error', () => {})
+  child.unref()
+  const record = child.pid === undefined ? null : recordOf(child.pid)
+  if (record === null)
+    throw new StackError('ERR_HOST', 'cannot start a process that holds the user namespace')
+  journal.write({ kind: 'holder', ...record })
+  return record
+}

@@ -1,0 +1,126 @@
+/**
+ * The privileges that a lab in namespaces needs, and how to get them without being root: a user namespace, in which an
+ * ordinary user has all capabilities over the namespaces that are made there.
+ */
+import { type ChildProcess, spawn } from 'node:child_process'
+import { stateDirectory } from '../../node/control/state-dir.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { runInForeground } from '../../stack/host/foreground.ts'
+import { explainTunNode, findProgram, type Privileges, readPrivileges } from '../../stack/host/privilege.ts'
+import type { Topology } from '../file/topology.ts'
+import type { ProcessRecord } from '../journal.ts'
+import { holderOf, LabDirectory } from '../lab-directory.ts'
+import { listenFor, PARENT_LISTENS_VARIABLE } from './host-ports.ts'
+import { isAlive } from './marks.ts'
+
+/** Set in commands that run inside a lab's user namespace. */
+const INSIDE_VARIABLE = 'PUTNEXT_USER_NAMESPACE'
+
+type Access =
+  /** This process may make namespaces and devices. */
+  | { readonly way: 'direct' }
+  /** This process may create them inside its own user namespace. */
+  | { readonly way: 'user-namespace' }
+  | { readonly way: 'none'; readonly missing: string; readonly remedy: string }
+
+/** @param needsTun - the lab has nodes with a stack of their own */
+export function judgeAccess(
+  privileges: Privileges,
+  programs: { readonly unshare: boolean; readonly nsenter: boolean },
+  needsTun: boolean,
+): Access {
+  const { capabilities, tun, userNamespacesBarredBy } = privileges
+  if (needsTun && tun.state !== 'ok') {
+    const { detail, remedy } = explainTunNode(tun)
+    return { way: 'none', missing: `/dev/net/tun does not open: ${detail}`, remedy }
+  }
+  const has = capabilities.includes('CAP_NET_ADMIN') && capabilities.includes('CAP_SYS_ADMIN')
+  if (has) return { way: 'direct' }
+  const lacking = (['CAP_NET_ADMIN', 'CAP_SYS_ADMIN'] as const).filter(one => !capabilities.includes(one))
+  const without = `${lacking.join(' and ')} ${lacking.length > 1 ? 'are' : 'is'} missing`
+  if (userNamespacesBarredBy !== '') {
+    return {
+      way: 'none',
+      missing: `${without}, and ordinary users cannot have user namespaces here (${userNamespacesBarredBy})`,
+      remedy: 'run as root (sudo), or change that setting',
+    }
+  }
+  if (!programs.unshare || !programs.nsenter) {
+    return {
+      way: 'none',
+      missing: `${without}, and so are unshare and nsenter, which would do without`,
+      remedy: 'run as root (sudo), or install util-linux',
+    }
+  }
+  return { way: 'user-namespace' }
+}
+
+/** @throws StackError `ERR_PERMISSION` that names the missing privilege and a remedy */
+export function accessFor(topology: Topology): Exclude<Access, { way: 'none' }> {
+  const programs = {
+    unshare: findProgram(['unshare']) !== null,
+    nsenter: findProgram(['nsenter']) !== null,
+  }
+  const needsTun = topology.nodes.some(node => node.kind !== 'linux')
+  const access = judgeAccess(readPrivileges(), programs, needsTun)
+  if (access.way !== 'none') return access
+  throw new StackError('ERR_PERMISSION', `a lab in namespaces is not possible: ${access.missing}`, {
+    hint: `${access.remedy}; or use --mode inproc, which needs nothing`,
+  })
+}
+
+export function isInside(env: NodeJS.ProcessEnv = process.env): boolean {
+  return env[INSIDE_VARIABLE] === '1'
+}
+
+/**
+ * Re-runs this command with `before` as a prefix, passing its streams through.
+ * @returns its exit code
+ */
+function runAgain(before: readonly string[], signal: AbortSignal): Promise<number> {
+  const [program, ...args] = [...before, process.execPath, ...process.execArgv, ...process.argv.slice(1)]
+  const start = (): ChildProcess => {
+    const child = spawn(program!, args, {
+      stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
+      env: {
+        ...process.env,
+        [INSIDE_VARIABLE]: '1',
+        [PARENT_LISTENS_VARIABLE]: '1',
+        PUTNEXT_STATE_DIR: stateDirectory(),
+      },
+    })
+    listenFor(child)
+    return child
+  }
+  return runInForeground(start, signal, 'SIGTERM')
+}
+
+/** Runs this command in a new user namespace, in which its user is root. @returns its exit code */
+export function runInNewUserNamespace(signal: AbortSignal): Promise<number> {
+  return runAgain(['unshare', '-U', '-r', '-n', '-m', '--'], signal)
+}
+
+/**
+ * Runs this command in the user namespace of a lab, if the lab has one and we are outside of it.
+ * @returns its exit code, or null if there is no need
+ */
+export function runInLab(lab: string, signal: AbortSignal): Promise<number> | null {
+  const enter = enterCommand(lab, holderOf(new LabDirectory(lab)))
+  if (enter.length === 0) return null
+  // Entering a mount namespace changes to its root directory, so change back.
+  return runAgain([...enter, 'sh', '-c', 'cd "$0" && exec "$@"', process.cwd()], signal)
+}
+
+/**
+ * @returns the words before a command that shall run in a lab's user namespace; none if there is no need
+ * @throws StackError `ERR_NOT_FOUND` if the holder has ended
+ */
+export function enterCommand(lab: string, holder: ProcessRecord | null): string[] {
+  if (holder === null || isInside()) return []
+  if (!isAlive(holder)) {
+    throw new StackError('ERR_NOT_FOUND', `the lab ${lab} has lost its user namespace`, {
+      hint: 'remove it with: putnext lab prune',
+    })
+  }
+  return ['nsenter', '-t', String(holder.pid), '-U', '-n', '-m', '--preserve-credentials', '--']
+}

@@ -1,0 +1,124 @@
+/** Applies a changed file to a lab that is up. Unchanged parts keep running meanwhile, with their connections. */
+import { isDeepStrictEqual } from 'node:util'
+import { StackError } from '../../stack/base/errors.ts'
+import { checkModuleFiles } from '../file/module-files.ts'
+import { type LabNode, namespaceName, type Topology } from '../file/topology.ts'
+import { Journal, readJournal } from '../journal.ts'
+import { removeLab } from '../remove.ts'
+import { RunningLab } from '../running-lab.ts'
+import {
+  type ChangePlan,
+  changeLab,
+  changeLines,
+  type NodeChanges,
+  nodeChanges,
+  planChange,
+} from './change.ts'
+import { isAlive, isPaused, recordOf } from './marks.ts'
+import { bringUp, type UpOptions } from './up.ts'
+import { forThisKernel } from './without-ipv6.ts'
+
+/**
+ * After a failure or interruption the lab stays partly changed, as its status shows. Calling this again resumes the
+ * change.
+ * @returns `up` if the whole lab was brought up anew, `changed` if only some nodes or links were, `already` if there
+ * was nothing to do
+ * @throws StackError `ERR_BUSY` if another command is changing the lab or a node is paused, and as {@link bringUp}
+ */
+export async function reconfigure(
+  asked: Topology,
+  options: UpOptions,
+): Promise<'up' | 'changed' | 'already'> {
+  const { shim, state, say } = options
+  const topology = forThisKernel(asked, say)
+  const lab = new RunningLab(topology.name, shim, state)
+  const plan = planChange(lab, topology)
+  const reason = wholeReason(lab.topology, topology, plan)
+  if (reason !== null) {
+    await checkModuleFiles(topology, topology.nodes)
+    say?.(`${reason}: the whole lab starts again, with ${namesOf(lab.topology.nodes)}`)
+    await removeLab(lab.directory, shim, say)
+    return bringUp(topology, options)
+  }
+  if (plan.summary.isWhole && isDeepStrictEqual(lab.topology, topology)) return 'already'
+  refusePaused(lab, plan)
+  await checkModuleFiles(topology, plan.starting)
+  const journal = new Journal(lab.directory.journal, options.onJournal)
+  try {
+    claimChange(lab, journal)
+    await finish(journal, () => changeLab(lab, topology, plan, journal, options))
+    return 'changed'
+  } catch (error) {
+    say?.(
+      `the lab ${lab.name} is incomplete: "lab status" shows details, and the same command goes on from here`,
+    )
+    throw error
+  } finally {
+    journal.close()
+  }
+}
+
+/** A preview of {@link reconfigure}, as names and as readable lines. It changes nothing. */
+export function previewChange(lab: RunningLab, asked: Topology): { nodes: NodeChanges; lines: string[] } {
+  const topology = forThisKernel(asked)
+  const plan = planChange(lab, topology)
+  const reason = wholeReason(lab.topology, topology, plan)
+  const nodes = nodeChanges(lab, reason === null ? plan : { ...plan, starting: topology.nodes })
+  const lines = changeLines(nodes)
+  if (reason !== null) return { nodes, lines: [`${reason}: the whole lab starts again`, ...lines] }
+  const before = new Map(lab.topology.links.map(link => [link.name, link]))
+  for (const link of topology.links) {
+    if (!isDeepStrictEqual(before.get(link.name), link))
+      lines.push(`the link ${link.name} ${before.has(link.name) ? 'changes' : 'is new'}`)
+    before.delete(link.name)
+  }
+  for (const name of before.keys()) lines.push(`the link ${name} is removed`)
+  if (nodes.restarting.length === 0)
+    lines.push(lines.length === 0 ? 'nothing changes' : 'no node starts again')
+  return { nodes, lines }
+}
+
+const namesOf = (nodes: readonly LabNode[]): string => nodes.map(({ name }) => name).join(', ')
+
+/**
+ * Finds a difference that requires rebuilding the whole lab, because it cannot change under running nodes.
+ * @returns the reason, or null if there is none
+ */
+function wholeReason(before: Topology, after: Topology, { summary, difference }: ChangePlan): string | null {
+  for (const key of ['seed', 'mode', 'ethernet', 'uplink'] as const)
+    if (before[key] !== after[key]) return `"${key}" differs`
+  if (summary.pieces.size === 0) return 'an earlier version of Putnext made this lab'
+  const { name, uplink } = after
+  if (uplink !== undefined && !difference.stay.has(`namespace ${namespaceName(name, uplink)}`))
+    return `${uplink} leads out of the lab, and differs`
+  return null
+}
+
+/** Refuses the change if a node that keeps running is paused, since it could not be notified of its new neighbours. */
+function refusePaused({ name: lab }: RunningLab, { summary, running }: ChangePlan): void {
+  const paused = running.find(({ name }) => isPaused(summary.processes.get(name)!))
+  if (paused === undefined) return
+  throw new StackError('ERR_BUSY', `the node ${paused.name} is paused, and cannot receive the changes`, {
+    hint: `let it go on with: putnext lab fault continue ${lab}/${paused.name}`,
+  })
+}
+
+/** Claims the change for this command. If several commands start at once, the first in the journal wins. */
+function claimChange({ name, directory }: RunningLab, journal: Journal): void {
+  journal.write({ kind: 'change', ...recordOf(process.pid)! })
+  const entries = readJournal(directory.journal)
+  const begun = entries.slice(entries.findLastIndex(({ kind }) => kind === 'changed') + 1)
+  const first = begun.find(entry => entry.kind === 'change' && isAlive(entry))
+  if (first?.kind === 'change' && first.pid !== process.pid)
+    throw new StackError('ERR_BUSY', `process ${first.pid} is changing the lab ${name}`)
+}
+
+async function finish(journal: Journal, act: () => Promise<void>): Promise<void> {
+  let isWhole = false
+  try {
+    await act()
+    isWhole = true
+  } finally {
+    journal.write({ kind: 'changed', isWhole })
+  }
+}

@@ -1,0 +1,109 @@
+/**
+ * Starts a lab's nodes, each once its dependencies are ready. Only a few start at a time, so that one node's start time
+ * does not grow with the lab.
+ */
+import { setMaxListeners } from 'node:events'
+import { availableParallelism } from 'node:os'
+import { startingWaves } from '../file/dependencies.ts'
+import { untilAnnounced } from '../file/named-services.ts'
+import { addressesOf } from '../file/own-addresses.ts'
+import type { LabNode } from '../file/topology.ts'
+import { Turns } from '../file/turns.ts'
+import type { Journal } from '../journal.ts'
+import { LabProgress } from '../progress.ts'
+import { reportIfSlow } from '../waiting.ts'
+import { announceHost } from './announce.ts'
+import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
+import { openHostPorts } from './host-ports.ts'
+import { certifyNode, type LabPlace, nodeStart, runCommands, startNode } from './node-process.ts'
+
+interface StartOptions {
+  readonly say: (text: string) => void
+  readonly signal: AbortSignal | undefined
+  /** The nodes to start, which do not run yet; all by default. */
+  readonly nodes?: readonly LabNode[]
+  /** Time in ms that a node may take to become healthy, counted from its own start. */
+  readonly healthTimeoutMs: number | undefined
+}
+
+const TICK_MS = 1_000
+/** Concurrent starts per processor, so that one node reads files while another computes. */
+const STARTS_A_PROCESSOR = 2
+const SILENT = (): void => {}
+
+interface Starting {
+  readonly started: Promise<void>
+  readonly healthy: Promise<void>
+}
+
+/** @throws StackError from the first node that fails, once all other starts have settled */
+export async function startNodes(place: LabPlace, journal: Journal, options: StartOptions): Promise<void> {
+  const nodes = options.nodes ?? place.topology.nodes
+  if (nodes.length === 0) return
+  const failure = new AbortController()
+  const signal = AbortSignal.any([failure.signal, ...(options.signal === undefined ? [] : [options.signal])])
+  // Each running command adds an abort listener, and a lab may have hundreds.
+  setMaxListeners(0, signal)
+  const turns = new Turns(STARTS_A_PROCESSOR * availableParallelism())
+  const progress = new LabProgress(nodes.length, options.say)
+  const starting = new Map<string, Starting>()
+
+  const startStack = async (node: LabNode, hasStarted: () => void): Promise<string> => {
+    signal.throwIfAborted()
+    await certifyNode(place, node)
+    const ports = await openHostPorts(node)
+    const started = startNode(place, journal, node, ports.published)
+    ports.close()
+    hasStarted()
+    progress.begin(node.name, `${node.name} to answer`)
+    await untilHealthy(place, node, started, options.healthTimeoutMs ?? HEALTH_TIMEOUT_MS, signal)
+    return `process ${started.record.pid}`
+  }
+  const startKernelHost = async (node: LabNode, hasStarted: () => void): Promise<string> => {
+    hasStarted()
+    if (node.exec.length > 0) progress.begin(node.name, `the commands of ${node.name}`)
+    announceHost(place, node)
+    await certifyNode(place, node)
+    await runCommands(place, node, signal)
+    journal.write({ kind: 'started', node: node.name, as: nodeStart(node) })
+    return "the kernel's stack"
+  }
+  const bring = async (node: LabNode, hasStarted: () => void): Promise<void> => {
+    await Promise.all(
+      node.dependsOn.map(({ node: on, condition }) => {
+        const other = starting.get(on)
+        return condition === 'healthy' ? other?.healthy : other?.started
+      }),
+    )
+    signal.throwIfAborted()
+    // A kernel host's commands are not throttled: they may wait for each other, and use no processor meanwhile.
+    const what = await (node.kind === 'linux'
+      ? startKernelHost(node, hasStarted)
+      : turns.take(() => startStack(node, hasStarted)))
+    const at = addressesOf(place.topology, node).join(', ')
+    progress.ready(node.name, `${node.name} is healthy: ${what}${at === '' ? '' : ` at ${at}`}`)
+  }
+
+  for (const node of startingWaves(place.topology.nodes).flat()) {
+    if (!nodes.includes(node)) continue
+    let hasStarted = SILENT
+    const begun = new Promise<void>(resolve => {
+      hasStarted = resolve
+    })
+    const healthy = bring(node, hasStarted)
+    // The first failure aborts the other starts. Their rejections must not crash this process.
+    healthy.catch((error: unknown) => failure.abort(error))
+    const started = Promise.race([begun, healthy])
+    started.catch(SILENT)
+    starting.set(node.name, { started, healthy })
+  }
+  const all = [...starting.values()].map(({ healthy }) => healthy)
+  const timer = setInterval(() => progress.tick(), TICK_MS)
+  try {
+    await Promise.all(all)
+  } finally {
+    await Promise.allSettled(all)
+    clearInterval(timer)
+  }
+  await reportIfSlow(options.say, 'services to be found by name', untilAnnounced(place.directory, nodes))
+}

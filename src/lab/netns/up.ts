@@ -1,0 +1,125 @@
+/** Brings a lab up in namespaces: all of it or nothing. */
+
+import { randomBytes } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import { counted } from '../../stack/base/counted.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import type { Shim } from '../../stack/host/shim.ts'
+import { piecesOf } from '../file/pieces.ts'
+import type { Topology } from '../file/topology.ts'
+import { Journal, type JournalEntry, type JournalHook, readJournal, summarize } from '../journal.ts'
+import { LabDirectory } from '../lab-directory.ts'
+import { removeLab } from '../remove.ts'
+import { setRoutes } from './kernel-routes.ts'
+import { isAlive, labMark, recordOf } from './marks.ts'
+import { giveWay, makePieces } from './namespaces.ts'
+import { type LabPlace, startHolder } from './node-process.ts'
+import { startNodes } from './start-nodes.ts'
+import { makeUplink } from './uplink.ts'
+import { forThisKernel } from './without-ipv6.ts'
+
+export interface UpOptions {
+  readonly shim: Shim
+  /** Overrides the state directory. */
+  readonly state?: string
+  /** This process is in a user namespace created for the lab, which must outlive the process. */
+  readonly inUserNamespace?: boolean
+  /** Receives progress messages, one line each. */
+  readonly say?: (text: string) => void
+  /** When aborted, the partial lab is removed and the call throws the signal's reason. */
+  readonly signal?: AbortSignal
+  /** For tests: see {@link JournalHook}. */
+  readonly onJournal?: JournalHook
+  /** How long one node may take from its own start until it is healthy. */
+  readonly healthTimeoutMs?: number
+}
+
+const SILENT = (): void => {}
+
+/**
+ * Cleans up on failure.
+ * @returns `already` if this exact lab is already up and nothing was done
+ * @throws StackError if the host refuses an operation or a node does not come up
+ */
+export async function bringUp(asked: Topology, options: UpOptions): Promise<'up' | 'already'> {
+  const topology = forThisKernel(asked, options.say)
+  const directory = new LabDirectory(topology.name, options.state)
+  const owner = recordOf(process.pid)!
+  const id = randomBytes(8).toString('hex')
+  const first: JournalEntry = { kind: 'lab', name: topology.name, id, ...owner }
+  while (!directory.claim(first, owner)) if (await alreadyUp(directory, topology, options)) return 'already'
+  const journal = new Journal(directory.journal, options.onJournal)
+  try {
+    options.onJournal?.(first)
+    await makeLab({ directory, journal, id, topology }, options)
+    options.signal?.throwIfAborted()
+    journal.write({ kind: 'up' })
+    return 'up'
+  } catch (error) {
+    options.say?.('rolling back')
+    await removeLab(directory, options.shim, options.say)
+    throw error
+  } finally {
+    journal.close()
+  }
+}
+
+/**
+ * Handles a lab name that is taken. Removes a dead command's leftovers; throws for a different lab or a running
+ * command.
+ * @returns true if this same lab is already up
+ */
+async function alreadyUp(directory: LabDirectory, topology: Topology, options: UpOptions): Promise<boolean> {
+  const summary = summarize(readJournal(directory.journal))
+  if (!summary.up) {
+    if (summary.owner !== null && isAlive(summary.owner)) {
+      throw new StackError(
+        'ERR_BUSY',
+        `the lab ${topology.name} is being brought up by process ${summary.owner.pid}`,
+      )
+    }
+    options.say?.(`removing what is left of an earlier ${topology.name} that did not come up`)
+    await removeLab(directory, options.shim, options.say)
+    return false
+  }
+  if (!summary.isWhole)
+    throw new StackError('ERR_ALREADY', `the lab ${topology.name} is half way to a changed file`, {
+      hint: `"lab up --reconfigure" goes on from there; "lab down ${topology.name}" removes it`,
+    })
+  if (isDeepStrictEqual(directory.readTopology(), topology)) return true
+  throw new StackError(
+    'ERR_ALREADY',
+    `a lab ${topology.name} is up, from another file or another version of it`,
+    {
+      hint: `"lab up --reconfigure" makes it like this file; "lab down ${topology.name}" removes it`,
+    },
+  )
+}
+
+interface Work {
+  readonly directory: LabDirectory
+  readonly journal: Journal
+  readonly id: string
+  readonly topology: Topology
+}
+
+async function makeLab({ directory, journal, id, topology }: Work, options: UpOptions): Promise<void> {
+  const { signal } = options
+  const say = options.say ?? SILENT
+  const mark = labMark(topology.name, id)
+  directory.writeTopology(topology)
+  if (topology.ethernet === true) directory.makeMemory()
+  const inUserNamespace = options.inUserNamespace === true
+  if (inUserNamespace) startHolder(journal, mark)
+  const site = { shim: options.shim, directory: directory.namespaces(inUserNamespace), mark }
+  await makePieces(site, journal, piecesOf(topology), signal)
+  for (const node of topology.nodes) {
+    await giveWay(signal)
+    setRoutes(site, topology, node)
+  }
+  makeUplink(site, directory, topology)
+  say(`made ${counted(topology.nodes.length, 'namespace')} and ${counted(topology.links.length, 'link')}`)
+  const { memories } = summarize(readJournal(directory.journal))
+  const place: LabPlace = { site, directory, topology, memories }
+  await startNodes(place, journal, { say, signal, healthTimeoutMs: options.healthTimeoutMs })
+}

@@ -1,0 +1,29 @@
+import { describe, expect, it } from 'vitest'
+import { parseLab } from '../file/lab-file.ts'
+import { routesOf } from '../file/routes.ts'
+import { withoutIpv6 } from './without-ipv6.ts'
+
+const parse = (rest: string) => parseLab('f', `version: 1\nname: x\n${rest}`)
+
+describe('lab/without-ipv6', () => {
+  it('nodes, links and routes have IPv4 only', () => {
+    const plain = withoutIpv6(
+      parse('nodes: {a: , b: {kind: linux}, c: }\nlinks: [a -- b, {segment: s, members: [b, c]}]'),
+    )
+    expect(JSON.stringify(plain)).not.toContain('::')
+    expect(plain.nodes.map(node => [node.addresses, node.kernel])).toEqual([
+      [['10.77.1.2/24'], ['10.77.1.1/24']],
+      [['10.77.2.2/24'], []],
+      [['10.77.3.2/24'], ['10.77.3.1/24']],
+    ])
+    expect(routesOf(plain, plain.nodes[0]!).map(({ to }) => to)).toEqual([
+      '10.77.2.2/32',
+      '10.77.3.0/24',
+      '10.78.1.0/24',
+    ])
+  })
+
+  it('a node that has nothing else is refused, with a way out', () => {
+    expect(() => withoutIpv6(parse('nodes: {a: {addresses: ["fd99::2/64"]}}'))).toThrow('a no other address')
+  })
+})

@@ -1,0 +1,43 @@
+/** Restricts a lab to IPv4 on a kernel without IPv6 (`ipv6.disable=1`, or built without it). */
+import { existsSync } from 'node:fs'
+import { StackError } from '../../stack/base/errors.ts'
+import { familyOf } from '../file/addressing.ts'
+import type { Topology } from '../file/topology.ts'
+
+/** Whether the kernel has IPv6. Ignores `disable_ipv6`, which is per namespace and which a lab clears in its own. */
+export function kernelHasIpv6(): boolean {
+  return existsSync('/proc/sys/net/ipv6/conf/all')
+}
+
+const isV4 = (address: string): boolean => familyOf(address) === 4
+
+/** @throws StackError `ERR_NOT_SUPPORTED` for a node that has IPv6 addresses only */
+export function withoutIpv6(topology: Topology): Topology {
+  const nodes = topology.nodes.map(node => {
+    const addresses = node.addresses.filter(isV4)
+    if (addresses.length === 0 && node.addresses.length > 0) {
+      throw new StackError(
+        'ERR_NOT_SUPPORTED',
+        `this kernel has no IPv6, and ${node.name} no other address`,
+        {
+          hint: 'give it an IPv4 address, or use --mode inproc, which needs nothing of the kernel',
+        },
+      )
+    }
+    const onLinks = node.onLinks === undefined ? {} : { onLinks: node.onLinks.filter(isV4) }
+    return { ...node, addresses, ...onLinks, kernel: node.kernel.filter(isV4) }
+  })
+  const links = topology.links.map(link => ({
+    ...link,
+    subnets: link.subnets.filter(isV4),
+    ends: link.ends.map(end => ({ ...end, addresses: end.addresses.filter(isV4) })),
+  }))
+  return { ...topology, nodes, links }
+}
+
+/** @throws StackError as {@link withoutIpv6} */
+export function forThisKernel(topology: Topology, say?: (text: string) => void): Topology {
+  if (kernelHasIpv6()) return topology
+  say?.('this kernel has no IPv6: the lab has IPv4 only')
+  return withoutIpv6(topology)
+}

@@ -1,0 +1,279 @@
+/**
+ * A virtual disk's contents: the durable state, and the newer state that reads show. Data becomes durable per sector,
+ * names per folder.
+ */
+import { posix } from 'node:path'
+import { StackError } from '../../stack/base/errors.ts'
+import type { Random } from '../../stack/base/prng.ts'
+
+/** Sector size in bytes: the unit in which a disk loses or keeps data, and in which a write is torn. */
+const SECTOR_BYTES = 512
+const ROOTS: readonly string[] = ['/', '.']
+
+/** The data that a sync has to make durable. */
+export interface SyncRequest {
+  readonly size: number
+  /** Runs of adjacent sectors, by position. A new journal segment is one run of 32,768 sectors. */
+  readonly runs: ReadonlyMap<number, Uint8Array>
+}
+
+export class Inode {
+  /** The content that reads show. */
+  private bytes = new Uint8Array(0)
+  size = 0
+  /** The durable content; zeros beyond its end. */
+  private stable = new Uint8Array(0)
+  private stableSize = 0
+  /** Sectors that the disk may not have yet. */
+  private readonly dirty = new Set<number>()
+
+  read(into: Uint8Array, position: number): number {
+    const count = Math.max(0, Math.min(into.length, this.size - position))
+    into.set(this.bytes.subarray(position, position + count))
+    return count
+  }
+
+  write(data: Uint8Array, position: number): void {
+    const end = position + data.length
+    if (end > this.size) this.resize(end)
+    this.bytes.set(data, position)
+    this.soil(position, end)
+  }
+
+  resize(size: number): void {
+    this.bytes = withRoom(this.bytes, size)
+    this.bytes.fill(0, Math.min(size, this.size), Math.max(size, this.size))
+    this.soil(Math.min(size, this.size), Math.max(size, this.size))
+    this.size = size
+  }
+
+  private soil(start: number, end: number): void {
+    for (let at = start - (start % SECTOR_BYTES); at < end; at += SECTOR_BYTES) this.dirty.add(at)
+  }
+
+  /** The data that a sync beginning now has to make durable, for a range or the whole file. */
+  begin(start = 0, end = Number.POSITIVE_INFINITY): SyncRequest {
+    const bounds: { from: number; to: number }[] = []
+    for (const at of this.dirty) {
+      if (at + SECTOR_BYTES <= start || at >= end) continue
+      const last = bounds.at(-1)
+      if (last?.to === at) last.to += SECTOR_BYTES
+      else bounds.push({ from: at, to: at + SECTOR_BYTES })
+    }
+    return {
+      size: this.size,
+      runs: new Map(bounds.map(({ from, to }) => [from, this.bytes.slice(from, to)])),
+    }
+  }
+
+  keep({ size, runs }: SyncRequest): void {
+    this.stable = withRoom(this.stable, size)
+    for (const [from, run] of runs) {
+      this.stable.set(run.subarray(0, Math.max(0, this.stable.length - from)), from)
+      // A sector that was written again during the sync stays dirty.
+      const isUnchanged = this.shows(run, from)
+      for (let at = 0; at < run.length; at += SECTOR_BYTES)
+        if (isUnchanged || this.shows(run.subarray(at, at + SECTOR_BYTES), from + at))
+          this.dirty.delete(from + at)
+    }
+    this.stableSize = size
+  }
+
+  private shows(data: Uint8Array, position: number): boolean {
+    return Buffer.compare(data, this.bytes.subarray(position, position + data.length)) === 0
+  }
+
+  /** Simulates a failed sync: the host marks the pages clean, so reads return data that is not on the disk. */
+  forget(): void {
+    this.dirty.clear()
+  }
+
+  losePower(random: Random): void {
+    const size = random.below(2) === 0 ? this.stableSize : this.size
+    this.stable = withRoom(this.stable, size)
+    for (const at of this.dirty) {
+      const data = this.bytes.subarray(at, Math.min(size, at + SECTOR_BYTES))
+      const fate = random.below(4)
+      if (at >= size || fate === 0) continue
+      // A third of the surviving sectors are written whole. The rest are torn at a random byte, keeping either part.
+      const tear = random.below(data.length + 1)
+      const [from, to] = fate === 1 ? [0, tear] : fate === 2 ? [tear, data.length] : [0, data.length]
+      this.stable.set(data.subarray(from, to), at + from)
+    }
+    this.stable.fill(0, size)
+    this.stableSize = this.size = size
+    this.bytes = this.stable.slice()
+    this.dirty.clear()
+  }
+
+  copy(): Inode {
+    const copy = new Inode()
+    copy.write(this.bytes.subarray(0, this.size), 0)
+    copy.keep(copy.begin())
+    return copy
+  }
+
+  /** Flips one random bit, as on an aging disk. */
+  rot(random: Random, start = 0, end = this.size): void {
+    if (start === end) return
+    const at = start + random.below(end - start)
+    const bit = 1 << random.below(8)
+    this.bytes[at]! ^= bit
+    if (at < this.stable.length) this.stable[at]! ^= bit
+  }
+}
+
+function withRoom(bytes: Uint8Array<ArrayBuffer>, size: number): Uint8Array<ArrayBuffer> {
+  if (bytes.length >= size) return bytes
+  const larger = new Uint8Array(Math.max(size, bytes.length * 2, SECTOR_BYTES))
+  larger.set(bytes)
+  return larger
+}
+
+type Entry = Inode | 'folder'
+/** An atomic change of names, and the folder it belongs to. */
+interface Change {
+  readonly folder: string
+  readonly names: readonly (readonly [path: string, entry: Entry | null])[]
+}
+
+export class Platter {
+  private names = new Map<string, Entry>()
+  private stable = new Map<string, Entry>()
+  /** Changes that no sync of their folder has made durable yet. */
+  private pending: Change[] = []
+
+  /** Total size of all files. */
+  get bytes(): number {
+    return this.inodes.reduce((sum, { size }) => sum + size, 0)
+  }
+
+  /** All inodes. A file with two names appears once. */
+  private get inodes(): readonly Inode[] {
+    return [...new Set(this.files.map(({ inode }) => inode))]
+  }
+
+  get files(): readonly { readonly path: string; readonly inode: Inode }[] {
+    return [...this.names].flatMap(([path, inode]) => (inode === 'folder' ? [] : [{ path, inode }]))
+  }
+
+  /** @throws StackError `ERR_NOT_FOUND` */
+  find(path: string): Inode {
+    const entry = this.names.get(posix.normalize(path))
+    if (entry === undefined || entry === 'folder') throw missing(path)
+    return entry
+  }
+
+  make(path: string): Inode {
+    const name = posix.normalize(path)
+    if (this.names.has(name)) throw new StackError('ERR_ALREADY', `${path} exists`)
+    const inode = new Inode()
+    this.change([[name, inode]], name)
+    return inode
+  }
+
+  rename(from: string, to: string): void {
+    const name = posix.normalize(to)
+    const inode = this.find(from)
+    this.change(
+      [
+        [posix.normalize(from), null],
+        [name, inode],
+      ],
+      name,
+    )
+  }
+
+  link(from: string, to: string): void {
+    const name = posix.normalize(to)
+    const inode = this.find(from)
+    if (this.names.has(name)) throw new StackError('ERR_ALREADY', `${to} exists`)
+    this.change([[name, inode]], name)
+  }
+
+  remove(path: string): void {
+    this.find(path)
+    const name = posix.normalize(path)
+    this.change([[name, null]], name)
+  }
+
+  makeFolder(path: string): void {
+    const name = posix.normalize(path)
+    if (this.isFolder(name)) return
+    this.makeFolder(posix.dirname(name))
+    this.names.set(name, 'folder')
+    this.stable.set(name, 'folder')
+  }
+
+  list(folder: string): string[] {
+    const name = posix.normalize(folder)
+    if (!this.isFolder(name)) throw missing(folder)
+    return [...this.names.keys()]
+      .filter(path => posix.dirname(path) === name)
+      .map(path => posix.basename(path))
+      .sort()
+  }
+
+  syncFolder(path: string): void {
+    const name = posix.normalize(path)
+    this.keep(({ folder }) => folder === name)
+  }
+
+  /** Records a change, in the folder of the name that is added or removed. */
+  private change(names: Change['names'], path: string): void {
+    const folder = posix.dirname(path)
+    if (!this.isFolder(folder)) throw missing(folder)
+    this.pending.push({ folder, names })
+    apply(names, this.names)
+  }
+
+  private isFolder(name: string): boolean {
+    return ROOTS.includes(name) || this.names.get(name) === 'folder'
+  }
+
+  private keep(isKept: (change: Change) => boolean): void {
+    this.pending = this.pending.filter(change => {
+      if (!isKept(change)) return true
+      apply(change.names, this.stable)
+      return false
+    })
+  }
+
+  /** Copies the state that reads show now. A file with two names becomes two files. */
+  copy(): Platter {
+    const copy = new Platter()
+    for (const [path, entry] of this.names) {
+      const copied = entry === 'folder' ? entry : entry.copy()
+      copy.names.set(path, copied)
+      copy.stable.set(path, copied)
+    }
+    return copy
+  }
+
+  /** Replaces the contents with a copy of `backup`. */
+  restore(backup: Platter): void {
+    const { names, stable } = backup.copy()
+    this.names = names
+    this.stable = stable
+    this.pending = []
+  }
+
+  losePower(random: Random): void {
+    this.keep(() => random.below(2) === 0)
+    this.pending = []
+    this.names = new Map()
+    // A name is lost if its folder is. Sorting puts folders before their contents.
+    for (const [path, entry] of [...this.stable].sort(([a], [b]) => (a < b ? -1 : 1)))
+      if (this.isFolder(posix.dirname(path))) this.names.set(path, entry)
+      else this.stable.delete(path)
+    for (const inode of this.inodes) inode.losePower(random)
+  }
+}
+
+function apply(names: Change['names'], to: Map<string, Entry>): void {
+  for (const [path, entry] of names)
+    if (entry === null) to.delete(path)
+    else to.set(path, entry)
+}
+
+const missing = (path: string): StackError => new StackError('ERR_NOT_FOUND', `there is no ${path}`)

@@ -1,0 +1,185 @@
+/** Runs a scenario: two stacks with programs, a wire with an impairment at each end, and a virtual clock. */
+import { Prng } from '../../../stack/base/prng.ts'
+import { TcpConnection, TcpListener } from '../../../stack/socket/tcp-endpoint.ts'
+import { LINK_CSUM, LINK_TSO4, LINK_TSO6, type Runtime, Timer } from '../../../stack/streams/index.ts'
+import { Stacks } from '../stacks.ts'
+import { makeTraceModule, type PacketListener, Trace } from '../trace.ts'
+import { Party } from './party.ts'
+import { type ConnectionPlan, drawScenario, type Scenario } from './scenario.ts'
+
+export interface SoakResult {
+  readonly seed: number
+  /** Problems found; empty if the run passed. */
+  readonly problems: readonly string[]
+  /** Trace of the run, which depends only on the seed. */
+  readonly trace: string
+  readonly packets: number
+  readonly bytes: number
+  /** Duration in seconds of virtual time. */
+  readonly seconds: number
+}
+
+/** Virtual time after which a scenario counts as stalled, in ms. */
+const LIMIT_MS = 4 * 60 * 60_000
+const FIRST_PORT = 7_000
+const ARENA_BYTES = 24 * 1024 * 1024
+/** Distance between test data offsets, so that each direction of each connection sends different data. */
+const PLACE_STRIDE = 1_000_003
+
+class Soak {
+  readonly scenario: Scenario
+  readonly stacks: Stacks
+  readonly trace = new Trace()
+  readonly problems: string[] = []
+  readonly parties: Party[] = []
+  private readonly random: Prng
+  private listeners: TcpListener[] = []
+  private readonly expected: number
+
+  constructor(scenario: Scenario) {
+    this.scenario = scenario
+    this.random = new Prng(scenario.seed ^ 0x5eed)
+    const { seed, mtu, impair, tcp } = scenario
+    const capabilities = scenario.offload ? LINK_CSUM | LINK_TSO4 | LINK_TSO6 : 0
+    this.stacks = new Stacks({
+      seed,
+      wire: { mtu, capabilities },
+      impair,
+      tcp,
+      arena: { sizeBytes: ARENA_BYTES },
+    })
+    this.stacks.client.link!.push(makeTraceModule(this.trace))
+    this.expected = 2 * scenario.connections.length
+    scenario.connections.forEach((plan, i) => {
+      this.begin(plan, i)
+    })
+    if (scenario.cut !== null) this.planCut(scenario.cut)
+  }
+
+  // ---- what happens
+
+  private begin(plan: ConnectionPlan, index: number): void {
+    const { client, server } = this.stacks
+    const port = FIRST_PORT + index
+    const places = [2 * index * PLACE_STRIDE, (2 * index + 1) * PLACE_STRIDE] as const
+    const listener = TcpListener.open(server.runtime, { port, settings: plan.server.settings })
+    this.listeners.push(listener)
+    listener.onConnection = () => {
+      for (let c = listener.accept(); c !== null; c = listener.accept())
+        this.join(`server ${index}`, server.runtime, c, plan, [places[1], places[0]])
+    }
+    this.at(plan.beginsMs, () => {
+      const address = plan.family === 4 ? server.address : server.address6
+      const connection = TcpConnection.connect(client.runtime, {
+        address,
+        port,
+        settings: plan.client.settings,
+      })
+      this.join(`client ${index}`, client.runtime, connection, plan, places)
+    })
+  }
+
+  private join(
+    name: string,
+    runtime: Runtime,
+    connection: TcpConnection,
+    plan: ConnectionPlan,
+    places: readonly [number, number],
+  ): void {
+    const isClient = runtime === this.stacks.client.runtime
+    const [own, other] = isClient ? [plan.client, plan.server] : [plan.server, plan.client]
+    this.parties.push(new Party(name, runtime, connection, own, other.bytes, places, this.random))
+  }
+
+  private planCut({ atMs, forMs }: { atMs: number; forMs: number }): void {
+    const cut = (partition: boolean): void => {
+      for (const { link } of this.stacks.sides) {
+        const impair = link!.find('impair')
+        impair.info.configure?.(impair, { direction: 'out', partition })
+      }
+    }
+    this.at(atMs, () => cut(true))
+    this.at(atMs + forMs, () => cut(false))
+  }
+
+  private at(ms: number, action: () => void): void {
+    this.stacks.client.runtime.timers.arm(new Timer(action), this.stacks.atMs(ms))
+  }
+
+  // ---- time
+
+  private get isDone(): boolean {
+    return this.parties.length >= this.expected && this.parties.every(({ stage }) => stage !== 'working')
+  }
+
+  run(): void {
+    const { stacks } = this
+    stacks.settle()
+    while (!this.isDone) {
+      if (stacks.nowMs > LIMIT_MS) {
+        this.problems.push(`stalled: not done after ${LIMIT_MS / 3_600_000} virtual hours`)
+        break
+      }
+      if (!stacks.step()) {
+        this.problems.push('stalled: nothing is going to happen any more')
+        break
+      }
+    }
+    for (const party of this.parties)
+      if (party.stage !== 'closed' || this.problems.length > 0) this.problems.push(party.describe())
+    this.drain()
+  }
+
+  /** Lets TCP finish its connections after the programs are done. All must be gone after TIME-WAIT. */
+  private drain(): void {
+    for (const listener of this.listeners) listener.close()
+    const end = this.stacks.clock.now() + LIMIT_MS * 1_000
+    while (this.connectionsLeft() > 0 && this.stacks.step(end));
+    if (this.connectionsLeft() > 0) this.problems.push(`${this.connectionsLeft()} connections never end`)
+  }
+
+  private connectionsLeft(): number {
+    return this.stacks.sides.reduce((sum, { stack }) => {
+      const { states } = stack.describe()['tcp'] as { states: Readonly<Record<string, number>> }
+      return sum + Object.values(states).reduce((a, b) => a + b, 0)
+    }, 0)
+  }
+
+  finish(): void {
+    try {
+      this.stacks.finish()
+    } catch (error) {
+      this.problems.push((error as Error).message)
+    }
+  }
+}
+
+/** Returns the command that replays a run, for messages. */
+export const replayHint = (seed: number): string => `again: putnext sim run tcp --seeds ${seed} --packets`
+
+/**
+ * Runs the scenario of a seed to its end.
+ * @param listener - called with every packet at the client's end of the wire
+ */
+export function soak(
+  seed: number,
+  scenario: Scenario = drawScenario(seed),
+  listener: PacketListener | null = null,
+): SoakResult {
+  const run = new Soak(scenario)
+  run.trace.listener = listener
+  try {
+    run.run()
+    run.finish()
+  } catch (error) {
+    run.problems.push(`${(error as Error).name}: ${(error as Error).message}`)
+  }
+  return {
+    seed,
+    problems: [...run.stacks.errors, ...run.problems],
+    trace: run.trace.text,
+    packets: run.trace.packets,
+    bytes: scenario.connections.reduce((sum, { client, server }) => sum + client.bytes + server.bytes, 0),
+    seconds: run.stacks.nowMs / 1_000,
+  }
+}

@@ -1,0 +1,18 @@
+/** Starts a lab in virtual time for a program, such as a test, that acts in it by itself. */
+import type { InprocLab } from '../inproc/inproc-lab.ts'
+import type { World } from './world.ts'
+
+/**
+ * Starts the nodes of a lab at time zero. They send no pings or calls of their own, and `events` are not played.
+ * @param file - the keys of a lab file; `version` and `name` may be left out
+ * @throws ConfigError for a wrong file; StackError of a node that cannot be started
+ */
+export async function startLab(file: object): Promise<{ readonly world: World; readonly lab: InprocLab }> {
+  const [{ parseLab }, { Simulation }] = await Promise.all([
+    import('../file/lab-file.ts'),
+    import('./lab.ts'),
+  ])
+  const topology = parseLab('the lab', JSON.stringify({ version: 1, name: 'lab', ...file }), { mode: 'sim' })
+  const { world, lab } = await Simulation.start(topology, { say: () => {}, isSilent: true })
+  return { world, lab }
+}

@@ -1,0 +1,120 @@
+import { describe, expect, it } from 'vitest'
+import { RpcClient } from '../../distributed/rpc/client.ts'
+import { nullProcedure } from '../../distributed/rpc/client-call.ts'
+import { RPCBIND_PORT, RPCBIND_PROGRAM } from '../../distributed/rpc/rpcbind/well-known.ts'
+import { checkNodeConfig, type NodeConfig } from '../../node/config/config.ts'
+import type { NodeConfigInput } from '../../node/config/schema.ts'
+import { TcpConnection, TcpListener } from '../../stack/socket/tcp-endpoint.ts'
+import { allocb, freemsg } from '../../stack/streams/index.ts'
+import { World } from './world.ts'
+
+/** One end of the wire `w`. */
+function config(number: number, impair: object | null = null): NodeConfig {
+  const modules = impair === null ? [] : [{ impair: { direction: 'out', ...impair } }]
+  const input = {
+    version: 1,
+    name: `n${number}`,
+    arena: { size: '8MiB' },
+    control: false,
+    links: [{ name: 'eth0', driver: 'wire', wire: 'w', addresses: [`10.0.0.${number}/24`], modules }],
+    services: { echo: true, rpcbind: true },
+  }
+  return checkNodeConfig(input as unknown as NodeConfigInput)
+}
+
+describe('sim/world', () => {
+  it('pings take the time of the link, and no more time passes', async () => {
+    const world = new World()
+    const one = await world.start(config(1, { delay: '20ms' }))
+    await world.start(config(2, { delay: '20ms' }))
+    const result = await world.until(
+      one.network.ping({ address: '10.0.0.2', sequence: 1, bytes: 56, timeoutMs: 1_000 }),
+    )
+    expect(result).toMatchObject({ kind: 'reply', milliseconds: 40 })
+    expect(world.nowMs).toBe(40)
+    await world.end()
+  })
+
+  it('a processor does one thing after the other, packets and what programs ask for', async () => {
+    const world = new World()
+    const one = await world.start(config(1))
+    await world.start(config(2))
+    const { processor } = world.machine('n2')
+    processor.packetUs = 3_000
+    const ping = (sequence: number) =>
+      one.network.ping({ address: '10.0.0.2', sequence, bytes: 56, timeoutMs: 1_000 })
+    const times = (await world.until(Promise.all([1, 2, 3].map(ping)))).map(
+      reply => reply.kind === 'reply' && reply.milliseconds,
+    )
+    expect(times).toEqual([3, 6, 9])
+    const [begun, worked] = [world.nowMs, processor.busyUs]
+    const done: number[] = []
+    const work = [20_000, 5_000].map(us => processor.work(us).then(() => done.push(world.nowMs - begun)))
+    const late = ping(4)
+    await world.run(10)
+    expect(processor.busyUs - worked).toBe(10_000)
+    await world.until(Promise.all(work))
+    expect(done).toEqual([20, 25])
+    expect(await world.until(late)).toMatchObject({ kind: 'reply', milliseconds: 28 })
+    await world.end()
+  })
+
+  it('a node that is killed falls silent, and starts again as somebody else', async () => {
+    const world = new World()
+    const one = await world.start(config(1))
+    const before = await world.start(config(2))
+    const ping = () =>
+      world.until(one.network.ping({ address: '10.0.0.2', sequence: 1, bytes: 56, timeoutMs: 1_000 }))
+    expect((await ping()).kind).toBe('reply')
+    await world.kill('n2')
+    expect((await ping()).kind).toBe('timeout')
+    const after = await world.start(config(2))
+    expect((await ping()).kind).toBe('reply')
+    expect(after.life).not.toBe(before.life)
+    expect(after.runtime.identity.int32()).not.toBe(before.runtime.identity.int32())
+    await world.end()
+  })
+
+  it('a call ends with the node that it was made on', async () => {
+    const world = new World()
+    const one = await world.start(config(1, { delay: '20ms' }))
+    await world.start(config(2))
+    const client = await RpcClient.connect(one, {
+      address: '10.0.0.2',
+      port: RPCBIND_PORT,
+      transport: 'tcp',
+      lazy: true,
+    })
+    const called = expect(client.call(nullProcedure(RPCBIND_PROGRAM, 4), undefined)).rejects.toMatchObject({
+      code: 'ERR_HANGUP',
+    })
+    await world.run(30)
+    await world.kill('n1')
+    await called
+    await world.end()
+  })
+
+  it('a node that reads nothing keeps only its own memory', async () => {
+    const world = new World()
+    const one = await world.start(config(1))
+    const two = await world.start(config(2))
+    const listener = TcpListener.open(two.runtime, { port: 9_000 })
+    const connections = Array.from({ length: 64 }, () => {
+      const connection = TcpConnection.connect(one.runtime, { address: '10.0.0.2', port: 9_000 })
+      connection.onWritable = connection.onConnect = () => {
+        for (let mp = allocb(one.runtime.arena, 8_000); mp !== null; mp = allocb(one.runtime.arena, 8_000)) {
+          mp.wptr += 8_000
+          if (!connection.putmsg(mp)) return freemsg(mp)
+        }
+      }
+      return connection
+    })
+    await world.run(10_000)
+    const ping = { address: '10.0.0.2', sequence: 1, bytes: 56, timeoutMs: 1_000 }
+    expect(one.runtime.arena).not.toBe(two.runtime.arena)
+    expect((await world.until(two.network.ping({ ...ping, address: '10.0.0.1' }))).kind).toBe('reply')
+    for (const connection of connections) connection.abort()
+    listener.close()
+    await world.end()
+  })
+})

@@ -1,0 +1,344 @@
+/**
+ * Whole nodes in virtual time, joined by wires. Nothing waits: the clock jumps to the next deadline once all due work
+ * has run, including promises. A seed determines the run packet for packet, provided that programs use only the nodes
+ * and their machines, and not Node's timers, streams or files.
+ */
+
+import type { KeptNode, LifeListener } from '../../distributed/parts/centre/managed/kept-node.ts'
+import type { NodeConfig } from '../../node/config/config.ts'
+import { Wires } from '../../node/links/wires.ts'
+import { type CloseReport, type CreationListener, Node } from '../../node/node.ts'
+import { EventLog, type NodeEvent } from '../../node/status/event-log.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { type Clock, type Instant, instant } from '../../stack/base/time.ts'
+import type { WireOptions } from '../../stack/driver/wire.ts'
+import type { Disk } from '../../stack/machine/disk.ts'
+import { letRequestsPass } from '../../stack/machine/host.ts'
+import { type AnyDriver, type AnyQueue, type DriverInfo, M_DATA } from '../../stack/streams/index.ts'
+import { keepArena, takeArena } from './arenas.ts'
+import { VirtualMachine, VirtualTime } from './machine.ts'
+import type { VirtualProcessor } from './processor.ts'
+import { type PacketListener, Trace } from './trace.ts'
+
+export interface WorldOptions {
+  /** Seed of everything random. */
+  readonly seed?: number
+  /** Called for each packet that a node puts on a wire. */
+  readonly onPacket?: PacketListener
+  /** Called for each event in a node's log. */
+  readonly onEvent?: (node: string, event: NodeEvent) => void
+}
+
+/** Maximum steps at one instant before a livelock is assumed. */
+const STEPS_MAX = 10_000_000
+
+export class World {
+  readonly seed: number
+  /** A hash over every packet and every event of a node, with their times. */
+  readonly trace = new Trace(Number.POSITIVE_INFINITY)
+  /** Steps between yields to the host's event loop, which delivers signals. */
+  stepsPerTurn = 4_096
+  /** Called whenever time has passed, and all due work has run. It must not change the world. */
+  onRest: (() => void) | null = null
+  private readonly time = new VirtualTime()
+  private readonly machines = new Map<string, VirtualMachine>()
+  private readonly processors = new Map<Clock, VirtualProcessor>()
+  private readonly wires = new TracedWires(
+    this.trace,
+    q => this.processors.get(q.stream.runtime.clock)?.takes(q) ?? true,
+  )
+  private readonly running = new Map<string, Node>()
+  /** The managed nodes, each with its keeper's mount of the disk. */
+  private readonly kept = new Map<string, { readonly keeper: KeptNode; readonly disk: Disk }>()
+  private readonly leaks: string[] = []
+  private readonly onEvent: WorldOptions['onEvent']
+  private steps = 0
+
+  constructor(options: WorldOptions = {}) {
+    this.seed = options.seed ?? 1
+    this.trace.listener = options.onPacket ?? null
+    this.onEvent = options.onEvent
+  }
+
+  /** Milliseconds since the start. */
+  get nowMs(): number {
+    return this.time.elapsed / 1_000
+  }
+
+  /** Returns the machine with this name, creating it on first use. */
+  machine(name: string): VirtualMachine {
+    let machine = this.machines.get(name)
+    if (machine === undefined) {
+      machine = new VirtualMachine(this.time, this.seed * 1_000 + this.machines.size)
+      this.machines.set(name, machine)
+      this.processors.set(machine.clock, machine.processor)
+    }
+    return machine
+  }
+
+  /**
+   * Starts a node on the machine of its name. Nodes whose links name the same wire are joined; a wire stays when a node
+   * ends, and packets sent to an unattached end are lost. A node with `centre` gets a keeper, which may restart it:
+   * {@link node} returns its current life.
+   * @param onLife - called for each life of such a node
+   * @throws StackError as `Node.start`, and `ERR_ALREADY` if it is running
+   */
+  async start(config: NodeConfig, onLife?: LifeListener, onCreated?: CreationListener): Promise<Node> {
+    const { name } = config
+    if (this.running.has(name) || this.kept.has(name))
+      throw new StackError('ERR_ALREADY', `the node ${name} runs already`)
+    const machine = this.machine(name)
+    const events = new EventLog(() => machine.wallMs())
+    // Leave out the event's text: error texts differ between Node versions.
+    events.listen(event => {
+      this.trace.event(`${this.time.now()} ${name} ${event.level} ${event.name}`)
+      this.onEvent?.(name, event)
+    })
+    if (config.centre !== undefined) return this.startKept(config, events, onLife, onCreated)
+    machine.disk.isInstant = true
+    const arena = takeArena(config.arena.size)
+    const node = await this.still(
+      Node.start(config, { machine, events, wires: this.wires, arena, onCreated }),
+    ).finally(() => {
+      machine.disk.isInstant = false
+    })
+    this.running.set(name, node)
+    return node
+  }
+
+  private async startKept(
+    config: NodeConfig,
+    events: EventLog,
+    onLife?: LifeListener,
+    onCreated?: CreationListener,
+  ): Promise<Node> {
+    const { KeptNode } = await import('../../distributed/parts/centre/managed/kept-node.ts')
+    const { wires } = this
+    const machine = this.machine(config.name)
+    const disk = machine.disk.share()
+    machine.disk.isInstant = true
+    const keeper = new KeptNode({
+      machine,
+      disk,
+      events,
+      config,
+      directory: '.',
+      // A lab opens and closes control ports there, which takes real time.
+      onLife: async node => {
+        const detach = await machine.still(async () => onLife?.(node))
+        return detach && (() => machine.still(detach))
+      },
+      start: (whole, options) =>
+        Node.start(whole, { ...options, machine, wires, onCreated, arena: takeArena(whole.arena.size) }),
+      onEnded: (node, report) => this.ended(node, report),
+    })
+    this.kept.set(config.name, { keeper, disk })
+    return this.until(keeper.first).catch(error => {
+      machine.disk.isInstant = false
+      this.kept.delete(config.name)
+      throw error
+    })
+  }
+
+  /** @throws StackError `ERR_NOT_FOUND`, also while a keeper restarts the node */
+  node(name: string): Node {
+    const node = this.running.get(name) ?? this.kept.get(name)?.keeper.node ?? undefined
+    if (node === undefined) throw new StackError('ERR_NOT_FOUND', `no node ${name} runs`)
+    return node
+  }
+
+  get nodes(): readonly Node[] {
+    return [...this.running.values(), ...[...this.kept.values()].flatMap(({ keeper }) => keeper.node ?? [])]
+  }
+
+  /** Stops a node gracefully. Virtual time passes while its peers receive the remaining data. */
+  async stop(name: string): Promise<void> {
+    const kept = this.kept.get(name)
+    if (kept !== undefined) {
+      this.kept.delete(name)
+      this.machine(name).isPaused = false
+      return this.until(kept.keeper.stop())
+    }
+    const node = this.node(name)
+    this.running.delete(name)
+    this.machine(name).isPaused = false
+    this.ended(node, await this.until(node.close()))
+  }
+
+  /** Ends a node, and its keeper if it has one, as `kill -9` does. */
+  async kill(name: string): Promise<void> {
+    const kept = this.kept.get(name)
+    if (kept !== undefined) {
+      this.kept.delete(name)
+      this.machine(name).disk.unshare(kept.disk)
+      await this.endKept(name, kept.keeper, () => kept.keeper.kill())
+      return this.machine(name).disk.unmount()
+    }
+    const node = this.node(name)
+    const machine = this.machine(name)
+    this.running.delete(name)
+    machine.disk.unmount()
+    const ended = node.kill()
+    // Unpausing is safe: the killed node's remaining tasks do nothing.
+    machine.isPaused = false
+    this.ended(node, await this.still(ended))
+  }
+
+  /** Ends a managed node as a crash does: its keeper stays, and starts it again. @throws StackError `ERR_NOT_FOUND` */
+  async crash(name: string): Promise<void> {
+    const keeper = this.kept.get(name)?.keeper
+    if (keeper === undefined) throw new StackError('ERR_NOT_FOUND', `no keeper of a node ${name} runs`)
+    return this.endKept(name, keeper, () => keeper.crash('the node crashed'))
+  }
+
+  private async endKept(name: string, keeper: KeptNode, end: () => Promise<void>): Promise<void> {
+    const machine = this.machine(name)
+    // A start takes no time, and needs the disk to finish.
+    if (keeper.node !== null) machine.disk.unmount()
+    const ended = end()
+    machine.isPaused = false
+    await this.still(ended)
+  }
+
+  /** Stops a node as a power loss does: its disk keeps an arbitrary part of the unsynced data. */
+  async losePower(name: string): Promise<void> {
+    await this.kill(name)
+    this.machine(name).disk.losePower()
+  }
+
+  private ended({ name, runtime }: Node, { arenaWhole, arena }: CloseReport): void {
+    if (arenaWhole) keepArena(runtime.arena)
+    else this.leaks.push(`${name}: ${JSON.stringify(arena)}`)
+  }
+
+  /** Returns the instant `ms` from now, rounded to whole microseconds so that it does not depend on earlier steps. */
+  private in(ms: number): Instant {
+    return instant(Math.round(this.time.now() + ms * 1_000))
+  }
+
+  /** Resolves after `ms` of virtual time. */
+  delay(ms: number): Promise<void> {
+    return new Promise(resolve => this.at(this.nowMs + ms, () => resolve()))
+  }
+
+  /** Calls `callback` at a virtual time. @param ms - time since the world's start */
+  at(ms: number, callback: () => void): void {
+    this.time.setAlarm(this.in(Math.max(0, ms - this.nowMs)), callback)
+  }
+
+  /** Lets time pass. */
+  async run(ms: number): Promise<void> {
+    const end = this.in(ms)
+    await this.rest()
+    while (await this.next(end));
+    this.time.moveTo(end)
+    this.onRest?.()
+  }
+
+  /**
+   * Advances time until a promise settles.
+   * @returns the promise's value
+   * @throws Error if no pending event could settle it, or it takes more than `limitMs`
+   */
+  async until<T>(promise: Promise<T>, limitMs = 3_600_000): Promise<T> {
+    const end = this.in(limitMs)
+    const state = watch(promise)
+    await this.rest()
+    while (!state.settled)
+      if (!(await this.next(end))) throw new Error(`after ${this.nowMs} ms the condition is still not met`)
+    return promise
+  }
+
+  /** Waits for a host operation, such as loading a module, while virtual time stands still. */
+  async still<T>(promise: Promise<T>): Promise<T> {
+    const state = watch(promise)
+    await this.rest()
+    while (!state.settled) {
+      await new Promise(resolve => setImmediate(resolve))
+      await this.rest()
+    }
+    return promise
+  }
+
+  /** Advances to the next deadline, and runs the work due then. @returns false if no deadline falls by `end` */
+  private async next(end: Instant): Promise<boolean> {
+    const at = this.time.pollAt()
+    if (at === null || at > end) return false
+    this.time.moveTo(at)
+    await this.rest()
+    this.onRest?.()
+    return true
+  }
+
+  /** Runs all due work. After each step, runs the callbacks of the promises that the step settled. */
+  private async rest(): Promise<void> {
+    await settled()
+    for (let left = STEPS_MAX; ; ) {
+      if (!this.time.step()) {
+        if (!this.time.isHeld) return
+        await new Promise(resolve => setImmediate(resolve))
+        continue
+      }
+      if (left-- === 0) throw new Error(`the world does not come to rest at ${this.nowMs} ms`)
+      await (++this.steps % this.stepsPerTurn === 0 ? letRequestsPass() : settled())
+    }
+  }
+
+  /**
+   * Stops all nodes gracefully.
+   * @returns the trace of the whole run, which is the same for the same seed
+   * @throws Error if any memory was leaked, including by nodes that stopped earlier
+   */
+  async end(): Promise<string> {
+    for (const name of [...this.kept.keys(), ...this.running.keys()]) await this.stop(name)
+    if (this.leaks.length > 0) throw new Error(`memory was not freed: ${this.leaks.join('; ')}`)
+    return this.trace.text
+  }
+}
+
+/** Resolves once no microtask is left. */
+function settled(): Promise<void> {
+  return new Promise(resolve => process.nextTick(resolve))
+}
+
+function watch(promise: Promise<unknown>): { settled: boolean } {
+  const state = { settled: false }
+  const settle = (): void => {
+    state.settled = true
+  }
+  promise.then(settle, settle)
+  return state
+}
+
+/** Wires whose ends can be attached and detached, and which add every packet to the trace. */
+class TracedWires extends Wires {
+  private readonly trace: Trace
+  private made = 0
+
+  constructor(trace: Trace, takes: (q: AnyQueue) => boolean) {
+    super({ alwaysUp: true, takes })
+    this.trace = trace
+  }
+
+  protected override make(options: WireOptions): readonly AnyDriver[] {
+    return super.make(options).map(end => this.traced(end as DriverInfo<object>, this.made++))
+  }
+
+  private traced(end: DriverInfo<object>, number: number): AnyDriver {
+    const { trace } = this
+    const { write } = end
+    return {
+      ...end,
+      write: {
+        ...write,
+        put(q, mp) {
+          if (mp.type === M_DATA) {
+            trace.word(number)
+            trace.packet(mp, q.stream.runtime, false)
+          }
+          write.put(q, mp)
+        },
+      },
+    } as AnyDriver
+  }
+}

@@ -1,0 +1,28 @@
+/** Checks the file of another node, as far as that is possible without its disk. */
+
+import { changedKeys } from '../../distributed/parts/centre/managed/live-keys.ts'
+import { readCommands } from '../../stack/inet/filter/rules/read-commands.ts'
+import { kernelSideMistakes } from '../links/kernel-side.ts'
+import { checkNodeConfig } from './config.ts'
+import { rulesOf } from './filter.ts'
+import { validNodeConfig } from './meaning.ts'
+import { ConfigError } from './yaml-reader.ts'
+
+/** @returns one line for each mistake, which begins with its key */
+export function mistakesOf(file: unknown): string[] {
+  try {
+    const config = checkNodeConfig(file)
+    const { filter } = config
+    if (filter !== undefined && filter.file === undefined) readCommands(...rulesOf(filter, '.'))
+    return kernelSideMistakes(config)
+  } catch (error) {
+    if (!(error instanceof ConfigError)) return [`filter: ${(error as Error).message}`]
+    return error.problems.map(({ where, message }) => (where === '' ? message : `${where}: ${message}`))
+  }
+}
+
+/** @returns the differing keys that a running node cannot apply; none if a file has mistakes */
+export function restartKeysOf(before: unknown, after: unknown): readonly string[] {
+  const [old, next] = [validNodeConfig(before), validNodeConfig(after)]
+  return old === null || next === null ? [] : changedKeys(old, next).restart
+}

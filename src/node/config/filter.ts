@@ -1,0 +1,72 @@
+/** The key `filter` of node files and of the nodes of lab files. */
+import { resolve } from 'node:path'
+import * as v from 'valibot'
+import { StackError } from '../../stack/base/errors.ts'
+import { readTextFile } from '../../stack/host/text-file.ts'
+import type { InetStack } from '../../stack/inet/stack.ts'
+
+type FilteringNetwork = Partial<Pick<InetStack, 'filter'>>
+
+/** Size of the longest file of rules, in bytes. Its text must fit into one request to the control port. */
+const RULES_BYTES_MAX = 2 * 1024 * 1024
+const CONNECTIONS = 'must be 16 to 4194304'
+
+const settings = v.strictObject({
+  rules: v.pipe(v.optional(v.string()), v.description('Rules in the syntax of nft')),
+  file: v.pipe(
+    v.optional(v.pipe(v.string(), v.nonEmpty('must be a path'))),
+    v.description('A file with the rules, relative to this file'),
+  ),
+  connections: v.pipe(
+    v.optional(
+      v.pipe(
+        v.number(CONNECTIONS),
+        v.integer(CONNECTIONS),
+        v.minValue(16, CONNECTIONS),
+        v.maxValue(2 ** 22, CONNECTIONS),
+      ),
+    ),
+    v.description('Connections that the filter tracks at most (65536)'),
+  ),
+})
+
+export type FilterConfig = v.InferOutput<typeof settings>
+
+export const filterSchema = v.pipe(
+  v.union(
+    [v.string(), settings],
+    'must be rules, the path of a file with rules, or {rules, file, connections}',
+  ),
+  v.transform((given): FilterConfig => {
+    if (typeof given !== 'string') return given
+    return /[{\n]|^$/.test(given) ? { rules: given } : { file: given }
+  }),
+  v.check(({ rules, file }) => rules === undefined || file === undefined, 'give rules or file, not both'),
+  v.description(
+    'A packet filter for all links: rules in the syntax of nft, or the path of a file that has them',
+  ),
+)
+
+/** @returns the rules, and their name in messages @throws StackError if the file cannot be read */
+export function rulesOf({ rules = '', file }: FilterConfig, directory = '.'): [text: string, source: string] {
+  if (file === undefined) return [rules, 'filter']
+  return [readTextFile(resolve(directory, file), { maxBytes: RULES_BYTES_MAX }), file]
+}
+
+/** Replaces all rules. @throws StackError `ERR_BAD_CONFIG` with line and column, or as {@link rulesOf} */
+export async function startFilter(
+  network: FilteringNetwork,
+  config: FilterConfig,
+  directory?: string,
+): Promise<void> {
+  if (network.filter === undefined)
+    throw new StackError('ERR_NOT_SUPPORTED', 'the network of this node has no filter')
+  const filter = await network.filter(config.connections)
+  filter.change(...rulesOf(config, directory), true)
+}
+
+/** Checks the rules without a node. @throws StackError as {@link startFilter} */
+export async function checkFilter(config: FilterConfig, directory: string): Promise<void> {
+  const { readCommands } = await import('../../stack/inet/filter/rules/read-commands.ts')
+  readCommands(...rulesOf(config, directory))
+}

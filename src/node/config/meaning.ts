@@ -1,0 +1,129 @@
+/** Checks of a node's configuration as a whole, beyond the shape of each value. Does not deal with files. */
+import * as v from 'valibot'
+import { ruleNames, tooWideRules, unknownRules } from '../../distributed/parts/trust/trust-rules.ts'
+import type { NodeFile } from '../../distributed/service/centre/protocol/messages.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { type ConfigPath, checkNetwork, hasFrames } from './network.ts'
+import { checkProcessors } from './processors.ts'
+import { type NodeConfig, nodeSchema } from './schema.ts'
+import { configured, type ServiceName, servicePlaces } from './services.ts'
+
+export interface Contradiction {
+  readonly path: ConfigPath
+  readonly message: string
+}
+
+/** Finds errors that no single value shows: duplicate names, references to missing links. */
+export function contradictions(config: NodeConfig): Contradiction[] {
+  const found: Contradiction[] = []
+  const say = (path: Contradiction['path'], message: string): void => void found.push({ path, message })
+  const links = new Set<string>()
+  for (const [i, link] of config.links.entries()) {
+    if (links.has(link.name)) say(['links', i, 'name'], `a second link named ${link.name}`)
+    links.add(link.name)
+    if ('dhcp' in link && !link.dhcp && link.leaseFile !== undefined)
+      say(['links', i, 'leaseFile'], 'this needs {dhcp: true}')
+    if (link.driver === 'wire' && !link.ethernet) {
+      for (const key of ['mac', 'dhcp', 'slaac'] as const)
+        if (link[key]) say(['links', i, key], 'this needs a wire with {ethernet: true}')
+    }
+  }
+  for (const [i, route] of config.routes.entries()) {
+    if (route.link !== undefined && !links.has(route.link))
+      say(['routes', i, 'link'], `there is no link named ${route.link}`)
+    const zone = route.via?.split('%')[1]
+    if (zone !== undefined && !links.has(zone)) say(['routes', i, 'via'], `there is no link named ${zone}`)
+    if (route.link === undefined && route.via === undefined)
+      say(['routes', i], 'a route needs via, link, or both')
+    if (
+      route.via !== undefined &&
+      route.to !== 'default' &&
+      route.via.includes(':') !== route.to.includes(':')
+    )
+      say(['routes', i, 'via'], `${route.via} is of another family than ${route.to}`)
+  }
+  if (config.audit !== undefined && config.trust === undefined)
+    say(['audit'], "the log is signed with the node's certificate: add trust: {root, certificate, key}")
+  checkNetwork(config, say)
+  checkProcessors(config, say)
+  if (config.trust !== undefined)
+    for (const [name, message] of [
+      ...unknownRules(config.trust.allow, ruleNames(config.services)),
+      ...tooWideRules(config.services, config.trust.allow),
+    ])
+      say(['trust', 'allow', name], message)
+  return found.concat(switchLinks(config), servicePorts(config), declaredProblems(config))
+}
+
+/** A switch handles only frames, so its links must have no settings that need an address. */
+function switchLinks(config: NodeConfig): Contradiction[] {
+  if (config.kind !== 'switch') return []
+  const found: Contradiction[] = []
+  for (const [i, link] of config.links.entries()) {
+    if (!hasFrames(link))
+      found.push({ path: ['links', i], message: 'a switch needs links that carry Ethernet frames' })
+    const isGiven = 'dhcp' in link && (link.dhcp || link.slaac)
+    if (link.addresses.length > 0 || isGiven)
+      found.push({ path: ['links', i], message: 'a switch has no addresses' })
+  }
+  if (config.routes.length > 0 || config.forwarding)
+    found.push({ path: ['kind'], message: 'a switch has no routes; a host routes with {forwarding: true}' })
+  if (config.filter !== undefined)
+    found.push({ path: ['filter'], message: 'a switch has no IP; push the module "filter" on its links' })
+  if (servicePlaces(config.services).length > 0)
+    found.push({ path: ['services'], message: 'a switch has no addresses, so they would be unreachable' })
+  return found
+}
+
+function declaredProblems(config: NodeConfig): Contradiction[] {
+  return configured(config.services).flatMap(({ name, info, options }) => {
+    const [, lacking] =
+      Object.entries(info.needs ?? {}).find(([other]) => config.services[other as ServiceName] === null) ?? []
+    const problem = lacking === undefined ? (info.check?.(options, config) ?? null) : { message: lacking }
+    if (problem === null) return []
+    return [
+      {
+        path: ['services', name, ...(problem.key === undefined ? [] : [problem.key])],
+        message: problem.message,
+      },
+    ]
+  })
+}
+
+function servicePorts({ services, trust }: NodeConfig): Contradiction[] {
+  const taken = new Map<string, string>()
+  const found: Contradiction[] = []
+  for (const { service, protocol, port } of servicePlaces(services, trust !== undefined)) {
+    const place = `${protocol} ${port}`
+    const other = taken.get(place)
+    if (other !== undefined && !found.some(({ path }) => path[1] === service))
+      found.push({ path: ['services', service], message: `port ${port} is ${other}'s already` })
+    taken.set(place, service)
+  }
+  return found
+}
+
+/** @returns null if anything is wrong; `checkNodeConfig` reports the details */
+export function validNodeConfig(value: unknown): NodeConfig | null {
+  const result = v.safeParse(nodeSchema, value)
+  return result.success && contradictions(result.output).length === 0
+    ? withOwnFile(result.output, value)
+    : null
+}
+
+const ownFiles = new WeakMap<NodeConfig, NodeFile>()
+
+/** Remembers the file of a managed node as it was written: the centre's values are merged with that, without defaults. */
+export function withOwnFile(config: NodeConfig, file: unknown): NodeConfig {
+  if (config.centre !== undefined) ownFiles.set(config, file as NodeFile)
+  return config
+}
+
+/** @throws StackError `ERR_BAD_ARGUMENT` for a configuration that was changed after its check */
+export function ownFileOf(config: NodeConfig): NodeFile {
+  const file = ownFiles.get(config)
+  if (file !== undefined) return file
+  throw new StackError('ERR_BAD_ARGUMENT', `the configuration of the managed node ${config.name} is a copy`, {
+    hint: 'pass the result of checkNodeConfig or readNodeConfig as it is',
+  })
+}

@@ -1,0 +1,169 @@
+/** Finds links, addresses and routes of a node that the stack or the kernel would refuse, before anything is opened. */
+import {
+  formatAddress,
+  formatPrefix,
+  type IpAddress,
+  isMulticast,
+  network,
+  type Prefix,
+  parseAddress,
+  parsePrefix,
+  prefixContains,
+} from '../../stack/base/address.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { IPV6_MTU_MIN } from '../../stack/base/wire.ts'
+import { hasZone } from '../../stack/base/zone.ts'
+import { ADDRESSES_MAX, addressFault } from '../../stack/inet/ip/addresses/addresses.ts'
+import { ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
+import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
+import { MODULES_MAX } from '../../stack/streams/stream.ts'
+import type { LinkConfig, NodeConfig, RouteConfig } from './schema.ts'
+
+export type ConfigPath = readonly (string | number)[]
+type Say = (path: ConfigPath, message: string) => void
+
+/** A link's subnet, which implies a route. */
+interface Subnet {
+  readonly link: string
+  readonly prefix: Prefix
+}
+
+const LOOPBACK_SUBNETS: readonly Subnet[] = ['127.0.0.0/8', '::1/128'].map(text => ({
+  link: 'lo',
+  prefix: parsePrefix(text)!,
+}))
+const LINK_LOCAL = parsePrefix('fe80::/64')!
+
+export const hasFrames = (link: LinkConfig): boolean =>
+  link.driver === 'wire' ? link.ethernet : link.driver === 'tap' || link.driver === 'ethernet'
+
+export function checkNetwork(config: NodeConfig, say: Say): void {
+  checkLinks(config, say)
+  if (config.kind === 'switch') return
+  checkRoutes(config, checkAddresses(config, say), say)
+}
+
+/** Counts how often each key was seen. */
+function counter(): (key: string) => number {
+  const counts = new Map<string, number>()
+  return key => counts.set(key, (counts.get(key) ?? 0) + 1).get(key)!
+}
+
+function checkLinks({ autopush, kind, links }: NodeConfig, say: Say): void {
+  const count = counter()
+  for (const [i, link] of links.entries()) {
+    const at = (...keys: ConfigPath): ConfigPath => ['links', i, ...keys]
+    if (link.name === 'lo' && kind === 'host') say(at('name'), 'lo is the name of the loopback')
+    if (link.driver === 'wire') {
+      if (count(`wire ${link.wire}`) > 2) say(at('wire'), `a third end of the wire ${link.wire}`)
+    } else if (link.driver === 'ethernet') {
+      if (link.memory !== undefined && link.memory.in === link.memory.out)
+        say(at('memory'), 'in and out must be different files')
+    } else if (link.driver !== 'wireguard') {
+      const device = link.device ?? link.name
+      // Skip a link with a duplicate name, which gets its own error.
+      if (count(`link ${link.name}`) === 1 && count(`device ${link.netns} ${device}`) > 1)
+        say(at('device'), `a second device named ${device}`)
+      for (const [j, { to, via }] of link.kernel.routes.entries())
+        if (via !== undefined && to !== 'default' && via.includes(':') !== to.includes(':'))
+          say(at('kernel', 'routes', j, 'via'), `${via} is of another family than ${to}`)
+      const ipv6 = link.kernel.addresses.findIndex(address => address.includes(':'))
+      if (ipv6 >= 0 && link.mtu < IPV6_MTU_MIN)
+        say(at('kernel', 'addresses', ipv6), `IPv6 needs an mtu of ${IPV6_MTU_MIN} or more`)
+    }
+    const hasEther = kind === 'host' && hasFrames(link)
+    const written = link.modules.filter(({ module }) => !hasEther || module !== 'ether').length
+    const own = Number(hasEther) + Number('memory' in link && link.memory !== undefined)
+    const modules = written + own + (autopush[link.driver]?.length ?? 0)
+    if (modules > MODULES_MAX)
+      say(at('modules'), `the link needs ${modules} modules, and takes ${MODULES_MAX}`)
+    checkImpair(link.modules, at('modules'), say)
+  }
+  for (const [driver, modules] of Object.entries(autopush)) checkImpair(modules, ['autopush', driver], say)
+}
+
+function checkImpair(modules: LinkConfig['modules'], path: ConfigPath, say: Say): void {
+  for (const [j, { module, options }] of modules.entries())
+    try {
+      if (module === 'impair') parseImpairOptions(options)
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error
+      say([...path, j], error.message)
+    }
+}
+
+/** @returns the subnets of the node */
+function checkAddresses({ links }: NodeConfig, say: Say): Subnet[] {
+  const owners = new Map<string, string>()
+  const subnets = new Map<string, Subnet>()
+  let count = LOOPBACK_SUBNETS.length
+  for (const [i, link] of links.entries()) {
+    const connect = (prefix: Prefix): void =>
+      void subnets.set(`${link.name} ${formatPrefix(prefix)}`, { link: link.name, prefix })
+    const add = (text: string, path: ConfigPath): void => {
+      const prefix = parsePrefix(text)!
+      const address = formatAddress(prefix.address)
+      // Link-local addresses such as fe80::1 need to be unique only per link.
+      const key = hasZone(prefix.address.words[0]) ? `${address}%${link.name}` : address
+      const fault = addressFault(prefix, false, link.driver === 'wireguard')
+      if (fault !== null) say(path, `${text} cannot be an address of a link: ${fault}`)
+      else if (owners.has(key)) say(path, `${address} is an address of ${owners.get(key)} already`)
+      if (++count === ADDRESSES_MAX + 1)
+        say(
+          path,
+          `too many addresses: a node has at most ${ADDRESSES_MAX}, with loopback and link-local ones`,
+        )
+      owners.set(key, link.name)
+      connect(network(prefix))
+    }
+    for (const [j, text] of link.addresses.entries()) add(text, ['links', i, 'addresses', j])
+    // An Ethernet link generates a link-local address if the address table has room.
+    const hasLinkLocal = link.addresses.some(text => prefixContains(LINK_LOCAL, parsePrefix(text)!.address))
+    if (hasFrames(link) && !hasLinkLocal && count < ADDRESSES_MAX) {
+      count++
+      connect(LINK_LOCAL)
+    }
+    for (const [j, text] of (link.silent ?? []).entries()) add(text, ['links', i, 'silent', j])
+  }
+  return [...LOOPBACK_SUBNETS, ...subnets.values()]
+}
+
+function checkRoutes({ links, routes }: NodeConfig, subnets: readonly Subnet[], say: Say): void {
+  const mayLearnSubnets = links.some(
+    link => link.driver === 'wireguard' || ('dhcp' in link && (link.dhcp || link.slaac)),
+  )
+  const count = counter()
+  let total = subnets.length
+  for (const [i, route] of routes.entries()) {
+    const via = route.via === undefined ? null : parseAddress(route.via)
+    const link = route.link ?? route.via?.split('%')[1] ?? (via === null ? undefined : linkTo(via, subnets))
+    if (via !== null && isMulticast(via)) say(['routes', i, 'via'], `${route.via} is a group, not a next hop`)
+    else if (via !== null && link === undefined && !mayLearnSubnets)
+      say(['routes', i, 'via'], `${route.via} is on no subnet of this node: correct it, or name the link`)
+    const prefixes = prefixesOf(route, via)
+    const way = `${link} ${via === null ? '' : formatAddress(via)} ${route.metric ?? 0}`
+    const isConnected = (prefix: string): boolean =>
+      via === null &&
+      !route.metric &&
+      subnets.some(each => each.link === link && formatPrefix(each.prefix) === prefix)
+    if (prefixes.some(prefix => count(`${prefix} ${way}`) > 1 || isConnected(prefix)))
+      say(['routes', i], `there is such a route to ${route.to} already`)
+    total += prefixes.length
+  }
+  if (total > ROUTES_MAX && subnets.length <= ROUTES_MAX)
+    say(
+      ['routes'],
+      `the node needs ${total} routes with those of its subnets, and a stack takes ${ROUTES_MAX}`,
+    )
+}
+
+/** Without a next hop, `default` means both families. */
+function prefixesOf({ to }: RouteConfig, via: IpAddress | null): string[] {
+  if (to !== 'default') return [formatPrefix(network(parsePrefix(to)!))]
+  return via === null ? ['0.0.0.0/0', '::/0'] : [via.family === 4 ? '0.0.0.0/0' : '::/0']
+}
+
+function linkTo(address: IpAddress, subnets: readonly Subnet[]): string | undefined {
+  const near = subnets.filter(({ prefix }) => prefixContains(prefix, address))
+  return near.toSorted((a, b) => b.prefix.length - a.prefix.length)[0]?.link
+}

@@ -1,0 +1,54 @@
+/** The key `processors` of a node file. */
+import { availableParallelism } from 'node:os'
+import * as v from 'valibot'
+import type { Machine } from '../../stack/machine/machine.ts'
+
+type KeyPath = (string | number)[]
+
+const PROCESSORS_MAX = 64
+/** Start of the name of a wire that leads nowhere. Its link only holds addresses, as in labs. */
+const ADDRESS_WIRE = 'self.'
+const RULE = `must be a number from 1 to ${PROCESSORS_MAX}, or auto`
+
+export const processorsSchema = v.pipe(
+  v.optional(
+    v.union(
+      [
+        v.literal('auto'),
+        v.pipe(v.number(), v.integer(RULE), v.minValue(1, RULE), v.maxValue(PROCESSORS_MAX, RULE)),
+      ],
+      RULE,
+    ),
+  ),
+  v.description(
+    'Threads that run the stack, each for its share of the connections (1); auto: as many as the machine has',
+  ),
+)
+
+interface ProcessorsConfig {
+  readonly processors?: number | 'auto' | undefined
+  readonly kind: string
+  readonly links: readonly { readonly driver: string; readonly wire?: string }[]
+  readonly services: { readonly balancer: unknown }
+}
+
+/** The number of processors that a node runs with. In virtual time there are no threads, so it has one. */
+export function processorCount({ processors = 1 }: ProcessorsConfig, machine: Machine): number {
+  if (machine.atRest !== undefined) return 1
+  return processors === 'auto' ? Math.min(availableParallelism(), PROCESSORS_MAX) : processors
+}
+
+/** Reports the parts of a node that cannot be divided among processors. */
+export function checkProcessors(
+  config: ProcessorsConfig,
+  say: (path: KeyPath, message: string) => void,
+): void {
+  if ((config.processors ?? 1) === 1) return
+  const refuse = (path: KeyPath, why: string): void => say(path, `${why}, so it needs "processors: 1"`)
+  if (config.kind === 'switch') refuse(['kind'], 'a switch learns all its addresses in one table')
+  if (config.services.balancer !== null)
+    refuse(['services', 'balancer'], 'a balancer keeps all its flows in one table')
+  for (const [i, { driver, wire }] of config.links.entries())
+    if (driver === 'wireguard' || (driver === 'wire' && !wire?.startsWith(ADDRESS_WIRE)))
+      refuse(['links', i, 'driver'], `a link of the driver ${driver} has one queue`)
+}

@@ -1,0 +1,453 @@
+/** The schema of a node's configuration. The committed JSON Schema for editors is generated from it. */
+
+import { isIP } from 'node:net'
+import * as v from 'valibot'
+import { auditSchema } from '../../distributed/parts/audit/options.ts'
+import { centreSchema } from '../../distributed/parts/centre/options.ts'
+import { clusterSchema } from '../../distributed/parts/cluster/options.ts'
+import { trustSchema } from '../../distributed/parts/trust/options.ts'
+import { powerSchema } from '../../distributed/service/power/options.ts'
+import { parsePrefix } from '../../stack/base/address.ts'
+import { isHostMac, parseMac } from '../../stack/base/mac.ts'
+import { MTU_MAX, MTU_MIN } from '../../stack/base/wire.ts'
+import { FILES_MAX } from '../../stack/driver/slots.ts'
+import { METRIC_MAX, ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
+import { isDomain } from '../../stack/inet/wire/domain-names.ts'
+import { byName, nodeName as name, size } from '../services/options.ts'
+import { filterSchema } from './filter.ts'
+import { modulesSchema, splitModules } from './modules.ts'
+import { processorsSchema } from './processors.ts'
+import { inCluster, servicesSchema } from './services.ts'
+import { tcpSchema } from './tcp.ts'
+
+export const LINKS_MAX = 64
+const HOSTS_MAX = 4_096
+const SERVERS_MAX = 8
+const SEARCH_MAX = 6
+const ARENA_MIN_BYTES = 1024 * 1024
+const ARENA_MAX_BYTES = 2 ** 31 - 1
+
+const LINK_NAME = /^[a-z0-9](?:[a-z0-9_.-]{0,14})$/
+/** Matches a valid Linux interface name. */
+const DEVICE = /^[a-zA-Z0-9_][a-zA-Z0-9_.-]{0,14}$/
+
+const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000 }
+
+const described = v.description
+
+export { name as nodeName }
+
+const linkName = v.pipe(
+  v.string(),
+  v.regex(LINK_NAME, 'a link has 1 to 15 lower-case letters, digits, and _ . - inside'),
+  described('1 to 15 lower-case letters, digits, and _ . - inside'),
+)
+
+const duration = (minMs: number, maxMs: number) =>
+  v.pipe(
+    v.string('must be a duration as 500ms or 30s'),
+    v.rawTransform(({ dataset, addIssue, NEVER }) => {
+      const match = /^([0-9]+(?:\.[0-9]+)?)(ms|s|m)$/.exec(dataset.value)
+      const ms = match === null ? Number.NaN : Number(match[1]) * UNIT_MS[match[2]!]!
+      if (ms >= minMs && ms <= maxMs) return ms
+      const range = `must be ${minMs / 1_000} to ${maxMs / 1_000} seconds`
+      addIssue({ message: Number.isNaN(ms) ? 'must be a duration as 500ms or 30s' : range })
+      return NEVER
+    }),
+    described('A duration as 500ms or 30s'),
+  )
+
+const integer = (min: number, max: number, text: string) =>
+  v.pipe(
+    v.number('must be a whole number'),
+    v.integer('must be a whole number'),
+    v.minValue(min, `must be ${min} to ${max}`),
+    v.maxValue(max, `must be ${min} to ${max}`),
+    described(text),
+  )
+
+const isMac = (text: string): boolean => {
+  const parsed = parseMac(text)
+  return parsed !== null && isHostMac(parsed)
+}
+
+const isPrefix = (text: string): boolean => text.includes('/') && parsePrefix(text) !== null
+
+const cidr = v.pipe(
+  v.string(),
+  v.check(isPrefix, 'must be an address with its prefix length, as 10.77.1.2/24 or fd77:1::2/64'),
+  described('An address with its prefix length, as 10.77.1.2/24 or fd77:1::2/64'),
+)
+
+const destination = v.pipe(
+  v.string(),
+  v.check(text => text === 'default' || isPrefix(text), 'must be a prefix, as 10.0.0.0/8 or ::/0'),
+  described('A prefix, as 10.0.0.0/8 or ::/0'),
+)
+
+const address = v.pipe(
+  v.string(),
+  v.check(text => isIP(text) !== 0, 'must be an address, as 10.77.1.1 or fd77:1::1'),
+  described('An address'),
+)
+
+/** A module to push: its name, or `{name: options}`. */
+const modulePush = v.pipe(
+  v.union([v.string(), byName(v.string(), v.unknown())], 'must be a module: its name, or {name: {options}}'),
+  v.rawTransform(({ dataset, addIssue, NEVER }): { module: string; options?: unknown } => {
+    const { value } = dataset
+    if (typeof value === 'string') return { module: value }
+    const entries = Object.entries(value)
+    if (entries.length === 1) return { module: entries[0]![0], options: entries[0]![1] }
+    addIssue({ message: 'must be one module: its name, or {name: {options}}' })
+    return NEVER
+  }),
+  described('A module: its name, or {name: {options}}'),
+)
+
+const linkEntries = {
+  name: v.pipe(linkName, described('Name of the link in this node: 1 to 15 letters, digits, dots, dashes')),
+  addresses: v.pipe(v.optional(v.array(cidr), []), described("The node's own addresses on the link")),
+  silent: v.pipe(
+    v.optional(v.array(cidr)),
+    described(
+      'Addresses that it takes packets for, while another node answers for them: those of a balancer',
+    ),
+  ),
+  modules: v.pipe(
+    v.optional(v.array(modulePush), []),
+    described(
+      'Modules on the link, from the top (next to IP) down (next to the driver); on an Ethernet, those behind "ether" see frames',
+    ),
+  ),
+  mtu: v.pipe(
+    v.optional(integer(MTU_MIN, MTU_MAX, 'Largest IP packet in bytes'), 1_500),
+    described('Largest IP packet in bytes'),
+  ),
+}
+
+const kernelRoute = v.strictObject({
+  to: destination,
+  via: v.pipe(v.optional(address), described("The node's address; on the device itself if left out")),
+})
+
+const interfaceName = v.pipe(
+  v.string(),
+  v.regex(DEVICE, 'an interface name has 1 to 15 letters, digits, _ . -'),
+)
+
+const deviceEntries = {
+  ...linkEntries,
+  device: v.pipe(
+    v.optional(interfaceName),
+    described("Interface name of the device; the link's name by default"),
+  ),
+  netns: v.pipe(
+    v.optional(v.pipe(v.string(), v.nonEmpty('must be a name or a path'))),
+    described(
+      'Network namespace of the device, by name (ip netns) or path; the one the node is started in by default',
+    ),
+  ),
+  offload: v.pipe(
+    v.optional(v.picklist(['auto', 'off']), 'auto'),
+    described('auto: leave checksums and segmentation to the device where it can'),
+  ),
+  txqueuelen: v.pipe(
+    v.optional(integer(1, 100_000, 'Packets that wait in the kernel for the node to read')),
+    described('Packets that wait in the kernel for the node to read'),
+  ),
+}
+
+const kernelEntries = {
+  addresses: v.pipe(v.optional(v.array(cidr), []), described("Addresses of the kernel's side of the device")),
+  routes: v.pipe(v.optional(v.array(kernelRoute), []), described('Routes of the kernel through the device')),
+}
+
+const tunLink = v.strictObject({
+  ...deviceEntries,
+  driver: v.literal('tun'),
+  kernel: v.optional(v.strictObject(kernelEntries), { addresses: [], routes: [] }),
+})
+
+const mac = v.pipe(
+  v.string(),
+  v.check(isMac, 'must be the hardware address of one host, as 02:00:5e:10:00:01'),
+  described("The node's hardware address, as 02:00:5e:10:00:01; by default a locally administered one"),
+)
+
+/** Options of links whose neighbours may assign them addresses. */
+const ethernetEntries = {
+  mac: v.optional(mac),
+  dhcp: v.pipe(v.optional(v.boolean(), false), described('Ask a DHCP server for an IPv4 address and routes')),
+  leaseFile: v.pipe(
+    v.optional(v.pipe(v.string(), v.nonEmpty('must be a path'))),
+    described('With dhcp: a file that keeps the lease, so that the node starts while the server is away'),
+  ),
+  slaac: v.pipe(
+    v.optional(v.boolean(), false),
+    described('Take IPv6 addresses and routes from the routers of the link'),
+  ),
+  eager: v.pipe(
+    v.optional(v.boolean(), false),
+    described('Announce the addresses to neighbours before it is certain that no other host has them'),
+  ),
+}
+
+const tapLink = v.strictObject({
+  ...deviceEntries,
+  driver: v.literal('tap'),
+  ...ethernetEntries,
+  kernel: v.optional(
+    v.strictObject({
+      ...kernelEntries,
+      bridge: v.pipe(
+        v.optional(interfaceName),
+        described("A bridge of the kernel's that the device is put on, in the same namespace"),
+      ),
+    }),
+    { addresses: [], routes: [] },
+  ),
+})
+
+const memoryNumber = integer(0, FILES_MAX - 1, 'Number of a file')
+
+const ethernetLink = v.strictObject({
+  ...linkEntries,
+  driver: v.literal('ethernet'),
+  device: v.pipe(
+    v.optional(interfaceName),
+    described("An Ethernet interface that is there and up; the link's name by default"),
+  ),
+  netns: deviceEntries.netns,
+  offload: deviceEntries.offload,
+  memory: v.pipe(
+    v.optional(
+      v.strictObject({
+        folder: v.pipe(
+          v.string(),
+          v.nonEmpty('must be a path'),
+          described('Folder of the memory, on a file system in memory such as /dev/shm'),
+        ),
+        out: memoryNumber,
+        in: memoryNumber,
+      }),
+    ),
+    described(
+      'Memory in which large frames pass to and from a node of this host at the other end of the cable, which has `out` and `in` the other way round',
+    ),
+  ),
+  ...ethernetEntries,
+})
+
+const wireLink = v.strictObject({
+  ...linkEntries,
+  driver: v.literal('wire'),
+  wire: v.pipe(
+    name,
+    described('The wire that this link is an end of; the other end has the same, in this process'),
+  ),
+  ethernet: v.pipe(
+    v.optional(v.boolean(), false),
+    described('Whether the wire carries Ethernet frames; both ends have to say the same'),
+  ),
+  ...ethernetEntries,
+})
+
+const wireguardLink = v.strictObject({
+  ...linkEntries,
+  driver: v.literal('wireguard'),
+  file: v.pipe(
+    v.string(),
+    v.nonEmpty('must be a path'),
+    described("The link's .conf file, as wg-quick reads it; relative to this file"),
+  ),
+  // 80 bytes of headers must fit into a datagram, too.
+  mtu: v.optional(
+    integer(MTU_MIN, MTU_MAX - 80, 'Largest IP packet in bytes; that of the .conf file, or 1420'),
+  ),
+})
+
+const route = v.strictObject({
+  to: destination,
+  via: v.pipe(v.optional(address), described('Next hop; on the link itself if left out')),
+  link: v.pipe(
+    v.optional(linkName),
+    described('The link to leave by; the one that reaches the next hop if left out'),
+  ),
+  metric: v.optional(
+    integer(0, METRIC_MAX, 'Metric: among routes to one prefix, the lowest whose next hop answers wins (0)'),
+  ),
+})
+
+export const dnsSchema = v.strictObject({
+  servers: v.pipe(
+    v.optional(v.pipe(v.array(address), v.maxLength(SERVERS_MAX, `at most ${SERVERS_MAX} servers`))),
+    described('Addresses of DNS servers, the first to be asked first'),
+  ),
+  search: v.pipe(
+    v.optional(
+      v.pipe(
+        v.array(v.pipe(v.string(), v.check(isDomain, 'must be a domain, as lab.example'))),
+        v.maxLength(SEARCH_MAX, `at most ${SEARCH_MAX} domains`),
+      ),
+    ),
+    described('Domains that short names are looked up in'),
+  ),
+})
+
+const limits = v.strictObject({
+  ttl: v.pipe(
+    v.optional(integer(1, 255, 'TTL and hop limit of what the node sends')),
+    described('TTL and hop limit of what the node sends (64)'),
+  ),
+  reassemblyBytes: v.pipe(
+    v.optional(size(65_536, 2 ** 30)),
+    described('Memory that fragments may hold (256KiB)'),
+  ),
+  reassemblyDatagrams: v.optional(integer(2, 65_536, 'Datagrams that may wait for fragments (512)')),
+  reassemblyTimeout: v.pipe(
+    v.optional(duration(30_000, 60_000)),
+    described('How long a datagram may take (30s)'),
+  ),
+  icmpErrorsPerSecond: v.optional(
+    integer(0, 1_000_000, 'ICMP errors that the node sends in a second, at the most'),
+  ),
+})
+
+const ipcSchema = v.pipe(
+  v.union(
+    [
+      v.literal(true),
+      v.pipe(v.string(), v.nonEmpty('must be a path')),
+      v.strictObject({
+        path: v.pipe(v.string(), v.nonEmpty('must be a path'), described('Path of the socket')),
+        mapped: v.pipe(
+          v.optional(v.boolean(), false),
+          described("Let programs map the node's memory: each is trusted like the node itself"),
+        ),
+        clients: v.optional(integer(1, 1_024, 'Programs at a time (256)'), 256),
+        connections: v.optional(
+          integer(1, 1_048_576, 'Connections and listeners of one program (4096)'),
+          4_096,
+        ),
+      }),
+    ],
+    'must be true, a path, or {path, mapped, clients, connections}',
+  ),
+  v.transform(value =>
+    typeof value === 'object'
+      ? value
+      : { path: value === true ? '' : value, mapped: false, clients: 256, connections: 4_096 },
+  ),
+)
+
+export const nodeSchema = v.pipe(
+  v.strictObject({
+    version: v.pipe(v.literal(1, 'must be 1'), described('Version of this format: 1')),
+    name,
+    kind: v.pipe(
+      v.optional(v.picklist(['host', 'switch'], 'must be host or switch'), 'host'),
+      described('host: has addresses. switch: passes Ethernet frames on between its links'),
+    ),
+    seed: v.pipe(
+      v.optional(integer(0, Number.MAX_SAFE_INTEGER, 'Repeats losses and jitter of the links')),
+      described('Repeats losses and jitter of the links; the identity of the node is new at each start'),
+    ),
+    processors: processorsSchema,
+    arena: v.optional(
+      v.strictObject({
+        size: v.pipe(
+          v.optional(size(ARENA_MIN_BYTES, ARENA_MAX_BYTES), '64MiB'),
+          described('Memory for packets: a size as 64MiB'),
+        ),
+      }),
+      { size: '64MiB' },
+    ),
+    control: v.pipe(
+      v.optional(v.union([v.literal(false), v.pipe(v.string(), v.nonEmpty())], 'must be a path, or false')),
+      described('Path of the control socket; NAME.sock in the state directory by default; false for none'),
+    ),
+    ipc: v.pipe(
+      v.optional(ipcSchema),
+      described(
+        'Path of a socket through which programs of other processes have the sockets of this node; true: NAME.ipc in the state directory',
+      ),
+    ),
+    guard: v.pipe(
+      v.optional(
+        v.union(
+          [v.literal(false), duration(0, 86_400_000)],
+          'must be a duration as 30s or 15m, up to 1440m, or false',
+        ),
+      ),
+      described('How long a guard refuses connections after the node was killed (15m); false for no guard'),
+    ),
+    links: v.pipe(
+      v.optional(
+        v.pipe(
+          v.array(v.variant('driver', [tunLink, tapLink, ethernetLink, wireLink, wireguardLink])),
+          v.maxLength(LINKS_MAX),
+        ),
+        [],
+      ),
+      described('Where packets come from and go to'),
+    ),
+    routes: v.optional(v.pipe(v.array(route), v.maxLength(ROUTES_MAX)), []),
+    hosts: v.pipe(
+      v.optional(byName(v.pipe(v.string(), v.nonEmpty()), v.array(address)), {}),
+      v.check(hosts => Object.keys(hosts).length <= HOSTS_MAX, `at most ${HOSTS_MAX} names`),
+      described(
+        'Names and their addresses, as in /etc/hosts: for sockets of this node, and commands that use it',
+      ),
+    ),
+    dns: v.pipe(
+      v.optional(dnsSchema, {}),
+      described(
+        'Name servers for sockets of this node and programs that use it; by default those from DHCP and routers',
+      ),
+    ),
+    forwarding: v.pipe(v.optional(v.boolean(), false), described('Pass on packets for others (RFC 1812)')),
+    filter: v.optional(filterSchema),
+    cluster: v.optional(clusterSchema),
+    centre: v.optional(centreSchema),
+    trust: v.optional(trustSchema),
+    audit: v.optional(auditSchema),
+    services: v.optional(servicesSchema, {}),
+    autopush: v.pipe(
+      v.optional(byName(v.string(), v.array(modulePush)), {}),
+      described(
+        'By driver (tun, tap, ethernet, wire, wireguard, tcp, udp, icmp): modules pushed on each stream that opens it, first to last',
+      ),
+    ),
+    modules: v.pipe(
+      v.optional(modulesSchema, []),
+      described(
+        'ES modules to load, each with ModuleInfo exports; paths relative to this file. With {trusted, files} the node runs only signed code',
+      ),
+    ),
+    limits: v.optional(limits, {}),
+    tcp: v.optional(tcpSchema, {}),
+    power: v.optional(powerSchema),
+  }),
+  v.title('Putnext node'),
+  v.description('One node: its links, routes, services and limits'),
+  v.transform(({ modules, ...config }) => ({
+    ...config,
+    ...splitModules(modules, config.name),
+    services: inCluster(config.services, config.cluster),
+  })),
+)
+
+/** A checked configuration: defaults filled in, sizes in bytes, durations in milliseconds, services as ports or null. */
+export type NodeConfig = v.InferOutput<typeof nodeSchema>
+/** The input form of {@link NodeConfig}, as a program writes it. */
+export type NodeConfigInput = v.InferInput<typeof nodeSchema>
+export type LinkConfig = NodeConfig['links'][number]
+export type TunLinkConfig = Extract<LinkConfig, { driver: 'tun' }>
+export type TapLinkConfig = Extract<LinkConfig, { driver: 'tap' }>
+/** A link with a device of its own. */
+export type DeviceLinkConfig = TunLinkConfig | TapLinkConfig
+export type EthernetLinkConfig = Extract<LinkConfig, { driver: 'ethernet' }>
+export type WireLinkConfig = Extract<LinkConfig, { driver: 'wire' }>
+export type WireguardLinkConfig = Extract<LinkConfig, { driver: 'wireguard' }>
+export type RouteConfig = NodeConfig['routes'][number]

@@ -1,0 +1,299 @@
+/**
+ * Reads hand-written YAML files and reports all problems at once, each with its line and column. Shared by node files
+ * and lab files.
+ */
+import * as v from 'valibot'
+import {
+  type Document,
+  isAlias,
+  isMap,
+  isPair,
+  isScalar,
+  isSeq,
+  type LineCounter,
+  type Node,
+  type Pair,
+} from 'yaml'
+import { didYouMean, suggestion } from '../../stack/base/did-you-mean.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { type KeyPath as ConfigPath, findMisplaced, knownKeys, unknownKeys } from './schema-keys.ts'
+import { PROBLEMS_MAX, parseYaml, slipIn, type YamlFault } from './yaml-syntax.ts'
+import { plainValue, readValues } from './yaml-values.ts'
+
+export interface ConfigProblem {
+  /** Line number, from 1. */
+  readonly line: number
+  readonly column: number
+  /** Key path such as `nodes.n1.mtu`; '' for the whole file. */
+  readonly where: string
+  readonly message: string
+}
+
+/** Text of a problem as compilers write it, so that editors find the place. */
+export function problemText(file: string, problem: ConfigProblem): string {
+  const where = problem.where === '' ? '' : `${problem.where}: `
+  return `${file}:${problem.line}:${problem.column}: ${where}${problem.message}`
+}
+
+/** Bad configuration with every problem found; the message has one line for each. */
+export class ConfigError extends StackError {
+  readonly problems: readonly ConfigProblem[]
+
+  /** @param more - number of further problems that were found but are not listed */
+  constructor(file: string, problems: readonly ConfigProblem[], more = 0) {
+    const inOrder = [...problems].sort((a, b) => a.line - b.line || a.column - b.column)
+    const lines = inOrder.map(problem => problemText(file, problem))
+    if (more > 0) lines.push(`${file}: ${more} more problems`)
+    super('ERR_BAD_CONFIG', lines.join('\n'))
+    this.problems = inOrder
+  }
+}
+
+/** A parsed file that keeps the source position of every value. */
+export class ConfigFile {
+  readonly name: string
+  /** The content as plain values, as {@link check} has read it. */
+  value: unknown = null
+  private readonly read: unknown
+  private readonly document: Document
+  private readonly root: Node | null
+  private readonly lines: LineCounter
+
+  /**
+   * @param name - file name as the user gave it, for messages
+   * @throws {@link ConfigError} if the text is not YAML or has a duplicate key
+   */
+  constructor(name: string, text: string) {
+    this.name = name
+    const { document, faults, lines } = parseYaml(text)
+    this.lines = lines
+    this.root = document?.contents ?? null
+    if (document === null) throw this.errorOf(faults)
+    this.document = document
+    if (this.root === null) throw this.errorOf([{ offset: 0, message: emptyText(text) }])
+    const values = readValues(document)
+    if (values.faults.length > 0) throw this.errorOf(values.faults)
+    this.read = values.value
+  }
+
+  /** Reads a text that was given for one key on a command line. */
+  settingAt(schema: v.GenericSchema, path: ConfigPath): unknown {
+    return plainValue(this.read, schema, path, true)
+  }
+
+  private errorOf(faults: readonly YamlFault[]): ConfigError {
+    const problems = faults.map(({ offset, message }) => ({ ...this.lineOf(offset), where: '', message }))
+    return new ConfigError(this.name, problems)
+  }
+
+  private lineOf(offset: number): { line: number; column: number } {
+    const { line, col } = this.lines.linePos(offset)
+    return { line: Math.max(line, 1), column: Math.max(col, 1) }
+  }
+
+  /**
+   * Returns the position of a value, or where it should be if it is missing.
+   * @param atKey - return the position of the key instead of its value
+   */
+  positionOf(path: ConfigPath, atKey = false): { line: number; column: number } {
+    let node: unknown = this.root
+    let offset = this.root?.range?.[0] ?? 0
+    for (const [depth, key] of path.entries()) {
+      const last = depth === path.length - 1
+      if (isAlias(node)) node = node.resolve(this.document)
+      if (isMap(node)) {
+        const pair = this.pairIn(node, String(key))
+        if (pair === undefined) break
+        const keyOffset = (pair.key as Node | null)?.range?.[0] ?? offset
+        const valueNode = pair.value as Node | null
+        offset =
+          (last && atKey) || valueNode?.range == null || isMap(valueNode) ? keyOffset : valueNode.range[0]
+        node = valueNode
+      } else if (isSeq(node)) {
+        // A list of names may be shorthand for a mapping, so also look the key up as an item.
+        node = node.items[Number(key)] ?? node.items.find(item => isScalar(item) && item.value === key)
+        if (node === undefined) break
+        offset = (node as Node).range?.[0] ?? offset
+      } else break
+    }
+    return this.lineOf(offset)
+  }
+
+  /** The entry of a mapping, or of one that `<<` merges into it. */
+  private pairIn(node: unknown, key: string): Pair | undefined {
+    if (isAlias(node)) return this.pairIn(node.resolve(this.document), key)
+    if (isSeq(node)) return node.items.map(item => this.pairIn(item, key)).find(isPair)
+    if (!isMap(node)) return undefined
+    const named = (name: string) =>
+      node.items.find(
+        item =>
+          isScalar(item.key) &&
+          [item.key.value, item.key.source].some(text => typeof text !== 'symbol' && String(text) === name),
+      )
+    return named(key) ?? this.pairIn(named('<<')?.value, key)
+  }
+
+  problem(path: ConfigPath, message: string, atKey = false): ConfigProblem {
+    return { ...this.positionOf(path, atKey), where: pathText(path), message }
+  }
+
+  /** @throws {@link ConfigError} unless the list is empty */
+  refuse(mistakes: readonly { readonly path: ConfigPath; readonly message: string }[]): void {
+    if (mistakes.length > 0)
+      throw new ConfigError(
+        this.name,
+        distinct(mistakes.map(({ path, message }) => this.problem(path, message))),
+      )
+  }
+
+  /**
+   * Checks the file's value against a schema.
+   * @param later - describes the parts that `schema` leaves to a later check
+   * @throws {@link ConfigError} with every problem
+   */
+  check<const S extends v.GenericSchema>(schema: S, later: v.GenericSchema = schema): v.InferOutput<S> {
+    const whole = v.union([schema, later])
+    this.value = plainValue(this.read, whole, [], false)
+    const result = v.safeParse(schema, this.value)
+    if (result.success) return result.output
+    const [issues, unknown] = [result.issues, unknownKeys(whole, this.value)]
+    const listed = unknown.slice(0, PROBLEMS_MAX)
+    // Entries that are not indented are one mistake.
+    const isMisplaced = listed.some(path => findMisplaced(schema, this.value, path) !== null)
+    const problems = distinct([
+      ...issues.slice(0, PROBLEMS_MAX).flatMap(issue => this.problemsOf(issue, schema)),
+      ...(isMisplaced ? [] : listed).map(path => this.problem(path, unknownKeyText(whole, path), true)),
+    ])
+    throw new ConfigError(this.name, problems, Math.max(issues.length, unknown.length) - PROBLEMS_MAX)
+  }
+
+  private problemsOf(
+    issue: v.BaseIssue<unknown>,
+    schema: v.GenericSchema,
+    above: ConfigPath = [],
+  ): ConfigProblem[] {
+    const path = [...above, ...pathOf(issue)]
+    const inner = meantForm(issue)
+    if (inner.length > 0) return inner.flatMap(one => this.problemsOf(one, schema, path))
+    const misplaced = findMisplaced(schema, this.value, path)
+    if (misplaced !== null) {
+      const message = `"${misplaced.below}" above it is empty: indent what belongs to it`
+      return [this.problem(misplaced.path, message, true)]
+    }
+    // valibot reads a list as a mapping with the keys 0, 1, ..., and would complain about those.
+    const list = issue.path?.find(({ type, input }) => type === 'object' && Array.isArray(input))
+    if (list !== undefined) {
+      const depth = above.length + issue.path!.indexOf(list)
+      return [this.problem(path.slice(0, depth), notAListText(list.input as unknown[]))]
+    }
+    return [this.problem(path, messageOf(issue, path, schema), isAtKey(issue))]
+  }
+}
+
+const distinct = (problems: readonly ConfigProblem[]): ConfigProblem[] => [
+  ...new Map(problems.map(problem => [problemText('', problem), problem])).values(),
+]
+
+function notAListText([first]: readonly unknown[]): string {
+  // "- a", "- name: a" and "- a: ..." all mean the key a.
+  const named = typeof first === 'string' ? first : (first as { name?: unknown } | null | undefined)?.name
+  const [key = 'KEY'] = typeof named === 'string' ? [named] : Object.keys(first ?? {})
+  return `must be a mapping, not a list: write each entry as "${key}:" on a line of its own, without a dash`
+}
+
+function emptyText(text: string): string {
+  return text.trim() === '' ? 'the file is empty' : 'the file has nothing but comments'
+}
+
+function pathText(path: ConfigPath): string {
+  return path.map((key, i) => (typeof key === 'number' ? `[${key}]` : i === 0 ? key : `.${key}`)).join('')
+}
+
+function pathOf(issue: v.BaseIssue<unknown>): (string | number)[] {
+  return (issue.path ?? []).map(item => item.key as string | number)
+}
+
+/** The issues of the union alternative that the value comes closest to; empty if it is close to none. */
+function meantForm(issue: v.BaseIssue<unknown>): readonly v.BaseIssue<unknown>[] {
+  if (issue.type !== 'union') return []
+  const inner = issue.issues ?? []
+  const depth = ({ path }: v.BaseIssue<unknown>): number => path?.length ?? 0
+  const isList = Array.isArray(issue.input)
+  // valibot treats a list as an object too.
+  const inside = inner.filter(({ path }) => path !== undefined && (path[0].type === 'array') === isList)
+  // Where either a list or a mapping is allowed, the intended one is clear: report all of its issues.
+  if (isList || inner.some(one => depth(one) === 0 && one.type === 'array')) return inside
+  const [nearest] = inside.sort((a, b) => depth(b) - depth(a) || Number(isOfKey(a)) - Number(isOfKey(b)))
+  if (nearest === undefined) return []
+  // If the value lacks a required key for every allowed form, prefer the schema's own message, if any, which names all
+  // those keys.
+  const isUnclear = isOfKey(nearest) && inside.filter(isMissing).length > 1
+  return isUnclear && !isStandard(issue) ? [] : [nearest]
+}
+
+/** Whether the issue has the default message, not one from the schema. */
+const isStandard = ({ message }: v.BaseIssue<unknown>): boolean => message.startsWith('Invalid type:')
+const isMissing = ({ expected, received }: v.BaseIssue<unknown>): boolean =>
+  received === 'undefined' && expected !== 'never'
+const isOfKey = (issue: v.BaseIssue<unknown>): boolean => issue.expected === 'never' || isMissing(issue)
+
+const isAtKey = ({ path }: v.BaseIssue<unknown>): boolean => path?.at(-1)?.origin === 'key'
+
+/** Words an issue for someone who writes YAML. @param path - of the issue, from the root of `schema` */
+export function messageOf(issue: v.BaseIssue<unknown>, path: ConfigPath, schema: v.GenericSchema): string {
+  if (issue.kind === 'schema' && isAtKey(issue))
+    return issue.expected === 'never' ? unknownKeyText(schema, path) : `the key ${path.at(-1)} is missing`
+  if (issue.kind === 'schema' && issue.received === 'undefined') return `the key ${path.at(-1)} is missing`
+  if (issue.received === 'null' && (issue.expected === 'Object' || issue.expected === 'Array'))
+    return 'is empty: write its entries below it, indented, or leave it out'
+  if (issue.kind === 'schema' && issue.expected !== null) {
+    const message = isStandard(issue) ? `must be ${inYamlWords(issue.expected)}` : issue.message
+    const is = issue.received === 'null' ? 'but is empty' : `not ${inYamlWords(issue.received)}`
+    return message.startsWith('must be ') ? `${message}, ${is}${adviceFor(issue)}` : message
+  }
+  return tooManyText(issue) ?? rangeText(issue) ?? issue.message
+}
+
+function unknownKeyText(schema: v.GenericSchema, path: ConfigPath): string {
+  const [key, known] = [String(path.at(-1)), knownKeys(schema, path.slice(0, -1))]
+  // The keys of all forms are known, as those of a link and of a segment.
+  if (known.includes(key)) return `the key ${key} does not go with the other keys here: leave out one of them`
+  return `unknown key ${JSON.stringify(key)}; ${slipIn(key) ?? didYouMean(key, known)}`
+}
+
+/** Replaces valibot's type names with YAML terms ("a mapping", "a list"), except inside quoted values. */
+const inYamlWords = (types: string): string =>
+  types.replace(/".*"|Object|Array/gs, word =>
+    word === 'Object' ? 'a mapping' : word === 'Array' ? 'a list' : word,
+  )
+
+/** Returns advice to append to a message about a value of the wrong type. */
+function adviceFor(issue: v.BaseIssue<unknown>): string {
+  const { input, expected } = issue
+  if (expected === 'string' && typeof input !== 'object' && isStandard(issue)) return '; put it in quotes'
+  if (typeof input !== 'string' || expected === null) return ''
+  const slip = /Object|Array/.test(expected) ? slipIn(input) : null
+  if (slip !== null) return `; ${slip}`
+  if (expected === 'Array') return `; write [${input}], or begin each entry with "- "`
+  if (expected === 'Object') return '; write each entry as "KEY: VALUE", or as "KEY:" alone'
+  return suggestion(
+    input,
+    [...expected.matchAll(/"([^"]*)"/g)].map(([, word]) => word!),
+  )
+}
+
+/** Returns the message for a number out of range, if the schema has no custom message. */
+function rangeText({ type, message, requirement, received }: v.BaseIssue<unknown>): string | null {
+  if (!message.startsWith('Invalid ')) return null
+  if (type === 'integer' || type === 'safe_integer') return `must be a whole number, not ${received}`
+  if (type !== 'min_value' && type !== 'max_value') return null
+  return `must be at ${type === 'min_value' ? 'least' : 'most'} ${String(requirement)}, not ${received}`
+}
+
+/** Returns the message for too many entries, if the schema has no custom message. */
+function tooManyText(issue: v.BaseIssue<unknown>): string | null {
+  if (issue.type !== 'max_length' && issue.type !== 'max_entries') return null
+  const { requirement } = issue as { requirement?: unknown }
+  const count = Object.keys(issue.input as object).length
+  return `${count} are too many: at most ${String(requirement)} may be`
+}

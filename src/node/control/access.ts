@@ -1,0 +1,126 @@
+/** GET /access: the ports of a running node, and the callers that each admits. */
+
+import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
+import { trustOf } from '../../stack/transport/trust.ts'
+import type { NodeConfig } from '../config/config.ts'
+import { configured, portsOf } from '../config/services.ts'
+import type { Node } from '../node.ts'
+import type { CertificateProblem } from '../node-types.ts'
+import type { ServiceInfo } from '../services/declaration.ts'
+import { kernelAddressOf } from '../services/kernel-options.ts'
+import { ANYONE, callersOf, listeningPorts, type PortAccess } from './port-access.ts'
+
+export type { PortAccess }
+
+export interface CertificateLife {
+  readonly role: 'own' | 'authority' | 'root'
+  readonly name: string
+  readonly untilMs: number
+  /** Negative after its end. */
+  readonly leftMs: number
+  readonly isNearEnd: boolean
+}
+
+export interface NodeAccess {
+  readonly trust: boolean
+  readonly ports: readonly PortAccess[]
+  /** The servers that the node calls without TLS: `trust.plain`. */
+  readonly plain: readonly string[]
+  readonly certificates: readonly CertificateLife[]
+  readonly certificateProblem: CertificateProblem | null
+}
+
+/** A certificate is near its end in the last fifth of its life, when a renewal is overdue, but no earlier than this. */
+const WARN_MS_MAX = 30 * 86_400_000
+
+export async function describeAccess(node: Node): Promise<NodeAccess> {
+  const { config } = node
+  const declared = declaredPorts(config)
+  const others = ((await node.whole?.ports()) ?? listeningPorts(node.runtime, config)).filter(
+    one => !declared.some(({ protocol, port }) => protocol === one.protocol && port === one.port),
+  )
+  return {
+    trust: config.trust !== undefined,
+    ports: [...declared, ...others.map(one => named(one, declared, config)), ...forwardedPorts(config)],
+    plain: config.trust?.plain ?? [],
+    certificates: await certificatesOf(node),
+    certificateProblem: node.certificateProblem(),
+  }
+}
+
+function placesOf(info: ServiceInfo, options: unknown, hasTrust: boolean) {
+  const address = kernelAddressOf(options)
+  // A service that listens again on the kernel's sockets also stays on the node's links.
+  const places = address !== null && info.listenAgain !== undefined ? [null, address] : [address]
+  return places.flatMap(kernel => portsOf(info, options, hasTrust).map(port => ({ ...port, kernel })))
+}
+
+function declaredPorts(config: NodeConfig): PortAccess[] {
+  const hasTrust = config.trust !== undefined
+  return configured(config.services).flatMap(({ name, info, options }) =>
+    placesOf(info, options, hasTrust).flatMap(({ plain = false, ...place }): PortAccess[] => {
+      const callers = hasTrust && info.underTrust?.hasOwnTls !== true ? callersOf(config, name) : ANYONE
+      if (hasTrust && place.protocol === 'tcp' && !plain) {
+        const others = Object.keys(info.underTrust?.rules ?? {}).filter(rule => rule !== name)
+        return [
+          { service: name, ...place, state: 'sealed', callers },
+          ...others.map(
+            (service): PortAccess => ({
+              service,
+              ...place,
+              state: 'sealed',
+              callers: callersOf(config, service),
+            }),
+          ),
+        ]
+      }
+      return callers.includes('anyone')
+        ? [{ service: name, ...place, state: 'open', callers: ANYONE }]
+        : [{ service: name, ...place, state: 'closed', callers: [] }]
+    }),
+  )
+}
+
+/** Names a port that a service opens without declaring it: the UDP port of an RPC server, or a balancer's. */
+function named(one: PortAccess, declared: readonly PortAccess[], { services }: NodeConfig): PortAccess {
+  if (one.service !== 'program') return one
+  const owner = one.protocol === 'udp' ? declared.find(({ port }) => port === one.port) : undefined
+  if (owner !== undefined) return { ...one, service: owner.service }
+  const isFarm = services.balancer?.farms.some(
+    ({ mode, ports }) => mode === 'requests' && ports.includes(one.port),
+  )
+  return isFarm === true ? { ...one, service: 'balancer' } : one
+}
+
+const forwardedPorts = ({ services }: NodeConfig): PortAccess[] =>
+  (services.balancer?.farms ?? [])
+    .filter(({ mode }) => mode !== 'requests')
+    .flatMap(({ protocol, ports }) =>
+      ports.map(port => ({
+        service: 'balancer',
+        protocol: protocol === 'udp' ? 'udp' : 'tcp',
+        port,
+        kernel: null,
+        state: 'forwarded',
+        callers: ANYONE,
+      })),
+    )
+
+async function certificatesOf({ runtime }: Node): Promise<CertificateLife[]> {
+  const credentials = (trustOf(runtime) as TlsTrust | null)?.credentials
+  if (credentials === undefined) return []
+  const { holderOf, parseCertificates } = await import('../../distributed/trust/certificates/certificate.ts')
+  const chain = credentials.own === null ? [] : parseCertificates(credentials.own.chain)
+  const nowMs = runtime.wallMs()
+  return [...chain, ...parseCertificates(credentials.roots)].map((certificate, at) => {
+    const { fromMs, untilMs } = certificate
+    const leftMs = untilMs - nowMs
+    return {
+      role: at >= chain.length ? 'root' : at === 0 ? 'own' : 'authority',
+      name: holderOf(certificate),
+      untilMs,
+      leftMs,
+      isNearEnd: leftMs < Math.min(WARN_MS_MAX, (untilMs - fromMs) / 5),
+    }
+  })
+}

@@ -1,0 +1,457 @@
+/** Talks to the control port of a node. */
+import { type IncomingHttpHeaders, type IncomingMessage, request } from 'node:http'
+import type { Duplex } from 'node:stream'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { ControlSigning } from '../../distributed/parts/audit/control-signing.ts'
+import type { RpcCallLine } from '../../distributed/parts/rpc/rpc-calls.ts'
+import type { BalancerStatus } from '../../distributed/service/balancer/service.ts'
+import { ERROR_CODES, type ErrorCode, StackError } from '../../stack/base/errors.ts'
+import { isListening } from '../../stack/host/socket-file.ts'
+import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
+import type { NodeConfigInput } from '../config/config.ts'
+import type { Reloaded } from '../modules/reload.ts'
+import type { EchoResult, PartCounters } from '../network/network.ts'
+import type { NodeStatus } from '../node.ts'
+import type { CopyTotals } from '../plumbing/copy-totals.ts'
+import type { Injected } from '../plumbing/inject.ts'
+import type { StreamView } from '../plumbing/plumbing.ts'
+import type { IperfLine } from '../services/iperf/lines.ts'
+import type { NodeEvent } from '../status/event-log.ts'
+import type { TimelineEntry } from '../watch/entries.ts'
+import { BridgedStream, STREAM_PROTOCOL } from './bridged-stream.ts'
+import { DATAGRAMS_PROTOCOL } from './datagram-frames.ts'
+import type { PingSummary } from './ping-statistics.ts'
+import type {
+  CaptureRequest,
+  FarmRequest,
+  InjectRequest,
+  IperfOptions,
+  PingOptions,
+  PlumbingRequest,
+  RpcOptions,
+  ServeOptions,
+  TcpListenInput,
+} from './requests.ts'
+import type { ServeLine } from './serve.ts'
+import type { ListenLine } from './tcp.ts'
+import type { UserEnvironment } from './ticket-place.ts'
+
+/**
+ * Sets an empty TLS server name. Otherwise `node:http` checks whether the host is an IP address, which takes 10 ms the
+ * first time.
+ */
+const NO_SERVER_NAME = { servername: '' }
+/** Default timeout in ms. A node answers at once unless it is stopped or hung. */
+const ANSWER_MS = 5_000
+/** A node that answered within this time, in ms, is assumed not to hang. */
+const FRESH_MS = 1_000
+/** Time in ms to wait for a killed node's listening socket to close. It closes later than the node's connections. */
+const DYING_MS = 100
+
+export interface PlumbingView {
+  readonly streams: readonly StreamView[]
+  /** Names of the modules that can be pushed. */
+  readonly modules: readonly string[]
+}
+
+/** One end of a connection. */
+export interface PeerName {
+  readonly address: string
+  readonly port: number
+}
+
+/** A watch of a node over its control port. */
+export interface RemoteWatch {
+  /** `us` is on the clock of `hostNowUs`. @throws StackError `ERR_HANGUP` if the node dies */
+  readonly entries: AsyncGenerator<TimelineEntry>
+  /** Has one plumbing entry added to {@link entries}. */
+  askPlumbing(): Promise<void>
+}
+
+export class ControlClient {
+  /** The socket's path. */
+  readonly path: string
+
+  private readonly answerMs: number
+  private readonly signing: ControlSigning
+  private answeredMs = Number.NEGATIVE_INFINITY
+
+  /**
+   * @param answerMs - how long a node may take to answer
+   * @param env - leads to the user's ticket, whose key signs changes for a node that keeps an audit log
+   */
+  constructor(path: string, answerMs: number = ANSWER_MS, env: UserEnvironment = process.env) {
+    this.signing = new ControlSigning(env, () => this.json('GET', '/audit'))
+    this.path = path
+    this.answerMs = answerMs
+  }
+
+  status(): Promise<NodeStatus> {
+    return this.json('GET', '/status')
+  }
+
+  /** Much cheaper than the whole status, which has all routes and hosts. */
+  async services(): Promise<NodeStatus['services']> {
+    return (await this.json<NodeStatus>('GET', '/status?only=services')).services
+  }
+
+  /**
+   * Detects a hung node before a request that may take long, by asking for the status, which a healthy node returns at
+   * once.
+   */
+  private async checkAnswers(): Promise<void> {
+    if (performance.now() - this.answeredMs > FRESH_MS) await this.status()
+  }
+
+  /** Looks up a name with the node's name servers. @returns null if they do not answer */
+  async findName(name: string, family: 0 | 4 | 6): Promise<readonly string[] | null> {
+    const path = `/names/find?name=${encodeURIComponent(name)}&family=${family}`
+    return (await this.json<{ addresses: string[] | null }>('GET', path)).addresses
+  }
+
+  plumbing(): Promise<PlumbingView> {
+    return this.json('GET', '/plumbing')
+  }
+
+  counters(): Promise<PartCounters> {
+    return this.json('GET', '/counters')
+  }
+
+  /** Opens the node's port for programs at `path`, unless it is already open. @returns the port's path */
+  async programs(path: string): Promise<string> {
+    return (await this.programPort(path)).path
+  }
+
+  /** As {@link programs}, and reports the node's `trust` and its processors, if it has several. */
+  programPort(path: string): Promise<{
+    readonly path: string
+    readonly processors?: number
+    readonly trust?: { readonly plain: string[] }
+  }> {
+    return this.json('POST', '/programs', { path })
+  }
+
+  async events(after = 0): Promise<readonly NodeEvent[]> {
+    return (await this.json<{ events: NodeEvent[] }>('GET', `/events?after=${after}`)).events
+  }
+
+  async metrics(): Promise<string> {
+    return textOf(await this.send('GET', '/metrics'))
+  }
+
+  /**
+   * Changes the plumbing.
+   * @returns the updated stream; `{answer}` for an ioctl, `{loaded}` for a load, `{reloaded}` for a reload
+   */
+  change(change: PlumbingRequest): Promise<{
+    stream?: StreamView
+    answer?: unknown
+    /** The answer of each processor, on a node with several. */
+    answers?: unknown[]
+    loaded?: string[]
+    reloaded?: Reloaded[]
+  }> {
+    return this.json('POST', '/plumbing', change)
+  }
+
+  copies(): Promise<CopyTotals> {
+    return this.json('GET', '/copies')
+  }
+
+  /** Injects packets at a point in a stream. @param request - packets as Base64 */
+  inject(request: InjectRequest): Promise<Injected> {
+    return this.json('POST', '/inject', request)
+  }
+
+  /** @param impair - options of the `impair` module; null removes the impairment */
+  impair(link: string, impair: Readonly<Record<string, unknown>> | null): Promise<{ stream: StreamView }> {
+    return this.json('POST', '/faults', { link, impair })
+  }
+
+  /**
+   * Applies the links, routes and hosts of a changed configuration to the node.
+   * @param reopen - links whose devices are new
+   */
+  configure(config: NodeConfigInput, reopen: readonly string[]): Promise<{ readonly links: string[] }> {
+    return this.json('POST', '/config', { config, reopen })
+  }
+
+  ping(options: PingOptions, signal?: AbortSignal): AsyncGenerator<EchoResult | PingSummary> {
+    return this.follow('POST', '/ping', options, signal)
+  }
+
+  /** Sends one echo request to each address. @returns round-trip times in milliseconds, null where no answer came */
+  async reach(
+    addresses: readonly string[],
+    timeoutMs: number,
+    signal?: AbortSignal,
+  ): Promise<readonly (number | null)[]> {
+    // Allow for the worst case: the node's number of concurrent probes is unknown, and the node may be paused.
+    const late = AbortSignal.timeout(this.answerMs + addresses.length * timeoutMs)
+    const ends = signal === undefined ? late : AbortSignal.any([late, signal])
+    const answer = await this.send('POST', '/reach', { addresses, timeoutMs }, ends)
+    return JSON.parse(await textOf(answer)) as (number | null)[]
+  }
+
+  followEvents(after = 0, signal?: AbortSignal): AsyncGenerator<NodeEvent> {
+    return this.follow('GET', `/events?follow=1&after=${after}`, undefined, signal)
+  }
+
+  /** Watches the node until `signal` is aborted. Resolves once the watch has begun, also after a pause. */
+  async watch(signal?: AbortSignal): Promise<RemoteWatch> {
+    const response = await this.send('GET', '/watch', undefined, signal)
+    const path = `/watch/plumbing?id=${response.headers['putnext-watch']}`
+    return {
+      entries: lines(this.path, response, signal),
+      askPlumbing: () => this.json('GET', path),
+    }
+  }
+
+  /** Starts a live capture. The response stream is a pcapng file. */
+  async capture(options: Partial<CaptureRequest>, signal?: AbortSignal): Promise<IncomingMessage> {
+    await this.checkAnswers()
+    return this.send('POST', '/capture', options, signal)
+  }
+
+  /** A capture to a file that the node writes. */
+  startCapture(options: Partial<CaptureRequest>): Promise<{ id: string; at: string }> {
+    return this.json('POST', '/capture/start', options)
+  }
+
+  stopCapture(id: string): Promise<CaptureTotals> {
+    return this.json('POST', '/capture/stop', { id })
+  }
+
+  /** @throws StackError `ERR_NOT_FOUND` if the node is not a load balancer */
+  farm(): Promise<BalancerStatus> {
+    return this.json('GET', '/farm')
+  }
+
+  changeFarm(request: FarmRequest): Promise<BalancerStatus> {
+    return this.json('POST', '/farm', request)
+  }
+
+  /** Resolves once the services that the node announces can be found by others. */
+  announced(): Promise<{ announced: boolean }> {
+    return this.json('GET', '/names/announced')
+  }
+
+  shutdown(): Promise<{ ending: boolean }> {
+    return this.json('POST', '/shutdown')
+  }
+
+  /** A UDP endpoint of the node's stack; the socket carries frames, see `datagram-frames.ts`. */
+  async datagrams(
+    query: Readonly<Record<string, string | number>>,
+  ): Promise<{ socket: Duplex; port: number }> {
+    await this.checkAnswers()
+    const { socket, headers } = await this.upgrade('/udp', query, DATAGRAMS_PROTOCOL)
+    return { socket, port: Number(headers['putnext-port'] ?? 0) }
+  }
+
+  /**
+   * A TCP connection of the node's stack: `{to, toPort}` connects, `{accept}` accepts one that {@link listenStreams}
+   * announced.
+   * @throws StackError `ERR_CONN_REFUSED`, `ERR_TIMED_OUT`, … as reported by the node
+   */
+  async openStream(
+    query: Readonly<Record<string, string | number>>,
+    signal?: AbortSignal,
+  ): Promise<{ socket: BridgedStream; local: PeerName; remote: PeerName }> {
+    await this.checkAnswers()
+    const { socket, headers } = await this.upgrade('/tcp', query, STREAM_PROTOCOL, signal)
+    const [local, remote] = ['putnext-local', 'putnext-remote'].map(name => peerName(headers[name]))
+    return {
+      socket: new BridgedStream(socket, `the node at ${this.path} has gone`),
+      local: local!,
+      remote: remote!,
+    }
+  }
+
+  listenStreams(options: TcpListenInput, signal?: AbortSignal): AsyncGenerator<ListenLine> {
+    return this.follow('POST', '/tcp/listen', options, signal)
+  }
+
+  /** Serves a directory over HTTP until `signal` is aborted; yields the address, then each request. */
+  serve(options: ServeOptions, signal?: AbortSignal): AsyncGenerator<ServeLine> {
+    return this.follow('POST', '/serve', options, signal)
+  }
+
+  /** Makes remote calls one after the other; a failed call is yielded, not thrown. */
+  rpc(
+    { serverName, ...options }: RpcOptions & { serverName?: string | undefined },
+    signal?: AbortSignal,
+  ): AsyncGenerator<RpcCallLine> {
+    // Not in the body, where a node of 0.3.0 would refuse it.
+    const query = serverName === undefined ? '' : `?${new URLSearchParams({ serverName })}`
+    return this.follow('POST', `/rpc${query}`, options, signal)
+  }
+
+  /** A throughput test, or a server for them until `signal` is aborted. */
+  iperf(options: IperfOptions, signal?: AbortSignal): AsyncGenerator<IperfLine> {
+    return this.follow('POST', '/iperf', options, signal)
+  }
+
+  /** Yields a node's streamed response line by line. */
+  async *follow<T>(method: string, path: string, body: unknown, signal?: AbortSignal): AsyncGenerator<T> {
+    await this.checkAnswers()
+    yield* lines<T>(this.path, await this.send(method, path, body, signal), signal)
+  }
+
+  private async upgrade(
+    path: string,
+    query: Readonly<Record<string, string | number>>,
+    protocol: string,
+    signal?: AbortSignal,
+  ): Promise<{ socket: Duplex; headers: IncomingHttpHeaders }> {
+    const search = new URLSearchParams()
+    for (const [key, value] of Object.entries(query)) search.set(key, String(value))
+    const signature = await this.signing.headers('GET', `${path}?${search}`, '')
+    return new Promise((resolve, reject) => {
+      const asked = request({
+        ...NO_SERVER_NAME,
+        socketPath: this.path,
+        path: `${path}?${search}`,
+        headers: { connection: 'upgrade', upgrade: protocol, ...signature },
+        ...(signal === undefined ? {} : { signal }),
+      })
+      asked.on('upgrade', (response, socket, head) => {
+        if (head.length > 0) socket.unshift(head)
+        resolve({ socket, headers: response.headers })
+      })
+      asked.on('response', response => {
+        textOf(response).then(text => reject(remoteError(response.statusCode ?? 500, text)), reject)
+      })
+      asked.on('error', error => void connectError(this.path, error).then(reject))
+      asked.end()
+    })
+  }
+
+  /** Sends one request and parses the JSON response. @throws StackError from the node; `ERR_TIMED_OUT` on timeout */
+  async json<T>(method: string, path: string, body?: unknown): Promise<T> {
+    const late = AbortSignal.timeout(this.answerMs)
+    try {
+      const answer = JSON.parse(await textOf(await this.send(method, path, body, late))) as T
+      this.answeredMs = performance.now()
+      return answer
+    } catch (error) {
+      if (!late.aborted) throw error
+      throw new StackError('ERR_TIMED_OUT', `the node at ${this.path} does not answer`, {
+        cause: error,
+        hint: 'is it paused? "putnext lab status" shows that, "putnext lab fault continue NODE" lets it go on',
+      })
+    }
+  }
+
+  /** @throws StackError from the node; `ERR_NOT_FOUND` if no node is listening */
+  private async send(
+    method: string,
+    path: string,
+    body?: unknown,
+    signal?: AbortSignal,
+  ): Promise<IncomingMessage> {
+    const text = body === undefined ? '' : JSON.stringify(body)
+    const signature = method === 'POST' ? await this.signing.headers(method, path, text) : {}
+    return new Promise((resolve, reject) => {
+      // Use chunked encoding. After a fixed-length body Node makes an extra empty write, which fails with EPIPE if the
+      // node has already closed.
+      const length = text === '' ? { 'content-length': 0 } : { 'transfer-encoding': 'chunked' }
+      const headers = { 'content-type': 'application/json', ...length, ...signature }
+      const options = { ...NO_SERVER_NAME, socketPath: this.path, method, path, headers, agent: false }
+      const asked = request(signal === undefined ? options : { ...options, signal })
+      asked.on('error', error => void connectError(this.path, error).then(reject))
+      asked.on('response', response => {
+        const status = response.statusCode ?? 500
+        if (status < 400) resolve(response)
+        else textOf(response).then(reported => reject(remoteError(status, reported)), reject)
+      })
+      asked.end(text)
+    })
+  }
+}
+
+function peerName(header: string | string[] | undefined): PeerName {
+  const [address = '', port = '0'] = String(header ?? '').split(' ')
+  return { address, port: Number(port) }
+}
+
+async function connectError(path: string, error: NodeJS.ErrnoException): Promise<Error> {
+  if (error.name === 'AbortError') return error
+  if (error.code === 'ENOENT' || error.code === 'ECONNREFUSED')
+    return new StackError('ERR_NOT_FOUND', `no node listens on ${path}`, {
+      cause: error,
+      hint: 'start it with "putnext node run", "putnext lab up", or in a lab that is up "putnext lab fault start"',
+    })
+  if (error.code === 'EACCES')
+    return new StackError('ERR_ACCESS', `the socket ${path} is another user's`, {
+      cause: error,
+      hint: 'run as the user who started the node',
+    })
+  if (error.code === 'ECONNRESET' || error.code === 'EPIPE') {
+    await sleep(DYING_MS)
+    if (!(await isListening(path))) return gone(path, error)
+    const why = 'too many commands are at work on it, or it has no free file descriptors'
+    return new StackError('ERR_BUSY', `the node at ${path} is busy: ${why}`, {
+      cause: error,
+      hint: 'try again later, end a command that follows, captures or serves, or raise "ulimit -n" of the node',
+    })
+  }
+  return new StackError('ERR_HOST', `the node at ${path} broke off (${error.code ?? error.message})`, {
+    cause: error,
+  })
+}
+
+function remoteError(status: number, text: string): StackError {
+  try {
+    const { error } = JSON.parse(text) as { error: { code: string; message: string; hint?: string } }
+    const code = error.code in ERROR_CODES ? (error.code as ErrorCode) : 'ERR_HOST'
+    return new StackError(code, error.message, error.hint === undefined ? {} : { hint: error.hint })
+  } catch {
+    return new StackError('ERR_PROTOCOL', `the node answered with status ${status} and no reason`)
+  }
+}
+
+async function textOf(response: IncomingMessage): Promise<string> {
+  response.setEncoding('utf8')
+  let text = ''
+  for await (const chunk of response) text += chunk as string
+  return text
+}
+
+/** @throws StackError `ERR_HANGUP` if the node ends in the middle of its answer */
+async function* chunks(
+  path: string,
+  response: IncomingMessage,
+  signal?: AbortSignal,
+): AsyncGenerator<string> {
+  try {
+    for await (const chunk of response) yield chunk as string
+  } catch (error) {
+    // Check the signal first: an abort looks the same as a response that the node cut off.
+    signal?.throwIfAborted()
+    throw (error as NodeJS.ErrnoException).code === 'ECONNRESET' ? gone(path, error) : error
+  }
+}
+
+function gone(path: string, cause: unknown): StackError {
+  return new StackError('ERR_HANGUP', `the node at ${path} has gone: it was ended, or it crashed`, {
+    cause,
+    hint: 'start it again with "putnext node run", or in a lab with "putnext lab fault start"; its own output shows why it ended',
+  })
+}
+
+/** Yields lines of JSON as they arrive. Throws if a line reports an error. */
+async function* lines<T>(path: string, response: IncomingMessage, signal?: AbortSignal): AsyncGenerator<T> {
+  response.setEncoding('utf8')
+  let rest = ''
+  for await (const chunk of chunks(path, response, signal)) {
+    const parts = chunk.split('\n')
+    // Split only the new chunk, because one line may span many chunks.
+    parts[0] = rest + parts[0]
+    rest = parts.pop()!
+    for (const line of parts) {
+      if (line.startsWith('{"error":')) throw remoteError(500, line)
+      yield JSON.parse(line) as T
+    }
+  }
+}

@@ -1,0 +1,71 @@
+/**
+ * The connections of a control port. When there are too many, the one that has been idle longest is closed. If all are
+ * active, new connections get a "busy" response.
+ */
+import type { Duplex } from 'node:stream'
+import { type LimitReporter, ServiceLimit } from '../services/service-limit.ts'
+
+/**
+ * Maximum active connections, such as commands that follow events, capture packets, serve files or relay a TCP
+ * connection.
+ */
+export const CONNECTIONS_MAX = 64
+/** Most connections that are being sent the "port is full" answer at once. Further ones are closed without it. */
+export const REFUSALS_MAX = 16
+
+export class ControlConnections {
+  /** Connections, oldest first, each with whether it has a request in progress. */
+  private readonly working = new Map<Duplex, boolean>()
+  private readonly refused = new WeakSet<Duplex>()
+  private readonly limit: ServiceLimit
+
+  constructor(report: LimitReporter) {
+    this.limit = new ServiceLimit(
+      report,
+      'control.full',
+      `${CONNECTIONS_MAX} commands are at work on the control port, which is the most; others are refused`,
+    )
+  }
+
+  add(socket: Duplex): void {
+    if (this.working.size >= CONNECTIONS_MAX && !this.makeRoom()) {
+      this.limit.refuse()
+      this.refused.add(socket)
+      return
+    }
+    this.working.set(socket, false)
+    socket.on('close', () => this.working.delete(socket))
+  }
+
+  /** Counts a connection that was closed without a response, because too many refusals were already in progress. */
+  dropped(): void {
+    this.limit.refuse()
+  }
+
+  isRefused(socket: Duplex): boolean {
+    return this.refused.has(socket)
+  }
+
+  began(socket: Duplex): void {
+    if (this.working.has(socket)) this.working.set(socket, true)
+  }
+
+  ended(socket: Duplex): void {
+    // Move the connection to the end, as the most recently used.
+    if (this.working.delete(socket) && !socket.destroyed) this.working.set(socket, false)
+  }
+
+  get counters(): Readonly<Record<'open' | 'refused-full', number>> {
+    return { open: this.working.size, 'refused-full': this.limit.refused }
+  }
+
+  private makeRoom(): boolean {
+    for (const [socket, isWorking] of this.working) {
+      if (isWorking) continue
+      this.working.delete(socket)
+      socket.destroy()
+      return true
+    }
+    return false
+  }
+}

@@ -1,0 +1,45 @@
+/** Control requests for the packet filter of a node, or for the module "filter" on one of its links. */
+import type { FilterListing } from '../../stack/inet/filter/filter.ts'
+import type { FilterTraceLine } from '../../stack/inet/filter/traces.ts'
+import type { ControlContext } from './context.ts'
+import { findFilter } from './find-filter.ts'
+import type { FilterRequest, FilterTraceRequest } from './requests.ts'
+
+/** Most bytes of a trace that wait for a slow reader. Further lines are left out. */
+const TRACE_BYTES_MAX = 1024 * 1024
+
+export async function getFilter({ node, url: { searchParams } }: ControlContext): Promise<FilterListing> {
+  const link = searchParams.get('link') ?? undefined
+  const filter = await findFilter(node, link)
+  return filter.list(searchParams.has('handles'), await node.whole?.filterTallies(link))
+}
+
+export async function postFilter({ node, body }: ControlContext): Promise<Pick<FilterListing, 'chains'>> {
+  const request = body as FilterRequest
+  const { commands, source, replace, link } = request
+  const filter = await findFilter(node, link)
+  if (node.whole === null) filter.change(commands, source, replace)
+  else await node.whole.changeFilter(request)
+  const what = commands.length <= 200 && !commands.includes('\n') ? commands : `the commands of ${source}`
+  node.events.add('info', 'filter.changed', link === undefined ? what : `${link}: ${what}`)
+  return { chains: filter.chains() }
+}
+
+export async function postFilterTrace({ node, body, response, signal }: ControlContext): Promise<void> {
+  const request = body as FilterTraceRequest
+  const filter = await findFilter(node, request.link)
+  let unread = 0
+  const report = (line: FilterTraceLine): void => {
+    // The trace has not begun on all processors yet.
+    if (!response.headersSent) return
+    const skipped = line.skipped + unread
+    unread = response.writableLength > TRACE_BYTES_MAX ? skipped + 1 : 0
+    if (unread === 0) response.write(`${JSON.stringify({ kind: 'packet', ...line, skipped })}\n`)
+  }
+  const stop =
+    node.whole === null ? filter.trace(request.matches, report) : await node.whole.trace(request, report)
+  response.writeHead(200, { 'content-type': 'application/x-ndjson' })
+  response.write(`${JSON.stringify({ kind: 'tracing', isActive: filter.isActive })}\n`)
+  if (!signal.aborted) await new Promise(resolve => signal.addEventListener('abort', resolve, { once: true }))
+  stop()
+}

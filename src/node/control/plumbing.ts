@@ -1,0 +1,38 @@
+/** POST /plumbing and POST /faults: changes to the modules of a node. */
+
+import type { Reloaded } from '../modules/reload.ts'
+import type { Node } from '../node.ts'
+import { changeStream } from '../plumbing/joints.ts'
+import { requestOf } from '../plumbing/plumbing.ts'
+import type { FaultRequest, PlumbingRequest } from './requests.ts'
+
+export async function changePlumbing(node: Node, request: PlumbingRequest): Promise<unknown> {
+  if (request.op === 'load')
+    return { loaded: await node.loadModules(request.file, undefined, request.allowOlder) }
+  if (request.op === 'reload') return { reloaded: await reload(node, request.file, request.allowOlder) }
+  if (request.op === 'ioctl') {
+    const { stream, module, command, argument } = request
+    if (node.whole === null)
+      return { answer: (await requestOf(node.runtime, stream, module ?? null, command, argument)) ?? null }
+    const answers = await node.whole.ioctl(request)
+    return { answer: answers[0], answers }
+  }
+  return { stream: await changeStream(node, request) }
+}
+
+/** Also logs the result: a module's author may be watching the node's events rather than the command. */
+async function reload(node: Node, file: string, allowsOlder?: boolean): Promise<Reloaded[]> {
+  try {
+    const reloaded = await node.reloadModules(file, undefined, allowsOlder)
+    const text = reloaded.map(({ module, instances }) => `${module} (${instances})`).join(', ')
+    node.events.add('info', 'plumbing.reloaded', `${file}: ${text}`)
+    return reloaded
+  } catch (error) {
+    node.events.add('warn', 'plumbing.reload-refused', (error as Error).message)
+    throw error
+  }
+}
+
+export async function impairLink(node: Node, { link, impair }: FaultRequest): Promise<unknown> {
+  return { stream: await changeStream(node, { op: 'faults', stream: link, impair }) }
+}

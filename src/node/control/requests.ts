@@ -1,0 +1,268 @@
+/** Schemas of the request bodies of a control port, checked before anything is done. */
+import * as v from 'valibot'
+import { readBackend } from '../../distributed/service/balancer/declaration.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { IPERF_PORT } from '../services/iperf/declaration.ts'
+import { BLOCK_BYTES_MAX, OMIT_SECONDS_MAX, SECONDS_MAX, STREAMS_MAX } from '../services/iperf/parameters.ts'
+
+const NAME_MAX = 200
+
+const text = v.pipe(v.string(), v.nonEmpty(), v.maxLength(NAME_MAX))
+const options = v.optional(v.unknown())
+
+const push = v.strictObject({ op: v.literal('push'), stream: text, module: text, options })
+const insert = v.strictObject({ op: v.literal('insert'), stream: text, module: text, below: text, options })
+const remove = v.strictObject({ op: v.literal('remove'), stream: text, module: text })
+const pop = v.strictObject({ op: v.literal('pop'), stream: text })
+const configure = v.strictObject({
+  op: v.literal('configure'),
+  stream: text,
+  module: text,
+  options: v.unknown(),
+})
+const ioctl = v.strictObject({
+  op: v.literal('ioctl'),
+  stream: text,
+  module: v.optional(text),
+  command: text,
+  argument: v.optional(v.unknown()),
+})
+const moduleFile = { file: v.pipe(v.string(), v.nonEmpty()), allowOlder: v.optional(v.boolean()) }
+const load = v.strictObject({ op: v.literal('load'), ...moduleFile })
+const reload = v.strictObject({ op: v.literal('reload'), ...moduleFile })
+
+/** POST /plumbing */
+export const plumbingRequest = v.variant('op', [push, insert, remove, pop, configure, ioctl, load, reload])
+
+/** POST /inject: packets as Base64, of 65,535 bytes at the most. */
+export const injectRequest = v.strictObject({
+  stream: text,
+  /** Inject below this module instance. Default: the top of the stream. */
+  module: v.optional(text),
+  direction: v.optional(v.picklist(['up', 'down']), 'up'),
+  packets: v.pipe(
+    v.array(v.pipe(v.string(), v.nonEmpty(), v.maxLength(87_380), v.base64('must be base64'))),
+    v.maxLength(1_000),
+  ),
+})
+
+/** POST /ping */
+export const pingRequest = v.strictObject({
+  address: text,
+  count: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(1_000_000)), 4),
+  intervalMs: v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(3_600_000)), 1_000),
+  bytes: v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_507)), 56),
+  timeoutMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(3_600_000)), 1_000),
+  ttl: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(255))),
+})
+
+/** POST /reach */
+export const reachRequest = v.strictObject({
+  addresses: v.pipe(v.array(text), v.maxLength(1_024)),
+  timeoutMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(60_000)), 2_000),
+})
+
+/** POST /faults: sets a link's impairment. Null or an omitted value removes it. */
+export const faultRequest = v.strictObject({
+  link: text,
+  impair: v.optional(v.nullable(v.record(v.string(), v.unknown())), null),
+})
+
+/** POST /farm: changes the backends behind the virtual address of a balancer. */
+export const farmRequest = v.strictObject({
+  op: v.picklist(['drain', 'undrain', 'add', 'remove']),
+  /** Address of the backend, optionally with a port. */
+  backend: v.pipe(
+    text,
+    v.check(given => readBackend(given) !== null, 'must be an address, as 10.0.0.1 or 10.0.0.1:8080'),
+  ),
+  /** The virtual address, with an optional port. Needed if the node has several. */
+  of: v.optional(
+    v.pipe(
+      text,
+      v.check(given => readBackend(given) !== null, 'must be a virtual address, as 10.0.0.9 or 10.0.0.9:80'),
+    ),
+  ),
+  /** Weight of a backend that is added; 0 for a spare. */
+  weight: v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(1_000)), 1),
+})
+export type FarmRequest = v.InferOutput<typeof farmRequest>
+
+/** POST /filter: changes the packet filter of the node, or of one link. */
+export const filterRequest = v.strictObject({
+  /** Commands in the syntax of nft. */
+  commands: v.string(),
+  /** Name of the commands in messages, such as their file. */
+  source: v.optional(v.pipe(v.string(), v.maxLength(4_096)), 'command'),
+  /** Begin with an empty rule set. */
+  replace: v.optional(v.boolean(), false),
+  link: v.optional(text),
+})
+export type FilterRequest = v.InferOutput<typeof filterRequest>
+
+/** POST /filter/trace */
+export const filterTraceRequest = v.strictObject({
+  matches: v.optional(v.pipe(v.string(), v.maxLength(4_096)), ''),
+  link: v.optional(text),
+})
+export type FilterTraceRequest = v.InferOutput<typeof filterTraceRequest>
+
+/** POST /config: a whole node file, as JSON. */
+export const configRequest = v.strictObject({
+  config: v.unknown(),
+  reopen: v.optional(v.array(text), []),
+})
+
+/** POST /capture/start captures to a file. POST /capture returns the capture as the response. */
+export const captureRequest = v.strictObject({
+  stream: v.optional(text),
+  /** Capture below this module instance. Default: the top of the stream. */
+  module: v.optional(text),
+  snaplen: v.optional(v.pipe(v.number(), v.integer(), v.minValue(64), v.maxValue(262_144))),
+  filter: v.optional(v.pipe(v.string(), v.maxLength(1_000))),
+  count: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1))),
+  /** Duration, at most three weeks. Node's timers hold 31 bits of milliseconds, and longer ones fire immediately. */
+  seconds: v.optional(v.pipe(v.number(), v.minValue(0.001), v.maxValue(21 * 24 * 3_600))),
+  file: v.optional(v.pipe(v.string(), v.nonEmpty())),
+})
+
+/** POST /capture/stop */
+export const captureStopRequest = v.strictObject({ id: text })
+
+/** Query parameters of GET /udp, which upgrades to datagrams. */
+export const udpRequest = v.strictObject({
+  /** Destination address; absent for an endpoint that listens. */
+  to: v.optional(text),
+  toPort: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535))),
+  port: v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)), 0),
+  address: v.optional(text),
+})
+
+const port = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535))
+const anyPort = v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)), 0)
+
+/**
+ * Query parameters of GET /tcp, which upgrades to a byte stream. It connects, or accepts a connection that a listener
+ * announced.
+ */
+export const tcpRequest = v.union(
+  [
+    v.strictObject({ accept: v.pipe(v.number(), v.integer(), v.minValue(1)) }),
+    v.strictObject({
+      to: text,
+      toPort: port,
+      port: anyPort,
+      address: v.optional(text),
+      timeoutMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(3_600_000))),
+      trust: v.optional(v.literal('1')),
+      serverName: v.optional(v.pipe(text, v.maxLength(254))),
+    }),
+  ],
+  'must be {to, toPort, port, address, timeoutMs, trust, serverName} or {accept}',
+)
+
+/** POST /tcp/listen */
+export const tcpListenRequest = v.strictObject({
+  port: anyPort,
+  address: v.optional(text),
+  /** Number of connections to accept before the listener closes. */
+  count: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1))),
+})
+
+/** POST /programs */
+export const programsRequest = v.strictObject({ path: text })
+export type ProgramsRequest = v.InferOutput<typeof programsRequest>
+
+/** POST /serve: an HTTP server for a directory. */
+export const serveRequest = v.strictObject({
+  directory: v.pipe(v.string(), v.nonEmpty(), v.maxLength(4_096)),
+  port: v.optional(port, 80),
+  address: v.optional(text),
+  listings: v.optional(v.boolean(), true),
+  hidden: v.optional(v.boolean(), false),
+  symlinks: v.optional(v.picklist(['none', 'inside', 'all']), 'inside'),
+})
+
+const whole = (min: number, max: number) => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max))
+const intervalSeconds = v.optional(v.pipe(v.number(), v.minValue(0.1), v.maxValue(60)), 1)
+
+/** POST /rpc */
+export const rpcRequest = v.strictObject({
+  address: text,
+  /** Server port. If omitted, it is looked up with the server's rpcbind. */
+  port: v.optional(port),
+  transport: v.optional(v.picklist(['tcp', 'udp']), 'tcp'),
+  program: whole(0, 0xffff_ffff),
+  version: whole(0, 0xffff_ffff),
+  procedure: v.optional(whole(0, 0xffff_ffff), 0),
+  /** The call's arguments as base64-encoded XDR. */
+  args: v.optional(v.pipe(v.string(), v.base64('must be base64')), ''),
+  count: v.optional(whole(1, 1_000_000), 1),
+  intervalMs: v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(3_600_000)), 1_000),
+  timeoutMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(3_600_000)), 10_000),
+  /** User id for AUTH_SYS credentials; without it no credentials are sent. */
+  uid: v.optional(whole(0, 0xffff_ffff)),
+})
+
+/** POST /iperf */
+export const iperfRequest = v.variant('role', [
+  v.strictObject({
+    role: v.literal('server'),
+    port: v.optional(port, IPERF_PORT),
+    address: v.optional(text),
+    intervalSeconds,
+    /** Stop the server after one test. */
+    once: v.optional(v.boolean(), false),
+  }),
+  v.strictObject({
+    role: v.literal('client'),
+    address: text,
+    port: v.optional(port, IPERF_PORT),
+    protocol: v.optional(v.picklist(['tcp', 'udp']), 'tcp'),
+    direction: v.optional(v.picklist(['forward', 'reverse', 'both']), 'forward'),
+    parallel: v.optional(whole(1, STREAMS_MAX), 1),
+    seconds: v.optional(whole(1, SECONDS_MAX)),
+    bytes: v.optional(whole(1, Number.MAX_SAFE_INTEGER)),
+    blocks: v.optional(whole(1, Number.MAX_SAFE_INTEGER)),
+    omitSeconds: v.optional(whole(0, OMIT_SECONDS_MAX), 0),
+    /** Block size in bytes. Default: 128 KiB for TCP, 1,448 for UDP. */
+    blockBytes: v.optional(whole(1, BLOCK_BYTES_MAX)),
+    /** Rate limit per connection, 0 for none; the default for UDP is 1 Mbit/s. */
+    bitsPerSecond: v.optional(whole(0, Number.MAX_SAFE_INTEGER)),
+    noDelay: v.optional(v.boolean(), false),
+    maxSegment: v.optional(whole(0, 65_535), 0),
+    windowBytes: v.optional(whole(0, 512 * 1024 * 1024), 0),
+    intervalSeconds,
+    /** Timeout in ms for the server's answer in each step. */
+    timeoutMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(3_600_000)), 10_000),
+  }),
+])
+
+export type PlumbingRequest = v.InferOutput<typeof plumbingRequest>
+export type InjectRequest = v.InferOutput<typeof injectRequest>
+export type PingRequest = v.InferOutput<typeof pingRequest>
+export type ReachRequest = v.InferOutput<typeof reachRequest>
+export type PingOptions = v.InferInput<typeof pingRequest>
+export type CaptureRequest = v.InferOutput<typeof captureRequest>
+export type ConfigRequest = v.InferOutput<typeof configRequest>
+export type FaultRequest = v.InferOutput<typeof faultRequest>
+export type UdpRequest = v.InferOutput<typeof udpRequest>
+export type TcpRequest = v.InferOutput<typeof tcpRequest>
+export type TcpListenRequest = v.InferOutput<typeof tcpListenRequest>
+export type TcpListenInput = v.InferInput<typeof tcpListenRequest>
+export type ServeRequest = v.InferOutput<typeof serveRequest>
+export type RpcOptions = v.InferInput<typeof rpcRequest>
+export type IperfRequest = v.InferOutput<typeof iperfRequest>
+export type IperfOptions = v.InferInput<typeof iperfRequest>
+export type ServeOptions = v.InferInput<typeof serveRequest>
+
+/** @throws StackError `ERR_BAD_ARGUMENT`, naming every field that is wrong */
+export function checkRequest(schema: v.GenericSchema, value: unknown): unknown {
+  const result = v.safeParse(schema, value)
+  if (result.success) return result.output
+  const problems = result.issues.map(issue => {
+    const path = v.getDotPath(issue)
+    return path === null ? issue.message : `${path}: ${issue.message}`
+  })
+  throw new StackError('ERR_BAD_ARGUMENT', problems.join('; '))
+}

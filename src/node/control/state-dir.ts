@@ -1,0 +1,125 @@
+/** Where running nodes and labs are found: control sockets and records, by name. */
+import { existsSync, lstatSync, readdirSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { didYouMean } from '../../stack/base/did-you-mean.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { isListening, removeSocketFile, statSocketFile } from '../../stack/host/socket-file.ts'
+
+const SOCKET_SUFFIX = '.sock'
+/** File suffix of a node's IPC socket, if the configuration enables the port without giving a path. */
+export const PORT_SUFFIX = '.ipc'
+
+/** Age at which an unanswered socket file is stale, in ms. A starting node briefly has the file before it listens. */
+const STALE_AFTER_MS = 60_000
+
+type Environment = Readonly<Record<string, string | undefined>>
+
+/**
+ * `PUTNEXT_STATE_DIR`, else `/run/putnext` for root, else `putnext` in the user's runtime directory, else a per-user
+ * directory in the temporary directory.
+ * @throws StackError `ERR_ACCESS` if that directory belongs to another user
+ */
+export function stateDirectory(env: Environment = process.env): string {
+  const chosen = env['PUTNEXT_STATE_DIR']
+  if (chosen !== undefined && chosen !== '') return chosen
+  if (process.geteuid?.() === 0) return '/run/putnext'
+  const runtime = env['XDG_RUNTIME_DIR']
+  if (runtime !== undefined && runtime !== '') return join(runtime, 'putnext')
+  return ownTemporaryDirectory()
+}
+
+/** Any user can create directories in /tmp, so check that an existing one is ours. @throws StackError `ERR_ACCESS` */
+function ownTemporaryDirectory(): string {
+  const user = process.geteuid?.() ?? -1
+  const path = join(tmpdir(), `putnext-${user}`)
+  const found = lstatSync(path, { throwIfNoEntry: false })
+  if (found === undefined || (found.isDirectory() && found.uid === user)) return path
+  throw new StackError('ERR_ACCESS', `${path} is not ours`, {
+    hint: 'name a directory of yours with PUTNEXT_STATE_DIR',
+  })
+}
+
+/** Returns the default path of a node's control socket. @param lab - the node's lab, if any */
+export function controlSocketPath(node: string, lab?: string, env: Environment = process.env): string {
+  const directory = lab === undefined ? stateDirectory(env) : join(stateDirectory(env), lab)
+  return join(directory, `${node}${SOCKET_SUFFIX}`)
+}
+
+/** Returns the IPC socket path for a node whose file has `ipc: true`. */
+export function defaultPortPath(node: string, env: Environment = process.env): string {
+  return join(stateDirectory(env), `${node}${PORT_SUFFIX}`)
+}
+
+/**
+ * Returns the IPC socket path for a node that configures none: next to its control socket, so it is removed with the
+ * lab.
+ */
+export function portPathBeside(control: string): string {
+  return control.replace(/\.sock$/, '') + PORT_SUFFIX
+}
+
+/** Names of the nodes that have a socket: `n1`, and `LAB/n1` for those of labs. */
+export function knownNodes(env: Environment = process.env): string[] {
+  const directory = stateDirectory(env)
+  const sockets = (path: string): string[] =>
+    existsSync(path)
+      ? readdirSync(path).flatMap(file =>
+          file.endsWith(SOCKET_SUFFIX) ? [file.slice(0, -SOCKET_SUFFIX.length)] : [],
+        )
+      : []
+  if (!existsSync(directory)) return []
+  const labs = readdirSync(directory, { withFileTypes: true }).filter(entry => entry.isDirectory())
+  return [
+    ...sockets(directory),
+    ...labs.flatMap(({ name }) => sockets(join(directory, name)).map(node => `${name}/${node}`)),
+  ].sort()
+}
+
+/**
+ * Resolves a NODE command-line argument to a control socket. NODE is a socket path, `LAB/NODE`, or a node name. A bare
+ * name also matches a lab's node if it is unique.
+ * @throws StackError `ERR_NOT_FOUND`, listing the known nodes
+ */
+export function resolveNode(node: string, env: Environment = process.env): string {
+  if (node.startsWith('/') || node.startsWith('./') || node.endsWith(SOCKET_SUFFIX)) return node
+  const known = knownNodes(env)
+  const found = known.includes(node) ? [node] : known.filter(name => name.endsWith(`/${node}`))
+  if (found.length === 1) {
+    const [lab, name] = found[0]!.includes('/') ? found[0]!.split('/') : [undefined, found[0]!]
+    return controlSocketPath(name!, lab, env)
+  }
+  if (found.length > 1)
+    throw new StackError('ERR_NOT_FOUND', `more than one node is named ${node}`, {
+      hint: `say which: ${found.join(', ')}`,
+    })
+  throw new StackError('ERR_NOT_FOUND', `no node named "${node}" is running`, {
+    hint:
+      known.length === 0
+        ? `no node is known in ${stateDirectory(env)}; is one running, and as the same user?`
+        : didYouMean(node, known),
+  })
+}
+
+/**
+ * Returns the IPC socket path (for `attach` of `putnext/ipc`) of a node whose node file or lab file has `ipc: true`.
+ * @param node - `LAB/NODE`, or the bare name if it is unique
+ * @throws StackError `ERR_NOT_FOUND` if there is no such node, or it has no IPC port
+ */
+export function programPortPath(node: string, env: Environment = process.env): string {
+  const path = resolveNode(node, env).replace(/\.sock$/, PORT_SUFFIX)
+  if (existsSync(path)) return path
+  throw new StackError('ERR_NOT_FOUND', `the node ${node} has no port for programs of other processes`, {
+    hint: 'say "ipc: true" in its file, or of it in the lab file',
+  })
+}
+
+/** Removes the sockets of nodes that were killed. A lab's sockets are removed with the lab. */
+export async function removeStaleSockets(directory: string): Promise<void> {
+  for (const entry of existsSync(directory) ? readdirSync(directory, { withFileTypes: true }) : []) {
+    const path = join(directory, entry.name)
+    if (!entry.isSocket() || !(path.endsWith(SOCKET_SUFFIX) || path.endsWith(PORT_SUFFIX))) continue
+    const changed = Number(statSocketFile(path)?.mtimeMs ?? Number.POSITIVE_INFINITY)
+    if (Date.now() - changed > STALE_AFTER_MS && !(await isListening(path))) removeSocketFile(path)
+  }
+}

@@ -1,0 +1,35 @@
+/** The state of a link, as `putnext node status` shows it. */
+
+import { type InterfacesView, liveAddresses } from '../network/live-addresses.ts'
+import type { NodeLink } from './links.ts'
+
+export interface LinkStatus {
+  readonly name: string
+  readonly driver: string
+  /** Current addresses, including those from DHCP and routers. Link-local addresses come last. */
+  readonly addresses: readonly string[]
+  readonly modules: readonly string[]
+  /** `up`, or the reason the link went down. */
+  readonly state: string
+  /** False for a wire whose other end is not attached. */
+  readonly joined: boolean
+}
+
+/** `up`, or the reason why the link went down. */
+export function linkState({ stream }: NodeLink): string {
+  const { error, hangup } = stream.poll()
+  const described = stream.bottom.info.describe?.(stream.bottom.state) as { gone?: unknown } | undefined
+  return described?.gone === true ? 'device gone' : error !== null ? error.message : hangup ? 'hung up' : 'up'
+}
+
+export function linkStatus(link: NodeLink, network: InterfacesView): LinkStatus {
+  const { config, stream, isJoined } = link
+  return {
+    name: config.name,
+    driver: config.driver,
+    addresses: liveAddresses(network, config.name),
+    modules: stream.modules,
+    state: linkState(link),
+    joined: isJoined(),
+  }
+}

@@ -1,0 +1,28 @@
+/** The modules that every node can push without loading anything. */
+
+import { rpcmod } from '../../distributed/rpc/rpcmod.ts'
+import { integrityModule } from '../../distributed/trust/integrity/integrity.ts'
+import { nullModule } from '../../stack/driver/null.ts'
+import { captureModule } from '../../stack/module/capture/capture-file.ts'
+import { impairModule } from '../../stack/module/impair/impair.ts'
+import type { AnyModule } from '../../stack/streams/module.ts'
+import type { Registry } from '../../stack/streams/registry.ts'
+
+const BUILTIN: readonly AnyModule[] = [captureModule, impairModule, integrityModule, nullModule, rpcmod]
+
+export function registerBuiltinModules(registry: Registry): void {
+  for (const info of BUILTIN) registry.register(info)
+}
+
+/** Modules that are loaded at their first use. A user's module of the same name comes first. */
+const LAZY: ReadonlyMap<string, () => Promise<AnyModule>> = new Map([
+  ['filter', async () => (await import('../../stack/inet/filter/module.ts')).filterModule],
+])
+
+export const LAZY_MODULES: readonly string[] = [...LAZY.keys()]
+
+/** Registers the module of that name, if it is one of {@link LAZY_MODULES} and the name is free. */
+export async function loadLazyModule(registry: Registry, name: string): Promise<void> {
+  const info = registry.has(name) ? undefined : await LAZY.get(name)?.()
+  if (info !== undefined && !registry.has(name)) registry.register(info)
+}

@@ -1,0 +1,51 @@
+/** Checks a node's pushed modules in a dry run. Their names are known only after their files are loaded. */
+
+import type { SigningConfig } from '../../distributed/trust/signatures/signed-code.ts'
+import { didYouMean } from '../../stack/base/did-you-mean.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { type PushSpec, Registry } from '../../stack/streams/registry.ts'
+import { registerBuiltinModules } from './builtin-modules.ts'
+import { loadModuleFile, trialCode } from './module-loader.ts'
+import { nameModules } from './module-names.ts'
+
+/** Modules that the stack and the loop of a running node register. */
+const OF_RUNNING_NODE = ['ether', 'bypass']
+
+/**
+ * @param files - the node's `modules`
+ * @param pushes - the modules to push, keyed by a location for messages, such as `link w0`
+ * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, as starting the node would
+ */
+export async function checkModules(
+  files: readonly string[],
+  pushes: Readonly<Record<string, PushSpec[]>>,
+  directory: string,
+  signing?: SigningConfig,
+): Promise<void> {
+  const code = await trialCode(signing, directory)
+  const registry = new Registry()
+  registerBuiltinModules(registry)
+  const own = new Set<string>()
+  const load = async (file: string): Promise<string[]> => {
+    const { modules } = await loadModuleFile(file, directory, code)
+    for (const info of modules.filter(({ name }) => !own.has(name))) {
+      registry.register(info)
+      own.add(info.name)
+    }
+    return modules.map(({ name }) => name)
+  }
+  for (const file of files) await load(file)
+  const toName = Object.entries(pushes).map(
+    ([place, specs]) => [place, specs.filter(({ module }) => !OF_RUNNING_NODE.includes(module))] as const,
+  )
+  const named = await nameModules(
+    { links: [], autopush: Object.fromEntries(toName) },
+    { registry, directory, load },
+  )
+  for (const [place, specs] of Object.entries(named.autopush))
+    for (const { module } of specs)
+      if (!registry.has(module))
+        throw new StackError('ERR_NOT_FOUND', `${place}: no module named "${module}"`, {
+          hint: didYouMean(module, [...registry.names(), ...OF_RUNNING_NODE]),
+        })
+}

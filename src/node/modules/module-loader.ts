@@ -1,0 +1,175 @@
+/** Loads a user's protocol modules: ES modules that export one or more ModuleInfo objects. */
+
+import { spawnSync } from 'node:child_process'
+import { realpathSync, statSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import type { CodeSource, SignedCode, SigningConfig } from '../../distributed/trust/signatures/signed-code.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { HostDisk } from '../../stack/machine/host-disk.ts'
+import type { AnyModule } from '../../stack/streams/module.ts'
+import type { ImportedFile } from '../services/declaration.ts'
+import { findModuleFile, isModulePath, isTypeScript, mounted } from './module-path.ts'
+import { providePutnext } from './own-package.ts'
+
+/** Timeout for Node to check one file, in ms. */
+const CHECK_TIMEOUT_MS = 10_000
+
+const isSide = (value: unknown): boolean =>
+  typeof value === 'object' && value !== null && typeof (value as { put?: unknown }).put === 'function'
+
+/** Whether a value has the shape of a ModuleInfo or DriverInfo. */
+function isModuleInfo(value: unknown): value is AnyModule {
+  if (typeof value !== 'object' || value === null) return false
+  const { name, hiwat, lowat, open, close, read, write } = value as Record<string, unknown>
+  return (
+    typeof name === 'string' &&
+    typeof hiwat === 'number' &&
+    typeof lowat === 'number' &&
+    typeof open === 'function' &&
+    typeof close === 'function' &&
+    isSide(read) &&
+    isSide(write)
+  )
+}
+
+/** The result of loading a module file. */
+interface ModuleFile {
+  /** Modules that the file exports; at least one. */
+  readonly modules: readonly AnyModule[]
+  /** Names under which the file appears in stack traces. */
+  readonly names: readonly string[]
+  /** All exports of the file. */
+  readonly exported: Readonly<Record<string, unknown>>
+}
+
+/**
+ * Loads a user's file, or reloads it if it was edited since the last load.
+ * @param file - path relative to `directory`, or the name of a package installed there
+ * @param code - loads it in place of Node, on a node that runs only signed code
+ * @param onImport - called just before the import itself
+ * @throws StackError `ERR_NOT_FOUND` if there is no such file or package, `ERR_BAD_CONFIG` if it fails to load,
+ * `ERR_ACCESS` if its signature is refused
+ */
+export async function importFile(
+  file: string,
+  directory: string,
+  code: CodeSource | null = null,
+  onImport?: () => void,
+): Promise<ImportedFile & { /** How stacks name it. */ readonly names: readonly string[] }> {
+  const { path, url, run } = await prepareFile(file, directory, code)
+  onImport?.()
+  try {
+    const exported = await run()
+    return {
+      path,
+      names: [url, realPathOf(path)],
+      exported,
+      whereThrown: error => whereThrown(error, path),
+    }
+  } catch (cause) {
+    const text = cause instanceof Error ? cause.message : String(cause)
+    const line = cause instanceof Error ? lineOf(cause, path) : null
+    const where = line === null ? path : `${path}:${line}`
+    throw new StackError('ERR_BAD_CONFIG', `the module file ${where} does not load: ${text}`, { cause })
+  }
+}
+
+/** Finds a file and verifies its signature, but does not run it. @throws StackError as {@link importFile} */
+export async function prepareFile(file: string, directory: string, code: CodeSource | null) {
+  const path = findModuleFile(file, directory)
+  if (path === null) throw noModuleFile(file, directory)
+  return { path, ...(await prepare(path, code)) }
+}
+
+const realPathOf = (path: string): string => (mounted.has(path) ? path : realpathSync(path))
+
+async function prepare(path: string, code: CodeSource | null): ReturnType<CodeSource['prepare']> {
+  const fromPackage = mounted.get(path)
+  if (fromPackage !== undefined)
+    return fromPackage(await (await import('./typescript.ts')).ownTranspiler(path))
+  const real = realpathSync(path)
+  const typescript = isTypeScript(path) || code !== null ? await import('./typescript.ts') : null
+  if (code !== null) return code.prepare(path, await typescript!.ownTranspiler(real))
+  typescript?.teachTypeScript(real)
+  providePutnext(path)
+  // Put the modification time in the URL, so that an edited file is loaded again.
+  const changed = `?changed=${Math.trunc(statSync(path).mtimeMs)}`
+  return {
+    url: pathToFileURL(real).href + changed,
+    run: () => import(`${pathToFileURL(path).href}${changed}`),
+  }
+}
+
+/**
+ * The gate for checks that load a node's code before the node starts.
+ * @returns null if the node runs unsigned code
+ */
+export async function trialCode(
+  signing: SigningConfig | undefined,
+  directory: string,
+): Promise<SignedCode | null> {
+  if (signing === undefined) return null
+  const { SignedCode } = await import('../../distributed/trust/signatures/signed-code.ts')
+  return new SignedCode(signing, directory, new HostDisk(null), null)
+}
+
+export const modulesOf = (exported: Readonly<Record<string, unknown>>): AnyModule[] => [
+  ...new Set(Object.values(exported).filter(isModuleInfo)),
+]
+
+/**
+ * Loads protocol modules as {@link importFile} does.
+ * @throws StackError also `ERR_BAD_CONFIG` if it exports none
+ */
+export async function loadModuleFile(
+  file: string,
+  directory = process.cwd(),
+  code: CodeSource | null = null,
+): Promise<ModuleFile> {
+  const { path, names, exported } = await importFile(file, directory, code)
+  const modules = modulesOf(exported)
+  if (modules.length === 0)
+    throw new StackError('ERR_BAD_CONFIG', `the module file ${path} exports no ModuleInfo`, {
+      hint: 'export an object with name, hiwat, lowat, open, close, read and write; "putnext module new" writes one',
+    })
+  return { modules, names, exported }
+}
+
+export function noModuleFile(name: string, directory: string): StackError {
+  const path = resolve(directory, name)
+  if (isModulePath(name) && !name.startsWith('@'))
+    return new StackError('ERR_NOT_FOUND', `there is no module file ${path}`)
+  return new StackError(
+    'ERR_NOT_FOUND',
+    `there is no module file ${path}, and no package "${name}" is installed`,
+    {
+      hint: `install it there: npm install ${name}`,
+    },
+  )
+}
+
+/** The line of a file that an error refers to; null if it refers to another file, or the line is unknown. */
+function lineOf(error: Error, path: string): string | null {
+  const named = lineIn(error.stack ?? '', path)
+  if (named !== null || !(error instanceof SyntaxError) || isTypeScript(path) || mounted.has(path))
+    return named
+  // Node prints the location of a syntax error only to the terminal. `--check` does not run the file.
+  const { stderr } = spawnSync(process.execPath, ['--check', path], {
+    encoding: 'utf8',
+    timeout: CHECK_TIMEOUT_MS,
+  })
+  return lineIn(stderr ?? '', path)
+}
+
+/** Returns the position in a module's file at which `error` was thrown, as precisely as it is known. */
+export function whereThrown(error: unknown, path: string): string {
+  const line = error instanceof Error ? lineIn(error.stack ?? '', realPathOf(path)) : null
+  return line === null ? path : `${path}:${line}`
+}
+
+function lineIn(text: string, path: string): string | null {
+  const plain = text.replaceAll(pathToFileURL(path).href, path).replaceAll(/\?(?:changed|signed)=\w+/g, '')
+  const at = plain.indexOf(`${path}:`)
+  return at < 0 ? null : (/^\d+/.exec(plain.slice(at + path.length + 1))?.[0] ?? null)
+}

@@ -1,0 +1,63 @@
+/** Finds the file of a module that a configuration or a command names: a path, the folder of a package, or an installed package. */
+import { existsSync, readFileSync, statSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join, resolve } from 'node:path'
+import type { PreparedImport } from '../../distributed/trust/signatures/memory-import.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { entryIn, manifestIn } from './memory-resolve.ts'
+import type { Transpiler } from './transpilers.ts'
+
+/** Matches a package name such as `hop` or `@me/hop`, with an optional subpath as in `hop/fast`. */
+const PACKAGE = /^((?:@[^/\\]+\/)?[^./\\@][^/\\]*)(\/.+)?$/
+const FILE = /\.[cm]?[jt]s$/
+
+/** The entries of packages that a node of this process has verified, by path. Their files exist only in memory. */
+export const mounted = new Map<string, (strip: Transpiler | undefined) => PreparedImport>()
+
+/** Whether `word` is a module's path rather than its name. */
+export function isModulePath(word: string): boolean {
+  return word.includes('/') || FILE.test(word)
+}
+
+export const isTypeScript = (path: string): boolean => /\.[cm]?ts$/.test(path)
+
+/**
+ * @param name - a path relative to `directory`, or the name of a package installed there
+ * @returns null if there is no such file or package
+ * @throws StackError `ERR_BAD_CONFIG` if the package exports nothing under that name
+ */
+export function findModuleFile(name: string, directory: string): string | null {
+  if (mounted.has(name)) return name
+  const path = resolve(directory, name)
+  const stat = statSync(path, { throwIfNoEntry: false })
+  if (stat?.isFile() === true) return path
+  if (stat?.isDirectory() === true && isModulePath(name) && isPackage(path)) return entryOf(path)
+  const [, owner, part = ''] = PACKAGE.exec(name) ?? []
+  if (owner === undefined) return null
+  const places = createRequire(join(resolve(directory), 'index.js')).resolve.paths(owner) ?? []
+  const folder = places.map(place => join(place, owner)).find(isPackage)
+  return folder === undefined ? null : entryOf(folder, part)
+}
+
+const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile()
+const isPackage = (folder: string): boolean => isFile(join(folder, 'package.json'))
+
+/** @param part - a subpath, as `/fast` */
+function entryOf(folder: string, part = ''): string {
+  const has = (path: string): boolean => isFile(join(folder, path))
+  const files = { has, get: (path: string) => (has(path) ? readFileSync(join(folder, path)) : undefined) }
+  if (manifestIn(files, '.') === null)
+    throw new StackError(
+      'ERR_BAD_CONFIG',
+      `${join(folder, 'package.json')} cannot be read: it is not a JSON object`,
+    )
+  const entry = entryIn(files, part)
+  if (entry !== null) return join(folder, entry)
+  throw new StackError(
+    'ERR_BAD_CONFIG',
+    `the package ${folder} offers no ${part === '' ? 'module' : `.${part}`}`,
+    {
+      hint: 'its package.json must name a file that exists: "exports": "./hop.mjs"',
+    },
+  )
+}

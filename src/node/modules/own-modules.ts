@@ -1,0 +1,175 @@
+/** The modules that a node loaded from files: loading, reloading, and replacing their earlier versions. */
+import { basename } from 'node:path'
+import type { CodeSource, SignedCode, SigningConfig } from '../../distributed/trust/signatures/signed-code.ts'
+import type { SignedFiles } from '../../distributed/trust/signatures/signed-files.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import type { Disk } from '../../stack/machine/disk.ts'
+import type { AnyModule } from '../../stack/streams/module.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import { type AuditAction, auditOf } from '../../stack/transport/audit.ts'
+import type { NodeConfig } from '../config/config.ts'
+import { loadModuleFile } from './module-loader.ts'
+import { nameModules } from './module-names.ts'
+import { type Reloaded, replaceInstances, trySuccessors } from './reload.ts'
+import { answersFor } from './stray-faults.ts'
+
+/** Largest number of loads that wait for an audit log. */
+const EARLY_MAX = 1_024
+
+/** The modules of a file that was read. */
+export interface ReadModules {
+  /** The URL of the import. It differs after an edit. */
+  readonly version: string
+  /** @returns the names of the modules */
+  load(): string[]
+  reload(): Reloaded[]
+  /** Throws if {@link reload} would, and replaces nothing. */
+  tryReload(): void
+}
+
+export class OwnModules {
+  /** The gate for all code of users; null if the node runs unsigned code. */
+  signed: SignedCode | null = null
+  private readonly runtime: Runtime
+  private readonly disk: Disk
+  private readonly early: AuditAction[] = []
+  private readonly names = new Set<string>()
+
+  constructor(runtime: Runtime, disk: Disk) {
+    this.runtime = runtime
+    this.disk = disk
+  }
+
+  private source(allowsOlder: boolean): CodeSource | null {
+    return allowsOlder ? (this.signed?.allowingOlder ?? null) : this.signed
+  }
+
+  private async requireSignatures(signing: SigningConfig, directory: string): Promise<void> {
+    const { SignedCode } = await import('../../distributed/trust/signatures/signed-code.ts')
+    const onLoaded = ({ file, keyId, claims, digest }: SignedFiles): void => {
+      this.note({
+        action: 'code.verified',
+        detail: { file, key: keyId, name: claims.name, version: claims.version, digest },
+      })
+      const { version = 'none', check = 'unknown' } = claims
+      this.runtime.event(
+        'info',
+        'code.verified',
+        `${file}: key ${keyId}, version ${version}, check: ${check}`,
+      )
+      this.runtime.watcher?.mark({
+        kind: 'trust',
+        text: `accepts the signature of key ${keyId} on ${file}, version ${version}`,
+      })
+    }
+    this.signed = new SignedCode(signing, directory, this.disk, this.keepsRecords ? onLoaded : null)
+  }
+
+  /** Every processor checks signatures, but only the first remembers versions and writes to the audit log. */
+  private get keepsRecords(): boolean {
+    return (this.runtime.siblings?.index ?? 0) === 0
+  }
+
+  /** @returns the names of the modules */
+  async load(file: string, directory?: string, allowsOlder = false): Promise<string[]> {
+    return (await this.read(file, directory, allowsOlder)).load()
+  }
+
+  async reload(file: string, directory?: string, allowsOlder = false): Promise<Reloaded[]> {
+    return (await this.read(file, directory, allowsOlder)).reload()
+  }
+
+  /** Checks and imports a file. Its modules are not in use yet. */
+  async read(file: string, directory?: string, allowsOlder = false): Promise<ReadModules> {
+    const { runtime } = this
+    const { modules, names } = await loadModuleFile(file, directory, this.source(allowsOlder)).catch(
+      error => {
+        const reason = error.message.replaceAll(file, basename(file))
+        if (this.signed !== null)
+          runtime.watcher?.mark({ kind: 'trust', text: `refuses a module: ${reason}` })
+        throw error
+      },
+    )
+    if (this.signed === null)
+      runtime.watcher?.mark({ kind: 'service', text: `loads ${basename(file)}, and checks no signature` })
+    const load = (): string[] => {
+      answersFor(runtime, names, modules)
+      this.register(modules)
+      this.note({ action: 'code.loaded', detail: { file, modules: modules.map(({ name }) => name) } })
+      return modules.map(({ name }) => name)
+    }
+    const admit = (): void => {
+      for (const { name } of modules)
+        if (!this.names.has(name) && runtime.registry.has(name))
+          throw new StackError(
+            'ERR_ADDR_IN_USE',
+            `${name} is a module of Putnext's own: give yours another name`,
+          )
+      answersFor(runtime, names, modules)
+    }
+    const reload = (): Reloaded[] => {
+      admit()
+      const reloaded = replaceInstances(runtime, modules)
+      this.register(modules)
+      this.note({
+        action: 'code.replaced',
+        detail: { file, modules: reloaded.map(({ module, instances }) => ({ module, instances })) },
+      })
+      return reloaded
+    }
+    const tryReload = (): void => {
+      admit()
+      trySuccessors(runtime, modules)
+    }
+    return { version: names[0]!, load, reload, tryReload }
+  }
+
+  /**
+   * Loads the modules that a configuration lists, or pushes by file or package.
+   * @returns the configuration's links, with module names in place of files and packages
+   */
+  async setUp(config: NodeConfig, directory = '.'): Promise<NodeConfig['links']> {
+    if (config.signing !== undefined) await this.requireSignatures(config.signing, directory)
+    return this.change({ modules: [], autopush: {} }, config, directory)
+  }
+
+  /** As {@link setUp}, on a running node. A file that is no longer listed stays loaded, and open streams keep their modules. */
+  async change(
+    before: Pick<NodeConfig, 'modules' | 'autopush'>,
+    config: NodeConfig,
+    directory: string,
+  ): Promise<NodeConfig['links']> {
+    const { registry } = this.runtime
+    const load = (file: string): Promise<string[]> => this.load(file, directory)
+    for (const file of config.modules) if (!before.modules.includes(file)) await load(file)
+    const { links, autopush } = await nameModules(config, { registry, directory, load })
+    for (const driver of Object.keys(before.autopush)) registry.setAutopush(driver, [])
+    for (const [driver, specs] of Object.entries(autopush)) {
+      for (const { module } of specs) registry.find(module)
+      registry.setAutopush(driver, specs)
+    }
+    return links
+  }
+
+  /** Writes to the audit log, which opens only after the first modules were loaded. */
+  private note(action: AuditAction): void {
+    if (!this.keepsRecords) return
+    const audit = auditOf(this.runtime)
+    if (audit !== null) audit.record(action).catch(() => {})
+    else if (this.early.length < EARLY_MAX) this.early.push(action)
+  }
+
+  /** Records the loads that happened before the audit log was open. */
+  async recordLoads(): Promise<void> {
+    await Promise.all(this.early.splice(0).map(action => auditOf(this.runtime)?.record(action)))
+  }
+
+  private register(modules: readonly AnyModule[]): void {
+    const { registry } = this.runtime
+    for (const info of modules) {
+      if (this.names.has(info.name)) registry.unregister(info.name)
+      registry.register(info)
+      this.names.add(info.name)
+    }
+  }
+}

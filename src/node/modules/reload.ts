@@ -1,0 +1,90 @@
+/** Replaces the running instances of an edited module: all instances on a node, or none. */
+import { StackError } from '../../stack/base/errors.ts'
+import { fallenOn } from '../../stack/streams/fallen.ts'
+import { dismiss } from '../../stack/streams/instance.ts'
+import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+
+/** The outcome of a reload for the instances of one module. */
+export interface Reloaded {
+  readonly module: string
+  /** Number of instances that were replaced. */
+  readonly instances: number
+  /** Number of instances that already ran this version. */
+  readonly current: number
+  /** Number of instances restored after a fault in an earlier version had removed them. */
+  readonly restored: number
+  /** Number of instances of this version that a fault has removed. */
+  readonly fallen: number
+}
+
+interface Change {
+  readonly old: AnyQueue
+  readonly fresh: AnyQueue
+}
+
+/** Opens a new instance for each one of another version. @returns also the instances that have this version */
+function openSuccessors(
+  runtime: Runtime,
+  modules: readonly AnyModule[],
+): { changes: Change[]; current: AnyQueue[] } {
+  const byName = new Map(modules.map(info => [info.name, info]))
+  const changes: Change[] = []
+  const current: AnyQueue[] = []
+  const olds = [...runtime.streams].flatMap(stream => [
+    ...stream.instances().map(({ queue }) => queue),
+    // Each faulted module returns below its former upper neighbour, so restore them in reverse order of removal.
+    ...fallenOn(stream).toReversed(),
+  ])
+  try {
+    for (const old of olds) {
+      const info = byName.get(old.info.name)
+      if (info === old.info) current.push(old)
+      else if (info !== undefined) changes.push({ old, fresh: open(old, info) })
+    }
+  } catch (error) {
+    for (const { fresh } of changes) dismiss(fresh)
+    throw error
+  }
+  return { changes, current }
+}
+
+/** Throws as {@link replaceInstances} would, and replaces nothing. */
+export function trySuccessors(runtime: Runtime, modules: readonly AnyModule[]): void {
+  for (const { fresh } of openSuccessors(runtime, modules).changes) dismiss(fresh)
+}
+
+/**
+ * @param modules - the new versions
+ * @throws StackError if an instance's `open` throws; all old instances keep running
+ */
+export function replaceInstances(runtime: Runtime, modules: readonly AnyModule[]): Reloaded[] {
+  const { changes, current } = openSuccessors(runtime, modules)
+  const [fallen, running] = [
+    changes.filter(({ old }) => old.removed),
+    changes.filter(({ old }) => !old.removed),
+  ]
+  for (const { old, fresh } of changes) old.stream.takeOver(old, fresh)
+  return modules.map(({ name }) => {
+    const own = ({ info }: AnyQueue): boolean => info.name === name
+    return {
+      module: name,
+      instances: running.filter(({ old }) => own(old)).length,
+      current: current.filter(one => own(one) && !one.removed).length,
+      restored: fallen.filter(({ old }) => own(old)).length,
+      fallen: current.filter(one => own(one) && one.removed).length,
+    }
+  })
+}
+
+function open(old: AnyQueue, info: AnyModule): AnyQueue {
+  const rest = old.removed ? '' : ', and the old one goes on'
+  const where = `${info.name} on ${old.stream.name} does not start${rest}`
+  try {
+    return old.stream.openSuccessor(old, info)
+  } catch (cause) {
+    const text = cause instanceof Error ? cause.message : String(cause)
+    const code = cause instanceof StackError ? cause.code : 'ERR_MODULE_FAULT'
+    throw new StackError(code, `${where}: ${text}`, { cause })
+  }
+}

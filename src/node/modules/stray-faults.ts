@@ -1,0 +1,85 @@
+/**
+ * Errors from a user's modules that were thrown outside their procedures, in timers and promises, and so reach only the
+ * process. The module is removed, like one that throws in its `put`, and every node keeps running.
+ */
+import type { Instant } from '../../stack/base/time.ts'
+import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+
+/** Minimum interval between events for errors that remove no module, in µs. */
+const QUIET_US = 60_000_000
+
+/** A module file of a node. */
+interface Loaded {
+  readonly runtime: Runtime
+  /** Names of the file in stack traces: its import URL and its path. */
+  readonly names: readonly string[]
+  /** The modules that the file exports. */
+  readonly modules: readonly AnyModule[]
+}
+
+/** Files loaded by all nodes of this process: a stack trace names a file, not the node it ran for. */
+const loaded = new Set<Loaded>()
+/** When each runtime last logged an error that removed no module. */
+const reportedAt = new WeakMap<Runtime, Instant>()
+
+/** Attributes a file's stray errors to its modules, until their node closes. */
+export function answersFor(runtime: Runtime, names: readonly string[], modules: readonly AnyModule[]): void {
+  for (const one of loaded) if (one.runtime === runtime && one.names[0] === names[0]) return
+  const file = { runtime, names, modules }
+  loaded.add(file)
+  runtime.ends.add(() => loaded.delete(file))
+}
+
+/**
+ * Removes the modules that an error comes from.
+ * @param error - the uncaught error
+ * @param isRejection - it came from a promise
+ * @returns whether it came from a module
+ */
+export function blameModules(error: unknown, isRejection: boolean): boolean {
+  const frames = framesOf(error)
+  const named = [...loaded].filter(({ names }) =>
+    names.some(name => frames.some(frame => frame.includes(`${name}:`))),
+  )
+  // A rejected Node call that was not awaited has no caller in its stack trace. Putnext awaits its own calls, so
+  // suspect all modules.
+  const suspects = named.length === 0 && isRejection && frames.every(isNodes) ? [...loaded] : named
+  const isSure = new Set(suspects.map(({ names }) => names[0])).size === 1
+  for (const runtime of new Set(suspects.map(suspect => suspect.runtime))) {
+    const own = suspects.filter(suspect => suspect.runtime === runtime)
+    const running = isSure ? own.flatMap(instancesOf) : []
+    runtime.refresh()
+    for (const q of running) q.stream.moduleFault(q, error)
+    if (running.length === 0) reportFault(runtime, own, error)
+    else reportedAt.set(runtime, runtime.clock.now())
+  }
+  return suspects.length > 0
+}
+
+function framesOf(error: unknown): string[] {
+  const stack = error instanceof Error ? (error.stack ?? '') : ''
+  return stack.split('\n').filter(line => /^\s+at /.test(line))
+}
+
+const isNodes = (frame: string): boolean => /[( ]node:|<anonymous>|at async Promise\./.test(frame)
+
+function instancesOf({ runtime, modules }: Loaded): AnyQueue[] {
+  const queues = [...runtime.streams].flatMap(stream => [
+    ...stream.instances().map(({ queue }) => queue),
+    ...(modules.includes(stream.driver) ? [stream.bottom] : []),
+  ])
+  return queues.filter(({ info }) => modules.includes(info as AnyModule))
+}
+
+/** Reports an error without removing a module: the module is already removed, or it could be any of several. */
+function reportFault(runtime: Runtime, files: readonly Loaded[], error: unknown): void {
+  const now = runtime.clock.now()
+  const last = reportedAt.get(runtime)
+  if (last !== undefined && now - last < QUIET_US) return
+  reportedAt.set(runtime, now)
+  const names = files.flatMap(({ modules }) => modules.map(({ name }) => name))
+  const who = names.length === 1 ? names[0] : `one of the modules ${names.join(', ')}`
+  const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
+  runtime.event('error', 'stream.module-fault', `${who} did not catch an error: ${text}`)
+}

@@ -1,0 +1,71 @@
+/** Lets this process import module files in TypeScript where Node cannot: before 22.18 it does not strip types. */
+import { createRequire, register } from 'node:module'
+import { join, sep } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { StackError } from '../../stack/base/errors.ts'
+import { PACKAGE_ROOT } from '../../stack/host/package-path.ts'
+import { isTypeScript } from './module-path.ts'
+import { type Transpiler, transpilers } from './transpilers.ts'
+
+let taught = false
+
+/**
+ * Whether TypeScript can already be imported: Node strips types, or another loader has loaded this file as TypeScript.
+ */
+const isUnderstood = (): boolean =>
+  Boolean((process.features as { typescript?: unknown }).typescript) || isTypeScript(import.meta.url)
+
+/**
+ * @param path - the module's path; a transpiler is searched for next to it, then next to Putnext
+ * @throws StackError `ERR_NOT_SUPPORTED` if no transpiler is found
+ */
+export function teachTypeScript(path: string): void {
+  if (path.includes(`${sep}node_modules${sep}`))
+    throw new StackError('ERR_NOT_SUPPORTED', `${path} is TypeScript, which Node does not read in packages`, {
+      hint: 'a package has JavaScript: compile it with tsc before you publish it',
+    })
+  if (taught || isUnderstood()) return
+  const data = findTranspiler([path, join(import.meta.dirname, 'index.js')])
+  if (data === null) throw noTypeScript(path, 'npm install --save-dev amaro')
+  // Node's own transpiler preserves line numbers; the others need source maps.
+  if (data.name !== 'amaro') process.setSourceMapsEnabled(true)
+  register(pathToFileURL(`${PACKAGE_ROOT}dist/node/typescript-hooks.js`), { data })
+  taught = true
+}
+
+const noTypeScript = (path: string, how: string): StackError =>
+  new StackError('ERR_NOT_SUPPORTED', `Node ${process.versions.node} reads no TypeScript: ${path}`, {
+    hint: `install a package that strips types: ${how}; or use Node 22.18 or later`,
+  })
+
+/**
+ * The transpiler for a signed file. Only one that is installed with Putnext counts: one beside the file has no signature.
+ * @returns undefined if Node strips types itself
+ */
+export async function ownTranspiler(path: string): Promise<Transpiler | undefined> {
+  if ((process.features as { typescript?: unknown }).typescript) return undefined
+  const found = isTypeScript(path) ? findTranspiler([join(import.meta.dirname, 'index.js')]) : null
+  if (found === null)
+    return (_text, file) => {
+      throw noTypeScript(file, 'amaro, beside Putnext itself')
+    }
+  if (found.name !== 'amaro') process.setSourceMapsEnabled(true)
+  const exported = (await import(found.url)) as Record<string, unknown>
+  return transpilers[found.name]!((exported['default'] ?? exported) as never)
+}
+
+function findTranspiler(places: readonly string[]): { name: string; url: string } | null {
+  for (const place of places)
+    for (const name of Object.keys(transpilers)) {
+      try {
+        const require = createRequire(place)
+        const file = require.resolve(name)
+        // TypeScript 7 and later have no `transpileModule`.
+        if (name === 'typescript' && !('transpileModule' in require(name))) continue
+        return { name, url: pathToFileURL(file).href }
+      } catch {
+        // The package is not installed there.
+      }
+    }
+  return null
+}

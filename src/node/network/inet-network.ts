@@ -1,0 +1,199 @@
+/** The Internet protocols as the network of a node. */
+import { isDeepStrictEqual } from 'node:util'
+import { milliseconds } from '../../stack/base/time.ts'
+import type { RuleFilter } from '../../stack/inet/filter/filter.ts'
+import type { RouteOptions } from '../../stack/inet/ip/control.ts'
+import type { IpOptions } from '../../stack/inet/ip/ip.ts'
+import { InetStack, type StackView } from '../../stack/inet/stack.ts'
+import type { ConnectionMirror } from '../../stack/inet/tcp/tables/demux.ts'
+import type { ListenOptions, StreamListener, StreamSocket } from '../../stack/socket/stream-listener.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
+import { TCP_SETTINGS, type TcpSettings } from '../../stack/transport/settings.ts'
+import type { NodeConfig, RouteConfig } from '../config/config.ts'
+import { openDatagramEndpoint } from '../control/datagram-endpoint.ts'
+import { prefixOf } from '../links/kernel-side.ts'
+import { EchoClient } from './echo-client.ts'
+import { FrameSwitch } from './frame-switch.ts'
+import type {
+  AttachOptions,
+  DatagramEndpoint,
+  DatagramOptions,
+  EchoRequest,
+  EchoResult,
+  Network,
+  NetworkFactory,
+  PartCounters,
+  StreamOptions,
+} from './network.ts'
+import type { PacketBalancer } from './packet-balancer.ts'
+
+/**
+ * Fraction of the fragment memory limit. Eviction reduces usage to this level, and one sender may use at most this
+ * much.
+ */
+const REASSEMBLY_SHARE = 0.75
+
+export const inetNetwork: NetworkFactory = (runtime, config) => new InetNetwork(runtime, config)
+
+class InetNetwork implements Network {
+  readonly stack: InetStack
+  private readonly runtime: Runtime
+  private echo: EchoClient | null = null
+  /** The switch that owns the links, if this node is a switch. */
+  private readonly ports: FrameSwitch | null
+  private readonly endpoints = new Set<DatagramEndpoint>()
+  private readonly listeners = new Set<StreamListener>()
+
+  constructor(runtime: Runtime, config: NodeConfig) {
+    this.runtime = runtime
+    this.stack = new InetStack(runtime, { ip: ipOptions(config.limits), tcp: config.tcp })
+    this.stack.setForwarding(config.forwarding)
+    this.ports = config.kind === 'switch' ? new FrameSwitch(runtime) : null
+    const { ttl, icmpErrorsPerSecond: perSecond } = config.limits
+    if (ttl !== undefined) this.stack.setHopLimit(ttl)
+    if (perSecond !== undefined) this.stack.setErrorLimit({ perSecond })
+  }
+
+  configure(before: NodeConfig, { forwarding, limits, tcp }: NodeConfig): void {
+    const { stack } = this
+    if (forwarding !== before.forwarding) stack.setForwarding(forwarding)
+    if (!isDeepStrictEqual(limits, before.limits))
+      stack.setLimits(limits.ttl, limits.icmpErrorsPerSecond, ipOptions(limits))
+    const changed = (Object.keys({ ...before.tcp, ...tcp }) as (keyof TcpSettings)[])
+      .filter(name => tcp[name] !== before.tcp[name])
+      .map(name => [name, tcp[name] ?? TCP_SETTINGS[name]])
+    stack.setTcp(Object.fromEntries(changed))
+  }
+
+  attach(stream: Stream, options: AttachOptions): void {
+    const { silent = [], ...link } = options
+    if (this.ports !== null) return this.ports.attach(stream, link.name)
+    this.stack.attachLink(stream, link)
+    try {
+      for (const address of silent) this.stack.addAddress(link.name, address, 'silent')
+    } catch (error) {
+      this.stack.detachLink(link.name)
+      throw error
+    }
+  }
+
+  detach(name: string): void {
+    if (this.ports === null) this.stack.detachLink(name)
+    else this.ports.detach(name)
+  }
+
+  addRoute(route: RouteConfig): void {
+    this.stack.addRoute(routeOptions(route))
+  }
+
+  removeRoute(route: RouteConfig): void {
+    this.stack.removeRoute(routeOptions(route))
+  }
+
+  describe(): unknown {
+    const whole = this.stack.describe()
+    return this.ports === null ? whole : { ...whole, switch: this.ports.describe() }
+  }
+
+  counters(): PartCounters {
+    const { reassembly } = this.stack.describe() as { reassembly: Record<string, number> }
+    const ports = this.ports?.counters
+    return {
+      ...(ports === undefined ? {} : { switch: ports }),
+      ...this.stack.counters(),
+      reassembly,
+    }
+  }
+
+  holdAddress(address: string): void {
+    this.stack.holdAddress(address)
+  }
+
+  releaseAddress(address: string): void {
+    this.stack.releaseAddress(address)
+  }
+
+  mirrorTo(mirror: ConnectionMirror, onChange: () => void): () => StackView {
+    return this.stack.mirrorTo(mirror, onChange)
+  }
+
+  readonly share: InetStack['share'] = (memory, index) => this.stack.share(memory, index)
+
+  balance(): Promise<PacketBalancer> {
+    return this.stack.balance()
+  }
+
+  filter(connections?: number): Promise<RuleFilter> {
+    return this.stack.filter(connections)
+  }
+
+  ping(request: EchoRequest): Promise<EchoResult> {
+    this.echo ??= new EchoClient(this.runtime)
+    return this.echo.ping(request)
+  }
+
+  openDatagrams(options: DatagramOptions): DatagramEndpoint {
+    const endpoint = openDatagramEndpoint(this.runtime, options, () => this.endpoints.delete(endpoint))
+    this.endpoints.add(endpoint)
+    return endpoint
+  }
+
+  async openStream(options: StreamOptions, signal?: AbortSignal): Promise<StreamSocket> {
+    const { openStreamSocket } = await import('./stream-sockets.ts')
+    return openStreamSocket(this.runtime, options, signal)
+  }
+
+  async listenStreams(options: ListenOptions): Promise<StreamListener> {
+    const { listenForStreams } = await import('./stream-sockets.ts')
+    const listener = await listenForStreams(this.runtime, options, () => this.listeners.delete(listener))
+    this.listeners.add(listener)
+    return listener
+  }
+
+  isDelivering(): boolean {
+    return (this.stack.describe()['tcp'] as { delivering: number }).delivering > 0
+  }
+
+  get unacknowledged(): number {
+    return this.stack.unacknowledged
+  }
+
+  get unfinished(): number {
+    return this.stack.unfinished
+  }
+
+  close(): void {
+    this.echo?.close()
+    for (const endpoint of this.endpoints) endpoint.close()
+    for (const listener of this.listeners) listener.close()
+    this.ports?.close()
+    this.stack.close()
+  }
+}
+
+function ipOptions({
+  reassemblyBytes,
+  reassemblyDatagrams,
+  reassemblyTimeout,
+}: NodeConfig['limits']): IpOptions {
+  const bytes = reassemblyBytes
+  const share = bytes === undefined ? 0 : Math.floor(bytes * REASSEMBLY_SHARE)
+  return {
+    reassembly: {
+      ...(bytes === undefined ? {} : { bytesHigh: bytes, bytesLow: share, sourceBytes: share }),
+      ...(reassemblyDatagrams === undefined ? {} : { datagrams: reassemblyDatagrams }),
+      ...(reassemblyTimeout === undefined ? {} : { timeout: milliseconds(reassemblyTimeout) }),
+    },
+  }
+}
+
+function routeOptions({ to, via, link, metric }: RouteConfig): RouteOptions {
+  return {
+    // Without a next hop, `default` means both families, as it does in the stack.
+    prefix: via === undefined ? to : prefixOf(to, via),
+    ...(via === undefined ? {} : { gateway: via }),
+    ...(link === undefined ? {} : { interface: link }),
+    ...(metric === undefined ? {} : { metric }),
+  }
+}

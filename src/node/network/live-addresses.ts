@@ -1,0 +1,47 @@
+/** The addresses that links have now, whether the configuration, a DHCP server or a router gave them. */
+import { isLinkLocal, isLoopback, parseAddress, parsePrefix } from '../../stack/base/address.ts'
+import type { NodeConfig } from '../config/config.ts'
+import type { Network } from './network.ts'
+
+/** The interfaces as {@link Network.describe} reports them. */
+export interface InterfacesView {
+  readonly interfaces: readonly { readonly name: string; readonly addresses: readonly string[] }[]
+}
+
+/** Whether an address can be reached from beyond its link. */
+export function isReachable(prefix: string): boolean {
+  const parsed = parsePrefix(prefix)
+  return parsed !== null && !isLinkLocal(parsed.address)
+}
+
+/** The addresses of one link; link-local ones come last. */
+export function liveAddresses({ interfaces }: InterfacesView, link: string): string[] {
+  const { addresses = [] } = interfaces.find(({ name }) => name === link) ?? {}
+  return [...addresses.filter(isReachable), ...addresses.filter(each => !isReachable(each))]
+}
+
+/** An address at which other hosts reach the node, without its prefix length. Null if there is none. */
+export function ownAddress(node: {
+  readonly config: NodeConfig
+  readonly network: Pick<Network, 'describe'>
+}): string | null {
+  const { links } = node.config
+  const [configured] = links.flatMap(({ addresses }) => addresses)
+  const given = (): string | undefined => {
+    const view = node.network.describe() as InterfacesView
+    return links.flatMap(({ name }) => liveAddresses(view, name)).find(isReachable)
+  }
+  return (configured ?? given())?.split('/')[0] ?? null
+}
+
+/** All addresses at which other hosts reach the node, without prefix lengths. */
+export function currentAddresses({ network }: { readonly network: Pick<Network, 'describe'> }): string[] {
+  const { interfaces } = network.describe() as InterfacesView
+  const found = interfaces.flatMap(({ addresses }) => addresses.filter(isReachable))
+  return found.map(prefix => prefix.split('/')[0]!).filter(address => !isOwnAlone(address))
+}
+
+function isOwnAlone(address: string): boolean {
+  const parsed = parseAddress(address)
+  return parsed !== null && isLoopback(parsed)
+}

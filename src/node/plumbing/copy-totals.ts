@@ -1,0 +1,25 @@
+/** Bytes that a node has copied, and bytes that it has moved for programs. Their ratio shows the cost of copying. */
+import type { CopyCounts } from '../../stack/streams/mblk/copy.ts'
+import type { Node } from '../node.ts'
+
+export interface CopyTotals {
+  /**
+   * Copies by place: inside the stack, at the program's edge, in system calls, into the links' shared memory, and at
+   * the IPC port.
+   */
+  readonly copies: CopyCounts
+  /** Payload bytes that TCP and UDP received from or delivered to programs, each counted once. */
+  readonly movedBytes: number
+}
+
+export function copyTotals(node: Node): CopyTotals {
+  const { tcp = {}, udp = {} } = node.counters()
+  const of = (counters: Readonly<Record<string, number>>, name: string): number => counters[name] ?? 0
+  const movedBytes =
+    of(tcp, 'bytes-in') +
+    of(tcp, 'bytes-out') -
+    of(tcp, 'retransmitted-bytes') +
+    of(udp, 'bytes-in') +
+    of(udp, 'bytes-out')
+  return { copies: node.whole?.copies() ?? node.runtime.arena.copies, movedBytes }
+}

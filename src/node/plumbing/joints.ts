@@ -1,0 +1,71 @@
+/** Changes and captures at the joints of a node's plumbing, on all its processors. */
+
+import { IMPAIRED_ROLE } from '../../stack/base/mark.ts'
+import type { CaptureSink } from '../../stack/module/capture/capture-options.ts'
+import type { Runtime } from '../../stack/streams/index.ts'
+import type { CaptureRequest } from '../control/requests.ts'
+import { withoutSecrets } from '../services/option-effects.ts'
+import type { EventLog } from '../status/event-log.ts'
+import { type CapturePoint, captureAt } from './capture-point.ts'
+import { findStream, type StreamView } from './plumbing.ts'
+import { IMPAIR, prepareStreamChange, type StreamChange } from './stream-change.ts'
+
+type StreamCapture = CaptureRequest & { stream: string }
+
+export interface PlumbedNode {
+  readonly runtime: Runtime
+  readonly events: Pick<EventLog, 'add'>
+  /** Null unless the node has several processors. */
+  readonly whole: {
+    changeStream(change: StreamChange): Promise<StreamView>
+    capture(request: StreamCapture, openSink: () => CaptureSink): Promise<CapturePoint>
+  } | null
+}
+
+/** Also logs the change. */
+export async function changeStream(
+  { whole, runtime, events }: PlumbedNode,
+  change: StreamChange,
+): Promise<StreamView> {
+  const stream = await (whole?.changeStream(change) ?? (await prepareStreamChange(runtime, change)).commit())
+  markImpairment(runtime, change, stream)
+  if (change.op === 'faults') {
+    const { impair } = change
+    events.add(
+      'info',
+      'link.impaired',
+      `${change.stream}: ${impair === null ? 'mended' : JSON.stringify(impair)}`,
+    )
+    return stream
+  }
+  const labels = stream.instances.flatMap(({ kind, label }) => (kind === 'module' ? label : []))
+  const what =
+    change.op === 'configure'
+      ? `${change.module} ${JSON.stringify(withoutSecrets(change.options, ['links', change.stream, 'modules', '0', change.module]))}`
+      : labels.join(', ') || 'no module'
+  events.add('info', 'plumbing.changed', `${change.op} on ${stream.name}: ${what}`)
+  return stream
+}
+
+/** The faults of a lab are on the timeline by themselves. An `impair` that is pushed by hand needs a mark. */
+function markImpairment(
+  runtime: Runtime,
+  change: StreamChange,
+  { name, under, instances }: StreamView,
+): void {
+  if (under === null) return
+  if ((change.op === 'push' || change.op === 'insert') && change.module === IMPAIR)
+    runtime.markRole({ kind: 'service', text: `impairs ${name}`, role: [name, IMPAIRED_ROLE] })
+  else if (
+    runtime.roles.get(name)?.role?.[1] === IMPAIRED_ROLE &&
+    !instances.some(one => one.module === IMPAIR)
+  )
+    runtime.markRole({ kind: 'service', text: `no longer impairs ${name}`, role: [name, null] })
+}
+
+export const startCapture = (
+  { whole, runtime }: PlumbedNode,
+  request: StreamCapture,
+  openSink: () => CaptureSink,
+): CapturePoint | Promise<CapturePoint> =>
+  whole?.capture(request, openSink) ?? captureAt(findStream(runtime, request.stream), request, openSink)

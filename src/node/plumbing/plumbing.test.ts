@@ -1,0 +1,40 @@
+import { afterEach, expect, it } from 'vitest'
+import { seconds } from '../../stack/base/time.ts'
+import { discardDriver } from '../../stack/driver/null.ts'
+import { freemsg, M_IOCTL, type ModuleInfo, putnext, Stream } from '../../stack/streams/index.ts'
+import { makeTestRuntime } from '../../stack/streams/testing/runtime.ts'
+import { describeStream, requestOf } from './plumbing.ts'
+
+/** Answers no request. */
+const silent: ModuleInfo = {
+  name: 'silent',
+  hiwat: 1,
+  lowat: 0,
+  open: () => null,
+  close: () => {},
+  read: { put: putnext },
+  write: { put: (q, mp) => (mp.type === M_IOCTL ? freemsg(mp) : putnext(q, mp)) },
+}
+
+const { runtime, advance, finish } = makeTestRuntime()
+afterEach(finish)
+
+it('a request that nobody answers ends with its time, or with the stream', async () => {
+  const stream = Stream.open(runtime, discardDriver, { name: 's' })
+  stream.push(silent)
+  const late = requestOf(runtime, 's', null, 'any')
+  advance(seconds(5))
+  await expect(late).rejects.toMatchObject({ code: 'ERR_TIMED_OUT' })
+  expect(stream.instances().map(({ label }) => label)).not.toContain('asker')
+  const asked = requestOf(runtime, 's', null, 'any')
+  stream.close()
+  await expect(asked).rejects.toMatchObject({ code: 'ERR_STREAM_CLOSED' })
+  expect(runtime.timers.idle).toBe(true)
+})
+
+it('leaves out the settings of a module if they cannot be sent as JSON', () => {
+  const stream = Stream.open(runtime, discardDriver, { name: 's' })
+  stream.push({ ...silent, describe: () => ({ total: 1n }), counters: () => ({ seen: 1 }) })
+  expect(describeStream(stream).instances[1]).toMatchObject({ settings: null, counters: { seen: 1 } })
+  stream.close()
+})

@@ -1,0 +1,347 @@
+/**
+ * Describes a running node's plumbing as plain values, and changes it by name. Used by the control port and
+ * `putnext plumb`.
+ */
+
+import { didYouMean, nearest } from '../../stack/base/did-you-mean.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { after, milliseconds } from '../../stack/base/time.ts'
+import {
+  type AnyQueue,
+  freemsg,
+  isDriver,
+  M_IOCACK,
+  M_IOCNAK,
+  type ModuleInfo,
+  makeIoctl,
+  put,
+  putnext,
+  type Queue,
+  type Runtime,
+  readIoctl,
+  type Stream,
+  Timer,
+  WR,
+} from '../../stack/streams/index.ts'
+import { noteOptions } from '../../stack/streams/instance.ts'
+import { LAZY_MODULES } from '../modules/builtin-modules.ts'
+
+/** The queue of one direction of an instance. */
+export interface QueueView {
+  readonly bytes: number
+  readonly full: boolean
+}
+
+/** A head, a module or a driver. */
+export interface InstanceView {
+  /** Name that commands use for the instance: `capture`, `capture#2`. */
+  readonly label: string
+  readonly kind: 'head' | 'module' | 'driver'
+  /** The name of its module, as registered. */
+  readonly module: string
+  readonly counters: Readonly<Record<string, number>>
+  /** Settings and state as the module reports them; null if it reports none. */
+  readonly settings: unknown
+  readonly read: QueueView
+  readonly write: QueueView
+  /** The processors that have the instance, if others have its stream without it. */
+  readonly onlyOn?: readonly number[]
+}
+
+export interface StreamView {
+  readonly name: string
+  /** The multiplexor that the stream is linked under; null if none. */
+  readonly under: string | null
+  /** The stream's error, if any. */
+  readonly error: string | null
+  /** The stream's instances, from top to bottom. */
+  readonly instances: readonly InstanceView[]
+  /** The processors that have the stream. Only a node with several reports them. */
+  readonly processors?: readonly number[]
+}
+
+/** Label of the top of every stream, even a linked stream whose top is a multiplexor. */
+const HEAD = 'head'
+
+const queueView = (q: AnyQueue): QueueView => ({ bytes: q.bytes, full: q.zero.full })
+
+/** Queries a module. If the module throws, returns `otherwise`: the fault affects only that module. */
+function ask<T>(q: AnyQueue, question: () => T, otherwise: T): T {
+  try {
+    const answer = question()
+    // A bigint or a cycle would otherwise throw where the answer is sent or recorded.
+    JSON.stringify(answer)
+    return answer
+  } catch (error) {
+    q.stream.runtime.event('warn', 'stream.describe-fault', `${q.holderName}: ${String(error)}`)
+    return otherwise
+  }
+}
+
+function instanceView(label: string, q: AnyQueue, kind: InstanceView['kind'], isBrief = false): InstanceView {
+  const { info, state } = q
+  const counters = kind === 'head' ? {} : ask(q, () => ({ ...info.counters?.(state) }), {})
+  const settings = kind === 'head' || isBrief ? null : ask(q, () => info.describe?.(state) ?? null, null)
+  return { label, kind, module: info.name, counters, settings, read: queueView(q), write: queueView(q.other) }
+}
+
+/** The name of the multiplexor above each stream that is linked. */
+function multiplexors(streams: Iterable<Stream>): ReadonlyMap<Stream, string> {
+  const above = new Map<Stream, string>()
+  for (const upper of streams) for (const lower of upper.linked.values()) above.set(lower, upper.driver.name)
+  return above
+}
+
+function viewOf(stream: Stream, above: ReadonlyMap<Stream, string>, isBrief = false): StreamView {
+  const error = stream.poll().error
+  return {
+    name: stream.name,
+    under: above.get(stream) ?? null,
+    error: error === null ? null : `${error.code}: ${error.message}`,
+    instances: [
+      instanceView(HEAD, stream.topNow as AnyQueue, 'head'),
+      ...stream.instances().map(({ label, queue }) => instanceView(label, queue, 'module')),
+      instanceView(stream.driver.name, stream.bottomNow, 'driver', isBrief),
+    ],
+  }
+}
+
+/** One stream, from its head to its driver. */
+export function describeStream(stream: Stream): StreamView {
+  return viewOf(stream, multiplexors(stream.runtime.streams))
+}
+
+/**
+ * Some streams, which include those that have linked them.
+ * @param isBrief - true for a stream whose driver's settings are left out
+ */
+export function describeStreams(
+  streams: readonly Stream[],
+  isBrief: (stream: Stream) => boolean,
+): StreamView[] {
+  const above = multiplexors(streams)
+  return streams.map(stream => viewOf(stream, above, isBrief(stream)))
+}
+
+/** Maximum number of unnamed streams shown. These are connections, and there may be very many. */
+export const UNNAMED_SHOWN_MAX = 256
+
+/** Whether Ethernet frames pass right below an instance, and not packets. */
+export function hasFramesBelow({ under, instances }: StreamView, label: string): boolean {
+  if (under === 'switch') return true
+  const ether = instances.findIndex(({ module }) => module === 'ether')
+  return ether >= 0 && instances.findIndex(one => one.label === label) >= ether
+}
+
+/**
+ * Describes a runtime's open streams, in the order they were opened.
+ * @param unnamed - maximum number of unnamed streams to include
+ */
+export function describePlumbing(runtime: Runtime, unnamed = UNNAMED_SHOWN_MAX): StreamView[] {
+  const above = multiplexors(runtime.streams)
+  const views: StreamView[] = []
+  let left = unnamed
+  for (const stream of runtime.streams) if (stream.isNamed || left-- > 0) views.push(viewOf(stream, above))
+  return views
+}
+
+/** @throws StackError `ERR_NOT_FOUND`, listing the existing streams */
+export function findStream(runtime: Runtime, name: string): Stream {
+  const streams = [...runtime.streams]
+  const found = streams.find(stream => stream.name === name)
+  if (found !== undefined) return found
+  const names = [...new Set(streams.filter(stream => stream.isNamed).map(stream => stream.name))]
+  const near = nearest(name, names)
+  throw new StackError('ERR_NOT_FOUND', `there is no link or stream "${name}"`, {
+    hint: name.startsWith('tcp:')
+      ? 'has that connection ended? "putnext plumb NODE --all" shows those that live'
+      : near === null
+        ? `there are: ${names.join(', ') || 'none'}`
+        : `did you mean "${near}"?`,
+  })
+}
+
+/** Reports an unexpected exception from a module as that module's fault, with its name. */
+function guarded<T>(what: string, act: () => T): T {
+  try {
+    return act()
+  } catch (cause) {
+    if (cause instanceof StackError) throw cause
+    const text = cause instanceof Error ? cause.message : String(cause)
+    throw new StackError('ERR_MODULE_FAULT', `${what}: ${text}`, { cause })
+  }
+}
+
+/** Puts a module at the top of a stream, next to its head or to the multiplexor above. */
+export function pushModule(runtime: Runtime, stream: string, module: string, options?: unknown): void {
+  const target = findStream(runtime, stream)
+  const before = target.modules.length
+  mustBePushable(runtime, module)
+  guarded(`cannot push ${module}`, () => target.push(module, options))
+  mustHaveStayed(target, module, before)
+}
+
+/** Inserts a module directly below another. @param below - label of the other module; `head` for the top */
+export function insertModule(
+  runtime: Runtime,
+  stream: string,
+  module: string,
+  below: string,
+  options?: unknown,
+): void {
+  const target = findStream(runtime, stream)
+  const above = instanceBelow(target, below)
+  const before = target.modules.length
+  mustBePushable(runtime, module)
+  guarded(`cannot insert ${module}`, () => target.insert(module, options, above))
+  mustHaveStayed(target, module, before)
+}
+
+/** Throws for an unknown module name. The hint suggests only pushable modules, not drivers or multiplexors. */
+function mustBePushable(runtime: Runtime, module: string): void {
+  const names = pushableModules(runtime)
+  if (names.includes(module) || runtime.registry.names().includes(module)) return
+  throw new StackError('ERR_NOT_FOUND', `no module named "${module}"`, { hint: didYouMean(module, names) })
+}
+
+/** Throws if a module that was just pushed is already gone, because it threw on its first message and was removed. */
+function mustHaveStayed(target: Stream, module: string, before: number): void {
+  if (target.modules.length > before) return
+  throw new StackError('ERR_MODULE_FAULT', `${module} threw at its first message, and was taken off`, {
+    hint: '"putnext node status NODE --events" says where; "putnext module check FILE" runs it by itself',
+  })
+}
+
+/**
+ * Finds the instance directly below which a module is to be inserted.
+ * @param label - for the top: `head`, or the name of the multiplexor above
+ * @throws StackError `ERR_NOT_FOUND`; `ERR_PLUMBING` for the driver
+ */
+export function instanceBelow(stream: Stream, label: string): AnyQueue {
+  const found = stream.find(label === multiplexors(stream.runtime.streams).get(stream) ? HEAD : label)
+  if (found !== stream.bottom) return found
+  throw new StackError('ERR_PLUMBING', `nothing goes below ${label}: it is the end of the stream`)
+}
+
+/** Removes a module from any position in a stream. @param label - as in {@link InstanceView} */
+export function removeModule(runtime: Runtime, stream: string, label: string): void {
+  const target = findStream(runtime, stream)
+  target.remove(target.find(label))
+}
+
+/** Takes the topmost module off. @returns its label */
+export function popModule(runtime: Runtime, stream: string): string {
+  const target = findStream(runtime, stream)
+  const label = target.modules[0] ?? ''
+  target.pop()
+  return label
+}
+
+/**
+ * Changes settings of a live instance.
+ * @throws StackError `ERR_NOT_SUPPORTED` if it has none, `ERR_BAD_CONFIG` if they are wrong
+ */
+export function configureModule(runtime: Runtime, stream: string, label: string, options: unknown): void {
+  const target = findStream(runtime, stream)
+  const q = target.find(label)
+  const { configure } = q.info
+  if (configure === undefined)
+    throw new StackError('ERR_NOT_SUPPORTED', `${label} has no settings that can be changed`, {
+      hint: 'remove it and push it again with other options',
+    })
+  guarded(`cannot set ${label}`, () => configure.call(q.info, q, options))
+  noteOptions(q, options)
+}
+
+/** Time that a module has to answer a request, in ms. */
+const IOCTL_TIMEOUT_MS = 5_000
+
+interface Asker {
+  answer: (mp: { readonly error: StackError | null; readonly value: unknown }) => void
+}
+
+/**
+ * A temporary module that sends one request and catches its reply. It is needed because a linked stream has no head to
+ * send from, and the multiplexor above does not expect the reply.
+ */
+function askerModule(asker: Asker, id: number): ModuleInfo<Asker> {
+  return {
+    name: 'asker',
+    hiwat: 1,
+    lowat: 0,
+    open: () => asker,
+    // Has no effect if the answer has already arrived.
+    close: () =>
+      asker.answer({ error: new StackError('ERR_STREAM_CLOSED', 'the stream was closed'), value: null }),
+    read: {
+      put: (q: Queue<Asker>, mp) => {
+        if ((mp.type !== M_IOCACK && mp.type !== M_IOCNAK) || readIoctl(mp).id !== id) return putnext(q, mp)
+        const { argument } = readIoctl(mp)
+        const refused = mp.type === M_IOCNAK
+        freemsg(mp)
+        q.state.answer(refused ? { error: refusal(argument), value: null } : { error: null, value: argument })
+      },
+    },
+    write: { put: putnext },
+  }
+}
+
+function refusal(argument: unknown): StackError {
+  const reported = argument as { code?: StackError['code']; message?: string; hint?: string } | undefined
+  const hint = reported?.hint === undefined ? {} : { hint: reported.hint }
+  return new StackError(
+    reported?.code ?? 'ERR_IOCTL',
+    reported?.message ?? 'no module on the stream knows the request',
+    hint,
+  )
+}
+
+let requests = 0x4000_0000
+
+/**
+ * Sends a control request down a stream, linked or not, and waits for the answer.
+ * @param label - the instance to ask; null for any instance that knows the command
+ * @throws StackError the error it was refused with; `ERR_IOCTL` if no instance knows it, `ERR_TIMED_OUT` if none
+ * answers
+ */
+export async function requestOf(
+  runtime: Runtime,
+  stream: string,
+  label: string | null,
+  command: string,
+  argument?: unknown,
+): Promise<unknown> {
+  const target = findStream(runtime, stream)
+  const to = label === null ? null : target.find(label)
+  const id = requests++ >>> 0
+  const mp = makeIoctl(runtime.arena, id, command, argument)
+  const asker: Asker = { answer: () => {} }
+  const answered = new Promise<unknown>((resolve, reject) => {
+    asker.answer = ({ error, value }) => (error === null ? resolve(value) : reject(error))
+  })
+  // Avoid an unhandled rejection: if sending the request fails, this promise is never awaited.
+  answered.catch(() => {})
+  const late = new Timer(() => {
+    const error = new StackError('ERR_TIMED_OUT', `no module answered the request "${command}"`)
+    asker.answer({ error, value: null })
+  })
+  const info = askerModule(asker, id)
+  target.push(info)
+  const own = target.instances().find(({ queue }) => queue.info === info)!.queue
+  runtime.timers.arm(late, after(runtime.clock.now(), milliseconds(IOCTL_TIMEOUT_MS)))
+  try {
+    if (to === null) putnext(WR(own), mp)
+    else put(WR(to), mp)
+    return await answered
+  } finally {
+    runtime.timers.cancel(late)
+    if (!own.removed && !target.isClosed) target.remove(own)
+  }
+}
+
+/** Names of the modules that can be pushed. */
+export function pushableModules(runtime: Runtime): string[] {
+  const { registry } = runtime
+  const names = registry.names().filter(name => !isDriver(registry.find(name)))
+  return [...names, ...LAZY_MODULES.filter(name => !registry.has(name))].sort()
+}

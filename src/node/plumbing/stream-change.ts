@@ -1,0 +1,99 @@
+/** Changes to the modules of one stream, in two steps, so that several processors make a change all or none. */
+import type { AnyQueue, Runtime, Stream } from '../../stack/streams/index.ts'
+import { openedWith, restoreOptions } from '../../stack/streams/instance.ts'
+import type { FaultRequest, PlumbingRequest } from '../control/requests.ts'
+import { loadLazyModule } from '../modules/builtin-modules.ts'
+import {
+  configureModule,
+  describeStream,
+  findStream,
+  insertModule,
+  pushModule,
+  type StreamView,
+} from './plumbing.ts'
+
+/** A change after its first step, which does all that can be refused. */
+export interface PreparedChange<Result> {
+  commit(): Result
+  /** Takes back what the first step did. */
+  undo?(): void
+}
+
+export type StreamChange =
+  | Exclude<PlumbingRequest, { op: 'load' | 'reload' | 'ioctl' }>
+  | { readonly op: 'faults'; readonly stream: string; readonly impair: FaultRequest['impair'] }
+
+/** Name of the module that impairs links. */
+export const IMPAIR = 'impair'
+
+/** @throws StackError; nothing has changed then */
+export async function prepareStreamChange(
+  runtime: Runtime,
+  change: StreamChange,
+): Promise<PreparedChange<StreamView>> {
+  if (change.op === 'push' || change.op === 'insert') await loadLazyModule(runtime.registry, change.module)
+  const stream = findStream(runtime, change.stream)
+  const { finish, undo } = begin(stream, change)
+  const commit = (): StreamView => {
+    finish?.()
+    return describeStream(stream)
+  }
+  return undo === undefined ? { commit } : { commit, undo }
+}
+
+interface ChangeSteps {
+  readonly finish?: () => void
+  readonly undo?: () => void
+}
+
+function begin(stream: Stream, change: StreamChange): ChangeSteps {
+  const { runtime, name } = stream
+  switch (change.op) {
+    case 'push':
+      return adding(stream, () => pushModule(runtime, name, change.module, change.options))
+    case 'insert':
+      return adding(stream, () => insertModule(runtime, name, change.module, change.below, change.options))
+    case 'remove':
+      return removing(stream, stream.find(change.module))
+    case 'pop': {
+      const [topmost] = stream.instances()
+      return topmost === undefined ? { finish: () => stream.pop() } : removing(stream, topmost.queue)
+    }
+    case 'configure':
+      return configuring(stream, change.module, change.options)
+    case 'faults': {
+      const { impair } = change
+      const isThere = stream.modules.includes(IMPAIR)
+      if (impair === null) return isThere ? removing(stream, stream.find(IMPAIR)) : {}
+      if (isThere) return configuring(stream, IMPAIR, { ...impair, reset: true })
+      return adding(stream, () => pushModule(runtime, name, IMPAIR, impair))
+    }
+  }
+}
+
+function adding(stream: Stream, add: () => void): ChangeSteps {
+  const before = stream.instances().map(({ queue }) => queue)
+  add()
+  const added = stream.instances().find(({ queue }) => !before.includes(queue))!
+  return { undo: () => stream.remove(added.queue) }
+}
+
+const removing = (stream: Stream, q: AnyQueue): ChangeSteps => ({ finish: () => stream.remove(q) })
+
+/** Only a module knows its settings, so the way back is a new instance with the former options, as in a reload. */
+function configuring(stream: Stream, label: string, options: unknown): ChangeSteps {
+  const q = stream.find(label)
+  const former = openedWith(q)
+  const isDriver = q === stream.bottom
+  const settings = {
+    ...(isDriver ? (q.info.describe?.(q.state) as { settings?: object } | undefined)?.settings : {}),
+  }
+  configureModule(stream.runtime, stream.name, label, options)
+  const undo = (): void => {
+    restoreOptions(q, former)
+    if (q.removed) return
+    if (isDriver) q.info.configure!(q, settings)
+    else stream.takeOver(q, stream.openSuccessor(q, q.info))
+  }
+  return { undo }
+}

@@ -1,0 +1,35 @@
+/** Applies a node's rules to each call of a connection, for services that speak HTTP or gRPC. */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { StackError } from '../../stack/base/errors.ts'
+import { admissionOf } from '../../stack/socket/net-socket.ts'
+import type { Admission } from '../../stack/transport/gate.ts'
+
+/**
+ * Time before the end of a client's certificate at which it is asked to reconnect, in ms. Longer than an idle HTTP
+ * connection is kept, so that no request meets an expired certificate.
+ */
+const RECONNECT_MS = 20_000
+
+export const refusalText = ({ message, hint }: StackError): string =>
+  hint === undefined ? message : `${message}: ${hint}`
+
+/**
+ * Time until a new connection's client should reconnect with a renewed certificate, in ms; infinite if it has none. A
+ * client that has not renewed by then is asked again, after half of the time that it has left.
+ */
+export function msUntilReconnect(admission: Admission | null): number {
+  const leftMs = admission?.leftMs() ?? Number.POSITIVE_INFINITY
+  return Math.max(leftMs - RECONNECT_MS, leftMs / 2)
+}
+
+/**
+ * Checks a request. The connection ends after the response if the client is refused, or its certificate ends soon.
+ * @returns the reason for the client; null if it may call
+ */
+export function admitRequest(request: IncomingMessage, response: ServerResponse): string | null {
+  const admission = admissionOf(request.socket)
+  if (admission === null) return null
+  const refusal = admission.refusal()
+  if (refusal !== null || admission.leftMs() <= RECONNECT_MS) response.shouldKeepAlive = false
+  return refusal === null ? null : refusalText(refusal)
+}

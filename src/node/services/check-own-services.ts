@@ -1,0 +1,38 @@
+/** The check of a user's services before a node starts: their options are known only after their files have loaded. */
+import type { BaseIssue, GenericSchema } from 'valibot'
+import type { SigningConfig } from '../../distributed/trust/signatures/signed-code.ts'
+import type { Contradiction } from '../config/meaning.ts'
+import type { ServicesConfig } from '../config/services.ts'
+import { importFile, noModuleFile, trialCode } from '../modules/module-loader.ts'
+import { findModuleFile } from '../modules/module-path.ts'
+
+/**
+ * @returns missing files and the mistakes in options, with their paths in a node file
+ * @throws StackError `ERR_BAD_CONFIG` for a file that does not load
+ */
+export async function checkOwnServices(
+  { own }: ServicesConfig,
+  directory: string,
+  signing?: SigningConfig,
+): Promise<Contradiction[]> {
+  const found: Contradiction[] = []
+  for (const [name, given] of Object.entries(own ?? {})) {
+    const entry = ['services', 'own', name]
+    if (findModuleFile(given.module, directory) === null) {
+      const { message, hint } = noModuleFile(given.module, directory)
+      found.push({ path: [...entry, 'module'], message: hint ? `${message}; ${hint}` : message })
+      continue
+    }
+    const { loadOwn } = await import('./own/start.ts')
+    const code = await trialCode(signing, directory)
+    const { service, problems } = await loadOwn(given, file => importFile(file, directory, code))
+    const schema = service.options as GenericSchema
+    for (const { path, issue } of problems) {
+      const { messageOf } = await import('../config/yaml-reader.ts')
+      const isValibot = schema['~standard'].vendor === 'valibot'
+      const message = isValibot ? messageOf(issue as BaseIssue<unknown>, path, schema) : issue.message
+      found.push({ path: [...entry, ...path], message })
+    }
+  }
+  return found
+}

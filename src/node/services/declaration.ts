@@ -1,0 +1,269 @@
+/**
+ * Declares a service of a node. From the declaration alone, the node reads the options, checks ports and dependencies,
+ * starts the service, collects its counters and closes it. Every node loads every declaration, so import the server
+ * only in `start`.
+ */
+import type * as v from 'valibot'
+import type { StoreClient } from '../../distributed/store/client/client.ts'
+import type { SignedCode } from '../../distributed/trust/signatures/signed-code.ts'
+import type { Disk } from '../../stack/machine/disk.ts'
+import type { SocketHost } from '../../stack/socket/host.ts'
+import type { StreamNetwork } from '../../stack/socket/stream-listener.ts'
+import type { Audit } from '../../stack/transport/audit.ts'
+import type { SelfView, SelfViewOptions } from '../../tools/view/service/shown.ts'
+import type { PacketBalancer } from '../network/packet-balancer.ts'
+import type { LimitReporter } from './service-limit.ts'
+
+export interface ServicePort {
+  readonly protocol: 'udp' | 'tcp'
+  readonly port: number
+  /** Under `trust`: this TCP port has no TLS, so the service opens it only if its rule says `anyone`. */
+  readonly plain?: boolean
+}
+
+export const onTcp = ({ port }: { readonly port: number }): ServicePort[] => [{ protocol: 'tcp', port }]
+
+export const onUdpAndTcp = ({ port }: { readonly port: number }): ServicePort[] => [
+  { protocol: 'udp', port },
+  { protocol: 'tcp', port },
+]
+
+/** A running service. Services stop in reverse start order. */
+export interface RunningService {
+  /** A managed node reports the counters `calls` and `errors`, from which an upgrade computes the error rate. */
+  readonly counters?: Readonly<Record<string, number>>
+  /** Returns a sentence while the service is unhealthy. A managed node calls it for each report, so it must be quick. */
+  health?(): string | null | undefined
+  /** Stops the service gracefully. The node then waits until peers have received what it wrote. */
+  close?(): unknown
+  /** Stops the service as if its process were killed. Called instead of `close`. */
+  abandon?(): unknown
+  /** Called last, after `close` or `abandon`, when the node closes its network or goes on without the service. */
+  release?(): unknown
+}
+
+/** The part of a node's network that services use beside sockets. */
+export interface ServiceNetwork extends StreamNetwork {
+  describe(): unknown
+  holdAddress?(address: string): void
+  releaseAddress?(address: string): void
+  balance?(): Promise<PacketBalancer>
+}
+
+/** A user's file or package, after loading. */
+export interface ImportedFile {
+  readonly path: string
+  readonly exported: Readonly<Record<string, unknown>>
+  /** Returns the file and line at which this file's code threw `error`. */
+  whereThrown(error: unknown): string
+}
+
+/** Addresses of the nodes that have a store, and its port. */
+export interface StoreLocation {
+  readonly store: readonly string[]
+  readonly port: number
+}
+
+/** The key `cluster` of a node file. */
+export interface ClusterConfig extends StoreLocation {
+  readonly name?: string | undefined
+}
+
+/** The parts of a node that a service may show to people elsewhere. */
+export interface ObservedNode {
+  readonly config: {
+    readonly audit?: { readonly directory: string; readonly whenFull: 'refuse' | 'continue' } | undefined
+  }
+  readonly events: { since(): readonly object[]; listen(listener: (event: object) => void): () => void }
+  status(): { readonly name: string; readonly links: readonly object[] }
+  plumbing(): readonly object[]
+  modules(): readonly string[]
+}
+
+/** The context that a node passes to a service at its start. */
+export interface ServiceContext {
+  /**
+   * Opens sockets: `createServer(host)` of `putnext/net`, `new RpcServer(host)`. On a node with `trust` they use TLS,
+   * and admit callers by the service's rule.
+   */
+  readonly host: SocketHost
+  /** Name of the node. */
+  readonly name: string
+  readonly node: ObservedNode
+  /** Number of the processor that runs this instance, 0 for the first, and how many processors the node has. */
+  readonly processor: { readonly index: number; readonly count: number }
+  readonly disk: Disk
+  readonly network: ServiceNetwork
+  /** Writes a warning to the node's log. */
+  readonly warn: LimitReporter
+  /** Aborts when the node's start is given up, as by Ctrl-C. */
+  readonly startSignal?: AbortSignal | undefined
+  /** Returns the context for a hosted service, whose sockets follow the rule of that name. */
+  forService(name: string): ServiceContext
+  /** Resolves a path of the node file. */
+  path(relative: string): string
+  /** The first address at which others reach the node, or null. */
+  address(): string | null
+  /** All addresses at which others reach the node now. */
+  addresses(): readonly string[]
+  /** Finds a service that started before this one; null if the node does not have it. */
+  find<Options, Running extends RunningService>(
+    service: ServiceInfo<Options, Running>,
+  ): { readonly options: Options; readonly running: Running } | null
+  /**
+   * The node's client of a store, which all its services share and which ends with the node. Its calls wait until the
+   * store can be reached.
+   * @param location - the cluster's store by default
+   * @param event - name of the warning in the log if the store cannot be reached at first
+   */
+  store(location?: StoreLocation, event?: string): Promise<StoreClient>
+  /** The key `cluster` of the node file, if it has one. */
+  readonly cluster?: ClusterConfig | null | undefined
+  /** Addresses of the centres that the node follows. */
+  readonly centres?: readonly string[] | undefined
+  /** The kernel's sockets, for the calls of a service with `kernel: true`. They end with the node. */
+  machineSockets(): Promise<SocketHost>
+  /** Loads a file or package that the node file names. @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
+  importFile(file: string): Promise<ImportedFile>
+  /** Loads the checks for the files of other nodes: their mistakes, and the changes that need a restart. They read no disk. */
+  loadFileCheck(): Promise<{
+    mistakesOf(file: unknown): readonly string[]
+    restartKeysOf(before: unknown, after: unknown): readonly string[]
+  }>
+  /** Loads the function with which the node watches itself, for its page. */
+  loadSelfView(): Promise<(options: SelfViewOptions) => SelfView>
+  /** Reads the node's metrics, in the text format of Prometheus. */
+  metrics(): Promise<string>
+  /** The public keys that sign packages, or their files, as the node file names them. */
+  readonly packageKeys?: readonly string[] | undefined
+  /** The node's audit log; null if it keeps none. */
+  readonly audit?: Audit | null
+  /** Set if the node runs only signed code: a service must get all code of users through it or `importFile`. */
+  readonly signedCode?: SignedCode | null
+  /** Returns the environment variables that make a Node.js program use this node's sockets, as `putnext run` does. */
+  programEnvironment(): Promise<Record<string, string>>
+}
+
+/** A mistake in a node file that the options schema cannot detect. */
+export interface OptionProblem {
+  /** The option that is wrong; without it, the service as a whole. */
+  readonly key?: string
+  readonly message: string
+}
+
+/** The parts of a node file that {@link ServiceInfo.check} sees. */
+export interface NodeOutline {
+  readonly name: string
+  readonly kind: string
+  readonly forwarding: boolean
+  readonly cluster?: ClusterConfig | undefined
+  readonly trust?: object | undefined
+  readonly audit?: object | undefined
+  readonly services: Readonly<Record<string, unknown>>
+}
+
+/**
+ * How a lab file interprets an option. `node`: a node's name, which is replaced by its address. `path`: a path relative
+ * to the lab file. `own-folder`: such a path, under which each node gets its own folder. `module`: a user's file or
+ * package.
+ */
+export type LabMeaning = 'node' | 'path' | 'own-folder' | 'module'
+
+/**
+ * A service's differences from the default under `trust`. By default its TCP ports speak TLS and admit callers by the
+ * rule of its name, and its UDP ports are closed unless that rule says `anyone`.
+ */
+export interface ServiceTrust<Options> {
+  /** Application protocols (ALPN), the preferred one first. */
+  readonly protocols?: readonly string[]
+  /** Whether the service checks `admission.refusal()` for each call, and so can send refused callers the reason. */
+  readonly checksCalls?: boolean
+  /** Whether the service seals its connections and admits callers itself. */
+  readonly hasOwnTls?: boolean
+  /** The ports under `trust`, if they differ. */
+  ports?(options: Options): readonly ServicePort[]
+  /** Rules that apply unless the node file has one of the same name. */
+  readonly rules?: Readonly<Record<string, readonly string[]>>
+  /** The reason why the service admits only nodes with these options; null if its rule may name any caller. */
+  onlyNodes?(options: Options): string | null
+  /** The service whose rule applies unless this one has its own, because both give access to the same data. */
+  readonly inherits?: string
+  /** Names of the user's services that this one runs. Each has its own rule. */
+  hosted?(options: Options): readonly string[]
+}
+
+export interface ServiceInfo<
+  Options = unknown,
+  Running extends RunningService = RunningService,
+  Input = unknown,
+> {
+  /**
+   * Schema of the service's entry under `services`; yields null if the service is off. The manual and the editor schema
+   * are generated from it.
+   */
+  readonly options: v.GenericSchema<Input, Options | null>
+  /** Description and example of the service's required option. A service that has none can be enabled by name alone. */
+  readonly required?: readonly [what: string, example: string]
+  /**
+   * Services that this one depends on, each with the error message shown if a node file omits it. They come earlier in
+   * the service list.
+   */
+  readonly needs?: Readonly<Record<string, string>>
+  /**
+   * Whether the service belongs to the network: its counters appear under `services`, and a network that has
+   * `startServices` starts it instead of the node.
+   */
+  readonly belongsToNetwork?: boolean
+  /** How a lab file interprets options, by option path. In a path, `*` matches any key, and lists are traversed. The empty path is the service's entry itself. */
+  readonly inLab?: Readonly<Record<string, LabMeaning>>
+  /** Whether the service uses the cluster's store by default. If so, a lab stops its node before the store's nodes. */
+  readonly usesClusterStore?: boolean
+  /** Whether the service forwards packets. If so, a lab enables forwarding on its node. */
+  readonly forwards?: boolean
+  /** Whether the service opens its TCP ports on UDP too. If so, `kernel: true` applies to both. */
+  readonly usesUdpToo?: boolean
+  /** Whether the service needs the host's files or streams. Labs in virtual time then leave it out. */
+  readonly needsRealTime?: boolean
+  /** The counters of work that was done and of work that failed, if the service has no `calls` and `errors`. */
+  readonly errorRate?: { readonly done: readonly string[]; readonly failed: readonly string[] }
+  /** Whether a centre may depend on the service. A managed node then starts its services without waiting for one. */
+  readonly precedesCentre?: boolean
+  /** Services that a managed node cannot start, stop or change while it has this one, which may be among them. */
+  readonly fixes?: readonly string[]
+  /**
+   * How many processors run the service, at most. Each has an instance of its own, and they share nothing but their
+   * ports. By default the first processor runs it alone.
+   * @param running - the instance on the first processor
+   */
+  processors?(options: NoInfer<Options>, running: NoInfer<Running>): number | 'all'
+  /** True if the service runs a user's code. */
+  readonly loadsCode?: boolean
+  /** Divides the options among users' services, by name. Each is started, and restarted, by itself. */
+  split?(options: NoInfer<Options>): Readonly<Record<string, NoInfer<Options>>>
+  /** Applies new options, or a change of the services that it found, in place of a restart. @throws StackError */
+  change?(options: NoInfer<Options>, running: NoInfer<Running>): void
+  readonly underTrust?: ServiceTrust<NoInfer<Options>>
+  ports?(options: NoInfer<Options>): readonly ServicePort[]
+  /** Details that `putnext node status` shows in addition to its ports. */
+  describe?(options: NoInfer<Options>): readonly string[]
+  /** Fills in the service's options from the `cluster` key of the node file. */
+  inCluster?(options: NoInfer<Options>, cluster: ClusterConfig): NoInfer<Options>
+  check?(options: NoInfer<Options>, node: NodeOutline): OptionProblem | null
+  /**
+   * Makes the checks of `start` in a dry run, and changes nothing on the host. Without it, a dry run starts the service
+   * on a simulated machine, unless it has `needsRealTime` or `loadsCode`.
+   */
+  dryRun?(options: NoInfer<Options>, context: ServiceContext): unknown
+  /** @throws StackError; the node then closes the services that run already */
+  start(options: Options, context: ServiceContext): Running | Promise<Running>
+  /**
+   * Also opens the service's port on the kernel's sockets, for `kernel: true`. The service itself still starts on the
+   * node.
+   */
+  listenAgain?(options: NoInfer<Options>, running: NoInfer<Running>): Promise<unknown>
+}
+
+/** Infers a declaration's types; the options type comes from the schema. */
+export const declareService = <Options, Running extends RunningService, Input>(
+  service: ServiceInfo<Options, Running, Input>,
+): ServiceInfo<Options, Running, Input> => service

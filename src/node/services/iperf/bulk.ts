@@ -1,0 +1,122 @@
+/** The interface that a throughput test needs from a connection: bulk data without copies, and a few control bytes. */
+import type { Clock, Duration } from '../../../stack/base/time.ts'
+import type { ProcessorUsage } from '../../../stack/streams/runtime.ts'
+import type { DatagramFigures } from './datagram-header.ts'
+
+export interface EndName {
+  readonly address: string
+  readonly port: number
+}
+
+/** Sender statistics from TCP. */
+export interface SenderFigures {
+  /** Segments sent again since the connection began. */
+  readonly retransmits: number
+  readonly cwndBytes: number
+  readonly rttUs: number
+}
+
+/** One connection. Callbacks are called by the stack, never synchronously from a method of this interface. */
+export interface BulkConnection {
+  readonly local: EndName
+  readonly remote: EndName
+  onConnect: (() => void) | null
+  onReadable: (() => void) | null
+  onWritable: (() => void) | null
+  /** Called when the peer has ended its data and all of it was read. */
+  onEnd: (() => void) | null
+  /** Called when the connection has closed; `error` is null for a graceful close. */
+  onClosed: ((error: Error | null) => void) | null
+  /** Copies bytes into the send queue. @returns bytes accepted; wait for {@link onWritable} if fewer than given */
+  write(bytes: Uint8Array): number
+  /** Copies received bytes into `into`. @returns bytes copied; 0 if none are available */
+  fill(into: Uint8Array, offset: number, length: number): number
+  /** Discards received data. @returns bytes discarded */
+  drain(): number
+  /**
+   * Sends bytes of the shared block, without a copy.
+   * @param size - at most {@link BulkNetwork.blockBytes}
+   * @returns false if there is no room: wait for {@link onWritable}
+   */
+  sendShared(size: number): boolean
+  /** null if unknown. */
+  figures(): SenderFigures | null
+  /** Payload bytes of a full segment on this path; null if unknown. */
+  segmentBytes?(): number | null
+  /** Datagram statistics, for a UDP stream. */
+  readonly datagrams?: DatagramFigures
+  /** Starts counting anew: traffic until now is ignored. */
+  beginCounting?(): void
+  close(): void
+  abort(): void
+}
+
+/** Datagrams to and from one peer. */
+export interface DatagramFlow {
+  readonly local: EndName
+  readonly remote: EndName
+  /** Called with a datagram's first bytes and its size. The buffer is reused for the next datagram. */
+  onDatagram: ((head: Uint8Array, size: number) => void) | null
+  onWritable: (() => void) | null
+  onError: ((error: Error) => void) | null
+  /**
+   * Sends a datagram: the head, padded to `size` bytes.
+   * @returns false if there is no room: wait for {@link onWritable}
+   */
+  send(head: Uint8Array, size: number): boolean
+  close(): void
+}
+
+export interface DatagramListener {
+  /**
+   * Called for a datagram from a new sender.
+   * @returns whether the flow is accepted; if so, that datagram is delivered by `onDatagram`
+   */
+  onFlow: ((flow: DatagramFlow) => boolean) | null
+  close(): void
+}
+
+/** Settings for connections. */
+export interface BulkSettings {
+  readonly noDelay: boolean
+  readonly maxSegment: number
+  readonly windowBytes: number
+}
+
+export interface BulkListener extends EndName {
+  onConnection: ((connection: BulkConnection) => void) | null
+  close(): void
+}
+
+/** The clock of the stack that a test runs on. A simulated stack has its own. */
+export interface BulkTime extends Clock {
+  /** Microseconds since 1970, as both sides of a UDP test write them. */
+  epochUs(): number
+  /** Calls `callback` once, after `delay`. @returns a function that cancels the timer; harmless after it has fired */
+  after(delay: Duration, callback: () => void): () => void
+  /** Returns CPU usage; null in virtual time, where computing takes no time. */
+  readonly processorUsage: (() => ProcessorUsage) | null
+}
+
+/** The stack that a test runs on. */
+export interface BulkNetwork {
+  readonly time: BulkTime
+  /** Bytes that {@link BulkConnection.sendShared} can send at once. */
+  readonly blockBytes: number
+  /** Name of the congestion control. */
+  readonly congestion: string
+  /** @throws StackError */
+  connect(address: string, port: number, settings: BulkSettings): BulkConnection
+  /** @throws StackError */
+  listen(port: number, address?: string): Promise<BulkListener>
+  /** @throws StackError */
+  openDatagrams(address: string, port: number): DatagramFlow
+  /** @throws StackError `ERR_ADDR_IN_USE` */
+  listenDatagrams(port: number, address?: string): Promise<DatagramListener>
+  /** Applies settings to an accepted connection. */
+  apply(connection: BulkConnection, settings: BulkSettings): void
+  /** Random bytes, for a cookie. */
+  random(size: number): Uint8Array
+  /** Frees the resources that tests shared. */
+  close(): void
+}

@@ -1,0 +1,122 @@
+/** Presents a UDP test stream as a connection: bytes sent and received, plus datagram statistics. */
+import { type Duration, milliseconds } from '../../../stack/base/time.ts'
+import type { BulkConnection, BulkTime, DatagramFlow, EndName, SenderFigures } from './bulk.ts'
+import {
+  answerTo,
+  DATAGRAM_HEADER_BYTES,
+  type DatagramFigures,
+  DatagramMeter,
+  HELLO_BYTES,
+  helloBytes,
+  writeHeader,
+} from './datagram-header.ts'
+
+/** Interval at which an unanswered hello is resent. */
+const HELLO_EVERY: Duration = milliseconds(250)
+
+export class DatagramConnection implements BulkConnection {
+  onConnect: (() => void) | null = null
+  onReadable: (() => void) | null = null
+  onEnd: (() => void) | null = null
+  onClosed: ((error: Error | null) => void) | null = null
+  private readonly flow: DatagramFlow
+  private readonly time: BulkTime
+  private readonly meter: DatagramMeter
+  private readonly wide: boolean
+  private readonly header = new Uint8Array(DATAGRAM_HEADER_BYTES)
+  private waiting = 0
+  /** Cancels the next hello; null if none is scheduled. */
+  private hello: (() => void) | null = null
+  private isClient = false
+  private isClosed = false
+
+  constructor(flow: DatagramFlow, time: BulkTime, wide: boolean) {
+    this.flow = flow
+    this.time = time
+    this.wide = wide
+    this.meter = new DatagramMeter(wide)
+    flow.onDatagram = (head, size) => this.receive(head, size)
+    flow.onError = error => this.onClosed?.(error)
+  }
+
+  get local(): EndName {
+    return this.flow.local
+  }
+
+  get remote(): EndName {
+    return this.flow.remote
+  }
+
+  set onWritable(callback: (() => void) | null) {
+    this.flow.onWritable = callback
+  }
+
+  /** The client's side: repeats the hello until there is an answer, which `onConnect` reports. */
+  greet(): void {
+    if (this.isClosed) return
+    this.isClient = true
+    this.hello = this.time.after(HELLO_EVERY, () => this.greet())
+    this.flow.send(helloBytes(), HELLO_BYTES)
+  }
+
+  private receive(head: Uint8Array, size: number): void {
+    if (this.hello !== null) {
+      // Any datagram confirms the hello: data may overtake the reply to it.
+      this.hello()
+      this.hello = null
+      this.onConnect?.()
+    }
+    // Ignore a second reply, which arrives if the hello was sent twice.
+    if (this.isClient && size === HELLO_BYTES) return
+    const answer = answerTo(head, size)
+    if (answer !== null) return void this.flow.send(answer, HELLO_BYTES)
+    if (!this.meter.take(head, size, this.time.epochUs())) return
+    this.waiting += size
+    this.onReadable?.()
+  }
+
+  drain(): number {
+    const bytes = this.waiting
+    this.waiting = 0
+    return bytes
+  }
+
+  sendShared(size: number): boolean {
+    writeHeader(this.header, this.time.epochUs(), this.meter.packets + 1, this.wide)
+    if (!this.flow.send(this.header, size)) return false
+    this.meter.packets++
+    return true
+  }
+
+  get datagrams(): DatagramFigures {
+    return this.meter.figures
+  }
+
+  beginCounting(): void {
+    this.meter.beginCounting()
+  }
+
+  /** Discards control bytes: UDP streams carry none. */
+  write(bytes: Uint8Array): number {
+    return bytes.length
+  }
+
+  fill(): number {
+    return 0
+  }
+
+  figures(): SenderFigures | null {
+    return null
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.hello?.()
+    this.hello = null
+    this.flow.close()
+  }
+
+  abort(): void {
+    this.close()
+  }
+}

@@ -1,0 +1,344 @@
+/** The data of a test: sends, receives and counts it, reports intervals, and detects when time or bytes are used up. */
+import {
+  after,
+  between,
+  type Duration,
+  earlier,
+  type Instant,
+  milliseconds,
+  seconds,
+} from '../../../stack/base/time.ts'
+import type { ProcessorUsage } from '../../../stack/streams/runtime.ts'
+import type { BulkConnection, BulkNetwork, BulkTime } from './bulk.ts'
+import type { DatagramFigures } from './datagram-header.ts'
+import type { CpuUse, IntervalStream, LineReporter } from './lines.ts'
+import type { StreamPlan, TestParameters } from './parameters.ts'
+import type { SideResults } from './results.ts'
+
+/** How often a rate-limited sender checks whether it may send; iperf3's `pacing_timer`. */
+const PACE = milliseconds(1)
+/**
+ * Default rate limit in virtual time, for all connections of one side together. Computing takes no time there, so an
+ * unlimited sender on unlimited links would send forever without the clock advancing.
+ */
+export const TIMELESS_BITS_PER_SECOND = 100_000_000
+/** A last interval shorter than this fraction of a whole one is not reported. */
+const LAST_INTERVAL_PART = 0.1
+
+export interface TrafficStream extends StreamPlan {
+  readonly connection: BulkConnection
+}
+
+interface Flow extends TrafficStream {
+  /** Bytes since measuring began. */
+  bytes: number
+  intervalBytes: number
+  /** Bytes since the very start, for pacing. */
+  allBytes: number
+  retransmits: number
+  /** The connection's retransmission count when counting began. */
+  retransmitsBefore: number
+  intervalRetransmits: number
+  /** The figures reported before this interval. */
+  datagramsBefore: DatagramFigures
+}
+
+const NO_DATAGRAMS: DatagramFigures = { packets: 0, lost: 0, outOfOrder: 0, jitterMs: 0 }
+
+/** @returns null for a stream without datagrams */
+function intervalDatagrams(flow: Flow): DatagramFigures | null {
+  const now = flow.connection.datagrams
+  if (now === undefined) return null
+  const { packets, lost, outOfOrder } = flow.datagramsBefore
+  flow.datagramsBefore = now
+  return {
+    packets: now.packets - packets,
+    lost: now.lost - lost,
+    outOfOrder: now.outOfOrder - outOfOrder,
+    jitterMs: now.jitterMs,
+  }
+}
+
+interface TrafficOptions {
+  readonly parameters: TestParameters
+  /** Segment size, reported in the start line. */
+  readonly segmentBytes?: number | null
+  readonly streams: readonly TrafficStream[]
+  readonly network: BulkNetwork
+  readonly intervalSeconds: number
+  readonly report: LineReporter
+  /** At the client, which ends the test: called when time, bytes or blocks are used up. Null at the server. */
+  readonly onUsedUp: (() => void) | null
+  readonly onFailed: (reason: string) => void
+}
+
+export class Traffic {
+  /** When data was last sent or received. */
+  progressAt: Instant
+  private readonly options: TrafficOptions
+  private readonly time: BulkTime
+  private readonly flows: Flow[]
+  private readonly limitBytes: number
+  /** Rate limit per connection; 0 for none. */
+  private readonly bitsPerSecond: number
+  /** Functions that cancel the two pending timers. */
+  private timer: (() => void) | null = null
+  private pacer: (() => void) | null = null
+  private running = true
+  private omitting: boolean
+  readonly beganAt: Instant
+  private countedAt: Instant
+  private intervalAt: Instant
+  private usedBefore: ProcessorUsage | null
+  private sent = 0
+  private received = 0
+  private results: SideResults | null = null
+
+  constructor(options: TrafficOptions) {
+    const { parameters, streams, network } = options
+    this.options = options
+    this.time = network.time
+    this.limitBytes = parameters.bytes > 0 ? parameters.bytes : parameters.blocks * parameters.blockBytes
+    this.omitting = parameters.omitSeconds > 0
+    const isTimeless = this.time.processorUsage === null
+    const senders = streams.filter(({ sending }) => sending).length
+    this.bitsPerSecond = parameters.bitsPerSecond || (isTimeless ? TIMELESS_BITS_PER_SECOND / senders : 0)
+    this.usedBefore = this.time.processorUsage?.() ?? null
+    this.beganAt = this.time.now()
+    this.countedAt = this.beganAt
+    this.intervalAt = this.beganAt
+    this.progressAt = this.beganAt
+    const zero = { bytes: 0, intervalBytes: 0, allBytes: 0, retransmits: 0, intervalRetransmits: 0 }
+    this.flows = streams.map(stream => ({
+      ...stream,
+      ...zero,
+      datagramsBefore: NO_DATAGRAMS,
+      retransmitsBefore: stream.connection.figures()?.retransmits ?? 0,
+    }))
+  }
+
+  /** Lets data flow; `onUsedUp` may be called before this returns. */
+  begin(): void {
+    const { parameters, segmentBytes, streams, onUsedUp, report } = this.options
+    report({
+      kind: 'start',
+      role: onUsedUp === null ? 'server' : 'client',
+      parameters,
+      ...(segmentBytes == null || parameters.protocol === 'tcp' ? {} : { segmentBytes }),
+      streams: streams.map(({ number, sending, connection: { local, remote } }) => {
+        return { number, sending, local, remote }
+      }),
+    })
+    for (const flow of this.flows) this.start(flow)
+    if (this.running) this.schedule()
+  }
+
+  private start(flow: Flow): void {
+    const { connection } = flow
+    connection.onClosed = error => {
+      if (this.running)
+        this.options.onFailed(`stream ${flow.number}: ${error?.message ?? 'the peer closed it'}`)
+    }
+    connection.onReadable = () => this.take(flow)
+    if (!flow.sending) return this.take(flow)
+    connection.onWritable = () => this.send(flow)
+    this.send(flow)
+  }
+
+  // ---- data
+
+  private take(flow: Flow): void {
+    const bytes = flow.connection.drain()
+    // Data that arrives after the end is drained so that nothing blocks, but not counted.
+    if (!this.running || flow.sending || bytes === 0) return
+    flow.bytes += bytes
+    flow.intervalBytes += bytes
+    this.received += bytes
+    this.progressAt = this.time.now()
+    if (!this.omitting && this.limitBytes > 0 && this.received >= this.limitBytes) this.usedUp()
+  }
+
+  private send(flow: Flow): void {
+    const { parameters, network } = this.options
+    const most = Math.min(parameters.blockBytes, network.blockBytes)
+    const isDatagram = parameters.protocol === 'udp'
+    while (this.running) {
+      const limited = this.limitBytes > 0 && !this.omitting
+      const left = limited ? this.limitBytes - this.sent : most
+      if (left <= 0) return this.usedUp()
+      if (this.bitsPerSecond > 0 && !this.mayGoOn(flow)) return
+      // Always send a full datagram, so that its header fits however little is left to send.
+      const size = isDatagram ? most : Math.min(most, left)
+      if (!flow.connection.sendShared(size)) return
+      flow.bytes += size
+      flow.intervalBytes += size
+      flow.allBytes += size
+      this.sent += size
+      this.progressAt = this.time.now()
+    }
+  }
+
+  private mayGoOn(flow: Flow): boolean {
+    const elapsed = between(this.beganAt, this.time.now()) / 1_000_000
+    if (flow.allBytes * 8 <= elapsed * this.bitsPerSecond) return true
+    this.pacer ??= this.time.after(PACE, () => {
+      this.pacer = null
+      for (const one of this.flows) if (one.sending) this.send(one)
+    })
+    return false
+  }
+
+  // ---- time
+
+  /** Returns when the current phase ends: the warm-up, or else the test. Null if this side has no time limit. */
+  private partEnd(): Instant | null {
+    const { parameters, onUsedUp } = this.options
+    if (this.omitting) return after(this.beganAt, seconds(parameters.omitSeconds))
+    if (onUsedUp === null || parameters.seconds === 0) return null
+    return after(this.countedAt, seconds(parameters.seconds))
+  }
+
+  private schedule(): void {
+    const interval = after(this.intervalAt, seconds(this.options.intervalSeconds))
+    const next = earlier(interval, this.partEnd())!
+    this.timer = this.time.after(between(this.time.now(), next), () => this.tick())
+  }
+
+  private tick(): void {
+    if (!this.running) return
+    const now = this.time.now()
+    const end = this.partEnd()
+    if (now >= after(this.intervalAt, seconds(this.options.intervalSeconds))) this.reportInterval(now)
+    if (end !== null && now >= end) {
+      if (this.omitting) this.beginCounting(now)
+      else this.usedUp()
+    }
+    if (this.running) this.schedule()
+  }
+
+  /** Called when the omitted warm-up period is over. */
+  private beginCounting(now: Instant): void {
+    if (now > this.intervalAt) this.reportLastInterval(now)
+    this.omitting = false
+    this.countedAt = now
+    this.intervalAt = now
+    this.usedBefore = this.time.processorUsage?.() ?? null
+    this.sent = 0
+    this.received = 0
+    for (const flow of this.flows) {
+      flow.connection.beginCounting?.()
+      flow.datagramsBefore = NO_DATAGRAMS
+      flow.bytes = 0
+      flow.intervalBytes = 0
+      flow.retransmits = 0
+      flow.retransmitsBefore = flow.connection.figures()?.retransmits ?? flow.retransmitsBefore
+    }
+  }
+
+  private usedUp(): void {
+    this.options.onUsedUp?.()
+  }
+
+  private reportLastInterval(now: Instant): void {
+    const part = between(this.intervalAt, now) / 1_000_000 / this.options.intervalSeconds
+    const reported = this.intervalAt > this.countedAt
+    if (!reported || part >= LAST_INTERVAL_PART) this.reportInterval(now)
+  }
+
+  private reportInterval(now: Instant): void {
+    const since = this.omitting ? this.beganAt : this.countedAt
+    const streams = this.flows.map((flow): IntervalStream => {
+      const figures = flow.sending ? flow.connection.figures() : null
+      this.countRetransmits(flow)
+      const { number, sending, intervalBytes: bytes } = flow
+      const retransmits = sending ? flow.intervalRetransmits : null
+      flow.intervalBytes = 0
+      flow.intervalRetransmits = 0
+      return { number, sending, bytes, retransmits, figures, datagrams: intervalDatagrams(flow) }
+    })
+    this.options.report({
+      kind: 'interval',
+      start: between(since, this.intervalAt) / 1_000_000,
+      end: between(since, now) / 1_000_000,
+      omitted: this.omitting,
+      streams,
+    })
+    this.intervalAt = now
+  }
+
+  private countRetransmits(flow: Flow): void {
+    const figures = flow.sending ? flow.connection.figures() : null
+    if (figures === null) return
+    const all = figures.retransmits - flow.retransmitsBefore
+    flow.intervalRetransmits += all - flow.retransmits
+    flow.retransmits = all
+  }
+
+  // ---- the end
+
+  /** Stops and returns the measurements. A second call returns the same result. */
+  measure(): SideResults {
+    this.results ??= this.stopAndMeasure(this.time.now())
+    return this.results
+  }
+
+  private stopAndMeasure(now: Instant): SideResults {
+    this.reportLastInterval(now)
+    this.stop()
+    const elapsed = between(this.countedAt, now)
+    const counted = between(this.countedAt, this.intervalAt) || elapsed
+    for (const flow of this.flows) this.countRetransmits(flow)
+    const senders = this.flows.filter(({ sending }) => sending)
+    return {
+      cpu: this.processorUse(elapsed),
+      tellsRetransmits: senders.some(({ connection }) => connection.figures() !== null),
+      congestion: this.options.network.congestion,
+      streams: this.flows.map(flow => {
+        const datagrams = flow.connection.datagrams ?? NO_DATAGRAMS
+        return {
+          number: flow.number,
+          bytes: flow.bytes,
+          retransmits: flow.sending && flow.connection.figures() !== null ? flow.retransmits : -1,
+          seconds: counted / 1_000_000,
+          jitter: datagrams.jitterMs / 1_000,
+          errors: datagrams.lost,
+          packets: datagrams.packets,
+        }
+      }),
+    }
+  }
+
+  /** @param elapsed - since counting began */
+  private processorUse(elapsed: Duration): CpuUse {
+    const [before, now] = [this.usedBefore, this.time.processorUsage?.() ?? null]
+    if (before === null || now === null || elapsed <= 0) return { total: 0, user: 0, system: 0 }
+    const user = ((now.user - before.user) / elapsed) * 100
+    const system = ((now.system - before.system) / elapsed) * 100
+    return { total: user + system, user, system }
+  }
+
+  private stop(): void {
+    this.running = false
+    this.timer?.()
+    this.pacer?.()
+    for (const { connection, sending } of this.flows) {
+      connection.onWritable = null
+      // The server closes its sending streams: iperf3's client blocks in its last read until it gets a whole block or
+      // EOF.
+      if (!sending || this.options.onUsedUp !== null) continue
+      connection.onClosed = null
+      connection.close()
+    }
+  }
+
+  /** Releases the connections. */
+  close(): void {
+    this.stop()
+    for (const { connection, sending } of this.flows) {
+      connection.onClosed = null
+      // A sender's queued data is no longer of use.
+      if (sending) connection.abort()
+      else connection.close()
+    }
+  }
+}

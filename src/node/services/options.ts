@@ -1,0 +1,132 @@
+/** Schemas that the options of many services share. */
+
+import { isIP } from 'node:net'
+import * as v from 'valibot'
+import { parseBytes } from '../../stack/base/size.ts'
+
+/** Schema for a size in bytes, written like `64MiB`. */
+export const size = (min: number, max: number) =>
+  v.pipe(
+    v.union([v.number(), v.string()], 'must be a size as 64MiB, or a number of bytes'),
+    v.rawTransform(({ dataset, addIssue, NEVER }) => {
+      const bytes = parseBytes(String(dataset.value))
+      if (bytes >= min && bytes <= max) return bytes
+      addIssue({
+        message: Number.isNaN(bytes)
+          ? 'must be a size as 64MiB, or a number of bytes'
+          : `must be ${min} to ${max} bytes`,
+      })
+      return NEVER
+    }),
+    v.description('A size as 64MiB, or a number of bytes'),
+  )
+
+const PORT = 'must be 1 to 65535'
+export const portNumber = v.pipe(
+  v.number(PORT),
+  v.integer(PORT),
+  v.minValue(1, PORT),
+  v.maxValue(65_535, PORT),
+)
+
+/** A port with a default. @param text - for the manual */
+export const portOption = (standard: number, text: string) =>
+  v.pipe(v.optional(portNumber, standard), v.description(text))
+
+export const ipAddress = v.pipe(
+  v.string('must be an address'),
+  v.check(text => isIP(text) !== 0, 'must be an address'),
+)
+
+/**
+ * Schema for options that all have defaults. The service is off unless the file has `true` or a map for it.
+ * @param text - description for the manual
+ */
+export function serviceOptions<Entries extends v.ObjectEntries>(text: string, entries: Entries) {
+  const map = v.strictObject(entries)
+  return v.pipe(
+    v.optional(v.union([v.boolean(), map], 'must be true, false, or a map of options'), false),
+    v.transform(
+      given =>
+        (given === false ? null : given === true ? v.parse(map, {}) : given) as v.InferOutput<
+          typeof map
+        > | null,
+    ),
+    v.description(text),
+  )
+}
+
+/** @param message - error message for an invalid value */
+export const wholeNumber = (min: number, max: number, message = `must be a whole number, ${min} to ${max}`) =>
+  v.pipe(v.number(message), v.integer(message), v.minValue(min, message), v.maxValue(max, message))
+
+/** @param text - for the manual */
+export const directoryOption = (text: string) =>
+  v.pipe(v.string(), v.nonEmpty('must be a directory'), v.description(text))
+
+/** One of the node's addresses, for a service that can listen on a single one. */
+export const addressOption = v.pipe(
+  v.optional(ipAddress),
+  v.description('One of the addresses of the node; all of them by default'),
+)
+
+const UNIT_MS = { s: 1_000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 }
+
+function timeMs(text: string): number {
+  const [, count, unit] = /^([0-9]+)(s|m|min|h|d)$/.exec(text) ?? []
+  return Number(count) * UNIT_MS[unit as keyof typeof UNIT_MS]
+}
+
+/** A time with a default, as `90s` or `12h`; yields ms. @param text - for the manual */
+export function timeOption(standard: string, least: string, most: string, text: string) {
+  const message = `must be a time from ${least} to ${most}, as ${standard}`
+  const isInRange = (given: string): boolean =>
+    timeMs(given) >= timeMs(least) && timeMs(given) <= timeMs(most)
+  return v.pipe(
+    v.optional(v.pipe(v.string(message), v.check(isInRange, message)), standard),
+    v.description(`${text} (${standard})`),
+    v.transform(timeMs),
+  )
+}
+
+/** `v.record` for names that users choose. valibot's own silently drops the keys `constructor` and `prototype`. */
+export const byName = ((key: v.GenericSchema<string>, value: v.GenericSchema, message?: string) => {
+  const [record, map] = [v.record(key, value, message), v.map(key, value)]
+  const run: (typeof record)['~run'] = (dataset, config) => {
+    const given = Object(dataset.value)
+    if (!Object.hasOwn(given, 'constructor') && !Object.hasOwn(given, 'prototype'))
+      return record['~run'](dataset, config)
+    const result = map['~run']({ value: new Map(Object.entries(given)) }, config)
+    return { ...result, value: Object.fromEntries(result.value as Map<string, unknown>) } as never
+  }
+  return { ...record, '~run': run }
+}) as typeof v.record
+
+const LABELS_MAX = 32
+const LABEL = /^[A-Za-z0-9][\w.-]{0,62}$/
+const LABEL_FORM = 'must be 1 to 63 letters, digits and _ . -'
+
+const label = v.pipe(v.string(LABEL_FORM), v.regex(LABEL, LABEL_FORM))
+
+export const labelsSchema = v.pipe(
+  byName(
+    label,
+    v.pipe(v.union([v.string(), v.number(), v.boolean()], LABEL_FORM), v.transform(String), label),
+    'must be a map, as {role: web}',
+  ),
+  v.check(labels => Object.keys(labels).length <= LABELS_MAX, `at most ${LABELS_MAX} labels`),
+  v.description('Labels by which groups of the centre select the node, as {role: web, site: berlin}'),
+)
+
+const NODE_NAME = /^[a-z0-9](?:[a-z0-9.-]{0,30}[a-z0-9])?$/
+
+export const nodeName = v.pipe(
+  v.string(),
+  v.regex(NODE_NAME, 'a name has 1 to 32 lower-case letters, digits, and dots or dashes inside'),
+  v.description('1 to 32 lower-case letters, digits, and dots or dashes inside'),
+)
+
+export const certificateGroup = v.pipe(
+  v.string(),
+  v.regex(/^\w[\w.@+-]{0,63}$/, 'a group has 1 to 64 letters, digits and _ . @ + -'),
+)

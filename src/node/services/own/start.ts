@@ -1,0 +1,135 @@
+/** Loads the declarations of a user's services, checks their options, and starts them. */
+
+import { StackError } from '../../../stack/base/errors.ts'
+import type { ImportedFile, RunningService, ServiceContext } from '../declaration.ts'
+import { waitForStart } from '../wait-for-start.ts'
+
+export type OwnServices = Readonly<Record<string, { readonly module: string }>>
+
+/** A schema of valibot, zod, ArkType or any other library that follows Standard Schema. */
+export interface OptionsSchema<Options> {
+  readonly '~standard': { validate(value: unknown): Checked<Options> | Promise<Checked<Options>> }
+}
+
+type Checked<Options> =
+  | { readonly value: Options; readonly issues?: undefined }
+  | { readonly issues: readonly Issue[] }
+
+interface Issue {
+  readonly message: string
+  readonly path?: readonly (PropertyKey | { readonly key: unknown })[] | undefined
+}
+
+type ProcessorCount = number | 'all'
+
+/** The default export of a user's file. */
+export interface OwnService<Options = Record<string, unknown>> {
+  /** Validates the keys other than `module`. Without it, `start` gets them unchecked. */
+  readonly options?: OptionsSchema<Options>
+  /** How many processors of the node run the service, each an instance of its own. Default: 1. */
+  readonly processors?: ProcessorCount | ((options: Options) => ProcessorCount)
+  start(
+    options: Options,
+    context: ServiceContext,
+  ): RunningService | undefined | Promise<RunningService | undefined>
+}
+
+interface Loaded {
+  readonly file: ImportedFile
+  readonly service: OwnService<unknown>
+  readonly options: unknown
+  /** Mistakes in the options, with their paths below the service's entry. */
+  readonly problems: readonly { readonly path: readonly (string | number)[]; readonly issue: Issue }[]
+}
+
+/** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
+export async function loadOwn(
+  given: OwnServices[string],
+  importFile: ServiceContext['importFile'],
+): Promise<Loaded> {
+  const { module, ...keys } = given
+  const file = await importFile(module)
+  const service = (file.exported['default'] ?? file.exported) as OwnService<unknown>
+  if (typeof service.start !== 'function')
+    throw new StackError('ERR_BAD_CONFIG', `${file.path} declares no service`, {
+      hint: 'write: export default { start(options, { host }) { return { close() {} } } }',
+    })
+  if (service.options === undefined) return { file, service, options: keys, problems: [] }
+  if (typeof service.options?.['~standard']?.validate !== 'function')
+    throw new StackError('ERR_BAD_CONFIG', `the options of ${file.path} are no schema`, {
+      hint: 'make them with valibot, zod or another library that follows Standard Schema, or leave them out',
+    })
+  const checked = await service.options['~standard'].validate(keys)
+  if (checked.issues === undefined) return { file, service, options: checked.value, problems: [] }
+  const problems = checked.issues.map(issue => ({
+    path: (issue.path ?? [])
+      .map(step => (typeof step === 'object' ? step.key : step))
+      .map(key => (typeof key === 'number' ? key : String(key))),
+    issue,
+  }))
+  return { file, service, options: keys, problems }
+}
+
+/** @param one - a single service: the node starts each by itself @throws StackError */
+export async function startOwn(
+  one: OwnServices,
+  context: ServiceContext,
+): Promise<RunningService & { readonly processors: ProcessorCount }> {
+  const [name, given] = Object.entries(one)[0]!
+  const { service, processors } = await waitForStart(
+    () => startOne(name, given, context.forService(name)),
+    context,
+  )
+  const end = (how: 'close' | 'abandon' | 'release') => async (): Promise<void> => {
+    try {
+      const ending = service[how]?.()
+      if (how === 'close') await ending
+    } catch (error) {
+      context.warn(`${name}.ended`, String(error))
+    }
+  }
+  return {
+    processors,
+    get counters() {
+      return service.counters ?? {}
+    },
+    health: () => service.health?.(),
+    close: end('close'),
+    abandon: end('abandon'),
+    release: end('release'),
+  }
+}
+
+/** Makes the checks of {@link startOwn}, but calls no `start`. */
+export function checkOwn(one: OwnServices, context: ServiceContext): Promise<unknown> {
+  const [name, given] = Object.entries(one)[0]!
+  return startOne(name, given, context, true)
+}
+
+async function startOne(
+  name: string,
+  given: OwnServices[string],
+  context: ServiceContext,
+  isDryRun = false,
+): Promise<{ service: RunningService; processors: ProcessorCount }> {
+  const { file, service, options, problems } = await loadOwn(given, context.importFile)
+  if (problems.length > 0) {
+    const lines = problems.map(
+      ({ path, issue }) => `${['services.own', name, ...path].join('.')}: ${issue.message}`,
+    )
+    throw new StackError('ERR_BAD_CONFIG', lines.join('\n'), { hint: `${file.path} declares the options` })
+  }
+  try {
+    const processors = processorsOf(service, options)
+    return { service: isDryRun ? {} : ((await service.start(options, context)) ?? {}), processors }
+  } catch (cause) {
+    const text = `the service ${name} does not start: ${file.whereThrown(cause)}: ${cause instanceof Error ? cause.message : cause}`
+    throw new StackError(cause instanceof StackError ? cause.code : 'ERR_BAD_CONFIG', text, { cause })
+  }
+}
+
+function processorsOf({ processors = 1 }: OwnService<unknown>, options: unknown): ProcessorCount {
+  const count = typeof processors === 'function' ? processors(options) : processors
+  if (count === 'all' || (Number.isInteger(count) && count >= 1)) return count
+  throw new StackError('ERR_BAD_CONFIG', `"processors" is ${String(count)}: write a number from 1, or 'all'`)
+}

@@ -1,0 +1,397 @@
+/** Starts the services in a node's configuration in list order, changes them, and stops them in reverse order. */
+
+import { resolve } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import type { SharedStore } from '../../distributed/cluster/late-store.ts'
+import { NO_CLUSTER } from '../../distributed/parts/cluster/options.ts'
+import type { ServiceCalls } from '../../distributed/rpc/call-tally.ts'
+import type { NodeGate } from '../../distributed/trust/gate/node-gate.ts'
+import type { SignedCode } from '../../distributed/trust/signatures/signed-code.ts'
+import type { Disk } from '../../stack/machine/disk.ts'
+import type { Machine } from '../../stack/machine/machine.ts'
+import type { SocketHost } from '../../stack/socket/host.ts'
+import type { ListenOptions } from '../../stack/socket/stream-listener.ts'
+import { admitsPlainText } from '../../stack/socket/trusted.ts'
+import { auditOf } from '../../stack/transport/audit.ts'
+import { trustOf } from '../../stack/transport/trust.ts'
+import type { NodeConfig } from '../config/config.ts'
+import { configured, portsOf, type ServicesConfig } from '../config/services.ts'
+import { importFile } from '../modules/module-loader.ts'
+import { currentAddresses, ownAddress } from '../network/live-addresses.ts'
+import type { Network, PartCounters } from '../network/network.ts'
+import type { Processors } from '../processors/tasks.ts'
+import type { SelfViewedNode } from '../watch/self-view.ts'
+import type { ObservedNode, RunningService, ServiceContext, ServiceInfo } from './declaration.ts'
+
+type ServicesHost = SocketHost &
+  ObservedNode &
+  SelfViewedNode & {
+    readonly name: string
+    readonly config: NodeConfig
+    readonly disk: Disk
+    readonly network: Network
+    readonly processors?: Processors | null
+    readonly whole?: { during(topics: ['metrics'], read: () => string): Promise<string> } | null
+    metrics(): string
+    openPrograms(path: string): Promise<{ readonly path: string }>
+  }
+
+/** A service, or one of those that a declaration hosts for a user. */
+interface ServiceUnit {
+  /** Its key under `services`. */
+  readonly name: string
+  readonly hosted: string | null
+  readonly info: ServiceInfo
+  readonly options: unknown
+  /** True if the rule of `trust` allows its ports without TLS; null if it has no such ports. */
+  readonly isOpen: boolean | null
+}
+
+interface Started extends ServiceUnit {
+  readonly running: RunningService
+  /** The services that it has looked for. It is restarted with them. */
+  readonly uses: ReadonlySet<object>
+}
+
+export interface ServicesHealth {
+  readonly problems: string[]
+  readonly calls: number
+  readonly errors: number
+  /** A name may come several times. */
+  readonly services: ServiceCalls[]
+}
+
+/** A service that runs on the first processor. */
+export type SpreadService = Pick<Started, 'info' | 'options' | 'running'> & { readonly key: string }
+
+/** The services of the other processors, as the first sees them. */
+export interface ServiceSpread {
+  readonly health: readonly ServicesHealth[]
+  /** Stops all other services there. */
+  keepOnly(keys: readonly string[]): Promise<void>
+  /** Starts or changes those of these services that run on several processors. @param signal - ends the wait */
+  run(running: readonly SpreadService[], signal?: AbortSignal): Promise<void>
+}
+
+const keyOf = ({ name, hosted }: ServiceUnit): string => (hosted === null ? name : `${name}.${hosted}`)
+
+const isSame = (one: ServiceUnit, other: ServiceUnit): boolean =>
+  one.name === other.name && one.hosted === other.hosted
+
+export class RunningServices {
+  /** Set on the first of several processors. */
+  spread: ServiceSpread | null = null
+  /** Set on the other processors: the services that the first has given this one. */
+  keys: readonly string[] | null = null
+  private readonly node: ServicesHost
+  private readonly machine: Partial<Machine>
+  /** In the order of the declarations. */
+  private started: Started[] = []
+  /** Base directory for relative paths; null until the services are started. */
+  private directory: string | null = null
+  private isEnded = false
+  /** The calls and errors of services that were stopped. */
+  private readonly stopped = { calls: 0, errors: 0 }
+  private gate: NodeGate | null = null
+  /** The clients of stores, by their addresses and port. */
+  private readonly stores = new Map<string, SharedStore>()
+  private signedCode: SignedCode | null = null
+
+  constructor(node: ServicesHost, machine: Partial<Machine> = {}) {
+    this.node = node
+    this.machine = machine
+  }
+
+  /**
+   * @param directory - base directory for relative paths in the configuration
+   * @throws StackError; {@link close} and {@link release} then stop the services already started
+   */
+  async start(
+    services: ServicesConfig,
+    directory: string,
+    signal?: AbortSignal,
+    signedCode: SignedCode | null = null,
+  ): Promise<void> {
+    this.signedCode = signedCode
+    this.directory = directory
+    await this.guard(services)
+    await this.node.network.startServices?.(services, directory)
+    for (const unit of this.unitsOf(services)) await this.startOne(unit, signal)
+    await this.runOnOthers(signal)
+  }
+
+  private async runOnOthers(signal?: AbortSignal): Promise<void> {
+    const running = this.started.map(each => ({ ...each, key: keyOf(each) }))
+    if (!this.isEnded) await this.spread?.run(running, signal)
+  }
+
+  async keepOnly(keys: readonly string[]): Promise<void> {
+    for (const service of this.lastFirst()) if (!keys.includes(keyOf(service))) await this.stopOne(service)
+  }
+
+  /** Puts the services, and the node's own calls, behind its `trust`. */
+  async guard(services = this.node.config.services): Promise<void> {
+    const { config, runtime } = this.node
+    const trust = trustOf(runtime)
+    if (trust === null) return
+    await this.machine.atRest?.()
+    const { startGate } = await this.still(() => import('../../distributed/parts/trust/service-gate.ts'))
+    this.gate = startGate(runtime, trust, services, config.trust?.plain ?? [], this.gate ?? undefined)
+  }
+
+  /**
+   * Stops, restarts and starts single services, until they are those of the node's configuration.
+   * @throws StackError; it may be called again
+   */
+  async change(): Promise<void> {
+    const { services } = this.node.config
+    if (this.directory === null) return this.guard()
+    const wanted = this.unitsOf(services)
+    const isAmong = (units: readonly ServiceUnit[], unit: ServiceUnit): boolean =>
+      units.some(
+        each =>
+          isSame(each, unit) && each.isOpen === unit.isOpen && isDeepStrictEqual(each.options, unit.options),
+      )
+    const changed = new Set<object>(
+      wanted.filter(unit => !isAmong(this.started, unit)).map(({ info }) => info),
+    )
+    const stale: Started[] = []
+    for (const old of this.started) {
+      if (isAmong(wanted, old) && ![...old.uses].some(info => changed.has(info))) continue
+      changed.add(old.info)
+      stale.push(old)
+    }
+    for (const old of stale.toReversed())
+      if (old.info.change === undefined || !wanted.some(unit => isSame(unit, old))) await this.stopOne(old)
+    // Their ports must be free on all processors before another service takes them.
+    await this.spread?.keepOnly(this.started.map(keyOf))
+    await this.guard()
+    const place = (unit: ServiceUnit): number => wanted.findIndex(each => isSame(each, unit))
+    for (const unit of wanted) {
+      const old = this.started.find(each => isSame(each, unit))
+      if (old === undefined) await this.startOne(unit)
+      else if (stale.includes(old)) {
+        Object.assign(old, unit)
+        unit.info.change!(unit.options, old.running)
+      }
+      this.started.sort((a, b) => place(a) - place(b))
+    }
+    await this.runOnOthers()
+  }
+
+  private unitsOf(services: ServicesConfig): ServiceUnit[] {
+    const { network, runtime } = this.node
+    const units = configured(services).flatMap(({ name, info, options }): ServiceUnit[] => {
+      if (network.startServices !== undefined && info.belongsToNetwork === true) return []
+      if (info.split !== undefined)
+        return Object.entries(info.split(options)).map(([hosted, own]) => {
+          return { name, hosted, info, options: own, isOpen: admitsPlainText(runtime, hosted) }
+        })
+      const ports = [...portsOf(info, options, false), ...portsOf(info, options, true)]
+      const mayOpen =
+        info.usesUdpToo === true || ports.some(port => port.protocol === 'udp' || port.plain === true)
+      return [{ name, hosted: null, info, options, isOpen: mayOpen ? admitsPlainText(runtime, name) : null }]
+    })
+    return units.filter(unit => this.keys?.includes(keyOf(unit)) ?? true)
+  }
+
+  private async startOne(unit: ServiceUnit, signal?: AbortSignal): Promise<void> {
+    const { name, hosted, info, options } = unit
+    const uses = new Set<object>()
+    if (this.machine.isDryRun && (info.dryRun || info.needsRealTime || info.loadsCode))
+      return void (await info.dryRun?.(options, this.contextOf(name, uses)))
+    const start = async () => info.start(options, this.contextOf(name, uses, signal))
+    await this.machine.atRest?.()
+    if (this.isEnded) return
+    // A user's service may wait for other nodes, so virtual time must go on.
+    const running = await (hosted === null ? this.still(start) : start())
+    if (!this.isEnded) return void this.started.push({ ...unit, running, uses })
+    running.abandon?.()
+    running.release?.()
+  }
+
+  private async stopOne(service: Started): Promise<void> {
+    const { name, running } = service
+    if (this.isEnded) return
+    this.started = this.started.filter(each => each !== service)
+    for (const step of [
+      () => count(this.stopped, service),
+      () => running.close?.(),
+      () => running.release?.(),
+    ])
+      try {
+        await step()
+      } catch (error) {
+        this.node.runtime.event('error', `${name}.ended`, (error as Error).message)
+      }
+  }
+
+  /** Runs work that loads code. Virtual time stands still meanwhile. */
+  async still<T>(work: () => Promise<T>): Promise<T> {
+    // The other nodes start services only while their world stands still anyway.
+    const isManaged = this.node.config.centre !== undefined
+    return isManaged && this.machine.still !== undefined ? this.machine.still(work) : work()
+  }
+
+  private contextOf(service: string, uses: Set<object>, startSignal?: AbortSignal): ServiceContext {
+    const directory = this.directory!
+    const { node } = this
+    const { name, disk, processors = null } = node
+    const isNamed = this.gate !== null || processors !== null
+    return {
+      ...(isNamed ? socketsOf(node, service) : { host: node, network: node.network }),
+      processor: { index: processors?.index ?? 0, count: processors?.count ?? 1 },
+      name,
+      node,
+      disk,
+      startSignal,
+      store: this.store,
+      find: other => {
+        uses.add(other)
+        return this.find(other)
+      },
+      forService: hosted => this.contextOf(hosted, uses, startSignal),
+      warn: (event, text) => node.runtime.event('warn', event, text),
+      path: relative => resolve(directory, relative),
+      address: () => ownAddress(node),
+      addresses: () => currentAddresses(node),
+      importFile: file => this.still(() => importFile(file, directory, this.signedCode)),
+      signedCode: this.signedCode,
+      cluster: node.config.cluster,
+      centres: node.config.centre?.address,
+      machineSockets: async () =>
+        (await import('../network/machine-sockets.ts')).machineSockets(node.runtime),
+      loadFileCheck: () => import('../config/file-mistakes.ts'),
+      loadSelfView: async () => (await import('../watch/self-view.ts')).viewSelf.bind(null, node),
+      metrics: async () => node.whole?.during(['metrics'], () => node.metrics()) ?? node.metrics(),
+      packageKeys: node.config.centre?.trusted ?? node.config.signing?.trusted,
+      audit: auditOf(node.runtime),
+      programEnvironment: async () =>
+        (await import('../programs/program-environment.ts')).programEnvironment(node),
+    }
+  }
+
+  readonly find: ServiceContext['find'] = <Options, Running extends RunningService>(
+    service: ServiceInfo<Options, Running>,
+  ) =>
+    (this.started.find(({ info }) => info === (service as object)) as
+      | { options: Options; running: Running }
+      | undefined) ?? null
+
+  private readonly store: ServiceContext['store'] = async (location, event = 'cluster.no-store') => {
+    const { SharedStore } = await import('../../distributed/cluster/late-store.ts')
+    const { store, port } = location ?? this.node.config.cluster ?? NO_CLUSTER
+    const key = `${store.toSorted()} ${port}`
+    const shared = this.stores.get(key) ?? new SharedStore(this.node, store, port)
+    this.stores.set(key, shared)
+    shared.warnAs(event)
+    return shared.client
+  }
+
+  get counters(): PartCounters {
+    const parts: Record<string, Record<string, number>> = {}
+    for (const { name, hosted, info, running } of this.started) {
+      const { counters } = running
+      if (counters === undefined) continue
+      const part = info.belongsToNetwork === true ? 'services' : name
+      const named = Object.entries(counters).map(([key, value]) => [
+        hosted === null ? key : `${hosted}-${key}`,
+        value,
+      ])
+      parts[part] = { ...parts[part], ...Object.fromEntries(named) }
+    }
+    if (this.gate === null) return parts
+    return { ...parts, gate: { ...this.gate.counters }, tls: { ...trustOf(this.node.runtime)?.counters } }
+  }
+
+  /** The results of the services' health checks, and the calls that they have counted since the node started. */
+  health(): ServicesHealth {
+    const sum = { problems: [] as string[], services: [] as ServiceCalls[], ...this.stopped }
+    for (const service of this.started) {
+      const { name, hosted, running } = service
+      let problem: unknown
+      try {
+        sum.services.push({ name: hosted ?? name, calls: count(sum, service) })
+        problem = running.health?.() ?? null
+      } catch (error) {
+        problem = `health() threw: ${error instanceof Error ? error.message : error}`
+      }
+      if (problem === null) continue
+      const text = typeof problem === 'string' ? problem : 'health() must return a sentence or null, at once'
+      sum.problems.push(`the service ${hosted ?? name} is unhealthy: ${text}`)
+    }
+    for (const other of this.spread?.health ?? []) {
+      sum.problems.push(...other.problems)
+      sum.services.push(...other.services)
+      sum.calls += other.calls
+      sum.errors += other.errors
+    }
+    return sum
+  }
+
+  /** Closes all services, even if one fails to close, as a store on a broken disk does. */
+  async close(): Promise<void> {
+    if (this.isEnded) return
+    this.isEnded = true
+    for (const { name, running } of this.lastFirst())
+      try {
+        // Close the store clients first: they end their sessions, which may be in the node's own store.
+        if (name === 'store') await this.closeStores()
+        await running.close?.()
+      } catch (error) {
+        this.node.runtime.event('error', `${name}.ended`, (error as Error).message)
+      }
+    await this.closeStores()
+  }
+
+  private async closeStores(): Promise<void> {
+    await Promise.all([...this.stores.values()].map(store => store.close()))
+    this.stores.clear()
+  }
+
+  abandon(): void {
+    this.isEnded = true
+    for (const { running } of this.lastFirst()) running.abandon?.()
+  }
+
+  release(): void {
+    for (const { running } of this.lastFirst()) running.release?.()
+  }
+
+  private lastFirst(): Started[] {
+    return this.started.toReversed()
+  }
+}
+
+/** Adds a service's calls and errors. A user's service may have anything under their names. */
+/** @returns the service's calls */
+function count(
+  sum: { calls: number; errors: number },
+  { info, running: { counters = {} } }: Started,
+): number {
+  const total = (names: readonly string[]): number =>
+    names
+      .map(name => counters[name]!)
+      .reduce((all, n) => (Number.isSafeInteger(n) && n > 0 ? all + n : all), 0)
+  const { done = [], failed = [] } = info.errorRate ?? {}
+  const calls = total(['calls', ...done, ...failed])
+  sum.calls += calls
+  sum.errors += total(['errors', ...failed])
+  return calls
+}
+
+/** Views of a node whose sockets follow the rule of one service, and share its ports with other processors. */
+function socketsOf(node: ServicesHost, service: string): Pick<ServiceContext, 'host' | 'network'> {
+  const listenStreams = (options: ListenOptions) => node.network.listenStreams({ service, ...options })
+  return { host: viewOf(node, { service }), network: viewOf(node.network, { listenStreams }) }
+}
+
+/** Returns an object that has the properties of `own`, and passes all else on to `target`. */
+function viewOf<T extends object>(target: T, own: object): T {
+  return new Proxy(target, {
+    get(_, key) {
+      const value: unknown = Reflect.get(Object.hasOwn(own, key) ? own : target, key)
+      return typeof value === 'function' ? value.bind(target) : value
+    },
+  })
+}

@@ -1,0 +1,21 @@
+/** The disks of a node that are full, for its status and its metrics. */
+
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import { auditOf } from '../../stack/transport/audit.ts'
+import type { DiskUser } from '../node-types.ts'
+import type { ServiceContext } from '../services/declaration.ts'
+import { SERVICES } from '../services/services.ts'
+
+export interface NodeWithDisks {
+  readonly runtime: Runtime
+  readonly services: Pick<ServiceContext, 'find'>
+}
+
+/** The parts whose last write failed for lack of room, unless there is room again. */
+export function fullDisks({ runtime, services }: NodeWithDisks): DiskUser[] {
+  const parts: DiskUser[] = []
+  const server = services.find(SERVICES.store)?.running.server
+  if (server !== undefined && 'isDiskFull' in server && server.isDiskFull) parts.push('store')
+  if (auditOf(runtime)?.isDiskFull === true) parts.push('audit')
+  return parts
+}

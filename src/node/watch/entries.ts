@@ -1,0 +1,137 @@
+/**
+ * Entries: all that is known about a watched lab. Nodes send them, a recording has one on each line, and a
+ * `Timeline` is made from them. `us` is the time in µs on a clock that all nodes share.
+ */
+import type { Mark } from '../../stack/base/mark.ts'
+
+export interface OutlineNode {
+  readonly name: string
+  readonly kind: 'stack' | 'linux' | 'switch'
+  /** All its addresses, without prefix lengths. */
+  readonly addresses: readonly string[]
+  readonly services: readonly string[]
+}
+
+export interface OutlineLink {
+  readonly name: string
+  readonly kind: 'pair' | 'segment'
+  /** Each end, with the interfaces over which its node sends into the link. */
+  readonly ends: readonly { readonly node: string; readonly interfaces: readonly string[] }[]
+  /** Options of `impair` at the start; null for none. */
+  readonly impair: Readonly<Record<string, string>> | null
+}
+
+/** The nodes and links that are watched. */
+export interface Outline {
+  readonly name: string
+  /** `node`: one node that shows itself. */
+  readonly mode: 'netns' | 'inproc' | 'sim' | 'node'
+  readonly nodes: readonly OutlineNode[]
+  readonly links: readonly OutlineLink[]
+}
+
+interface NodeEntry {
+  readonly node: string
+  readonly us: number
+}
+
+/** A packet that a node's IP took from a link or gave to it, or a message of the link itself, such as ARP. */
+export interface PacketEntry extends NodeEntry {
+  readonly type: 'packet'
+  readonly link: string
+  readonly isSent: boolean
+  readonly bytes: number
+  /** Its first bytes from the IP header on, or the ARP message, in Base64. */
+  readonly head: string
+}
+
+export interface MarkEntry extends NodeEntry, Mark {
+  readonly type: 'mark'
+}
+
+/** Packets and marks that a node left out, because there were too many. */
+export interface GapEntry extends NodeEntry {
+  readonly type: 'gap'
+  readonly count: number
+}
+
+/** Totals of one interface, sent when they have changed. `packets` and `bytes` count what the node sent. */
+export interface CountsEntry extends NodeEntry {
+  readonly type: 'counts'
+  readonly link: string
+  readonly packets: number
+  readonly bytes: number
+  readonly lost: number
+  /** Bytes that wait now. */
+  readonly queued: number
+}
+
+export interface PlumbingQueue {
+  readonly bytes: number
+  readonly full: boolean
+  /** Messages that its put procedure got while the plumbing was watched. */
+  readonly messages: number
+}
+
+export interface PlumbingInstance {
+  readonly label: string
+  readonly kind: 'head' | 'module' | 'driver'
+  readonly module: string
+  readonly counters: Readonly<Record<string, number>>
+  readonly settings: unknown
+  readonly read: PlumbingQueue
+  readonly write: PlumbingQueue
+  /** Bytes that it copied while the plumbing was watched, by place. */
+  readonly copied: Readonly<Record<string, number>>
+}
+
+export interface PlumbingStream {
+  readonly name: string
+  /** The multiplexor that the stream is linked under; null if none. */
+  readonly under: string | null
+  /** The multiplexor that is the stream's driver; null if the driver is none. */
+  readonly over?: string | null
+  readonly error: string | null
+  /** From the head down to the driver. */
+  readonly instances: readonly PlumbingInstance[]
+}
+
+export interface PlumbingEntry extends NodeEntry {
+  readonly type: 'plumbing'
+  readonly streams: readonly PlumbingStream[]
+  /** Streams that are not listed. */
+  readonly more: number
+  /** Bytes that the node has copied since its start, by place. */
+  readonly copied: Readonly<Record<string, number>>
+  /** True if the node was too busy to count each message since the entry before. `copied` above is always exact. */
+  readonly isEstimate?: boolean
+  /** Names of the modules that can be pushed. */
+  readonly modules: readonly string[]
+}
+
+/** An event of the lab, in the words of a lab file: a fault, its end, or the start of a program. */
+export interface FaultEntry {
+  readonly type: 'fault'
+  readonly us: number
+  readonly action: string
+  readonly targets: readonly string[]
+  readonly options: Readonly<Record<string, string>>
+}
+
+/** A result of the lab's programs or checkers. */
+export interface FindingEntry {
+  readonly type: 'finding'
+  readonly us: number
+  readonly text: string
+  readonly isProblem: boolean
+  /** The key that it concerns. */
+  readonly key?: string
+}
+
+/** Entries that stand on the timeline. */
+export type EventEntry = PacketEntry | MarkEntry | GapEntry | FaultEntry | FindingEntry
+
+export type TimelineEntry = EventEntry | CountsEntry | PlumbingEntry
+
+/** Takes entries. Those of one node come in their order. */
+export type EntrySink = (entries: readonly TimelineEntry[]) => void

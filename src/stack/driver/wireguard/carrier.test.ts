@@ -1,0 +1,131 @@
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { outerEndpoint } from '../../../../test/support/driver/wireguard.ts'
+import { until } from '../../../../test/support/until.ts'
+import { ERRNO } from '../../host/host-error.ts'
+import { tryShim } from '../../host/shim.ts'
+import { titled } from '../../host/testing/requirements.ts'
+import { type Carrier, JOB_LENGTH, TRAIN_WORDS } from './carrier.ts'
+import { ENDPOINT_WORDS, formatEndpoint } from './endpoint.ts'
+import { tunnelHost } from './host.ts'
+import { hasNativeWay, NativeCarrier, nativeCipher } from './native.ts'
+import { portableCipher } from './portable.ts'
+
+const shim = tryShim()
+const WAYS = ['portable', 'native']
+const BYTES = Uint8Array.from({ length: 5_000 }, (_, i) => i % 251)
+
+function listen(way: string, failed: (code: string) => void = () => {}): Carrier {
+  const own = way === 'native' ? shim : null
+  const arenaId = own?.bindArena(new Uint8Array(64)) ?? -1
+  const carrier = tunnelHost(own, arenaId, () => {}).listen(0, {
+    ready: () => {},
+    failed: (_, code) => failed(code),
+  })
+  onTestFinished(() => {
+    carrier.close()
+    own?.releaseArena(arenaId)
+  })
+  return carrier
+}
+
+/** Waits for `count` datagrams. @returns each as its source and its bytes */
+async function datagramsOf(carrier: Carrier, count: number): Promise<[string | null, Uint8Array][]> {
+  const got: [string | null, Uint8Array][] = []
+  await until(() => {
+    for (let train = 0, end = carrier.receive(); train < end; train++) {
+      const words = carrier.trains.subarray(train * TRAIN_WORDS)
+      const [offset = 0, bytes = 0, size = 0] = words.subarray(ENDPOINT_WORDS)
+      for (let at = 0; at < bytes; at += size)
+        got.push([
+          formatEndpoint(words),
+          Uint8Array.from(carrier.bytes.subarray(offset + at, offset + Math.min(at + size, bytes))),
+        ])
+    }
+    return got.length >= count
+  })
+  return got
+}
+
+describe('wireguard/carrier', () => {
+  it.for(WAYS.flatMap(from => WAYS.map(to => [from, to] as const)))(
+    'trains of the %s way arrive at the %s way as their datagrams',
+    async ([from, to], { skip }) => {
+      skip([from, to].includes('native') && !hasNativeWay(shim), 'the shim has no cipher')
+      const errors: string[] = []
+      const [sender, receiver] = [listen(from, code => errors.push(code)), listen(to)]
+      const far = outerEndpoint('127.0.0.1', receiver.port)
+      const tooLong = [...far, 0, 65_520, 65_520]
+      const trains = Int32Array.of(...far, 0, 2_500, 1_000, ...tooLong, ...far, 2_500, 40, 40)
+      const memory = new Uint8Array(65_520)
+      memory.set(BYTES)
+      expect(sender.send(memory, trains, 0, 3)).toBe(3)
+      const ends = [0, 1_000, 2_000, 2_500, 2_540]
+      expect(await datagramsOf(receiver, 4)).toEqual(
+        ends.slice(1).map((end, i) => [`127.0.0.1:${sender.port}`, BYTES.slice(ends[i], end)]),
+      )
+      await until(() => errors.length > 0)
+      expect(errors).toEqual(['EMSGSIZE'])
+    },
+  )
+
+  it.skipIf(!hasNativeWay(shim))(
+    titled(
+      'the native way resumes a train in the middle after a full socket',
+      !hasNativeWay(shim) ? 'the shim has no cipher' : '',
+    ),
+    async () => {
+      const real = shim!
+      const results = [-ERRNO.EIO, null, -ERRNO.EAGAIN, -ERRNO.EIO]
+      const udpSend: typeof real.udpSend = (...call) => results.shift() ?? real.udpSend(...call)
+      const arenaId = real.bindArena(new Uint8Array(64))
+      let isReady = false
+      const events = { ready: () => (isReady = true), failed: () => {} }
+      const sender = new NativeCarrier(
+        Object.create(real, { udpSend: { value: udpSend } }),
+        arenaId,
+        0,
+        events,
+      )
+      onTestFinished(() => {
+        sender.close()
+        real.releaseArena(arenaId)
+      })
+      const receiver = listen('native')
+      const trains = Int32Array.of(...outerEndpoint('127.0.0.1', receiver.port), 0, 2_500, 1_000)
+      expect(sender.send(BYTES, trains, 0, 1)).toBe(0)
+      await until(() => isReady)
+      expect(sender.send(BYTES, trains, 0, 1)).toBe(1)
+      expect(
+        Buffer.concat((await datagramsOf(receiver, 3)).map(([, bytes]) => bytes)).equals(
+          BYTES.subarray(0, 2_500),
+        ),
+      ).toBe(true)
+    },
+  )
+
+  it.skipIf(!hasNativeWay(shim))(
+    titled(
+      "the shim's cipher agrees with Node's, and stays inside its memory",
+      !hasNativeWay(shim) ? 'the shim has no cipher' : '',
+    ),
+    () => {
+      const key = BYTES.slice(0, 32)
+      const jobs = Int32Array.of(0, 0, 0, 0, 0, 7, 100, 1_421, -1, 0x1f_0001)
+      const [native, portable] = [new Uint8Array(2_000), new Uint8Array(2_000)]
+      nativeCipher(shim!).seal(key, BYTES, native, jobs, 2)
+      portableCipher.seal(key, BYTES, portable, jobs, 2)
+      expect(native).toEqual(portable)
+      for (const job of [
+        [-1, 0, 1],
+        [0, -1, 1],
+        [0, 0, -1],
+        [1_990, 1_990, 1],
+        [0, 0, 2 ** 31 - 1],
+      ])
+        for (const call of [shim!.aeadSeal, shim!.aeadOpen])
+          expect(call(key, native, native, Int32Array.of(...job, 0, 0), 1)).toBe(-ERRNO.EINVAL)
+      expect(shim!.aeadSeal(key, native, native, jobs, 3)).toBe(-ERRNO.EINVAL)
+      expect([shim!.aeadOpen(key, BYTES, native, jobs, 1), jobs[JOB_LENGTH]]).toEqual([0, -1])
+    },
+  )
+})

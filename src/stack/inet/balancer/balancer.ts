@@ -1,0 +1,409 @@
+/**
+ * The load balancer: packets to a virtual address go to one of several backends, always the same backend for one
+ * connection. It sits where IP would hand a datagram to this stack's own transports, so fragments are already
+ * reassembled. Packets that the balancer does not take go on to those transports, which refuse them at once. This
+ * happens to a new connection while no backend is healthy, for example.
+ */
+
+import { i32 } from '../../base/bytes.ts'
+import { StackError } from '../../base/errors.ts'
+import {
+  ACK,
+  FIN,
+  IPPROTO_TCP,
+  IPPROTO_UDP,
+  RST,
+  SYN,
+  TCP_FLAGS,
+  TCP_HEADER_SIZE,
+  UDP_HEADER_SIZE,
+} from '../../base/wire.ts'
+import { freemsg } from '../../streams/mblk/alloc.ts'
+import { type Mblk, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
+import type { Quote } from '../icmp/quote.ts'
+import type { IpInterface } from '../ip/addresses/interfaces.ts'
+import { holdAddress, releaseAddress } from '../ip/addresses/virtual-address.ts'
+import { atFront } from '../ip/front.ts'
+import type { FrontEnd } from '../ip/front-end.ts'
+import type { Ip } from '../ip/ip.ts'
+import { offloadFits } from '../ip/output/checksum-offload.ts'
+import { PacketAddresses } from '../ip/packet-addresses.ts'
+import { isLinkScoped } from '../ip/routing/destinations.ts'
+import { ACKNOWLEDGMENT } from '../wire/tcp.ts'
+import { BACKENDS_MAX, Backends } from './backends.ts'
+import { type BalancerCounters, makeBalancerCounters } from './counters.ts'
+import { ACKED, BACKEND, CLOSING, DATAGRAMS, Flows, OPENING, PARTNER, SEEN, SINCE, STATE } from './flows.ts'
+import { mix, NOBODY } from './maglev.ts'
+import { HOP_LIMIT, Openings, TTL } from './openings.ts'
+import { Passage } from './passage.ts'
+import { Resets } from './resets.ts'
+import { adoptFlows, type SharedFlow, sharedFlows, takeChangedPages } from './sharing.ts'
+import { VirtualService, type VirtualServiceOptions } from './virtual-service.ts'
+
+/** Default capacity of the flow table. A translated connection uses two flows. */
+export const FLOWS_DEFAULT = 131_072
+export const SERVICES_MAX = 256
+/** Flows scanned per expiry pass. */
+const TEND_FLOWS = 8_192
+/** Time in ms that a backend gets to answer a new connection. After that, a retry goes to another backend. */
+const ANSWER_MS = 200
+/** Lowest source port used towards backends. Lower ports belong to services. */
+const PORT_FIRST = 1_024
+const PORT_COUNT = 65_536 - PORT_FIRST
+/** Maximum ports tried per connection. */
+const PORT_TRIES = 64
+
+export class Balancer implements FrontEnd {
+  readonly flows: Flows
+  readonly backends: Backends
+  private readonly own: BalancerCounters = makeBalancerCounters()
+  private services: readonly VirtualService[] = []
+  private readonly ip: Ip
+  private readonly passage: Passage
+  private readonly openings: Openings
+  private readonly resets: Resets
+  /** Scratch addresses for a packet other than the current one. */
+  private readonly other = new PacketAddresses()
+  /** Indexed by an address's last byte: whether this stack answers for any virtual address with that last byte. */
+  private readonly held = new Uint8Array(256)
+  /** Version of the addresses that {@link held} is from. */
+  private heldVersion = 0
+
+  /** @param flows - capacity of the flow table, a power of two */
+  constructor(ip: Ip, flows: number = FLOWS_DEFAULT) {
+    this.ip = ip
+    this.flows = new Flows(flows, BACKENDS_MAX + 1, ip.random.int32())
+    this.backends = new Backends(ip.routes.gateways)
+    this.passage = new Passage(ip, this.flows, this.backends, this.own)
+    this.openings = new Openings(ip, this.flows, this.backends, backend => {
+      for (const service of this.services) service.reportSilent(backend)
+    })
+    this.resets = new Resets(ip, this.flows, this.backends, this.own)
+  }
+
+  get counters(): Readonly<BalancerCounters> {
+    this.own.evicted = this.flows.evicted
+    return this.own
+  }
+
+  get all(): readonly VirtualService[] {
+    return this.services
+  }
+
+  /** Finds the service for an address (four words), port and protocol. */
+  find(address: ArrayLike<number>, port: number, protocol: number): VirtualService | null {
+    const [w0, w1, w2, w3] = [address[0]!, address[1]!, address[2]!, address[3]!]
+    return this.services.find(each => each.has(w0, w1, w2, w3, port, protocol)) ?? null
+  }
+
+  /** Expires a batch of finished connections. Call it periodically. */
+  tend(): void {
+    this.flows.expire(this.now, TEND_FLOWS)
+  }
+
+  /** Stops the balancer's own retransmissions and resets. */
+  close(): void {
+    this.openings.close()
+    this.resets.close()
+  }
+
+  /** Drops all flows, because another balancer has taken over the connections. */
+  forgetFlows(): void {
+    this.flows.clear()
+  }
+
+  takeChangedPages(): number[] {
+    return takeChangedPages(this)
+  }
+
+  sharedFlows(page: number): SharedFlow[] {
+    return sharedFlows(this, page, false)
+  }
+
+  placedFlows(page: number): SharedFlow[] {
+    return sharedFlows(this, page, true)
+  }
+
+  adoptFlows(shared: readonly SharedFlow[]): number {
+    const count = adoptFlows(this, shared)
+    // Probe the adopted connections: some may have ended, or belong to backends known to be dead.
+    if (count > 0) this.resets.begin(true)
+    return count
+  }
+
+  /** @throws StackError `ERR_ADDR_IN_USE`, `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_NO_BUFFERS` */
+  add(options: VirtualServiceOptions): VirtualService {
+    const protocol = options.protocol === 'tcp' ? IPPROTO_TCP : IPPROTO_UDP
+    const service = new VirtualService(options, protocol, this.backends, this.flows, isLoss => {
+      this.openings.lookNow()
+      if (isLoss) this.resets.begin(false)
+    })
+    const { address, ports } = options
+    const taken = ports.find(port => this.services.some(each => each.has(...service.words, port, protocol)))
+    if (taken !== undefined)
+      throw new StackError(
+        'ERR_ADDR_IN_USE',
+        `${options.protocol} port ${taken} of ${address} is balanced already`,
+      )
+    if (this.services.length >= SERVICES_MAX)
+      throw new StackError('ERR_NO_BUFFERS', `a balancer has at most ${SERVICES_MAX} services`)
+    this.services = [...this.services, service]
+    return service
+  }
+
+  remove(service: VirtualService): void {
+    service.close()
+    this.services = this.services.filter(each => each !== service)
+  }
+
+  /**
+   * Answers for a virtual address from now on, and announces it to neighbours at once.
+   * @throws StackError `ERR_ADDR_IN_USE` if it is one of this stack's own addresses, `ERR_NETWORK_UNREACHABLE` without
+   * a link
+   */
+  hold(text: string): void {
+    holdAddress(this.ip, text)
+  }
+
+  /** Stops answering for a virtual address. Harmless if this stack does not hold it. */
+  release(text: string): void {
+    releaseAddress(this.ip, text)
+  }
+
+  private noteHeld(): void {
+    this.heldVersion = this.ip.destinations.version
+    this.held.fill(0)
+    for (const { prefix, role } of this.ip.addresses.all)
+      if (role === 'virtual') this.held[prefix.address.words[3]! & 0xff] = 1
+  }
+
+  /** Current time in milliseconds, wrapped to 32 bits. */
+  get now(): number {
+    return (this.ip.runtime.recent[0]! / 1_000) | 0
+  }
+
+  takeKnown(mp: Mblk, family: number, protocol: number, headerBytes: number, size: number): boolean {
+    const { flows, ip, passage } = this
+    if (this.heldVersion !== ip.destinations.version) this.noteHeld()
+    if (this.held[ip.packet.destination3 & 0xff] === 0) return false
+    const isTcp = protocol === IPPROTO_TCP
+    if (!isTcp && protocol !== IPPROTO_UDP) return false
+    const at = mp.rptr + headerBytes
+    if (mp.wptr - at < (isTcp ? TCP_HEADER_SIZE : UDP_HEADER_SIZE)) return false
+    if (mp.offload !== 0 && !offloadFits(mp, family, protocol, headerBytes, size)) return false
+    if (isTcp && (mp.bytes[at + TCP_FLAGS]! & (SYN | FIN | RST)) !== 0) return false
+    const flow = flows.find(ip.packet, i32(mp.bytes, at), protocol)
+    if (flow < 0 || !flows.isOpen(flow)) return false
+    const { words } = flows
+    const backend = words[flow + BACKEND]!
+    if (backend >= 0 && this.backends.dead[backend] === 1) return false
+    words[flow + SEEN] = this.now
+    if (isTcp) words[flow + ACKED] = i32(mp.bytes, at + ACKNOWLEDGMENT)
+    const rest =
+      words[flow + PARTNER]! < 0
+        ? passage.sendDirect(backend, mp, family, headerBytes, size, false)
+        : passage.sendTranslated(flow, mp, family, protocol, headerBytes, size, false)
+    return rest === null
+  }
+
+  take(
+    from: IpInterface,
+    mp: Mblk,
+    family: number,
+    protocol: number,
+    headerBytes: number,
+    size: number,
+  ): Mblk | null {
+    if (protocol !== IPPROTO_TCP && protocol !== IPPROTO_UDP) return mp
+    const front = headerBytes + (protocol === IPPROTO_TCP ? TCP_HEADER_SIZE : UDP_HEADER_SIZE)
+    if (size < front) return mp
+    if (mp.wptr - mp.rptr < front) {
+      const whole = atFront(this.ip, mp, front)
+      if (whole === null) return null
+      mp = whole
+    }
+    const at = mp.rptr + headerBytes
+    const ports = i32(mp.bytes, at)
+    const control = protocol === IPPROTO_TCP ? mp.bytes[at + TCP_FLAGS]! : 0
+    const acked = protocol === IPPROTO_TCP ? i32(mp.bytes, at + ACKNOWLEDGMENT) : 0
+    const hops = mp.bytes[mp.rptr + (family === 4 ? TTL : HOP_LIMIT)]!
+    if ((control & RST) !== 0 && this.openings.isRefusal(ports)) {
+      freemsg(mp)
+      return null
+    }
+    const flow = this.flowOf(ports, protocol, control, acked, hops)
+    if (flow < 0) return mp
+    if (protocol === IPPROTO_TCP && isFirst(control)) this.openings.hold(from, mp, size, flow)
+    const partner = this.flows.words[flow + PARTNER]!
+    const wasCut = size > from.mtu && (mp.offload & OFFLOAD_GSO) === 0
+    return partner < 0
+      ? this.passage.sendDirect(this.flows.words[flow + BACKEND]!, mp, family, headerBytes, size, wasCut)
+      : this.passage.sendTranslated(flow, mp, family, protocol, headerBytes, size, wasCut)
+  }
+
+  /** Finds or creates the current packet's flow. Returns -1 if the packet is for this stack. */
+  private flowOf(ports: number, protocol: number, control: number, acked: number, hops: number): number {
+    const { flows } = this
+    const { packet } = this.ip
+    const { now } = this
+    const flow = flows.find(packet, ports, protocol)
+    if (flow < 0) return this.begin(ports, protocol, control, now, NOBODY)
+    const { words } = flows
+    const backend = words[flow + BACKEND]!
+    if (backend >= 0 && (this.backends.dead[backend] === 1 || (control & SYN) !== 0)) {
+      const isNew = protocol === IPPROTO_UDP || isFirst(control)
+      const state = words[flow + STATE]!
+      const isLate = ((now - words[flow + SINCE]!) | 0) >= ANSWER_MS
+      // A SYN with a lower TTL also counts as unanswered: a backend without the virtual address may have forwarded it
+      // back.
+      const isDoubted = this.backends.doubted[backend] === 1 || this.openings.isSending
+      const isUnanswered =
+        state === OPENING && (isLate || isDoubted || (isNew && hops < this.openings.hopsOf(flow)))
+      if (this.backends.dead[backend] === 1) {
+        flows.remove(flow)
+        if (isNew) return this.begin(ports, protocol, control, now, backend)
+        if (state !== CLOSING) this.own.broken++
+        return -1
+      }
+      if (isNew && (isUnanswered || state === CLOSING)) {
+        flows.remove(flow)
+        if (!isUnanswered) return this.begin(ports, protocol, control, now, NOBODY)
+        this.own.unanswered++
+        this.backends.unanswered[backend]!++
+        return this.begin(ports, protocol, control, now, backend)
+      }
+    }
+    flows.saw(flow, control, acked, now)
+    return flow
+  }
+
+  private serviceOf(
+    { destination0, destination1, destination2, destination3 }: PacketAddresses,
+    port: number,
+    protocol: number,
+  ): VirtualService | null {
+    const { services } = this
+    for (let i = 0; i < services.length; i++) {
+      const service = services[i]!
+      if (service.has(destination0, destination1, destination2, destination3, port, protocol)) return service
+    }
+    return null
+  }
+
+  /**
+   * Handles an unknown connection: a new one, or one that another balancer had.
+   * @param failed - the backend to avoid, or `NOBODY`
+   */
+  private begin(ports: number, protocol: number, control: number, now: number, failed: number): number {
+    const { packet } = this.ip
+    const { source0, source1, source2, source3 } = packet
+    const service = this.serviceOf(packet, ports & 0xffff, protocol)
+    if (service === null || (control & RST) !== 0 || isLinkScoped(source0, source1, source2, source3))
+      return -1
+    let backend = service.choose(source0, source1, source2, source3, ports)
+    if (backend === failed && failed !== NOBODY)
+      backend = service.chooseOther(source0, source1, source2, source3, ports, failed)
+    if (backend === NOBODY) {
+      this.own.refused++
+      return -1
+    }
+    const state = protocol === IPPROTO_UDP ? DATAGRAMS : OPENING
+    if (!service.translates) {
+      this.own.connections++
+      return this.flows.add(packet, ports, protocol, state, backend, now)
+    }
+    const port = this.findPort(packet, ports, protocol, backend)
+    if (port === 0) {
+      this.own['ports-exhausted']++
+      return -1
+    }
+    this.own.connections++
+    return this.addTranslated(packet, ports, protocol, state, backend, port, now)
+  }
+
+  /** Fills {@link other} with the addresses of a backend's reply packets. @returns their ports */
+  private wayBack(packet: PacketAddresses, ports: number, backend: number, port: number): number {
+    const { other } = this
+    const { addresses } = this.backends
+    other.source0 = addresses[4 * backend]!
+    other.source1 = addresses[4 * backend + 1]!
+    other.source2 = addresses[4 * backend + 2]!
+    other.source3 = addresses[4 * backend + 3]!
+    other.destination0 = packet.destination0
+    other.destination1 = packet.destination1
+    other.destination2 = packet.destination2
+    other.destination3 = packet.destination3
+    return ((this.backends.ports[backend]! || ports & 0xffff) << 16) | port
+  }
+
+  /**
+   * Picks the source port that the backend sees for a client. Every balancer picks the same port if it is free.
+   * @returns 0 if all ports tried are in use
+   */
+  private findPort(packet: PacketAddresses, ports: number, protocol: number, backend: number): number {
+    const first = mix(mix(packet.source3 ^ packet.source1) ^ packet.source2 ^ ports) & 0x7fffffff
+    for (let i = 0; i < PORT_TRIES; i++) {
+      const port = PORT_FIRST + ((first + i * 7_919) % PORT_COUNT)
+      const back = this.wayBack(packet, ports, backend, port)
+      if (this.flows.find(this.other, back, protocol) < 0) return port
+    }
+    return 0
+  }
+
+  /** Adds the flows for both directions of a translated connection. */
+  addTranslated(
+    packet: PacketAddresses,
+    ports: number,
+    protocol: number,
+    state: number,
+    backend: number,
+    port: number,
+    now: number,
+  ): number {
+    const { flows } = this
+    const flow = flows.add(packet, ports, protocol, state, backend, now)
+    const back = this.wayBack(packet, ports, backend, port)
+    flows.join(flow, flows.add(this.other, back, protocol, state, ~backend, now))
+    return flow
+  }
+
+  /**
+   * Forwards an ICMP error to the backend that sent the quoted packet. Routers report oversized or undeliverable
+   * packets to the virtual address.
+   */
+  takeError(
+    _from: IpInterface,
+    mp: Mblk,
+    family: number,
+    headerBytes: number,
+    size: number,
+    quote: Quote,
+  ): Mblk | null {
+    const { flows, other } = this
+    other.source0 = quote.remote0
+    other.source1 = quote.remote1
+    other.source2 = quote.remote2
+    other.source3 = quote.remote3
+    other.destination0 = quote.local0
+    other.destination1 = quote.local1
+    other.destination2 = quote.local2
+    other.destination3 = quote.local3
+    const ports = (quote.remotePort << 16) | quote.localPort
+    const flow = flows.find(other, ports, quote.protocol)
+    const partner = flow < 0 ? -1 : flows.words[flow + PARTNER]!
+    if (partner >= 0) return this.passage.passError(partner, mp, family, headerBytes, size, quote.headerBytes)
+    const backend = flow < 0 ? this.chosenFor(other, ports, quote.protocol) : flows.words[flow + BACKEND]!
+    if (backend === NOBODY || this.backends.dead[backend] === 1) return mp
+    this.own['errors-passed']++
+    return this.passage.sendDirect(backend, mp, family, headerBytes, size, false)
+  }
+
+  private chosenFor(packet: PacketAddresses, ports: number, protocol: number): number {
+    const service = this.serviceOf(packet, ports & 0xffff, protocol)
+    if (service === null || service.translates) return NOBODY
+    return service.choose(packet.source0, packet.source1, packet.source2, packet.source3, ports)
+  }
+}
+
+/** Whether a segment asks for a new connection. */
+const isFirst = (control: number): boolean => (control & (SYN | ACK | RST | FIN)) === SYN

@@ -1,0 +1,95 @@
+/**
+ * Tracks the gateways of one link that stopped answering. Routing avoids them while an alternative exists (RFC 1122
+ * §3.3.1.4, RFC 4861 §6.3.6), and they are probed until they answer again (RFC 4191 §3.5).
+ */
+import { type AddressWords, formatAddress, fromWords, isMapped } from '../../base/address.ts'
+import type { IpInterface } from '../ip/addresses/interfaces.ts'
+import type { Ip } from '../ip/ip.ts'
+import type { Neighbours } from './neighbours.ts'
+
+/** Time between probes of a silent gateway, in µs (RFC 4191 §3.5). */
+const PROBE_INTERVAL_US = 60_000_000
+
+interface GatewayLink {
+  readonly ip: Ip
+  readonly link: IpInterface | null
+  readonly neighbours: Neighbours
+  schedule(at: number): void
+}
+
+interface DeadGateway {
+  readonly address: AddressWords
+  probeAt: number
+}
+
+export class DeadGateways {
+  private readonly ether: GatewayLink
+  /** Dead gateways. The list is bounded by the number of routes, because each entry had a route at its last probe. */
+  private dead: DeadGateway[] = []
+
+  constructor(ether: GatewayLink) {
+    this.ether = ether
+  }
+
+  /** Handles a neighbour that did not answer. @returns whether it is a gateway that routes now avoid */
+  failed(address: AddressWords, now: number): boolean {
+    const { ip, link } = this.ether
+    if (link === null) return false
+    const { gateways } = ip.routes
+    const wasDead = ip.routes.isDead(link, gateways.find(address))
+    if (!ip.routes.markDead(link, gateways.find(address))) return false
+    ip.destinations.invalidate()
+    const probeAt = now + PROBE_INTERVAL_US
+    this.dead = [...this.without(address), { address, probeAt }]
+    this.ether.schedule(probeAt)
+    if (!wasDead)
+      this.report('warn', 'ether.router-dead', address, 'does not answer; other routes come first')
+    return true
+  }
+
+  /**
+   * Probes a dead gateway that has sent something. Only an answer to a probe proves that it receives our packets too.
+   */
+  noteReachable(address: AddressWords, now: number): void {
+    const gateway = this.dead.find(each => isSame(each.address, address))
+    if (gateway === undefined) return
+    gateway.probeAt = now
+    this.ether.schedule(now)
+  }
+
+  answered(address: AddressWords): void {
+    const { ip, link } = this.ether
+    const others = this.without(address)
+    if (link === null || others.length === this.dead.length) return
+    this.dead = others
+    ip.routes.markAlive(link, ip.routes.gateways.find(address))
+    ip.destinations.invalidate()
+    this.report('info', 'ether.router-back', address, 'answers again')
+  }
+
+  /** Probes the gateways that are due. @returns when to call again, or -1 */
+  expire(now: number): number {
+    const { ip, link, neighbours } = this.ether
+    this.dead = this.dead.filter(
+      ({ address }) => link !== null && ip.routes.isDead(link, ip.routes.gateways.find(address)),
+    )
+    for (const gateway of this.dead) {
+      if (gateway.probeAt > now) continue
+      gateway.probeAt = now + PROBE_INTERVAL_US
+      neighbours.probe(gateway.address, now)
+    }
+    return this.dead.length === 0 ? -1 : Math.min(...this.dead.map(({ probeAt }) => probeAt))
+  }
+
+  private without(address: AddressWords): DeadGateway[] {
+    return this.dead.filter(each => !isSame(each.address, address))
+  }
+
+  private report(level: 'info' | 'warn', name: string, address: AddressWords, what: string): void {
+    const { ip, link } = this.ether
+    const text = formatAddress(fromWords(isMapped(address[0], address[1], address[2]) ? 4 : 6, ...address))
+    ip.runtime.event(level, name, `${link?.name}: the router ${text} ${what}`)
+  }
+}
+
+const isSame = (a: AddressWords, b: AddressWords): boolean => a.every((word, i) => word === b[i])

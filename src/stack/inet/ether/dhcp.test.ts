@@ -1,0 +1,114 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { BROADCAST_MAC, EtherFixture } from '../../../../test/support/inet/ether-fixture.ts'
+import { ipv4Packet, udpDatagram } from '../../../../test/support/inet/packets.ts'
+import { DHCP_ACK, DHCP_DECLINE, DHCP_DISCOVER, DHCP_OFFER, DHCP_REQUEST } from '../../base/dhcp.ts'
+import { seconds } from '../../base/time.ts'
+import { ARP_REPLY, ETHERTYPE_ARP, ETHERTYPE_IPV4 } from '../../base/wire.ts'
+import { describeIp } from '../ip/control.ts'
+import { ARP_SIZE, emitArp } from '../wire/arp.ts'
+
+const SERVER = [192, 0, 2, 1]
+const ADDRESS = [192, 0, 2, 50]
+const EVERYBODY = [255, 255, 255, 255]
+/** Of the IPv4 and the UDP header. */
+const HEADERS = 28
+const OPTIONS = 240
+
+let f: EtherFixture
+
+beforeEach(() => {
+  f = new EtherFixture([], { dhcp: true, hostName: 'n1' })
+})
+afterEach(() => f.finish())
+
+/** The last DHCP message that was sent, and its type. */
+function asked(): { type: number; message: Uint8Array; to: string } {
+  const frames = f.frames().filter(({ type, payload }) => type === ETHERTYPE_IPV4 && payload[9] === 17)
+  const { payload, to } = frames.at(-1)!
+  const message = payload.slice(HEADERS)
+  return { type: message[OPTIONS + 2]!, message, to }
+}
+
+/** A server's answer to a message, by broadcast or to the address that it gives. */
+function answer(
+  message: Uint8Array,
+  type: number,
+  destination: readonly number[],
+  more: number[] = [],
+): void {
+  const reply = Uint8Array.from([...message, ...more])
+  reply[0] = 2
+  reply.set(ADDRESS, 16)
+  const lease = [51, 4, 0, 0, 14, 16, 54, 4, ...SERVER]
+  reply.set([53, 1, type, 1, 4, 255, 255, 255, 0, 3, 4, ...SERVER, ...lease, ...more, 255], OPTIONS)
+  const datagram = udpDatagram(reply, SERVER, destination, [67, 68])
+  const packet = ipv4Packet(datagram, { source: SERVER, destination, protocol: 17 })
+  f.bring(ETHERTYPE_IPV4, packet, destination === EVERYBODY ? { to: BROADCAST_MAC } : {})
+}
+
+const ipOf = () =>
+  describeIp(f.ip) as {
+    interfaces: { name: string; addresses: string[] }[]
+    routes: { prefix: string; gateway?: string; interface: string }[]
+  }
+const addresses = (): string[] => ipOf().interfaces.find(({ name }) => name === 'eth0')!.addresses
+const hasDefaultRoute = (): boolean => ipOf().routes.some(({ prefix }) => prefix === '0.0.0.0/0')
+
+function bind(more: number[] = []): void {
+  const discover = asked()
+  expect([discover.type, discover.to]).toEqual([DHCP_DISCOVER, BROADCAST_MAC])
+  answer(discover.message, DHCP_OFFER, EVERYBODY)
+  const request = asked()
+  expect(request.type).toBe(DHCP_REQUEST)
+  // To an address that the host does not have yet.
+  answer(request.message, DHCP_ACK, ADDRESS, more)
+}
+
+describe('ether/dhcp', () => {
+  it('a lease becomes an address, its subnet and a default route', () => {
+    bind()
+    expect(addresses()).toContain('192.0.2.50/24')
+    expect(ipOf().routes).toContainEqual(
+      expect.objectContaining({ prefix: '0.0.0.0/0', gateway: '192.0.2.1' }),
+    )
+  })
+
+  it('RFC 2132 §9.10: asks for answers that fill a frame', () => {
+    expect(Buffer.from(asked().message).includes(Buffer.of(57, 2, 1_472 >> 8, 1_472 & 255), OPTIONS)).toBe(
+      true,
+    )
+  })
+
+  it.each([
+    [100, 101],
+    [600, 512],
+  ])(
+    'RFC 3442: of %i routes and a default route behind them, it takes %i, always with that one',
+    (count, taken) => {
+      const routes = Array.from({ length: count }, (_, i) => [121, 8, 24, 10, i >> 8, i & 255, ...SERVER])
+      bind([...routes.flat(), 121, 5, 0, ...SERVER])
+      expect([
+        ipOf().routes.filter(({ gateway }) => gateway !== undefined).length,
+        hasDefaultRoute(),
+      ]).toEqual([taken, true])
+    },
+  )
+
+  it('RFC 2131 §3.1.5: an address that another host has is declined, and everything of it goes', () => {
+    bind()
+    f.test.advance(seconds(1))
+    const arp = new Uint8Array(ARP_SIZE)
+    emitArp(arp, 0, ARP_REPLY, 0x0200, 9, 0xc0000232 | 0, 0, 0, 0)
+    f.bring(ETHERTYPE_ARP, arp)
+    expect(asked().type).toBe(DHCP_DECLINE)
+    expect([addresses().some(text => text.includes('.')), hasDefaultRoute()]).toEqual([false, false])
+    f.test.advance(seconds(10))
+    expect(asked().type).toBe(DHCP_DISCOVER)
+  })
+
+  it('the module taken off takes its routes with it', () => {
+    bind()
+    f.eth.stream.remove(f.eth.stream.find('ether'))
+    expect([addresses(), hasDefaultRoute()]).toEqual([[], false])
+  })
+})

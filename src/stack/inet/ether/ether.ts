@@ -1,0 +1,302 @@
+/**
+ * State of one Ethernet link: its neighbours, own addresses and queued packets. `input.ts` handles incoming frames,
+ * `output.ts` outgoing packets, and `module.ts` wraps them as a module.
+ */
+import {
+  type AddressWords,
+  type Family,
+  formatAddress,
+  formatV6Words,
+  type IpAddress,
+  isMapped,
+  sameAddress,
+} from '../../base/address.ts'
+import { StackError } from '../../base/errors.ts'
+import { formatMac, MAC_BROADCAST, type MacAddress } from '../../base/mac.ts'
+import type { Instant } from '../../base/time.ts'
+import type { Timer } from '../../base/timers.ts'
+import { ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../../base/wire.ts'
+import { LINK_LOCAL_WORD } from '../../base/zone.ts'
+import { freemsg } from '../../streams/mblk/alloc.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import type { Queue } from '../../streams/queue.ts'
+import { ERROR_HOST_UNREACHABLE } from '../../transport/path-errors.ts'
+import { sendIcmpError } from '../icmp/send-error.ts'
+import { sourcesOf } from '../ip/addresses/groups.ts'
+import type { AddressKeeper, IpInterface } from '../ip/addresses/interfaces.ts'
+import { addAddress, removeAddress } from '../ip/control.ts'
+import type { Ip } from '../ip/ip.ts'
+import { selectSource } from '../ip/routing/source-selection.ts'
+import { sendArpRequest } from './arp-send.ts'
+import { type ClaimHost, Claims } from './claims.ts'
+import { DeadGateways } from './dead-gateways.ts'
+import { FrameLink } from './frame-link.ts'
+import { LinkGroups } from './groups.ts'
+import { interfaceIdentifier } from './interface-identifier.ts'
+import type { AddressGiver, NameServers, RouterListener } from './link-configurer.ts'
+import { markReleased } from './marks.ts'
+import { sendAdvertisement, sendSolicitation } from './ndp-send.ts'
+import { NEIGHBOURS_MAX, type NeighbourHost, Neighbours } from './neighbours.ts'
+import { WaitingPackets } from './waiting-packets.ts'
+
+/** Type of `reroute` in `output.ts`, declared here to avoid an import cycle. */
+type Reroute = (ether: Ether, mp: Mblk) => boolean
+
+export class Ether extends FrameLink implements NeighbourHost, ClaimHost, AddressKeeper {
+  readonly ip: Ip
+  readonly neighbours: Neighbours
+  readonly claims: Claims
+  readonly waiting: WaitingPackets
+  readonly groups: LinkGroups
+  private readonly deadGateways = new DeadGateways(this)
+  private readonly reroute: Reroute
+  /** The IP interface. Null until the stream is linked below IP. */
+  link: IpInterface | null = null
+  /** The generated link-local address. Null if the configuration supplies one. */
+  private linkLocal: string | null = null
+  /** Null unless the link accepts router advertisements. */
+  slaac: RouterListener | null = null
+  /** The DHCP client. Null unless DHCP is enabled. */
+  dhcp: AddressGiver | null = null
+  /** Called for each answer of a neighbour, and for each new hardware address. */
+  onNeighbour: ((entry: number, isConfirmed: boolean) => void) | null = null
+  private closed = false
+  private readonly isEager: boolean
+  private readonly timer: Timer
+
+  /** @param isEager - announce addresses to neighbours at once */
+  constructor(ip: Ip, q: Queue<Ether>, mac: MacAddress, isEager: boolean, reroute: Reroute) {
+    super(q.other, mac)
+    this.reroute = reroute
+    this.isEager = isEager
+    this.ip = ip
+    const { identity } = ip.runtime
+    this.neighbours = new Neighbours(this, identity, ip.runtime.recent)
+    this.claims = new Claims(this, identity)
+    this.groups = new LinkGroups(this)
+    this.waiting = new WaitingPackets(`${q.holderName} (waiting)`, NEIGHBOURS_MAX)
+    this.timer = ip.runtime.timer(q, now => {
+      for (const core of [
+        this.deadGateways,
+        this.neighbours,
+        this.claims,
+        this.groups,
+        this.slaac,
+        this.dhcp,
+      ]) {
+        const at = core?.expire(now) ?? -1
+        if (at >= 0) this.schedule(at)
+      }
+    })
+  }
+
+  /** The data path's cached current time. */
+  get now(): number {
+    return this.ip.runtime.recent[0]!
+  }
+
+  /** Called when the stream has been linked below IP as interface `link`. */
+  attach(link: IpInterface): void {
+    if (this.link === link) return
+    this.link = link
+    link.keeper = this
+    const own = this.ip.addresses.all.filter(each => each.interface === link)
+    for (const { prefix, role } of own)
+      if (role !== 'silent') this.addressAdded(prefix.address, role === 'virtual')
+    if (!own.some(({ prefix }) => prefix.address.words[0] === LINK_LOCAL_WORD)) this.addLinkLocal(link)
+    for (const joined of this.ip.groups.all)
+      if (joined.link === link.index) this.groupChanged(joined.words, sourcesOf(joined))
+    this.slaac?.start(link)
+    this.dhcp?.start(link)
+  }
+
+  /** RFC 4291 §2.1: every IPv6 link needs a link-local address, and neighbour discovery relies on it. */
+  private addLinkLocal(link: IpInterface): void {
+    const text = linkLocalOf(this.mac)
+    try {
+      addAddress(this.ip, link.name, `${text}/64`)
+      this.linkLocal = text
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error
+      this.ip.runtime.event('warn', 'ether.no-link-local', `${link.name}: ${error.message}`)
+    }
+  }
+
+  close(): void {
+    this.closed = true
+    const { link, linkLocal } = this
+    this.slaac?.stop()
+    this.dhcp?.stop()
+    if (link !== null) link.keeper = null
+    if (link !== null && linkLocal !== null) removeAddress(this.ip, link.name, linkLocal)
+    this.detached()
+    this.ip.runtime.timers.cancel(this.timer)
+    this.waiting.close()
+  }
+
+  /** Name servers learned from a DHCP server and from routers. */
+  nameServers(): NameServers {
+    const all = [this.dhcp, this.slaac].flatMap(each => each?.nameServers() ?? [])
+    return { servers: all.flatMap(each => each.servers), search: all.flatMap(each => each.search) }
+  }
+
+  showOwn(mp: Mblk, isSent: boolean): void {
+    if (this.link !== null) this.ip.runtime.watcher?.packet(this.link.name, mp, isSent)
+  }
+
+  /**
+   * True for an address of the link's own or of a known neighbour. A watcher is not shown the claims to others: a
+   * hundred nodes receive 140,000 of them when they start.
+   */
+  caresFor(w0: number, w1: number, w2: number, w3: number): boolean {
+    return this.claims.find(w0, w1, w2, w3) !== null || this.neighbours.find(w0, w1, w2, w3) >= 0
+  }
+
+  // ---- IP reports the link's addresses
+
+  addressAdded(address: IpAddress, isTaken: boolean): void {
+    this.claims.add(address, this.ip.now(), isTaken ? 'taken' : this.isEager ? 'eager' : 'usual')
+    this.groups.addressChanged(address, true)
+  }
+
+  addressRemoved(address: IpAddress): void {
+    this.claims.remove(address)
+    this.groups.addressChanged(address, false)
+    if (formatAddress(address) === this.linkLocal) this.linkLocal = null
+  }
+
+  groupChanged(group: AddressWords, sources: readonly AddressWords[] | null): void {
+    this.groups.change(group, sources)
+  }
+
+  isAdvertisedBy(address: AddressWords, nextHop: number): boolean {
+    return this.slaac?.isAdvertisedBy(address, nextHop) === true
+  }
+
+  detached(): void {
+    this.slaac?.forget()
+    this.dhcp?.forget()
+    this.link = null
+    this.linkLocal = null
+    this.claims.clear()
+    this.groups.clear()
+  }
+
+  // ---- what the cores ask
+
+  schedule(at: number): void {
+    if (this.closed) return
+    if (!this.timer.armed || at < this.timer.at) this.ip.runtime.timers.arm(this.timer, at as Instant)
+  }
+
+  solicit(entry: number, wasKnown: boolean): void {
+    const { neighbours } = this
+    const target = neighbours.address(entry)
+    const mac = wasKnown ? { high: neighbours.macHigh(entry), low: neighbours.macLow(entry) } : null
+    const isV4 = isV4Neighbour(neighbours, entry)
+    const source = this.sourceFor(isV4 ? 4 : 6, target)
+    if (isV4) sendArpRequest(this, source?.[3] ?? 0, target[3], mac ?? MAC_BROADCAST)
+    // Without a source address, the solicitation would be a duplicate address probe.
+    else if (source !== null) sendSolicitation(this, source, target, mac)
+  }
+
+  /** Picks our source address on this link for messages to a neighbour. */
+  sourceFor(family: Family, target: AddressWords): AddressWords | null {
+    const { ip, link } = this
+    if (link === null) return null
+    const own = ip.addresses.all.filter(each => each.interface === link)
+    return selectSource(own, family, target, link)?.prefix.address.words ?? null
+  }
+
+  /** Our link-local address, used towards routers. Null if there is none. */
+  get linkLocalAddress(): AddressWords | null {
+    const own = this.claims.all.find(({ address }) => address.words[0] === LINK_LOCAL_WORD)
+    return own?.address.words ?? null
+  }
+
+  resolved(entry: number): void {
+    const { neighbours, waiting } = this
+    const type = isV4Neighbour(neighbours, entry) ? ETHERTYPE_IPV4 : ETHERTYPE_IPV6
+    markReleased(this, entry, 'resolved')
+    for (let mp = waiting.shift(entry); mp !== null; mp = waiting.shift(entry))
+      this.send(mp, neighbours.macHigh(entry), neighbours.macLow(entry), type)
+  }
+
+  answered(entry: number): void {
+    this.deadGateways.answered(this.neighbours.address(entry))
+    this.onNeighbour?.(entry, true)
+  }
+
+  moved(entry: number): void {
+    this.onNeighbour?.(entry, false)
+  }
+
+  noteReachable(address: AddressWords): void {
+    this.deadGateways.noteReachable(address, this.now)
+  }
+
+  unresolved(entry: number): void {
+    this.counters['neighbours-unanswered']++
+    markReleased(this, entry, 'unresolved')
+    const isAvoided = this.deadGateways.failed(this.neighbours.address(entry), this.ip.now())
+    for (let mp = this.waiting.takeAll(entry); mp !== null; ) {
+      const { next } = mp
+      mp.next = null
+      if (this.link === null) freemsg(mp)
+      else if (!isAvoided || !this.reroute(this, mp))
+        sendIcmpError(this.ip, mp, ERROR_HOST_UNREACHABLE, 0, this.link.zone)
+      mp = next
+    }
+  }
+
+  evicted(entry: number): void {
+    this.counters['neighbours-evicted']++
+    this.counters['waiting-dropped'] += this.waiting.drop(entry)
+  }
+
+  probe({ family, words }: IpAddress): void {
+    if (family === 4) sendArpRequest(this, 0, words[3], MAC_BROADCAST)
+    else sendSolicitation(this, null, words, null)
+  }
+
+  announce({ family, words }: IpAddress): void {
+    if (family === 4) sendArpRequest(this, words[3], words[3], MAC_BROADCAST)
+    else sendAdvertisement(this, words, null, this.ip.forwarding, true)
+  }
+
+  lost(address: IpAddress, macHigh: number, macLow: number): void {
+    const { ip, link } = this
+    if (link === null) return
+    this.counters['addresses-lost']++
+    const text = formatAddress(address)
+    removeAddress(ip, link.name, text)
+    ip.runtime.event(
+      'error',
+      'ether.duplicate',
+      `${link.name}: ${formatMac(macHigh, macLow)} has the address ${text} already, so this node gave it up; give one of them another address`,
+    )
+    this.dhcp?.lost(text)
+  }
+
+  defended(address: IpAddress, macHigh: number, macLow: number): void {
+    this.counters['addresses-defended']++
+    const isVirtual = this.ip.addresses.all.some(
+      each => each.role === 'virtual' && sameAddress(each.prefix.address, address),
+    )
+    const what = isVirtual
+      ? 'a virtual address that this node has; that is usual while it moves, and wrong only if it goes on'
+      : 'an address of this node; give one of them another address'
+    this.ip.runtime.event(
+      'warn',
+      'ether.conflict',
+      `${this.link?.name}: ${formatMac(macHigh, macLow)} claims ${formatAddress(address)}, ${what}`,
+    )
+  }
+}
+
+const isV4Neighbour = (neighbours: Neighbours, entry: number): boolean =>
+  isMapped(neighbours.word(entry, 0), neighbours.word(entry, 1), neighbours.word(entry, 2))
+
+export function linkLocalOf(mac: MacAddress): string {
+  return formatV6Words(LINK_LOCAL_WORD, 0, ...interfaceIdentifier(mac))
+}

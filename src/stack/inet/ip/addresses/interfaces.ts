@@ -1,0 +1,150 @@
+/** One link below IP, as IP sees it. */
+
+import { type AddressWords, type IpAddress, type Prefix, parsePrefix } from '../../../base/address.ts'
+import { StackError } from '../../../base/errors.ts'
+import type { MacAddress } from '../../../base/mac.ts'
+import { MTU_DEFAULT, MTU_MAX, MTU_MIN } from '../../../base/wire.ts'
+import { hasZone, LINK_LOCAL_WORD, linkZone } from '../../../base/zone.ts'
+import {
+  LINK_CSUM,
+  LINK_FRAMES,
+  LINK_TRUSTED,
+  LINK_TSO4,
+  LINK_TSO6,
+  LINK_USO,
+} from '../../../streams/link-info.ts'
+import type { AnyQueue } from '../../../streams/module.ts'
+
+/** Maximum links per IP instance. */
+export const INTERFACES_MAX = 256
+
+export interface InterfaceOptions {
+  /** Interface name of 1 to 15 characters, as in the kernel: letters, digits, `_ . -`. */
+  readonly name: string
+  /** Addresses with their prefix lengths: `10.77.1.2/24`. */
+  readonly addresses?: readonly string[]
+  /** Upper limit on packet size, even if the link's MTU is larger. */
+  readonly mtu?: number
+  /** Packets on this link come from this stack, so our own source addresses are not martians. */
+  readonly loopback?: boolean
+  /** A tunnel has no broadcasts, so the first and last address of its subnet are ordinary ones. */
+  readonly isTunnel?: boolean
+}
+
+/** A module that announces a link's addresses to the neighbours on that link. */
+export interface AddressKeeper {
+  /** The link's own hardware address. */
+  readonly mac: MacAddress
+  /** @param isTaken - the address was taken over from another node, so announce it at once */
+  addressAdded(address: IpAddress, isTaken: boolean): void
+  addressRemoved(address: IpAddress): void
+  /**
+   * @param sources - the sources whose datagrams to the group are wanted: null for all, empty if the group has no
+   * members left
+   */
+  groupChanged(group: AddressWords, sources: readonly AddressWords[] | null): void
+  /**
+   * Whether an address was derived from a prefix that this gateway advertises. @param nextHop - the gateway's number
+   */
+  isAdvertisedBy(address: AddressWords, nextHop: number): boolean
+  /** Called when the link is unlinked from IP. */
+  detached(): void
+}
+
+export class IpInterface {
+  /** Interface number used in control blocks, starting at 1. */
+  readonly index: number
+  readonly name: string
+  /** Zone number that this link's link-local addresses carry (`../../base/zone.ts`). */
+  readonly zone: number
+  readonly loopback: boolean
+  readonly isTunnel: boolean
+  /** Write queue of the multiplexor's lower side: `putnext(out, mp)` sends. */
+  readonly out: AnyQueue
+  /** Largest packet to send: the link's or the configured MTU, whichever is less. */
+  mtu: number
+  /** `LINK_*` bits. */
+  capabilities = 0
+  up = true
+  /** Null on a link without neighbours. */
+  keeper: AddressKeeper | null = null
+  packetsIn = 0
+  packetsOut = 0
+  private linkMtu = MTU_MAX
+  private readonly mtuLimit: number
+
+  constructor(index: number, options: InterfaceOptions, out: AnyQueue) {
+    this.index = index
+    this.name = options.name
+    this.zone = linkZone(options.name)
+    this.loopback = options.loopback ?? false
+    this.isTunnel = options.isTunnel === true
+    this.out = out
+    this.mtuLimit = options.mtu ?? MTU_MAX
+    this.mtu = Math.min(this.mtuLimit, MTU_DEFAULT)
+  }
+
+  /**
+   * Returns the second word of an address received on this link, with the zone added. On the loopback, the header
+   * already has it.
+   */
+  zonedWord(w0: number, w1: number): number {
+    return w0 === LINK_LOCAL_WORD && !this.loopback ? this.zone : w1
+  }
+
+  /**
+   * Returns the second word of an address sent on this link, without the zone. A multicast group's zone serves only to
+   * select the link, so it is removed even on the loopback.
+   */
+  wireWord(w0: number, w1: number): number {
+    return hasZone(w0) && (!this.loopback || w0 !== LINK_LOCAL_WORD) ? 0 : w1
+  }
+
+  /** Applies the properties that the link reports. @returns whether routes have to be looked up again */
+  learn(mtu: number, capabilities: number, up: boolean): boolean {
+    this.linkMtu = Math.min(Math.max(mtu, MTU_MIN), MTU_MAX)
+    const before = this.mtu
+    const wasUp = this.up
+    this.mtu = Math.min(this.linkMtu, this.mtuLimit)
+    this.capabilities = capabilities
+    this.up = up
+    return this.mtu !== before || this.up !== wasUp
+  }
+}
+
+const NAME = /^[A-Za-z0-9_.-]{1,15}$/
+const CAPABILITY_NAMES: readonly (readonly [number, string])[] = [
+  [LINK_CSUM, 'csum'],
+  [LINK_TSO4, 'tso4'],
+  [LINK_TSO6, 'tso6'],
+  [LINK_USO, 'uso'],
+  [LINK_TRUSTED, 'trusted'],
+  [LINK_FRAMES, 'frames'],
+]
+
+export function capabilityNames(capabilities: number): string[] {
+  return CAPABILITY_NAMES.filter(([bit]) => (capabilities & bit) !== 0).map(([, name]) => name)
+}
+
+export interface CheckedOptions extends InterfaceOptions {
+  readonly prefixes: readonly Prefix[]
+}
+
+/** @throws StackError `ERR_BAD_CONFIG` */
+export function checkInterfaceOptions(options: unknown): CheckedOptions {
+  const bad = (text: string): never => {
+    throw new StackError('ERR_BAD_CONFIG', `link below ip: ${text}`)
+  }
+  if (typeof options !== 'object' || options === null) return bad('options with a name are needed')
+  const { name, addresses = [], mtu, loopback } = options as InterfaceOptions
+  if (typeof name !== 'string' || !NAME.test(name)) bad(`bad interface name ${JSON.stringify(name)}`)
+  if (mtu !== undefined && !(Number.isInteger(mtu) && mtu >= MTU_MIN && mtu <= MTU_MAX))
+    bad(`mtu has to be ${MTU_MIN} to ${MTU_MAX}`)
+  if (loopback !== undefined && typeof loopback !== 'boolean') bad('loopback has to be true or false')
+  if (!Array.isArray(addresses)) bad('addresses has to be a list')
+  const prefixes = addresses.map(text => {
+    const prefix = typeof text === 'string' ? parsePrefix(text) : null
+    return prefix ?? bad(`bad address ${JSON.stringify(text)}`)
+  })
+  return { ...(options as InterfaceOptions), prefixes }
+}

@@ -1,0 +1,179 @@
+/** Forwards packets for other hosts, if forwarding is enabled: RFC 1812 §4 and §5, RFC 8200. */
+
+import { MAPPED_WORD } from '../../../base/address.ts'
+import {
+  IPPROTO_TCP,
+  IPPROTO_UDP,
+  IPV4_DF,
+  IPV4_MF,
+  IPV4_OFFSET_MASK,
+  IPV6_HEADER_SIZE,
+  NH_HOP_BY_HOP,
+} from '../../../base/wire.ts'
+import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO } from '../../../streams/mblk/mblk.ts'
+import { ERROR_HOP_LIMIT, ERROR_NET_UNREACHABLE, ERROR_TOO_BIG } from '../../../transport/path-errors.ts'
+import { sendIcmpError } from '../../icmp/send-error.ts'
+import {
+  decrementTimeToLive,
+  ipv4Destination,
+  ipv4FragmentField,
+  ipv4Protocol,
+  ipv4Source,
+  ipv4TimeToLive,
+} from '../../wire/ipv4.ts'
+import {
+  ipv6DestinationWord,
+  ipv6HopLimit,
+  ipv6NextHeader,
+  ipv6SourceWord,
+  setIpv6HopLimit,
+} from '../../wire/ipv6.ts'
+import type { IpInterface } from '../addresses/interfaces.ts'
+import { atFront } from '../front.ts'
+import type { Ip } from '../ip.ts'
+import { makeWritable, offloadFits } from '../output/checksum-offload.ts'
+import { largestPacket, transmitUnfiltered } from '../output/transmit.ts'
+import { DEST_INTERFACE, isLinkScoped, nextHopOf } from '../routing/destinations.ts'
+import { drop } from './deliver.ts'
+import { HEADERS_BYTES_MAX, walkHeaders } from './extension-headers.ts'
+
+/**
+ * @param mp - consumed: a validated packet to a unicast address that is not ours
+ * @param headerBytes - size of the IPv4 header with options, or of the fixed IPv6 header
+ */
+export function forward(
+  ip: Ip,
+  from: IpInterface,
+  mp: Mblk,
+  family: number,
+  headerBytes: number,
+  size: number,
+): void {
+  if (!ip.forwarding || from.loopback) return drop(ip, mp, 'not-ours')
+  if (isLinkScopedPacket(mp, family)) return drop(ip, mp, 'forward-not-allowed')
+  const front = family === 4 ? mp : checkHopByHop(ip, mp, size)
+  if (front === null) return
+  if (front.offload !== 0 && !offloadCanPass(front, family, headerBytes, size))
+    return drop(ip, front, 'offload-mismatch')
+  const { table } = ip.destinations
+  const at = findDestination(ip, front, family)
+  const out = ip.interfaces[table[at + DEST_INTERFACE]!] ?? null
+  const nextHop = nextHopOf(table, at)
+  if (!mayPass(ip, front, family, headerBytes, size, out, false)) return
+  if (ip.filter !== null && !ip.filter.forward(front, size, from, out!)) return
+  const writable = makeWritable(front, headerBytes)
+  if (writable === null) ip.counters['no-buffers']++
+  else pass(ip, writable, family, size, out!, nextHop)
+}
+
+/**
+ * Whether a packet can be forwarded on a link. If not, the reason is reported to its sender, and the packet is
+ * consumed.
+ * @param wasCut - it arrived in fragments, so it may leave in fragments
+ */
+export function mayPass(
+  ip: Ip,
+  mp: Mblk,
+  family: number,
+  headerBytes: number,
+  size: number,
+  out: IpInterface | null,
+  wasCut: boolean,
+): boolean {
+  const hops = family === 4 ? ipv4TimeToLive(mp.bytes, mp.rptr) : ipv6HopLimit(mp.bytes, mp.rptr)
+  if (hops <= 1) refuse(ip, mp, 'forward-hop-limit', ERROR_HOP_LIMIT, 0)
+  else if (out === null) refuse(ip, mp, 'forward-no-route', ERROR_NET_UNREACHABLE, 0)
+  else if (!wasCut && largestPacket(mp, headerBytes, size) > out.mtu && !mayCut(mp, family))
+    refuse(ip, mp, 'forward-too-big', ERROR_TOO_BIG, out.mtu)
+  else return true
+  return false
+}
+
+/** Forwards a packet that {@link mayPass} has accepted. @param mp - consumed; its IP header is unshared */
+export function pass(
+  ip: Ip,
+  mp: Mblk,
+  family: number,
+  size: number,
+  out: IpInterface,
+  nextHop: number,
+): void {
+  const { bytes } = mp.dblk
+  if (family === 4) decrementTimeToLive(bytes, mp.rptr)
+  else setIpv6HopLimit(bytes, mp.rptr, ipv6HopLimit(bytes, mp.rptr) - 1)
+  mp.nextHop = nextHop
+  ip.counters['packets-forwarded']++
+  transmitUnfiltered(ip, out, mp, family, size, out.mtu)
+}
+
+function refuse(
+  ip: Ip,
+  mp: Mblk,
+  reason: 'forward-hop-limit' | 'forward-no-route' | 'forward-too-big',
+  error: number,
+  detail: number,
+): void {
+  ip.counters[reason]++
+  sendIcmpError(ip, mp, error, detail)
+}
+
+/** Whether a packet has a link-scoped address, and so must not be forwarded (RFC 3927 §7, RFC 4291 §2.5.6). */
+function isLinkScopedPacket(mp: Mblk, family: number): boolean {
+  const { bytes, rptr } = mp
+  return family === 4
+    ? isLinkScoped(0, 0, MAPPED_WORD, ipv4Source(bytes, rptr)) ||
+        isLinkScoped(0, 0, MAPPED_WORD, ipv4Destination(bytes, rptr))
+    : isLinkScoped(ipv6SourceWord(bytes, rptr, 0), 0, 0, 0) ||
+        isLinkScoped(ipv6DestinationWord(bytes, rptr, 0), 0, 0, 0)
+}
+
+/** RFC 8200 §4: the hop-by-hop options are the only extension header that routers process. */
+function checkHopByHop(ip: Ip, mp: Mblk, size: number): Mblk | null {
+  if (ipv6NextHeader(mp.bytes, mp.rptr) !== NH_HOP_BY_HOP) return mp
+  const front = atFront(ip, mp, Math.min(size, IPV6_HEADER_SIZE + HEADERS_BYTES_MAX))
+  if (front === null) return null
+  const end = Math.min(front.wptr, front.rptr + size)
+  const fault = walkHeaders(front.bytes, front.rptr, end, true, false, ip.walk)
+  if (fault === null) return front
+  ip.counters[fault]++
+  sendIcmpError(ip, front, ip.walk.error, ip.walk.pointer)
+  return null
+}
+
+/**
+ * Whether a packet's offload state allows forwarding. An unfinished checksum must be where the offload fields say. A
+ * super-packet with extension headers is refused, because it could not be segmented.
+ */
+function offloadCanPass(mp: Mblk, family: number, headerBytes: number, size: number): boolean {
+  const { bytes, rptr, offload } = mp
+  if ((offload & OFFLOAD_GSO) !== 0 && (offload & OFFLOAD_CSUM_NEEDED) === 0) return false
+  if (family === 4) {
+    const isFragment = (ipv4FragmentField(bytes, rptr) & (IPV4_MF | IPV4_OFFSET_MASK)) !== 0
+    if (isFragment) return (offload & (OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO)) === 0
+    return offloadFits(mp, 4, ipv4Protocol(bytes, rptr), headerBytes, size)
+  }
+  const next = ipv6NextHeader(bytes, rptr)
+  if (next === IPPROTO_TCP || next === IPPROTO_UDP) return offloadFits(mp, 6, next, headerBytes, size)
+  if ((offload & OFFLOAD_GSO) !== 0) return false
+  if ((offload & OFFLOAD_CSUM_NEEDED) === 0) return true
+  return mp.csumStart >= headerBytes && mp.csumStart + mp.csumOffset + 2 <= size
+}
+
+function mayCut(mp: Mblk, family: number): boolean {
+  return (
+    family === 4 && (mp.offload & OFFLOAD_GSO) === 0 && (ipv4FragmentField(mp.bytes, mp.rptr) & IPV4_DF) === 0
+  )
+}
+
+/** @returns where the entry of a packet's destination begins in the route cache */
+export function findDestination(ip: Ip, mp: Mblk, family: number): number {
+  const { bytes, rptr } = mp
+  if (family === 4) return ip.destinations.find4(ipv4Destination(bytes, rptr))
+  return ip.destinations.find(
+    ipv6DestinationWord(bytes, rptr, 0),
+    ipv6DestinationWord(bytes, rptr, 1),
+    ipv6DestinationWord(bytes, rptr, 2),
+    ipv6DestinationWord(bytes, rptr, 3),
+    0,
+  )
+}

@@ -1,0 +1,195 @@
+/** Processing of an IPv4 packet received from a link: RFC 791, RFC 1122 §3.2.1. */
+
+import { LIMITED_BROADCAST } from '../../../base/address.ts'
+import { viewOf } from '../../../base/bytes.ts'
+import type { ReadonlyBytes } from '../../../base/checksum.ts'
+import { DHCP_SERVER_PORT } from '../../../base/dhcp.ts'
+import {
+  IPPROTO_ICMP,
+  IPPROTO_UDP,
+  IPV4_DESTINATION,
+  IPV4_FRAGMENT,
+  IPV4_HEADER_SIZE,
+  IPV4_MF,
+  IPV4_OFFSET_MASK,
+  IPV4_SOURCE,
+  IPV4_TOTAL_LENGTH,
+  UDP_HEADER_SIZE,
+} from '../../../base/wire.ts'
+import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO } from '../../../streams/mblk/mblk.ts'
+import { adjmsg, messageBytes } from '../../../streams/mblk/message.ts'
+import { ERROR_PROTOCOL_UNREACHABLE } from '../../../transport/path-errors.ts'
+import { icmpInput } from '../../icmp/input.ts'
+import { sendIcmpError } from '../../icmp/send-error.ts'
+import {
+  checkIpv4,
+  IPV4_HEADER_SIZE_MAX,
+  ipv4Destination,
+  ipv4FragmentField,
+  ipv4HeaderBytes,
+  ipv4Protocol,
+  ipv4Source,
+} from '../../wire/ipv4.ts'
+import { destinationPort } from '../../wire/udp.ts'
+import {
+  KIND_BROADCAST,
+  KIND_JOINED_GROUP,
+  KIND_LOCAL,
+  KIND_LOOPBACK,
+  KIND_MULTICAST,
+  KIND_UNICAST,
+  KIND_UNREACHABLE,
+} from '../addresses/addresses.ts'
+import type { IpInterface } from '../addresses/interfaces.ts'
+import { atFront, TRANSPORT_BYTES } from '../front.ts'
+import type { Ip } from '../ip.ts'
+import { offloadFits } from '../output/checksum-offload.ts'
+import { cameBy } from '../output/group-output.ts'
+import { DEST_KIND } from '../routing/destinations.ts'
+import { drop, indicate } from './deliver.ts'
+import { forward } from './forward.ts'
+import { checkOptions4 } from './options.ts'
+
+const FRAGMENT_BITS = IPV4_MF | IPV4_OFFSET_MASK
+
+/** @param mp - consumed: a packet that begins with version 4 */
+export function input4(ip: Ip, from: IpInterface, mp: Mblk): void {
+  const size = mp.cont === null ? mp.wptr - mp.rptr : messageBytes(mp)
+  const isInFront = mp.cont === null || mp.wptr - mp.rptr >= IPV4_HEADER_SIZE_MAX + TRANSPORT_BYTES
+  const whole = isInFront ? mp : contiguousHeaders(ip, mp, size)
+  if (whole === null) return
+  mp = whole
+  const { bytes, rptr } = mp
+  const fault = checkIpv4(bytes, rptr, mp.wptr - rptr, size)
+  if (fault !== null) return drop(ip, mp, fault)
+  const headerBytes = ipv4HeaderBytes(bytes, rptr)
+  const view = viewOf(bytes)
+  const total = view.getUint16(rptr + IPV4_TOTAL_LENGTH)
+  if (total < size) {
+    ip.counters['padding-trimmed']++
+    adjmsg(mp, total - size)
+  }
+  const source = view.getInt32(rptr + IPV4_SOURCE)
+  const destination = view.getInt32(rptr + IPV4_DESTINATION)
+  ip.packet.set4(source, destination)
+  if (headerBytes === IPV4_HEADER_SIZE && (view.getUint16(rptr + IPV4_FRAGMENT) & FRAGMENT_BITS) === 0) {
+    if (ip.frontEnd?.takeKnown(mp, 4, ipv4Protocol(bytes, rptr), headerBytes, total)) return
+    if (ip.destinations.isLastInput4(source, destination))
+      return local4(ip, from, mp, headerBytes, total, false)
+  }
+  byAddresses(ip, from, mp, headerBytes, total)
+}
+
+/** Delivers, forwards or drops a packet with a valid header, whose addresses are in `ip.packet`. @param mp - consumed */
+function byAddresses(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, total: number): void {
+  const { destinations } = ip
+  const { bytes, rptr } = mp
+  const { source3: source, destination3: destination } = ip.packet
+  const kind = destinations.table[destinations.find4(destination) + DEST_KIND]!
+  const sourceKind = destinations.table[destinations.find4(source) + DEST_KIND]!
+  const isPeer = sourceKind === KIND_UNICAST || sourceKind === KIND_UNREACHABLE
+  if (!isPeer && !isOwnTraffic(from, sourceKind) && !asksForAddress(bytes, rptr, total))
+    return drop(ip, mp, 'martian-source')
+  if (headerBytes > IPV4_HEADER_SIZE) {
+    const optionFault = checkOptions4(bytes, rptr + IPV4_HEADER_SIZE, rptr + headerBytes)
+    if (optionFault !== null) return drop(ip, mp, optionFault)
+  }
+  switch (kind) {
+    case KIND_LOCAL:
+      if (isPeer) destinations.noteInput4(source, destination)
+      return toUs(ip, from, mp, headerBytes, total, false)
+    case KIND_LOOPBACK:
+      // RFC 1122 §3.2.1.3 g: such an address never appears outside a host.
+      return from.loopback
+        ? toUs(ip, from, mp, headerBytes, total, false)
+        : drop(ip, mp, 'martian-destination')
+    case KIND_BROADCAST:
+      return toUs(ip, from, mp, headerBytes, total, true)
+    case KIND_JOINED_GROUP:
+      return toUs(ip, cameBy(ip, from, mp), mp, headerBytes, total, true)
+    case KIND_MULTICAST:
+      return drop(ip, mp, 'multicast-not-member')
+    case KIND_UNICAST:
+    case KIND_UNREACHABLE:
+      return forward(ip, from, mp, 4, headerBytes, total)
+    default:
+      return drop(ip, mp, 'martian-destination')
+  }
+}
+
+/** RFC 1122 §3.2.1.3 a: a host that has no address yet broadcasts to DHCP servers from 0.0.0.0. */
+function asksForAddress(bytes: ReadonlyBytes, at: number, total: number): boolean {
+  const headerBytes = ipv4HeaderBytes(bytes, at)
+  return (
+    ipv4Source(bytes, at) === 0 &&
+    ipv4Destination(bytes, at) === LIMITED_BROADCAST &&
+    ipv4Protocol(bytes, at) === IPPROTO_UDP &&
+    isWhole(bytes, at) &&
+    total >= headerBytes + UDP_HEADER_SIZE &&
+    destinationPort(bytes, at + headerBytes) === DHCP_SERVER_PORT
+  )
+}
+
+/** Our own addresses are valid as a source only on the loopback. */
+export function isOwnTraffic(from: IpInterface, sourceKind: number): boolean {
+  return from.loopback && (sourceKind === KIND_LOCAL || sourceKind === KIND_LOOPBACK)
+}
+
+/**
+ * Makes the IP header and the next {@link TRANSPORT_BYTES} bytes contiguous, or the whole packet if it is shorter.
+ * @param mp - consumed; a chain
+ */
+function contiguousHeaders(ip: Ip, mp: Mblk, size: number): Mblk | null {
+  const first = atFront(ip, mp, Math.min(size, IPV4_HEADER_SIZE + TRANSPORT_BYTES))
+  if (first === null || size < IPV4_HEADER_SIZE) return first
+  return atFront(ip, first, Math.min(size, ipv4HeaderBytes(first.bytes, first.rptr) + TRANSPORT_BYTES))
+}
+
+function toUs(
+  ip: Ip,
+  from: IpInterface,
+  mp: Mblk,
+  headerBytes: number,
+  total: number,
+  notUnicast: boolean,
+): void {
+  if (isWhole(mp.bytes, mp.rptr)) return local4(ip, from, mp, headerBytes, total, notUnicast)
+  if ((mp.offload & (OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO)) !== 0) return drop(ip, mp, 'offload-fragment')
+  const datagram = ip.reassembly.input(mp, 4, ip.now())
+  ip.armReassembly()
+  if (datagram === null) return
+  ip.counters['datagrams-reassembled']++
+  const size = messageBytes(datagram)
+  const bytes = ipv4HeaderBytes(datagram.bytes, datagram.rptr)
+  const whole = atFront(ip, datagram, Math.min(size, bytes + TRANSPORT_BYTES))
+  if (whole !== null) local4(ip, from, whole, bytes, size, notUnicast)
+}
+
+export const isWhole = (bytes: ReadonlyBytes, at: number): boolean =>
+  (ipv4FragmentField(bytes, at) & FRAGMENT_BITS) === 0
+
+/** Delivers a complete datagram addressed to us. */
+export function local4(
+  ip: Ip,
+  from: IpInterface,
+  mp: Mblk,
+  headerBytes: number,
+  size: number,
+  notUnicast: boolean,
+): void {
+  const protocol = ipv4Protocol(mp.bytes, mp.rptr)
+  if (mp.offload !== 0 && !offloadFits(mp, 4, protocol, headerBytes, size))
+    return drop(ip, mp, 'offload-mismatch')
+  if (ip.sharing?.passesOn(from, mp, protocol, headerBytes, 0, notUnicast)) return
+  if (ip.filter !== null && !ip.filter.input(mp, size, from, notUnicast)) return
+  if (ip.frontEnd !== null) {
+    const ours = ip.frontEnd.take(from, mp, 4, protocol, headerBytes, size)
+    if (ours === null) return
+    mp = ours
+  }
+  if (protocol === IPPROTO_ICMP) return icmpInput(ip, from, mp, 4, headerBytes, size, notUnicast)
+  const upper = ip.bound[protocol]!
+  if (upper !== null) return indicate(ip, upper, from, mp, 4, protocol, headerBytes, notUnicast)
+  ip.counters['protocol-unknown']++
+  sendIcmpError(ip, mp, ERROR_PROTOCOL_UNREACHABLE, 0)
+}

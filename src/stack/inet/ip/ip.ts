@@ -1,0 +1,124 @@
+/**
+ * State shared by the streams of one stack's IP multiplexor: tables, limits, counters. The data path is in `input4.ts`,
+ * `input6.ts`, `output.ts`, `forward.ts` and `transmit.ts`; the module in `module.ts`; configuration changes in
+ * `control.ts`.
+ */
+import type { Random } from '../../base/prng.ts'
+import type { Instant } from '../../base/time.ts'
+import type { Timer } from '../../base/timers.ts'
+import type { Arena } from '../../streams/mblk/arena.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import type { AnyQueue } from '../../streams/module.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import { ERROR_HEADER_CHAIN, ERROR_PARAMETER, ERROR_REASSEMBLY_TIME } from '../../transport/path-errors.ts'
+import { RATE_LIMIT_DEFAULTS, RateLimit } from '../icmp/rate-limit.ts'
+import { AddressTable } from './addresses/addresses.ts'
+import { GroupTable } from './addresses/groups.ts'
+import type { IpInterface } from './addresses/interfaces.ts'
+import { type IpCounters, makeIpCounters } from './counters.ts'
+import type { FilterHooks } from './filter-hooks.ts'
+import { Reassembly, type ReassemblyLimits } from './fragments/reassembly.ts'
+import type { FrontEnd } from './front-end.ts'
+import { HeaderWalk } from './input/extension-headers.ts'
+import { OutputRequest } from './output/output-request.ts'
+import { PacketAddresses } from './packet-addresses.ts'
+import { Destinations, type RoutingTables } from './routing/destinations.ts'
+import { PathMtuCache } from './routing/path-mtu.ts'
+import { RouteTable } from './routing/routes.ts'
+import type { Sharing } from './sharing.ts'
+
+/** RFC 1700's advice, and the usual value. */
+export const HOP_LIMIT_DEFAULT = 64
+const MICROSECONDS = 1_000_000
+/** RFC 8200 §4.5: an incomplete header chain in the first fragment. */
+const CODE_INCOMPLETE_CHAIN = 3
+
+export interface IpOptions {
+  readonly reassembly?: Partial<ReassemblyLimits>
+}
+
+export class Ip implements RoutingTables {
+  readonly runtime: Runtime
+  readonly arena: Arena
+  /** The arena viewed as int32 words, for access to control blocks. */
+  readonly words: Int32Array
+  readonly random: Random
+  readonly counters: IpCounters = makeIpCounters()
+  readonly addresses = new AddressTable()
+  readonly routes = new RouteTable()
+  readonly groups = new GroupTable()
+  readonly pathMtu: PathMtuCache
+  readonly destinations: Destinations
+  /** Interfaces by number, starting at 1. */
+  readonly interfaces: (IpInterface | null)[] = [null]
+  loopback: IpInterface | null = null
+  /** Read queue of the stream bound to each protocol number. */
+  readonly bound: (AnyQueue | null)[] = new Array<AnyQueue | null>(256).fill(null)
+  /** Read queues of all streams above. */
+  readonly uppers = new Set<AnyQueue>()
+  readonly errorLimit: RateLimit
+  readonly reassembly: Reassembly
+  forwarding = false
+  /** Null unless this node balances load. */
+  frontEnd: FrontEnd | null = null
+  /** Null unless this node filters packets. */
+  filter: FilterHooks | null = null
+  /** Null unless this node has several processors. */
+  sharing: Sharing | null = null
+  hopLimit = HOP_LIMIT_DEFAULT
+  /** Scratch records of the data path; nothing in them outlives a call. */
+  readonly walk = new HeaderWalk()
+  readonly request = new OutputRequest()
+  readonly packet = new PacketAddresses()
+  /** Where {@link emitPiece} sends fragments and segments. */
+  pieceOut: IpInterface | null = null
+  readonly emitPiece: (mp: Mblk, size?: number) => void
+  /** Fires when a datagram's reassembly times out. */
+  reassemblyTimer: Timer | null = null
+
+  /**
+   * @param emitPiece - sends one fragment or segment on an interface; implemented in `transmit.ts`
+   * @param sendError - answers a packet with an ICMP error; implemented in `icmp/send-error.ts`
+   */
+  constructor(
+    runtime: Runtime,
+    emitPiece: (ip: Ip, mp: Mblk, size: number) => void,
+    sendError: (ip: Ip, mp: Mblk, error: number, detail: number) => void,
+    options: IpOptions = {},
+  ) {
+    this.runtime = runtime
+    this.arena = runtime.arena
+    this.words = runtime.arena.words
+    this.random = runtime.identity
+    this.emitPiece = (mp, size = 0) => emitPiece(this, mp, size)
+    this.pathMtu = new PathMtuCache(runtime.identity.int32())
+    this.destinations = new Destinations(this)
+    this.errorLimit = new RateLimit(RATE_LIMIT_DEFAULTS, runtime.identity)
+    this.reassembly = new Reassembly({
+      ...(options.reassembly === undefined ? {} : { limits: options.reassembly }),
+      seed: runtime.identity.int32(),
+      onExpire: first => sendError(this, first, ERROR_REASSEMBLY_TIME, 0),
+      onParameterProblem: (mp, code, pointer) => {
+        const error = code === CODE_INCOMPLETE_CHAIN ? ERROR_HEADER_CHAIN : ERROR_PARAMETER
+        sendError(this, mp, error, pointer)
+      },
+    })
+  }
+
+  now(): Instant {
+    return this.runtime.clock.now()
+  }
+
+  nowSeconds(): number {
+    return Math.floor(this.runtime.clock.now() / MICROSECONDS) | 0
+  }
+
+  /** Sets the timer for the datagram that has waited longest. */
+  armReassembly(): void {
+    const at = this.reassembly.pollAt()
+    const timer = this.reassemblyTimer
+    if (timer === null) return
+    if (at === null) this.runtime.timers.cancel(timer)
+    else if (!timer.armed || timer.at !== at) this.runtime.timers.arm(timer, at)
+  }
+}

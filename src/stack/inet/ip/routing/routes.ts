@@ -1,0 +1,184 @@
+/**
+ * The routing table. Picks the longest prefix, then the lowest metric, then the oldest route. Dead gateways come last.
+ */
+
+import {
+  type Family,
+  formatAddress,
+  formatPrefix,
+  type IpAddress,
+  maskWord,
+  network,
+  type Prefix,
+  sameAddress,
+} from '../../../base/address.ts'
+import { StackError } from '../../../base/errors.ts'
+import { IPV6_MTU_MIN } from '../../../base/wire.ts'
+import { HOPS_MAX } from '../../../transport/next-hops.ts'
+import type { IpInterface } from '../addresses/interfaces.ts'
+import { Gateways } from './gateways.ts'
+
+/** Maximum routes per stack. */
+export const ROUTES_MAX = 1_024
+export const METRIC_MAX = 1_000_000
+
+export interface IpRoute {
+  /** Destination prefix, with host bits cleared. */
+  readonly prefix: Prefix
+  readonly interface: IpInterface
+  /** The next hop on a link with neighbours; on a point-to-point link it is only displayed. */
+  readonly gateway: IpAddress | null
+  readonly metric: number
+  /** `connected`: added with an address. `static`: added by hand. `advertised`: learned from the network. */
+  readonly origin: 'connected' | 'static' | 'advertised'
+}
+
+/** A route of the table. */
+export interface PlacedRoute extends IpRoute {
+  /** Number of its gateway in {@link RouteTable.gateways}; 0 if the destination is on the link. */
+  readonly nextHop: number
+  /**
+   * 0 while the gateway is considered alive. Otherwise the failure's sequence number, which is larger for later
+   * failures.
+   */
+  failure: number
+}
+
+export class RouteTable {
+  private list: PlacedRoute[] = []
+  /** The gateway table, with extra room for a balancer's backends, which are next hops too. */
+  readonly gateways = new Gateways(ROUTES_MAX + HOPS_MAX)
+
+  /**
+   * Cached results of {@link hasFallback} by gateway: 1 for yes, -1 for no, 0 if not computed since the routes changed.
+   */
+  private readonly fallbacks = new Int8Array(ROUTES_MAX + HOPS_MAX + 1)
+  private failures = 0
+
+  get all(): readonly PlacedRoute[] {
+    return this.list
+  }
+
+  /** @throws StackError `ERR_ALREADY` if a route with the same prefix, interface, gateway and metric exists */
+  add(route: IpRoute): void {
+    const prefix = network(route.prefix)
+    const added = { ...route, prefix, nextHop: 0, failure: 0 }
+    if (this.list.some(each => isSame(each, added))) {
+      const text = `${formatPrefix(prefix)} by ${route.interface.name} with metric ${route.metric}`
+      throw new StackError('ERR_ALREADY', `there is a route to ${text}`)
+    }
+    if (this.list.length >= ROUTES_MAX)
+      throw new StackError('ERR_NO_BUFFERS', `a stack has at most ${ROUTES_MAX} routes`)
+    added.nextHop = this.gateways.hold(route.gateway)
+    this.fallbacks.fill(0)
+    const before = this.list.findIndex(each => rank(each, added) > 0)
+    this.list.splice(before < 0 ? this.list.length : before, 0, added)
+  }
+
+  /** Removes all routes for which `matches` is true. @returns the number removed */
+  remove(matches: (route: IpRoute) => boolean): number {
+    const removed = this.list.filter(matches)
+    this.list = this.list.filter(route => !removed.includes(route))
+    for (const { nextHop } of removed) this.gateways.release(nextHop)
+    this.fallbacks.fill(0)
+    return removed.length
+  }
+
+  /** Whether another route could replace a route through this gateway. Cheap enough to call per packet. */
+  hasFallback(nextHop: number): boolean {
+    if (this.fallbacks[nextHop] === 0) this.fallbacks[nextHop] = this.findsFallback(nextHop) ? 1 : -1
+    return this.fallbacks[nextHop] === 1
+  }
+
+  private findsFallback(nextHop: number): boolean {
+    const { list } = this
+    return list.some(route => route.nextHop === nextHop && list.some(other => canReplace(other, route)))
+  }
+
+  /** Marks an unresponsive gateway as dead. @returns false if nothing changed, because its routes have no fallback */
+  markDead(link: IpInterface, nextHop: number): boolean {
+    const routes = nextHop !== 0 && this.hasFallback(nextHop) ? this.through(link, nextHop) : []
+    for (const route of routes) route.failure = ++this.failures
+    return routes.length > 0
+  }
+
+  markAlive(link: IpInterface, nextHop: number): void {
+    for (const route of this.through(link, nextHop)) route.failure = 0
+  }
+
+  isDead(link: IpInterface, nextHop: number): boolean {
+    return this.through(link, nextHop).some(({ failure }) => failure !== 0)
+  }
+
+  private through(link: IpInterface, nextHop: number): PlacedRoute[] {
+    return this.list.filter(route => route.interface === link && route.nextHop === nextHop)
+  }
+
+  /**
+   * Finds the best route whose interface is up. If all gateways are dead, picks them round-robin (RFC 4861 §6.3.6).
+   * @param only - consider only routes through this interface; null for any
+   */
+  find(family: Family, words: IpAddress['words'], only: IpInterface | null): PlacedRoute | null {
+    let dead: PlacedRoute | null = null
+    for (const route of this.list) {
+      const { prefix, interface: out } = route
+      if (prefix.address.family !== family || !out.up) continue
+      if (only !== null && out !== only) continue
+      // RFC 8200 §5: a link that cannot carry 1280 bytes cannot carry IPv6.
+      if (family === 6 && out.mtu < IPV6_MTU_MIN) continue
+      if (!covers(prefix, words) || (dead !== null && !canReplace(route, dead))) continue
+      if (route.failure === 0) return route
+      if (dead === null || route.failure < dead.failure) dead = route
+    }
+    return dead
+  }
+}
+
+/**
+ * Whether `other` can replace `route`. It must have the same prefix, or packets could reach a network that they are not
+ * meant for. Only a route advertised by an IPv6 router may fall back to a shorter prefix (RFC 4191 §3.2).
+ */
+function canReplace(other: PlacedRoute, route: PlacedRoute): boolean {
+  if (other.nextHop === route.nextHop && other.interface === route.interface) return false
+  const { address, length } = route.prefix
+  const mayBeShorter = route.origin === 'advertised' && address.family === 6
+  if (mayBeShorter ? other.prefix.length > length : other.prefix.length !== length) return false
+  return other.prefix.address.family === address.family && covers(other.prefix, address.words)
+}
+
+function covers(prefix: Prefix, words: IpAddress['words']): boolean {
+  const { family, words: own } = prefix.address
+  if (family === 4) return ((own[3] ^ words[3]) & maskWord(prefix.length)) === 0
+  for (let i = 0; i < 4; i++) {
+    if (((own[i]! ^ words[i]!) & maskWord(prefix.length - 32 * i)) !== 0) return false
+  }
+  return true
+}
+
+/** Longer prefixes first, then lower metrics. */
+function rank(a: IpRoute, b: IpRoute): number {
+  return b.prefix.length - a.prefix.length || a.metric - b.metric
+}
+
+function isSame(a: IpRoute, b: IpRoute): boolean {
+  return (
+    a.interface === b.interface &&
+    a.metric === b.metric &&
+    a.prefix.length === b.prefix.length &&
+    sameAddress(a.prefix.address, b.prefix.address) &&
+    (a.gateway === null || b.gateway === null ? a.gateway === b.gateway : sameAddress(a.gateway, b.gateway))
+  )
+}
+
+/** Describes a route for display. */
+export function describeRoute(route: PlacedRoute): Record<string, unknown> {
+  return {
+    prefix: formatPrefix(route.prefix),
+    interface: route.interface.name,
+    ...(route.gateway === null ? {} : { gateway: formatAddress(route.gateway) }),
+    metric: route.metric,
+    origin: route.origin,
+    usable: route.interface.up,
+    ...(route.failure === 0 ? {} : { gatewayDead: true }),
+  }
+}

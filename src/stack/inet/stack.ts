@@ -1,0 +1,367 @@
+/**
+ * Assembles the Internet protocols of one runtime: IP with its loopback, TCP, UDP and ICMP echo above it, and links
+ * below. Its methods serve configuration and plumbing commands, not the data path.
+ */
+
+import type { IpAddress } from '../base/address.ts'
+import type { Counters } from '../base/counters.ts'
+import { StackError } from '../base/errors.ts'
+import { formatMac } from '../base/mac.ts'
+import { IPPROTO_ICMP, IPPROTO_ICMPV6, IPPROTO_TCP, IPPROTO_UDP } from '../base/wire.ts'
+import type { Runtime } from '../streams/runtime.ts'
+import { Stream } from '../streams/stream.ts'
+import type { LinkAddresses } from '../transport/link-addresses.ts'
+import { readTcpSettings } from '../transport/setting-ranges.ts'
+import type { TcpSettings } from '../transport/settings.ts'
+import type { Balancer } from './balancer/balancer.ts'
+import { makeEtherModule } from './ether/module.ts'
+import type { RuleFilter } from './filter/filter.ts'
+import { makeIcmpDriver } from './icmp/module.ts'
+import { RATE_LIMIT_DEFAULTS, type RateLimitOptions } from './icmp/rate-limit.ts'
+import type { AddressRole } from './ip/addresses/addresses.ts'
+import { groupsOf } from './ip/addresses/group-choice.ts'
+import { holdAddress, releaseAddress } from './ip/addresses/virtual-address.ts'
+import {
+  addAddress,
+  addRoute,
+  clearPathMtu,
+  describeIp,
+  doubtPath,
+  hasRoute,
+  isOwnAddress,
+  linkAddresses,
+  linkMtu,
+  pathMtu,
+  type RouteOptions,
+  removeAddress,
+  removeRoute,
+  setErrorLimit,
+  setForwarding,
+  setHopLimit,
+  sourceFor,
+  withZone,
+} from './ip/control.ts'
+import { HOP_LIMIT_DEFAULT, type Ip, type IpOptions } from './ip/ip.ts'
+import { plumbIp } from './ip/plumb.ts'
+import { lowerPathMtu } from './ip/routing/lower-path-mtu.ts'
+import type { MailMemory } from './share/mail.ts'
+import type { StackShare } from './share/share.ts'
+import { unacknowledged, unfinished } from './tcp/close/unfinished.ts'
+import { TcpControl, tcpDriver } from './tcp/stream/module.ts'
+import type { ConnectionMirror } from './tcp/tables/demux.ts'
+import { type UdpControl, udpDriver } from './udp/module.ts'
+
+const REGISTERED = ['ip', 'loop', 'ether', 'tcp', 'udp', 'icmp']
+
+/** A link to be put below IP. */
+export interface LinkOptions {
+  /** Name of the interface, unique in the stack: `tun0`. */
+  readonly name: string
+  /** Addresses with prefix lengths, both families: `10.77.1.2/24`. */
+  readonly addresses: readonly string[]
+  /** MTU in bytes. The link's own MTU applies if it is smaller, or if this is omitted. */
+  readonly mtu?: number
+}
+
+export interface InetStackOptions {
+  readonly ip?: IpOptions
+  readonly tcp?: Partial<TcpSettings>
+}
+
+/** Every counter, by part and name. */
+export type StackCounters = Readonly<Record<string, Readonly<Counters>>>
+
+/** A stack's addresses, routes and MAC addresses. */
+export interface StackView {
+  readonly addresses: Ip['addresses']['all']
+  /** Routes through links that are up, best first. */
+  readonly routes: Ip['routes']['all']
+  /** Hardware addresses by the name of the link; null for a link without frames. */
+  readonly macs: ReadonlyMap<string, string | null>
+}
+
+export class InetStack {
+  readonly runtime: Runtime
+  private readonly ip: Ip
+  private readonly ipControl: Stream
+  private readonly tcpControl: Stream
+  private readonly udpControl: Stream
+  private readonly icmpControl: Stream
+  /** Control streams of the transports. They close while the links still work, so that peers get their resets. */
+  private readonly above: readonly Stream[]
+  /** Streams of IP and the loopback link. They close in this order, after the links are detached. */
+  private readonly below: readonly Stream[]
+  /** Number of each link below IP, by its name. */
+  private readonly links = new Map<string, number>()
+  private balancer: Balancer | null = null
+  private packetFilter: RuleFilter | null = null
+  private shared: StackShare | null = null
+  private closed = false
+
+  /** @throws StackError `ERR_ADDR_IN_USE` if the runtime has a stack already, `ERR_BAD_CONFIG` for a wrong setting */
+  constructor(runtime: Runtime, options: InetStackOptions = {}) {
+    this.runtime = runtime
+    const tcp = readTcpSettings(options.tcp ?? {})
+    const { ip, control, loopback } = plumbIp(runtime, options.ip)
+    this.ip = ip
+    this.ipControl = control
+    runtime.registry.register(makeEtherModule(ip))
+    runtime.registry.register(tcpDriver(tcp))
+    runtime.registry.register(udpDriver())
+    runtime.registry.register(makeIcmpDriver(runtime))
+    const below = (name: string, ...protocols: number[]): Stream =>
+      Stream.open(runtime, 'ip', { name, options: { protocols } })
+    const sources = {
+      isLocal: (address: IpAddress) => isOwnAddress(ip, address),
+      sourceFor: (remote: IpAddress) => sourceFor(ip, remote),
+      withZone: (address: IpAddress) => withZone(ip, address),
+    }
+    const links = (): LinkAddresses[] => linkAddresses(ip)
+    this.tcpControl = Stream.open(runtime, 'tcp', { name: 'tcp' })
+    const ipForTcp = below('ip-tcp', IPPROTO_TCP)
+    const paths = {
+      ...sources,
+      hasRoute: (remote: IpAddress) => hasRoute(ip, remote),
+      pathMtu: this.pathMtu.bind(this),
+      linkMtu: (family: number, w0: number, w1: number, w2: number, w3: number) =>
+        linkMtu(ip, family, w0, w1, w2, w3),
+      lowerPathMtu: (family: number, w0: number, w1: number, w2: number, w3: number, mtu: number) =>
+        lowerPathMtu(ip, family, w0, w1, w2, w3, mtu),
+      doubtPath: (w0: number, w1: number, w2: number, w3: number) => doubtPath(ip, w0, w1, w2, w3),
+    }
+    this.tcpControl.link(ipForTcp, { paths })
+    this.udpControl = Stream.open(runtime, 'udp', { name: 'udp-control' })
+    const ipForUdp = below('ip-udp', IPPROTO_UDP)
+    this.udpControl.link(ipForUdp, { sources: { ...sources, links }, groups: groupsOf(ip) })
+    this.icmpControl = Stream.open(runtime, 'icmp', { name: 'icmp-control', options: { control: true } })
+    const ipForIcmp = below('ip-icmp', IPPROTO_ICMP, IPPROTO_ICMPV6)
+    this.icmpControl.link(ipForIcmp)
+    this.above = [this.tcpControl, this.udpControl, this.icmpControl]
+    this.below = [ipForTcp, ipForUdp, ipForIcmp, control, loopback]
+  }
+
+  /**
+   * Links a stream below IP. The caller must still close the stream after detaching it.
+   * @param stream - a stream whose driver sends and receives IP packets as M_DATA
+   * @throws StackError `ERR_ADDR_IN_USE` if the name or an address is in use, `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`;
+   * the state is unchanged then
+   */
+  attachLink(stream: Stream, options: LinkOptions): void {
+    this.links.set(options.name, this.ipControl.link(stream, options))
+  }
+
+  /** Unlinks a link from IP and removes its addresses and routes. @throws StackError `ERR_NOT_FOUND` */
+  detachLink(name: string): void {
+    const id = this.links.get(name)
+    if (id === undefined) {
+      const hint = `links: ${[...this.links.keys()].join(', ') || 'none'}`
+      throw new StackError('ERR_NOT_FOUND', `there is no link named ${name}`, { hint })
+    }
+    this.links.delete(name)
+    this.ipControl.unlink(id)
+  }
+
+  addAddress(link: string, prefix: string, role?: AddressRole): void {
+    addAddress(this.ip, link, prefix, role)
+  }
+
+  removeAddress(link: string, prefix: string): void {
+    removeAddress(this.ip, link, prefix)
+  }
+
+  /**
+   * Takes over an address that other stacks may have used, until {@link releaseAddress}. @throws StackError as
+   * `holdAddress` does
+   */
+  holdAddress(address: string): void {
+    holdAddress(this.ip, address)
+  }
+
+  releaseAddress(address: string): void {
+    releaseAddress(this.ip, address)
+  }
+
+  addRoute(route: RouteOptions): void {
+    addRoute(this.ip, route)
+  }
+
+  removeRoute(route: RouteOptions): void {
+    removeRoute(this.ip, route)
+  }
+
+  /** Enables or disables IP forwarding. Off by default. */
+  setForwarding(on: boolean): void {
+    setForwarding(this.ip, on)
+  }
+
+  /**
+   * Makes this stack a load balancer for several backends.
+   * @param flows - capacity of the connection table, a power of two
+   * @throws StackError `ERR_ALREADY`
+   */
+  async balance(flows?: number): Promise<Balancer> {
+    const { Balancer } = await import('./balancer/balancer.ts')
+    if (this.balancer !== null) throw new StackError('ERR_ALREADY', 'the stack has a balancer')
+    this.balancer = new Balancer(this.ip, flows)
+    this.ip.frontEnd = this.balancer
+    return this.balancer
+  }
+
+  /**
+   * The packet filter for all links. The first call creates it, without rules.
+   * @param connections - capacity of its connection table; counts only in the first call
+   */
+  async filter(connections?: number): Promise<RuleFilter> {
+    const { IpFilter } = await import('./filter/ip-hooks.ts')
+    if (this.closed) throw new StackError('ERR_STREAM_CLOSED', 'the stack is closed')
+    if (this.packetFilter !== null) return this.packetFilter
+    const hooks = new IpFilter(this.ip, connections)
+    this.ip.filter = hooks
+    this.packetFilter = hooks.filter
+    return hooks.filter
+  }
+
+  /** Makes this the stack of one of a node's processors. Call it before it has links or sockets. */
+  async share(memory: MailMemory, index: number): Promise<StackShare> {
+    const { StackShare } = await import('./share/share.ts')
+    const { tcp } = (this.tcpControl.bottom.state as TcpControl).transport
+    this.shared = new StackShare(
+      this.ip,
+      tcp,
+      (this.udpControl.bottom.state as UdpControl).udp,
+      memory,
+      index,
+    )
+    return this.shared
+  }
+
+  /** Sets the default TTL and hop limit, 1 to 255. */
+  setHopLimit(hopLimit: number): void {
+    setHopLimit(this.ip, hopLimit)
+  }
+
+  /** Sets the rate limits for outgoing ICMP errors. */
+  setErrorLimit(limits: Partial<RateLimitOptions>): void {
+    setErrorLimit(this.ip, limits)
+  }
+
+  /** Sets the limits of IP. Those that are left out get their defaults again. @throws StackError */
+  setLimits(
+    hopLimit = HOP_LIMIT_DEFAULT,
+    errorsPerSecond = RATE_LIMIT_DEFAULTS.perSecond,
+    { reassembly }: IpOptions = {},
+  ): void {
+    this.ip.reassembly.setLimits(reassembly)
+    this.setHopLimit(hopLimit)
+    this.setErrorLimit({ perSecond: errorsPerSecond })
+  }
+
+  /** Sets the ephemeral port range. */
+  async setPortRange(first: number, last: number): Promise<void> {
+    await this.udpControl.ioctl('udp.ports', { first, last })
+    this.setTcp({ portFirst: first, portLast: last })
+  }
+
+  /** Changes TCP settings atomically. @throws StackError `ERR_BAD_CONFIG` */
+  setTcp(settings: Partial<TcpSettings>): void {
+    const { bottom } = this.tcpControl
+    bottom.info.configure!(bottom, settings)
+  }
+
+  /** Forgets every path MTU that was learnt. */
+  clearPathMtu(): void {
+    clearPathMtu(this.ip)
+  }
+
+  /** Whether a program may bind to the address. */
+  isLocal(address: IpAddress): boolean {
+    return isOwnAddress(this.ip, address)
+  }
+
+  /** The source address for packets to `remote`. Null if there is no route. */
+  sourceFor(remote: IpAddress): IpAddress | null {
+    return sourceFor(this.ip, remote)
+  }
+
+  /** The current path MTU to an address given as four int32 words. */
+  pathMtu(family: number, w0: number, w1: number, w2: number, w3: number): number {
+    return pathMtu(this.ip, family, w0, w1, w2, w3)
+  }
+
+  /**
+   * Amount of data not yet acknowledged on connections that their programs closed gracefully. See
+   * `tcp/close/unfinished.ts`.
+   */
+  get unfinished(): number {
+    const { state } = this.tcpControl.bottom
+    return state instanceof TcpControl ? unfinished(state.transport.tcp) : 0
+  }
+
+  /** Bytes written by programs and not yet acknowledged, including on open connections. */
+  get unacknowledged(): number {
+    const { state } = this.tcpControl.bottom
+    return state instanceof TcpControl ? unacknowledged(state.transport.tcp) : 0
+  }
+
+  /**
+   * Starts mirroring the TCP connection table.
+   * @param onChange - called when addresses or routes may have changed
+   * @returns a function that returns the current addresses and routes
+   */
+  mirrorTo(mirror: ConnectionMirror, onChange: () => void): () => StackView {
+    const { ip } = this
+    const { connections } = (this.tcpControl.bottom.state as TcpControl).transport.tcp
+    connections.each(tcb => mirror.add(tcb))
+    connections.mirror = mirror
+    ip.destinations.watchers.push(onChange)
+    return () => ({
+      addresses: ip.addresses.all.filter(own => !own.interface.loopback),
+      routes: ip.routes.all.filter(route => route.interface.up),
+      macs: new Map(
+        ip.interfaces.flatMap(link =>
+          link === null
+            ? []
+            : [[link.name, link.keeper && formatMac(link.keeper.mac.high, link.keeper.mac.low)]],
+        ),
+      ),
+    })
+  }
+
+  /** Describes interfaces, addresses, routes, path MTUs, connections and endpoints as a JSON value, for display. */
+  describe(): Record<string, unknown> {
+    const of = ({ bottom }: Stream): unknown => bottom.info.describe?.(bottom.state)
+    return { ...describeIp(this.ip), tcp: of(this.tcpControl), udp: of(this.udpControl) }
+  }
+
+  counters(): StackCounters {
+    const of = ({ bottom }: Stream): Readonly<Counters> => bottom.info.counters!(bottom.state)
+    const { reassembly } = this.ip
+    return {
+      ip: of(this.ipControl),
+      reassembly: reassembly.counters,
+      tcp: of(this.tcpControl),
+      udp: of(this.udpControl),
+      icmp: of(this.icmpControl),
+      ...(this.packetFilter === null ? {} : { filter: this.packetFilter.counters }),
+      ...(this.balancer === null ? {} : { balancer: this.balancer.counters }),
+      ...(this.shared === null ? {} : { share: this.shared.counters }),
+    }
+  }
+
+  /**
+   * Closes the stack: resets connections, and sends a hangup to endpoints and listeners. The links' streams stay open
+   * and belong to the caller. Calling it twice is harmless.
+   */
+  close(): void {
+    if (this.closed) return
+    this.closed = true
+    this.balancer?.close()
+    this.shared?.close()
+    for (const stream of this.above) stream.close()
+    for (const id of [...this.ipControl.linked.keys()]) this.ipControl.unlink(id)
+    this.links.clear()
+    this.packetFilter?.close()
+    for (const stream of this.below) stream.close()
+    for (const name of REGISTERED) this.runtime.registry.unregister(name)
+  }
+}

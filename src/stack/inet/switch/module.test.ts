@@ -1,0 +1,31 @@
+import { describe, expect, it } from 'vitest'
+import { TestLink } from '../../../../test/support/inet/test-link.ts'
+import { LINK_FRAMES } from '../../streams/link-info.ts'
+import { Stream } from '../../streams/stream.ts'
+import { makeTestRuntime } from '../../streams/testing/runtime.ts'
+import { switchDriver } from './module.ts'
+
+const frame = (to: number, from: number, vlan: number, bytes = 46): Uint8Array =>
+  Uint8Array.of(2, 0, 0, 0, 0, to, 2, 0, 0, 0, 0, from, 0x81, 0, 0, vlan, 0x90, 0, ...new Uint8Array(bytes))
+
+describe('switch', () => {
+  it('IEEE 802.1Q: learns addresses for each VLAN, and passes full frames with their tags', () => {
+    const test = makeTestRuntime()
+    const control = Stream.open(test.runtime, switchDriver(test.runtime))
+    const ports = [0, 1, 2].map(() => new TestLink(test.runtime, { capabilities: LINK_FRAMES }))
+    const ids = ports.map(({ stream }, i) => control.link(stream, { name: `p${i}` }))
+    const pass = (port: number, bytes: Uint8Array): Uint8Array[][] => {
+      test.settle()
+      ports[port]!.bring(bytes)
+      test.settle()
+      return ports.map(each => each.take())
+    }
+    pass(0, frame(9, 1, 10))
+    pass(1, frame(9, 1, 20))
+    expect(pass(2, frame(1, 9, 10, 1_500))).toEqual([[frame(1, 9, 10, 1_500)], [], []])
+    expect(pass(2, frame(1, 9, 20))).toEqual([[], [frame(1, 9, 20)], []])
+    expect(pass(2, frame(1, 9, 20, 1_501))).toEqual([[], [], []])
+    for (const id of ids) control.unlink(id)
+    test.finish()
+  })
+})

@@ -1,0 +1,87 @@
+/** `putnext bench report` and `putnext bench compare`: commands that work on saved results. */
+
+import { constants } from 'node:fs'
+import { access, stat } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { StackError } from '../../../stack/base/errors.ts'
+import { parseJson } from '../../../stack/base/json.ts'
+import { replaceFile } from '../../../stack/host/replace-file.ts'
+import { readTextFile, UNREADABLE } from '../../../stack/host/text-file.ts'
+import { writeError } from '../../../stack/host/write-error.ts'
+import type { CopiesResult } from '../../bench/copies-result.ts'
+import type { CommandRun } from '../command.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE } from '../exit-codes.ts'
+
+/** Maximum size of a report file in bytes. A typical report is about 100 KB. */
+const REPORT_BYTES_MAX = 64 * 1024 * 1024
+
+export const benchReport: CommandRun = async ({ args, out }) => {
+  const { reportIn } = await import('../../bench/saved.ts')
+  const file = args.required('FILE')
+  const report = reportIn(readJson(file), file)
+  if (report.kind !== 'copies') {
+    const hint = `putnext bench ${report.kind} prints its own; putnext bench compare takes two of them`
+    throw new StackError(
+      'ERR_BAD_ARGUMENT',
+      `${file} is of bench ${report.kind}: only bench copies is drawn`,
+      { hint },
+    )
+  }
+  const to = args.string('output')
+  const page = await copiesPageOf(report)
+  if (to !== undefined) replaceFile(to, page)
+  out.report({ file: to ?? null, bytes: Buffer.byteLength(page) }, to === undefined ? page.trimEnd() : '')
+  if (to !== undefined) out.note(`report: ${to}`)
+}
+
+export const benchCompare: CommandRun = async ({ args, out }) => {
+  const { compareRuns, comparisonText } = await import('../../bench/compare.ts')
+  const names = [args.required('A'), args.required('B')] as const
+  const [a, b] = names.map(readJson)
+  const percent = args.number('tolerance')
+  const comparison = compareRuns(a, b, {
+    names,
+    ...(percent === undefined ? {} : { tolerance: percent / 100 }),
+  })
+  out.report(comparison, () => comparisonText(comparison, args.flag('all')))
+  for (const warning of comparison.warnings) out.warn(warning)
+  const isWorse = comparison.rows.some(({ change }) => change === 'worse')
+  return isWorse && args.flag('check') ? EXIT_CHECK_FAILED : EXIT_DONE
+}
+
+/** Renders a run's report as HTML. The drawing code is loaded on demand. */
+export async function copiesPageOf(result: CopiesResult): Promise<string> {
+  const { copiesPage } = await import('../../bench/report/copies-page.ts')
+  return copiesPage(result)
+}
+
+/** Checks an output file before long work starts. @throws StackError if the file cannot be written */
+export async function assertWritable(file: string): Promise<void> {
+  try {
+    const found = await stat(file).catch(() => null)
+    if (found?.isDirectory()) throw Object.assign(new Error(), { code: 'EISDIR' })
+    await access(found === null ? dirname(file) : file, constants.W_OK)
+  } catch (error) {
+    throw writeError(file, error)
+  }
+}
+
+function readJson(file: string): unknown {
+  const text = readTextFile(file, { maxBytes: REPORT_BYTES_MAX })
+  if (text.trim() === '') throw new StackError('ERR_BAD_ARGUMENT', `${file} is empty`)
+  // Reject undecodable text: garbled figure names (many contain µ) would not match those of the other run.
+  if (text.includes(UNREADABLE))
+    throw new StackError('ERR_BAD_ARGUMENT', `${file} has characters that are not readable`, {
+      hint: 'save it as UTF-8',
+    })
+  try {
+    return parseJson(text)
+  } catch (cause) {
+    const hint =
+      'it takes what putnext bench wrote with --json; a file that was cut off has to be copied again'
+    throw new StackError('ERR_BAD_ARGUMENT', `${file} is not JSON: ${(cause as Error).message}`, {
+      cause,
+      hint,
+    })
+  }
+}

@@ -1,0 +1,98 @@
+/** `putnext bench`: runs a measurement and prints its report. */
+
+import { replaceFile } from '../../../stack/host/replace-file.ts'
+import { moduleCost } from '../../bench/module-cost.ts'
+import { runOf } from '../../bench/run.ts'
+import type { BenchReport } from '../../bench/saved.ts'
+import { runText } from '../../bench/tables.ts'
+import type { CommandRun } from '../command.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
+
+const NUMBERS = ['rounds', 'seconds', 'bytes', 'window', 'pings'] as const
+
+/** Options of all measurements; each uses those that its command declares. */
+interface Given extends Readonly<Partial<Record<(typeof NUMBERS)[number], number>>> {
+  readonly family: 4 | 6
+  readonly inproc: boolean
+  readonly quick: boolean
+  readonly only?: readonly string[]
+  /** For `bench copies` only. */
+  readonly module?: string
+  readonly moduleOptions?: Readonly<Record<string, unknown>>
+  readonly signal: AbortSignal
+  readonly onProgress: (text: string) => void
+}
+
+type Measure = () => Promise<{ run(options: Given): Promise<BenchReport> }>
+
+/** Resolves the module file's path. Also loads the file, so that a mistake is reported before anything is measured. */
+async function ownModule(name: string | undefined): Promise<string | null> {
+  if (name === undefined) return null
+  const { loadModuleFile } = await import('../../../node/modules/module-loader.ts')
+  await loadModuleFile(name)
+  const { findModuleFile } = await import('../../../node/modules/module-path.ts')
+  return findModuleFile(name, '.')
+}
+
+const bench =
+  (load: Measure): CommandRun =>
+  async ({ args, out, signal }) => {
+    // Report progress first, because loading the code alone takes seconds on a busy machine.
+    out.progress('preparing the measurement')
+    const { run } = await load()
+    const file = args.string('output')
+    const pages = file === undefined ? null : await import('./bench-report.ts')
+    await pages?.assertWritable(file!)
+    const only = args.list('SCENARIO')
+    const module = await ownModule(args.string('module'))
+    const words = args.list('KEY=VALUE')
+    if (words.length > 0 && module === null)
+      throw new UsageError('settings are for a module, and none is named', 'add --module FILE')
+    const { options: moduleOptions } =
+      words.length === 0 ? {} : (await import('../plumb/plumb.ts')).optionsOf(words)
+    const report = await run({
+      ...Object.fromEntries(
+        NUMBERS.flatMap(name => {
+          const value = args.number(name)
+          return value === undefined ? [] : [[name, value]]
+        }),
+      ),
+      family: args.flag('ipv6') ? 6 : 4,
+      inproc: args.flag('inproc'),
+      quick: args.flag('quick'),
+      ...(only.length === 0 ? {} : { only }),
+      ...(module === null ? {} : { module }),
+      ...(moduleOptions === undefined ? {} : { moduleOptions }),
+      signal,
+      onProgress: text => out.progress(text),
+    })
+    if (report.kind === 'copies' && pages !== null) replaceFile(file!, await pages.copiesPageOf(report))
+    out.progressDone()
+    const cost = report.kind === 'copies' ? moduleCost(report) : null
+    out.report(report, () => [runText(runOf(report)), ...(cost === null ? [] : [cost])].join('\n\n'))
+    for (const warning of report.warnings) out.warn(warning)
+    if (file !== undefined) out.note(`report: ${file}`)
+    const isShort = report.requirements.some(({ verdict }) => verdict === 'missed')
+    return isShort && args.flag('check') ? EXIT_CHECK_FAILED : EXIT_DONE
+  }
+
+export const benchUdp = bench(() => import('../../bench/udp.ts'))
+export const benchTcp = bench(() => import('../../bench/tcp.ts'))
+export const benchWatch = bench(() => import('../../bench/watch.ts'))
+export const benchWireguard = bench(() => import('../../bench/wireguard.ts'))
+export const benchRpc = bench(() => import('../../bench/rpc.ts'))
+export const benchTls = bench(() => import('../../bench/tls.ts'))
+export const benchStore = bench(() => import('../../bench/store.ts'))
+export const benchNames = bench(() => import('../../bench/names.ts'))
+export const benchNfs = bench(() => import('../../bench/nfs.ts'))
+export const benchFarm = bench(() => import('../../bench/farm.ts'))
+export const benchFilter = bench(() => import('../../bench/filter.ts'))
+export const benchMapreduce = bench(() => import('../../bench/mapreduce.ts'))
+export const benchProcessors = bench(() => import('../../bench/processors.ts'))
+
+export const benchHttp = bench(() => import('../../bench/http.ts'))
+export const benchModules = bench(() => import('../../bench/modules.ts'))
+export const benchCopies = bench(async () => {
+  const { run } = await import('../../bench/copies.ts')
+  return { run: ({ only: _, ...given }) => run(given) }
+})

@@ -1,0 +1,13 @@
+import type { LogLevel } from '../../stack/host/process-log.ts'
+
+export type MessageLog = (level: LogLevel, text: string) => void
+
+/** The input and output of a command: the real process, or a test's substitute. */
+export interface CommandHost {
+  readonly stdin: NodeJS.ReadableStream
+  readonly stdout: NodeJS.WritableStream & { readonly isTTY?: boolean; readonly columns?: number }
+  readonly stderr: NodeJS.WritableStream & { readonly isTTY?: boolean }
+  readonly env: Readonly<Record<string, string | undefined>>
+  /** See `Output.beginDaemon`. @returns with `isJson`, the log for the command's messages */
+  beginDaemon?(isJson: boolean, hasProgram: boolean): Promise<MessageLog | null>
+}

@@ -1,0 +1,166 @@
+/** The part of `putnext doctor` that says which ports of the running nodes are open to whom. */
+
+import { StoreV1Client } from '../../../distributed/store/protocol/store-types.ts'
+import type { CertificateLife, NodeAccess, PortAccess } from '../../../node/control/access.ts'
+import { ControlClient } from '../../../node/control/client.ts'
+import { knownNodes, resolveNode } from '../../../node/control/state-dir.ts'
+import { NodeStoreCaller } from '../../distributed/cli/remote/node-store-caller.ts'
+import { peopleOf } from '../../distributed/cli/remote/store-people.ts'
+import type { CommandHost } from '../command-host.ts'
+
+/** Longest wait for one node, in ms. */
+const ANSWER_MS = 5_000
+
+interface AskedNode extends NodeAccess {
+  /** Whether its store has permissions on keys, but does not enforce them. */
+  readonly hasUnenforcedPermissions: boolean
+}
+
+export type DoctorNode = { readonly node: string } & (AskedNode | { readonly error: string })
+type Warning = readonly [text: string, remedy: string]
+
+async function hasUnenforced(client: ControlClient, node: string, { ports }: NodeAccess): Promise<boolean> {
+  const port = ports.find(({ service }) => service === 'store')?.port
+  if (port === undefined) return false
+  const caller = new NodeStoreCaller(client, { node, port }, AbortSignal.timeout(ANSWER_MS))
+  // A store without a leader, or one that is kept in etcd, cannot say.
+  return peopleOf(new StoreV1Client(caller)).then(
+    ({ isEnforced, roles }) => !isEnforced && roles.some(({ permissions }) => permissions.length > 0),
+    () => false,
+  )
+}
+
+/** Asks all running nodes. Leaves out the sockets of nodes that were killed. */
+export async function askNodes(env: CommandHost['env']): Promise<DoctorNode[]> {
+  const ask = async (node: string): Promise<DoctorNode[]> => {
+    try {
+      const client = new ControlClient(resolveNode(node, env), ANSWER_MS)
+      const access = await client.json<NodeAccess>('GET', '/access')
+      return [{ node, ...access, hasUnenforcedPermissions: await hasUnenforced(client, node, access) }]
+    } catch (error) {
+      const { cause, message } = error as Error & { readonly cause?: NodeJS.ErrnoException }
+      return cause?.code === 'ECONNREFUSED' || cause?.code === 'ENOENT' ? [] : [{ node, error: message }]
+    }
+  }
+  try {
+    return (await Promise.all(knownNodes(env).map(ask))).flat()
+  } catch {
+    // The check of the state directory reports that it cannot be read.
+    return []
+  }
+}
+
+/** Nodes with the same ports and rules share one table. */
+export function nodeLines(nodes: readonly DoctorNode[], warning: (text: string) => string): string[] {
+  const tables = new Map<string, string[]>()
+  for (const one of nodes) {
+    const table = 'error' in one ? `cannot be asked: ${one.error}` : tableOf(one)
+    tables.set(table, [...(tables.get(table) ?? []), one.node])
+  }
+  const warnings = nodes.flatMap(one => ('error' in one ? [] : warningsOf(one.node, one)))
+  return [
+    ...[...tables].flatMap(([table, names]) => ['', `${names.join(', ')}: ${table}`]),
+    ...warnings.flatMap(([text, remedy]) => ['', `${warning('warning')}  ${text}`, `         -> ${remedy}`]),
+  ]
+}
+
+function warningsOf(node: string, asked: AskedNode): Warning[] {
+  const warnings = asked.certificates.filter(each => each.isNearEnd).map(each => endText(node, each))
+  // The lines above cover expiry.
+  const problem = asked.certificateProblem
+  if (problem && !problem.fault.endsWith('expired'))
+    warnings.push([`${node}: ${problem.message}`, problem.hint])
+  const around = callersAroundStore(asked.ports)
+  if (around.length > 0)
+    warnings.push([
+      `${node}: the rule of store leaves out ${around.join(', ')}, whose jobs can use the store as this node`,
+      'give trust.allow.jobs only callers of the store',
+    ])
+  const beside = callersAroundCentre(asked.ports)
+  if (beside.length > 0)
+    warnings.push([
+      `${node}: ${beside.join(', ')} can change the centre's records, through a job here or by the rule centre-keys`,
+      'run no jobs on a centre, and give trust.allow.centre-keys only the centres and group:root',
+    ])
+  if (asked.hasUnenforcedPermissions)
+    warnings.push([
+      `${node}: permissions on keys are not enforced: every admitted caller may use all keys`,
+      `putnext user enforce ${node} on`,
+    ])
+  return warnings
+}
+
+/** The callers that may run jobs on a node, although its store's rule does not list them. */
+function callersAroundStore(ports: readonly PortAccess[]): string[] {
+  const [store, jobs = []] = ['store', 'jobs'].map(name => ports.find(one => one.service === name)?.callers)
+  if (store === undefined || store.includes('anyone')) return []
+  const admitsMembers = store.includes('node:*') && store.includes('person:*')
+  return jobs.filter(
+    caller =>
+      !store.includes(caller) &&
+      !store.includes(caller.replace(/:.*/, ':*')) &&
+      !(admitsMembers && caller.startsWith('group:')),
+  )
+}
+
+/** The wildcards in the rules that give the rights of this node's centre in its store. */
+function callersAroundCentre(ports: readonly PortAccess[]): string[] {
+  const sealed = ports.filter(({ state }) => state === 'sealed')
+  if (!sealed.some(({ service }) => service === 'centre')) return []
+  const callers = sealed.flatMap(one =>
+    ['centre-keys', 'jobs', 'mapreduce'].includes(one.service) ? one.callers : [],
+  )
+  return [...new Set(callers)].filter(caller => caller === 'anyone' || caller.endsWith(':*'))
+}
+
+function tableOf({ trust, ports, plain }: NodeAccess): string {
+  const leavesOutNodes = ports.some(
+    ({ state, callers }) => state === 'sealed' && !callers.includes('node:*') && !callers.includes('anyone'),
+  )
+  const rows = ports.map(one => [one.service, placeOf(one), callersText(one)] as const)
+  const widths = [0, 1].map(column => Math.max(...rows.map(row => row[column]!.length)))
+  return [
+    `${trust ? 'with' : 'without'} trust${ports.length === 0 ? ', no ports' : ''}`,
+    ...rows.map(
+      ([name, place, text]) => `  ${name.padEnd(widths[0]!)}  ${place.padEnd(widths[1]!)}  ${text}`,
+    ),
+    ...(leavesOutNodes ? ['  each service also admits the node itself'] : []),
+    ...(plain.length === 0 ? [] : [`  calls without TLS: ${plain.join(', ')}`]),
+  ].join('\n')
+}
+
+const placeOf = ({ protocol, port, kernel }: PortAccess): string =>
+  `${port}/${protocol}${kernel === null ? '' : ` on the kernel's ${kernel}`}`
+
+function callersText({ state, callers }: PortAccess): string {
+  switch (state) {
+    case 'sealed':
+      return `TLS, for ${callers.join(', ') || 'no caller'}`
+    case 'open':
+      return 'open to anyone who reaches it, in plain text'
+    case 'closed':
+      return 'closed: it cannot have TLS'
+    case 'forwarded':
+      return 'passed on to the backends, which decide'
+  }
+}
+
+const REMEDIES = {
+  own: 'check that the node reaches its authority, or replace the files: "putnext ca issue"',
+  authority: 'issue a new certificate for the authority, and then for the node',
+  root: 'make a new root, and add it to trust.root of all nodes',
+} as const
+
+function endText(node: string, { role, name, leftMs }: CertificateLife): Warning {
+  const minutes = Math.ceil(Math.abs(leftMs) / 60_000)
+  const time =
+    minutes < 120
+      ? `${minutes} min`
+      : minutes < 2_880
+        ? `${Math.floor(minutes / 60)} h`
+        : `${Math.floor(minutes / 1_440)} days`
+  return [
+    `${node}: the certificate of ${name} ${leftMs < 0 ? `ended ${time} ago` : `ends in ${time}`}`,
+    REMEDIES[role],
+  ]
+}

@@ -1,0 +1,65 @@
+/** `lab down` and `lab prune`. */
+import { setTimeout as delay } from 'node:timers/promises'
+import { labNameOf } from '../../../lab/file/targets.ts'
+import { readJournal, summarize } from '../../../lab/journal.ts'
+import { LabDirectory } from '../../../lab/lab-directory.ts'
+import { isAlive, signalProcess } from '../../../lab/netns/marks.ts'
+import { pruneLabs } from '../../../lab/prune.ts'
+import { removeLab } from '../../../lab/remove.ts'
+import { noSuchLab } from '../../../lab/running-lab.ts'
+import { counted } from '../../../stack/base/counted.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { tryShim } from '../../../stack/host/shim.ts'
+import type { CommandRun } from '../command.ts'
+import { EXIT_FAILED } from '../exit-codes.ts'
+import type { Output } from '../output.ts'
+import { timed } from './timed.ts'
+
+/** Time in ms allowed for an unfinished `lab up` to roll back. */
+const ROLL_BACK_MS = 10_000
+
+/** Interrupts the process, if any, that is starting or changing the lab. */
+async function interruptOwner(directory: LabDirectory, out: Output): Promise<void> {
+  const summary = summarize(readJournal(directory.journal))
+  const owner = summary.up ? summary.changer : summary.owner
+  if (owner === null || !isAlive(owner)) return
+  out.note(
+    `process ${owner.pid} is ${summary.up ? 'changing the lab' : 'bringing the lab up'}; interrupting it`,
+  )
+  signalProcess(owner, 'SIGINT')
+  const deadline = performance.now() + ROLL_BACK_MS
+  while (isAlive(owner) && performance.now() < deadline) await delay(20)
+  if (isAlive(owner))
+    throw new StackError('ERR_BUSY', `process ${owner.pid} is still at work on ${directory.lab}`)
+}
+
+export const labDown: CommandRun = async ({ args, out }) => {
+  const name = await labNameOf(args.required('LAB'))
+  const directory = new LabDirectory(name)
+  if (!directory.exists) throw noSuchLab(name)
+  const say = timed(out)
+  await interruptOwner(directory, out)
+  const removal = await removeLab(directory, tryShim(), say)
+  for (const foreign of removal.foreign)
+    out.warn(`the namespace ${foreign} was recreated by another program and stays`)
+  say(
+    `the lab ${name} is gone: ${counted(removal.processes, 'process')}, ${counted(removal.namespaces, 'namespace')}`,
+  )
+  out.report({ name, ...removal })
+}
+
+export const labPrune: CommandRun = async ({ args, out }) => {
+  const labs = await pruneLabs({ shim: tryShim(), all: args.flag('all'), say: timed(out) })
+  const failed = labs.some(lab => lab.error !== '')
+  for (const { name, condition, removal, error } of labs) {
+    if (error !== '') out.warn(`${name} (${condition}) cannot be removed: ${error}`)
+    else if (removal === null) out.note(`${name}: ${condition}, left alone`)
+    else
+      out.note(
+        `${name}: ${condition}, removed ${counted(removal.processes, 'process')}, ${counted(removal.namespaces, 'namespace')}`,
+      )
+  }
+  if (labs.length === 0) out.note('no lab has left anything')
+  out.report({ labs })
+  return failed ? EXIT_FAILED : undefined
+}

@@ -1,0 +1,168 @@
+/** `lab status`, `lab exec`, `lab logs`. */
+import type { StdioOptions } from 'node:child_process'
+import { existsSync, fstatSync, watch } from 'node:fs'
+import { open } from 'node:fs/promises'
+import { isatty } from 'node:tty'
+import { labNameOf, resolveLabNode } from '../../../lab/file/targets.ts'
+import { isInOneProcess } from '../../../lab/file/topology.ts'
+import { readJournal, summarize } from '../../../lab/journal.ts'
+import { knownLabs, LabDirectory } from '../../../lab/lab-directory.ts'
+import { execInNode, kernelAdvice } from '../../../lab/netns/exec.ts'
+import { runInLab } from '../../../lab/netns/privileges.ts'
+import { conditionOf } from '../../../lab/prune.ts'
+import { noSuchLab, RunningLab } from '../../../lab/running-lab.ts'
+import { inprocStatus, isHealthy, type LabStatus, labStatus } from '../../../lab/status.ts'
+import { reportIfSlow } from '../../../lab/waiting.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { loadShim } from '../../../stack/host/shim.ts'
+import { withUnits } from '../../../stack/module/impair/impair-options.ts'
+import type { CommandRun } from '../command.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
+import { type Output, tableText } from '../output.ts'
+
+function statusText(status: LabStatus, out: Output): string {
+  const nodes = status.nodes.map(node => [
+    node.name,
+    node.kind,
+    node.healthy || node.state !== 'running' ? node.state : 'not healthy',
+    node.pid === null ? '-' : String(node.pid),
+    node.namespace,
+    node.addresses.join(' '),
+  ])
+  const links = status.links.map(link => [
+    link.name,
+    link.state,
+    link.ends.map((end, i) => [end, ...link.addresses[i]!.slice(0, 1)].join(' ')).join(', '),
+    link.impair === null
+      ? ''
+      : Object.entries(withUnits(link.impair as Record<string, unknown>))
+          .map(pair => pair.join(' '))
+          .join(', '),
+  ])
+  const parts = [
+    `${out.style('bold', status.name)} (${status.mode})`,
+    tableText([['NODE', 'KIND', 'STATE', 'PID', 'NAMESPACE', 'ADDRESSES'], ...nodes]),
+  ]
+  if (links.length > 0) parts.push(tableText([['LINK', 'STATE', 'ENDS', 'IMPAIRED'], ...links]))
+  if (status.partition !== null)
+    parts.push(`partition: ${status.partition.map(group => group.join(',')).join(' | ')}`)
+  return parts.join('\n')
+}
+
+export const labStatusCommand: CommandRun = async ({ args, out }) => {
+  const word = args.optional('LAB')
+  const names = word === undefined ? knownLabs() : [await labNameOf(word)]
+  if (word !== undefined && !new LabDirectory(names[0]!).exists) throw noSuchLab(names[0]!)
+  const labs: unknown[] = []
+  let healthy = true
+  const texts: string[] = []
+  for (const name of names) {
+    const directory = new LabDirectory(name)
+    const condition = conditionOf(directory, summarize(readJournal(directory.journal)))
+    if (condition === 'coming up' || condition === 'half made') {
+      labs.push({ name, condition })
+      texts.push(`${out.style('bold', name)}: ${condition}`)
+      healthy = false
+      continue
+    }
+    const topology = directory.readTopology()!
+    const asked = isInOneProcess(topology)
+      ? inprocStatus(directory, topology)
+      : labStatus(new RunningLab(name, loadShim()))
+    const status = await reportIfSlow(text => out.note(text), `the nodes of ${name} to answer`, asked)
+    healthy &&= isHealthy(status)
+    labs.push({ condition, ...status })
+    texts.push(statusText(status, out))
+  }
+  if (names.length === 0) out.note('no lab is up')
+  out.report({ labs }, texts.join('\n\n'))
+  return healthy ? undefined : EXIT_CHECK_FAILED
+}
+
+/** Picks the preferred shell for a terminal, or /bin/sh for a piped script. */
+function shellFor(node: string, preferred = '/bin/sh'): string {
+  if (isatty(0)) return preferred
+  const input = fstatSync(0)
+  if (input.isFIFO() || input.isFile() || input.isSocket()) return '/bin/sh'
+  throw new UsageError('the command is missing', `write: putnext lab exec ${node} -- COMMAND`)
+}
+
+export const labExec: CommandRun = async ({ args, out, signal, host }) => {
+  const { lab, name } = resolveLabNode(args.required('NODE'))
+  const isShell = args.rest.length === 0
+  const command = isShell ? [shellFor(`${lab}/${name}`, host.env['SHELL'])] : args.rest
+  const again = runInLab(lab, signal)
+  if (again !== null) {
+    out.handOver()
+    return await again
+  }
+  const running = new RunningLab(lab, loadShim())
+  const advice = kernelAdvice(running, name)
+  if (isShell && advice !== null) out.note(advice)
+  const stdio = out.json ? (['inherit', 2, 2] as const) : 'inherit'
+  const exitCode = await execInNode(running, name, command, signal, { stdio: stdio as StdioOptions })
+  // Show the network advice on any failure: most programs that fail here tried to use the network.
+  if (!isShell && exitCode !== EXIT_DONE && advice !== null) out.note(advice)
+  out.report({ lab, node: name, command, exitCode })
+  return exitCode
+}
+
+export const labLogs: CommandRun = async ({ args, out, signal }) => {
+  const { lab, name } = resolveLabNode(args.required('NODE'))
+  const path = new LabDirectory(lab).log(name)
+  if (!existsSync(path))
+    throw new StackError('ERR_NOT_FOUND', `${lab}/${name} has printed nothing`, {
+      hint: 'a kernel host prints only what its exec commands print; nodes in one process print where lab up runs',
+    })
+  const file = await open(path, 'r')
+  try {
+    let position = 0
+    let torn = ''
+    const readOn = async (): Promise<string[]> => {
+      const text = torn + (await readFrom(file, position))
+      position += Buffer.byteLength(text) - Buffer.byteLength(torn)
+      const lines = text.split('\n')
+      torn = lines.pop()!
+      return lines
+    }
+    const print = (line: string): void => out.record({ lab, node: name, line }, line)
+    const lines = await readOn()
+    const count = args.number('lines')
+    for (const line of count === undefined ? lines : lines.slice(Math.max(0, lines.length - count)))
+      print(line)
+    if (!args.flag('follow')) {
+      if (torn !== '') print(torn)
+      return
+    }
+    while (!signal.aborted && existsSync(path)) {
+      for (const line of await readOn()) print(line)
+      await changed(path, signal)
+    }
+  } finally {
+    await file.close()
+  }
+}
+
+async function readFrom(file: Awaited<ReturnType<typeof open>>, position: number): Promise<string> {
+  const { size } = await file.stat()
+  if (size <= position) return ''
+  const bytes = new Uint8Array(size - position)
+  const { bytesRead } = await file.read(bytes, 0, bytes.length, position)
+  return new TextDecoder().decode(bytes.subarray(0, bytesRead))
+}
+
+/** Waits until the file changes, half a second passes, or the user interrupts. */
+function changed(path: string, signal: AbortSignal): Promise<void> {
+  return new Promise(resolve => {
+    const end = (): void => {
+      clearTimeout(timer)
+      watcher.close()
+      signal.removeEventListener('abort', end)
+      resolve()
+    }
+    const watcher = watch(path, end)
+    watcher.on('error', end)
+    const timer = setTimeout(end, 500)
+    signal.addEventListener('abort', end, { once: true })
+  })
+}

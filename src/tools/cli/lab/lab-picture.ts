@@ -1,0 +1,114 @@
+/** `lab new`, `lab draw`, `lab ping`: write a starter lab file, draw a lab, and show which nodes reach each other. */
+import { existsSync } from 'node:fs'
+import { type AskedLab, pingAllPairs, type Reached } from '../../../lab/file/all-pairs.ts'
+import { drawLab } from '../../../lab/file/drawing.ts'
+import { readLab } from '../../../lab/file/lab-file.ts'
+import { labNameOf } from '../../../lab/file/targets.ts'
+import { isInOneProcess } from '../../../lab/file/topology.ts'
+import { askLab } from '../../../lab/lab-client.ts'
+import { LabDirectory } from '../../../lab/lab-directory.ts'
+import { runInLab } from '../../../lab/netns/privileges.ts'
+import { noSuchLab, RunningLab } from '../../../lab/running-lab.ts'
+import { counted } from '../../../stack/base/counted.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { replaceFile } from '../../../stack/host/replace-file.ts'
+import { loadShim } from '../../../stack/host/shim.ts'
+import { similarFileHint } from '../../../stack/host/text-file.ts'
+import type { CommandRun } from '../command.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
+import { tableText } from '../output.ts'
+
+/** Most nodes in a table. Wider tables are hard to read, so larger labs list only the failures. */
+const TABLE_NODES = 12
+
+export const firstLab = (name: string): string => `version: 1
+name: ${/^(?:\d|true$|false$|null$)/.test(name) ? `"${name}"` : name}
+
+nodes:
+  a: { services: [echo] }
+  b: { services: [echo], ports: ["8080:80"] }   # "putnext serve ${name}/b ." is at http://localhost:8080
+  c: { kind: linux }                            # a host of the kernel's stack
+
+links:
+  - a -- b
+  - { endpoints: [b, c], impair: { delay: 5ms } }
+`
+
+export const labNew: CommandRun = async ({ args, out }) => {
+  const name = args.required('NAME')
+  if (!/^[a-z0-9]([a-z0-9-]{0,13}[a-z0-9])?$/.test(name))
+    throw new UsageError(
+      `"${name}" is not a name for a lab`,
+      '1 to 15 lower-case letters, digits and inner dashes',
+    )
+  const file = `${name}.yaml`
+  if (existsSync(file) && !args.flag('force'))
+    throw new StackError('ERR_ALREADY', `${file} is there already`, { hint: '--force overwrites it' })
+  replaceFile(file, firstLab(name))
+  out.report({ name, file }, file)
+  out.note(`next: putnext lab up ${file}; putnext lab ping ${name}`)
+}
+
+export const labDraw: CommandRun = async ({ args, out }) => {
+  const word = args.required('LAB')
+  const topology =
+    new LabDirectory(await labNameOf(word)).readTopology() ?? (existsSync(word) ? readLab(word) : null)
+  if (topology === null) {
+    const similar = similarFileHint(word)
+    if (similar.hint === undefined) throw noSuchLab(word)
+    throw new StackError('ERR_NOT_FOUND', `there is no lab or file ${word}`, similar)
+  }
+  const picture = drawLab(topology)
+  const file = args.string('output')
+  if (file === undefined) return out.report({ name: topology.name, picture }, picture.trimEnd())
+  replaceFile(file, picture)
+  out.report({ name: topology.name, file }, file)
+}
+
+/** @returns null if the lab does not run in a single process @throws StackError if its process does not answer */
+async function labInOneProcess(name: string): Promise<AskedLab | null> {
+  const directory = new LabDirectory(name)
+  const topology = directory.readTopology()
+  if (topology === null || !isInOneProcess(topology)) return null
+  await askLab(directory)
+  return { topology, directory, site: null }
+}
+
+export const labPing: CommandRun = async ({ args, out, signal }) => {
+  const name = await labNameOf(args.required('LAB'))
+  const inLab = runInLab(name, signal)
+  if (inLab !== null) {
+    out.handOver()
+    return await inLab
+  }
+  const lab = (await labInOneProcess(name)) ?? new RunningLab(name, loadShim())
+  const results = await out.waitFor(`the nodes of ${name} to ping each other`, pingAllPairs(lab, signal))
+  const lost = results.filter(({ isReached }) => !isReached)
+  const names = lab.topology.nodes.filter(({ kind }) => kind !== 'switch').map(node => node.name)
+  const stopped = [...new Set(lost.flatMap(one => one.stopped ?? []))]
+  const again = results.reduce((sum, one) => sum + (one.isReached ? one.lost : 0), 0)
+  out.report({ name, asked: results.length, lost: lost.length, results }, () => {
+    const table = names.length > TABLE_NODES ? [] : [tableOf(names, results)]
+    const silent = stopped.map(node => `${node} is not running`)
+    const missing = lost
+      .filter(one => one.stopped === null)
+      .map(({ from, to, address }) => `${from} does not reach ${to} at ${address}`)
+    const resent =
+      again === 0 ? [] : [`${counted(again, 'ping')} got lost on the way; later ones were answered`]
+    const answered = `${results.length - lost.length} of ${results.length} pings answered`
+    const sum = `${answered}: each node pinged every other node at all its addresses`
+    return [...table, ...silent, ...missing, ...resent, sum].join('\n')
+  })
+  return lost.length === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
+}
+
+/** Formats ping times in ms from each row's node to the first address of each column's node. */
+function tableOf(names: readonly string[], results: readonly Reached[]): string {
+  const cell = (from: string, to: string): string => {
+    const found = results.find(one => one.from === from && one.to === to)
+    if (found === undefined) return '.'
+    if (!found.isReached) return '-'
+    return found.milliseconds!.toFixed(1)
+  }
+  return tableText([['ms', ...names], ...names.map(from => [from, ...names.map(to => cell(from, to))])])
+}

@@ -1,0 +1,131 @@
+/** `putnext module check`: the compliance suite on a module file. */
+
+import { runInNewContext } from 'node:vm'
+import { loadModuleFile, modulesOf } from '../../../node/modules/module-loader.ts'
+import { didYouMean } from '../../../stack/base/did-you-mean.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { jsonProblem, parseJson } from '../../../stack/base/json.ts'
+import { seconds } from '../../../stack/base/time.ts'
+import { type AnyModule, isDriver } from '../../../stack/streams/module.ts'
+import { moduleCompliance } from '../../../stack/streams/testing/compliance.ts'
+import type { ComplianceOptions } from '../../../stack/streams/testing/compliance-bench.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
+import { trialImport } from './trial-import.ts'
+
+/** The keys allowed in "compliance". */
+const KNOWN: readonly string[] = [
+  'open',
+  'bad',
+  'message',
+  'transparent',
+  'patience',
+] satisfies (keyof ComplianceOptions)[]
+
+/** Allowances that a module may lack. A rule that holds with one of them gets its hint; the narrower one comes first. */
+const ALLOWANCES: readonly (readonly [ComplianceOptions, string])[] = [
+  [
+    { patience: seconds(10) },
+    'if the module delays messages on purpose, give the longest delay in µs: export const compliance = { patience: 50_000 }',
+  ],
+  [
+    { transparent: false },
+    'if the module changes, joins or drops messages on purpose, add: export const compliance = { transparent: false }',
+  ],
+]
+
+/** Default timeout per rule, in ms. Most rules take a few milliseconds. */
+const RULE_MS = 10_000
+/** Minimum timeout in ms for importing the file and its dependencies. */
+const IMPORT_MS_MIN = 3_000
+
+/** The result of one rule. */
+interface CaseResult {
+  readonly module: string
+  readonly rule: string
+  readonly ok: boolean
+  /** Description of the failure; '' if there is none. */
+  readonly problem: string
+  /** Advice in case the module's behaviour is intended; '' if the behaviour is always a bug. */
+  readonly hint: string
+}
+
+/** @throws StackError `ERR_BAD_CONFIG` if the import of the file does not end */
+export const tryImport = ({ args, signal }: Invocation, file: string): Promise<void> =>
+  trialImport(file, Math.max(IMPORT_MS_MIN, args.number('timeout') ?? RULE_MS), signal)
+
+/** Runs the suite on each module that a file exports, and prints the results. */
+export function checkExports(
+  invocation: Invocation,
+  exported: Readonly<Record<string, unknown>>,
+): CaseResult[] {
+  const { args, out } = invocation
+  const options = complianceOptions(exported['compliance'], args.string('options'))
+  for (const key of Object.keys(options))
+    if (!KNOWN.includes(key)) out.warn(`"compliance" has no "${key}"; ${didYouMean(key, KNOWN)}`)
+  return modulesOf(exported).flatMap(info => (isDriver(info) ? [] : checkModule(invocation, info, options)))
+}
+
+export const moduleCheck: CommandRun = async invocation => {
+  const { args, out } = invocation
+  const file = args.required('FILE')
+  await tryImport(invocation, file)
+  const { modules, exported } = await loadModuleFile(file)
+  if (modules.every(isDriver))
+    throw new StackError('ERR_NOT_SUPPORTED', `${file} exports drivers only; the suite is for modules`)
+  const results = checkExports(invocation, exported)
+  const broken = results.filter(({ ok }) => !ok).length
+  const verdict =
+    broken === 0 ? `all ${results.length} rules kept` : `${broken} of ${results.length} rules broken`
+  out.report({ file, results, broken }, verdict)
+  return broken === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
+}
+
+function checkModule({ args, out }: Invocation, info: AnyModule, options: ComplianceOptions): CaseResult[] {
+  out.line(`${info.name}:`)
+  const timeoutMs = args.number('timeout') ?? RULE_MS
+  const hintFor = (rule: number): string =>
+    ALLOWANCES.find(([allowance]) => {
+      const lenient = moduleCompliance(() => info, { ...options, ...allowance })
+      return problemOf(lenient[rule]!.run, timeoutMs) === ''
+    })?.[1] ?? ''
+  const endless = `it does not end within ${timeoutMs / 1_000} s: look for a loop; later rules are not checked`
+  const results: CaseResult[] = []
+  for (const [i, { name: rule, run }] of moduleCompliance(() => info, options).entries()) {
+    const found = problemOf(run, timeoutMs)
+    const problem = found ?? endless
+    const hint = found !== null && found !== '' ? hintFor(i) : ''
+    const mark = problem === '' ? out.style('green', 'ok  ') : out.style('red', 'FAIL')
+    out.line(`  ${mark} ${rule}`)
+    if (problem !== '') out.line(`       ${problem}`)
+    if (hint !== '' && results.every(one => one.hint === '')) out.line(`       ${hint}`)
+    results.push({ module: info.name, rule, ok: problem === '', problem, hint })
+    // Stop after a timeout: the module was interrupted mid-execution, and would probably loop again.
+    if (found === null) break
+  }
+  return results
+}
+
+/** @returns the problem, '' if the rule holds, or null if the check timed out */
+function problemOf(run: () => void, timeout: number): string | null {
+  try {
+    // On timeout V8 terminates everything the script called, and no `catch` inside can prevent it.
+    runInNewContext('run()', { run }, { timeout })
+    return ''
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException | null)?.code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return null
+    return error instanceof Error ? error.message : String(error)
+  }
+}
+
+function complianceOptions(exported: unknown, given: string | undefined): ComplianceOptions {
+  if (exported !== undefined && (typeof exported !== 'object' || exported === null))
+    throw new StackError('ERR_BAD_CONFIG', `the export "compliance" must be an object: {${KNOWN.join(', ')}}`)
+  const options = (exported ?? {}) as ComplianceOptions
+  if (given === undefined) return options
+  try {
+    return { ...options, open: parseJson(given) }
+  } catch (error) {
+    throw new UsageError(`--options is ${jsonProblem(error)}`)
+  }
+}

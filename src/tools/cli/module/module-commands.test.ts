@@ -1,0 +1,226 @@
+import { spawnSync } from 'node:child_process'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+
+// A module of a user's own imports the package as it is installed, so these tests need the compiled one.
+const MAIN = fileURLToPath(new URL('../../../../dist/cli/main.js', import.meta.url))
+const compiled = existsSync(MAIN)
+const why = compiled ? '' : ' (skipped: dist is not built)'
+
+let directory: string
+
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'putnext-module-'))
+})
+
+afterEach(() => rmSync(directory, { recursive: true }))
+
+function putnext(...words: string[]): { code: number | null; stdout: string; stderr: string } {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [MAIN, ...words], {
+    cwd: directory,
+    encoding: 'utf8',
+  })
+  return { code: status, stdout, stderr }
+}
+
+describe.skipIf(!compiled)(`cli/module${why}`, () => {
+  it('new: writes a module whose test passes, and that keeps every rule', () => {
+    const made = putnext('module', 'new', 'hop')
+    expect(made).toMatchObject({
+      code: 0,
+      stdout: 'hop/hop.mjs\nhop/hop.test.mjs\nhop/package.json\nhop/README.md\n',
+    })
+    const test = spawnSync(process.execPath, ['--test'], { cwd: join(directory, 'hop'), encoding: 'utf8' })
+    expect(test.stdout).toMatch(/^# fail 0$/m)
+    expect(test.stdout).toContain('drops every third packet on its way up')
+    const checked = putnext('module', 'check', 'hop/hop.mjs')
+    expect(checked.code).toBe(0)
+    expect(checked.stdout).toMatch(/all \d+ rules kept\n$/)
+  })
+
+  it('check: ends a module that loops, and names the rule', () => {
+    writeFileSync(
+      join(directory, 'loop.mjs'),
+      `const side = { put() { for (;;) try { for (;;); } catch {} } }
+      export const loop = { name: 'loop', hiwat: 2, lowat: 1, open: () => ({}), close() {}, read: side, write: side }`,
+    )
+    const { code, stdout } = putnext('module', 'check', 'loop.mjs', '--timeout', '200ms')
+    expect(stdout).toMatch(/FAIL ordinary messages arrive once and in order\n +it does not end within 0.2 s/)
+    expect(code).toBe(3)
+  })
+
+  it.each([
+    ['for (;;);', 'its import does not end within 3 s'],
+    ['await new Promise(() => {})', 'its import waits for ever'],
+  ])('check: ends a file whose import runs "%s"', (text, problem) => {
+    writeFileSync(join(directory, 'stuck.mjs'), text)
+    const { code, stderr } = putnext('module', 'check', 'stuck.mjs', '--timeout', '200ms')
+    expect(stderr).toContain('the module file stuck.mjs does not load')
+    // A busy machine may reach the time limit first.
+    expect(stderr).toMatch(new RegExp(`${problem}|within 3 s`))
+    expect(code).toBe(78)
+  })
+
+  it('new: npm can install other packages beside it, though no registry has Putnext', () => {
+    const made = (): Record<string, unknown> =>
+      JSON.parse(readFileSync(join(directory, 'hop/package.json'), 'utf8')) as Record<string, unknown>
+    putnext('module', 'new', 'hop')
+    const place = (made()['devDependencies'] as { putnext: string }).putnext
+    expect(existsSync(join(place.replace(/^file:/, ''), 'package.json'))).toBe(true)
+    // A project that has the package.
+    mkdirSync(join(directory, 'node_modules/putnext'), { recursive: true })
+    writeFileSync(join(directory, 'node_modules/putnext/package.json'), '{}')
+    putnext('module', 'new', 'hop', '--force')
+    expect(made()).not.toHaveProperty('devDependencies')
+    expect(made()).toMatchObject({ peerDependenciesMeta: { putnext: { optional: true } } })
+  })
+
+  it('new: its package works where it is installed, by its name, also without Putnext beside it', () => {
+    putnext('module', 'new', 'hop')
+    const npm = (cwd: string, ...words: string[]): void => {
+      const said = spawnSync('npm', [...words, '--offline', '--no-audit', '--no-fund', '--silent'], {
+        cwd: join(directory, cwd),
+        encoding: 'utf8',
+      })
+      expect(said).toMatchObject({ status: 0, stderr: '' })
+    }
+    npm('hop', 'pack')
+    mkdirSync(join(directory, 'other'))
+    writeFileSync(join(directory, 'other/package.json'), '{}')
+    npm('other', 'install', '../hop/hop-0.1.0.tgz')
+    expect(existsSync(join(directory, 'other/node_modules/hop/hop.mjs'))).toBe(true)
+    // This project has no Putnext: the module gets that of the command.
+    const checked = spawnSync(process.execPath, [MAIN, 'module', 'check', 'hop'], {
+      cwd: join(directory, 'other'),
+      encoding: 'utf8',
+    })
+    expect(checked.stdout).toMatch(/all \d+ rules kept\n$/)
+  })
+
+  it('check: a module that changes packages and holds them back says so', () => {
+    const text = (compliance: string): string => `
+import { M_DATA, putnext, unshare } from 'putnext/streams'
+const put = (q, mp) => {
+  if (mp.type !== M_DATA) return putnext(q, mp)
+  mp = unshare(mp)
+  if (mp === null) return
+  for (let i = mp.rptr; i < mp.wptr; i++) mp.dblk.bytes[i] ^= 7
+  putnext(q, mp)
+}
+export const seal = { name: 'seal', hiwat: 1, lowat: 0, open: () => ({}), close: () => {}, read: { put }, write: { put } }
+export const compliance = ${compliance}
+`
+    const check = (compliance: string) => {
+      writeFileSync(join(directory, 'hop/seal.mjs'), text(compliance))
+      return putnext('module', 'check', 'hop/seal.mjs')
+    }
+    putnext('module', 'new', 'hop')
+    const { stdout } = check('{}')
+    expect(stdout).toContain('is another than was sent')
+    expect(stdout.match(/add: export const compliance = \{ transparent: false \}/g)).toHaveLength(1)
+    expect(check('{ transparent: false }')).toMatchObject({ code: 0 })
+    expect(check('{ transparant: false }').stderr).toContain('did you mean "transparent"?')
+  })
+
+  it('check: a module that delays is told of patience, and needs no more than its delay', () => {
+    putnext('module', 'new', 'hop')
+    const check = (compliance: string) => {
+      const text = `import { impairModule } from 'putnext/driver'
+export const slow = impairModule
+export const compliance = { open: { delay: '50ms', limit: 2_000 }, ${compliance} }
+`
+      writeFileSync(join(directory, 'hop/slow.mjs'), text)
+      return putnext('module', 'check', 'hop/slow.mjs')
+    }
+    const { stdout } = check('')
+    expect(stdout.match(/export const compliance = .*/g)).toEqual([
+      'export const compliance = { patience: 50_000 }',
+    ])
+    expect(check('patience: 50_000')).toMatchObject({ code: 0 })
+  })
+
+  it('new: a name with dashes, a directory of its own, and no overwriting', () => {
+    expect(putnext('module', 'new', 'my-first-hop', 'there').code).toBe(0)
+    expect(readFileSync(join(directory, 'there/my-first-hop.mjs'), 'utf8')).toContain(
+      'export const myFirstHop = {',
+    )
+    const again = putnext('module', 'new', 'my-first-hop', 'there')
+    expect(again.code).toBe(1)
+    expect(again.stderr).toContain('--force')
+    expect(putnext('module', 'new', 'my-first-hop', 'there', '--force').code).toBe(0)
+    expect(putnext('module', 'new', 'Hop').code).toBe(2)
+  })
+
+  it('check: a module that breaks a rule ends with 3, and says which', () => {
+    expect(putnext('module', 'new', 'hop').code).toBe(0)
+    const file = join(directory, 'hop/hop.mjs')
+    const text = readFileSync(file, 'utf8')
+    // It forgets to free what it drops, and it drops what it does not know.
+    writeFileSync(
+      file,
+      text.replace(
+        '  if (mp.type === M_DATA) q.state.counters.down++\n',
+        '  if (mp.type !== M_DATA) return\n',
+      ),
+    )
+    const said = putnext('module', 'check', 'hop/hop.mjs', '--json')
+    expect(said.code).toBe(3)
+    const { result } = JSON.parse(said.stdout) as {
+      result: { broken: number; results: { ok: boolean; problem: string }[] }
+    }
+    expect(result.broken).toBeGreaterThan(0)
+    expect(result.results.filter(({ ok }) => !ok).every(({ problem }) => problem !== '')).toBe(true)
+  })
+
+  it('check: what cannot be parsed, and what throws, with file and line', () => {
+    const [bad, throws] = [join(directory, 'bad.mjs'), join(directory, 'throws.mjs')]
+    writeFileSync(bad, 'export const one = 1\nexport const two = {\n  x: 1,,\n}\n')
+    writeFileSync(throws, '// first\nthrow new RangeError("too far")\n')
+    const said = putnext('module', 'check', 'bad.mjs')
+    expect(said.code).toBe(78)
+    expect(said.stderr).toContain("bad.mjs:3 does not load: Unexpected token ','")
+    expect(putnext('module', 'check', 'throws.mjs').stderr).toContain('throws.mjs:2 does not load: too far')
+  })
+
+  it('check: modules in TypeScript, with the line of a mistake', () => {
+    expect(putnext('module', 'new', 'hop').code).toBe(0)
+    const text = readFileSync(join(directory, 'hop/hop.mjs'), 'utf8')
+    const typed = text
+      .replace('export const hop = {', 'export const hop: ModuleInfo<any> = {')
+      .replace('function everyOf(options)', 'function everyOf(options: any): number')
+    const write = (more: string): void =>
+      writeFileSync(
+        join(directory, 'hop/hop.ts'),
+        `import type { ModuleInfo } from 'putnext/streams'\nimport { one } from './one.ts'\n${more}\n${typed}`,
+      )
+    writeFileSync(join(directory, 'hop/one.ts'), 'interface One {}\nexport const one: One = 1\n')
+    write('')
+    const checked = putnext('module', 'check', 'hop/hop.ts')
+    expect(checked.stderr).toBe('')
+    expect(checked.stdout).toMatch(/all \d+ rules kept\n$/)
+    write('let wrong: = 1')
+    expect(putnext('module', 'check', 'hop/hop.ts').stderr).toContain('hop.ts:3 does not load: ')
+    write('interface Gone {\n}\nthrow new RangeError("too far")')
+    expect(putnext('module', 'check', 'hop/hop.ts').stderr).toContain('hop.ts:5 does not load: too far')
+  })
+
+  it('check: a package with TypeScript is refused by every version of Node', () => {
+    mkdirSync(join(directory, 'node_modules/hop'), { recursive: true })
+    writeFileSync(join(directory, 'node_modules/hop/package.json'), '{"exports": "./hop.ts"}')
+    writeFileSync(join(directory, 'node_modules/hop/hop.ts'), '')
+    const said = putnext('module', 'check', 'hop')
+    expect(said.code).toBe(1)
+    expect(said.stderr).toContain('compile it with tsc before you publish it')
+  })
+
+  it('check: what is no module is told apart', () => {
+    expect(putnext('module', 'check', 'none.mjs').code).toBe(1)
+    writeFileSync(join(directory, 'none.mjs'), 'export const none = {}')
+    expect(putnext('module', 'check', 'none.mjs')).toMatchObject({ code: 78 })
+    writeFileSync(join(directory, 'broken.mjs'), 'export const = {')
+    expect(putnext('module', 'check', 'broken.mjs').stderr).toContain('does not load')
+  })
+})

@@ -1,0 +1,65 @@
+/** `putnext module new`: creates a working protocol module with a test. */
+import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join, relative, resolve } from 'node:path'
+import { findsPutnext } from '../../../node/modules/own-package.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
+import { writeError } from '../../../stack/host/write-error.ts'
+import type { CommandRun } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+import { packageVersion } from '../program.ts'
+import { moduleTemplate } from './module-template.ts'
+
+/** Valid module names, as the module registry requires. */
+const NAME = /^[a-z][a-z0-9-]{0,31}$/
+
+export const moduleNew: CommandRun = async ({ args, out }) => {
+  const name = args.required('NAME')
+  if (!NAME.test(name) || name.endsWith('-'))
+    throw new UsageError(
+      `"${name}" is not a module name`,
+      '1 to 32 lower-case letters, digits and dashes, a letter first',
+    )
+  const directory = resolve(args.optional('DIR') ?? name)
+  const files = moduleTemplate(name, packageVersion(), findsPutnext(directory) ? null : PACKAGE_ROOT)
+  const there = Object.keys(files).filter(file => existsSync(join(directory, file)))
+  if (there.length > 0 && !args.flag('force'))
+    throw new StackError('ERR_ALREADY', `${directory} has ${there.join(', ')} already`, {
+      hint: 'choose another DIR, or --force to overwrite',
+    })
+  write(directory, files)
+  const linked = makeResolvable(directory)
+  const shown = relative(process.cwd(), directory) || '.'
+  out.report({ name, directory, files: Object.keys(files), linked }, () =>
+    Object.keys(files)
+      .map(file => join(shown, file))
+      .join('\n'),
+  )
+  const enter = shown === '.' ? '' : `cd ${shown}; `
+  out.note(`next: ${enter}node --test; putnext module check ${name}.mjs`)
+}
+
+function write(directory: string, files: Readonly<Record<string, string>>): void {
+  try {
+    mkdirSync(directory, { recursive: true })
+    for (const [file, text] of Object.entries(files)) writeFileSync(join(directory, file), text)
+  } catch (error) {
+    throw writeError(directory, error)
+  }
+}
+
+/**
+ * Makes `import 'putnext/streams'` work in the directory, by linking to this package if none is installed there.
+ * @returns whether a link was made
+ */
+function makeResolvable(directory: string): boolean {
+  try {
+    createRequire(join(directory, 'index.js')).resolve('putnext/package.json')
+    return false
+  } catch {
+    mkdirSync(join(directory, 'node_modules'), { recursive: true })
+    symlinkSync(PACKAGE_ROOT, join(directory, 'node_modules', 'putnext'), 'dir')
+    return true
+  }
+}

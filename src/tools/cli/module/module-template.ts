@@ -1,0 +1,188 @@
+/** The files that `putnext module new` writes. */
+
+/** File contents by file name. */
+export type Template = Readonly<Record<string, string>>
+
+/**
+ * @param name - module name: lower-case letters, digits and dashes
+ * @param place - path of Putnext if the module links to it; null if the enclosing project provides Putnext
+ */
+export function moduleTemplate(name: string, version: string, place: string | null): Template {
+  const id = name.replace(/-([a-z0-9])/g, (_dash, letter: string) => letter.toUpperCase())
+  return {
+    [`${name}.mjs`]: moduleText(name, id),
+    [`${name}.test.mjs`]: testText(name, id),
+    'package.json': packageText(name, version, place),
+    'README.md': readmeText(name, place),
+  }
+}
+
+const moduleText = (name: string, id: string): string => `// @ts-check
+/**
+ * ${name}: a protocol module. It counts the packets that pass, and can drop every Nth on its way up.
+ *
+ * Data passes as a message: a chain of blocks, with its bytes in \`mp.bytes\` from \`mp.rptr\` to \`mp.wptr\`, then \`mp.cont\`. A put
+ * procedure hands each on with \`putnext\`, keeps it with \`putq\`, or frees it with \`freemsg\`: one of the three, once.
+ * Types that a module does not know travel on unchanged.
+ */
+import { freemsg, M_DATA, putnext, StackError } from 'putnext/streams'
+
+/**
+ * The state of one instance: \`q.state\` in both directions.
+ * @typedef {object} State
+ * @property {number} every drop every Nth packet on its way up; 0 for none
+ * @property {number} turn packets since the last one that was dropped
+ * @property {{ up: number, down: number, dropped: number }} counters
+ */
+
+/** @type {import('putnext/streams').ModuleInfo<State>} */
+export const ${id} = {
+  name: '${name}',
+  // Water marks in bytes. This module queues nothing, so they never matter.
+  hiwat: 65_536,
+  lowat: 16_384,
+  open: (_q, options) => ({ every: everyOf(options), turn: 0, counters: { up: 0, down: 0, dropped: 0 } }),
+  close: () => {},
+  read: { put: readPut },
+  write: { put: writePut },
+  counters: state => state.counters,
+  configure: (q, options) => {
+    q.state.every = everyOf(options)
+  },
+  describe: ({ every }) => ({ every }),
+}
+
+/**
+ * Handles messages going up, from the device to IP.
+ * @param {import('putnext/streams').Queue<State>} q
+ * @param {import('putnext/streams').Mblk} mp
+ */
+function readPut(q, mp) {
+  const state = q.state
+  if (mp.type === M_DATA) {
+    state.counters.up++
+    if (state.every > 0 && ++state.turn >= state.every) {
+      state.turn = 0
+      state.counters.dropped++
+      freemsg(mp)
+      return
+    }
+  }
+  putnext(q, mp)
+}
+
+/**
+ * Handles messages going down, from IP to the device.
+ * @param {import('putnext/streams').Queue<State>} q
+ * @param {import('putnext/streams').Mblk} mp
+ */
+function writePut(q, mp) {
+  if (mp.type === M_DATA) q.state.counters.down++
+  putnext(q, mp)
+}
+
+/**
+ * Options come from configuration files and command lines, so they are checked here, all of them.
+ * @param {unknown} options
+ * @returns {number}
+ */
+function everyOf(options) {
+  if (options === undefined || options === null) return 0
+  if (typeof options !== 'object') throw new StackError('ERR_BAD_CONFIG', '${name}: options must be { every }')
+  const { every = 0, ...unknown } = /** @type {Record<string, unknown>} */ (options)
+  const [key] = Object.keys(unknown)
+  if (key !== undefined) throw new StackError('ERR_BAD_CONFIG', \`${name} knows no option "\${key}" (every)\`)
+  if (typeof every !== 'number' || !Number.isInteger(every) || every < 0)
+    throw new StackError('ERR_BAD_CONFIG', '${name}: "every" must be a whole number, 0 or more')
+  return every
+}
+
+/** For "putnext module check" and the test: options that must be refused. */
+export const compliance = { bad: ['text', { evry: 1 }, { every: -1 }, { every: 1.5 }] }
+`
+
+const testText = (name: string, id: string): string => `// Run with: node --test
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { insertBetween, makeRig, makeTestRuntime, moduleCompliance, numberedPacket, packetNumber } from 'putnext/testing'
+import { compliance, ${id} } from '././${name}.mjs'
+
+// Rules that every module must follow: order, flow control, control messages, memory.
+for (const { name, run } of moduleCompliance(() => ${id}, compliance)) test(name, run)
+
+test('drops every third packet on its way up, and none on its way down', () => {
+  const runtime = makeTestRuntime()
+  const rig = makeRig(runtime)
+  const q = insertBetween(rig, ${id}, { every: 3 })
+  for (let i = 1; i <= 6; i++) {
+    rig.bottom.send(numberedPacket(runtime.arena, i))
+    rig.top.send(numberedPacket(runtime.arena, i))
+  }
+  runtime.settle()
+  assert.deepEqual(rig.top.got.map(packetNumber), [1, 2, 4, 5])
+  assert.equal(rig.bottom.got.length, 6)
+  assert.deepEqual(${id}.counters?.(/** @type {any} */ (q.state)), { up: 6, down: 6, dropped: 2 })
+  // Closes the stream and checks that every block was freed.
+  runtime.finish()
+})
+`
+
+/**
+ * The generated module uses the Putnext of the project that installs the module. The peer dependency is optional so
+ * that npm does not try to fetch Putnext, which is in no registry. For development, the module's folder links to
+ * Putnext.
+ */
+const putnextNeed = (version: string, place: string | null): object => ({
+  peerDependencies: { putnext: `>=${version}` },
+  peerDependenciesMeta: { putnext: { optional: true } },
+  ...(place === null ? {} : { devDependencies: { putnext: `file:${place}` } }),
+})
+
+const packageText = (name: string, version: string, place: string | null): string => `${JSON.stringify(
+  {
+    name,
+    version: '0.1.0',
+    description: 'A protocol module for Putnext',
+    keywords: ['putnext', 'putnext-module'],
+    type: 'module',
+    exports: `./${name}.mjs`,
+    files: [`${name}.mjs`],
+    scripts: { test: 'node --test' },
+    ...putnextNeed(version, place),
+  },
+  null,
+  2,
+)}
+`
+
+const readmeText = (name: string, place: string | null): string => `# ${name}
+
+A protocol module for Putnext, in plain JavaScript.
+
+| command | what it does |
+| --- | --- |
+| \`node --test\` | its test |
+| \`putnext module check ${name}.mjs\` | the rules that every module keeps |
+| \`putnext plumb NODE push LINK ./${name}.mjs\` | on a link of a live node |
+| \`putnext plumb NODE reload ./${name}.mjs --watch\` | the new version after each edit |
+| \`putnext plumb NODE set LINK ${name} every=3\` | change its settings there |
+| \`putnext plumb NODE\` | its counters |
+| \`putnext plumb NODE pop LINK\` | off again |
+
+## In another project
+
+\`npm pack\` makes a package of it, and \`npm publish\` a public one. Where that is installed, its name is enough:
+
+\`\`\`sh
+npm install ./${name}-0.1.0.tgz
+putnext plumb NODE push LINK ${name}
+\`\`\`
+
+In a lab's file: \`nodes: { n1: { modules: [${name}] } }\`.
+
+${
+  place === null
+    ? 'Here the module uses the Putnext of the project around it.'
+    : 'Here `node_modules/putnext` is a link to the Putnext that wrote this.'
+}
+`

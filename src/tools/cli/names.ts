@@ -1,0 +1,53 @@
+/** `putnext names`: lists running nodes and labs for shell completion. */
+
+import { isInOneProcess } from '../../lab/file/topology.ts'
+import { knownLabs, LabDirectory } from '../../lab/lab-directory.ts'
+import { knownNodes, stateDirectory } from '../../node/control/state-dir.ts'
+import type { CommandRun, NamesKind } from './command.ts'
+import { UsageError } from './exit-codes.ts'
+
+type Environment = Readonly<Record<string, string | undefined>>
+
+const KINDS: Readonly<Record<NamesKind, (env: Environment) => string[]>> = {
+  labs: env => knownLabs(stateDirectory(env)),
+  nodes: env => withBareNames(knownNodes(env)),
+  'lab-nodes': env => labNodes(stateDirectory(env)),
+}
+
+export const names: CommandRun = async ({ args, out, host }) => {
+  const kind = args.required('KIND')
+  if (!Object.hasOwn(KINDS, kind))
+    throw new UsageError(`there are no names of "${kind}"`, `known: ${Object.keys(KINDS).join(', ')}`)
+  const found = KINDS[kind as NamesKind](host.env)
+  out.report(found, found.join('\n'))
+}
+
+/**
+ * Lists lab nodes, including kernel hosts, which have no control socket. Omits single-process labs, because they have
+ * no namespaces or logs.
+ */
+function labNodes(state: string): string[] {
+  const all = knownLabs(state).flatMap(lab => {
+    const topology = new LabDirectory(lab, state).readTopology()
+    const hasNamespaces = !isInOneProcess(topology)
+    return (topology?.nodes ?? []).map(({ name }) => ({ name: `${lab}/${name}`, hasNamespaces }))
+  })
+  const offered = all.filter(({ hasNamespaces }) => hasNamespaces).map(({ name }) => name)
+  return withBareNames(
+    offered,
+    all.map(({ name }) => name),
+  )
+}
+
+const bareName = (name: string): string => name.slice(name.indexOf('/') + 1)
+
+/**
+ * Adds the bare name of each lab node, if it is unambiguous.
+ * @param full - names such as `n1` and `LAB/n1`
+ * @param all - the names among which a bare name must be unique
+ */
+function withBareNames(full: readonly string[], all = full): string[] {
+  const times = new Map<string, number>()
+  for (const name of all.map(bareName)) times.set(name, (times.get(name) ?? 0) + 1)
+  return [...new Set([...full, ...full.map(bareName).filter(name => times.get(name) === 1)])].sort()
+}

@@ -1,0 +1,114 @@
+/**
+ * `putnext capture`: writes packets as pcapng, from a joint (a point between a live node's modules) or a kernel
+ * interface.
+ */
+import { createWriteStream, openSync } from 'node:fs'
+import type { Writable } from 'node:stream'
+import { finished, pipeline } from 'node:stream/promises'
+import { CAPTURE_ID_HEADER, CAPTURE_TOTALS_TRAILER } from '../../../node/plumbing/capture-headers.ts'
+import { counted } from '../../../stack/base/counted.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { writeError } from '../../../stack/host/write-error.ts'
+import type { CaptureTotals } from '../../../stack/module/capture/capture-recording.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+import { nodeClient } from '../remote/node-target.ts'
+
+export const capture: CommandRun = async invocation => {
+  const { args, out, host } = invocation
+  const file = args.string('write') ?? '-'
+  if (file === '-' && out.json)
+    throw new UsageError('--json and the capture cannot both write to stdout', 'give -w FILE')
+  if (file === '-' && host.stdout.isTTY === true)
+    throw new UsageError(
+      'a capture is binary and cannot go to a terminal',
+      'give -w FILE, or pipe it on: -w - | tshark -r -',
+    )
+  const totals = args.flag('kernel')
+    ? await captureKernel(invocation, file)
+    : await captureNode(invocation, file)
+  if (totals.failure !== undefined) throw brokeOff(totals.failure)
+  out.report({ file, ...totals })
+  out.note(
+    `${counted(totals.recorded, 'packet')} recorded, ${totals.bytes} bytes${totals.notRecorded === 0 ? '' : `, ${totals.notRecorded} lost for lack of memory`}`,
+  )
+}
+
+const brokeOff = (reason: string, cause?: unknown): StackError =>
+  new StackError('ERR_HOST', `the capture broke off: ${reason}`, {
+    cause,
+    hint: 'the output is incomplete, and has no closing statistics block',
+  })
+
+async function captureNode(invocation: Invocation, file: string): Promise<CaptureTotals> {
+  const { args, out, signal } = invocation
+  const [stream, module] = (args.string('at') ?? '').split('/')
+  const asked = {
+    stream: stream === '' ? undefined : stream,
+    module,
+    snaplen: args.number('snaplen'),
+    filter: args.string('filter'),
+    count: args.number('count'),
+    seconds: args.number('seconds'),
+  }
+  const client = nodeClient(invocation)
+  const sink = sinkOf(invocation, file)
+  const response = await client.capture(JSON.parse(JSON.stringify(asked)) as object)
+  out.note(`capturing${file === '-' ? '' : ` to ${file}`}; Ctrl-C ends it`)
+  const id = String(response.headers[CAPTURE_ID_HEADER])
+  // Ask the node to stop instead of disconnecting, so that it writes the end of the file.
+  const stop = (): void => void client.stopCapture(id).catch(() => response.destroy())
+  signal.addEventListener('abort', stop, { once: true })
+  if (signal.aborted) stop()
+  try {
+    await pipeline(response, sink, { end: file !== '-' })
+  } catch (cause) {
+    response.destroy()
+    const { syscall, message } = cause as NodeJS.ErrnoException
+    throw brokeOff(syscall === 'write' && file !== '-' ? writeError(file, cause).message : message, cause)
+  }
+  const reported = response.trailers[CAPTURE_TOTALS_TRAILER]
+  if (reported === undefined) throw brokeOff('the node has ended')
+  return JSON.parse(reported) as CaptureTotals
+}
+
+/** Opens the output. Call it before the capture starts. @throws StackError; see {@link writeError} */
+function sinkOf({ host }: Invocation, file: string): Writable {
+  if (file === '-') return host.stdout as Writable
+  try {
+    return createWriteStream(file, { fd: openSync(file, 'w', 0o644) })
+  } catch (error) {
+    throw writeError(file, error)
+  }
+}
+
+const KERNEL_SNAPLEN_MAX = 65_535
+
+/** Captures on a kernel interface in the command's namespace. The NODE argument names the interface. */
+async function captureKernel(invocation: Invocation, file: string): Promise<CaptureTotals> {
+  const { args, out, signal } = invocation
+  if (args.string('at') !== undefined) throw new UsageError('--at is for nodes: the kernel has one joint')
+  const { startKernelCapture } = await import('../../../stack/driver/kernel-capture.ts')
+  const writable = sinkOf(invocation, file)
+  const [count, filter] = [args.number('count'), args.string('filter')]
+  const capture = startKernelCapture({
+    interface: args.required('NODE'),
+    // Copy the bytes, because they are valid only during the call.
+    sink: { startedAtUs: Date.now() * 1_000, write: bytes => void writable.write(bytes.slice()) },
+    snaplen: Math.min(args.number('snaplen') ?? KERNEL_SNAPLEN_MAX, KERNEL_SNAPLEN_MAX),
+    ...(count === undefined ? {} : { packets: count }),
+    ...(filter === undefined ? {} : { filter }),
+  })
+  out.note(`capturing${file === '-' ? '' : ` to ${file}`}; Ctrl-C ends it`)
+  signal.addEventListener('abort', () => capture.stop(), { once: true })
+  if (file !== '-') writable.once('error', () => capture.stop())
+  if (signal.aborted) capture.stop()
+  const seconds = args.number('seconds')
+  const timer = seconds === undefined ? null : setTimeout(() => capture.stop(), seconds * 1_000)
+  try {
+    return await capture.done
+  } finally {
+    if (timer !== null) clearTimeout(timer)
+    if (file !== '-') await finished(writable.end()).catch(error => Promise.reject(writeError(file, error)))
+  }
+}

@@ -1,0 +1,50 @@
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it } from 'vitest'
+import { runLine } from '../../../../test/support/cli/run-line.ts'
+import { checkNodeConfig } from '../../../node/config/config.ts'
+import { ControlPort } from '../../../node/control/control.ts'
+import { Node } from '../../../node/node.ts'
+import { createSocket } from '../../../stack/socket/index.ts'
+import { COMMANDS, GROUPS } from '../commands.ts'
+import { bytesText } from './copies.ts'
+
+it('a datagram that comes back: what was copied, where, and for each byte moved', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'putnext-copies-'))
+  const config = checkNodeConfig({ version: 1, name: 'n1', arena: { size: '4MiB' }, services: ['echo'] })
+  const node = await Node.start(config, { shim: null })
+  const port = await ControlPort.open(node, { path: join(directory, 'n1.sock') })
+  try {
+    const socket = createSocket(node, 'udp4')
+    socket.send(Buffer.alloc(1_000), 7, '127.0.0.1')
+    await once(socket, 'message')
+    const copied = node.runtime.arena.copies.edge.bytes
+    const env = { PUTNEXT_STATE_DIR: directory }
+    const run = (line: string) => runLine({ commands: COMMANDS, groups: GROUPS }, line, { env })
+    const lines = (await run('copies n1 --count 2 --interval 100ms --json')).stdout.trim().split('\n')
+    const [first, second] = lines.map(line => JSON.parse(line) as object)
+    // Out and in, at both ends.
+    expect(first).toMatchObject({ seconds: null, movedBytes: 4_000, copiedBytes: { edge: copied, stack: 0 } })
+    // The data twice; addresses are copied there, too.
+    expect(copied).toBeGreaterThanOrEqual(2_000)
+    expect(second).toMatchObject({ movedBytes: 0, perByte: null })
+    const { stdout } = await run('copies n1 --count 1')
+    expect(stdout).toMatch(/^ +moved .* link +port .*copied\/byte\n +4\.0 kB .* 2\.\d kB .* 0\.5\d\d\n$/)
+    socket.close()
+  } finally {
+    await port.close()
+    await node.close()
+    rmSync(directory, { recursive: true })
+  }
+})
+
+it.each([
+  [0, '0 B'],
+  [999, '999 B'],
+  [1_000, '1.0 kB'],
+  [2_345_678, '2.3 MB'],
+])('%i bytes are %s', (bytes, text) => {
+  expect(bytesText(bytes)).toBe(text)
+})

@@ -1,0 +1,83 @@
+/** `putnext copies`: shows how many bytes a live node copies at each place, and per byte of program data. */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { CopyTotals } from '../../../node/plumbing/copy-totals.ts'
+import type { CommandRun } from '../command.ts'
+import { nodeClient } from '../remote/node-target.ts'
+
+const INTERVAL_MS = 1_000
+type Place = keyof CopyTotals['copies']
+const PLACES: readonly (readonly [Place, string])[] = [
+  ['stack', 'stack'],
+  ['edge', 'edge'],
+  ['kernel', 'kernel'],
+  ['link', 'link'],
+  ['ipc', 'port'],
+  ['ipc-kernel', 'port/kernel'],
+]
+const WIDTH = 12
+/** Number of lines between repeated column headers. */
+const PAGE_LINES = 20
+
+interface Sample extends CopyTotals {
+  readonly at: number
+}
+
+interface CopyLine {
+  /** Seconds since the previous line. Null for the first line, which covers the node's whole uptime. */
+  readonly seconds: number | null
+  readonly movedBytes: number
+  readonly copiedBytes: Readonly<Record<Place, number>>
+  /** Bytes copied per byte moved. Null if no bytes were moved. */
+  readonly perByte: number | null
+}
+
+export const copies: CommandRun = async invocation => {
+  const { args, out, signal } = invocation
+  const client = nodeClient(invocation)
+  const count = args.number('count') ?? Number.POSITIVE_INFINITY
+  let before: Sample | null = null
+  for (let line = 0; line < count && !signal.aborted; line++) {
+    if (line > 0) await delay(args.number('interval') ?? INTERVAL_MS, undefined, { signal }).catch(() => {})
+    if (signal.aborted) return
+    const now: Sample = { ...(await client.copies()), at: performance.now() }
+    const reported = between(before, now)
+    if (line % PAGE_LINES === 0) out.line(out.style('dim', headText()))
+    out.record(reported, lineText(reported))
+    before = now
+  }
+}
+
+function between(before: Sample | null, now: Sample): CopyLine {
+  // Default to 0, because older nodes do not report all places.
+  const total = (sample: Sample | null, place: Place): number => sample?.copies[place]?.bytes ?? 0
+  const copied = (place: Place): number => total(now, place) - total(before, place)
+  const copiedBytes = Object.fromEntries(PLACES.map(([place]) => [place, copied(place)])) as Record<
+    Place,
+    number
+  >
+  const movedBytes = now.movedBytes - (before?.movedBytes ?? 0)
+  const all = Object.values(copiedBytes).reduce((sum, bytes) => sum + bytes, 0)
+  return {
+    seconds: before === null ? null : (now.at - before.at) / 1_000,
+    movedBytes,
+    copiedBytes,
+    perByte: movedBytes > 0 ? all / movedBytes : null,
+  }
+}
+
+const row = (cells: readonly string[]): string => cells.map(cell => cell.padStart(WIDTH)).join('')
+
+const headText = (): string => row(['moved', ...PLACES.map(([, name]) => name), 'copied/byte'])
+
+function lineText({ movedBytes, copiedBytes, perByte }: CopyLine): string {
+  const cells = PLACES.map(([place]) => bytesText(copiedBytes[place]))
+  return row([bytesText(movedBytes), ...cells, perByte === null ? '-' : perByte.toFixed(3)])
+}
+
+export function bytesText(bytes: number): string {
+  const units = ['B', 'kB', 'MB', 'GB', 'TB']
+  let unit = 0
+  let value = bytes
+  for (; value >= 1_000 && unit < units.length - 1; unit++) value /= 1_000
+  return `${unit === 0 ? value : value.toFixed(1)} ${units[unit]}`
+}

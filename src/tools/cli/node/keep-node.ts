@@ -1,0 +1,197 @@
+/**
+ * `putnext node run` as the keeper of a managed node. A node with packages runs in a child process, where neither its
+ * crash nor an endless loop can take the keeper along.
+ */
+import { spawn } from 'node:child_process'
+import { createServer, type Socket } from 'node:net'
+import { dirname, join } from 'node:path'
+import type { DiskImages } from '../../../distributed/parts/centre/managed/disk-images.ts'
+import {
+  imagesFolder,
+  Keeper,
+  type LifeControl,
+  lifeOf,
+} from '../../../distributed/parts/centre/managed/keeper.ts'
+import { ownFileOf, withOwnFile } from '../../../node/config/meaning.ts'
+import { forwardConnection, PUBLISHED_CONNECTIONS_MAX } from '../../../node/network/publish.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { resetSocket } from '../../../stack/base/reset-socket.ts'
+import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
+import { KEEPER_VARIABLE, withholdDescriptors } from '../../../stack/host/processes.ts'
+import { HostMachine } from '../../../stack/machine/host.ts'
+import type { Invocation } from '../command.ts'
+import { BEAT_MS, type KeeperMessage, type KeptMessage } from './keeper-messages.ts'
+import { type LifeOutcome, type NodePlan, runLife } from './node-life.ts'
+import { unpackPutnext } from './unpack-putnext.ts'
+
+/** Shortest time that a child gets to start its node, in ms. Loading code on a busy machine delays heartbeats. */
+const START_MS = 60_000
+
+type Forward = (socket: Socket, port: number) => void
+
+/** Resolves when the node has ended for good. @throws StackError if it cannot start at all */
+export function keepNode(
+  invocation: Invocation,
+  plan: NodePlan,
+  onReady: (ipc: string | null) => void,
+): Promise<LifeOutcome> {
+  return new ProcessKeeper(invocation, plan, onReady).run()
+}
+
+class ProcessKeeper {
+  private readonly invocation: Invocation
+  private readonly plan: NodePlan
+  private readonly folder: string
+  /** Null once the first life was ready. */
+  private onFirstReady: ((ipc: string | null) => void) | null
+  /** Passes a connection of a published port to the current life; null between lives. */
+  private forward: Forward | null = null
+  private outcome: LifeOutcome
+  /** Ends the keeper with an error that no image has caused. */
+  private readonly fatal = new AbortController()
+
+  constructor(invocation: Invocation, plan: NodePlan, onReady: (ipc: string | null) => void) {
+    this.invocation = invocation
+    this.plan = plan
+    this.folder = imagesFolder(plan.config, dirname(plan.file))
+    this.onFirstReady = onReady
+    this.outcome = { name: plan.config.name, uptimeSeconds: 0, arenaWhole: true, fault: null, leak: '' }
+  }
+
+  async run(): Promise<LifeOutcome> {
+    const { config, events, file, published } = this.plan
+    const machine = new HostMachine()
+    const { disk } = machine.beginLife()
+    await disk.makeFolder(this.folder)
+    const lock = await disk.lock(join(this.folder, 'lock'))
+    // The keeper accepts, because a life that closed an inherited socket would close it for the next one too.
+    const servers = published.map(([fd, port]) => {
+      const server = createServer({ allowHalfOpen: true, pauseOnConnect: true }, socket =>
+        this.forward === null ? resetSocket(socket) : this.forward(socket, port),
+      )
+      server.maxConnections = PUBLISHED_CONNECTIONS_MAX
+      return server.listen({ fd })
+    })
+    const live = (images: DiskImages, control: LifeControl): Promise<void> => this.live(images, control)
+    const signal = AbortSignal.any([this.invocation.signal, this.fatal.signal])
+    try {
+      await new Keeper({ machine, disk, events, config, directory: dirname(file), live }, signal).run()
+    } finally {
+      for (const server of servers) server.close()
+      await lock.release()
+    }
+    this.fatal.signal.throwIfAborted()
+    return this.outcome
+  }
+
+  private async live(images: DiskImages, control: LifeControl): Promise<void> {
+    const unpacked = await unpackPutnext(images, join(this.folder, 'putnext'))
+    control.stop.throwIfAborted()
+    this.outcome = images.current?.packages.length
+      ? await this.liveInChild(unpacked ?? `${PACKAGE_ROOT}dist/cli/main.js`, control)
+      : await runLife(this.plan, {
+          signal: control.stop,
+          ...(await lifeOf(this.plan.config, images, { ...control, memoryBytes: process.memoryUsage.rss })),
+          onStarted: control.started,
+          onReady: node =>
+            this.ready(node.ipc?.path ?? null, (socket, port) => forwardConnection(socket, node, port)),
+          onEnding: () => {
+            this.forward = null
+          },
+        })
+    const { fault } = this.outcome
+    if (fault !== null) throw new StackError('ERR_HOST', `the node crashed: ${fault.split('\n', 2).join('')}`)
+  }
+
+  private ready(ipc: string | null, forward: Forward): void {
+    this.forward = forward
+    try {
+      this.onFirstReady?.(ipc)
+    } catch (error) {
+      this.fatal.abort(error)
+    }
+    this.onFirstReady = null
+  }
+
+  private childArguments(): string[] {
+    const { args, out } = this.invocation
+    const { file, control } = this.plan
+    return [
+      ...(control === null ? [] : [`--control=${control}`]),
+      ...(out.json ? ['--json'] : []),
+      ...(out.quiet ? ['--quiet'] : []),
+      ...(args.flag('no-color') ? ['--no-color'] : []),
+      file.startsWith('-') ? `./${file}` : file,
+    ]
+  }
+
+  private liveInChild(program: string, control: LifeControl): Promise<LifeOutcome> {
+    const { host, out } = this.invocation
+    const { hangMs } = this.plan.config.centre!
+    withholdDescriptors()
+    const child = spawn(
+      process.execPath,
+      [...process.execArgv, program, 'node', 'run', ...this.childArguments()],
+      {
+        // In a session of its own, the child gets Ctrl-C only through the keeper.
+        detached: true,
+        env: { ...host.env, [KEEPER_VARIABLE]: String(process.pid) },
+        // With --json, stdout has one document: the keeper's.
+        stdio: ['ignore', out.json ? 'ignore' : 'inherit', 'inherit', 'ipc'],
+      },
+    )
+    // Node never closes the sockets that still wait for a child that has died, so keep them until they are sent.
+    const unsent = new Set<Socket>()
+    const send = (message: KeeperMessage, socket?: Socket): void => {
+      if (socket !== undefined) unsent.add(socket)
+      child.send?.(message, socket, { keepOpen: true }, () => {
+        if (socket !== undefined && unsent.delete(socket)) socket.destroy()
+      })
+    }
+    let outcome: LifeOutcome | null = null
+    let failure: string | null = null
+    let limitMs = Math.max(START_MS, hangMs)
+    let silentMs = 0
+    const kill = (reason: string): void => {
+      failure ??= reason
+      child.kill('SIGKILL')
+    }
+    // Count ticks and not time: a pause of the whole machine is not the child's fault.
+    const watchdog = setInterval(() => {
+      silentMs += BEAT_MS
+      if (silentMs > limitMs) kill(`the node hung: it sent no heartbeat for ${limitMs / 1_000} s`)
+    }, BEAT_MS)
+    child.on('message', (message: KeptMessage | null) => {
+      silentMs = 0
+      if (message?.putnext === 'trial') control.onTrial(message.id)
+      else if (message?.putnext === 'own') withOwnFile(this.plan.config, message.file)
+      else if (message?.putnext === 'restart') control.restart(message.reason)
+      else if (message?.putnext === 'ended') outcome = message.outcome
+      else if (message?.putnext === 'failed') failure ??= `the node did not start: ${message.reason}`
+      else if (message?.putnext === 'started') {
+        limitMs = hangMs
+        control.started()
+      } else if (message?.putnext === 'ready') {
+        this.ready(message.ipc, (socket, port) => send({ putnext: 'connection', port }, socket))
+      }
+    })
+    send({
+      putnext: 'file',
+      text: `${JSON.stringify(ownFileOf(this.plan.config), null, 2)}\n`,
+      crashes: control.crashes,
+    })
+    control.stop.addEventListener('abort', () => send({ putnext: 'stop' }))
+    control.kill.addEventListener('abort', () => kill('the node did not end in time'))
+    return new Promise((resolve, reject) => {
+      const end = (how: string): void => {
+        clearInterval(watchdog)
+        for (const socket of unsent) resetSocket(socket)
+        this.forward = null
+        if (outcome !== null) resolve(outcome)
+        else reject(new StackError('ERR_HOST', failure ?? `the node crashed with ${how}`))
+      }
+      child.on('error', error => end(error.message))
+      child.on('close', (code, signal) => end(signal === null ? `exit code ${code}` : `signal ${signal}`))
+    })
+  }
+}

@@ -1,0 +1,26 @@
+/**
+ * The messages between a keeper and its child, on Node's IPC channel. The two may be different versions of Putnext, so
+ * messages are only ever added, and unknown ones are ignored.
+ */
+import type { Crash } from '../../../distributed/parts/centre/managed/image.ts'
+import type { LifeOutcome } from './node-life.ts'
+
+/** Interval between heartbeats, in ms. */
+export const BEAT_MS = 250
+
+export type KeeperMessage =
+  /** The first message: the text of the node's own file, as the keeper read it, and the crashes of earlier lives. */
+  | { readonly putnext: 'file'; readonly text: string; readonly crashes?: readonly Crash[] }
+  /** Comes with a socket that a published port has accepted. */
+  | { readonly putnext: 'connection'; readonly port: number }
+  | { readonly putnext: 'stop' }
+
+export type KeptMessage =
+  | { readonly putnext: 'beat' }
+  | { readonly putnext: 'trial'; readonly id: string | null }
+  | { readonly putnext: 'started' }
+  | { readonly putnext: 'ready'; readonly ipc: string | null }
+  | { readonly putnext: 'own'; readonly file: unknown }
+  | { readonly putnext: 'restart'; readonly reason: string }
+  | { readonly putnext: 'ended'; readonly outcome: LifeOutcome }
+  | { readonly putnext: 'failed'; readonly reason: string }

@@ -1,0 +1,122 @@
+/** One life of a node in this process, with its control port. */
+import { dirname } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
+import type { NodeConfig } from '../../../node/config/config.ts'
+import { ControlPort } from '../../../node/control/control.ts'
+import { blameModules } from '../../../node/modules/stray-faults.ts'
+import { Node, type NodeOptions } from '../../../node/node.ts'
+import type { EventLog } from '../../../node/status/event-log.ts'
+import { takeWatchRequests } from '../../../node/watch/watch-request.ts'
+import { Uncaught } from '../../../stack/host/uncaught.ts'
+
+/** The node that `node run` is to run. */
+export interface NodePlan {
+  readonly file: string
+  readonly config: NodeConfig
+  /** Path of the control socket. */
+  readonly control: string | null
+  readonly events: EventLog
+  /** Inherited listening sockets, and the ports of the node that they lead to. */
+  readonly published: readonly (readonly [fd: number, port: number])[]
+}
+
+export interface LifeOptions extends Pick<NodeOptions, 'keeper'> {
+  /** The configuration with the node's image; that of the plan by default. */
+  readonly config?: NodeConfig
+  /** Ends the node in order. */
+  readonly signal: AbortSignal
+  /** Called when the node runs. A managed node may still have to catch up before it is ready. */
+  onStarted?(): void
+  onReady(node: Node): Promise<void> | void
+  onEnding(): void
+}
+
+export interface LifeOutcome {
+  readonly name: string
+  readonly uptimeSeconds: number
+  readonly arenaWhole: boolean
+  /** The uncaught error that ended the node, with its stack. */
+  readonly fault: string | null
+  /** A description of the blocks that were not freed. */
+  readonly leak: string
+}
+
+/** Resolves when the node has ended. @throws StackError if it does not start */
+export async function runLife(
+  { file, config: own, control, events }: NodePlan,
+  options: LifeOptions,
+): Promise<LifeOutcome> {
+  const { config = own, onStarted, onReady, onEnding, ...given } = options
+  const watchers = control === null ? 0 : takeWatchRequests(control)
+  const early = watchers === 0 ? null : await import('../../../node/watch/early-watches.ts')
+  const onCreated = (node: Node): void => early?.watchEarly(node, watchers)
+  const faults = new Uncaught(blameModules)
+  const node = await Node.start(config, { events, directory: dirname(file), onCreated, ...given }).catch(
+    error => {
+      faults.forget()
+      throw error
+    },
+  )
+  node.loop.hold()
+  const end = new Ending(given.signal, faults)
+  let port: ControlPort | null = null
+  try {
+    port = control === null ? null : await ControlPort.open(node, { path: control, onShutdown: end.ask })
+    // A managed node that catches up answers on its control port already.
+    onStarted?.()
+    await Promise.race([node.serving(), end.wait])
+    if (config.centre === undefined || hasCaughtUp(node)) await onReady(node)
+    await end.wait
+  } finally {
+    try {
+      onEnding()
+      await node.close()
+      // Close the socket last: a client that sees it disappear knows that the node has ended.
+      await port?.close()
+      await setImmediate()
+    } finally {
+      // Only now: closing aborts sockets, and one without an error listener would hide the first fault.
+      faults.forget()
+    }
+  }
+  const { arenaWhole, arena } = await node.close()
+  const left = arena.blocksInUse + arena.viewsInUse + arena.foreignInUse
+  const fault = end.fault === null ? null : String((end.fault as Error).stack ?? end.fault)
+  const leak = `${left} blocks were not freed: ${arena.holders.join('; ')}`
+  return { name: node.name, uptimeSeconds: node.uptimeSeconds, arenaWhole, fault, leak }
+}
+
+/** False for a life that ends before its services have started or failed, as one that restarts for a package. */
+function hasCaughtUp(node: Node): boolean {
+  const { serving, problems } = node.status().centre!
+  return serving || problems.length > 0
+}
+
+/** The causes that end a node: a signal, a request, or an uncaught error that does not belong to a module. */
+class Ending {
+  readonly wait: Promise<void>
+  /** Requests shutdown. */
+  readonly ask: () => void
+  /** The uncaught error; null if there was none. */
+  fault: unknown = null
+
+  constructor(signal: AbortSignal, faults: Uncaught) {
+    const { promise, resolve } = withResolvers()
+    this.wait = promise
+    this.ask = resolve
+    if (signal.aborted) resolve()
+    signal.addEventListener('abort', () => resolve(), { once: true })
+    faults.others = error => {
+      this.fault ??= error
+      this.ask()
+    }
+  }
+}
+
+function withResolvers(): { promise: Promise<void>; resolve: () => void } {
+  let resolve = (): void => {}
+  const promise = new Promise<void>(settle => {
+    resolve = settle
+  })
+  return { promise, resolve }
+}

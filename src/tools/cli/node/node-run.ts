@@ -1,0 +1,197 @@
+/** `putnext node run`: runs a node and its control port, and manages the process's lifecycle. */
+
+import { closeSync, writeSync } from 'node:fs'
+import type { Server } from 'node:net'
+import { dirname } from 'node:path'
+import type { NodeConfig } from '../../../node/config/config.ts'
+import { ownFileOf, validNodeConfig, withOwnFile } from '../../../node/config/meaning.ts'
+import {
+  controlSocketPath,
+  defaultPortPath,
+  removeStaleSockets,
+  stateDirectory,
+} from '../../../node/control/state-dir.ts'
+import { collectLessOften } from '../../../node/loop/collect-less.ts'
+import { compileSooner } from '../../../node/loop/compile-sooner.ts'
+import { checkOwnServices } from '../../../node/services/check-own-services.ts'
+import { withoutSecrets } from '../../../node/services/option-effects.ts'
+import { EventLog, type NodeEvent } from '../../../node/status/event-log.ts'
+import { counted } from '../../../stack/base/counted.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { parseJson } from '../../../stack/base/json.ts'
+import { KEEPER_VARIABLE } from '../../../stack/host/processes.ts'
+import { assertFree, checkSocketPath } from '../../../stack/host/socket-file.ts'
+import { readTextFile } from '../../../stack/host/text-file.ts'
+import type { Arguments } from '../arguments.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
+import type { Output } from '../output.ts'
+import { type LifeOutcome, type NodePlan, runLife } from './node-life.ts'
+
+export const nodeRun: CommandRun = async invocation => {
+  const { args, out, host, signal } = invocation
+  const file = args.required('FILE')
+  if (!args.flag('dry-run')) await out.beginDaemon()
+  const child =
+    host.env[KEEPER_VARIABLE] === undefined ? null : await (await import('./kept-child.ts')).joinKeeper()
+  const text = child?.text ?? readTextFile(file)
+  const config = withPort(await readConfig(file, text), args.string('ipc'), args.flag('ipc-mapped'), host.env)
+  const mistakes = await checkOwnServices(config.services, dirname(file), config.signing)
+  if (mistakes.length > 0) {
+    const { ConfigFile } = await import('../../../node/config/yaml-reader.ts')
+    new ConfigFile(file, text).refuse(mistakes)
+  }
+  const control = controlPath(config, args.string('control'), host.env)
+  if (args.flag('dry-run')) {
+    for (const path of [control, config.ipc?.path]) checkSocketPath(path ?? '')
+    const { tryStart } = await import('./try-start.ts')
+    for (const warning of await tryStart(config, dirname(file))) out.warn(warning)
+    out.report(
+      { file, config: withoutSecrets(config) },
+      `${file}: node ${config.name}, ${counted(config.links.length, 'link')}: nothing wrong`,
+    )
+    return EXIT_DONE
+  }
+  // Compile early, except on MapReduce workers: V8 optimizes their long loops better after more profiling.
+  if (config.services.mapreduce === null) compileSooner()
+  if (config.services.store !== null) collectLessOften()
+  const events = new EventLog()
+  events.listen(event => printEvent(invocation, event))
+  if (control !== null) await assertFree(control)
+  if (config.ipc !== undefined) await assertFree(config.ipc.path)
+  const state = stateDirectory(host.env)
+  if (control !== null && dirname(control) === state) await removeStaleSockets(state)
+  const plan = { file, config, control, events, published: published(args) }
+  const onReady = (ipc: string | null): void => sayReady(invocation, plan, ipc)
+  if (child !== null) return report(out, await child.run(plan, signal))
+  if (config.centre === undefined) return report(out, await runAlone(plan, signal, onReady))
+  const { keepNode } = await import('./keep-node.ts')
+  return report(out, await keepNode(invocation, plan, onReady))
+}
+
+async function runAlone(
+  plan: NodePlan,
+  signal: AbortSignal,
+  onReady: (ipc: string | null) => void,
+): Promise<LifeOutcome> {
+  const servers: Server[] = []
+  return runLife(plan, {
+    signal,
+    async onReady(node) {
+      for (const [fd, to] of plan.published) {
+        const { publish } = await import('../../../node/network/publish.ts')
+        servers.push(publish(node, fd, to))
+      }
+      onReady(node.ipc?.path ?? null)
+    },
+    onEnding() {
+      for (const server of servers) server.close()
+    },
+  })
+}
+
+/** Pairs each inherited descriptor with the node port that it leads to. @throws UsageError */
+const published = (args: Arguments): [fd: number, port: number][] =>
+  args.strings('publish').map(text => {
+    const [fd, port] = text.split(':').map(Number)
+    if (!Number.isInteger(fd) || !Number.isInteger(port)) throw new UsageError(`"${text}" is not FD:PORT`)
+    return [fd!, port!]
+  })
+
+/**
+ * Loads the YAML parser only for hand-written files. A lab generates hundreds of JSON configs, and nodes start faster
+ * without it.
+ */
+async function readConfig(file: string, text: string): Promise<NodeConfig> {
+  const config = validNodeConfig(writtenByProgram(text))
+  if (config !== null) return config
+  if (isWireguardConf(text)) {
+    const { nodeOfConf } = await import('../../../node/links/wireguard-link.ts')
+    const { checkNodeConfig } = await import('../../../node/config/config.ts')
+    return checkNodeConfig(nodeOfConf(file, text))
+  }
+  const { parseNodeConfig } = await import('../../../node/config/config.ts')
+  return parseNodeConfig(text, file)
+}
+
+/** The content decides, since a node's file may have any name. Every node file has the key `version`. */
+const isWireguardConf = (text: string): boolean =>
+  /^[ \t]*(?:\[[ \t]*(?:interface|peer)[ \t]*\]|privatekey[ \t]*=)/im.test(text) &&
+  !/^[^#=\n]*\bversion["']?[ \t]*:/m.test(text)
+
+/**
+ * Parses JSON that a program generated.
+ * @returns undefined if the text may be hand-written: such text needs the YAML parser, which reports duplicate keys
+ */
+function writtenByProgram(text: string): unknown {
+  if (!text.startsWith('{')) return undefined
+  try {
+    const value = parseJson(text)
+    return `${JSON.stringify(value, null, 2)}\n` === text ? value : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** @param path - value of `--ipc` */
+function withPort(
+  config: NodeConfig,
+  path: string | undefined,
+  mapped: boolean,
+  env: Readonly<Record<string, string | undefined>>,
+): NodeConfig {
+  const before = config.ipc ?? { path: '', mapped: false, clients: 256, connections: 4_096 }
+  const own = config.ipc?.path === '' ? defaultPortPath(config.name, env) : before.path
+  const ipc = { ...before, path: path ?? own, mapped: mapped || before.mapped }
+  const isChanged = path !== undefined || mapped || config.ipc?.path === ''
+  if (ipc.path !== '' && config.centre !== undefined)
+    return isChanged ? withOwnFile({ ...config, ipc }, { ...ownFileOf(config), ipc }) : config
+  if (ipc.path !== '') return { ...config, ipc }
+  if (mapped) throw new StackError('ERR_BAD_ARGUMENT', '--ipc-mapped needs a port: give --ipc PATH, too')
+  return config
+}
+
+function controlPath(
+  config: NodeConfig,
+  asked: string | undefined,
+  env: Readonly<Record<string, string | undefined>>,
+): string | null {
+  if (asked !== undefined) return asked
+  if (config.control === false) return null
+  return config.control ?? controlSocketPath(config.name, undefined, env)
+}
+
+function sayReady({ args, out, host }: Invocation, { config, control }: NodePlan, ipc: string | null): void {
+  const document = { ready: true, name: config.name, pid: process.pid, control, ipc }
+  const ports = [control === null ? '' : `, control port ${control}`, ipc === null ? '' : `, IPC port ${ipc}`]
+  if (out.json) host.stderr.write(`${JSON.stringify(document)}\n`)
+  else out.note(`ready: ${config.name}${ports.join('')}`)
+  const fd = args.number('ready-fd')
+  if (fd === undefined) return
+  try {
+    writeSync(fd, `${JSON.stringify(document)}\n`)
+    closeSync(fd)
+  } catch (cause) {
+    throw new StackError('ERR_BAD_ARGUMENT', `cannot write to descriptor ${fd} of --ready-fd`, { cause })
+  }
+}
+
+function printEvent({ out, host }: Invocation, event: NodeEvent): void {
+  if (out.json) {
+    if (!out.quiet || event.level === 'error') host.stderr.write(`${JSON.stringify(event)}\n`)
+    return
+  }
+  if (out.quiet && event.level !== 'error') return
+  const colors = { info: 'green', warn: 'yellow', error: 'red' } as const
+  host.stderr.write(
+    `${event.time} ${out.styleTalk(colors[event.level], event.level)} ${event.name}: ${event.text}\n`,
+  )
+}
+
+function report(out: Output, { leak, ...outcome }: LifeOutcome): number {
+  const { name, arenaWhole, fault } = outcome
+  out.report(outcome)
+  out.note(`${name} ended: ${arenaWhole ? 'the arena is whole' : leak}`)
+  if (fault !== null) out.error({ code: 'ERR_FAILED', message: `an uncaught error ended the node: ${fault}` })
+  return arenaWhole && fault === null ? EXIT_DONE : EXIT_FAILED
+}

@@ -1,0 +1,94 @@
+/** `--dry-run`: starts a node on a simulated machine, whose disk is in memory and whose links lead nowhere. */
+
+import { spawnSync } from 'node:child_process'
+import { accessSync, constants, existsSync, statSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import { openImages } from '../../../distributed/parts/centre/managed/keeper.ts'
+import { packagesIn } from '../../../distributed/service/centre/config/node-file.ts'
+import { World } from '../../../lab/sim/world.ts'
+import type { NodeConfig } from '../../../node/config/config.ts'
+import { configured } from '../../../node/config/services.ts'
+import { checkNodeFiles } from '../../../node/dry-run.ts'
+import { isGiven } from '../../../node/links/given-addresses.ts'
+import { kernelSideMistakes } from '../../../node/links/kernel-side.ts'
+import { withContext } from '../../../node/links/links.ts'
+import { prepareFile, trialCode } from '../../../node/modules/module-loader.ts'
+import { Node } from '../../../node/node.ts'
+import { kernelPlaceOf } from '../../../node/services/kernel-options.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { makeCaptureModule } from '../../../stack/module/capture/capture.ts'
+
+/** Packet memory of a node that gets no packets, in bytes. */
+const ARENA_BYTES = 2 * 1024 * 1024
+
+const dryCapture = makeCaptureModule(path => {
+  accessSync(existsSync(path) ? path : dirname(resolve(path)), constants.W_OK)
+  return { startedAtUs: 0, wallClockUs: () => 0, write() {}, close() {} }
+})
+
+/** Leaves out the settings that depend on the host, the centre or a DHCP server. */
+function onItsOwn({ centre, ipc, ...config }: NodeConfig): NodeConfig {
+  const learns = config.links.some(isGiven)
+  const services = Object.entries(config.services).map(([name, options]) => {
+    if (centre && packagesIn({ services: { [name]: options } }).length > 0) return [name, null]
+    const { kernel, address } = kernelPlaceOf(options)
+    return [
+      name,
+      kernel || (learns && address)
+        ? { ...(options as object), kernel: undefined, address: undefined }
+        : options,
+    ]
+  })
+  const routes = config.routes.filter(({ link }) => link !== undefined || !learns)
+  return { ...config, arena: { size: ARENA_BYTES }, routes, services: Object.fromEntries(services) }
+}
+
+/** The simulated disk is empty, so look at the host's for a file where the node will make a folder. */
+function folderMistakes({ services, audit }: NodeConfig, directory: string): string[] {
+  const folders = configured(services)
+    .filter(({ info }) => info.inLab?.['directory'] === 'own-folder')
+    .map(({ name, options }) => [`services.${name}`, (options as { directory?: string }).directory])
+  return [...folders, ['audit', audit?.directory]].flatMap(([key, folder]) => {
+    let path = resolve(directory, folder ?? '/')
+    while (!existsSync(path) && path !== dirname(path)) path = dirname(path)
+    return statSync(path).isDirectory() ? [] : `${key}.directory: ${path} is a file`
+  })
+}
+
+/** Finds the program and checks its signature or its syntax, but does not run it. */
+async function checkApp(module: string, directory: string, signing: NodeConfig['signing']): Promise<void> {
+  const { path } = await prepareFile(module, directory, await trialCode(signing, directory))
+  if (signing !== undefined || !/\.[cm]?js$/.test(path)) return
+  const { status, stderr } = spawnSync(process.execPath, ['--check', path], { encoding: 'utf8' })
+  const [, why] = (status === 1 && /^SyntaxError: (.*)/m.exec(stderr)) || []
+  if (why !== undefined)
+    throw new StackError('ERR_BAD_CONFIG', `the module file ${path} does not load: ${why}`)
+}
+
+/** @returns warnings @throws StackError as starting the node would */
+export async function tryStart(config: NodeConfig, directory: string): Promise<string[]> {
+  const alone = onItsOwn(config)
+  const { name, services, signing } = alone
+  const mistakes = [...kernelSideMistakes(config, true), ...folderMistakes(config, directory)]
+  if (mistakes.length > 0) throw new StackError('ERR_BAD_CONFIG', mistakes.join('\n'))
+  const warnings = await checkNodeFiles(config, directory)
+  if (services.app !== null) await checkApp(services.app.module, directory, signing)
+  const world = new World()
+  const machine = Object.assign(world.machine(name), { isDryRun: true })
+  machine.wallErrorMs = Date.now() - machine.wallMs()
+  machine.disk.isInstant = true
+  if (config.centre !== undefined) await world.still(openImages(config, directory, machine.disk.share()))
+  const onCreated = ({ runtime: { registry } }: Node): void => {
+    registry.unregister(dryCapture.name)
+    registry.register(dryCapture)
+  }
+  const node = await world.still(Node.start(alone, { machine, directory, onCreated }))
+  await world.still(node.kill())
+  return warnings
+}
+
+/** @param configs - the nodes of a lab, whose paths are absolute */
+export async function tryStartAll(configs: Iterable<NodeConfig>): Promise<void> {
+  for (const config of configs)
+    await tryStart(config, '/').catch(error => Promise.reject(withContext(`node ${config.name}`, error)))
+}

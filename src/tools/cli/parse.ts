@@ -1,0 +1,279 @@
+/** Parses a command line against the table: util.parseArgs splits it, and errors are reported in our own words. */
+import { type ParseArgsConfig, parseArgs } from 'node:util'
+import { didYouMean } from '../../stack/base/did-you-mean.ts'
+import { parseBytes } from '../../stack/base/size.ts'
+import { withPackagePaths } from '../../stack/host/package-path.ts'
+import { Arguments, type OptionValue } from './arguments.ts'
+import { type CommandSpec, GLOBAL_OPTIONS, type GroupSpec, type OptionSpec } from './command.ts'
+import { UsageError } from './exit-codes.ts'
+
+/**
+ * The command or group that the leading words select. `args` is the rest after the command's name, global flags
+ * included.
+ */
+type Resolved =
+  | { readonly kind: 'command'; readonly command: CommandSpec; readonly args: readonly string[] }
+  | { readonly kind: 'group'; readonly group: GroupSpec; readonly args: readonly string[] }
+  | { readonly kind: 'none'; readonly args: readonly string[] }
+
+/** The part of a command that the parser needs. */
+type Syntax = Pick<CommandSpec, 'name' | 'arguments' | 'options' | 'passThrough'>
+
+/**
+ * Finds the command that a command line names.
+ * @throws UsageError for an unknown command
+ */
+export function resolveCommand(
+  argv: readonly string[],
+  commands: readonly CommandSpec[],
+  groups: readonly GroupSpec[],
+  internal: readonly CommandSpec[] = [],
+): Resolved {
+  let at = 0
+  while (at < argv.length && argv[at]!.startsWith('-') && argv[at] !== '-') at++
+  const before = argv.slice(0, at)
+  const [first, second] = [argv[at], argv[at + 1]]
+  if (first === undefined) return { kind: 'none', args: before }
+  if (first === 'help')
+    return resolveCommand([...before, ...argv.slice(at + 1), '--help'], commands, groups, internal)
+  const pair = commands.find(command => command.name === `${first} ${second ?? ''}`)
+  if (pair !== undefined) return { kind: 'command', command: pair, args: [...before, ...argv.slice(at + 2)] }
+  const single = [...commands, ...internal].find(command => command.name === first)
+  if (single !== undefined)
+    return { kind: 'command', command: single, args: [...before, ...argv.slice(at + 1)] }
+  const group = groups.find(({ name }) => name === first)
+  if (group === undefined) {
+    const known = [...new Set(commands.map(command => command.name.split(' ')[0]!))]
+    throw new UsageError(`there is no command "${first}"`, didYouMean(first, known))
+  }
+  if (second === undefined || second.startsWith('-'))
+    return { kind: 'group', group, args: [...before, ...argv.slice(at + 1)] }
+  const known = commands.filter(({ name }) => name.startsWith(`${first} `)).map(({ name }) => name)
+  const meant = `${first} ${Object.hasOwn(OTHER_WORDS, second) ? OTHER_WORDS[second] : second}`
+  throw new UsageError(`there is no command "${first} ${second}"`, didYouMean(meant, known))
+}
+
+/** Synonyms from other programs, for suggestions. By spelling alone, "lab start" would suggest "lab status". */
+const OTHER_WORDS: Readonly<Record<string, string>> = {
+  start: 'up',
+  create: 'up',
+  stop: 'down',
+  delete: 'down',
+  remove: 'down',
+  destroy: 'down',
+  list: 'status',
+  ls: 'status',
+  ps: 'status',
+}
+
+/** A command's own options plus the global ones. */
+export function allOptions(command: Syntax | null): Readonly<Record<string, OptionSpec>> {
+  return { ...command?.options, ...GLOBAL_OPTIONS }
+}
+
+/**
+ * Parses the arguments after a command's name.
+ * @param command - null to accept only global options
+ * @throws UsageError, with a suggested correction
+ */
+export function parseArguments(args: readonly string[], command: Syntax | null): Arguments {
+  const specs = allOptions(command)
+  const config: NonNullable<ParseArgsConfig['options']> = {}
+  for (const [name, spec] of Object.entries(specs)) {
+    const type = spec.type === 'flag' ? 'boolean' : 'string'
+    config[name] = spec.short === undefined ? { type } : { type, short: spec.short }
+  }
+  const { tokens } = parseArgs({
+    args: [...args],
+    options: config,
+    strict: false,
+    allowPositionals: true,
+    tokens: true,
+  })
+  const values = new Map<string, OptionValue>()
+  const positionals: string[] = []
+  const rest: string[] = []
+  let terminated = false
+  const numbers = negativeNumbers(args, tokens, specs, command)
+  for (const [at, token] of tokens.entries()) {
+    if (numbers.has(token.index)) {
+      // parseArgs yields one option token per digit, so add the word only once.
+      if (tokens[at - 1]?.index !== token.index) positionals.push(args[token.index]!)
+    } else if (token.kind === 'option-terminator') terminated = true
+    else if (token.kind === 'positional')
+      (terminated && command?.passThrough !== undefined ? rest : positionals).push(token.value)
+    else takeOption(specs, values, token, command?.passThrough)
+  }
+  // Asking for help must work without the arguments that the command needs otherwise.
+  const named = values.get('help') === true ? new Map() : namePositionals(command, positionals)
+  return new Arguments(named, values, rest)
+}
+
+/**
+ * Indexes of words such as `-5` that count as arguments: no option has that name, and the command accepts another
+ * argument.
+ */
+function negativeNumbers(
+  args: readonly string[],
+  tokens: readonly { readonly kind: string; readonly index: number }[],
+  specs: Readonly<Record<string, OptionSpec>>,
+  command: Syntax | null,
+): ReadonlySet<number> {
+  const isNumber = (word: string): boolean =>
+    /^-\d*\.?\d+$/.test(word) && !Object.values(specs).some(({ short }) => short === word[1])
+  const found = new Set(
+    tokens.flatMap(({ kind, index }) => (kind === 'option' && isNumber(args[index]!) ? [index] : [])),
+  )
+  const taken = command?.arguments ?? []
+  const room = taken.some(({ repeat }) => repeat === true) ? Infinity : taken.length
+  const others = tokens.filter(({ kind }) => kind === 'positional').length
+  return command?.passThrough === undefined && others + found.size <= room ? found : new Set()
+}
+
+interface OptionToken {
+  readonly name: string
+  readonly rawName: string
+  readonly value?: string | undefined
+  readonly inlineValue?: boolean | undefined
+}
+
+function takeOption(
+  specs: Readonly<Record<string, OptionSpec>>,
+  values: Map<string, OptionValue>,
+  token: OptionToken,
+  passThrough: string | undefined,
+): void {
+  const spec = Object.hasOwn(specs, token.name) ? specs[token.name] : undefined
+  if (spec === undefined) {
+    const known = Object.keys(specs).map(name => `--${name}`)
+    const hint = didYouMean(token.rawName, known)
+    const asArgument = token.rawName.startsWith('--')
+      ? ''
+      : '; write -- before an argument that begins with a dash'
+    throw new UsageError(
+      `there is no option ${token.rawName}`,
+      passThrough === undefined
+        ? hint + asArgument
+        : `write -- before ${passThrough} if it belongs there; ${hint}`,
+    )
+  }
+  if (spec.type === 'flag') {
+    if (token.value !== undefined) throw new UsageError(`${token.rawName} takes no value`)
+    values.set(token.name, true)
+    return
+  }
+  const text = token.value
+  const wanted = `${token.rawName} ${spec.value ?? 'VALUE'}`
+  const looksLikeOption = text?.startsWith('-') && text !== '-' && !/^-[0-9.]/.test(text)
+  if (text === undefined || (looksLikeOption && token.inlineValue !== true))
+    throw new UsageError(`${token.rawName} needs a value`, `write ${wanted}`)
+  if (spec.repeat === true) {
+    values.set(token.name, [...((values.get(token.name) as readonly string[] | undefined) ?? []), text])
+    return
+  }
+  if (values.has(token.name)) throw new UsageError(`${token.rawName} is given twice`)
+  values.set(token.name, readValue(token.rawName, spec, text))
+}
+
+const DURATION = /^([0-9]+(?:\.[0-9]+)?)(us|ms|s|m|min|h|d)?$/
+const UNIT_MS: Readonly<Record<string, number>> = {
+  us: 0.001,
+  ms: 1,
+  s: 1_000,
+  m: 60_000,
+  min: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+}
+
+/** Parses `500ms`, `2s`, `1m`, or a bare number of seconds. @returns milliseconds, or null if the text is invalid */
+export function parseDuration(text: string): number | null {
+  const match = DURATION.exec(text)
+  return match === null ? null : Number(match[1]) * UNIT_MS[match[2] ?? 's']!
+}
+
+function readNumber({ type }: OptionSpec, text: string): number | null {
+  if (type === 'duration') return parseDuration(text)
+  if (type === 'size') return parseBytes(/^\d+$/.test(text) ? `${text}MiB` : text)
+  return text.trim() === '' ? null : Number(text)
+}
+
+function readValue(name: string, spec: OptionSpec, text: string): OptionValue {
+  if (spec.choices !== undefined && !spec.choices.includes(text))
+    throw new UsageError(`${name}: "${text}" is none of ${spec.choices.join(', ')}`)
+  if (spec.type === 'string') return text
+  const number = readNumber(spec, text)
+  if (
+    number === null ||
+    !Number.isFinite(number) ||
+    (spec.type === 'integer' && !Number.isSafeInteger(number))
+  ) {
+    const kind =
+      spec.type === 'duration'
+        ? 'a duration as 500ms, 2s or 1m'
+        : spec.type === 'size'
+          ? 'a size as 8GiB or 512M'
+          : spec.type === 'integer'
+            ? 'a whole number'
+            : 'a number'
+    throw new UsageError(`${name}: "${text}" is not ${kind}`)
+  }
+  if (number < (spec.min ?? -Infinity) || number > (spec.max ?? Infinity)) {
+    const unit = spec.type === 'duration' ? ' ms' : spec.type === 'size' ? ' bytes' : ''
+    throw new UsageError(`${name}: ${text} is out of range`, boundsText(spec, unit))
+  }
+  return number
+}
+
+function boundsText(spec: OptionSpec, unit: string): string {
+  if (spec.max === undefined) return `at least ${spec.min}${unit}`
+  if (spec.min === undefined) return `at most ${spec.max}${unit}`
+  return `from ${spec.min} to ${spec.max}${unit}`
+}
+
+function missing(command: Syntax, name: string, summary: string, given: readonly string[]): UsageError {
+  // Users of curl write the URL first.
+  if (name === 'URL' && given[0]?.includes('://') === true)
+    return new UsageError(
+      'NODE is missing',
+      `which node fetches it? putnext ${command.name} NODE ${given[0]}`,
+    )
+  return new UsageError(`${name} is missing: ${withPackagePaths(summary)}`)
+}
+
+function namePositionals(
+  command: Syntax | null,
+  given: readonly string[],
+): Map<string, string | readonly string[]> {
+  const named = new Map<string, string | readonly string[]>()
+  const specs = command?.arguments ?? []
+  let at = 0
+  for (const spec of specs) {
+    if (at >= given.length) {
+      if (spec.optional !== true) throw missing(command!, spec.name, spec.summary, given)
+      continue
+    }
+    const later = specs.length - 1 - specs.indexOf(spec)
+    // An optional argument leaves its word to a required one behind it, as in `[LAB] SEED`.
+    const required = specs.slice(specs.length - later).filter(({ optional }) => optional !== true).length
+    if (spec.optional === true && given.length - at <= required) continue
+    const end = Math.max(at + 1, spec.repeat === true ? given.length - later : 0)
+    named.set(spec.name, spec.repeat === true ? given.slice(at, end) : given[at]!)
+    at = end
+  }
+  if (at < given.length)
+    throw new UsageError(
+      `"${given[at]}" is one argument too many`,
+      command?.passThrough === undefined
+        ? undefined
+        : `write -- before it: putnext ${[command.name, ...given.slice(0, at), '--', ...given.slice(at)].join(' ')}`,
+    )
+  return named
+}
+
+/** Splits a word at its first `=`. @param form - for the message @throws UsageError */
+export function pairOf(word: string, form = 'KEY=VALUE'): [string, string] {
+  const at = word.indexOf('=')
+  if (at < 1) throw new UsageError(`${JSON.stringify(word)} is not ${form}`)
+  return [word.slice(0, at), word.slice(at + 1)]
+}

@@ -1,0 +1,110 @@
+/** `putnext plumb NODE reload FILE`: replaces a running module with its edited version, once or after each change. */
+import { statSync } from 'node:fs'
+import { basename, resolve } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { ControlClient } from '../../../node/control/client.ts'
+import { findModuleFile } from '../../../node/modules/module-path.ts'
+import type { Reloaded } from '../../../node/modules/reload.ts'
+import { counted } from '../../../stack/base/counted.ts'
+import type { Invocation } from '../command.ts'
+
+/** Interval in ms for polling the file. */
+const LOOK_MS = 200
+
+export async function reload(
+  { args, out, signal }: Invocation,
+  client: ControlClient,
+  name: string,
+): Promise<void> {
+  const file = findModuleFile(name, '.') ?? resolve(name)
+  const once = async (): Promise<readonly Reloaded[]> => {
+    const { reloaded = [] } = await client.change({ op: 'reload', file, ...olderOf(args) })
+    return reloaded
+  }
+  if (!args.flag('watch')) {
+    const reloaded = await once()
+    return out.report({ reloaded }, () => reloaded.map(reloadedText).join('\n'))
+  }
+  out.note(`watching ${file}: Ctrl-C ends it`)
+  const faults = new Faults(client, file)
+  await faults.news()
+  let seen: number | undefined
+  let reloads = 0
+  while (!signal.aborted) {
+    const changed = changeOf(file) ?? seen
+    if (changed !== seen || seen === undefined) {
+      seen = changed ?? 0
+      try {
+        for (const one of await once()) out.line(reloadedText(one))
+        reloads++
+      } catch (error) {
+        // Keep watching, since the user can fix an error in the file. But if the node is gone, `status` throws.
+        await client.status()
+        out.warn((error as Error).message)
+      }
+    }
+    for (const fault of await faults.news()) out.warn(fault)
+    await delay(LOOK_MS, undefined, { signal }).catch(() => {})
+  }
+  out.report({ reloads })
+}
+
+export interface OlderChoice {
+  readonly allowOlder?: true
+}
+
+/** Leaves the field out unless it is set: nodes of earlier releases refuse unknown fields. */
+export const olderOf = (args: Invocation['args']): OlderChoice =>
+  args.flag('allow-older') ? { allowOlder: true } : {}
+
+/** A number that changes with a module or its signature; undefined while an editor has removed the file. */
+function changeOf(file: string): number | undefined {
+  const [own, ...signatures] = ['', '.minisig', '.sig'].map(
+    ending => statSync(file + ending, { throwIfNoEntry: false })?.mtimeMs,
+  )
+  return own === undefined ? undefined : signatures.reduce<number>((sum, ms) => sum + (ms ?? 0), own)
+}
+
+function reloadedText({ module, instances, current, restored, fallen }: Reloaded): string {
+  const done = [
+    instances > 0 ? `${counted(instances, 'instance')} replaced` : '',
+    // Older nodes do not report `restored`.
+    restored > 0 ? `${counted(restored, 'instance')} put back, with the options that it had` : '',
+  ].filter(Boolean)
+  if (done.length > 0) return `${module}: ${done.join(', ')}`
+  if (current > 0) return `${module}: this version runs already`
+  if (fallen > 0)
+    return `${module}: this version threw, and the node took it off; a corrected version is put back`
+  return `${module}: loaded; none of it runs`
+}
+
+/** Collects the node's reports of exceptions thrown by the modules of this file. */
+class Faults {
+  private readonly client: ControlClient
+  private readonly file: string
+  private last = 0
+
+  constructor(client: ControlClient, file: string) {
+    this.client = client
+    this.file = file
+  }
+
+  /** Returns the faults since the previous call. */
+  async news(): Promise<string[]> {
+    // A restarted node numbers its events from 1 again.
+    const events = await this.client.events(this.last).catch(() => null)
+    this.last = events === null ? 0 : (events.at(-1)?.number ?? this.last)
+    return (events ?? [])
+      .filter(({ name }) => name === 'stream.module-fault')
+      .flatMap(({ text }) => this.relevantLines(text))
+  }
+
+  /** Summarizes a fault: its message, and the first stack frame in the module's file. */
+  private relevantLines(text: string): string[] {
+    const [what, ...stack] = text.split('\n')
+    const name = `/${basename(this.file)}?changed=`
+    const at = stack.find(line => line.includes(name))
+    const line = at?.slice(at.indexOf(name) + name.length).match(/^\d+:(\d+)/)?.[1]
+    return line === undefined ? [] : [`${what}\n  at ${this.file}:${line}`]
+  }
+}

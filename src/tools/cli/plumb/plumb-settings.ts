@@ -1,0 +1,48 @@
+/** Shows a node's TCP settings with value, range and description. Also generates their manual page. */
+import type { ControlClient } from '../../../node/control/client.ts'
+import { type SettingRange, TCP_SETTING_RANGES } from '../../../stack/transport/setting-ranges.ts'
+import { TCP_SETTINGS, type TcpSettings } from '../../../stack/transport/settings.ts'
+import { type Output, tableText } from '../output.ts'
+import { wrapLine } from './wrap.ts'
+
+/** Name of the stream that holds the TCP settings. */
+export const TCP_STREAM = 'tcp'
+
+type Name = keyof TcpSettings
+const NAMES = Object.keys(TCP_SETTING_RANGES) as Name[]
+const UNITS = { bytes: ' B', ms: ' ms', count: '' } as const
+const BYTE_UNITS: readonly (readonly [number, string])[] = [
+  [1024 ** 3, 'GiB'],
+  [1024 ** 2, 'MiB'],
+  [1024, 'KiB'],
+]
+
+/** `plumb NODE set tcp` without assignments: prints the current settings. */
+export async function showTcpSettings(client: ControlClient, out: Output): Promise<void> {
+  const { answer } = await client.change({ op: 'ioctl', stream: TCP_STREAM, command: 'tcp.settings' })
+  const values = answer as Readonly<Record<string, number>>
+  const settings = NAMES.map(name => {
+    const { min, max, unit, text } = TCP_SETTING_RANGES[name]
+    return [name, { value: values[name], default: TCP_SETTINGS[name], min, max, unit, text }] as const
+  })
+  out.report({ settings: Object.fromEntries(settings) }, () => {
+    const rows = NAMES.map(name => [
+      name,
+      amountText(values[name]!, TCP_SETTING_RANGES[name]),
+      settingRangeText(TCP_SETTING_RANGES[name]),
+      out.style('dim', TCP_SETTING_RANGES[name].text),
+    ])
+    const lines = tableText(rows).split('\n')
+    return lines.flatMap(line => wrapLine(line, '    ', out.columns)).join('\n')
+  })
+}
+
+/** Formats a value in the largest unit that gives a whole number: `64 KiB`, `200 ms`, `3`. */
+export function amountText(value: number, { unit }: SettingRange): string {
+  const [size, name] = (unit === 'bytes' &&
+    BYTE_UNITS.find(([bytes]) => value >= bytes && value % bytes === 0)) || [1, UNITS[unit].trim()]
+  return `${value / size} ${name}`.trim()
+}
+
+export const settingRangeText = (range: SettingRange): string =>
+  `${amountText(range.min, range)} to ${amountText(range.max, range)}`

@@ -1,0 +1,298 @@
+/** `putnext plumb`: shows and changes the modules of a live node. */
+
+import { resolve } from 'node:path'
+import type { ControlClient, PlumbingView } from '../../../node/control/client.ts'
+import type { PlumbingRequest } from '../../../node/control/requests.ts'
+import { findModuleFile, isModulePath } from '../../../node/modules/module-path.ts'
+import type { NodeStatus } from '../../../node/node.ts'
+import type { InstanceView, StreamView } from '../../../node/plumbing/plumbing.ts'
+import { didYouMean } from '../../../stack/base/did-you-mean.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { jsonProblem, parseJson, readWord } from '../../../stack/base/json.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+import type { Output } from '../output.ts'
+import { pairOf } from '../parse.ts'
+import { nodeClient } from '../remote/node-target.ts'
+import { type OlderChoice, olderOf, reload } from './plumb-reload.ts'
+import { showTcpSettings, TCP_STREAM } from './plumb-settings.ts'
+import { wrapLine } from './wrap.ts'
+
+/** Maximum characters of a module's settings shown per line of the tree. */
+const SETTINGS_MAX = 100
+
+const ACTIONS = ['show', 'push', 'insert', 'set', 'remove', 'pop', 'ioctl', 'reload', 'modules'] as const
+type Action = (typeof ACTIONS)[number]
+
+export const plumb: CommandRun = async invocation => {
+  const { args, out } = invocation
+  const action = args.optional('ACTION') ?? 'show'
+  if (!isAction(action)) throw new UsageError(`plumb knows no "${action}"`, didYouMean(action, ACTIONS))
+  const words = args.list('WORDS')
+  const client = nodeClient(invocation)
+  if (action === 'show') return show(invocation, client, words)
+  if (action === 'modules') {
+    const { modules } = await client.plumbing()
+    return out.report({ modules }, modules.join('\n'))
+  }
+  if (action === 'reload') {
+    const [file] = words
+    if (file === undefined || words.length > 1)
+      throw new UsageError(
+        'plumb reload: one module file is to be named',
+        'write: putnext plumb NODE reload FILE',
+      )
+    return reload(invocation, client, file)
+  }
+  if (action === 'set' && words.length === 1 && words[0] === TCP_STREAM) return showTcpSettings(client, out)
+  const request = await requestOf(action, words, args.string('below'), client, olderOf(args))
+  if (!args.flag('force')) await refuseToCutOff(request, client)
+  const { stream, answer, answers } = await client.change(request)
+  if (stream === undefined) return out.report({ answer, answers }, JSON.stringify(answers ?? answer, null, 2))
+  const changed = driverLine(stream, request)
+  out.report({ stream }, changed ?? streamLines(out, stream, null).join('\n'))
+}
+
+/** Formats the current values of the changed driver settings. The tree omits driver settings, since there are many. */
+function driverLine(stream: StreamView, request: PlumbingRequest): string | null {
+  if (request.op !== 'configure') return null
+  const reported = stream.instances.find(
+    ({ kind, label }) => kind === 'driver' && label === request.module,
+  )?.settings
+  const now = (reported as { settings?: Record<string, unknown> } | null | undefined)?.settings ?? {}
+  const changed = Object.keys((request.options ?? {}) as object).filter(name => name in now)
+  if (changed.length === 0) return null
+  return `${stream.name}: now ${changed.map(name => `${name}=${String(now[name])}`).join(' ')}`
+}
+
+/** For each essential module, what breaks if it is removed from a link. */
+const NEEDED: Readonly<Record<string, string>> = {
+  ether: 'IP reaches no host there without it, and connections over the link stall',
+  bypass: 'the other end goes on sending large frames through it, and they get lost',
+}
+
+/** @throws StackError `ERR_PLUMBING` if the request would leave the link unusable */
+async function refuseToCutOff(request: PlumbingRequest, client: ControlClient): Promise<void> {
+  if (request.op !== 'remove' && request.op !== 'pop') return
+  const { streams } = await client.plumbing()
+  const modules =
+    streams.find(({ name }) => name === request.stream)?.instances.filter(one => one.kind === 'module') ?? []
+  const leaving = request.op === 'pop' ? modules[0] : modules.find(({ label }) => label === request.module)
+  if (leaving === undefined || !Object.hasOwn(NEEDED, leaving.module)) return
+  throw new StackError(
+    'ERR_PLUMBING',
+    `${request.stream} needs ${leaving.label}: ${NEEDED[leaving.module]}`,
+    {
+      hint: '--force removes it all the same',
+    },
+  )
+}
+
+const isAction = (word: string): word is Action => (ACTIONS as readonly string[]).includes(word)
+
+/** Usage syntax of each action, for error messages. */
+const FORMS: Readonly<Record<Exclude<Action, 'show' | 'modules' | 'reload'>, string>> = {
+  push: 'push LINK MODULE [KEY=VALUE...]',
+  insert: 'insert LINK MODULE [KEY=VALUE...] --below LABEL',
+  set: 'set LINK [LABEL] KEY=VALUE...; set tcp alone shows all settings of TCP',
+  remove: 'remove LINK LABEL',
+  pop: 'pop LINK',
+  ioctl: 'ioctl LINK COMMAND [JSON]',
+}
+
+async function requestOf(
+  action: Exclude<Action, 'show' | 'modules' | 'reload'>,
+  words: readonly string[],
+  below: string | undefined,
+  client: ControlClient,
+  older: OlderChoice,
+): Promise<PlumbingRequest> {
+  const [stream, second, ...rest] = words
+  const misused = (): never => {
+    throw new UsageError(
+      `plumb ${action}: a word is missing, or one is too many`,
+      `write: putnext plumb NODE ${FORMS[action]}`,
+    )
+  }
+  if (stream === undefined) return misused()
+  if (action === 'pop') return second === undefined ? { op: 'pop', stream } : misused()
+  if (second === undefined) return misused()
+  switch (action) {
+    case 'push':
+      return { op: 'push', stream, module: await moduleName(second, client, older), ...optionsOf(rest) }
+    case 'insert':
+      if (below === undefined) return misused()
+      return {
+        op: 'insert',
+        stream,
+        module: await moduleName(second, client, older),
+        below,
+        ...optionsOf(rest),
+      }
+    case 'set':
+      if (second.includes('=')) {
+        const { options } = optionsOf([second, ...rest])
+        const module = await labelFor(client, stream, second.split('=', 1)[0]!)
+        return { op: 'configure', stream, module, options }
+      }
+      if (rest.length === 0) return misused()
+      return { op: 'configure', stream, module: second, options: optionsOf(rest).options }
+    case 'remove':
+      return rest.length === 0 ? { op: 'remove', stream, module: second } : misused()
+    case 'ioctl':
+      if (rest.length > 1) return misused()
+      return {
+        op: 'ioctl',
+        stream,
+        command: second,
+        ...(rest[0] === undefined ? {} : { argument: jsonOf(rest[0]) }),
+      }
+  }
+}
+
+/**
+ * Resolves a module's name. If `word` is a file path, or a package that the node lacks, loads it into the node first.
+ */
+async function moduleName(word: string, client: ControlClient, older: OlderChoice): Promise<string> {
+  const file = findModuleFile(word, '.')
+  if (!isModulePath(word) && (file === null || (await client.plumbing()).modules.includes(word))) return word
+  const { loaded = [] } = await client.change({ op: 'load', file: file ?? resolve(word), ...older })
+  if (loaded.length === 1) return loaded[0]!
+  throw new StackError('ERR_BAD_ARGUMENT', `${word} brought ${loaded.length} modules: ${loaded.join(', ')}`, {
+    hint: 'they are loaded now: push one of them by its name',
+  })
+}
+
+/** Picks the default instance of a stream: the only one that has settings. @param key - a setting to be changed */
+async function labelFor(client: ControlClient, name: string, key: string): Promise<string> {
+  const { streams } = await client.plumbing()
+  const instances = streams.find(stream => stream.name === name)?.instances ?? []
+  // Return the name if the stream is unknown (the node reports that) or has only a driver, which holds its settings (as
+  // tcp does).
+  if (instances.length === 0 || instances.at(-1)!.label === name) return name
+  const labels = instances
+    .filter(({ kind, settings }) => kind === 'module' && settings !== null)
+    .map(({ label }) => label)
+  if (labels.length === 1) return labels[0]!
+  if (labels.length === 0)
+    throw new StackError('ERR_NOT_FOUND', `${name} has no module with settings`, {
+      hint: `push one first: putnext plumb NODE push ${name} MODULE ${key}=VALUE`,
+    })
+  throw new UsageError(
+    `${name} has ${labels.length} modules with settings: which one is meant?`,
+    `write: putnext plumb NODE set ${name} ${labels.join('|')} ${key}=VALUE`,
+  )
+}
+
+function jsonOf(text: string): unknown {
+  try {
+    return parseJson(text)
+  } catch (error) {
+    throw new UsageError(`"${text.slice(0, 80)}" is ${jsonProblem(error)}`)
+  }
+}
+
+/** Parses `key=value` words. */
+export function optionsOf(words: readonly string[]): { options?: Record<string, unknown> } {
+  const pairs = words.map(word => pairOf(word, 'a KEY=VALUE'))
+  try {
+    return pairs.length === 0
+      ? {}
+      : { options: Object.fromEntries(pairs.map(([key, text]) => [key, readWord(text)])) }
+  } catch (error) {
+    throw new UsageError(`a value is ${jsonProblem(error)}`)
+  }
+}
+
+async function show(
+  invocation: Invocation,
+  client: ControlClient,
+  [wanted]: readonly string[],
+): Promise<void> {
+  const [view, { name, links }] = await Promise.all([client.plumbing(), client.status()])
+  reportPlumbing(invocation, { ...view, name, links }, wanted)
+}
+
+export type NodePlumbing = PlumbingView & Pick<NodeStatus, 'name' | 'links'>
+
+/** @param wanted - the name of one link or stream */
+export function reportPlumbing({ args, out }: Invocation, view: NodePlumbing, wanted?: string): void {
+  const all = args.flag('all')
+  const links = new Map(view.links.map(link => [link.name, link]))
+  const shown = view.streams.filter(({ name }) =>
+    wanted === undefined ? all || links.has(name) : name === wanted,
+  )
+  if (wanted !== undefined && shown.length === 0) {
+    const hint = didYouMean(wanted, [...new Set(view.streams.map(({ name }) => name))])
+    throw new StackError('ERR_NOT_FOUND', `${view.name} has no link or stream "${wanted}"`, { hint })
+  }
+  const document: PlumbingView & { name: string } = {
+    name: view.name,
+    streams: shown,
+    modules: view.modules,
+  }
+  out.report(document, () => {
+    const reported = new Set<string>()
+    const lines = shown.flatMap(stream => {
+      const link = links.get(stream.name)
+      const about = link === undefined ? null : `${link.state}, ${link.addresses.join(', ') || 'no address'}`
+      const isPlain = all && wanted === undefined && !out.verbose && about === null && stream.error === null
+      return isPlain && stream.instances.length === 2
+        ? wrapLine(plainLine(out, stream, reported), '  ', out.columns)
+        : streamLines(out, stream, about)
+    })
+    if (wanted === TCP_STREAM && shown.length > 0)
+      lines.push(out.style('dim', `its settings: putnext plumb ${args.required('NODE')} set tcp`))
+    return lines.length === 0 ? `${view.name} has no links` : lines.join('\n')
+  })
+}
+
+/**
+ * One line for a stream that has only a head and a driver.
+ * @param reported - driver texts that were already printed and are not repeated
+ */
+function plainLine(out: Output, stream: StreamView, reported: Set<string>): string {
+  const driver = stream.instances[1]!
+  const text = instanceText(out, driver)
+  const fresh = text === '' || reported.has(`${driver.label} ${text}`) ? '' : `  ${text}`
+  reported.add(`${driver.label} ${text}`)
+  return `${out.style('bold', stream.name)}: ${stream.under ?? stream.instances[0]!.label}, ${driver.label}${fresh}`
+}
+
+/** Renders a stream as a tree: its upper end, its modules and its driver, each with counters. */
+export function streamLines(out: Output, stream: StreamView, about: string | null): string[] {
+  const title = `${out.style('bold', stream.name)}${about === null ? '' : ` (${about})`}`
+  const trouble = stream.error === null ? [] : [`  ${out.style('red', stream.error)}`]
+  // For a linked stream, show the multiplexor above it instead of the head.
+  const nameOf = ({ kind, label }: InstanceView): string =>
+    kind === 'head' ? (stream.under ?? label) : label
+  const width = Math.max(...stream.instances.map(instance => nameOf(instance).length))
+  const rows = stream.instances.flatMap((instance, i) => {
+    const [branch, trunk] = i === stream.instances.length - 1 ? ['└─', ' '] : ['├─', '│']
+    const head = `${branch} ${nameOf(instance).padEnd(width)}  `
+    return wrapLine(head + instanceText(out, instance), trunk.padEnd(head.length), out.columns)
+  })
+  return [...[title, ...trouble].flatMap(line => wrapLine(line, '  ', out.columns)), ...rows]
+}
+
+function instanceText(out: Output, instance: InstanceView): string {
+  const { counters, settings, read, write, kind, onlyOn } = instance
+  const counted = Object.entries(counters)
+    .filter(([, value]) => out.verbose || value !== 0)
+    .map(([name, value]) => `${name} ${value}`)
+  const waits = [
+    read.bytes > 0 ? `${read.bytes} B wait up` : '',
+    write.bytes > 0 ? `${write.bytes} B wait down` : '',
+  ]
+  // Show a driver's settings only with --verbose: they can be long, as TCP's are.
+  const isReported = settings !== null && (kind === 'module' || (kind === 'driver' && out.verbose))
+  const reported = isReported ? out.style('dim', settingsText(out, settings)) : ''
+  const rare = onlyOn === undefined ? '' : out.style('yellow', `only on processor ${onlyOn.join(', ')}`)
+  return [rare, counted.join(', '), ...waits, reported].filter(text => text !== '').join('  ')
+}
+
+/** Formats settings as JSON, truncated if long. --verbose and --json show them in full. */
+function settingsText(out: Output, settings: unknown): string {
+  const text = JSON.stringify(settings)
+  return out.verbose || text.length <= SETTINGS_MAX ? text : `${text.slice(0, SETTINGS_MAX - 1)}…`
+}

@@ -1,0 +1,133 @@
+/** Runs one command line and returns its exit code. `main.ts` passes in the real process; tests pass a substitute. */
+
+import { readFileSync } from 'node:fs'
+import { StackError } from '../../stack/base/errors.ts'
+import { PACKAGE_ROOT, withPackagePaths } from '../../stack/host/package-path.ts'
+import type { CommandSpec, GroupSpec } from './command.ts'
+import type { CommandHost } from './command-host.ts'
+import { EXIT_DONE, EXIT_INTERRUPTED, EXIT_USAGE, exitCodeOfError, UsageError } from './exit-codes.ts'
+import { commandHelp, fullHelp, groupHelp, PROGRAM_OPTIONS, shortHelp } from './help.ts'
+import { type ErrorDocument, Output } from './output.ts'
+import { parseArguments, resolveCommand } from './parse.ts'
+
+export interface CliProgram {
+  readonly commands: readonly CommandSpec[]
+  readonly groups: readonly GroupSpec[]
+  /** Commands that are not in the help. */
+  readonly internal?: readonly CommandSpec[]
+}
+
+/** The package's version. */
+export function packageVersion(): string {
+  const text = readFileSync(`${PACKAGE_ROOT}package.json`, 'utf8')
+  return (JSON.parse(text) as { version: string }).version
+}
+
+/** Builds the output from the global flags alone, for use before the command's own options can be parsed. */
+function earlyOutput(argv: readonly string[], host: CommandHost): Output {
+  const end = argv.indexOf('--')
+  const own = end < 0 ? argv : argv.slice(0, end)
+  const has = (...names: string[]): boolean => names.some(name => own.includes(name))
+  return new Output(host, {
+    json: has('--json'),
+    quiet: has('--quiet', '-q'),
+    verbose: has('--verbose', '-v'),
+    noColor: has('--no-color'),
+  })
+}
+
+/** Converts an error for JSON documents. */
+function errorDocument(error: unknown): ErrorDocument {
+  const hint = error instanceof StackError || error instanceof UsageError ? error.hint : undefined
+  const message = error instanceof Error ? error.message : String(error)
+  const code = codeOf(error)
+  return { code, message, ...(hint === undefined ? {} : { hint }) }
+}
+
+function codeOf(error: unknown): string {
+  if (error instanceof UsageError) return 'ERR_USAGE'
+  const code = (error as { code?: unknown } | null)?.code
+  return typeof code === 'string' ? code : 'ERR_INTERNAL'
+}
+
+/**
+ * @param argv - arguments without the program's name
+ * @param signal - aborted when the user interrupts
+ * @returns the exit code; never throws
+ */
+export async function runCli(
+  program: CliProgram,
+  argv: readonly string[],
+  host: CommandHost,
+  signal: AbortSignal,
+): Promise<number> {
+  const out = earlyOutput(argv, host)
+  let command: CommandSpec | null = null
+  try {
+    const resolved = resolveCommand(argv, program.commands, program.groups, program.internal)
+    if (resolved.kind !== 'command') return overview(program, resolved, out)
+    command = resolved.command
+    const args = parseArguments(resolved.args, command)
+    if (args.flag('help')) {
+      host.stdout.write(`${withPackagePaths(commandHelp(command))}\n`)
+      return EXIT_DONE
+    }
+    const run = await command.load()
+    const code = (await run({ args, out, signal, host })) ?? (signal.aborted ? EXIT_INTERRUPTED : EXIT_DONE)
+    out.finish(command.name, code, command.streams === true)
+    return code
+  } catch (error) {
+    return fail(error, command, out, signal)
+  }
+}
+
+function fail(error: unknown, command: CommandSpec | null, out: Output, signal: AbortSignal): number {
+  if (signal.aborted && (error === signal.reason || (error as Error | null)?.name === 'AbortError')) {
+    const interrupted = { code: 'ERR_INTERRUPTED', message: 'interrupted' }
+    out.finish(command?.name ?? '', EXIT_INTERRUPTED, command?.streams === true, interrupted)
+    return EXIT_INTERRUPTED
+  }
+  const code = exitCodeOfError(error)
+  const reported = errorDocument(error)
+  const hint =
+    reported.hint ??
+    (code === EXIT_USAGE
+      ? `putnext ${command === null ? '' : `${command.name} `}--help shows how`
+      : undefined)
+  const document = hint === undefined ? reported : { ...reported, hint }
+  out.error(document)
+  if (out.verbose && error instanceof Error) out.detail(error.stack ?? '')
+  out.finish(command?.name ?? '', code, command?.streams === true, document)
+  return code
+}
+
+/** Handles a command line that names no command: prints top-level help, group help, or the version. */
+function overview(
+  program: CliProgram,
+  resolved: Extract<ReturnType<typeof resolveCommand>, { kind: 'group' | 'none' }>,
+  out: Output,
+): number {
+  const version = packageVersion()
+  if (resolved.kind === 'none' && resolved.args.includes('--version')) {
+    out.report({ version }, version)
+    out.finish('', EXIT_DONE, false)
+    return EXIT_DONE
+  }
+  const args = parseArguments(
+    resolved.args,
+    resolved.kind === 'none' ? { name: '', options: PROGRAM_OPTIONS } : null,
+  )
+  const programHelp = (): string =>
+    args.flag('all') ? fullHelp(program.commands, version) : shortHelp(version)
+  const text = withPackagePaths(
+    resolved.kind === 'none' ? programHelp() : groupHelp(resolved.group, program.commands),
+  )
+  if (args.flag('help')) {
+    out.line(text)
+    return EXIT_DONE
+  }
+  const what = resolved.kind === 'none' ? 'a command' : `a command of "putnext ${resolved.group.name}"`
+  if (out.json || out.quiet) throw new UsageError(`${what} is missing`)
+  out.note(text)
+  return EXIT_USAGE
+}

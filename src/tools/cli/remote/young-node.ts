@@ -1,0 +1,34 @@
+/**
+ * Retries lookups on a freshly started node. Right after `lab up`, a node answers before it has joined its cluster and
+ * registered its services.
+ */
+import { setTimeout as delay } from 'node:timers/promises'
+import { StackError } from '../../../stack/base/errors.ts'
+
+/** Uptime in ms by which a node, and the nodes started with it, have finished registering with the store. */
+const YOUNG_MS = 4_000
+const LOOK_MS = 50
+
+export interface StartupWait {
+  /** Uptime of the node that was asked. */
+  readonly uptimeSeconds: number
+  readonly signal: AbortSignal
+  /** Minimum time to keep retrying, in ms, regardless of the node's uptime. */
+  readonly leastMs?: number
+}
+
+/** Retries `look` while its target is missing but may appear soon. @throws any error from `look` */
+export async function findSoon<T>(
+  { uptimeSeconds, signal, leastMs = 0 }: StartupWait,
+  look: () => Promise<T>,
+): Promise<T> {
+  const end = performance.now() + Math.max(YOUNG_MS - uptimeSeconds * 1_000, leastMs)
+  for (;;)
+    try {
+      return await look()
+    } catch (error) {
+      const isMissing = error instanceof StackError && error.code === 'ERR_NOT_FOUND'
+      if (!isMissing || performance.now() >= end || signal.aborted) throw error
+      await delay(LOOK_MS)
+    }
+}

@@ -1,0 +1,73 @@
+/** Runs the `putnext` command: passes this process's arguments, streams and signals to {@link runCli}. */
+import { setMaxListeners } from 'node:events'
+import type { CommandHost, MessageLog } from './command-host.ts'
+import { COMMANDS, GROUPS, INTERNAL_COMMANDS } from './commands.ts'
+import { EXIT_FAILED, EXIT_INTERRUPTED } from './exit-codes.ts'
+import { runCli } from './program.ts'
+
+/** Longest time for which a daemon that ends waits for the reader of its log, in ms. */
+const FLUSH_MS = 5_000
+
+const controller = new AbortController()
+// Each of the command's connections listens on this signal.
+setMaxListeners(0, controller.signal)
+
+// The first signal requests a clean shutdown. The second exits immediately.
+function interrupted(): void {
+  if (controller.signal.aborted) process.exit(EXIT_INTERRUPTED)
+  controller.abort(new DOMException('interrupted', 'AbortError'))
+}
+process.on('SIGINT', interrupted)
+process.on('SIGTERM', interrupted)
+let ignoresHangup = false
+process.on('SIGHUP', () => ignoresHangup || interrupted())
+
+let log: Pick<CommandHost, 'stdout' | 'stderr'> | null = null
+
+async function beginDaemon(isJson: boolean, hasProgram: boolean): Promise<MessageLog | null> {
+  const [{ keepLog, logLine }, { isatty }] = [
+    await import('../../stack/host/process-log.ts'),
+    await import('node:tty'),
+  ]
+  // Without a terminal that could be gone, SIGHUP comes from a tool such as logrotate.
+  ignoresHangup = !hasProgram && ![0, 1, 2].some(isatty)
+  log ??= keepLog(isJson)
+  Object.assign(host, log)
+  return isJson ? (level, text) => host.stderr.write(logLine(level, 'command', text)) : null
+}
+
+const host: CommandHost = {
+  // Node opens stdin at the first access.
+  get stdin() {
+    return process.stdin
+  },
+  stdout: process.stdout,
+  stderr: process.stderr,
+  env: process.env,
+  beginDaemon,
+}
+
+// Exit silently if our output's reader quits, as in `putnext capture n1 -w - | head`: there is nowhere to report it.
+for (const stream of [process.stdout, process.stderr]) {
+  stream.on('error', (error: NodeJS.ErrnoException) => {
+    // The terminal may be gone during a shutdown, and a daemon counts its lost lines.
+    if (controller.signal.aborted || log !== null) return
+    process.exit(error.code === 'EPIPE' ? 0 : EXIT_FAILED)
+  })
+}
+
+const written = (stream: NodeJS.WritableStream): Promise<void> =>
+  new Promise(resolve => {
+    stream.write('', () => resolve())
+  })
+
+async function run(): Promise<void> {
+  const program = { commands: COMMANDS, groups: GROUPS, internal: INTERNAL_COMMANDS }
+  const code = await runCli(program, process.argv.slice(2), host, controller.signal)
+  if (log !== null) setTimeout(() => process.exit(code), FLUSH_MS)
+  // Writes to a pipe are asynchronous, so exiting now would truncate the output.
+  await Promise.all([written(host.stdout), written(host.stderr)])
+  process.exit(code)
+}
+
+void run()

@@ -1,0 +1,31 @@
+/** Runs a child program on the command's terminal. Its exit code becomes the command's. */
+import { type StdioOptions, spawn } from 'node:child_process'
+import { StackError } from '../../../stack/base/errors.ts'
+import { runInForeground } from '../../../stack/host/foreground.ts'
+
+export interface ChildOptions {
+  /** Added to the environment of this process. */
+  readonly env: Readonly<Record<string, string>>
+  /** Send the program's output to stderr, because stdout is reserved for the JSON report. */
+  readonly isJson: boolean
+  /** Aborted on Ctrl-C, which is forwarded to the program. */
+  readonly interrupt: AbortSignal
+}
+
+/** @returns the program's exit code @throws StackError if the program cannot be run */
+export async function runChild(
+  [program, ...words]: readonly string[],
+  options: ChildOptions,
+): Promise<number> {
+  const { env, isJson, interrupt } = options
+  const stdio: StdioOptions = isJson ? ['inherit', 2, 2] : 'inherit'
+  const start = () => spawn(program!, words, { stdio, env: { ...process.env, ...env } })
+  try {
+    return await runInForeground(start, interrupt)
+  } catch (error) {
+    throw error === interrupt.reason ? error : cannotRun(program!, (error as NodeJS.ErrnoException).code)
+  }
+}
+
+export const cannotRun = (program: string, errno = 'EIO'): StackError =>
+  new StackError(errno === 'ENOENT' ? 'ERR_NOT_FOUND' : 'ERR_ACCESS', `cannot run ${program}: ${errno}`)

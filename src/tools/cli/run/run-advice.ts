@@ -1,0 +1,68 @@
+/** Advice from `putnext run` for programs that are not run by Node.js. Only Node.js sockets go through the node. */
+import { closeSync, openSync, readSync, realpathSync } from 'node:fs'
+import { basename } from 'node:path'
+import { findProgram } from '../../../stack/host/privilege.ts'
+
+/** Bytes read from a script to find the name of its interpreter. */
+const FIRST_LINE_BYTES = 256
+const NODE = /^node/
+/** Programs that launch other programs, which may be Node.js programs. */
+const STARTERS = new Set(
+  [
+    'sh bash dash zsh ksh fish ash busybox env make ninja time timeout nice nohup setsid sudo doas su runuser setpriv',
+    'strace ltrace gdb xargs script watch stdbuf taskset chrt ionice flock unshare nsenter tini dumb-init entr',
+  ]
+    .join(' ')
+    .split(' '),
+)
+
+/**
+ * @param program - as given on the command line
+ * @returns false if the program does not run on Node and probably starts nothing that does
+ */
+export function isForNode(program: string): boolean {
+  const path = program.includes('/') ? program : findProgram([program])
+  // If the program is missing, running it will report that.
+  if (path === null || STARTERS.has(basename(program))) return true
+  try {
+    const runner = interpreterOf(path) ?? basename(realpathSync(path))
+    return NODE.test(runner) || STARTERS.has(runner)
+  } catch {
+    return true
+  }
+}
+
+/** @returns null if the program is not a script */
+function interpreterOf(path: string): string | null {
+  const bytes = Buffer.alloc(FIRST_LINE_BYTES)
+  const file = openSync(path, 'r')
+  try {
+    readSync(file, bytes)
+  } finally {
+    closeSync(file)
+  }
+  const [first] = bytes.toString('latin1').split('\n')
+  if (!first!.startsWith('#!')) return null
+  const names = first!
+    .slice(2)
+    .trim()
+    .split(/\s+/)
+    .map(word => basename(word))
+  // In "#!/usr/bin/env -S node --flag", the interpreter follows env and its options.
+  return (names[0] === 'env' ? names.slice(1).find(word => !/^-|=/.test(word)) : names[0]) ?? null
+}
+
+/** Where a non-Node program's sockets are opened. */
+export type OtherSockets = 'host' | 'namespace' | 'namespace without links'
+
+const WHERE: Readonly<Record<OtherSockets, string>> = {
+  host: 'it has the sockets of this host',
+  namespace: "it has the kernel's sockets in the namespace of the node, as with putnext lab exec",
+  'namespace without links':
+    "it has the kernel's sockets in the namespace of the node, and the kernel has no links there",
+}
+
+export function runAdvice(program: string, node: string, sockets: OtherSockets): string {
+  const name = basename(program)
+  return `Node does not run ${name}: ${WHERE[sockets]}. To connect through the node's own stack: putnext socks ${node} -- ${name} ...`
+}

@@ -1,0 +1,70 @@
+/** `putnext run`: runs a Node.js program with its sockets on a node's stack. */
+import type { StdioOptions } from 'node:child_process'
+import { basename, dirname } from 'node:path'
+import { isInOneProcess } from '../../../lab/file/topology.ts'
+import { LabDirectory } from '../../../lab/lab-directory.ts'
+import { execInNode, kernelAdvice } from '../../../lab/netns/exec.ts'
+import { runInLab } from '../../../lab/netns/privileges.ts'
+import { RunningLab } from '../../../lab/running-lab.ts'
+import { portPathBeside } from '../../../node/control/state-dir.ts'
+import { loadShim } from '../../../stack/host/shim.ts'
+import { clusterEnvironment, dropsPreload, withPreload } from '../../../stack/ipc/program/environment.ts'
+import type { CommandRun } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+import { nodeClient } from '../remote/node-target.ts'
+import { runChild } from './child.ts'
+import { isForNode, type OtherSockets, runAdvice } from './run-advice.ts'
+
+export const run: CommandRun = async invocation => {
+  const { args, out, signal, host } = invocation
+  const node = args.required('NODE')
+  if (args.rest.length === 0)
+    throw new UsageError('the command is missing', `write: putnext run ${node} -- node app.js`)
+  const client = nodeClient(invocation)
+  const lab = labOf(client.path)
+  const again = lab === null ? null : runInLab(lab, signal)
+  if (again !== null) {
+    out.handOver()
+    return await again
+  }
+  const inside =
+    lab === null ? null : { lab: new RunningLab(lab, loadShim()), name: basename(client.path, '.sock') }
+  const [program] = args.rest
+  if (!isForNode(program!)) out.warn(runAdvice(program!, node, socketsOf(inside)))
+  const advice = dropsPreload(args.rest)
+  if (advice !== null) out.warn(advice)
+  const { path, processors = 1 } = await client.programPort(portPathBeside(client.path))
+  // Child processes inherit the preload too.
+  const NODE_OPTIONS = withPreload(host.env['NODE_OPTIONS'])
+  const env = {
+    NODE_OPTIONS,
+    PUTNEXT_PORT: path,
+    PUTNEXT_CONTROL: client.path,
+    ...clusterEnvironment(processors),
+  }
+  const stdio = out.json ? (['inherit', 2, 2] as const) : 'inherit'
+  const exitCode =
+    inside === null
+      ? await runChild(args.rest, { env, isJson: out.json, interrupt: signal })
+      : await execInNode(inside.lab, inside.name, args.rest, signal, {
+          stdio: stdio as StdioOptions,
+          env,
+        })
+  out.report({ node, command: args.rest, exitCode })
+  return exitCode
+}
+
+/** Returns where the sockets of non-Node programs will be opened. */
+function socketsOf(inside: { readonly lab: RunningLab; readonly name: string } | null): OtherSockets {
+  if (inside === null) return 'host'
+  return kernelAdvice(inside.lab, inside.name) === null ? 'namespace' : 'namespace without links'
+}
+
+/**
+ * Returns the node's lab if it has namespaces. The program then runs in the node's namespace, where lab names resolve.
+ */
+function labOf(socket: string): string | null {
+  const folder = dirname(socket)
+  const topology = new LabDirectory(basename(folder), dirname(folder)).readTopology()
+  return topology === null || isInOneProcess(topology) ? null : topology.name
+}

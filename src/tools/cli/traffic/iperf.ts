@@ -1,0 +1,206 @@
+/** `putnext iperf`: throughput of a node's own stack, against iperf3 or another node. */
+
+import type { IperfOptions } from '../../../node/control/requests.ts'
+import type { EndLine, IntervalLine, IperfLine, StartLine } from '../../../node/services/iperf/lines.ts'
+import { iperfDocument } from '../../../node/services/iperf/report.ts'
+import { callName } from '../../../stack/base/call-name.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { EXIT_DONE, UsageError } from '../exit-codes.ts'
+import { packageVersion } from '../program.ts'
+import { findHost } from '../remote/host-port.ts'
+import { nodeClient } from '../remote/node-target.ts'
+import { endText, intervalText, startText } from './iperf-text.ts'
+
+const CLIENT_ONLY = [
+  'time',
+  'bytes',
+  'blockcount',
+  'parallel',
+  'udp',
+  'reverse',
+  'bidir',
+  'length',
+  'bitrate',
+  'omit',
+] as const
+
+export const iperf: CommandRun = async invocation => {
+  const { args, out, host, signal } = invocation
+  const name = args.string('client')
+  if (args.flag('server') === (name !== undefined))
+    throw new UsageError(
+      'one of -s and -c HOST',
+      'as server: putnext iperf NODE -s; as client: putnext iperf NODE -c HOST',
+    )
+  const options = name === undefined ? serverOptions(invocation) : clientOptions(invocation, name)
+  if (name === undefined) await out.beginDaemon()
+  const raw = args.flag('iperf3-json')
+  const test = new ShownTest(invocation, raw)
+  // Show a waiting message: the other side's results arrive some time after the last interval.
+  let stopWaiting = out.waiting(name === undefined ? 'waiting for the node' : `waiting for ${name}`)
+  try {
+    for await (const line of linesOf(invocation, options)) {
+      stopWaiting()
+      test.take(line)
+      if (name !== undefined) stopWaiting = out.waiting(`waiting for ${name}`)
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error
+  } finally {
+    stopWaiting()
+  }
+  const documents = test.documents()
+  const document = name === undefined ? documents : (documents[0] ?? {})
+  if (raw) for (const one of documents) host.stdout.write(`${JSON.stringify(one, null, 2)}\n`)
+  else if (name === undefined) out.report({ tests: documents })
+  else out.report(document)
+  return EXIT_DONE
+}
+
+/** A client tries one address at a time, since a server would take a second connection for a part of the test. */
+async function* linesOf(invocation: Invocation, options: IperfOptions): AsyncGenerator<IperfLine> {
+  const client = nodeClient(invocation)
+  if (options.role === 'server') return yield* client.iperf(options, invocation.signal)
+  const attempt = async (address: string) => {
+    const rest = client.iperf({ ...options, address }, invocation.signal)
+    return { first: await rest.next(), rest }
+  }
+  const { addresses } = await findHost(client, options.address)
+  const { first, rest } = await callName(addresses, { attempt }, invocation.signal)
+  if (first.done !== true) yield first.value
+  yield* rest
+}
+
+function serverOptions({ args }: Invocation): IperfOptions {
+  for (const option of CLIENT_ONLY)
+    if (args.flag(option) || args.string(option) !== undefined)
+      throw new UsageError(`--${option} is the client's to say`)
+  return { role: 'server', ...common({ args }), once: args.flag('one-off') }
+}
+
+function common({ args }: Pick<Invocation, 'args'>): { port?: number; intervalSeconds?: number } {
+  const port = args.number('port')
+  const interval = args.number('interval')
+  return {
+    ...(port === undefined ? {} : { port }),
+    ...(interval === undefined ? {} : { intervalSeconds: interval / 1_000 }),
+  }
+}
+
+function clientOptions(invocation: Invocation, name: string): IperfOptions {
+  const { args } = invocation
+  if (args.flag('one-off')) throw new UsageError('-1 goes with -s')
+  if (args.flag('reverse') && args.flag('bidir')) throw new UsageError('one of -R and --bidir')
+  const ends = ['time', 'bytes', 'blockcount'].filter(
+    option => args.string(option) !== undefined || args.number(option) !== undefined,
+  )
+  if (ends.length > 1) throw new UsageError(`one of ${ends.map(option => `--${option}`).join(' and ')}`)
+  const bytes = args.string('bytes')
+  const blocks = args.string('blockcount')
+  const length = args.string('length')
+  const bitrate = args.string('bitrate')
+  const window = args.string('window')
+  const seconds = args.number('time')
+  const timeoutMs = args.number('connect-timeout')
+  const parallel = args.number('parallel')
+  const omit = args.number('omit')
+  const maxSegment = args.number('set-mss')
+  return {
+    role: 'client',
+    address: name,
+    ...common({ args }),
+    protocol: args.flag('udp') ? 'udp' : 'tcp',
+    direction: args.flag('bidir') ? 'both' : args.flag('reverse') ? 'reverse' : 'forward',
+    ...(seconds === undefined ? {} : { seconds: wholeSeconds('-t', seconds) }),
+    ...(bytes === undefined ? {} : { bytes: amountOf('-n', bytes, 1_024) }),
+    ...(blocks === undefined ? {} : { blocks: amountOf('-k', blocks, 1_024) }),
+    ...(parallel === undefined ? {} : { parallel }),
+    ...(omit === undefined ? {} : { omitSeconds: wholeSeconds('-O', omit) }),
+    ...(length === undefined ? {} : { blockBytes: amountOf('-l', length, 1_024) }),
+    ...(bitrate === undefined ? {} : { bitsPerSecond: bitrate === '0' ? 0 : amountOf('-b', bitrate, 1_000) }),
+    ...(window === undefined ? {} : { windowBytes: amountOf('-w', window, 1_024) }),
+    ...(maxSegment === undefined ? {} : { maxSegment }),
+    ...(timeoutMs === undefined ? {} : { timeoutMs }),
+    noDelay: args.flag('no-delay'),
+  }
+}
+
+function wholeSeconds(option: string, milliseconds: number): number {
+  if (milliseconds % 1_000 === 0) return milliseconds / 1_000
+  throw new UsageError(`${option}: iperf counts in whole seconds`)
+}
+
+const POWERS = ['', 'K', 'M', 'G', 'T']
+
+/**
+ * Parses an amount such as `100M` or `64K`.
+ * @param unit - 1024 for bytes, 1000 for bits, as in iperf3
+ * @throws UsageError
+ */
+export function amountOf(option: string, text: string, unit: 1_000 | 1_024): number {
+  const match = /^([0-9]+(?:\.[0-9]+)?)([KMGT]?)$/i.exec(text)
+  const power = POWERS.indexOf((match?.[2] ?? '').toUpperCase())
+  const amount = match === null ? Number.NaN : Math.round(Number(match[1]) * unit ** power)
+  if (amount >= 1 && Number.isSafeInteger(amount)) return amount
+  throw new UsageError(`${option}: "${text}" is not an amount`, 'write 100, 64K, 10M or 1G')
+}
+
+/** Prints a test's progress and records it for the JSON output. */
+class ShownTest {
+  private readonly invocation: Invocation
+  private readonly silent: boolean
+  private readonly done: Record<string, unknown>[] = []
+  private start: StartLine | null = null
+  private intervals: IntervalLine[] = []
+
+  constructor(invocation: Invocation, silent: boolean) {
+    this.invocation = invocation
+    this.silent = silent
+  }
+
+  take(line: IperfLine): void {
+    const { out } = this.invocation
+    const say = (text: string): void => {
+      if (!this.silent) out.line(text)
+    }
+    switch (line.kind) {
+      case 'listening':
+        return out.note(`listening on port ${line.port}; Ctrl-C ends it`)
+      case 'accepted':
+        return say(`Accepted connection from ${line.address}, port ${line.port}`)
+      case 'start':
+        this.start = line
+        this.warnOfFragments(line)
+        return say(startText(line))
+      case 'interval':
+        this.intervals.push(line)
+        return say(intervalText(line))
+      case 'end':
+        say(endText(line))
+        return this.finish(line)
+      case 'failed':
+        out.warn(line.reason)
+        return this.finish(null)
+    }
+  }
+
+  /** Warns if datagrams may be fragmented, as iperf3 does. */
+  private warnOfFragments({ parameters: { blockBytes }, segmentBytes }: StartLine): void {
+    if (segmentBytes === undefined || blockBytes <= segmentBytes) return
+    this.invocation.out.warn(
+      `datagrams of ${blockBytes} bytes may travel in fragments, and one that is lost costs the whole; up to "-l ${segmentBytes}" fits this path`,
+    )
+  }
+
+  private finish(end: EndLine | null): void {
+    if (this.start !== null) this.done.push(iperfDocument(packageVersion(), this.start, this.intervals, end))
+    this.start = null
+    this.intervals = []
+  }
+
+  /** Returns one document per test. The last test may have been interrupted. */
+  documents(): Record<string, unknown>[] {
+    this.finish(null)
+    return this.done
+  }
+}

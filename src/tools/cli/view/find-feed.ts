@@ -1,0 +1,102 @@
+/** Finds the feed that the argument LAB names. Each kind loads only its own code. */
+import { statSync } from 'node:fs'
+import { isInOneProcess, type Topology } from '../../../lab/file/topology.ts'
+import { readJournal, summarize } from '../../../lab/journal.ts'
+import { knownLabs, LabDirectory } from '../../../lab/lab-directory.ts'
+import { isAlive } from '../../../lab/netns/marks.ts'
+import { knownNodes, stateDirectory } from '../../../node/control/state-dir.ts'
+import { didYouMean } from '../../../stack/base/did-you-mean.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { Feed } from '../../view/feed.ts'
+import type { Invocation } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+import { nodeClient } from '../remote/node-target.ts'
+
+export const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === true
+
+/** A lab in one process that was killed leaves its folder behind. */
+function isThere(directory: LabDirectory): boolean {
+  const { id, owner } = summarize(readJournal(directory.journal))
+  if (id === null || !isInOneProcess(directory.readTopology())) return id !== null
+  return owner !== null && (isAlive(owner) || process.platform !== 'linux')
+}
+
+async function runningFeed(name: string, state: string): Promise<Feed> {
+  const directory = new LabDirectory(name, state)
+  const topology = directory.readTopology()
+  if (topology !== null && isInOneProcess(topology)) {
+    if (!summarize(readJournal(directory.journal)).up)
+      throw new StackError('ERR_BUSY', `the lab ${name} is not up yet`, { hint: 'wait for its lab up' })
+    return (await import('../../view/one-process-feed.ts')).oneProcessFeed(directory, topology)
+  }
+  const [{ RunningLab }, { loadShim }, { NamespaceFeed }] = await Promise.all([
+    import('../../../lab/running-lab.ts'),
+    import('../../../stack/host/shim.ts'),
+    import('../../view/namespace-feed.ts'),
+  ])
+  return new NamespaceFeed(new RunningLab(name, loadShim(), state))
+}
+
+/** Reads a lab file for a run in this process. @returns its name alone if that lab is up, and no option asks for a run */
+async function readToRun(
+  { args, out }: Invocation,
+  file: string,
+  up: readonly string[],
+): Promise<Topology | string> {
+  const { checkOwnOptions, readLab } = await import('../../../lab/file/lab-file.ts')
+  const [mode, seed] = [args.string('mode'), args.number('seed')]
+  const options = { ...(mode !== undefined && { mode }), ...(seed !== undefined && { seed }) }
+  const written = readLab(file, { ...options, warn: text => out.warn(text) })
+  const { name } = written
+  if (up.includes(name) && mode === undefined && seed === undefined) return name
+  if (written.mode === 'netns')
+    out.note(
+      `${name} is not up, so it runs in one process; for namespaces, first run: putnext lab up ${file}`,
+    )
+  const topology = written.mode === 'netns' ? readLab(file, { ...options, mode: 'inproc' }) : written
+  await checkOwnOptions(file, topology)
+  if (topology.mode !== 'sim' && topology.events !== undefined)
+    out.note(`the events of ${name} do not happen: they need virtual time, as with --mode sim`)
+  return topology
+}
+
+function onlyLab(up: readonly string[]): string {
+  if (up.length === 1) return up[0]!
+  if (up.length === 0)
+    throw new UsageError(
+      'no lab is up',
+      'name a lab file, which then runs here; "putnext lab new" writes one',
+    )
+  throw new UsageError('more than one lab is up', `say which: ${up.join(', ')}`)
+}
+
+/** @param simulated - makes the feed of a lab file in mode sim */
+export async function findFeed(
+  invocation: Invocation,
+  simulated: (topology: Topology, state: string) => Promise<Feed>,
+): Promise<Feed> {
+  const { args, out, host } = invocation
+  const state = stateDirectory(host.env)
+  const up = knownLabs(state).filter(name => isThere(new LabDirectory(name, state)))
+  const word = args.optional('LAB') ?? onlyLab(up)
+  const isLabFile = !up.includes(word) && (isFile(word) || /\.ya?ml$/.test(word))
+  const found = isLabFile ? await readToRun(invocation, word, up) : word
+  if (typeof found === 'object' && found.mode === 'sim') return simulated(found, state)
+  if (args.number('pace') !== undefined)
+    throw new UsageError(
+      '--pace is for a simulation that this command starts',
+      'name a lab file, with --mode sim',
+    )
+  if (typeof found === 'object')
+    return (await import('../../view/inproc-feed.ts')).inprocFeed(found, state, text => out.detail(text))
+  if (args.string('mode') !== undefined || args.number('seed') !== undefined)
+    throw new UsageError('--mode and --seed are for a lab that this command starts', 'name a lab file')
+  if (up.includes(found)) return runningFeed(found, state)
+  const nodes = knownNodes(host.env).filter(name => !name.includes('('))
+  if (found.endsWith('.sock') || nodes.some(name => name === found || name.endsWith(`/${found}`)))
+    return (await import('../../view/node-feed.ts')).nodeFeed(nodeClient(invocation, found))
+  const known = [...up, ...nodes]
+  throw new StackError('ERR_NOT_FOUND', `"${found}" is no file, no lab that is up and no node that runs`, {
+    hint: known.length === 0 ? 'name a lab file; "putnext lab new" writes one' : didYouMean(found, known),
+  })
+}

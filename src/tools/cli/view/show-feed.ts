@@ -1,0 +1,56 @@
+/** Shows a feed on the page until Ctrl-C. `view`, `sim replay --view` and `course start` end here. */
+import { once } from 'node:events'
+import type { Outline } from '../../../node/watch/entries.ts'
+import { Timeline } from '../../timeline/timeline.ts'
+import type { Feed } from '../../view/feed.ts'
+import { openPage } from '../../view/page-node.ts'
+import type { Shown } from '../../view/service/shown.ts'
+import type { Invocation } from '../command.ts'
+import { EXIT_DONE } from '../exit-codes.ts'
+import { openBrowser } from './open-browser.ts'
+
+type PageExtras = Pick<Shown, 'opening' | 'lesson'>
+
+/** Serves the page first, and runs the feed then. The command needs `PAGE_OPTIONS`. */
+export function showFeed(invocation: Invocation, feed: Feed, more: PageExtras = {}): Promise<number> {
+  const { args, out, signal } = invocation
+  const timeline = new Timeline(feed.outline)
+  const opening = { ...more.opening, ...(args.flag('present') && { presents: true }) }
+  const shown = { timeline, origin: feed.origin, controls: feed.controls, ...more, opening }
+  return showPage(invocation, shown, async () => {
+    const begin = (outline: Outline): void => {
+      shown.timeline = new Timeline(outline)
+    }
+    await feed.run(entries => shown.timeline.add(entries), signal, begin)
+    if (shown.controls !== null && !signal.aborted)
+      out.note(`${feed.outline.name} has ended; the page shows what happened, until Ctrl-C`)
+    shown.controls = null
+  })
+}
+
+/** Serves the page until Ctrl-C. @param meanwhile - work that begins once the page answers */
+export async function showPage(
+  { args, out, signal, host }: Invocation,
+  shown: Shown,
+  meanwhile: () => Promise<void> = async () => {},
+): Promise<number> {
+  await out.beginDaemon()
+  signal.throwIfAborted()
+  const place = {
+    address: args.string('address'),
+    port: args.number('port'),
+    needsTicket: args.flag('ticket'),
+  }
+  const page = await openPage(shown, place)
+  const closed = new AbortController()
+  try {
+    out.record({ url: page.url }, `${shown.timeline.outline.name} is at ${page.url} until Ctrl-C`)
+    if (!args.flag('no-open')) openBrowser(host, page.url, closed.signal)
+    await meanwhile()
+    if (!signal.aborted) await once(signal, 'abort')
+    return EXIT_DONE
+  } finally {
+    closed.abort()
+    await page.close()
+  }
+}

@@ -1,0 +1,161 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { gunzipSync } from 'node:zlib'
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
+import { runLine } from '../../../../test/support/cli/run-line.ts'
+import { freePort } from '../../../../test/support/free-port.ts'
+import { until } from '../../../../test/support/until.ts'
+import { readJournal, summarize } from '../../../lab/journal.ts'
+import { titled } from '../../../stack/host/testing/requirements.ts'
+import type { LabAnswer, NowAnswer, WhyAnswer } from '../../timeline/answers.ts'
+import type { CommandHost } from '../command-host.ts'
+import { COMMANDS, GROUPS } from '../commands.ts'
+import { openerOf } from './open-browser.ts'
+
+const PROGRAM = { commands: COMMANDS, groups: GROUPS }
+const folder = mkdtempSync(join(tmpdir(), 'pn-view-'))
+const env = { PUTNEXT_STATE_DIR: join(folder, 's') }
+const lab = join(folder, 'lab.yaml')
+writeFileSync(lab, 'version: 1\nname: x\nnodes: {a: , b: }\nlinks: [a -- b]\nevents: [at 1s: cut a--b]\n')
+const LOST = `version: 1
+name: lost
+mode: sim
+nodes: {s: {services: {store: {directory: /s}}}, c: }
+links: [{endpoints: [c, s], impair: {delay: 10ms}}]
+events: [at 0s: backup s, at 1s: restore s for=100ms]`
+afterAll(() => rmSync(folder, { recursive: true }))
+
+/** Runs a command that serves the page. */
+async function show(line: string) {
+  const port = await freePort()
+  const interrupt = new AbortController()
+  const said = runLine(PROGRAM, `${line} --port ${port}`, { env, signal: interrupt.signal })
+  const stop = () => {
+    interrupt.abort()
+    return said
+  }
+  onTestFinished(async () => void (await stop()))
+  const ask = async <T>(path: string): Promise<T> =>
+    (await fetch(`http://127.0.0.1:${port}/api/${path}`)).json() as T
+  const when = (condition: (now: NowAnswer) => boolean) =>
+    until(() => delay(50).then(() => ask<NowAnswer>('now').then(condition, () => false)))
+  return { ask, when, stop, port }
+}
+
+const isCut = ({ moment }: NowAnswer): boolean => moment.links['a--b']!.isCut
+
+describe('view', () => {
+  it('runs a lab file, where a second view finds it, and that one outlasts the lab', async () => {
+    const first = await show(`view ${lab}`)
+    await until(() => summarize(readJournal(join(env.PUTNEXT_STATE_DIR, 'x/journal'))).up)
+    await first.when(({ abilities }) => abilities !== null)
+    const second = await show('view --present')
+    await second.when(({ extent, abilities }) => abilities !== null && extent.seconds > 0)
+    expect((await second.ask<LabAnswer>('lab')).opening.presents).toBe(true)
+    const said = await first.stop()
+    expect(said).toMatchObject({ code: 0, stdout: `x is at http://127.0.0.1:${first.port}/ until Ctrl-C\n` })
+    expect(said.stderr).toContain('x is not up, so it runs in one process')
+    await second.when(({ abilities }) => abilities === null)
+    expect((await second.stop()).stderr).toContain('x has ended; the page shows what happened')
+  })
+
+  it('plays the events of a simulation at its pace', async () => {
+    const page = await show(`view ${lab} --mode sim --pace 10 --seed 9`)
+    await page.when(now => isCut(now) && now.abilities?.pace === 10)
+    expect((await page.ask<LabAnswer>('lab')).origin).toBe('virtual time, seed 9')
+  })
+
+  it('opens no page after Ctrl-C', async () => {
+    const said = await runLine(PROGRAM, `view ${lab}`, { env, signal: AbortSignal.abort() })
+    expect(said).toMatchObject({ code: 130, stdout: '' })
+  })
+
+  it('shows the seed of a campaign that has lost data, at the first wrong answer', async () => {
+    const file = join(folder, 'lost.yaml')
+    writeFileSync(file, LOST)
+    expect((await runLine(PROGRAM, `sim run ${file} --seeds 1 --seconds 0.3`, { env })).code).toBe(3)
+    const page = await show('sim replay 1 --view')
+    await page.when(({ findings }) => findings.length > 0)
+    const { opening } = await page.ask<LabAnswer>('lab')
+    const why = await page.ask<WhyAnswer>(`why?q={"id":${opening.selected}}`)
+    expect(why.event).toMatchObject({ isProblem: true, key: opening.filter!.key })
+    expect(JSON.stringify(why)).toContain('restore s')
+    expect(why.event.text).not.toContain('undefined')
+    expect(why.causes[0]!.event.text).toMatch(/has done: read \S+ → null$/)
+    expect((await page.stop()).code).toBe(3)
+  })
+
+  it.each([
+    ['view', 2, 'no lab is up'],
+    ['view nothing', 1, 'is no file, no lab that is up and no node that runs'],
+    [`view ${join(folder, 'lap.yaml')}`, 1, 'there is no file'],
+    [`view ${lab} --pace 2`, 2, 'with --mode sim'],
+    [`lab record ${lab}`, 2, 'the file is missing'],
+    [`lab record ${lab} -o ${join(folder, 'no/r.jsonl')}`, 1, 'there is no folder'],
+  ])('%s says what is wrong', async (line, code, text) => {
+    expect(await runLine(PROGRAM, line, { env })).toMatchObject({
+      code,
+      stderr: expect.stringContaining(text),
+    })
+  })
+
+  it('opens a browser only for a person at a desktop', () => {
+    const opener = (isTTY: boolean, env: object) =>
+      openerOf({ stdout: { isTTY }, env } as CommandHost, 'linux')
+    expect(opener(true, { DISPLAY: ':0' })).toBe('xdg-open')
+    expect([
+      opener(false, { DISPLAY: ':0' }),
+      opener(true, {}),
+      opener(true, { DISPLAY: ':0', SUDO_USER: 'anna' }),
+    ]).toEqual([null, null, null])
+  })
+})
+
+describe('lab record', () => {
+  it('writes what view shows, also if the file is cut off or lacks its last line end', async () => {
+    const zipped = join(folder, 'r.jsonl.gz')
+    const said = await runLine(PROGRAM, `lab record ${lab} --mode sim --seconds 3 -o ${zipped} --json`, {
+      env,
+    })
+    const text = gunzipSync(readFileSync(zipped)).toString()
+    expect(JSON.parse(said.stdout).result.entries).toBe(text.split('\n').length - 2)
+    const plain = join(folder, 'plain')
+    writeFileSync(plain, text.slice(0, -20))
+    writeFileSync(zipped, readFileSync(zipped).subarray(0, -40))
+    const unended = join(folder, 'unended')
+    writeFileSync(unended, text.slice(0, text.indexOf('\n', text.indexOf('"action":"cut"'))))
+    for (const file of [plain, zipped, unended]) {
+      const page = await show(`view ${file}`)
+      await page.when(now => isCut(now) && now.abilities === null)
+      expect((await page.stop()).stderr).not.toContain('warning')
+    }
+  })
+
+  it('reports the lines that view skips, and does not take them for events that came too fast', async () => {
+    const file = join(folder, 'bad.jsonl')
+    await runLine(PROGRAM, `lab record ${lab} --mode sim --seconds 1.1 -o ${file}`, { env })
+    writeFileSync(file, 'no entry\n{"type":"gap","node":"stranger","us":0,"count":1}\n', { flag: 'a' })
+    const page = await show(`view ${file}`)
+    await page.when(isCut)
+    expect((await page.ask<NowAnswer>('now')).extent.leftOut).toBe(0)
+    expect((await page.stop()).stderr).toContain('left out 2 lines')
+  })
+
+  it('ends a lab that runs after its seconds', async () => {
+    const said = await runLine(PROGRAM, `lab record ${lab} --seconds 0.05 -o ${join(folder, 'live.jsonl')}`, {
+      env,
+    })
+    expect(said).toMatchObject({ code: 0, stdout: expect.stringMatching(/^[1-9]\d* entries/) })
+    expect(existsSync(join(env.PUTNEXT_STATE_DIR, 'x'))).toBe(false)
+  })
+
+  it.skipIf(!existsSync('/dev/full'))(
+    titled('ends by itself when the disk is full', !existsSync('/dev/full') ? 'no /dev/full' : ''),
+    async () => {
+      const said = await runLine(PROGRAM, `lab record ${lab} -o /dev/full`, { env })
+      expect(said).toMatchObject({ code: 1, stderr: expect.stringContaining('ends early: the disk is full') })
+    },
+  )
+})

@@ -1,0 +1,127 @@
+/** `putnext wg show`, in the formats of wg(8). */
+
+import { knownNodes } from '../../../node/control/state-dir.ts'
+import { counted } from '../../../stack/base/counted.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { TunnelPeerStatus, TunnelStatus } from '../../../stack/driver/wireguard/status.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+import { nodeClient } from '../remote/node-target.ts'
+
+interface ShownLink extends TunnelStatus {
+  readonly node: string
+  readonly link: string
+}
+
+type Cells = readonly (string | number)[]
+
+const NONE = '(none)'
+const HIDDEN = '(hidden)'
+const keepaliveOf = (peer: TunnelPeerStatus): string | number => peer.persistentKeepalive || 'off'
+const perPeer =
+  (cells: (peer: TunnelPeerStatus) => Cells) =>
+  ({ peers }: TunnelStatus): Cells[] =>
+    peers.map(peer => [peer.publicKey, ...cells(peer)])
+
+const FIELDS: Readonly<Record<string, (link: TunnelStatus) => Cells[]>> = {
+  'public-key': link => [[link.publicKey]],
+  'listen-port': link => [[link.listenPort]],
+  peers: perPeer(() => []),
+  endpoints: perPeer(peer => [peer.endpoint ?? NONE]),
+  'allowed-ips': perPeer(peer => [peer.allowedIps.join(' ') || NONE]),
+  'latest-handshakes': perPeer(peer => [peer.latestHandshake]),
+  transfer: perPeer(peer => [peer.receivedBytes, peer.sentBytes]),
+  'persistent-keepalive': perPeer(peer => [keepaliveOf(peer)]),
+  dump: link => [
+    [HIDDEN, link.publicKey, link.listenPort, 'off'],
+    ...perPeer(peer => [
+      peer.hasPresharedKey ? HIDDEN : NONE,
+      peer.endpoint ?? NONE,
+      peer.allowedIps.join(',') || NONE,
+      peer.latestHandshake,
+      peer.receivedBytes,
+      peer.sentBytes,
+      keepaliveOf(peer),
+    ])(link),
+  ],
+}
+
+export const wgShow: CommandRun = async invocation => {
+  const { args, out, host } = invocation
+  const node = args.optional('NODE') ?? 'all'
+  const field = args.optional('FIELD')
+  if (field !== undefined && !Object.hasOwn(FIELDS, field))
+    throw new UsageError(`there is no field "${field}"`, `fields: ${Object.keys(FIELDS).join(', ')}`)
+  // The socket of a node that was killed is still there, and must not hide the others.
+  const ofAll = (): Promise<ShownLink[]>[] =>
+    knownNodes(host.env).map(name => linksOf(invocation, name).catch(() => []))
+  const links = node === 'all' ? (await Promise.all(ofAll())).flat() : await linksOf(invocation, node)
+  const hint = 'start one with "putnext node run wg0.conf"'
+  if (links.length === 0 && node !== 'all')
+    throw new StackError('ERR_NOT_FOUND', `${node} has no WireGuard link`, { hint })
+  if (links.length === 0) out.note(`no running node has a WireGuard link; ${hint}`)
+  const isNamed = node === 'all' || links.length > 1
+  const rows = (link: ShownLink): string[] =>
+    FIELDS[field!]!(link).map(cells => [...(isNamed ? [link.link] : []), ...cells].join('\t'))
+  out.report(
+    { links },
+    field === undefined ? links.map(linkText).join('\n\n') : links.flatMap(rows).join('\n'),
+  )
+}
+
+async function linksOf(invocation: Invocation, node: string): Promise<ShownLink[]> {
+  const client = nodeClient(invocation, node)
+  const shown: ShownLink[] = []
+  for (const { name, driver } of (await client.status()).links) {
+    if (driver !== 'wireguard') continue
+    const { answer } = await client.change({ op: 'ioctl', stream: name, command: 'wireguard.show' })
+    shown.push({ node, link: name, ...(answer as TunnelStatus) })
+  }
+  return shown
+}
+
+function linkText({ node, link, publicKey, listenPort, peers }: ShownLink): string {
+  const head = [
+    `interface: ${link}`,
+    ...(node === link ? [] : [`  node: ${node}`]),
+    `  public key: ${publicKey}`,
+    `  private key: ${HIDDEN}`,
+    `  listening port: ${listenPort}`,
+  ]
+  const recentFirst = peers.toSorted((a, b) => b.latestHandshake - a.latestHandshake)
+  return [head.join('\n'), ...recentFirst.map(peerText)].join('\n\n')
+}
+
+function peerText(peer: TunnelPeerStatus): string {
+  const { endpoint, latestHandshake, receivedBytes, sentBytes, persistentKeepalive } = peer
+  const age = Math.floor(Date.now() / 1_000) - latestHandshake
+  return [
+    `peer: ${peer.publicKey}`,
+    peer.hasPresharedKey && `preshared key: ${HIDDEN}`,
+    endpoint !== null && `endpoint: ${endpoint}`,
+    `allowed ips: ${peer.allowedIps.join(', ') || NONE}`,
+    latestHandshake > 0 && `latest handshake: ${age > 0 ? `${secondsText(age)} ago` : 'Now'}`,
+    receivedBytes + sentBytes > 0 &&
+      `transfer: ${bytesText(receivedBytes)} received, ${bytesText(sentBytes)} sent`,
+    persistentKeepalive > 0 && `persistent keepalive: every ${secondsText(persistentKeepalive)}`,
+  ]
+    .filter(line => line !== false)
+    .join('\n  ')
+}
+
+function secondsText(seconds: number): string {
+  const parts = {
+    day: seconds / 86_400,
+    hour: (seconds / 3_600) % 24,
+    minute: (seconds / 60) % 60,
+    second: seconds % 60,
+  }
+  return Object.entries(parts)
+    .flatMap(([unit, count]) => (count < 1 ? [] : [counted(Math.floor(count), unit)]))
+    .join(', ')
+}
+
+function bytesText(bytes: number): string {
+  const power = Math.min(Math.floor(Math.log2(bytes || 1) / 10), 4)
+  return power === 0 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(2)} ${'KMGT'[power - 1]}iB`
+}

@@ -1,0 +1,118 @@
+/** `putnext farm`: the backends behind a virtual address, as a text diagram. */
+
+import { setTimeout as delay } from 'node:timers/promises'
+import type { BackendView, FarmView } from '../../../../distributed/service/balancer/balanced-farm.ts'
+import type { BalancerStatus } from '../../../../distributed/service/balancer/service.ts'
+import type { ControlClient } from '../../../../node/control/client.ts'
+import type { FarmRequest } from '../../../../node/control/requests.ts'
+import { counted } from '../../../../stack/base/counted.ts'
+import { addressesOfHost, splitHostPort } from '../../../../stack/base/hosts.ts'
+import type { CommandRun } from '../../../cli/command.ts'
+import { UsageError } from '../../../cli/exit-codes.ts'
+import { tableText } from '../../../cli/output.ts'
+import { nodeClient } from '../../../cli/remote/node-target.ts'
+
+const WATCH_MS = 1_000
+/** Width of the longest bar, in characters. */
+const BAR = 20
+const CHANGES = ['drain', 'undrain', 'add', 'remove'] as const
+
+export const farm: CommandRun = async invocation => {
+  const { args, out, signal } = invocation
+  const client = nodeClient(invocation)
+  const action = args.optional('ACTION') ?? 'status'
+  const backend = args.optional('BACKEND')
+  if (action === 'status') {
+    if (backend !== undefined) throw new UsageError('status takes no backend', 'it shows all of them')
+    if (!args.flag('watch')) {
+      const status = await client.farm()
+      return out.report(status, () => statusText(status))
+    }
+    while (!signal.aborted) {
+      const status = await client.farm()
+      out.record(status, `${statusText(status)}\n`)
+      await delay(WATCH_MS, undefined, { signal }).catch(() => {})
+    }
+    return
+  }
+  const op = CHANGES.find(each => each === action)
+  if (op === undefined)
+    throw new UsageError(`farm knows no action "${action}"`, `known: status, ${CHANGES.join(', ')}`)
+  if (backend === undefined) throw new UsageError(`${op} needs a backend`, `as in: farm NODE ${op} 10.0.0.3`)
+  const of = args.string('of')
+  const request: FarmRequest = {
+    op,
+    backend: await placeOf(client, backend),
+    weight: args.flag('spare') ? 0 : (args.number('weight') ?? 1),
+    ...(of === undefined ? {} : { of }),
+  }
+  const status = await client.changeFarm(request)
+  out.report(status, () => statusText(status))
+}
+
+/**
+ * Resolves a backend's address. If a lab node has several addresses, prefers an address that is already serving, then
+ * an address of the farm's family.
+ */
+async function placeOf(client: ControlClient, backend: string): Promise<string> {
+  const [name = '', port] = splitHostPort(backend)
+  const { hosts = {} } = await client.status()
+  const known = addressesOfHost(hosts, name)
+  if (known.length === 0) return backend
+  const { farms } = await client.farm()
+  const serving = farms.flatMap(({ backends }) => backends.map(({ address }) => address))
+  const isLike = (address: string): boolean =>
+    farms.some(each => each.address.includes(':') === address.includes(':'))
+  const address = known.find(each => serving.includes(each)) ?? known.find(isLike) ?? known[0]!
+  if (port === undefined) return address
+  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
+}
+
+/** Formats the balancer's status for display. */
+export function statusText({ counters, farms, serves }: BalancerStatus): string {
+  const { broken = 0, evicted = 0, refused = 0 } = counters
+  const trouble = [
+    ...(serves ? [] : ['another balancer serves now; this one takes over if it ends']),
+    ...farms
+      .filter(({ backends }) => backends.length > 0 && backends.every(({ share }) => share === 0))
+      .map(({ address }) => `no backend serves new clients of ${address}: bring back a backend, or add one`),
+    ...farms.flatMap(muteTexts),
+    ...(refused === 0 ? [] : [`${refused} connections were refused, because no backend was healthy`]),
+    ...(broken === 0 ? [] : [`${counted(broken, 'connection')} ended with their backends`]),
+    ...(evicted === 0 ? [] : [`${evicted} connections were forgotten, since there were too many`]),
+  ]
+  return [...farms.map(farmText), ...trouble].join('\n')
+}
+
+/** Warnings for backends that pass health checks but answer no client. A check uses only the backend's own address. */
+const muteTexts = ({ address, backends, mode }: FarmView): string[] =>
+  backends
+    .filter(({ isMute, state }) => isMute && state === 'well')
+    .map(
+      each =>
+        `${each.address} answers checks, but no client: ${mode === 'direct' ? `it needs the address ${address}, too` : `what it sends to ${address} must come here`}`,
+    )
+
+function farmText({ address, backends, mode, ports, protocol, service }: FarmView): string {
+  const from = service === null ? '' : `, backends of "${service}"`
+  const head = `${address} ${protocol} ${ports.join(', ')} (${mode}${from})`
+  if (backends.length === 0) return `${head}\n  no backend serves`
+  const most = Math.max(...backends.map(({ share }) => share))
+  const counted = mode === 'requests' ? ['REQUESTS', 'IN HAND'] : ['CONNECTIONS']
+  return `${head}\n${tableText([['BACKEND', 'HEALTH', 'SHARE', '', ...counted], ...backends.map(each => rowOf(each, most))])}`
+}
+
+function rowOf(backend: BackendView, most: number): string[] {
+  const { address, connections, port, requests, share, state, weight } = backend
+  const host = address.includes(':') && port !== 0 ? `[${address}]` : address
+  const bar = '█'.repeat(most === 0 ? 0 : Math.round((share / most) * BAR))
+  const health = weight === 0 ? `${state}, spare` : state
+  return [
+    port === 0 ? address : `${host}:${port}`,
+    health,
+    `${(100 * share).toFixed(1)} %`,
+    bar,
+    ...(requests === null ? [] : [String(requests)]),
+    String(connections),
+  ]
+}

@@ -1,0 +1,63 @@
+/**
+ * Calls a centre through a node of this machine. A person with a ticket calls as that person, since a centre must tell
+ * people apart: the node only carries the bytes of their TLS connection. Without a ticket, the node is the caller.
+ */
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
+import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
+import type { ControlClient } from '../../../../node/control/client.ts'
+import { placeWithTicket } from '../../../../node/control/ticket-place.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import { relay } from '../../../../stack/socket/relay.ts'
+import type { Invocation } from '../../../cli/command.ts'
+import { dialNode } from '../../../cli/remote/dial.ts'
+import { findHost } from '../../../cli/remote/host-port.ts'
+import { CALL_MS, type NodeService, throughNode } from '../remote/node-calls.ts'
+import { throughKernel } from '../remote/store-address.ts'
+
+const LOOPBACK = '127.0.0.1'
+
+export function nodeCaller(invocation: Invocation, control: ControlClient, service: NodeService): RpcCaller {
+  const asNode = throughNode(control, service, invocation.signal)
+  if (placeWithTicket(invocation.host.env) === null) return asNode
+  let caller = asPerson(invocation, control, service)
+  return {
+    call: (procedure, value) =>
+      caller.call(procedure, value).catch(error => {
+        if (caller === asNode || !(error instanceof StackError) || error.code !== 'ERR_ACCESS') throw error
+        // The ticket may be for another cluster. A user of the control socket controls the node anyway.
+        const reason = error.message.replace(/^the centre at [^:]*: /, '')
+        if (!reason.includes('does not offer RPC with TLS'))
+          invocation.out.warn(`calling as the node, since the centre refuses your ticket: ${reason}`)
+        caller = asNode
+        return asNode.call(procedure, value)
+      }),
+  }
+}
+
+function asPerson({ signal, host }: Invocation, control: ControlClient, service: NodeService): RpcCaller {
+  return {
+    async call(procedure, value) {
+      const found = await findHost(control, service.address ?? LOOPBACK)
+      const { socket: far } = await dialNode(
+        control,
+        found,
+        { toPort: service.port, timeoutMs: CALL_MS },
+        signal,
+      )
+      far.on('error', () => {})
+      const server = createServer(near => {
+        server.close()
+        void relay(near, far)
+      })
+      try {
+        await once(server.listen(0, LOOPBACK), 'listening')
+        const place = { ...service, address: LOOPBACK, port: (server.address() as AddressInfo).port }
+        return await throughKernel(place, signal, host.env).call(procedure, value)
+      } finally {
+        server.close()
+        far.destroy()
+      }
+    },
+  }
+}

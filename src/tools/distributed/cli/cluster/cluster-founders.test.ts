@@ -1,0 +1,45 @@
+import { describe, expect, it } from 'vitest'
+import { MemberStage, type MembersTold } from '../../../../distributed/store/protocol/store-types.ts'
+import { checkIsNew, checkWaits, ofVotes } from './cluster-founders.ts'
+
+const told = (name: string, self: bigint, stage: MemberStage = MemberStage.WAITING): MembersTold => ({
+  ...{
+    cluster: 0n,
+    name,
+    self,
+    stage,
+    address: '10.0.0.1',
+    port: 1,
+    term: 0,
+    members: [],
+    witness: '',
+    witnessSilent: false,
+  },
+})
+
+describe('who can found a store together', () => {
+  it('nodes that wait', () => {
+    checkWaits('n2', told('n2', 2n), 'n1')
+    checkIsNew('n2', told('n2', 2n), [told('n1', 1n)])
+  })
+
+  it('none that has a store', () => {
+    expect(() => checkWaits('n2', told('n2', 2n, MemberStage.ALONE), 'n1')).toThrow('n2 has its store alone')
+    expect(() => checkWaits('n2', told('n2', 2n, MemberStage.LEADING), 'n1')).toThrow('n2 belongs to a store')
+  })
+
+  it('none twice, and no two of one name', () => {
+    expect(() => checkIsNew('n1', told('n1', 1n), [told('n1', 1n)])).toThrow('n1 is named twice')
+    expect(() => checkIsNew('b/n1', told('n1', 2n), [told('n1', 1n)])).toThrow('call their store "n1"')
+  })
+})
+
+it('an even number of votes: what it means, unless a quorum device makes it odd', () => {
+  expect(ofVotes(2, false)).toContain('if one is down, the store waits')
+  expect(ofVotes(4, false)).toContain('4 members go on without 1, as 3 do. To go on without 2')
+  expect([ofVotes(3, false), ofVotes(2, true)]).toEqual([null, null])
+})
+
+it('an odd number of votes does not need a quorum device', () => {
+  expect(ofVotes(3, true)).toContain('with 3 members does not need its quorum device')
+})

@@ -1,0 +1,57 @@
+/** Checks whether nodes can share a store. */
+
+import { MemberStage, type MembersTold } from '../../../../distributed/store/protocol/store-types.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+
+/**
+ * Checks that a node is still waiting to join a store.
+ * @param first - the node that would found the store
+ * @throws StackError `ERR_NOT_SUPPORTED` if `node` has a standalone store, `ERR_ALREADY` if it already shares a store
+ */
+export function checkWaits(node: string, { stage }: MembersTold, first: string): void {
+  if (stage === MemberStage.ALONE) throw hasItAlone(node)
+  if (stage === MemberStage.WAITING) return
+  const hint =
+    node === first
+      ? `"putnext cluster add ${node} NEW" adds a node to that store`
+      : `to join it, type "putnext cluster add ${node} ${first}"; or stop ${node}, remove its directory, if its data may be deleted, and start it again`
+  throw new StackError('ERR_ALREADY', `${node} belongs to a store already; nothing was founded`, { hint })
+}
+
+/** @throws StackError `ERR_BAD_ARGUMENT` if this node, or another with the same name, was already listed */
+export function checkIsNew(node: string, reported: MembersTold, before: readonly MembersTold[]): void {
+  const same = before.find(({ name }) => name === reported.name)
+  if (same === undefined) return
+  if (same.self === reported.self)
+    throw new StackError('ERR_BAD_ARGUMENT', `${node} is named twice; nothing was founded`, {
+      hint: 'name each node once',
+    })
+  throw new StackError('ERR_BAD_ARGUMENT', `two of these nodes call their store "${reported.name}"`, {
+    hint: `give ${node} another "name" in services.store, and start it again`,
+  })
+}
+
+/** @throws StackError `ERR_NOT_SUPPORTED` if the node has only its own loopback, where others would reach themselves */
+export function checkHasAddress(node: string, { address }: MembersTold): void {
+  if (address !== '127.0.0.1') return
+  throw new StackError('ERR_NOT_SUPPORTED', `${node} has no address at which other members can reach it`, {
+    hint: 'give it a link with an address, and start it again: "kernel: true" serves only clients',
+  })
+}
+
+export const hasItAlone = (node: string): StackError =>
+  new StackError('ERR_NOT_SUPPORTED', `${node} has its store alone`, {
+    hint: 'write "replicated: true" and a new directory in services.store of its configuration, and start it again',
+  })
+
+/** Advice if the number of votes is even without a quorum device, or odd with a quorum device. Otherwise null. */
+export function ofVotes(votes: number, hasDevice: boolean): string | null {
+  if (votes % 2 === 1 && hasDevice)
+    return `a store with ${votes === 1 ? 'one member' : `${votes} members`} does not need its quorum device, which helps an even number of them. "putnext cluster witness NODE none" takes it away`
+  if (votes % 2 === 1 || votes === 0 || hasDevice) return null
+  const more = 'add a member, or a quorum device with "putnext cluster witness"'
+  if (votes === 2)
+    return `two members need each other: if one is down, the store waits. To go on then, ${more}`
+  const down = votes / 2 - 1
+  return `${votes} members go on without ${down}, as ${votes - 1} do. To go on without ${down + 1}, ${more}`
+}

@@ -1,0 +1,135 @@
+/** `putnext cluster`: manages which nodes share a store. */
+import { isIP } from 'node:net'
+import { ETCD_CLUSTER } from '../../../../distributed/service/etcd-client/store-server.ts'
+import { Group } from '../../../../distributed/store/client/group.ts'
+import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
+import { MemberStage, type MembersTold } from '../../../../distributed/store/protocol/store-types.ts'
+import type { CommandRun, Invocation } from '../../../cli/command.ts'
+import { nodeClient } from '../../../cli/remote/node-target.ts'
+import { storeCallerOf } from '../remote/node-store.ts'
+import { NodeStoreCaller } from '../remote/node-store-caller.ts'
+import { checkHasAddress, checkIsNew, checkWaits, hasItAlone, ofVotes } from './cluster-founders.ts'
+import { placeOfDevice, refusedAt } from './quorum-device.ts'
+
+const STAGES: Readonly<Record<MemberStage, string>> = {
+  [MemberStage.ALONE]: 'has its store alone',
+  [MemberStage.WAITING]: 'waits to be founded or added',
+  [MemberStage.FOLLOWING]: 'follows',
+  [MemberStage.LEADING]: 'leads',
+}
+
+function groupOf(invocation: Invocation, node?: string): Group {
+  const { out, signal } = invocation
+  return new Group(storeCallerOf(invocation, signal, node).way, { signal, say: text => out.note(text) })
+}
+
+/** A node on another machine is named by its address, and reached through a local node. */
+function groupAt(invocation: Invocation, node: string, via: string): Group {
+  if (isIP(node) === 0) return groupOf(invocation, node)
+  const { args, out, signal } = invocation
+  const place = { addresses: [node], port: args.number('port') ?? STORE_PORT, hint: OTHER_HINT }
+  const { way } = new NodeStoreCaller(nodeClient(invocation, via), place, signal)
+  return new Group(way, { signal, say: text => out.note(text) })
+}
+
+const OTHER_HINT =
+  'a node there waits for others if its file has services: {store: {directory: DIRECTORY, replicated: true}}'
+
+export const clusterFound: CommandRun = async invocation => {
+  const [first, ...others] = invocation.args.list('NODE') as [string, ...string[]]
+  const places: MembersTold[] = []
+  // Founding a store cannot be undone, so run all checks first.
+  const reported = await Promise.all([first, ...others].map(node => groupAt(invocation, node, first).here()))
+  for (const [index, node] of [first, ...others].entries()) {
+    const place = reported[index]!
+    checkWaits(node, place, first)
+    checkIsNew(node, place, places)
+    if (others.length > 0) checkHasAddress(node, place)
+    places.push(place)
+  }
+  const group = groupOf(invocation, first)
+  await group.found()
+  for (const place of places.slice(1)) await group.add(place)
+  report(invocation, await group.members())
+}
+
+export const clusterAdd: CommandRun = async invocation => {
+  const node = invocation.args.required('NEW')
+  const place = await groupAt(invocation, node, invocation.args.required('NODE')).here()
+  if (place.stage === MemberStage.ALONE) throw hasItAlone(node)
+  checkHasAddress(node, place)
+  await changed(invocation, group => group.add(place))
+}
+
+export const clusterRemove: CommandRun = invocation =>
+  changed(invocation, group => group.remove(memberOf(invocation)))
+
+export const clusterTransfer: CommandRun = invocation =>
+  changed(invocation, group => group.lead(memberOf(invocation)))
+
+/** Returns the MEMBER argument. If NODE was given as LAB/NODE, MEMBER may have the same prefix, which is removed. */
+function memberOf({ args }: Invocation): string {
+  const node = args.required('NODE')
+  const member = args.required('MEMBER')
+  const lab = node.slice(0, node.lastIndexOf('/') + 1)
+  return member.startsWith(lab) ? member.slice(lab.length) : member
+}
+
+export const clusterWitness: CommandRun = async invocation => {
+  const statusOf = (node: string) => nodeClient(invocation, node).status()
+  const place = await placeOfDevice(invocation.args.required('PLACE'), statusOf)
+  await changed(invocation, group => group.setWitness(place).catch(error => refusedAt(place, error)))
+}
+
+export const clusterMembers: CommandRun = async invocation => {
+  const reported = await groupOf(invocation).members()
+  if (reported.stage !== MemberStage.FOLLOWING) return report(invocation, reported)
+  // Only a leader knows which members answer, so ask each of them.
+  const caller = storeCallerOf(invocation)
+  const members = await Promise.all(
+    reported.members.map(async one =>
+      one.id === reported.self || (await caller.answers(one)) ? one : { ...one, silent: true, leads: false },
+    ),
+  )
+  invocation.signal.throwIfAborted()
+  report(invocation, { ...reported, members })
+}
+
+async function changed(invocation: Invocation, act: (group: Group) => Promise<void>): Promise<void> {
+  const group = groupOf(invocation)
+  await act(group)
+  report(invocation, await group.members())
+}
+
+function report({ out }: Invocation, reported: MembersTold): void {
+  const { name, stage, term, cluster, members, witness, witnessSilent } = reported
+  const shown = members.map(({ id: _, ...member }) => member)
+  const device = witness === '' ? [] : [`quorum device ${witness}${witnessSilent ? ' does not answer' : ''}`]
+  const state =
+    name === ETCD_CLUSTER ? 'keeps the store: "etcdctl member list" shows its members' : STAGES[stage]
+  const isLed = shown.some(({ leads }) => leads)
+  out.report({ cluster: `${cluster}`, name, state, term, members: shown, witness, witnessSilent }, () =>
+    shown.length === 0
+      ? `${name} ${state}`
+      : [...shown.map(member => lineOf(member, isLed)), ...device].join('\n'),
+  )
+  if (shown.length === 0) return
+  if (isLed) {
+    const text = ofVotes(shown.filter(({ votes }) => votes).length, witness !== '')
+    if (text !== null) out.note(text)
+    return
+  }
+  if (shown.some(one => one.name === name))
+    out.warn('no member leads: that needs a majority of members that can reach each other')
+  else out.warn(`${name} is no longer a member: ask one of these`)
+}
+
+function lineOf(
+  { name, address, port, votes, leads, behind, silent }: Omit<MembersTold['members'][number], 'id'>,
+  isLed: boolean,
+): string {
+  const answering = !votes ? 'gets the log, and has no vote yet' : isLed ? 'follows' : 'has a vote'
+  const what = leads ? 'leads' : silent ? 'does not answer' : answering
+  const lag = behind > 0 ? `, ${behind} entries behind` : ''
+  return `${name.padEnd(12)} ${`${address}:${port}`.padEnd(22)} ${what}${lag}`
+}

@@ -1,0 +1,56 @@
+import { expect, it } from 'vitest'
+import type { NodeProgress } from '../../../../distributed/service/centre/config/part.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import type { Invocation } from '../../../cli/command.ts'
+import type { CentreCall } from '../centre/call-centre.ts'
+import { waitForNodes } from './config-wait.ts'
+
+/** @param states - of each node, one for each poll, or the failure of that poll; the last one stays */
+function wait(
+  states: Record<string, (NodeProgress['state'] | StackError)[]>,
+  absent: string[],
+  timeoutMs = 600_000,
+) {
+  const invocation = { args: { number: () => timeoutMs }, out: { progress() {}, progressDone() {} } }
+  const call = async (_: string, { nodes }: { nodes: string[] }) => ({
+    nodes: nodes.map(name => {
+      const left = states[name]!
+      const state = left.length > 1 ? left.shift() : left[0]
+      if (state instanceof StackError) throw state
+      return { name, state, reason: null }
+    }),
+  })
+  const effects = [{ nodes: Object.keys(states), keys: [], restart: [], packages: [] }]
+  return waitForNodes(invocation as unknown as Invocation, call as CentreCall, {
+    effects,
+    restarted: [],
+    absent,
+  })
+}
+
+it('waits for nodes that restart for the change, but not for one that was absent before', async () => {
+  const outcome = await wait(
+    { a: ['absent', 'absent', 'applied'], late: ['behind', 'absent', 'applied'], off: ['absent'] },
+    ['late', 'off'],
+  )
+  expect(outcome).toMatchObject({
+    isGood: true,
+    lines: ['applied by 2 nodes: a, late', 'waits for the return of 1 node: off'],
+  })
+})
+
+it('goes on after a lost connection, until its time is over, but not after a refusal', async () => {
+  const lost = new StackError('ERR_CONN_RESET', 'the connection was lost')
+  expect(await wait({ a: ['behind', lost, lost, 'applied'] }, [])).toMatchObject({ isGood: true })
+  await expect(wait({ a: [lost] }, [], 0)).rejects.toThrow('the change is made, but no centre says')
+  await expect(wait({ a: [new StackError('ERR_ACCESS', 'refused'), 'applied'] }, [])).rejects.toThrow(
+    'refused',
+  )
+})
+
+it('fails if a node that was present does not return', async () => {
+  expect(await wait({ a: ['applied'], b: ['absent'] }, [], 0)).toMatchObject({
+    isGood: false,
+    lines: ['applied by 1 node: a', 'no return in time of 1 node: b'],
+  })
+})

@@ -1,0 +1,54 @@
+/** `putnext fs cp`: files and directories, to and from a server. */
+
+import { copyAllFiles } from '../../../../distributed/service/nfs-client/copy-files.ts'
+import type { CopyPlace, CopyProgress } from '../../../../distributed/service/nfs-client/index.ts'
+import { isFilesPlace } from '../../../../distributed/service/nfs-client/place.ts'
+import { sizeText } from '../../../../node/services/files/listing.ts'
+import { counted } from '../../../../stack/base/counted.ts'
+import type { CommandRun } from '../../../cli/command.ts'
+import { EXIT_DONE, EXIT_FAILED, UsageError } from '../../../cli/exit-codes.ts'
+import type { Output } from '../../../cli/output.ts'
+import { FileServers } from './fs-server.ts'
+
+/**
+ * Delay in ms before a copy shows progress, and the interval between updates. Without a terminal, updates are rarer.
+ */
+const EVERY_MS = 1_000
+
+export const fsCopy: CommandRun = invocation => {
+  const { args, out, signal } = invocation
+  const [from, to] = [args.list('FROM'), args.required('TO')]
+  if (!from.every(isFilesPlace) && !isFilesPlace(to))
+    throw new UsageError('neither FROM nor TO is on a server', 'write nfs://HOST/EXPORT/PATH for one of them')
+  return FileServers.use(invocation, async servers => {
+    const placeOf = async (text: string): Promise<CopyPlace> =>
+      isFilesPlace(text) ? servers.files(text) : text
+    const sources: CopyPlace[] = []
+    for (const each of from) sources.push(await placeOf(each))
+    const options = { recursive: args.flag('recursive'), preserve: args.flag('preserve'), signal }
+    const done = await copyAllFiles(sources, await placeOf(to), { ...options, onProgress: progressOn(out) })
+    out.progressDone()
+    for (const path of done.skipped)
+      out.warn(`${path} was left out: it is not a file, directory or symbolic link`)
+    const failed = done.failed.map(({ path, error }) => ({ path, code: error.code, message: error.message }))
+    for (const { message } of failed) out.warn(message)
+    const missing = failed.length === 0 ? '' : `; not copied: ${failed.length}`
+    out.report(
+      { from: from[0], sources: from, to, ...done, failed },
+      `${counted(done.files, 'file')} copied, ${sizeText(done.bytes)}${missing}`,
+    )
+    return failed.length === 0 ? EXIT_DONE : EXIT_FAILED
+  })
+}
+
+function progressOn(out: Output): (progress: CopyProgress) => void {
+  const began = performance.now()
+  let shownAt = began
+  return ({ files, bytes, path }) => {
+    const now = performance.now()
+    if (now - shownAt < EVERY_MS) return
+    shownAt = now
+    const speed = sizeText((bytes * 1_000) / (now - began))
+    out.progress(`${counted(files, 'file')}, ${sizeText(bytes)}, ${speed}/s: ${path}`)
+  }
+}

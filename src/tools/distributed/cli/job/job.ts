@@ -1,0 +1,356 @@
+/** `putnext job`: programs that a cluster runs. */
+
+import { existsSync } from 'node:fs'
+import { basename } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { type JobOptions, Jobs, type Printed } from '../../../../distributed/service/jobs/client.ts'
+import { exitCodeOf, hasJobEnded, stateOf } from '../../../../distributed/service/jobs/job.ts'
+import { type KnownJob, type Task, TaskState } from '../../../../distributed/service/jobs/jobs-types.ts'
+import { JOBS_PORT } from '../../../../distributed/service/jobs/limits.ts'
+import type { Sending } from '../../../../distributed/service/jobs/send-file.ts'
+import { counted } from '../../../../stack/base/counted.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import type { CommandRun, Invocation } from '../../../cli/command.ts'
+import { EXIT_FAILED, ExitError, UsageError } from '../../../cli/exit-codes.ts'
+import { tableText } from '../../../cli/output.ts'
+import { pairOf } from '../../../cli/parse.ts'
+import { nodeClient } from '../../../cli/remote/node-target.ts'
+import { throughNode } from '../remote/node-calls.ts'
+import { inLine } from '../remote/node-store.ts'
+
+const HINT =
+  'a node takes jobs if its file has cluster: {name: NAME, store: ADDRESS} and services: {member: true, jobs: {directory: DIRECTORY, cpus: N}}'
+const WAITS = new Set(['JOBS_SHOW', 'JOBS_OUTPUT'])
+const WAIT_MS = 20_000
+const LOOK_MS = 2_000
+/** Timeout in ms for submitting a job, which includes copying its files to a second node. */
+const SUBMIT_MS = 600_000
+/** Show upload progress only after this many ms. */
+const SENDING_SHOWN_MS = 1_000
+
+/** @param signal - aborts calls; defaults to the command's signal */
+function jobsOf(invocation: Invocation, signal = invocation.signal): Jobs {
+  const node = invocation.args.required('NODE')
+  const service = {
+    name: 'jobs',
+    node,
+    port: invocation.args.number('port') ?? JOBS_PORT,
+    hint: HINT,
+    timeoutMs: (procedure: string) =>
+      WAITS.has(procedure) ? WAIT_MS : procedure === 'JOBS_REQUEST' ? SUBMIT_MS : undefined,
+  }
+  // Pass `true`: the node is on this machine, because control ports are always local sockets.
+  return new Jobs(throughNode(nodeClient(invocation), service, signal), () => {}, true)
+}
+
+/** Matches the id of a MapReduce job. */
+const MAPREDUCE_ID = /^[\da-f]{12}$/
+const mapreduceJobs = () => import('../mapreduce/mapreduce-jobs.ts')
+
+function numberOf(text: string): number {
+  if (/^[1-9]\d{0,10}$/.test(text)) return Number(text)
+  throw new UsageError(`${inLine(text)} is not a job number`, '"putnext job list NODE" shows them')
+}
+
+/** Adds the signature of the job's program and its list of files, if they lie beside it. */
+function withSignature(files: readonly string[], command: string): string[] {
+  const program = files.find(path => `./${basename(path)}` === command)
+  const beside =
+    program === undefined
+      ? []
+      : ['.minisig', '.sig'].map(ending => program + ending).filter(path => existsSync(path))
+  if (beside.length > 0 && existsSync(`${program}.sha256`)) beside.push(`${program}.sha256`)
+  return [...files, ...beside.filter(path => !files.some(given => basename(given) === basename(path)))]
+}
+
+export const jobSubmit: CommandRun = async invocation => {
+  const { args, out, signal } = invocation
+  const node = args.required('NODE')
+  if (args.rest.length === 0)
+    throw new UsageError('the command is missing', `write: putnext job submit ${node} -- COMMAND`)
+  const given = (name: string, as = name): object => {
+    const value = args.number(name) ?? args.string(name)
+    return value === undefined ? {} : { [as]: value }
+  }
+  const id = await submitted(invocation, {
+    ...given('key'),
+    ...given('name'),
+    ...given('nodes'),
+    ...given('cpus'),
+    ...given('retries'),
+    ...given('timeout', 'timeoutMs'),
+    ...given('memory'),
+    files: withSignature(args.strings('file'), args.rest[0]!),
+    environment: Object.fromEntries(args.strings('env').map(word => pairOf(word, 'NAME=VALUE'))),
+    onStack: args.flag('on-stack'),
+    isFollowed: args.flag('wait'),
+  })
+  if (!args.flag('wait')) return void out.report({ id }, `${id}`)
+  out.note(`job ${id}`)
+  // Ctrl-C cancels the job but not these calls, so that its final output is still shown.
+  const patient = jobsOf(invocation, new AbortController().signal)
+  const cancel = (): void => void patient.cancel(id).catch(() => {})
+  signal.addEventListener('abort', cancel, { once: true })
+  if (signal.aborted) cancel()
+  const begun = new AbortController()
+  void reportWait(invocation, patient, id, begun.signal).catch(() => {})
+  const print = printer(invocation)
+  let missing = 0
+  const show = (printed: Printed): Promise<void> => {
+    begun.abort()
+    missing += printed.missing
+    out.progressDone()
+    return print(printed)
+  }
+  try {
+    await patient.output(id, show, { follow: true })
+    begun.abort()
+    const known = await patient.wait(id)
+    return reportEnd(invocation, known) || checkWhole(invocation, known, missing)
+  } catch (error) {
+    begun.abort()
+    throw error instanceof StackError ? lostSight(error, node, id) : error
+  }
+}
+
+async function submitted(invocation: Invocation, options: JobOptions): Promise<number> {
+  const { args, out } = invocation
+  const jobs = jobsOf(invocation)
+  try {
+    return await jobs.submit(args.rest, { ...options, onSending: sendProgress(invocation) })
+  } finally {
+    out.progressDone()
+  }
+}
+
+/** Returns a callback that shows the progress of slow file uploads. */
+function sendProgress({ out, signal }: Invocation): (sending: Sending) => void {
+  const began = performance.now()
+  let reported = ''
+  return ({ path, step, bytes, size }) => {
+    signal.throwIfAborted()
+    const share = `${inLine(path)}: ${Math.floor((bytes / size) * 100)} %`
+    const isThere = step === 'sent' && bytes === size
+    const text = isThere
+      ? 'another node gets the files, too'
+      : `${step === 'read' ? 'reading' : 'sending'} ${share}`
+    if (text === reported || performance.now() - began < SENDING_SHOWN_MS) return
+    reported = text
+    out.progress(text)
+  }
+}
+
+/**
+ * The error when a job's output cannot be followed. It says that the job was accepted, so the user does not resubmit.
+ */
+export const lostSight = (cause: StackError, node: string, id: number): StackError =>
+  new ExitError(
+    EXIT_FAILED,
+    cause.code,
+    `job ${id} was accepted; its output cannot be shown here: ${cause.message}`,
+    {
+      cause,
+      hint: `do not submit it again: "putnext job wait ${node} ${id}" shows how it ends, "putnext job logs" at another node what it prints`,
+    },
+  )
+
+/** Reports what a job is waiting for, if it does not start soon. */
+async function reportWait({ out }: Invocation, jobs: Jobs, id: number, begun: AbortSignal): Promise<void> {
+  for (;;) {
+    await delay(LOOK_MS, undefined, { signal: begun })
+    const { job, waitsFor } = await jobs.show(id)
+    if (begun.aborted) return
+    if (stateOf(job) !== 'waiting') return out.progressDone()
+    if (waitsFor !== '') out.progress(`job ${id} waits: ${waitsFor}`)
+  }
+}
+
+/** Prints a job's output. With `--json`, stdout is reserved for the command's report. */
+function printer({ out, host }: Invocation): (printed: Printed) => Promise<void> {
+  const starts = new Map<number, bigint>()
+  return async ({ task, number, stream, bytes, missing }) => {
+    const last = starts.get(task) ?? number
+    if (number > last) out.warn(`task ${task} was started again: its output begins anew`)
+    if (number >= last) starts.set(task, number)
+    if (missing > 0) out.warn(`${missing} bytes that task ${task} printed before are not kept`)
+    if (stream === 'stdout' && !out.json) return out.bytes(bytes)
+    await new Promise<void>(resolve => {
+      host.stderr.write(bytes, () => resolve())
+    })
+  }
+}
+
+/** Fails if output was lost: a user who saves it must know that it is incomplete. @returns the exit code */
+function checkWhole({ out }: Invocation, { id, job }: KnownJob, missing: number): number {
+  // For a task that exited with 0, `trouble` can only mean lost output.
+  const isCut = job.tasks.some(({ exitCode, trouble }) => exitCode === 0 && trouble !== '')
+  if (missing === 0 && !isCut) return 0
+  const message = `job ${id} succeeded, but part of its output is lost`
+  out.warn(message)
+  out.failed({ code: 'ERR_DAMAGED', message })
+  return EXIT_FAILED
+}
+
+function reportEnd({ out }: Invocation, known: KnownJob): number {
+  const exitCode = exitCodeOf(known.job)
+  const { cancelled, tasks } = known.job
+  if (cancelled !== '') out.warn(`job ${known.id}: ${cancelled}`)
+  for (const [index, { trouble, node }] of tasks.entries())
+    if (trouble !== '' && trouble !== cancelled)
+      out.warn(`task ${index}${node === '' ? '' : ` on ${node}`}: ${trouble}`)
+  out.report(documentOf(known))
+  return exitCode < 0 ? EXIT_FAILED : exitCode
+}
+
+export const jobWait: CommandRun = async invocation => {
+  const job = invocation.args.required('JOB')
+  if (MAPREDUCE_ID.test(job)) return (await mapreduceJobs()).waitFor(invocation, job)
+  return reportEnd(invocation, await jobsOf(invocation).wait(numberOf(job), invocation.signal))
+}
+
+export const jobList: CommandRun = async invocation => {
+  const { out } = invocation
+  const [own, others] = await Promise.allSettled([
+    jobsOf(invocation).list(),
+    mapreduceJobs().then(({ listed }) => listed(invocation)),
+  ])
+  const jobs = own.status === 'fulfilled' ? own.value : []
+  if (own.status === 'rejected') {
+    // A node without the job service refuses the connection, but may still have MapReduce jobs to list.
+    const isWithout = own.reason instanceof StackError && own.reason.code === 'ERR_CONN_REFUSED'
+    if (!isWithout || (others.status === 'fulfilled' && others.value === null)) throw own.reason
+    if (others.status === 'rejected') throw others.reason
+  } else if (others.status === 'rejected')
+    out.warn(`MapReduce jobs are not shown: ${(others.reason as Error).message}`)
+  const listed = others.status === 'fulfilled' ? (others.value ?? []) : []
+  const rows = jobs.map(known => {
+    const { name, nodes } = known.job.order
+    return [`${known.id}`, stateOf(known.job), inLine(name), counted(nodes, 'node'), endText(known)]
+  })
+  const all = [...rows, ...listed.map(({ row }) => row)]
+  const documents = [...jobs.map(documentOf), ...listed.map(({ document }) => document)]
+  out.report(documents, all.length === 0 ? 'no jobs' : tableText(all))
+}
+
+function endText({ job, waitsFor }: KnownJob): string {
+  const state = stateOf(job)
+  if (state === 'waiting') return `waits: ${waitsFor}`
+  const nodes = job.tasks.flatMap(({ node }) => (node === '' ? [] : [node])).join(' ')
+  return state === 'failed'
+    ? `${nodes}: ${howItEnded(job.tasks.find(({ exitCode }) => exitCode !== 0)!)}`
+    : nodes
+}
+
+const howItEnded = ({ exitCode, trouble }: Task): string =>
+  [exitCode < 0 ? '' : `exit code ${exitCode}`, trouble].filter(Boolean).join(', ')
+
+export const jobShow: CommandRun = async invocation => {
+  const asked = invocation.args.required('JOB')
+  if (MAPREDUCE_ID.test(asked)) return (await mapreduceJobs()).show(invocation, asked)
+  const known = await jobsOf(invocation).show(numberOf(asked))
+  const { id, job, waitsFor } = known
+  const rows = job.tasks.map((task, index) => {
+    const state = { [TaskState.WAITING]: 'waits', [TaskState.RUNNING]: 'runs', [TaskState.ENDED]: 'ended' }
+    const starts = task.starts > 1 ? `started ${task.starts} times` : ''
+    const end = task.state === TaskState.RUNNING ? '' : howItEnded(task)
+    return [`task ${index}`, task.node || '-', state[task.state], [end, starts].filter(Boolean).join(', ')]
+  })
+  const lines = [
+    `job ${id}, ${stateOf(job)}: ${job.order.command.map(word => inLine(word, ' ')).join(' ')}`,
+    ...(waitsFor === '' ? [] : [`waits: ${waitsFor}`]),
+    tableText(rows),
+  ]
+  invocation.out.report(documentOf(known), lines.join('\n'))
+}
+
+export const jobLogs: CommandRun = async invocation => {
+  const { args, out, signal } = invocation
+  const task = args.number('task')
+  const asked = args.required('JOB')
+  if (MAPREDUCE_ID.test(asked))
+    throw new UsageError('a MapReduce job prints nothing', '"putnext job show" shows its progress')
+  const id = numberOf(asked)
+  const jobs = jobsOf(invocation)
+  const print = printer(invocation)
+  if (args.flag('all')) {
+    const earlier = (await jobs.earlier(id)).filter(start => task === undefined || start.task === task)
+    for (const start of earlier) {
+      out.note(`task ${start.task}, an earlier start on ${start.node}:`)
+      await jobs.outputOf(id, start, printer(invocation))
+    }
+    if (earlier.length > 0) out.note('the last start:')
+  }
+  const options = { follow: args.flag('follow'), signal, ...(task === undefined ? {} : { task }) }
+  await jobs.output(id, print, options)
+}
+
+export const jobCancel: CommandRun = async invocation => {
+  const { args, out } = invocation
+  const asked = args.list('JOB')
+  for (const job of asked) if (!MAPREDUCE_ID.test(job)) numberOf(job)
+  const jobs = jobsOf(invocation)
+  const cancelled: (number | string)[] = []
+  const ended: { readonly id: number | string; readonly state: string }[] = []
+  const failures: unknown[] = []
+  for (const job of asked)
+    try {
+      const id = MAPREDUCE_ID.test(job) ? job : Number(job)
+      const end =
+        typeof id === 'string'
+          ? await (await mapreduceJobs()).cancel(invocation, id)
+          : endOf(await jobs.cancel(id))
+      if (end === null) cancelled.push(id)
+      else {
+        ended.push({ id, state: end.state })
+        out.note(`job ${id} had ended: ${end.state}${end.why === '' ? '' : `, ${end.why}`}`)
+      }
+    } catch (error) {
+      // Keep cancelling the other jobs.
+      failures.push(error)
+    }
+  for (const failure of failures.slice(1)) out.warn((failure as Error).message)
+  if (failures.length > 0) throw failures[0]
+  out.report({ cancelled, ended })
+}
+
+/** @returns null if the job has not ended */
+function endOf({ job }: KnownJob): { readonly state: string; readonly why: string } | null {
+  if (!hasJobEnded(job)) return null
+  const failed = job.tasks.find(({ exitCode }) => exitCode !== 0)
+  return { state: stateOf(job), why: failed === undefined ? '' : howItEnded(failed) }
+}
+
+/** Describes a job for `--json` output. */
+function documentOf({ id, job, waitsFor }: KnownJob): object {
+  const { order, submitter, submittedMs, beganMs, endedMs, tasks } = job
+  const time = (ms: number): string | null => (ms === 0 ? null : new Date(ms).toISOString())
+  const { name, command, nodes, cpus, memory, retries, timeoutMs, onStack } = order
+  return {
+    id,
+    name,
+    state: stateOf(job),
+    exitCode: endedMs === 0 ? null : exitCodeOf(job),
+    command,
+    nodes,
+    cpus,
+    memory,
+    retries,
+    timeoutMs,
+    onStack,
+    submitter: submitter || null,
+    files: order.files.map(file => ({ name: file.name, size: file.size })),
+    submitted: time(submittedMs),
+    began: time(beganMs),
+    ended: time(endedMs),
+    waitsFor: waitsFor || null,
+    tasks: tasks.map(({ state, node, number, starts, failures, exitCode, trouble }) => ({
+      state: ['waiting', 'running', 'ended'][state],
+      node: node || null,
+      number: `${number}`,
+      starts,
+      failures,
+      exitCode: exitCode < 0 ? null : exitCode,
+      trouble: trouble || null,
+    })),
+  }
+}

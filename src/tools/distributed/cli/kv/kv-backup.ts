@@ -1,0 +1,158 @@
+/** Backups on disk: the folder that `putnext kv save` makes, and the inputs of `kv save --survivor` and `kv load`. */
+
+import { closeSync, existsSync, fstatSync, openSync, readdirSync, readSync, rmSync, statSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { BoltFault } from '../../../../distributed/service/etcd/bolt-reader.ts'
+import { SnapshotReader } from '../../../../distributed/service/etcd/snapshot-reader.ts'
+import type { StoreClient } from '../../../../distributed/store/client/client.ts'
+import { INCOMPLETE, isOfJournal, refuseIncomplete } from '../../../../distributed/store/journal/files.ts'
+import { prefixEnd } from '../../../../distributed/store/protocol/bytes.ts'
+import {
+  KEY_BYTES,
+  type KeyValue,
+  type PeopleRecords,
+  type Range,
+  VALUE_BYTES,
+} from '../../../../distributed/store/protocol/store-types.ts'
+import { openStore } from '../../../../distributed/store/server/open.ts'
+import { readSurvivor } from '../../../../distributed/store/server/restored.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import { HostDisk } from '../../../../stack/machine/host-disk.ts'
+import { peopleOf } from '../remote/store-people.ts'
+
+export type SavedKey = Pick<KeyValue, 'key' | 'value' | 'lease'>
+
+export interface Backup {
+  readonly revision: bigint
+  readonly people: PeopleRecords | null
+  /** Whether it has users of etcd itself, whose password hashes cannot be used here. */
+  readonly hasEtcdUsers: boolean
+  keys(): AsyncIterable<SavedKey> | Iterable<SavedKey>
+  close(): Promise<void> | void
+}
+
+export interface BackupSource {
+  readonly keys: AsyncIterable<SavedKey>
+  people(): Promise<PeopleRecords | null>
+}
+
+/** Page size of reads, in bytes. Limiting by key count would make the store count all remaining keys for each page. */
+const PAGE_BYTES = 512 * 1024
+const HINT = 'name a folder of "putnext kv save", or a file of "etcdctl snapshot save"'
+const DISK = new HostDisk(null)
+
+/** Yields all keys as of one revision. */
+export async function* allKeys(
+  store: Pick<StoreClient, 'look'>,
+  more: Partial<Range> = {},
+): AsyncGenerator<KeyValue> {
+  const end = prefixEnd('')
+  let revision = 0n
+  for (let key = ''; ; ) {
+    const found = await store.look({ ...more, key, end, revision, bytes: PAGE_BYTES })
+    revision ||= found.revision
+    const { values } = found.range
+    yield* values
+    if (!found.range.more || values.length === 0) return
+    key = `${values.at(-1)!.key}\0`
+  }
+}
+
+/**
+ * Makes a backup, which gets its name only when it is complete. A killed process leaves FOLDER.partial, which no
+ * command or node accepts, and which the next attempt replaces.
+ * @throws StackError `ERR_ALREADY`; `ERR_BUSY` if another process is making it
+ */
+export async function makeBackup<T>(folder: string, fill: (copy: StoreClient) => Promise<T>): Promise<T> {
+  const whole = resolve(folder)
+  const draft = `${whole}.partial`
+  const left = existsSync(draft) ? await DISK.list(draft) : []
+  if (existsSync(whole) || (left.length > 0 && !left.includes(INCOMPLETE)))
+    throw new StackError('ERR_ALREADY', `${existsSync(whole) ? folder : draft} is there already`, {
+      hint: 'name a new folder for each copy',
+    })
+  // Only its owner can read this folder, which will hold password hashes.
+  await DISK.makeFolder(draft)
+  const lock = await DISK.lock(join(draft, INCOMPLETE))
+  const empty = (): void => {
+    for (const name of readdirSync(draft)) if (name !== INCOMPLETE) rmSync(join(draft, name))
+  }
+  try {
+    empty()
+    await DISK.syncFolder(draft)
+    const copy = await openStore(draft)
+    const result = await fill(copy).finally(() => copy.close())
+    await DISK.remove(join(draft, INCOMPLETE))
+    await DISK.syncFolder(draft)
+    await DISK.rename(draft, whole)
+    await DISK.syncFolder(dirname(whole))
+    return result
+  } catch (error) {
+    // The marker goes last, in case this process is killed meanwhile.
+    if (existsSync(draft)) empty()
+    rmSync(draft, { recursive: true, force: true })
+    throw error
+  } finally {
+    await lock.release()
+  }
+}
+
+/** Reads the directory of one member, without changing it. @param warn - gets the risk */
+export async function openSurvivor(directory: string, warn: (text: string) => void): Promise<BackupSource> {
+  const { look, people, term, index } = await readSurvivor(DISK, directory)
+  warn(
+    `this member may lack acknowledged changes, and have unacknowledged ones. Its log ends in term ${term}, at entry ${index}: ` +
+      'of several survivors, use the one with the highest term, then entry',
+  )
+  return { keys: allKeys({ look }), people: async () => people }
+}
+
+/** @throws StackError if the path is not a backup, is damaged, or contains a key that a store would reject */
+export async function openBackup(path: string): Promise<Backup> {
+  const found = statSync(path, { throwIfNoEntry: false })
+  if (found === undefined) throw new StackError('ERR_NOT_FOUND', `there is no ${path}`)
+  if (found.isFile()) return openSnapshot(path)
+  if (found.isDirectory()) refuseIncomplete(path, await DISK.list(path))
+  // Opening any other folder would create a new store there, which would look like an empty backup.
+  if (!found.isDirectory() || !readdirSync(path).some(isOfJournal))
+    throw new StackError('ERR_NOT_FOUND', `${path} is not a copy of a store`, { hint: HINT })
+  const copy = await openStore(path)
+  const { revision } = await copy.api.status()
+  const people = await peopleOf(copy.api)
+  return { revision, people, hasEtcdUsers: false, keys: () => allKeys(copy), close: () => copy.close() }
+}
+
+function openSnapshot(path: string): Backup {
+  const fd = openSync(path, 'r')
+  const read = (position: number, length: number): Buffer => {
+    const bytes = Buffer.allocUnsafe(length)
+    if (readSync(fd, bytes, 0, length, position) < length) throw new BoltFault('it is cut off')
+    return bytes
+  }
+  try {
+    const snapshot = new SnapshotReader({ size: fstatSync(fd).size, read })
+    for (const { key, value, lease } of snapshot.values())
+      if (lease === 0n && (key.length > KEY_BYTES || value.length > VALUE_BYTES))
+        throw new StackError(
+          'ERR_MSG_TOO_LONG',
+          `${path} has a key or value that is too long: ${JSON.stringify(key.slice(0, 200))}`,
+          {
+            hint: `keys have ${KEY_BYTES} bytes at most, and values ${VALUE_BYTES}: remove it in etcd, and save again`,
+          },
+        )
+    const { revision, hasEtcdUsers } = snapshot
+    return {
+      revision,
+      hasEtcdUsers,
+      people: snapshot.people(),
+      keys: () => snapshot.values(),
+      close: () => closeSync(fd),
+    }
+  } catch (error) {
+    closeSync(fd)
+    if (!(error instanceof BoltFault)) throw error
+    throw new StackError('ERR_DAMAGED', `${path} is not a complete etcd snapshot: ${error.message}`, {
+      hint: HINT,
+    })
+  }
+}

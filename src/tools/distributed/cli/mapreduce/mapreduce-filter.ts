@@ -1,0 +1,89 @@
+/** `putnext mapreduce-filter`: runs a module's functions as a filter from stdin to stdout. */
+import { readSync, writeSync } from 'node:fs'
+import type { BytesSource, Sink } from '../../../../distributed/service/mapreduce/bytes-source.ts'
+import { stepWith } from '../../../../distributed/service/mapreduce/given-job.ts'
+import { linesOf } from '../../../../distributed/service/mapreduce/lines.ts'
+import { loadSteps } from '../../../../distributed/service/mapreduce/load-steps.ts'
+import { type Step, StepKind } from '../../../../distributed/service/mapreduce/mapreduce-types.ts'
+import { Merge } from '../../../../distributed/service/mapreduce/merge.ts'
+import { TaskOutput } from '../../../../distributed/service/mapreduce/output.ts'
+import { chunksOf } from '../../../../distributed/service/mapreduce/program-steps.ts'
+import { RecordFailure, recordPosition } from '../../../../distributed/service/mapreduce/record-failure.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import type { CommandRun } from '../../../cli/command.ts'
+import { UsageError } from '../../../cli/exit-codes.ts'
+
+const NOTHING = { kind: StepKind.NOTHING, what: '' }
+const STDIN = 0
+const STDOUT = 1
+
+const PAUSE_MS = 1
+const clock = new Int32Array(new SharedArrayBuffer(4))
+
+/** Retries `act` while a non-blocking pipe is empty or full. */
+function patiently(act: () => number): number {
+  for (;;)
+    try {
+      return act()
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error
+      Atomics.wait(clock, 0, 0, PAUSE_MS)
+    }
+}
+
+/** Standard input, which is read once, in order. */
+const INPUT: BytesSource = {
+  size: Number.POSITIVE_INFINITY,
+  read: into => patiently(() => readSync(STDIN, into, 0, into.length, null)),
+  close: () => {},
+}
+
+/** Wraps the input for reduce, which needs an LF after every line, including the last. */
+function withPlainLines(input: BytesSource): BytesSource {
+  const chunks = chunksOf(linesOf(input, 0, input.size), new Set())
+  let rest: Buffer = Buffer.alloc(0)
+  const read = (into: Uint8Array): number => {
+    if (rest.length === 0) rest = chunks.next().value ?? rest
+    const count = rest.copy(into)
+    rest = rest.subarray(count)
+    return count
+  }
+  return { ...input, read }
+}
+
+const OUTPUT: Sink = {
+  write: bytes => {
+    for (let done = 0; done < bytes.length; ) done += patiently(() => writeSync(STDOUT, bytes, done))
+  },
+}
+
+export const mapreduceFilter: CommandRun = async ({ args, host }) => {
+  const kind = args.required('KIND')
+  if (!['map', 'combine', 'reduce'].includes(kind))
+    throw new UsageError(`${kind} is not map, combine or reduce`)
+  const step = stepWith(args.required('WHAT'))
+  const output = new TaskOutput(OUTPUT)
+  try {
+    await filterBy(kind, step, output, host.env)
+  } catch (error) {
+    if (!(error instanceof RecordFailure)) throw error
+    throw new StackError('ERR_HOST', `${kind} fails${recordPosition(error)}: ${error.message}`)
+  }
+  output.flush()
+}
+
+async function filterBy(
+  kind: string,
+  step: Step,
+  output: TaskOutput,
+  env: Readonly<Record<string, string | undefined>>,
+): Promise<void> {
+  if (kind === 'map') {
+    const { mapper } = await loadSteps({ map: step, combine: NOTHING, reduce: NOTHING, folder: '.' })
+    const file = env['mapreduce_map_input_file'] ?? env['map_input_file'] ?? ''
+    await mapper(linesOf(INPUT, 0, INPUT.size), output, { file, input: 0 }, new Set())
+  } else {
+    const { reducer } = await loadSteps({ map: NOTHING, combine: NOTHING, reduce: step, folder: '.' })
+    await reducer(new Merge([withPlainLines(INPUT)]), output, new Set())
+  }
+}

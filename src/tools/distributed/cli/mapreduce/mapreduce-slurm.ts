@@ -1,0 +1,109 @@
+/** Runs a job on a Slurm cluster: an array of map tasks, then an array of reduce tasks, in a shared folder. */
+
+import { randomBytes } from 'node:crypto'
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { FolderJob } from '../../../../distributed/service/mapreduce/folder-job.ts'
+import type { LeftOut } from '../../../../distributed/service/mapreduce/inputs.ts'
+import type { JobSpec } from '../../../../distributed/service/mapreduce/mapreduce-types.ts'
+import { counted } from '../../../../stack/base/counted.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
+import { spawnPiped, whenClosed } from '../../../../stack/host/pipes.ts'
+import type { Invocation } from '../../../cli/command.ts'
+
+const MAIN = `${PACKAGE_ROOT}dist/cli/main.js`
+const ERROR_SHOWN = 2_000
+
+const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`
+
+/** @throws StackError `ERR_NOT_FOUND` if Slurm is not installed, `ERR_HOST` if the job failed */
+export async function runOnSlurm(
+  { args, out, signal }: Invocation,
+  spec: JobSpec,
+  leftOut: readonly LeftOut[],
+): Promise<void> {
+  const shared = args.string('shared')
+  const name = `mapreduce-${randomBytes(6).toString('hex')}`
+  const folder = shared === undefined ? `${spec.output}.${name}` : join(resolve(shared), name)
+  const job = FolderJob.make(folder, spec)
+  const jobs: string[] = []
+  const submit = async (
+    kind: string,
+    count: number | null,
+    more: readonly string[] = [],
+  ): Promise<string> => {
+    const after =
+      jobs.length === 0 ? [] : [`--dependency=afterok:${jobs.at(-1)}`, '--kill-on-invalid-dep=yes']
+    const array = count === null ? [] : [`--array=0-${count - 1}`]
+    const task = count === null ? '' : ' "$SLURM_ARRAY_TASK_ID"'
+    const command = `${quoted(process.execPath)} ${quoted(MAIN)} mapreduce-task ${quoted(folder)} ${kind}${task}`
+    const log = `--output=${join(folder, `${kind}-%a.log`)}`
+    const text = await run('sbatch', [
+      ...['--parsable', `--job-name=${name}-${kind}`, log, ...array, ...after, ...more],
+      ...['--wrap', command],
+    ])
+    const id = text.trim().split(/[;\n]/)[0]!
+    jobs.push(id)
+    return id
+  }
+  if (spec.skips > 0) out.warn('Slurm leaves out no records: --skip has no effect')
+  const cancel = (): void => void run('scancel', jobs).catch(() => {})
+  signal.addEventListener('abort', cancel, { once: true })
+  const began = performance.now()
+  try {
+    out.progress(`map: ${job.maps} tasks at Slurm`)
+    // An empty input folder yields no map tasks.
+    if (job.maps > 0) await submit('map', job.maps)
+    if (spec.reduces > 0) await submit('reduce', spec.reduces)
+    // The final step waits for all tasks and exits with the status of the last.
+    await submit('end', null, ['--wait'])
+    // The final step also reports success if Slurm removed it after a task failed, so check the output.
+    if (!existsSync(spec.output)) throw new StackError('ERR_HOST', 'a task failed at Slurm')
+  } catch (error) {
+    cancel()
+    const reported = logsOf(folder)
+    rmSync(folder, { recursive: true, force: true })
+    throw reported === '' ? error : new StackError('ERR_HOST', reported)
+  } finally {
+    signal.removeEventListener('abort', cancel)
+  }
+  rmSync(folder, { recursive: true, force: true })
+  const seconds = Math.round(performance.now() - began) / 1_000
+  const { output, reduces } = spec
+  out.report(
+    { output, seconds, maps: job.maps, reduces, jobs, leftOut },
+    `${output}: ${seconds.toFixed(2)} s, ${counted(job.maps, 'map')}, ${counted(reduces, 'reduce')} at Slurm`,
+  )
+}
+
+/** The logs of failed tasks. */
+function logsOf(folder: string): string {
+  const logs = readdirSync(folder).filter(name => name.endsWith('.log'))
+  return logs
+    .map(name => readFileSync(join(folder, name), 'utf8').trim())
+    .filter(text => text !== '')
+    .join('\n')
+    .slice(-ERROR_SHOWN)
+}
+
+async function run(command: string, args: readonly string[]): Promise<string> {
+  const child = spawnPiped(command, args)
+  let [output, error] = ['', '']
+  child.stdout.on('data', text => (output += text))
+  child.stderr.on('data', text => (error += text))
+  try {
+    const [code] = await whenClosed(child)
+    if (code === 0) return output
+  } catch {
+    throw new StackError('ERR_NOT_FOUND', `there is no ${command} here`, {
+      hint: 'run this on a machine that submits jobs to Slurm, or leave out --engine',
+    })
+  }
+  const isTooLarge = error.includes('Invalid job array')
+  throw new StackError(
+    'ERR_HOST',
+    `${command} failed: ${error.trim()}`,
+    isTooLarge ? { hint: 'fewer tasks may do: --maps 1000; "scontrol show config" has MaxArraySize' } : {},
+  )
+}

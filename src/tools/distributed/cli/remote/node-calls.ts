@@ -1,0 +1,84 @@
+/** Calls a node's service by having the node make the RPC on its own stack. */
+import { setMaxListeners } from 'node:events'
+import type { RpcCallLine } from '../../../../distributed/parts/rpc/rpc-calls.ts'
+import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
+import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
+import type { ControlClient } from '../../../../node/control/client.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import { chooseAddress } from '../../../cli/remote/dial.ts'
+import { calledName } from '../../../cli/remote/host-port.ts'
+
+/** The node's own address, as seen from its stack. */
+const HERE = '127.0.0.1'
+/** Longest wait for an answer, in ms. */
+export const CALL_MS = 10_000
+
+export interface NodeService {
+  /** Service name, such as `store`. */
+  readonly name: string
+  /** Name of the target node, as the user gave it. */
+  readonly node?: string
+  /** Address of the service. Default: the node itself. */
+  readonly address?: string
+  readonly port: number
+  /** Advice for the user if the service is not there. */
+  readonly hint: string
+  /** Timeout for calls that wait on purpose. */
+  readonly timeoutMs?: (procedure: string) => number | undefined
+}
+
+/** @param signal - aborts calls */
+export function throughNode(control: ControlClient, service: NodeService, signal: AbortSignal): RpcCaller {
+  // Lift the listener limit, because each pending call adds a listener.
+  setMaxListeners(0, signal)
+  const xdr = new XdrBytes()
+  return {
+    call: async ({ program, version, procedure, argument, result, name }, value) => {
+      const request = {
+        address: await chooseAddress(control, service.address ?? HERE, service.port),
+        ...calledName(service.address ?? HERE),
+        port: service.port,
+        transport: 'tcp' as const,
+        program,
+        version,
+        procedure,
+        count: 1,
+        intervalMs: 0,
+        timeoutMs: service.timeoutMs?.(name) ?? CALL_MS,
+        args: Buffer.from(xdr.encode(argument, value)).toString('base64'),
+      }
+      let line: RpcCallLine | null = null
+      try {
+        for await (const reported of control.rpc(request, signal)) line = reported
+      } catch (error) {
+        throw service.address === undefined ? withoutService(error, service) : error
+      }
+      if (line?.kind === 'answer') return xdr.decode(result, Buffer.from(line.result, 'base64'))
+      throw refused(line, service)
+    },
+  }
+}
+
+/** A call that was sent but got no reply, so it may have run. */
+export class UnansweredCall extends StackError {}
+
+function withoutService(error: unknown, { name, node = 'this node', port, hint }: NodeService): unknown {
+  if (!(error instanceof StackError) || error.code !== 'ERR_CONN_REFUSED') return error
+  return new StackError(error.code, `${node} has no ${name} on port ${port}`, { cause: error, hint })
+}
+
+function refused(
+  line: Extract<RpcCallLine, { kind: 'failed' }> | null,
+  { name, hint }: NodeService,
+): StackError {
+  if (line === null) return new StackError('ERR_CONN_ABORTED', 'the call was given up')
+  if (line.code === 'ERR_ACCESS') {
+    const reason = line.message.replace(/^procedure [^:]*: (?:the server denied the call: )?/, '')
+    return new StackError('ERR_ACCESS', reason, line.hint === undefined ? {} : { hint: line.hint })
+  }
+  return new UnansweredCall('ERR_HOST', `the ${name} did not answer: ${line.message}`, {
+    hint: line.message.includes('SYSTEM_ERR')
+      ? '"putnext node status NODE --events" shows its failure'
+      : hint,
+  })
+}

@@ -1,0 +1,220 @@
+/**
+ * Sends a command's calls to a store, or to its leader if it is replicated. Uses a node's stack or this machine's
+ * sockets.
+ */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { RpcCaller, RpcProcedure } from '../../../../distributed/rpc/stub-types.ts'
+import { isAway, isNotLeading } from '../../../../distributed/store/client/away.ts'
+import type { WayToLeader } from '../../../../distributed/store/client/group.ts'
+import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
+import { StoreV1Client, storeV1Procedures } from '../../../../distributed/store/protocol/store-types.ts'
+import type { ControlClient } from '../../../../node/control/client.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import type { CommandHost } from '../../../cli/command-host.ts'
+import { type NodeService, throughNode, UnansweredCall } from './node-calls.ts'
+import { type StoreAddress, throughKernel } from './store-address.ts'
+
+/** Timeout in ms of a watch call. Longer than the time for which the store holds a watch open. */
+const WATCH_MS = 45_000
+/** Pause between two queries for the leader, and the total time for which they are repeated, in ms. */
+const PAUSE_MS = 100
+const LEADERLESS_MS = 5_000
+/**
+ * Maximum queries that find no leader before a membership change fails. They take longer than the search for a leader
+ * in "cluster members".
+ */
+const LEADERLESS_LOOKS = 60
+/** Interval between queries for the leader while a watch waits for changes, and the timeout of each. */
+const LOOK_MS = 1_000
+const SILENT_MS = 3_000
+/** Shorter timeout in ms for a renewal if other members are known, so that a ten-second lease survives the failover. */
+const SILENT_RENEWAL_MS = 1_000
+/** Delay in ms before also trying the next member, if none has answered. */
+const STAGGER_MS = 300
+
+const STORE = {
+  name: 'store',
+  hint: 'a node has a store if its file has services: {store: {directory: DIRECTORY}}; with "replicated: true" there, several nodes replicate one',
+  timeoutMs: (procedure: string) => (procedure === storeV1Procedures.changes.name ? WATCH_MS : undefined),
+}
+
+/** Where to reach the store: through a named node, or at member addresses, some of which may be down. */
+export type StorePlace = { readonly port: number } & (
+  | { readonly node: string; readonly hint?: string }
+  | { readonly addresses: readonly (string | StoreAddress)[]; readonly hint: string }
+)
+
+export class NodeStoreCaller implements RpcCaller {
+  private readonly control: ControlClient | null
+  private readonly signal: AbortSignal
+  private readonly env: CommandHost['env']
+  private readonly places: readonly NodeService[]
+  /** The member that is asked first: the named node, or the first listed member that answered. */
+  private home: NodeService
+  /** Whether one of several members has answered. */
+  private isFound: boolean
+  /** The leader as of the last query; null means `home`. */
+  private leader: NodeService | null = null
+
+  /**
+   * @param control - control client of the node that makes the calls; null to use this machine's sockets
+   * @param env - names the user's ticket, for calls from this machine's sockets
+   */
+  constructor(
+    control: ControlClient | null,
+    place: StorePlace,
+    signal: AbortSignal,
+    env: CommandHost['env'] = {},
+  ) {
+    this.env = env
+    this.control = control
+    this.signal = signal
+    this.places =
+      'addresses' in place
+        ? place.addresses.map(one => ({
+            ...STORE,
+            port: place.port,
+            hint: place.hint,
+            ...(typeof one === 'string' ? { address: one } : one),
+          }))
+        : [{ ...STORE, ...place }]
+    this.home = this.places[0]!
+    this.isFound = this.places.length === 1
+  }
+
+  async call<A, R>(procedure: RpcProcedure<A, R>, value: A): Promise<R> {
+    for (let end: number | null = null, left = this.places.length; ; left--) {
+      try {
+        const answer = await this.once(procedure, value)
+        end ??= performance.now() + LEADERLESS_MS
+        if (!isNotLeading(answer) || performance.now() >= end) return answer
+      } catch (error) {
+        this.goOn(error, isRepeatable(procedure), left > 0)
+      }
+      await this.back()
+    }
+  }
+
+  /**
+   * Prepares a retry after a failed call: forgets an unreachable leader, since another member may lead by now.
+   * @param mayRepeat - also retry a call that was already sent
+   * @param mayMove - another member may replace `home`
+   * @throws `error` if the call cannot be retried
+   */
+  private goOn(error: unknown, mayRepeat: boolean, mayMove: boolean): void {
+    const isFinal = error instanceof UnansweredCall && !mayRepeat
+    if (isFinal || !isAway(error) || this.signal.aborted) throw error
+    if (this.leader === null) {
+      if (!mayMove || this.places.length === 1) throw error
+      this.isFound = false
+    }
+    this.leader = null
+  }
+
+  /** For callers that follow the leader themselves. */
+  get way(): WayToLeader {
+    const api = new StoreV1Client({ call: this.once.bind(this) })
+    let leaderless = 0
+    const back = async (): Promise<void> => {
+      await this.back()
+      leaderless = this.leader === null ? leaderless + 1 : 0
+      if (leaderless > LEADERLESS_LOOKS) throw new StoreRefusal('not-leader')
+    }
+    return { call: (_, act) => act(api), back, close: () => {} }
+  }
+
+  /** True if a store at this address replies within {@link SILENT_MS}, also with a denial. */
+  answers({ address, port }: { readonly address: string; readonly port: number }): Promise<boolean> {
+    return this.at({ ...STORE, address, port }, AbortSignal.timeout(SILENT_MS))
+      .call(storeV1Procedures.leader, undefined)
+      .then(
+        () => true,
+        error => error instanceof StackError && error.code === 'ERR_ACCESS',
+      )
+  }
+
+  private async back(): Promise<void> {
+    const leader = () => this.once(storeV1Procedures.leader, undefined)
+    const { address, port } = await leader().catch(error => {
+      this.goOn(error, true, true)
+      return leader()
+    })
+    if (address !== '' && address !== this.leader?.address) {
+      this.leader = { ...STORE, address, port }
+      return
+    }
+    // Forget the cached leader and ask `home` next: a member that was removed never learns the new leader.
+    if (address === '') this.leader = null
+    await delay(PAUSE_MS)
+  }
+
+  private at(place: NodeService, until: AbortSignal): RpcCaller {
+    const signal = AbortSignal.any([this.signal, until])
+    return this.control === null
+      ? throughKernel(place, signal, this.env)
+      : throughNode(this.control, place, signal)
+  }
+
+  /** Selects the first member that answers, so that later calls do not wait for one that is down. */
+  private async find(): Promise<void> {
+    const found = new AbortController()
+    const answers = this.places.map(async (place, index) => {
+      await delay(index * STAGGER_MS, undefined, { signal: found.signal })
+      await this.at(place, found.signal).call(storeV1Procedures.leader, undefined)
+      return place
+    })
+    try {
+      this.home = await Promise.any(answers)
+      this.isFound = true
+    } catch (error) {
+      throw (error as AggregateError).errors[0]
+    } finally {
+      found.abort()
+    }
+  }
+
+  private async once<A, R>(procedure: RpcProcedure<A, R>, value: A): Promise<R> {
+    if (!this.isFound) await this.find()
+    const place = this.leader ?? this.home
+    const leave = new AbortController()
+    const caller = this.at(place, leave.signal)
+    if (!isRepeatable(procedure) || place.address === undefined) return caller.call(procedure, value)
+    const isRenewal = procedure.name === storeV1Procedures.renew.name
+    const looking = setInterval(() => void this.look(place, leave, isRenewal), LOOK_MS)
+    try {
+      return await caller.call(procedure, value)
+    } catch (error) {
+      throw leave.signal.aborted ? leave.signal.reason : error
+    } finally {
+      clearInterval(looking)
+    }
+  }
+
+  /**
+   * Asks `home` whether another member leads. To a waiting call, a dead or disconnected leader looks the same as a
+   * leader with nothing to report.
+   */
+  private async look(place: NodeService, leave: AbortController, isRenewal: boolean): Promise<void> {
+    const { home } = this
+    const isAlone = this.places.length === 1
+    const reported = await this.at(
+      home,
+      AbortSignal.timeout(isRenewal && !isAlone ? SILENT_RENEWAL_MS : SILENT_MS),
+    )
+      .call(storeV1Procedures.leader, undefined)
+      .catch(error => {
+        if (home === place && isAlone && error instanceof StackError && error.code === 'ERR_ACCESS')
+          leave.abort(error)
+        return null
+      })
+    if (reported === null && !isAlone) this.isFound = false
+    if (reported === null && (home === place || !isAlone))
+      leave.abort(new StackError('ERR_CONN_ABORTED', 'the store does not answer', { hint: home.hint }))
+    else if (reported !== null && home !== place && reported.address !== place.address)
+      leave.abort(new StackError('ERR_CONN_ABORTED', 'another member leads'))
+  }
+}
+
+/** Whether a call may be retried on the next member if this one is unresponsive or no longer leads. */
+const isRepeatable = ({ name }: { readonly name: string }): boolean =>
+  name === storeV1Procedures.changes.name || name === storeV1Procedures.renew.name

@@ -1,0 +1,30 @@
+/** Reads and changes the users and groups of the store that a command names. */
+
+import type { StoreApi } from '../../../../distributed/store/client/client.ts'
+import { peopleCommand } from '../../../../distributed/store/people/commands.ts'
+import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
+import type { PeopleChange, PeopleRecords } from '../../../../distributed/store/protocol/store-types.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import { HostRandom } from '../../../../stack/base/host-random.ts'
+
+/** @throws StoreRefusal */
+export async function peopleOf(api: StoreApi): Promise<PeopleRecords> {
+  const { refusal, records } = await unlessOlder(async () => api.people!(-1n))
+  if (refusal !== '') throw new StoreRefusal(refusal)
+  return records!
+}
+
+/** @throws StoreRefusal */
+export async function changePeople(api: StoreApi, change: PeopleChange): Promise<void> {
+  const refusal = await unlessOlder(async () => api.changePeople!(peopleCommand(new HostRandom(), change)))
+  if (refusal !== '') throw new StoreRefusal(refusal)
+}
+
+async function unlessOlder<T>(call: () => Promise<T>): Promise<T> {
+  try {
+    return await call()
+  } catch (error) {
+    const isOlder = error instanceof StackError && error.message.includes('PROC_UNAVAIL')
+    throw isOlder ? new StoreRefusal('people-upgrade') : error
+  }
+}

@@ -1,0 +1,30 @@
+/** `putnext service`: services that run on one node out of several. */
+
+import { listServices, moveService, type ServiceView } from '../../../../distributed/service/moving/move.ts'
+import { labelOf } from '../../../../distributed/service/naming/start.ts'
+import type { CommandRun } from '../../../cli/command.ts'
+import { tableText } from '../../../cli/output.ts'
+import { nodeClient } from '../../../cli/remote/node-target.ts'
+import { findSoon } from '../../../cli/remote/young-node.ts'
+import { namesStore } from '../name/name-store.ts'
+
+export const serviceList: CommandRun = async invocation => {
+  const found = await listServices(await namesStore(invocation))
+  invocation.out.report(found, found.length === 0 ? 'no services' : tableText(found.map(rowOf)))
+}
+
+function rowOf({ name, node, candidates, troubles }: ServiceView): string[] {
+  const others = candidates.filter(one => one !== node && troubles[one] === undefined)
+  const failed = Object.entries(troubles).map(([one, trouble]) => `${one} could not start it: ${trouble}`)
+  const more = [...(others.length === 0 ? [] : [`also possible: ${others.join(' ')}`]), ...failed]
+  return [name, node === null ? 'does not run' : `runs on ${node}`, more.join('; ')]
+}
+
+export const serviceMove: CommandRun = async invocation => {
+  const service = invocation.args.required('SERVICE')
+  const { name, uptimeSeconds } = await nodeClient(invocation).status()
+  const node = labelOf(name)
+  const store = await namesStore(invocation)
+  await findSoon({ uptimeSeconds, signal: invocation.signal }, () => moveService(store, service, node))
+  invocation.out.report({ name: service, node }, `${service} runs on ${node}`)
+}

@@ -1,0 +1,40 @@
+/** A node in real time for a check. Its disk is in memory, since that of the host needs Linux. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { VirtualDisk } from '../../../lab/sim/disk.ts'
+import { checkNodeConfig } from '../../../node/config/config.ts'
+import { Node } from '../../../node/node.ts'
+import { HostMachine } from '../../../stack/machine/host.ts'
+import type { Life } from '../../../stack/machine/machine.ts'
+
+class ScratchMachine extends HostMachine {
+  override beginLife(): Life {
+    const life = super.beginLife()
+    const disk = new VirtualDisk(
+      { now: () => this.clock.now(), setAlarm: (_, act) => setImmediate(act) },
+      life.random,
+    )
+    return { ...life, disk: disk.mount() }
+  }
+}
+
+/**
+ * @param file - the keys of a node file, without `version` and `name`
+ * @param use - also gets a temporary folder of the host, for files that the node reads as a program does
+ */
+export async function withScratchNode<T>(
+  file: object,
+  use: (node: Node, directory: string) => Promise<T>,
+): Promise<T> {
+  const config = checkNodeConfig({ version: 1, name: 'scratch', ...file })
+  const node = await Node.start(config, { machine: new ScratchMachine(null) })
+  node.loop.hold()
+  const directory = mkdtempSync(join(tmpdir(), 'putnext-course-'))
+  try {
+    return await use(node, directory)
+  } finally {
+    await node.close()
+    rmSync(directory, { recursive: true })
+  }
+}

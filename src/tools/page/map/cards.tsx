@@ -1,0 +1,267 @@
+/** The cards of nodes and links: their details, and the faults that the lab can play. */
+import type { VNode } from 'preact'
+import type { OutlineLink, OutlineNode } from '../../../node/watch/entries.ts'
+import type { Moment } from '../../timeline/answers.ts'
+import { Card, CardForm, type Fact, Facts, perform } from '../canvas/card.tsx'
+import { closeCard } from '../canvas/spots.ts'
+import { filter, lab, now, plumbed, selected } from '../state.ts'
+import {
+  groupText,
+  isAlone,
+  isParted,
+  KIND_TEXTS,
+  linkStateText,
+  lossText,
+  ratesText,
+  rolesText,
+} from './looks.ts'
+
+/** Most members of a segment whose rates its card lists. */
+const MEMBERS_LISTED = 8
+
+/** Options of `impair`, each with an example. */
+const IMPAIRMENTS = {
+  delay: '50ms',
+  jitter: '5ms',
+  rate: '1mbit',
+  loss: '10%',
+  duplicate: '1%',
+  reorder: '5%',
+  corrupt: '1%',
+}
+
+const can = (action: string): boolean => now.value?.abilities?.actions.includes(action) ?? false
+const happen = (what: string): Promise<void> => perform('happen', { what })
+const wordsOf = (options: Readonly<Record<string, string>>): string =>
+  Object.entries(options)
+    .flatMap(([key, value]) => (value === '' ? [] : `${key}=${value.replaceAll(' ', '')}`))
+    .join(' ')
+
+interface ActionProps {
+  /** An event in the words of a lab file. */
+  readonly what: string
+  readonly kind?: 'harms' | 'mends'
+  readonly children: string
+}
+
+/** A button for an event, if the lab can play it. */
+function Action({ what, kind, children }: ActionProps): VNode | null {
+  if (!can(what.split(' ')[0]!)) return null
+  return (
+    <button type="button" class={kind} title={what} onClick={() => happen(what)}>
+      {children}
+    </button>
+  )
+}
+
+/** Cuts a node off, or ends the partition. Nodes that are cut off already stay so. */
+function PartitionActions({ node, moment }: { readonly node: string; readonly moment: Moment }): VNode {
+  // The largest group needs no names, which keeps the event short.
+  const others = (moment.partition ?? [])
+    .map(group => group.filter(name => name !== node))
+    .sort((a, b) => b.length - a.length)
+    .slice(1)
+    .map(group => group.join(','))
+  return (
+    <>
+      {!isAlone(moment, node) && lab.outline.nodes.length > 1 && (
+        <Action what={['partition', ...others.filter(Boolean), node].join(' ')} kind="harms">
+          {`Cut ${node} off`}
+        </Action>
+      )}
+      {moment.partition !== null && (
+        <Action what="heal" kind="mends">
+          Heal the partition
+        </Action>
+      )}
+    </>
+  )
+}
+
+/** The card shows the selected moment, but an action meets the lab as it is now. */
+const PastNote = (): VNode | null =>
+  selected.value !== null && now.value?.abilities ? (
+    <p>This is the past. An action happens now, and returns there.</p>
+  ) : null
+
+export function NodeCard({ node, moment }: { readonly node: OutlineNode; readonly moment: Moment }): VNode {
+  const { name, kind, addresses, services } = node
+  const at = moment.nodes[name]
+  const state = at?.state ?? 'runs'
+  const peers = lab.outline.nodes.filter(other => other !== node && other.kind !== 'switch')
+  const isFiltered = filter.value.nodes?.join() === name
+  const toggleFilter = (): void => {
+    const { nodes: _, ...rest } = filter.value
+    filter.value = isFiltered ? rest : { ...rest, nodes: [name] }
+    closeCard()
+  }
+  // Pings are packets, which the timeline may hide or drown.
+  const ping = async (peer: string): Promise<void> => {
+    await happen(`ping ${name} ${peer}`)
+    const isIpv6 = peers.find(one => one.name === peer)?.addresses[0]?.includes(':')
+    filter.value = { connection: `${isIpv6 ? 'icmp6' : 'icmp'} ${[name, peer].sort().join(' ')}` }
+  }
+  // Rows that change are always there, so that the buttons do not move under the pointer.
+  const facts: Fact[] = [
+    ['Roles', rolesText(at?.roles ?? {}) || 'none'],
+    ['Services', services.join(', ')],
+    ['Addresses', addresses.slice(0, 6).join(', ') + (addresses.length > 6 ? ', …' : '')],
+    ['Sends', ratesText(at)],
+    ['Lost, queued', lossText([at])],
+  ]
+  return (
+    <Card title={name} note={[KIND_TEXTS[kind], state, groupText(moment, name)].filter(Boolean).join(', ')}>
+      <Facts facts={facts} />
+      <PastNote />
+      <NodeActions name={name} moment={moment} />
+      <div class="actions">
+        {(kind !== 'linux' || lab.outline.mode !== 'netns') && (
+          <button type="button" onClick={() => (plumbed.value = name)}>
+            Show plumbing
+          </button>
+        )}
+        <button type="button" onClick={toggleFilter}>
+          {isFiltered ? 'Show events of all nodes' : 'Show only its events'}
+        </button>
+      </div>
+      {can('ping') && state === 'runs' && kind !== 'switch' && peers.length > 0 && (
+        <CardForm name="Ping" button="Ping" submit={({ peer }) => ping(peer!)}>
+          <label>
+            Ping every second
+            <select name="peer">
+              {peers.map(peer => (
+                <option key={peer.name}>{peer.name}</option>
+              ))}
+            </select>
+          </label>
+        </CardForm>
+      )}
+    </Card>
+  )
+}
+
+function NodeActions({ name, moment }: { readonly name: string; readonly moment: Moment }): VNode {
+  const at = moment.nodes[name]
+  const state = at?.state ?? 'runs'
+  return (
+    <div class="actions">
+      {state === 'dead' && (
+        <Action what={`start ${name}`} kind="mends">
+          Start
+        </Action>
+      )}
+      {state === 'paused' && (
+        <Action what={`continue ${name}`} kind="mends">
+          Continue
+        </Action>
+      )}
+      {state === 'runs' && <Action what={`pause ${name}`}>Pause</Action>}
+      {state !== 'dead' && (
+        <Action what={`kill ${name}`} kind="harms">
+          Kill
+        </Action>
+      )}
+      <PartitionActions node={name} moment={moment} />
+      {at?.pings?.map(peer => (
+        <Action key={peer} what={`stop-ping ${name} ${peer}`}>{`Stop pinging ${peer}`}</Action>
+      ))}
+    </div>
+  )
+}
+
+interface LinkCardProps {
+  readonly link: OutlineLink
+  /** The member of a segment whose cable was clicked. */
+  readonly member: string | null
+  readonly moment: Moment
+}
+
+export function LinkCard({ link, member, moment }: LinkCardProps): VNode {
+  const { name, kind } = link
+  const state = moment.links[name]
+  const ends = link.ends.map(({ node }) => node)
+  const listed = member === null ? ends.slice(0, MEMBERS_LISTED) : [member]
+  const isPair = kind === 'pair'
+  const parted = (isPair || member !== null) && isParted({ link, nodes: [listed[0]!, null] }, moment)
+  const note = `${isPair ? 'link' : `segment of ${ends.length} nodes`}, ${parted ? 'cut by a partition' : linkStateText(state)}`
+  return (
+    <Card title={name} note={note}>
+      <Facts
+        facts={[
+          ...listed.map((node): Fact => [`${node} sends`, ratesText(state?.ends[node])]),
+          ['Lost, queued', lossText((member === null ? ends : listed).map(node => state?.ends[node]))],
+        ]}
+      />
+      <PastNote />
+      <div class="actions">
+        {member !== null && <PartitionActions node={member} moment={moment} />}
+        {member === null && moment.partition !== null && (
+          <Action what="heal" kind="mends">
+            Heal the partition
+          </Action>
+        )}
+        {state?.isCut && !(isPair && parted) && (
+          <Action what={`join ${name}`} kind="mends">
+            Join
+          </Action>
+        )}
+        {!state?.isCut && (
+          <Action what={`cut ${name}`} kind="harms">
+            {isPair ? 'Cut' : 'Cut the whole segment'}
+          </Action>
+        )}
+        {!state?.isCut &&
+          isPair &&
+          ends.map((node, i) => (
+            <Action
+              key={node}
+              what={`cut ${name} from=${node}`}
+              kind="harms"
+            >{`Cut ${node} → ${ends[1 - i]}`}</Action>
+          ))}
+      </div>
+      {member !== null && can('impair') && <h4>For all nodes of {name}</h4>}
+      <Impairments name={name} moment={moment} />
+    </Card>
+  )
+}
+
+function Impairments({ name, moment }: { readonly name: string; readonly moment: Moment }): VNode {
+  const state = moment.links[name]
+  const impair = state?.impair ?? {}
+  const submit = async (values: Readonly<Record<string, string>>): Promise<void> => {
+    const words = wordsOf({ ...impair, ...values })
+    if (words === '' && !state?.impair) throw new Error('Fill in a field, such as 50ms for the delay.')
+    await happen(words === '' ? `clear ${name}` : `impair ${name} ${words}`)
+  }
+  return (
+    <>
+      <div class="actions">
+        <Action what={`impair ${name} ${wordsOf({ ...impair, delay: '100ms', rate: '1mbit' })}`}>
+          Slow down
+        </Action>
+        <Action what={`impair ${name} ${wordsOf({ ...impair, loss: '20%' })}`}>Lose 20 %</Action>
+        {state?.impair && (
+          <Action what={`clear ${name}`} kind="mends">
+            Mend
+          </Action>
+        )}
+      </div>
+      {can('impair') && (
+        <CardForm name="Impair" button="Impair" submit={submit}>
+          {Object.entries(IMPAIRMENTS).map(([key, example]) => (
+            <label key={key}>
+              {key}
+              <input
+                name={key}
+                defaultValue={impair[key] ?? ''}
+                placeholder={`e.g. ${example}`}
+                maxLength={20}
+              />
+            </label>
+          ))}
+        </CardForm>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,179 @@
+/** The state of nodes and cables at a moment, in the words and classes that the map shows. */
+
+import type { OutlineLink, OutlineNode } from '../../../node/watch/entries.ts'
+import type { LinkState, Moment, NodeState, Rates } from '../../timeline/answers.ts'
+import { flowLevel } from '../canvas/flow.ts'
+import { bitsText, bytesText, counted, countText } from '../format.ts'
+import type { Cable } from './layout.ts'
+
+/** Roles that stand out. */
+const LEADING = /^(leader|master|coordinator|elected|active|holder)\b/
+
+export const KIND_TEXTS = { stack: 'node', linux: 'kernel host', switch: 'switch' } as const
+
+interface Grouping {
+  /** The number of each node's group. The nodes that no group names form one more. */
+  readonly groups: ReadonlyMap<string, number>
+  readonly sizes: readonly number[]
+}
+
+/** Each node and cable asks for the grouping, so it is made once for a moment. */
+const groupings = new WeakMap<Moment, Grouping>()
+
+function groupingOf(moment: Moment): Grouping {
+  const known = groupings.get(moment)
+  if (known !== undefined) return known
+  const named = moment.partition ?? []
+  const groups = new Map(Object.keys(moment.nodes).map(node => [node, named.length]))
+  for (const [group, nodes] of named.entries()) for (const node of nodes) groups.set(node, group)
+  const grouping = {
+    groups,
+    sizes: [...named.map(({ length }) => length), groups.size - named.flat().length],
+  }
+  groupings.set(moment, grouping)
+  return grouping
+}
+
+const groupOf = (moment: Moment, node: string): number => groupingOf(moment).groups.get(node) ?? 0
+
+export const isAlone = (moment: Moment, node: string): boolean =>
+  moment.partition !== null && groupingOf(moment).sizes[groupOf(moment, node)] === 1
+
+/** The node's place in a partition. Empty if there is none, or if all nodes outside its group are alone. */
+export function groupText(moment: Moment, node: string): string {
+  if (isAlone(moment, node)) return 'cut off'
+  return groupingOf(moment).sizes.filter(size => size > 1).length > 1
+    ? `group ${groupOf(moment, node) + 1}`
+    : ''
+}
+
+export const rolesText = (roles: NodeState['roles']): string =>
+  Object.entries(roles)
+    .map(([part, role]) => `${role} (${part})`)
+    .join(', ')
+
+export const impairText = (impair: LinkState['impair']): string =>
+  Object.entries(impair ?? {})
+    .map(pair => pair.join(' '))
+    .join(', ')
+
+function troubleText({ lostPerSecond, queuedBytes }: Pick<Rates, 'lostPerSecond' | 'queuedBytes'>): string {
+  const parts = [
+    lostPerSecond > 0 && `${countText(lostPerSecond)}/s lost`,
+    queuedBytes > 0 && `${bytesText(queuedBytes)} queued`,
+  ]
+  return parts.filter(Boolean).join(', ')
+}
+
+export const ratesText = (rates: Rates | undefined): string =>
+  `${bitsText(rates?.bitsPerSecond ?? 0)}, ${counted(rates?.packetsPerSecond ?? 0, 'packet')}/s`
+
+export function lossText(ends: readonly (Rates | undefined)[]): string {
+  const sum = (key: keyof Rates): number => ends.reduce((total, end) => total + (end?.[key] ?? 0), 0)
+  return `${countText(sum('lostPerSecond'))}/s, ${bytesText(sum('queuedBytes'))}`
+}
+
+export interface NodeLook {
+  readonly state: NodeState['state']
+  readonly role: string
+  readonly leads: boolean
+  readonly group: string
+  /** The node's rate, or its state if it does not run. */
+  readonly status: string
+  readonly spoken: string
+}
+
+export function nodeLook({ name, kind }: OutlineNode, moment: Moment): NodeLook {
+  const { state = 'runs', roles = {}, term, bitsPerSecond = 0 } = moment.nodes[name] ?? {}
+  const all = Object.values(roles)
+  const leading = all.find(role => LEADING.test(role))
+  const group = groupText(moment, name)
+  const ofTerm = term !== undefined && `term ${term}`
+  return {
+    state,
+    group,
+    role: [leading ?? all[0], ofTerm].filter(Boolean).join(', '),
+    leads: leading !== undefined,
+    status: state !== 'runs' ? state : bitsPerSecond > 0 ? bitsText(bitsPerSecond) : 'idle',
+    spoken: [`${KIND_TEXTS[kind]} ${name}`, state, rolesText(roles), ofTerm, group]
+      .filter(Boolean)
+      .join(', '),
+  }
+}
+
+export type LinkFault = 'none' | 'impaired' | 'cut' | 'one-way' | 'parted'
+
+export function faultOf(link: OutlineLink, state: LinkState | undefined): LinkFault {
+  if (state?.isCut) return state.cutFrom === undefined ? 'cut' : 'one-way'
+  // The delay and rate of the lab file describe a sound link.
+  const isSound = Object.entries(state?.impair ?? {}).every(
+    ([key, value]) => (key === 'delay' || key === 'rate') && link.impair?.[key] === value,
+  )
+  return isSound ? 'none' : 'impaired'
+}
+
+export function linkStateText(link: LinkState | undefined): string {
+  const cut = link?.isCut && (link.cutFrom === undefined ? 'cut' : `cut from ${link.cutFrom}`)
+  return [cut, link?.impair && `impaired: ${impairText(link.impair)}`].filter(Boolean).join(', ') || 'works'
+}
+
+/** True if a partition keeps the cable's node from all others that the cable leads to. */
+export function isParted({ link, nodes: [node] }: Pick<Cable, 'link' | 'nodes'>, moment: Moment): boolean {
+  if (moment.partition === null) return false
+  const group = groupOf(moment, node)
+  return link.ends.every(end => end.node === node || groupOf(moment, end.node) !== group)
+}
+
+export interface CableLook {
+  readonly fault: LinkFault
+  /** True if a one-way cut loses the packets of the cable's second node. */
+  readonly isCutBack: boolean
+  /** Levels of the traffic from its first node, and from its second. */
+  readonly forth: number
+  readonly back: number
+  readonly rate: string
+  /** The fault in words. */
+  readonly note: string
+  readonly trouble: string
+  readonly spoken: string
+}
+
+export function cableLook(cable: Cable, moment: Moment): CableLook {
+  const { link, nodes } = cable
+  const state = moment.links[link.name]
+  const isMember = nodes[1] === null
+  const fault = isParted(cable, moment) ? 'parted' : faultOf(link, state)
+  const ends = nodes.map(node =>
+    node === null || moment.nodes[node]?.state === 'dead' ? undefined : state?.ends[node],
+  )
+  const sum = (key: keyof Rates): number => (ends[0]?.[key] ?? 0) + (ends[1]?.[key] ?? 0)
+  const isOpen = fault !== 'cut' && fault !== 'parted'
+  const level = (end: 0 | 1): number =>
+    isOpen && state?.cutFrom !== nodes[end] && moment.nodes[nodes[end] ?? '']?.state === 'runs'
+      ? flowLevel(ends[end]?.packetsPerSecond ?? 0)
+      : 0
+  const notes = {
+    none: impairText(state?.impair ?? null),
+    impaired: impairText(state?.impair ?? null),
+    cut: 'cut',
+    'one-way': `cut from ${state?.cutFrom}`,
+    parted: 'partition',
+  }
+  const name = isMember ? `cable of ${nodes[0]} to ${link.name}` : `link ${link.name}`
+  return {
+    fault,
+    isCutBack: state?.cutFrom === nodes[1],
+    forth: level(0),
+    back: level(1),
+    // A segment shows its own faults, and its members their rates.
+    rate:
+      isOpen && !isMember && !cable.isCrossed && sum('bitsPerSecond') > 0
+        ? bitsText(sum('bitsPerSecond'))
+        : '',
+    note: isMember && fault !== 'parted' ? '' : notes[fault],
+    trouble: cable.isCrossed
+      ? ''
+      : troubleText({ lostPerSecond: sum('lostPerSecond'), queuedBytes: sum('queuedBytes') }),
+    spoken: `${name}, ${fault === 'parted' ? 'cut by a partition' : linkStateText(state)}`,
+  }
+}

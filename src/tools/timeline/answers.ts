@@ -1,0 +1,197 @@
+/** The questions that the page asks about a timeline, and their answers. An event's id is its number on the timeline. */
+
+import type { Outline, PlumbingEntry } from '../../node/watch/entries.ts'
+import type { MarkKind } from '../../stack/base/mark.ts'
+
+export type EventKind = MarkKind | 'packet' | 'fault' | 'finding' | 'gap'
+
+/** Lane of the events that belong to no node. */
+export const LAB_LANE = '(lab)'
+
+export interface ShownEvent {
+  readonly id: number
+  /** Seconds since the timeline's start. */
+  readonly seconds: number
+  /** A node, or {@link LAB_LANE}. */
+  readonly lane: string
+  readonly kind: EventKind
+  readonly text: string
+  readonly key?: string
+  /** Both ends of a packet: "tcp n1:40222 n2:7400". */
+  readonly connection?: string
+  /** The event of another node from which a message led here. */
+  readonly from?: { readonly id: number; readonly lane: string }
+  /** True for a sent packet that no node was seen to receive. */
+  readonly isLost?: boolean
+  /** True for a finding that says that something is wrong. */
+  readonly isProblem?: boolean
+  /** The role that the node takes with this event: "leader". */
+  readonly role?: string
+}
+
+/**
+ * An event matches if it matches every part that is given. Faults and gaps match any connection and key. With both a
+ * connection and a key, packets match by the one and other events by the other.
+ */
+export interface EventFilter {
+  readonly kinds?: readonly EventKind[]
+  readonly nodes?: readonly string[]
+  readonly connection?: string
+  /** A part of the key. */
+  readonly key?: string
+  /** False hides TCP segments that only acknowledge. */
+  readonly acks?: boolean
+}
+
+export interface RowsQuestion extends EventFilter {
+  /** The event around which the rows lie; without it, the newest rows. */
+  readonly around?: number
+  /** Events on each side of it; 100 by default, and at most. */
+  readonly count?: number
+  /** The event to which each other one is related. Among the rows around it, it is shown whatever the filter says. */
+  readonly selected?: number
+}
+
+/** `beside`: no chain of messages leads from one of the two events to the other. */
+export type Relation = 'before' | 'after' | 'beside' | 'selected'
+
+export interface PlacedEvent extends ShownEvent {
+  /** No event of a row follows from another one of that row. The first row is 0. */
+  readonly row: number
+  readonly relation?: Relation
+}
+
+export interface RowsAnswer {
+  /** In the order of their ids, which is also that of their rows. */
+  readonly events: readonly PlacedEvent[]
+  readonly hasEarlier: boolean
+  readonly hasLater: boolean
+}
+
+export interface Cause {
+  readonly event: ShownEvent
+  /** Distance from the event that is explained: 1 for its direct causes. */
+  readonly depth: number
+  /** Words that lead from the effect to this cause: "because", "in a packet to". */
+  readonly link: string
+  /** False if only the time suggests the cause. */
+  readonly isProved: boolean
+}
+
+export interface WhyAnswer {
+  readonly event: ShownEvent
+  /** The event and its main cause, in a sentence or two. */
+  readonly summary: string
+  /** Fields of the event, such as a packet's headers. */
+  readonly details: readonly (readonly [name: string, value: string])[]
+  /** Depth first: each cause is followed by its own causes. */
+  readonly causes: readonly Cause[]
+}
+
+/** Traffic in the second before a moment. */
+export interface Rates {
+  readonly packetsPerSecond: number
+  readonly bitsPerSecond: number
+  readonly lostPerSecond: number
+  readonly queuedBytes: number
+}
+
+export interface NodeState extends Rates {
+  readonly state: 'runs' | 'paused' | 'dead'
+  /** Roles by part: `{store: 'leader'}`. */
+  readonly roles: Readonly<Record<string, string>>
+  /** The term in which the node leads, if it reports one. */
+  readonly term?: number
+  /** The nodes that it pings because of an event; absent for none. */
+  readonly pings?: readonly string[]
+}
+
+export interface LinkState {
+  /** True also for a pair whose ends a partition separates. */
+  readonly isCut: boolean
+  /** True if a partition separates ends of the link. A segment then still works within each group. */
+  readonly isPartitioned?: boolean
+  /** The node whose packets alone are lost, if the link is cut one way. */
+  readonly cutFrom?: string
+  readonly impair: Readonly<Record<string, string>> | null
+  /** The traffic that each end sends, by node. */
+  readonly ends: Readonly<Record<string, Rates>>
+}
+
+/** The lab right after one event, or now. */
+export interface Moment {
+  readonly seconds: number
+  readonly nodes: Readonly<Record<string, NodeState>>
+  readonly links: Readonly<Record<string, LinkState>>
+  /** Groups of nodes that are cut off from each other; null if there is no partition. */
+  readonly partition: readonly (readonly string[])[] | null
+}
+
+export interface Extent {
+  /** Ids of the oldest event that is kept, and of the newest. `last` is below `first` while there is none. */
+  readonly first: number
+  readonly last: number
+  readonly seconds: number
+  /** Events that nodes left out. */
+  readonly leftOut: number
+  /** The kinds of which there have been events. */
+  readonly kinds?: readonly EventKind[]
+}
+
+/** The actions that the page may offer. */
+export interface Abilities {
+  /** Actions of lab events: `cut`, `kill`, `pause`. */
+  readonly actions: readonly string[]
+  readonly canPlumb: boolean
+  /** Virtual seconds per real second; null unless the lab runs in virtual time. */
+  readonly pace: number | null
+}
+
+/** A part of the course, for a presentation. Each step is one screen. */
+export interface Lesson {
+  readonly title: string
+  readonly steps: readonly {
+    readonly heading: string
+    /** Paragraphs of plain text, with code between backticks. */
+    readonly text: readonly string[]
+    /** A question's answer, shown on request. */
+    readonly answer?: readonly string[]
+  }[]
+}
+
+/** The page's state at its start. */
+export interface Opening {
+  readonly filter?: EventFilter
+  /** The node whose plumbing is shown. */
+  readonly plumbing?: string
+  readonly selected?: number
+  readonly presents?: boolean
+}
+
+/** `GET /api/lab`. */
+export interface LabAnswer {
+  readonly timelineId: string
+  readonly outline: Outline
+  /** Origin of the events, for people: "recording storm.jsonl", "seed 12". */
+  readonly origin: string
+  readonly opening: Opening
+  readonly lesson: Lesson | null
+}
+
+/** `GET /api/now`. */
+export interface NowAnswer {
+  /** Differs from that of {@link LabAnswer} once the server shows another timeline. */
+  readonly timelineId: string
+  readonly extent: Extent
+  readonly moment: Moment
+  /** Null for a recording, and for a lab that has ended. */
+  readonly abilities: Abilities | null
+  /** The latest findings. */
+  readonly findings: readonly ShownEvent[]
+}
+
+/** `GET /api/plumbing`: the plumbing at a moment, and some time before it, from which rates follow. */
+export interface PlumbingAnswer {
+  readonly now: PlumbingEntry | null
+  readonly before: PlumbingEntry | null
+}

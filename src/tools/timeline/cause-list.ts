@@ -1,0 +1,106 @@
+/** The causes that have been found for one question, and the searches that all kinds of events need. */
+
+import type { Outline } from '../../node/watch/entries.ts'
+import type { Cause } from './answers.ts'
+import type { Conditions, FaultCondition } from './conditions.ts'
+import { type Describer, faultText } from './describe.ts'
+import { BARE_ACK, type EventTable, FAULT, LINK, PACKET, SENT } from './event-table.ts'
+import type { Lanes } from './lanes.ts'
+import { Lookback } from './lookback.ts'
+import { findsNeighbours } from './packet/replies.ts'
+import { effectsBetween } from './way.ts'
+
+const CAUSES_MAX = 24
+const DEPTH_MAX = 10
+/** Most causes of one sort that an event gets: faults, or earlier events of its key. */
+export const SIBLINGS_MAX = 6
+/** Longest time between an event and an earlier one of its node that may have set it off, in µs. */
+export const PROMPT_US = 10_000
+
+export interface KnownEvents {
+  readonly outline: Outline
+  readonly table: EventTable
+  readonly lanes: Lanes
+  readonly conditions: Conditions
+  readonly describer: Describer
+}
+
+export const quoted = (faults: readonly FaultCondition[]): string =>
+  faults.map(({ fault }) => `"${faultText(fault)}"`).join(' and ')
+
+export class CauseList {
+  readonly known: KnownEvents
+  readonly back: Lookback
+  readonly causes: Cause[] = []
+  private readonly seen: Set<number>
+  private readonly explain: (place: number, depth: number) => void
+
+  /** @param explain - adds the causes of a cause */
+  constructor(known: KnownEvents, place: number, explain: (place: number, depth: number) => void) {
+    this.known = known
+    this.back = new Lookback(known.table)
+    this.seen = new Set([place])
+    this.explain = explain
+  }
+
+  /** @returns false for an event that is not kept, is listed already, or finds no room */
+  note(place: number, depth: number, link: string, isProved: boolean): boolean {
+    if (place < 0 || this.seen.has(place) || depth > DEPTH_MAX || this.causes.length >= CAUSES_MAX)
+      return false
+    this.seen.add(place)
+    this.causes.push({ event: this.known.describer.show(place), depth, link, isProved })
+    return true
+  }
+
+  /** Notes a cause, and then its causes. */
+  pursue(place: number, depth: number, link: string, isProved: boolean): void {
+    if (this.note(place, depth, link, isProved)) this.explain(place, depth + 1)
+  }
+
+  /** True if all steps are proved that led to the causes that are now noted at a depth. */
+  isProvedDownTo(depth: number): boolean {
+    for (let above = 1; above < depth; above++)
+      if (this.causes.findLast(cause => cause.depth === above)?.isProved === false) return false
+    return true
+  }
+
+  /** Notes the faults on the way between two events: those that stop all packets, or else those that hinder them. */
+  noteFaults(
+    from: string,
+    to: string,
+    start: number,
+    end: number,
+    depth: number,
+    mayProve = true,
+  ): FaultCondition[] {
+    const { outline, conditions, table } = this.known
+    const { first } = table
+    const all = conditions.faultsBetween(first + start, first + end)
+    if (all.length === 0) return all
+    const effectOf = effectsBetween(outline, from, to)
+    const stopping = all.filter(one => effectOf(one) === 'stops')
+    const faults = (stopping.length > 0 ? stopping : all.filter(effectOf)).slice(-SIBLINGS_MAX)
+    const isProved = mayProve && stopping.length > 0
+    for (const one of faults)
+      this.note(one.from - first, depth, isProved ? 'because of the fault' : 'after the fault', isProved)
+    return faults
+  }
+
+  /**
+   * The latest step, fault or received data of the event's node, if it came just before. The search for a neighbour's
+   * address goes on beside all else, so its events only set each other off.
+   */
+  triggerOf(place: number): number {
+    const { table } = this.known
+    const { lane, us, flags, kind } = table.columns
+    const isOfLink = (at: number): boolean =>
+      kind[at] === LINK || (kind[at] === PACKET && findsNeighbours(table.headAt(at)))
+    const wanted = isOfLink(place)
+    const isTrigger = (at: number): boolean =>
+      lane[at] === lane[place] &&
+      (flags[at]! & (SENT | BARE_ACK)) === 0 &&
+      kind[at]! <= FAULT &&
+      isOfLink(at) === wanted
+    return this.back.since(place, us[place]! - PROMPT_US, isTrigger)
+  }
+}

@@ -1,0 +1,156 @@
+/** The faults and roles of a lab, each with the events between which it is in force. */
+
+import type { FaultEntry, MarkEntry } from '../../node/watch/entries.ts'
+import { IMPAIRED_ROLE } from '../../stack/base/mark.ts'
+
+/** Most conditions that have ended, and most that are in force. With more, the oldest ones go. */
+const ENDED_MAX = 50_000
+const IN_FORCE_MAX = 20_000
+
+export type FaultKind = 'dead' | 'paused' | 'cut' | 'impair' | 'partition' | 'clock' | 'disk' | 'module'
+
+interface Period {
+  /** The node or link; empty for a partition. */
+  readonly target: string
+  /** Ids of the event that began it, and of the one that ended it: `Infinity` while there is none. */
+  readonly from: number
+  until: number
+}
+
+export type FaultWords = Pick<FaultEntry, 'action' | 'targets' | 'options'>
+
+export interface FaultCondition extends Period {
+  readonly kind: FaultKind
+  readonly fault: FaultWords
+}
+
+interface RoleCondition extends Period {
+  readonly kind: 'role'
+  readonly part: string
+  readonly role: string
+  readonly term: number | undefined
+}
+
+interface PingCondition extends Period {
+  readonly kind: 'ping'
+  readonly peer: string
+}
+
+export type LabCondition = FaultCondition | RoleCondition | PingCondition
+
+const DEATHS = ['kill', 'stop', 'power-off', 'rot', 'restore', 'restart']
+const BEGINNINGS: ReadonlyMap<string, FaultKind> = new Map([
+  ...DEATHS.map(action => [action, 'dead'] as const),
+  ...(['cut', 'impair', 'partition', 'clock', 'disk'] as const).map(action => [action, action] as const),
+  ['pause', 'paused'],
+])
+const ENDINGS: ReadonlyMap<string, FaultKind> = new Map([
+  ['start', 'dead'],
+  ['restart', 'dead'],
+  ['continue', 'paused'],
+  ['join', 'cut'],
+  ['clear', 'impair'],
+  ['heal', 'partition'],
+])
+
+/** The number of a node's group. Nodes that no group names form one more. */
+export const groupOf = ({ targets }: FaultWords, node: string): number =>
+  targets.findIndex(group => group.split(',').includes(node))
+
+const keyOf = (kind: string, target: string, part = ''): string => `${kind}\n${target}\n${part}`
+
+export class Conditions {
+  private readonly inForce = new Map<string, LabCondition>()
+  /** By their ends. */
+  private readonly ended: LabCondition[] = []
+
+  addFault(id: number, fault: FaultEntry): void {
+    const [node = '', peer = ''] = fault.targets
+    if (fault.action === 'stop-ping') this.end(id, keyOf('ping', node, peer))
+    if (fault.action === 'ping')
+      this.begin(keyOf('ping', node, peer), {
+        kind: 'ping',
+        target: node,
+        peer,
+        from: id,
+        until: Number.POSITIVE_INFINITY,
+      })
+    const [begun, ended] = [BEGINNINGS.get(fault.action), ENDINGS.get(fault.action)]
+    const kind = begun ?? ended
+    if (kind === undefined) return
+    const target = kind === 'partition' ? '' : (fault.targets[0] ?? '')
+    const key = keyOf(kind, target)
+    // A dead node can neither die nor pause.
+    const isVoid = (kind === 'dead' || kind === 'paused') && this.inForce.has(keyOf('dead', target))
+    // These two end their fault when they have no options.
+    const isMended = (kind === 'clock' || kind === 'disk') && Object.keys(fault.options).length === 0
+    if (begun !== undefined && !isVoid && !isMended) {
+      if (kind === 'dead') this.endProcess(id, target)
+      this.begin(key, { kind, target, fault, from: id, until: Number.POSITIVE_INFINITY })
+    }
+    if (ended !== undefined || isMended) this.end(id, key)
+  }
+
+  addRole(id: number, node: string, [part, role]: NonNullable<MarkEntry['role']>, term?: number): void {
+    const key = keyOf('role', node, part)
+    const moduleKey = keyOf('module', node, part)
+    if (role === IMPAIRED_ROLE) {
+      const fault = { action: 'plumb', targets: [node, 'push', part, 'impair'], options: {} }
+      this.begin(moduleKey, {
+        kind: 'module',
+        target: node,
+        fault,
+        from: id,
+        until: Number.POSITIVE_INFINITY,
+      })
+    } else this.end(id, moduleKey)
+    if (role === null) this.end(id, key)
+    else
+      this.begin(key, {
+        kind: 'role',
+        target: node,
+        part,
+        role,
+        term,
+        from: id,
+        until: Number.POSITIVE_INFINITY,
+      })
+  }
+
+  /** The conditions that are in force right after an event, by their beginnings. */
+  at(id: number): LabCondition[] {
+    return this.where(({ from, until }) => from <= id && until > id)
+  }
+
+  /** The faults that are in force at any time between two events, or end with the first, by their beginnings. */
+  faultsBetween(firstId: number, lastId: number): FaultCondition[] {
+    const isWanted = (one: LabCondition): boolean =>
+      'fault' in one && one.from <= lastId && one.until >= firstId
+    return this.where(isWanted) as FaultCondition[]
+  }
+
+  private where(test: (condition: LabCondition) => boolean): LabCondition[] {
+    return [...this.ended.filter(test), ...[...this.inForce.values()].filter(test)].sort(
+      (a, b) => a.from - b.from,
+    )
+  }
+
+  private endProcess(id: number, node: string): void {
+    for (const [key, { kind, target }] of this.inForce)
+      if (target === node && (kind === 'role' || kind === 'paused' || kind === 'module')) this.end(id, key)
+  }
+
+  private begin(key: string, condition: LabCondition): void {
+    this.end(condition.from, key)
+    if (this.inForce.set(key, condition).size > IN_FORCE_MAX)
+      this.end(condition.from, this.inForce.keys().next().value!)
+  }
+
+  private end(id: number, key: string): void {
+    const condition = this.inForce.get(key)
+    if (condition === undefined) return
+    condition.until = id
+    this.inForce.delete(key)
+    if (this.ended.push(condition) > ENDED_MAX) this.ended.splice(0, ENDED_MAX / 4)
+  }
+}

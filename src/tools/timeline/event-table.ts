@@ -1,0 +1,235 @@
+/**
+ * The events of a timeline, in an order that no message contradicts. They are kept in typed columns, which scans read
+ * and the garbage collector does not. A column is indexed by place, which is an event's id minus `first`.
+ */
+
+import type { EventEntry, MarkEntry, PacketEntry } from '../../node/watch/entries.ts'
+import { MARK_KINDS, type Mark } from '../../stack/base/mark.ts'
+import type { EventKind } from './answers.ts'
+import { PacketHead } from './packet/head.ts'
+import { TextNumbers } from './text-numbers.ts'
+
+export const EVENT_KINDS: readonly EventKind[] = [...MARK_KINDS, 'packet', 'fault', 'finding', 'gap']
+export const CALL = EVENT_KINDS.indexOf('call')
+export const LINK = EVENT_KINDS.indexOf('link')
+/** The kinds before this one are those of marks. */
+export const PACKET = EVENT_KINDS.indexOf('packet')
+export const FAULT = EVENT_KINDS.indexOf('fault')
+export const GAP = EVENT_KINDS.indexOf('gap')
+
+/** Most events that are kept. When the table is full, the oldest quarter goes. */
+export const EVENTS_MAX = 1_500_000
+/** Most bytes of heads and texts that are kept for each event, on average. */
+const BODY_BYTES_MEAN = 256
+/** Size of the blocks in which heads and texts lie, and so the most that one event may have. */
+const BODY_BYTES_MAX = 65_535
+/** Most bytes that are kept of a packet. */
+export const HEAD_BYTES_MAX = 2_048
+const FIRST_ROOM = 256
+/** Places that a search skips at once if they have no event of a kind that it seeks. */
+export const STRETCH = 256
+
+/** Bits of the column `flags`. */
+export const SENT = 1
+export const BARE_ACK = 2
+/** A sent packet that a node received, or one of its identical copies. */
+export const MAY_HAVE_ARRIVED = 4
+/** A sent TCP segment whose sequence numbers the node has all sent before. */
+export const REPEATED = 8
+/** A sent packet whose source address is not the node's own. */
+export const PASSED_ON = 16
+/** A received packet that was sent more than once. It follows from the first sending, whichever one arrived. */
+export const SENT_REPEATEDLY = 32
+export const HAS_PAYLOAD = 64
+
+/** A mark without the fields that the columns have. `causes` has the ids of the marks that its `because` names. */
+export interface KeptMark {
+  readonly type: 'mark'
+  readonly text: string
+  readonly name: Mark['name']
+  readonly causes: readonly number[]
+  readonly misses: Mark['misses']
+  readonly role: Mark['role']
+  readonly term: Mark['term']
+}
+
+/** An event other than a packet. */
+export type KeptEntry = Exclude<EventEntry, PacketEntry | MarkEntry> | KeptMark
+
+const decoder = new TextDecoder()
+
+/** True if the JSON of an event fits into a block. A character takes three bytes at most. */
+export const fitsBlock = (json: string): boolean =>
+  json.length * 3 < BODY_BYTES_MAX || Buffer.byteLength(json) < BODY_BYTES_MAX
+
+/** A distance leads back to an earlier event; 0 is none. */
+const makeColumns = (room: number) => ({
+  us: new Float64Array(room),
+  lane: new Uint16Array(room),
+  kind: new Uint8Array(room),
+  flags: new Uint8Array(room),
+  /** The connection of a packet, or the key of another event, among the table's `texts`. */
+  subject: new Int32Array(room),
+  /** Distance to the event of another node from which a message led here. */
+  from: new Int32Array(room),
+  /** Position of a packet's head, or of another event's JSON, among all bytes that were ever kept. */
+  body: new Float64Array(room),
+  bodyBytes: new Uint16Array(room),
+  // The rest is for packets.
+  size: new Int32Array(room),
+  /** The interface, among `texts`. */
+  link: new Int32Array(room),
+  /** Lane of the destination of a sent packet, or of the source of a received one; 0 if that is no node. */
+  peer: new Uint16Array(room),
+  /** Distance from a reply to its remote procedure call. */
+  call: new Int32Array(room),
+  /** Distance from a packet that is passed on to a sending of the node that made it: its own, or a later one. */
+  origin: new Int32Array(room),
+  /** Distances to the previous sending with the same hash, and to that with sequence numbers of the same flow. */
+  sameHash: new Int32Array(room),
+  sameFlow: new Int32Array(room),
+})
+
+export type EventColumns = ReturnType<typeof makeColumns>
+
+/** The place to which a column of distances leads; -1 for none, and for an event that is no longer kept. */
+export function follow(distances: Int32Array, place: number): number {
+  const distance = distances[place]!
+  return distance === 0 || distance > place ? -1 : place - distance
+}
+
+export class EventTable {
+  first = 0
+  length = 0
+  /** Adding an event may replace the columns and the texts, and move all places. */
+  columns = makeColumns(FIRST_ROOM)
+  texts = new TextNumbers()
+  /** The kinds of which there have been events, one bit for each. */
+  kindBits = 0
+  /** The same for each {@link STRETCH} of places. */
+  readonly stretchKinds: Int32Array
+  private readonly blocks: ArrayBuffer[] = []
+  /** The last of the blocks, for writing. */
+  private writer = Buffer.alloc(0)
+  private firstBlock = 0
+  private bodyEnd = 0
+  private readonly capacity: number
+
+  constructor(capacity = EVENTS_MAX) {
+    this.capacity = capacity
+    this.stretchKinds = new Int32Array(Math.ceil(capacity / STRETCH))
+  }
+
+  /** @returns the place; its other columns are 0 */
+  addPacket(us: number, lane: number, { head, bytes }: PacketEntry): number {
+    const place = this.add(us, lane, PACKET)
+    this.keep(place, head, 'base64', Math.min(head.length, HEAD_BYTES_MAX))
+    this.columns.size[place] = bytes
+    return place
+  }
+
+  /** @param json - of a {@link KeptEntry}; it must pass {@link fitsBlock} @returns the place */
+  addEntry(us: number, lane: number, kind: number, key: string, json: string): number {
+    const place = this.add(us, lane, kind)
+    this.keep(place, json, 'utf8', Math.min(json.length * 3, BODY_BYTES_MAX - 1))
+    if (key !== '') this.columns.subject[place] = this.texts.numberOf(key)
+    return place
+  }
+
+  private add(us: number, lane: number, kind: number): number {
+    const keptBytes = this.length === 0 ? 0 : this.bodyEnd - this.columns.body[0]!
+    if (this.length >= this.capacity || keptBytes > this.capacity * BODY_BYTES_MEAN)
+      this.forget(Math.ceil(this.length / 4))
+    if (this.length === this.columns.us.length) this.moveColumns(Math.min(this.capacity, this.length * 2), 0)
+    const { columns } = this
+    const place = this.length++
+    columns.us[place] = us
+    columns.lane[place] = lane
+    columns.kind[place] = kind
+    this.noteKind(place)
+    return place
+  }
+
+  has(place: number, flag: number): boolean {
+    return (this.columns.flags[place]! & flag) !== 0
+  }
+
+  setFlag(place: number, flag: number): void {
+    this.columns.flags[place]! |= flag
+  }
+
+  /** The place of the event that sent to the one at `place`; -1 for none. */
+  senderOf(place: number): number {
+    return follow(this.columns.from, place)
+  }
+
+  /** @param place - of a packet */
+  headAt(place: number): PacketHead {
+    return new PacketHead(this.bodyAt(place), this.columns.size[place]!)
+  }
+
+  /** @returns null for a packet */
+  entryAt(place: number): KeptEntry | null {
+    return this.columns.kind[place] === PACKET ? null : JSON.parse(decoder.decode(this.bodyAt(place)))
+  }
+
+  /** @returns null for another event, and for the place -1 */
+  markAt(place: number): KeptMark | null {
+    return this.columns.kind[place]! < PACKET ? (this.entryAt(place) as KeptMark) : null
+  }
+
+  private noteKind(place: number): void {
+    const bit = 1 << this.columns.kind[place]!
+    this.kindBits |= bit
+    this.stretchKinds[Math.floor(place / STRETCH)]! |= bit
+  }
+
+  private bodyAt(place: number): Uint8Array {
+    const position = this.columns.body[place]!
+    const number = Math.floor(position / BODY_BYTES_MAX)
+    const at = position - number * BODY_BYTES_MAX
+    return new Uint8Array(this.blocks[number - this.firstBlock]!, at, this.columns.bodyBytes[place]!)
+  }
+
+  private keep(place: number, body: string, encoding: 'base64' | 'utf8', bytesMax: number): void {
+    let blocksEnd = (this.firstBlock + this.blocks.length) * BODY_BYTES_MAX
+    if (this.bodyEnd + bytesMax >= blocksEnd) {
+      const buffer = new ArrayBuffer(BODY_BYTES_MAX)
+      this.blocks.push(buffer)
+      this.writer = Buffer.from(buffer)
+      this.bodyEnd = blocksEnd
+      blocksEnd += BODY_BYTES_MAX
+    }
+    const bytes = this.writer.write(body, BODY_BYTES_MAX - (blocksEnd - this.bodyEnd), bytesMax, encoding)
+    this.columns.body[place] = this.bodyEnd
+    this.columns.bodyBytes[place] = bytes
+    this.bodyEnd += bytes
+  }
+
+  private moveColumns(room: number, start: number): void {
+    const moved = makeColumns(room)
+    for (const name of Object.keys(moved) as (keyof EventColumns)[])
+      moved[name].set(this.columns[name].subarray(start, this.length))
+    this.columns = moved
+  }
+
+  private forget(count: number): void {
+    const unused = Math.floor(this.columns.body[count - 1]! / BODY_BYTES_MAX) - this.firstBlock
+    this.blocks.splice(0, unused)
+    this.firstBlock += unused
+    this.moveColumns(this.columns.us.length, count)
+    this.first += count
+    this.length -= count
+    this.stretchKinds.fill(0)
+    for (let place = 0; place < this.length; place++) this.noteKind(place)
+    const { texts } = this.texts
+    const renumbered = new Int32Array(texts.length).fill(-1)
+    this.texts = new TextNumbers()
+    for (const column of [this.columns.subject, this.columns.link])
+      for (let place = 0; place < this.length; place++) {
+        const old = column[place]!
+        if (renumbered[old] === -1) renumbered[old] = this.texts.numberOf(texts[old]!)
+        column[place] = renumbered[old]!
+      }
+  }
+}

@@ -1,0 +1,34 @@
+/** The lanes of a timeline by number: 0 is the lab's own, and the nodes follow in the order of the outline. */
+
+import type { Outline } from '../../node/watch/entries.ts'
+import { LAB_LANE } from './answers.ts'
+
+export class Lanes {
+  readonly names: readonly string[]
+  private readonly byName: ReadonlyMap<string, number>
+  private readonly byAddress = new Map<string, number>()
+
+  constructor({ nodes }: Outline) {
+    this.names = [LAB_LANE, ...nodes.map(({ name }) => name)]
+    this.byName = new Map(nodes.map(({ name }, at) => [name, at + 1]))
+    for (const [at, { addresses }] of nodes.entries())
+      for (const address of new Set(addresses))
+        this.byAddress.set(address, this.byAddress.has(address) ? 0 : at + 1)
+  }
+
+  /** @returns 0 for a name that no node has */
+  ofNode(name: string): number {
+    return this.byName.get(name) ?? 0
+  }
+
+  /** @returns 0 for an address that no node has, or several */
+  ofAddress(address: string): number {
+    return this.byAddress.get(address) ?? 0
+  }
+
+  /** The node that has an address, or else the address. */
+  nameOf(address: string): string {
+    const lane = this.ofAddress(address)
+    return lane === 0 ? address : this.names[lane]!
+  }
+}

@@ -1,0 +1,153 @@
+/** Merges the entries of several nodes, which arrive in batches and with delays, into one order. */
+
+import type { EntrySink, PacketEntry, TimelineEntry } from '../../node/watch/entries.ts'
+import { RecentMap } from '../../stack/base/bounded-map.ts'
+import { EventTable, HEAD_BYTES_MAX } from './event-table.ts'
+import { PacketHead } from './packet/head.ts'
+import { Sendings } from './sendings.ts'
+import { TextNumbers } from './text-numbers.ts'
+
+/** Longest wait for the batch of a node whose packet another node has reported as received, in µs. */
+const LATE_US = 1_000_000
+/** Most entries that wait. With more, all are passed on. */
+const WAITING_MAX = 200_000
+const ADDRESSES_KEPT = 4_096
+const NODES_MAX = 1_024
+
+/** The entries of one node. */
+interface Reporter {
+  readonly lane: number
+  /** Its oldest and newest entries that wait. */
+  first: Waiting | null
+  last: Waiting | null
+  latestUs: number
+  /** True while one of its receipts waits for the entries of other nodes to be passed on. */
+  isBlocked: boolean
+}
+
+interface Waiting {
+  readonly entry: TimelineEntry
+  readonly reporter: Reporter
+  /** Its stamp, or a later one of an earlier entry of its node. */
+  readonly us: number
+  readonly received: PacketHead | null
+  /** Id among the sendings; -1 for other entries. */
+  readonly id: number
+  next: Waiting | null
+  isPassed: boolean
+}
+
+function headOf({ head, bytes }: PacketEntry): PacketHead {
+  const { buffer, byteOffset, length } = Buffer.from(head, 'base64')
+  return new PacketHead(new Uint8Array(buffer, byteOffset, Math.min(length, HEAD_BYTES_MAX)), bytes)
+}
+
+/**
+ * The order is that of the stamps, except that the entries of a node keep their order, and that a packet's sending
+ * stands before its receipt. Stamps are never changed.
+ */
+export class EntryMerger {
+  private waiting: Waiting[] = []
+  private readonly sink: EntrySink
+  private readonly nodes = new TextNumbers()
+  private readonly reporters: Reporter[] = []
+  /** The node that first sent from an address. */
+  private readonly sources = new RecentMap<string, Reporter>(ADDRESSES_KEPT)
+  private readonly sent = new EventTable(WAITING_MAX * 2)
+  private readonly sendings = new Sendings(this.sent)
+  private readonly waitingSendings = new Map<number, Waiting>()
+
+  constructor(sink: EntrySink) {
+    this.sink = sink
+  }
+
+  readonly take: EntrySink = entries => {
+    for (const entry of entries) this.enqueue(entry)
+    if (this.waiting.length > WAITING_MAX) this.release(Number.POSITIVE_INFINITY)
+  }
+
+  /**
+   * Passes on all entries up to a time, by which every node should have reported. It stops earlier at a packet from a
+   * node whose report is late, for a second at most. `Infinity` passes on all.
+   */
+  release(untilUs: number): void {
+    const passed: TimelineEntry[] = []
+    for (const one of this.waiting.sort((a, b) => a.us - b.us)) {
+      if (one.us > untilUs || (one.us + LATE_US > untilUs && this.lacksSending(one))) break
+      this.passUpTo(one, passed)
+    }
+    this.waiting = this.waiting.filter(({ isPassed }) => !isPassed)
+    if (passed.length > 0) this.sink(passed)
+  }
+
+  private enqueue(entry: TimelineEntry): void {
+    const name = 'node' in entry && entry.type !== 'counts' ? entry.node : ''
+    const lane =
+      this.nodes.texts.length < NODES_MAX ? this.nodes.numberOf(name) : Math.max(0, this.nodes.find(name))
+    this.reporters[lane] ??= { lane, first: null, last: null, latestUs: entry.us, isBlocked: false }
+    const reporter = this.reporters[lane]
+    // Faults, findings and counts have several sources, so only their stamps order them.
+    const us = lane === 0 ? entry.us : Math.max(entry.us, reporter.latestUs)
+    const isSent = entry.type === 'packet' && entry.isSent
+    const id = isSent ? this.addSending(entry, reporter, us) : -1
+    const one: Waiting = {
+      entry,
+      reporter,
+      us,
+      id,
+      received: entry.type === 'packet' && !isSent ? headOf(entry) : null,
+      next: null,
+      isPassed: false,
+    }
+    this.waiting.push(one)
+    if (id >= 0) this.waitingSendings.set(id, one)
+    if (lane === 0) return
+    if (reporter.first === null) reporter.first = one
+    else reporter.last!.next = one
+    reporter.last = one
+    reporter.latestUs = us
+  }
+
+  private addSending(entry: PacketEntry, reporter: Reporter, us: number): number {
+    const place = this.sent.addPacket(us, reporter.lane, entry)
+    const head = this.sent.headAt(place)
+    this.sent.columns.size[place] = head.size
+    this.sendings.add(place, head)
+    const { source } = head
+    this.sources.set(source, this.sources.get(source) ?? reporter)
+    return this.sent.first + place
+  }
+
+  /** @returns the id of the sending of a received packet; -1 for none */
+  private sendingOf({ received, reporter, us }: Waiting): number {
+    if (received === null) return -1
+    const found =
+      this.sendings.withBytesOf(received, reporter.lane, us) ?? this.sendings.withSequenceOf(received, us)
+    return found === null ? -1 : this.sent.first + found.place
+  }
+
+  private lacksSending(one: Waiting): boolean {
+    const source = one.received === null || one.isPassed ? undefined : this.sources.get(one.received.source)
+    return (
+      source !== undefined && source.latestUs <= one.us && source !== one.reporter && this.sendingOf(one) < 0
+    )
+  }
+
+  /** Passes on an entry, after all that must precede it. The recursion visits each node at most once. */
+  private passUpTo(wanted: Waiting, passed: TimelineEntry[]): void {
+    const { reporter } = wanted
+    // Only entries that contradict each other lead back to a node that is blocked.
+    if (reporter.isBlocked) return
+    reporter.isBlocked = true
+    while (!wanted.isPassed) {
+      const one = reporter.first ?? wanted
+      const sending = this.waitingSendings.get(this.sendingOf(one))
+      if (sending !== undefined) this.passUpTo(sending, passed)
+      passed.push(one.entry)
+      one.isPassed = true
+      reporter.first = one.next
+      this.waitingSendings.delete(one.id)
+    }
+    reporter.isBlocked = false
+  }
+}

@@ -1,0 +1,68 @@
+/** The state of a lab's nodes and links at one moment, from the conditions in force and the counts. */
+
+import type { Outline, OutlineLink } from '../../node/watch/entries.ts'
+import type { LinkState, Moment, NodeState, Rates } from './answers.ts'
+import { type FaultKind, type FaultWords, groupOf, type LabCondition } from './conditions.ts'
+import type { Samples } from './samples.ts'
+
+export function momentOf(
+  outline: Outline,
+  conditions: readonly LabCondition[],
+  samples: Samples,
+  us: number,
+): Omit<Moment, 'seconds'> {
+  const byTarget = new Map<string, LabCondition[]>()
+  for (const one of conditions) if (!byTarget.get(one.target)?.push(one)) byTarget.set(one.target, [one])
+  const faultOf = (kind: FaultKind, target: string): FaultWords | undefined => {
+    const found = byTarget.get(target)?.find(one => one.kind === kind)
+    return found !== undefined && 'fault' in found ? found.fault : undefined
+  }
+  const partition = faultOf('partition', '')
+
+  const ratesOf = (node: string, interfaces?: readonly string[]): Rates => {
+    const rates = samples.ratesAt(us, node, interfaces)
+    return faultOf('dead', node) ? { ...rates, queuedBytes: 0 } : rates
+  }
+
+  const pingsOf = (name: string): Pick<NodeState, 'pings'> => {
+    const pings = (byTarget.get(name) ?? []).flatMap(one => (one.kind === 'ping' ? one.peer : []))
+    return pings.length === 0 ? {} : { pings }
+  }
+
+  const nodeState = (name: string): NodeState => {
+    const roles = (byTarget.get(name) ?? []).filter(one => one.kind === 'role')
+    const term = roles.find(one => one.term !== undefined)?.term
+    return {
+      ...ratesOf(name),
+      ...pingsOf(name),
+      state: faultOf('dead', name) ? 'dead' : faultOf('paused', name) ? 'paused' : 'runs',
+      roles: Object.fromEntries(roles.map(({ part, role }) => [part, role])),
+      ...(term !== undefined && { term }),
+    }
+  }
+
+  const linkState = ({ name, kind, ends }: OutlineLink): LinkState => {
+    const [cut, impairing] = [faultOf('cut', name), faultOf('impair', name)]
+    const isPartitioned =
+      partition !== undefined && new Set(ends.map(end => groupOf(partition, end.node))).size > 1
+    const isSevered = isPartitioned && kind === 'pair'
+    const cutFrom = isSevered ? undefined : cut?.options['from']
+    const options = Object.entries(impairing?.options ?? {}).filter(([key]) => key !== 'for')
+    return {
+      isCut: cut !== undefined || isSevered,
+      ...(cutFrom !== undefined && { cutFrom }),
+      ...(isPartitioned && { isPartitioned }),
+      impair:
+        options.length === 0 ? null : Object.fromEntries(options.map(([key, value]) => [key, `${value}`])),
+      ends: Object.fromEntries(ends.map(({ node, interfaces }) => [node, ratesOf(node, interfaces)])),
+    }
+  }
+
+  const groups = partition?.targets.map(group => group.split(','))
+  const rest = outline.nodes.flatMap(({ name }) => (partition && groupOf(partition, name) < 0 ? name : []))
+  return {
+    nodes: Object.fromEntries(outline.nodes.map(({ name }) => [name, nodeState(name)])),
+    links: Object.fromEntries(outline.links.map(link => [link.name, linkState(link)])),
+    partition: groups === undefined ? null : rest.length === 0 ? groups : [...groups, rest],
+  }
+}

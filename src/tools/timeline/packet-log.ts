@@ -1,0 +1,143 @@
+/** Puts packets on a timeline: ties a receipt to its sending and a reply to its call, and knows which were lost. */
+
+import type { Outline, PacketEntry } from '../../node/watch/entries.ts'
+import { RecentMap } from '../../stack/base/bounded-map.ts'
+import { BlindTimes } from './blind-times.ts'
+import {
+  BARE_ACK,
+  type EventTable,
+  follow,
+  HAS_PAYLOAD,
+  MAY_HAVE_ARRIVED,
+  PASSED_ON,
+  SENT,
+  SENT_REPEATEDLY,
+} from './event-table.ts'
+import type { Lanes } from './lanes.ts'
+import { ARP, type PacketHead } from './packet/head.ts'
+import { rpcStartOf } from './packet/rpc.ts'
+import { PacketEnds } from './packet-ends.ts'
+import { type FoundSending, Sendings } from './sendings.ts'
+
+/** Time after which a packet that has not arrived counts as lost, in µs. */
+const LOST_US = 1_000_000
+const CALLS_KEPT = 16_384
+
+export class PacketLog {
+  private readonly table: EventTable
+  private readonly ends: PacketEnds
+  private readonly sendings: Sendings
+  /** Ids of calls that may wait for a reply, by a hash of lane, ports and transaction id. */
+  private readonly calls = new RecentMap<number, number>(CALLS_KEPT)
+  /** By lane. */
+  private readonly blind: readonly BlindTimes[]
+  /** For each pair of lanes, the id of the second's latest sending that the first has received. */
+  private readonly arrived: Float64Array
+
+  constructor({ mode }: Outline, table: EventTable, lanes: Lanes) {
+    this.table = table
+    this.ends = new PacketEnds(table, lanes)
+    this.sendings = new Sendings(table)
+    this.arrived = new Float64Array(lanes.names.length ** 2)
+    this.blind = lanes.names.map(() => new BlindTimes())
+    // Nodes that are processes are watched one after the other, and kernel hosts never.
+    if (mode === 'netns')
+      for (const lane of lanes.names.keys()) this.noteStart(lane, Number.NEGATIVE_INFINITY)
+  }
+
+  /** A node that starts again has its first packets before it is watched. */
+  noteStart(lane: number, us: number): void {
+    this.blind[lane]!.begin(us)
+  }
+
+  noteReport(lane: number, us: number): void {
+    this.blind[lane]!.report(us)
+  }
+
+  noteGap(lane: number, us: number): void {
+    this.blind[lane]!.leaveOut(us, LOST_US)
+  }
+
+  /** @returns 0 if the node has received nothing from the other */
+  latestFrom(lane: number, other: number): number {
+    return this.arrived[lane * this.blind.length + other]!
+  }
+
+  add(entry: PacketEntry, lane: number): void {
+    const { table, ends } = this
+    const place = table.addPacket(entry.us, lane, entry)
+    const head = table.headAt(place)
+    const { columns } = table
+    ends.find(head)
+    columns.subject[place] = ends.connection
+    columns.size[place] = head.size
+    columns.link[place] = table.texts.numberOf(entry.link)
+    columns.peer[place] = entry.isSent ? ends.destinationLane : ends.sourceLane
+    if (head.isBareAck) table.setFlag(place, BARE_ACK)
+    if (head.payloadBytes > 0 && !head.isIcmp) table.setFlag(place, HAS_PAYLOAD)
+    this.tieToCall(place, head)
+    if (!entry.isSent) return this.tieToSending(place, head)
+    const owner = ends.sourceLane
+    table.setFlag(place, owner === lane || owner === 0 || head.protocol === ARP ? SENT : SENT | PASSED_ON)
+    const origin = table.has(place, PASSED_ON) ? this.latestFrom(lane, owner) : 0
+    if (origin > table.first) columns.origin[place] = table.first + place - origin
+    this.sendings.add(place, head)
+  }
+
+  /** True for a sent packet that its destination would have reported by `nowUs`, had it arrived. */
+  isLost(place: number, nowUs: number): boolean {
+    const { flags, peer, lane, us } = this.table.columns
+    if ((flags[place]! & (SENT | MAY_HAVE_ARRIVED)) !== SENT) return false
+    if (peer[place] === 0 || peer[place] === lane[place]) return false
+    const dueUs = us[place]! + LOST_US
+    return dueUs < nowUs && !this.blind[peer[place]!]!.overlaps(us[place]!, dueUs)
+  }
+
+  private tieToCall(place: number, head: PacketHead): void {
+    const start = rpcStartOf(head)
+    if (start === null) return
+    const { first, columns } = this.table
+    const { lane, subject } = columns
+    const key =
+      start.xid ^
+      Math.imul(lane[place]!, 0x9e37_79b1) ^
+      Math.imul(columns.peer[place]! + ((head.sourcePort + head.destinationPort) << 10), 0x2c1b_3c6d)
+    if (start.isCall) return this.calls.set(key, first + place)
+    const call = (this.calls.get(key) ?? -1) - first
+    if (call >= 0 && lane[call] === lane[place] && subject[call] === subject[place])
+      columns.call[place] = place - call
+  }
+
+  private tieToSending(place: number, head: PacketHead): void {
+    const { columns } = this.table
+    const lane = columns.lane[place]!
+    const peer = columns.peer[place]!
+    const us = columns.us[place]!
+    const found = this.sendings.withBytesOf(head, lane, us) ?? this.bySequence(head, lane, us)
+    if (found !== null) {
+      columns.from[place] = place - found.place
+      this.noteArrival(lane, found.place)
+      this.noteArrival(lane, follow(columns.origin, found.place))
+      if (found.hasCopies) this.table.setFlag(place, SENT_REPEATEDLY)
+    } else if (peer !== 0 && peer !== lane && !this.blind[peer]!.overlaps(us, us)) {
+      // The packet changed on its way, or its sending is reported late. That sending must not count as lost.
+      this.blind[lane]!.add(us, us + LOST_US)
+    }
+  }
+
+  private noteArrival(lane: number, sending: number): void {
+    if (sending < 0) return
+    const { first, columns } = this.table
+    const at = lane * this.blind.length + columns.lane[sending]!
+    this.arrived[at] = Math.max(this.arrived[at]!, first + sending)
+  }
+
+  private bySequence(head: PacketHead, lane: number, us: number): FoundSending | null {
+    const found = this.sendings.withSequenceOf(head, us)
+    if (found === null) return null
+    const { columns } = this.table
+    const [sender, sentUs] = [columns.lane[found.place]!, columns.us[found.place]!]
+    // A retransmission looks like the first sending if that one was left out.
+    return sender === lane || this.blind[sender]!.overlaps(sentUs - LOST_US, sentUs - 1) ? null : found
+  }
+}

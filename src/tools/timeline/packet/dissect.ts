@@ -1,0 +1,131 @@
+/** Describes a packet for people, from its first bytes. */
+import { u16 } from '../../../stack/base/bytes.ts'
+import * as wire from '../../../stack/base/wire.ts'
+import { arpWords } from './arp.ts'
+import { dhcpWords } from './dhcp.ts'
+import { ARP, NO_PROTOCOL, type PacketHead } from './head.ts'
+import { rpcWords } from './rpc.ts'
+import { dnsWords, httpWords, type PacketFieldList, type PayloadWords, printable, tlsWords } from './words.ts'
+
+const PROTOCOLS: Readonly<Record<number, string>> = {
+  [ARP]: 'arp',
+  [wire.IPPROTO_ICMP]: 'icmp',
+  [wire.IPPROTO_IGMP]: 'igmp',
+  [wire.IPPROTO_TCP]: 'tcp',
+  [wire.IPPROTO_UDP]: 'udp',
+  [wire.IPPROTO_GRE]: 'gre',
+  [wire.IPPROTO_ICMPV6]: 'icmp6',
+  [wire.IPPROTO_SCTP]: 'sctp',
+}
+
+/** By bit, from the lowest. */
+const TCP_FLAG_NAMES = ['FIN', 'SYN', 'RST', 'PSH', 'ACK', 'URG', 'ECE', 'CWR']
+const TCP_WINDOW = 14
+
+/** By type, or by type and code. */
+const ICMP_NAMES: Readonly<Record<string, string>> = {
+  0: 'ping reply',
+  3: 'unreachable',
+  '3/1': 'host unreachable',
+  '3/3': 'port unreachable',
+  '3/4': 'packet too big',
+  5: 'redirect',
+  8: 'ping',
+  11: 'time exceeded',
+  12: 'parameter problem',
+}
+const ICMPV6_NAMES: Readonly<Record<string, string>> = {
+  1: 'unreachable',
+  '1/3': 'host unreachable',
+  '1/4': 'port unreachable',
+  2: 'packet too big',
+  3: 'time exceeded',
+  4: 'parameter problem',
+  128: 'ping',
+  129: 'ping reply',
+  130: 'multicast query',
+  131: 'multicast report',
+  143: 'multicast report',
+  133: 'router solicitation',
+  134: 'router advertisement',
+  135: 'neighbour solicitation',
+  136: 'neighbour advertisement',
+  137: 'redirect',
+}
+
+/** A payload with four printable bytes in a row gets a preview. */
+const READABLE = /[ -~]{4}/
+
+export const protocolOf = ({ protocol }: PacketHead): string => PROTOCOLS[protocol] ?? 'ip'
+
+const byteCount = (count: number): string => (count === 1 ? '1 byte' : `${count} bytes`)
+
+const flagNames = (flags: number): string => TCP_FLAG_NAMES.filter((_, bit) => (flags >> bit) & 1).join(' ')
+
+function tcpWords({
+  bytes,
+  transportAt,
+  flags,
+  sequence,
+  acknowledgment,
+  payloadBytes,
+}: PacketHead): PayloadWords {
+  const window = u16(bytes, transportAt + TCP_WINDOW)
+  const shown = flags & (wire.SYN | wire.FIN | wire.RST | (flags & wire.SYN ? wire.ACK : 0))
+  const parts = [flagNames(shown), payloadBytes > 0 ? `TCP, ${byteCount(payloadBytes)}` : '']
+  return {
+    summary: parts.filter(part => part !== '').join(', ') || (window === 0 ? 'ACK, window closed' : 'ACK'),
+    fields: [
+      ['flags', flagNames(flags)],
+      ['sequence', String(sequence >>> 0)],
+      ['acknowledgment', String(acknowledgment >>> 0)],
+      ['window, unscaled', String(window)],
+    ],
+  }
+}
+
+function icmpWords({ bytes, transportAt, protocol }: PacketHead): PayloadWords {
+  const [type, code] = [bytes[transportAt], bytes[transportAt + 1]]
+  const names = protocol === wire.IPPROTO_ICMP ? ICMP_NAMES : ICMPV6_NAMES
+  const name = names[`${type}/${code}`] ?? names[`${type}`] ?? `type ${type}`
+  return {
+    summary: name.startsWith('ping') ? `${name} ${u16(bytes, transportAt + 6)}` : `ICMP: ${name}`,
+    fields: [['type and code', `${type}, ${code}`]],
+  }
+}
+
+function transportWords(head: PacketHead): PayloadWords {
+  if (head.isTcp) return tcpWords(head)
+  if (head.isIcmp) return icmpWords(head)
+  const name = PROTOCOLS[head.protocol]?.toUpperCase() ?? `protocol ${head.protocol}`
+  return { summary: `${name}, ${byteCount(head.payloadBytes)}`, fields: [] }
+}
+
+function ipFields(head: PacketHead): PacketFieldList {
+  const end = (address: string, port: number): string => (head.hasPorts ? `${address} port ${port}` : address)
+  return [
+    ['from', end(head.source, head.sourcePort)],
+    ['to', end(head.destination, head.destinationPort)],
+    ['protocol', `${PROTOCOLS[head.protocol] ?? head.protocol} over IPv${head.version}`],
+    ['size', `${byteCount(head.size)}, ${head.payloadBytes} of payload`],
+    ['hops left', String(head.hops)],
+  ]
+}
+
+/** @param call - the packet with the remote procedure call that this one answers */
+export function dissect(head: PacketHead, call: PacketHead | null = null): PayloadWords {
+  if (head.protocol === NO_PROTOCOL) return { summary: `no IP packet, ${byteCount(head.size)}`, fields: [] }
+  if (head.protocol === ARP) return arpWords(head)
+  const transport = transportWords(head)
+  const above = dnsWords(head) ?? dhcpWords(head) ?? rpcWords(head, call) ?? tlsWords(head) ?? httpWords(head)
+  const fields = [...ipFields(head), ...transport.fields, ...(above?.fields ?? [])]
+  let { summary } = above ?? transport
+  if (head.fragmentOffset > 0 || head.hasMoreFragments) {
+    const which = head.fragmentOffset === 0 ? 'first' : head.hasMoreFragments ? 'further' : 'last'
+    summary += ` (${which} fragment)`
+    fields.push(['fragment', `at byte ${head.fragmentOffset} of datagram ${head.identification}`])
+  }
+  const preview = printable(head.payload)
+  if (READABLE.test(preview)) fields.push(['payload', preview + (head.bytes.length < head.size ? '…' : '')])
+  return { summary, fields, step: above?.step }
+}

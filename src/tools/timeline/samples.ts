@@ -1,0 +1,128 @@
+/** The counts and the plumbing that nodes report from time to time. The older they are, the fewer are kept. */
+
+import type { CountsEntry, PlumbingEntry } from '../../node/watch/entries.ts'
+import type { PlumbingAnswer, Rates } from './answers.ts'
+
+const RATE_US = 1_000_000
+/** Samples that all interfaces share, and pictures of the plumbing that all nodes share. */
+const COUNTS_MAX = 400_000
+const PLUMBINGS_MAX = 512
+/** Samples that each interface and each node may keep in any case. */
+const OWN_COUNTS = 32
+const OWN_PLUMBINGS = 4
+const INTERFACES_MAX = 20_000
+
+class Series<Sample extends { readonly us: number }> {
+  samples: Sample[] = []
+  /** Time up to which samples have been dropped. */
+  thinnedUntilUs = Number.NEGATIVE_INFINITY
+
+  /** With more than `most` samples, every second one of the older half goes. */
+  add(sample: Sample, most: number): void {
+    const length = this.samples.push(sample)
+    if (length <= most) return
+    const half = length >> 1
+    this.thinnedUntilUs = Math.max(this.thinnedUntilUs, this.samples[half]!.us)
+    this.samples = this.samples.filter((_, at) => at >= half || at % 2 === 0)
+  }
+
+  /** The index of the last sample that is not later than `us`; -1 for none. */
+  lastUntil(us: number): number {
+    let [low, high] = [0, this.samples.length]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if (this.samples[middle]!.us <= us) low = middle + 1
+      else high = middle
+    }
+    return low - 1
+  }
+}
+
+type Totals = Pick<CountsEntry, 'us' | 'packets' | 'bytes' | 'lost' | 'queued'>
+type Total = 'packets' | 'bytes' | 'lost'
+type RateSums = { -readonly [Name in keyof Rates]: number }
+
+/** The totals of one interface since its first report. They never fall. */
+class InterfaceCounts {
+  private readonly series = new Series<Totals>()
+  private reported: CountsEntry | null = null
+
+  add(entry: CountsEntry, most: number): void {
+    const before = this.reported ?? entry
+    const last = this.series.samples.at(-1)
+    // A node that starts again counts from 0, and so does the module that loses packets when it is pushed again.
+    const total = (
+      name: Total,
+      isAnew = entry.packets < before.packets || entry[name] < before[name],
+    ): number => (last?.[name] ?? 0) + entry[name] - (isAnew ? 0 : before[name])
+    const { us, queued } = entry
+    this.series.add(
+      { us, packets: total('packets'), bytes: total('bytes'), lost: total('lost'), queued },
+      most,
+    )
+    this.reported = entry
+  }
+
+  addRatesTo(sums: RateSums, us: number): void {
+    const { series } = this
+    const [now, before] = [series.lastUntil(us), series.lastUntil(us - RATE_US)]
+    if (now < 0) return
+    const grown = (name: Total): number =>
+      this.totalAt(name, now, us) - this.totalAt(name, before, us - RATE_US)
+    sums.packetsPerSecond += grown('packets')
+    sums.bitsPerSecond += grown('bytes') * 8
+    sums.lostPerSecond += grown('lost')
+    sums.queuedBytes += series.samples[now]!.queued
+  }
+
+  /** Counts are reported when they change. Only where samples were dropped is their growth spread evenly. */
+  private totalAt(name: Total, index: number, us: number): number {
+    if (index < 0) return 0
+    const { samples, thinnedUntilUs } = this.series
+    const [sample, next] = [samples[index]!, samples[index + 1]]
+    if (next === undefined || us >= thinnedUntilUs || next.us <= sample.us) return sample[name]
+    return sample[name] + Math.round(((next[name] - sample[name]) * (us - sample.us)) / (next.us - sample.us))
+  }
+}
+
+export class Samples {
+  /** By node, then by interface. */
+  private readonly counts = new Map<string, Map<string, InterfaceCounts>>()
+  private interfaceCount = 0
+  private readonly plumbings = new Map<string, Series<PlumbingEntry>>()
+
+  /** @param entry - of a node of the outline */
+  addCounts(entry: CountsEntry): void {
+    const interfaces = this.counts.get(entry.node) ?? new Map<string, InterfaceCounts>()
+    this.counts.set(entry.node, interfaces)
+    if (!interfaces.has(entry.link) && this.interfaceCount < INTERFACES_MAX) {
+      interfaces.set(entry.link, new InterfaceCounts())
+      this.interfaceCount++
+    }
+    interfaces.get(entry.link)?.add(entry, Math.max(OWN_COUNTS, COUNTS_MAX / this.interfaceCount))
+  }
+
+  /** @param entry - of a node of the outline */
+  addPlumbing(entry: PlumbingEntry): void {
+    const series = this.plumbings.get(entry.node) ?? new Series()
+    this.plumbings.set(entry.node, series)
+    series.add(entry, Math.max(OWN_PLUMBINGS, PLUMBINGS_MAX / this.plumbings.size))
+  }
+
+  plumbingAt(node: string, us: number): PlumbingAnswer {
+    const series = this.plumbings.get(node)
+    const index = series?.lastUntil(us) ?? -1
+    const now = series?.samples[index] ?? null
+    // The page asks ten times a second. Over so short a time, slow traffic would flicker.
+    const earlier = now === null ? -1 : Math.min(index - 1, Math.max(0, series!.lastUntil(now.us - RATE_US)))
+    return { now, before: series?.samples[earlier] ?? null }
+  }
+
+  /** @param names - all interfaces of the node by default */
+  ratesAt(us: number, node: string, names?: readonly string[]): Rates {
+    const sums = { packetsPerSecond: 0, bitsPerSecond: 0, lostPerSecond: 0, queuedBytes: 0 }
+    const interfaces = this.counts.get(node)
+    for (const name of names ?? interfaces?.keys() ?? []) interfaces?.get(name)?.addRatesTo(sums, us)
+    return sums
+  }
+}

@@ -1,0 +1,213 @@
+/** All events of a lab on one axis. It takes entries, and answers the page's questions. */
+
+import type { FaultEntry, FindingEntry, MarkEntry, Outline, TimelineEntry } from '../../node/watch/entries.ts'
+import type {
+  EventKind,
+  Extent,
+  Moment,
+  PlumbingAnswer,
+  RowsAnswer,
+  RowsQuestion,
+  ShownEvent,
+  WhyAnswer,
+} from './answers.ts'
+import { Conditions } from './conditions.ts'
+import { Describer } from './describe.ts'
+import { EVENT_KINDS, EventTable, fitsBlock, type KeptEntry, type KeptMark } from './event-table.ts'
+import { Lanes } from './lanes.ts'
+import { MarkNames } from './mark-names.ts'
+import { momentOf } from './moments.ts'
+import { PacketLog } from './packet-log.ts'
+import { relationsOf, rowsOf } from './rows.ts'
+import { Samples } from './samples.ts'
+import { Selection } from './selection.ts'
+import { explain } from './why.ts'
+
+/** Events of an answer on each side of the one that is asked for. */
+const SHOWN_AROUND = 100
+const FINDINGS_SHOWN = 20
+/** Longest text and key of an event, in characters. The rest is cut off. */
+const TEXT_MAX = 2_000
+const KEY_MAX = 256
+
+export class Timeline {
+  readonly outline: Outline
+  private readonly table: EventTable
+  private readonly lanes: Lanes
+  private readonly packets: PacketLog
+  private readonly describer: Describer
+  private readonly conditions = new Conditions()
+  private readonly samples = new Samples()
+  private readonly named: MarkNames
+  private readonly findings: number[] = []
+  private leftOut = 0
+
+  /** @param capacity - most events that are kept */
+  constructor(outline: Outline, capacity?: number) {
+    this.outline = outline
+    this.table = new EventTable(capacity)
+    this.lanes = new Lanes(outline)
+    this.packets = new PacketLog(outline, this.table, this.lanes)
+    this.named = new MarkNames(this.table, (lane, other) => this.packets.latestFrom(lane, other))
+    this.describer = new Describer(this.table, this.lanes, this.packets)
+    // A link's own impairment is in force before the first event.
+    for (const { name, impair: options } of outline.links)
+      if (options !== null)
+        this.conditions.addFault(-1, { type: 'fault', us: 0, action: 'impair', targets: [name], options })
+  }
+
+  /**
+   * An entry of a node that the outline lacks counts as left out.
+   * @param entries - in an order in which each message is sent before it arrives
+   */
+  add(entries: readonly TimelineEntry[]): void {
+    const { describer } = this
+    for (const entry of entries) {
+      if (Number.isNaN(describer.startUs)) describer.startUs = entry.us
+      describer.endUs = Math.max(describer.endUs, entry.us)
+      if (entry.type === 'fault') this.addFault(entry)
+      else if (entry.type === 'finding') this.addFinding(entry)
+      else this.addOfNode(entry, this.lanes.ofNode(entry.node))
+    }
+  }
+
+  get extent(): Extent {
+    const { table, describer, leftOut } = this
+    const seconds = describer.secondsOf(describer.endUs)
+    const kinds = EVENT_KINDS.filter((_, kind) => (table.kindBits >> kind) & 1)
+    return { first: table.first, last: table.first + table.length - 1, seconds, leftOut, kinds }
+  }
+
+  latestFindings(): ShownEvent[] {
+    const { first } = this.table
+    return this.findings.flatMap(id => (id < first ? [] : this.describer.show(id - first)))
+  }
+
+  rows({ around, selected, count = SHOWN_AROUND, ...filter }: RowsQuestion): RowsAnswer {
+    const { table } = this
+    const most = Math.min(count, SHOWN_AROUND)
+    const { names } = this.lanes
+    const chosen = this.keptPlaceOf(selected)
+    const selection = new Selection(table, names, filter, chosen ?? -1)
+    const middle = this.placeOf(around) ?? table.length - 1
+    const earlier = selection.collect(middle, -1, most + 1)
+    const later = selection.collect(middle + 1, 1, most + 1)
+    const shown = [...earlier.slice(0, most).reverse(), ...later.slice(0, most)]
+    const rows = rowsOf(table, names.length, shown)
+    const relations = chosen === null ? null : relationsOf(table, names.length, shown, chosen)
+    return {
+      events: shown.map((place, at) => ({
+        ...this.describer.show(place),
+        row: rows[at]!,
+        ...(relations !== null && { relation: relations[at]! }),
+      })),
+      hasEarlier: earlier.length > most,
+      hasLater: later.length > most,
+    }
+  }
+
+  /** @returns null for an event that is not kept */
+  why(id: number): WhyAnswer | null {
+    const { outline, table, lanes, conditions, describer } = this
+    const place = this.keptPlaceOf(id)
+    return place === null ? null : explain({ outline, table, lanes, conditions, describer }, place)
+  }
+
+  /** @param id - the newest event by default */
+  moment(id?: number): Moment {
+    const us = this.usOf(id)
+    const { first, length } = this.table
+    const conditions = this.conditions.at(first + (this.placeOf(id) ?? length))
+    return { seconds: this.describer.secondsOf(us), ...momentOf(this.outline, conditions, this.samples, us) }
+  }
+
+  plumbing(node: string, id?: number): PlumbingAnswer {
+    return this.samples.plumbingAt(node, this.usOf(id))
+  }
+
+  private addOfNode(entry: Exclude<TimelineEntry, FaultEntry | FindingEntry>, lane: number): void {
+    if (lane === 0) return void this.leftOut++
+    if (entry.type === 'gap') this.packets.noteGap(lane, entry.us)
+    // Counts may come from the kernel, so they do not show that the node is watched.
+    else if (entry.type !== 'counts') this.packets.noteReport(lane, entry.us)
+    switch (entry.type) {
+      case 'packet':
+        return this.packets.add(entry, lane)
+      case 'mark':
+        return this.addMark(entry, lane)
+      case 'gap':
+        this.leftOut += entry.count
+        return void this.keep(entry.us, lane, 'gap', entry)
+      case 'counts':
+        return this.samples.addCounts(entry)
+      case 'plumbing':
+        return this.samples.addPlumbing(entry)
+    }
+  }
+
+  private addMark(mark: MarkEntry, lane: number): void {
+    const { table } = this
+    const { name, misses, role, term } = mark
+    const causes: number[] = []
+    for (const one of mark.because ?? []) {
+      const cause = this.named.find(one, lane)
+      if (cause >= 0) causes.push(cause)
+    }
+    const kept: KeptMark = {
+      type: 'mark',
+      text: mark.text.slice(0, TEXT_MAX),
+      name,
+      causes,
+      misses,
+      role,
+      term,
+    }
+    const id = this.keep(mark.us, lane, mark.kind, kept, mark.key)
+    if (id < 0) return
+    const { first, columns } = table
+    const from = causes.find(cause => cause >= first && columns.lane[cause - first] !== lane)
+    if (from !== undefined) columns.from[id - first] = id - from
+    if (name !== undefined) this.named.add(name, id)
+    if (role !== undefined) this.conditions.addRole(id, mark.node, role, term)
+  }
+
+  private addFault(entry: FaultEntry): void {
+    const lane = entry.action === 'partition' ? 0 : this.lanes.ofNode(entry.targets[0] ?? '')
+    const id = this.keep(entry.us, lane, 'fault', entry)
+    if (id < 0) return
+    this.conditions.addFault(id, entry)
+    if (entry.action === 'start' || entry.action === 'restart') this.packets.noteStart(lane, entry.us)
+  }
+
+  private addFinding({ key, ...finding }: FindingEntry): void {
+    const id = this.keep(finding.us, 0, 'finding', { ...finding, text: finding.text.slice(0, TEXT_MAX) }, key)
+    if (this.findings.push(id) > FINDINGS_SHOWN) this.findings.shift()
+  }
+
+  /** @returns the id; -1 for an event that is too large, and is left out */
+  private keep(us: number, lane: number, kind: EventKind, entry: KeptEntry, key = ''): number {
+    const json = JSON.stringify(entry)
+    if (!fitsBlock(json)) {
+      this.leftOut++
+      return -1
+    }
+    const place = this.table.addEntry(us, lane, EVENT_KINDS.indexOf(kind), key.slice(0, KEY_MAX), json)
+    return this.table.first + place
+  }
+
+  private usOf(id: number | undefined): number {
+    const place = this.placeOf(id)
+    return place === null ? this.describer.endUs : this.table.columns.us[place]!
+  }
+
+  /** The place of the kept event that is nearest to an id. */
+  private placeOf(id: number | undefined): number | null {
+    const { first, length } = this.table
+    return id === undefined || length === 0 ? null : Math.min(length - 1, Math.max(0, id - first))
+  }
+
+  private keptPlaceOf(id: number | undefined): number | null {
+    const place = this.placeOf(id)
+    return place !== null && this.table.first + place === id ? place : null
+  }
+}

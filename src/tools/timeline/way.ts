@@ -1,0 +1,62 @@
+/** The faults that concern the way from one node to another. */
+
+import type { Outline } from '../../node/watch/entries.ts'
+import { type FaultCondition, groupOf } from './conditions.ts'
+
+interface Hop {
+  readonly link: string
+  readonly from: string
+  readonly to: string
+}
+
+/** The way with the fewest links, as a lab's routes take it. Among equals, the link that comes first wins. */
+function hopsBetween({ links }: Outline, from: string, to: string): Hop[] {
+  const reached = new Map<string, Hop | null>([[from, null]])
+  const unused = new Set(links)
+  for (const node of reached.keys()) {
+    if (reached.has(to)) break
+    for (const link of unused) {
+      if (!link.ends.some(end => end.node === node)) continue
+      unused.delete(link)
+      for (const end of link.ends)
+        if (!reached.has(end.node)) reached.set(end.node, { link: link.name, from: node, to: end.node })
+    }
+  }
+  const hops: Hop[] = []
+  for (let hop = reached.get(to); hop; hop = reached.get(hop.from)) hops.unshift(hop)
+  return hops
+}
+
+/** `stops`: no packet gets through. `hinders`: some may not, or their acknowledgments do not. */
+export type FaultEffect = 'stops' | 'hinders'
+
+/** Returns a function that gives a fault's effect on the packets from one node to another; null for none. */
+export function effectsBetween(
+  outline: Outline,
+  from: string,
+  to: string,
+): (condition: FaultCondition) => FaultEffect | null {
+  const hops = hopsBetween(outline, from, to)
+  const nodes = [from, ...hops.map(hop => hop.to), to]
+  return ({ kind, target, fault }) => {
+    const hop = hops.find(({ link }) => link === target)
+    switch (kind) {
+      case 'dead':
+      case 'paused':
+        return nodes.includes(target) ? 'stops' : null
+      case 'clock':
+      case 'disk':
+        return target === from || target === to ? 'hinders' : null
+      case 'module':
+        return nodes.includes(target) ? 'hinders' : null
+      case 'partition':
+        return nodes.some(node => groupOf(fault, node) !== groupOf(fault, from)) ? 'stops' : null
+      case 'impair':
+        return hop === undefined ? null : 'hinders'
+      case 'cut': {
+        const sender = fault.options['from'] ?? hop?.from
+        return hop === undefined ? null : sender === hop.from ? 'stops' : sender === hop.to ? 'hinders' : null
+      }
+    }
+  }
+}

@@ -1,0 +1,297 @@
+/** Finds the causes of a packet: the step that sent it or the packet that it answers, and why it was late or lost. */
+import { HELD_NAME } from '../../stack/base/mark.ts'
+import { type CauseList, PROMPT_US, quoted } from './cause-list.ts'
+import {
+  BARE_ACK,
+  type EventTable,
+  FAULT,
+  follow,
+  LINK,
+  PACKET,
+  PASSED_ON,
+  REPEATED,
+  SENT,
+  SENT_REPEATEDLY,
+} from './event-table.ts'
+import type { PacketHead } from './packet/head.ts'
+import { findsNeighbours, isPing, replyOf } from './packet/replies.ts'
+import { isSamePacket } from './sendings.ts'
+
+/** Most marks and packets that one search reads. */
+const READ_MAX = 500
+/** Most segments between a retransmission and the first sending. */
+const FLIGHT_MAX = 10_000
+/** Shortest time on the way that is worth explaining, in µs. */
+const LATE_US = 1_000
+
+const msText = (us: number): string =>
+  `${us < 10_000 ? Math.round(us / 100) / 10 : Math.round(us / 1_000)} ms`
+
+export class PacketCauses {
+  /** Sentences about the way of the packet that is asked about: its waits, or its loss. */
+  readonly fate: string[] = []
+  /** The step or packet that made its first node send it; -1 if none is known. */
+  origin = -1
+  private readonly list: CauseList
+  private readonly table: EventTable
+  /** The sendings and receipts of that packet on its way. */
+  private readonly own: Set<number>
+
+  constructor(list: CauseList, place: number) {
+    this.list = list
+    this.table = list.known.table
+    this.own = new Set([place])
+  }
+
+  ofPacket(place: number, depth: number): void {
+    if (this.table.has(place, SENT)) this.ofSending(place, depth)
+    else this.ofReceipt(place, depth)
+  }
+
+  /** Notes the packet that brought the news of a mark to the node of its effect, and why it had to be repeated. */
+  noteCarrier(cause: number, effect: number, depth: number): void {
+    const { table, list } = this
+    const { back, known } = list
+    const { lane } = table.columns
+    // A packet that a router passes on causes none of its steps.
+    const isForIt = (at: number): boolean =>
+      [0, lane[effect]].includes(known.lanes.ofAddress(table.headAt(at).destination))
+    const isCarrier = (at: number): boolean =>
+      back.isData(at, lane[effect]!, lane[cause]!, 0) &&
+      back.originOf(at, lane[cause]!) > cause &&
+      isForIt(at)
+    const all = back.all(effect, cause, isCarrier, READ_MAX)
+    const name = table.markAt(cause)?.name ?? ''
+    const named = all.find(at => known.describer.dissectAt(at).step?.test(name))
+    const carrier = named ?? all[0] ?? -1
+    if (!list.note(carrier, depth, 'in a packet to', named !== undefined || all.length === 1)) return
+    const sending = back.originOf(carrier, lane[cause]!)
+    if (sending < 0 || !table.has(sending, REPEATED)) return
+    const original = this.originalOf(sending, table.headAt(sending))
+    if (original < 0 || !known.describer.isLost(original)) return
+    if (list.note(original, depth + 1, 'repeats', true)) this.noteFaultsOf(original, depth + 2)
+  }
+
+  private ofReceipt(place: number, depth: number): void {
+    const { table, list } = this
+    const sending = table.senderOf(place)
+    const isRepeated = table.has(place, SENT_REPEATEDLY)
+    this.followWay(place, sending, depth, isRepeated ? 'sent several times by' : 'sent by')
+    if (sending < 0 || isRepeated || !this.own.has(place)) return
+    const tookUs = table.columns.us[place]! - table.columns.us[sending]!
+    if (tookUs < LATE_US) return
+    const { describer } = list.known
+    const faults = list.noteFaults(
+      describer.laneAt(sending),
+      describer.laneAt(place),
+      sending,
+      place,
+      depth,
+      false,
+    )
+    if (faults.length > 0) this.fate.push(`It took ${msText(tookUs)}, during ${quoted(faults)}.`)
+  }
+
+  private followWay(place: number, earlier: number, depth: number, link: string): void {
+    if (this.own.has(place)) this.own.add(earlier)
+    this.list.pursue(earlier, depth, link, true)
+  }
+
+  private ofSending(place: number, depth: number): void {
+    const { table, list } = this
+    const { known } = list
+    const isDropped = this.own.has(place) && this.noteWait(place, depth)
+    if (!isDropped && known.describer.isLost(place)) {
+      const reason = this.noteFaultsOf(place, depth)
+      if (this.own.has(place)) this.fate.push(`It did not reach ${this.peerOf(place)}, ${reason}.`)
+    }
+    const head = table.headAt(place)
+    if (table.has(place, PASSED_ON)) {
+      const isSame = (at: number): boolean => isSamePacket(table.headAt(at), head)
+      const receipt = this.latestPacket(place, 0, false, isSame)
+      if (receipt >= 0) return this.followWay(place, receipt, depth, 'passes on')
+    }
+    if (table.has(place, REPEATED)) return this.ofRepeat(place, head, depth)
+    const [cause, link, isProved] = this.reasonToSend(place, head)
+    if (this.own.has(place)) this.origin = cause
+    if (this.own.has(place) && cause < 0 && findsNeighbours(head))
+      this.fate.push('A link sends that by itself, to find or check an address, or to announce its own.')
+    // A chain of guesses from packet to packet explains nothing, and an election is no news at each heartbeat.
+    const isEnd = isProved
+      ? link === 'in its role'
+      : table.columns.kind[cause] === PACKET || table.columns.kind[cause] === FAULT
+    if (isEnd) list.note(cause, depth, link, isProved)
+    else list.pursue(cause, depth, link, isProved)
+  }
+
+  private reasonToSend(place: number, head: PacketHead): [cause: number, link: string, isProved: boolean] {
+    const { table, list } = this
+    const { kind, subject, call } = table.columns
+    const reply = replyOf(head)
+    if (reply !== null) {
+      const answers = (at: number): boolean => reply.answers(table.headAt(at))
+      let asked = this.latestPacket(place, 0, reply.hasSameEnds, answers)
+      // A node reports its own packets too, as when it finds no neighbour for them.
+      if (asked < 0 && !reply.hasSameEnds) asked = this.latestPacket(place, SENT, false, answers)
+      if (asked >= 0) return [asked, reply.link, true]
+    }
+    if (head.isBareAck)
+      return [this.latestPacket(place, 0, true, at => !table.has(at, BARE_ACK)), 'acknowledges', false]
+    const asked = follow(call, place)
+    const { step } = list.known.describer.dissectAt(place)
+    const mark = step === undefined ? -1 : this.markNamed(step, place, asked)
+    if (mark >= 0) return [mark, 'for the step', true]
+    if (asked >= 0) return [asked, 'answers', true]
+    const role = step === undefined ? -1 : this.roleNamed(step, place)
+    if (role >= 0) return [role, 'in its role', true]
+    const trigger = list.triggerOf(place)
+    if (trigger >= 0 && (kind[trigger] !== PACKET || subject[trigger] === subject[place]))
+      return [trigger, 'right after', false]
+    return [this.programOf(place, head), 'for the program', false]
+  }
+
+  /** The node's latest mark after `after` whose name matches, unless it answers another node, or gave it a lead. */
+  private markNamed(name: RegExp, place: number, after: number): number {
+    const { table } = this
+    const { lane, kind, peer } = table.columns
+    const isNamed = (at: number): boolean => {
+      const mark = table.markAt(at)!
+      const sender = table.senderOf(at)
+      return (
+        name.test(mark.name ?? '') && mark.term === undefined && (sender < 0 || lane[sender] === peer[place])
+      )
+    }
+    return this.list.back.read(
+      place,
+      after,
+      at => lane[at] === lane[place] && kind[at]! < PACKET,
+      isNamed,
+      READ_MAX,
+    )
+  }
+
+  /** The mark of one of the node's present roles whose name matches. It may be far older than a search goes. */
+  private roleNamed(name: RegExp, place: number): number {
+    const { conditions, describer, table } = this.list.known
+    const node = describer.laneAt(place)
+    const marks = conditions
+      .at(table.first + place)
+      .flatMap(({ kind, target, from }) => (kind === 'role' && target === node ? from - table.first : []))
+    return marks.find(at => at >= 0 && name.test(table.markAt(at)?.name ?? '')) ?? -1
+  }
+
+  /** The event of the lab that started a ping. */
+  private programOf(place: number, head: PacketHead): number {
+    const { conditions, describer, lanes, table } = this.list.known
+    if (!isPing(head)) return -1
+    const [node, peers] = [describer.laneAt(place), [head.destination, lanes.nameOf(head.destination)]]
+    const ping = conditions
+      .at(table.first + place)
+      .find(one => one.kind === 'ping' && one.target === node && peers.includes(one.peer))
+    return ping === undefined ? -1 : ping.from - table.first
+  }
+
+  private ofRepeat(place: number, head: PacketHead, depth: number): void {
+    const { table, list } = this
+    const { back, known } = list
+    const original = this.originalOf(place, head)
+    const { peer, subject } = table.columns
+    if (original < 0) return
+    list.pursue(original, depth, 'repeats', true)
+    const isLostAnswer = (at: number): boolean =>
+      subject[at] === subject[place] && back.isPacket(at, peer[place]!, SENT) && known.describer.isLost(at)
+    const isLost = known.describer.isLost(original)
+    const answer = isLost ? -1 : (back.all(place, original, isLostAnswer).at(-1) ?? -1)
+    const lost = isLost ? original : answer
+    if (answer >= 0) list.note(answer, depth, 'without the lost acknowledgment', false)
+    if (!this.own.has(place)) return
+    if (lost < 0) {
+      // Identical copies never count as lost.
+      const faults = list.noteFaults(
+        known.describer.laneAt(place),
+        this.peerOf(place),
+        original,
+        place,
+        depth,
+        false,
+      )
+      const during = faults.length === 0 ? '' : `, after ${quoted(faults)}`
+      this.fate.push(`It repeats a packet that was not acknowledged in time${during}.`)
+    } else {
+      const what = isLost ? 'that' : 'whose acknowledgment'
+      const reason = this.noteFaultsOf(lost, depth + 1)
+      this.fate.push(`It repeats a packet ${what} did not reach ${this.peerOf(lost)}, ${reason}.`)
+    }
+  }
+
+  /** The first sending of a repeated segment's first sequence number. */
+  private originalOf(place: number, head: PacketHead): number {
+    const { table } = this
+    const { sameFlow } = table.columns
+    let at = place
+    for (let steps = 0; at >= 0 && steps < FLIGHT_MAX; steps++, at = follow(sameFlow, at)) {
+      if (table.has(at, REPEATED)) continue
+      const sent = table.headAt(at)
+      const offset = (head.sequence - sent.sequence) | 0
+      if (offset >= 0) return offset < sent.sequenceCount ? at : -1
+    }
+    return -1
+  }
+
+  /** Notes that the node's link held a packet back. @returns true if the packet never left the node */
+  private noteWait(place: number, depth: number): boolean {
+    const { table, list } = this
+    const { lane, kind, subject, us } = table.columns
+    const isHeld = (at: number): boolean => table.markAt(at)?.name?.startsWith(HELD_NAME) === true
+    const held = list.back.next(place, us[place]! + PROMPT_US, at => lane[at] === lane[place])
+    if (held < 0 || kind[held] !== LINK || !isHeld(held)) return false
+    const isEnd = (at: number): boolean =>
+      kind[at] === LINK && lane[at] === lane[place] && subject[at] === subject[held] && !isHeld(at)
+    const end = list.back.next(held, Number.POSITIVE_INFINITY, isEnd)
+    const address = `the hardware address of ${list.known.lanes.nameOf(table.texts.texts[subject[held]!]!)}`
+    list.note(held, depth, 'waits, since', true)
+    if (end < 0) {
+      this.fate.push(`It waits for ${address}.`)
+      return true
+    }
+    const isDropped = table.markAt(end)!.misses !== undefined
+    const waited = `waited ${msText(us[end]! - us[place]!)} for ${address}`
+    if (list.note(end, depth, 'until', true) && !isDropped)
+      list.note(list.triggerOf(end), depth + 1, 'right after', false)
+    this.fate.push(
+      isDropped ? `It ${waited} in vain, ${this.noteFaultsOf(place, depth + 1)}.` : `It ${waited}.`,
+    )
+    return isDropped
+  }
+
+  /** Notes the faults that were on the way of a lost packet. @returns the end of a sentence that names them */
+  private noteFaultsOf(place: number, depth: number): string {
+    const { list } = this
+    const faults = list.noteFaults(
+      list.known.describer.laneAt(place),
+      this.peerOf(place),
+      place,
+      place,
+      depth,
+    )
+    return faults.length === 0 ? 'and no fault explains that' : `after ${quoted(faults)}`
+  }
+
+  private peerOf(place: number): string {
+    return this.list.known.lanes.names[this.table.columns.peer[place]!]!
+  }
+
+  /** The node's latest packet before one that passes a test. @param direction - `SENT`, or 0 for a received one */
+  private latestPacket(
+    place: number,
+    direction: number,
+    hasSameEnds: boolean,
+    test: (at: number) => boolean,
+  ): number {
+    const { back } = this.list
+    const { lane, subject } = this.table.columns
+    const isCandidate = (at: number): boolean =>
+      (!hasSameEnds || subject[at] === subject[place]) && back.isPacket(at, lane[place]!, direction)
+    return back.read(place, -1, isCandidate, test, READ_MAX)
+  }
+}

@@ -1,0 +1,40 @@
+/**
+ * Causes a fault in a lab in namespaces by running `putnext lab fault`. That command finds its way into the user
+ * namespace of a lab without root, and its work does not hold up the page.
+ */
+import { execFile } from 'node:child_process'
+import { dirname } from 'node:path'
+import { compiledFile } from '../../lab/compiled-file.ts'
+import { readEvent } from '../../lab/file/events.ts'
+import type { RunningLab } from '../../lab/running-lab.ts'
+import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
+
+/** The command's names for events that it calls otherwise. */
+const AS_FAULT: Readonly<Record<string, string>> = { cut: 'down', join: 'up' }
+
+/** @param what - an event in the words of a lab file @throws RangeError; the command's StackError */
+export function causeFault({ name, topology, directory }: RunningLab, what: string): Promise<void> {
+  const { action, targets, options } = readEvent('at 0s', what, topology)
+  const flags = Object.entries(options).map(([key, value]) => `--${key}=${value}`)
+  const words = ['lab', 'fault', '--json', '--lab', name, ...flags, AS_FAULT[action] ?? action, ...targets]
+  const env = { ...process.env, PUTNEXT_STATE_DIR: dirname(directory.path) }
+  return new Promise((resolve, reject) => {
+    execFile(process.execPath, [compiledFile('cli/main.js'), ...words], { env }, (error, stdout, stderr) =>
+      error === null ? resolve() : reject(errorOf(stdout, stderr)),
+    )
+  })
+}
+
+function errorOf(stdout: string, stderr: string): StackError {
+  try {
+    const { code, message, hint } = JSON.parse(stdout).error as {
+      code: string
+      message: string
+      hint?: string
+    }
+    const known = code === 'ERR_USAGE' ? 'ERR_BAD_ARGUMENT' : (code as ErrorCode)
+    return new StackError(known, message, hint === undefined ? {} : { hint })
+  } catch {
+    return new StackError('ERR_HOST', `"putnext lab fault" failed: ${stderr.trim()}`)
+  }
+}

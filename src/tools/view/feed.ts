@@ -1,0 +1,17 @@
+/** A feed gives the entries of a lab to a timeline or to a recording. */
+
+import type { EntrySink, Outline } from '../../node/watch/entries.ts'
+import type { LabControls } from './service/shown.ts'
+
+export interface Feed {
+  readonly outline: Outline
+  /** Origin of the entries, for people. */
+  readonly origin: string
+  /** Null unless a lab runs. They work only until {@link run} has ended. */
+  readonly controls: LabControls | null
+  /**
+   * Feeds the sink, in an order that no message contradicts, until the entries end or the signal aborts.
+   * @param onOutline - called when the lab has changed; the entries then begin anew. Without it the first outline stays
+   */
+  run(sink: EntrySink, signal: AbortSignal, onOutline?: (outline: Outline) => void): Promise<void>
+}

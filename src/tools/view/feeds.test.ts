@@ -1,0 +1,228 @@
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { FollowedFeed, PCAPNG_START } from '../../../test/support/followed-feed.ts'
+import { until } from '../../../test/support/until.ts'
+import { runCampaign } from '../../distributed/parts/store/campaign/run.ts'
+import { parseLab, readLab } from '../../lab/file/lab-file.ts'
+import { PlumbingTurns } from '../../lab/file/plumbing-turns.ts'
+import type { Topology } from '../../lab/file/topology.ts'
+import { askLab } from '../../lab/lab-client.ts'
+import { LabDirectory } from '../../lab/lab-directory.ts'
+import { ControlClient } from '../../node/control/client.ts'
+import { Timeline } from '../timeline/timeline.ts'
+import { inprocFeed } from './inproc-feed.ts'
+import { nodeFeed } from './node-feed.ts'
+import { oneProcessFeed } from './one-process-feed.ts'
+import { replayWatched } from './replay-timeline.ts'
+import { fastSimFeed, simFeed } from './sim-feed.ts'
+
+const example = (name: string): Topology =>
+  readLab(new URL(`../../../docs/examples/labs/${name}.yaml`, import.meta.url).pathname)
+
+const chain = (mode: string, events = '[]'): Topology =>
+  parseLab('f', `version: 1\nname: x\nnodes: {a: , b: , c: }\nlinks: [a -- b, b -- c]\nevents: ${events}`, {
+    mode,
+  })
+
+/** Runs a lab that other commands reach. */
+async function up(mode: 'sim' | 'inproc') {
+  const state = mkdtempSync(join(tmpdir(), 'pn-view-'))
+  onTestFinished(() => rmSync(state, { recursive: true }))
+  const topology = chain(mode)
+  const said: string[] = []
+  const say = (text: string): void => void said.push(text)
+  const own = new FollowedFeed(
+    mode === 'sim' ? simFeed(topology, { pace: 0, state, say }) : inprocFeed(topology, state, say),
+  )
+  await until(() => said.some(text => text.includes('is up')))
+  return { own, topology, directory: new LabDirectory('x', state) }
+}
+
+describe('a simulation as fast as possible', () => {
+  it('has each fault before its effects, none that failed, and plumbing for each second', async () => {
+    const events = '[at 0s: ping a b every=250ms, at 1100ms: kill b for=1s, at 1500ms: kill b]'
+    const feed = new FollowedFeed(fastSimFeed(chain('sim', events), 4))
+    await feed.ended
+    expect(feed.faults).toEqual(['ping a b every=250ms', 'kill b', 'start b'])
+    expect(feed.all('fault').map(({ us }) => us)).toEqual([0, 1_100_000, 2_100_000])
+    const [, killed, started] = feed.all('fault').map(fault => feed.entries.indexOf(fault))
+    const ofB = feed.entries.flatMap((entry, at) => ('node' in entry && entry.node === 'b' ? at : []))
+    expect(ofB.filter(at => at > killed! && at < started!)).toEqual([])
+    expect(feed.all('packet').some(({ node, us }) => node === 'b' && us > 2_100_000)).toBe(true)
+    const seconds = feed.all('plumbing').flatMap(({ node, us }) => (node === 'c' ? Math.floor(us / 1e6) : []))
+    expect([...new Set(seconds)].slice(0, 4)).toEqual([0, 1, 2, 3])
+  })
+
+  it('shows the start of each node before the next one starts, so that the page of a large lab moves', async () => {
+    const batches: string[][] = []
+    await fastSimFeed(chain('sim'), 0).run(
+      entries =>
+        void batches.push([...new Set(entries.flatMap(one => (one.type === 'mark' ? one.node : [])))]),
+      new AbortController().signal,
+    )
+    expect(batches.filter(nodes => nodes.length > 0).slice(0, 3)).toEqual([['a'], ['b'], ['c']])
+  })
+
+  it('reports a number that came twice before the end, and sums up at the end', async () => {
+    const counters = ['a', 'b'].map(
+      name => `at 0s: count ${name} ${name} ${name === 'a' ? 'b' : 'a'} majority=no`,
+    )
+    const text = `version: 1\nname: x\ndefaults: {node: {services: {store: {directory: d}}}}\nnodes: {a: , b: }
+links: [a -- b]\nevents: [at 0s: cut a--b, ${counters.join(', ')}]`
+    const feed = new FollowedFeed(fastSimFeed(parseLab('f', text, { mode: 'sim' }), 2))
+    await feed.ended
+    expect(feed.all('finding').map(({ us, text, isProblem }) => [us < 2e6, isProblem, text])).toEqual([
+      [true, true, 'a, b counted in a, b: 2 numbers, 1 of them twice: 1'],
+      [false, true, 'a, b counted in a, b: 4 numbers, 2 of them twice: 1, 2'],
+    ])
+  })
+})
+
+describe('the story of a simulation', () => {
+  const textsOf = async (topology: Topology, seconds: number): Promise<string[]> => {
+    const feed = new FollowedFeed(fastSimFeed(topology, seconds))
+    await feed.ended
+    return [...feed.all('mark'), ...feed.all('finding')].map(({ text }) => text)
+  }
+
+  it('begins with the start of its nodes', async () => {
+    const texts = await textsOf(example('attacks/6-altered-module'), 0.1)
+    expect(texts).toContain('loads size-guard.mjs, and checks no signature')
+  })
+
+  it('has the fate of pings, and one name for a call on both sides', async () => {
+    const events = '[at 0s: ping a b, at 0s: call b c, at 500ms: cut a--b for=1s]'
+    const texts = await textsOf(chain('sim', events), 3.5)
+    expect(texts.filter(text => /^(ping|call) /.test(text)).map(text => text.split(',')[0])).toEqual([
+      ...['ping a -> b is answered', 'ping a -> b gets no answer', 'ping a -> b is answered'],
+      ...['ping a -> b: 3 of 4 answered', 'call b -> c: 4 of 4 answered'],
+    ])
+    expect(new Set(texts.flatMap(text => text.match(/\S*NULL/) ?? []))).toEqual(new Set(['RPCBPROC_NULL']))
+  })
+})
+
+it('pings and calls end when they are stopped, and the map knows which pings run', async () => {
+  const events = '[at 0s: ping a b, at 0s: ping a c, at 0s: call a b for=500ms, at 1500ms: stop-ping a b]'
+  const feed = fastSimFeed(chain('sim', events), 3.5)
+  const timeline = new Timeline(feed.outline)
+  await feed.run(entries => timeline.add(entries), new AbortController().signal)
+  const sums = timeline.latestFindings().flatMap(({ text }) => text.match(/.*: \d+ of/) ?? [])
+  expect(sums).toEqual(['ping a -> b: 2 of', 'ping a -> c: 4 of', 'call a -> b: 1 of'])
+  expect(timeline.moment().nodes['a']!.pings).toEqual(['c'])
+})
+
+it('the end of "for=" stops only its own pings, and is no error if they were stopped before', async () => {
+  const events = [
+    '0s: ping a b for=500ms',
+    '0s: ping a b for=2500ms',
+    '0s: ping a c for=2s',
+    '500ms: stop-ping a c',
+  ]
+  const feed = fastSimFeed(chain('sim', `[${events.map(one => `at ${one}`)}]`), 3.5)
+  const timeline = new Timeline(feed.outline)
+  await feed.run(entries => timeline.add(entries), new AbortController().signal)
+  const findings = timeline.latestFindings()
+  const sums = findings.flatMap(({ text }) => text.match(/.*: \d+ of/) ?? [])
+  expect(sums).toEqual(['ping a -> b: 1 of', 'ping a -> b: 3 of', 'ping a -> c: 1 of'])
+  expect(findings.filter(({ text }) => text.includes('does not'))).toEqual([])
+})
+
+describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode => {
+  it('obeys its own page and other commands, and errors reach the page', async () => {
+    const { own, directory } = await up(mode)
+    await own.controls.happen('cut b--a')
+    await askLab(directory, 'impair a--b delay=5ms')
+    await expect(own.controls.happen('start a')).rejects.toThrow('a runs')
+    await expect(own.controls.happen('cut a--c')).rejects.toThrow('there is no link')
+    await own.controls.happen('kill c')
+    expect(own.faults).toEqual(['cut a--b', 'join a--b', 'impair a--b delay=5ms', 'kill c'])
+    await own.push('a', 'eth0', 'null')
+    expect(await own.captureStart('a', 'eth0')).toBe(PCAPNG_START)
+    expect(own.controls.abilities().actions).toContain('pause')
+    if (mode === 'sim') expect(own.entries.filter(({ us }) => us > 0)).toEqual([])
+    else await expect(own.controls.happen('ping a b')).rejects.toThrow('needs virtual time')
+  })
+
+  it('marks an impair that is pushed, until it is removed', async () => {
+    const { own } = await up(mode)
+    const at = { node: 'a', stream: 'eth0', module: 'impair' }
+    await own.push('a', 'eth0', 'impair')
+    await own.push('a', 'eth0', 'null')
+    await own.controls.plumb({ op: 'remove', at })
+    await own.one('mark', ({ text }) => text === 'no longer impairs eth0')
+    expect(own.all('mark').flatMap(({ role }) => role ?? [])).toEqual(['eth0', 'impaired', 'eth0', null])
+  })
+
+  it('lets no page load or write a file', async () => {
+    const { own, directory, topology } = await up(mode)
+    const file = join(directory.path, 'notes')
+    const at = { node: 'a', stream: 'eth0', module: 'head' }
+    for (const { controls } of [own, new FollowedFeed(oneProcessFeed(directory, topology))]) {
+      await expect(controls.happen(`reload a file=${file}`)).rejects.toThrow('has no action "reload"')
+      const pushed = controls.plumb({ op: 'insert', at, module: 'capture', options: { file } })
+      await expect(pushed).rejects.toThrow('could name a file')
+    }
+    expect(existsSync(file)).toBe(false)
+  })
+
+  it('gives a late viewer the faults that last, takes its commands, and ends its feed', async () => {
+    const { own, directory, topology } = await up(mode)
+    for (const what of ['cut a--b', 'cut b--c', 'join a--b', 'kill c', 'kill a', 'start a'])
+      await askLab(directory, what)
+    const late = new FollowedFeed(oneProcessFeed(directory, topology))
+    await late.one('fault')
+    await late.controls.happen('partition a b,c')
+    await late.one('fault', ({ action }) => action === 'partition')
+    expect(late.faults).toEqual(['cut b--c', 'kill c', 'partition a b,c'])
+    await late.push('b', 'eth0', 'null')
+    if (mode === 'sim') {
+      late.controls.setPace(20)
+      await late.one('packet', ({ us }) => us >= 1e6)
+      await until(() => late.controls.abilities().pace === 20)
+    } else expect(() => late.controls.setPace(2)).toThrow('needs virtual time')
+    await own.stop()
+    await late.ended
+  })
+})
+
+it('a single node is followed through its restart', async () => {
+  const { directory } = await up('inproc')
+  const client = new ControlClient(directory.socket('a'))
+  const feed = new FollowedFeed(await nodeFeed(client))
+  await feed.one('counts')
+  await askLab(directory, 'restart a')
+  const { us } = await feed.one('fault', ({ action }) => action === 'start')
+  await client.reach(['10.77.2.2'], 10_000)
+  await feed.one('packet', packet => packet.us > us)
+  expect(feed.faults).toEqual(['stop a', 'start a'])
+})
+
+it('a replay is the same run, and opens at the operation that cannot be explained', async () => {
+  const topology = example('stores')
+  const first = await runCampaign(topology, 1, { seconds: 0.3 })
+  const wrong = first.history.findLast(({ type, f }) => type === 'ok' && f === 'read')!
+  const history = first.history.map(event => (event === wrong ? { ...event, value: 'never written' } : event))
+  const { timeline, opening, trace } = await replayWatched(topology, { ...first, history }, 0.3)
+  expect(trace).toBe(first.trace)
+  expect(opening.filter).toEqual({ key: wrong.key })
+  const [operation, finding] = [1, 0].map(back => timeline.why(opening.selected! - back)!.event)
+  expect(finding).toMatchObject({
+    isProblem: true,
+    key: wrong.key,
+    text: expect.stringContaining('never written'),
+  })
+  expect(operation).toMatchObject({
+    key: wrong.key,
+    text: expect.stringContaining(`client ${wrong.process} has done`),
+  })
+})
+
+it('a large lab reports the plumbing of ten nodes a second, each in its turn', () => {
+  const turns = new PlumbingTurns(Array.from({ length: 100 }, (_, at) => `n${at}`))
+  turns.due(0)
+  const seconds = Array.from({ length: 10 }, (_, at) => turns.due((at + 1) * 1e6))
+  expect(seconds.map(nodes => nodes.length)).toEqual(Array(10).fill(10))
+  expect(new Set(seconds.flat()).size).toBe(100)
+})

@@ -1,0 +1,40 @@
+/** Runs a lab in this process, in real time. */
+
+import type { Topology } from '../../lab/file/topology.ts'
+import { runInForeground, untilAborted } from '../../lab/inproc/inproc-foreground.ts'
+import { InprocLab } from '../../lab/inproc/inproc-lab.ts'
+import { REPORT_MS } from '../../lab/lab-port.ts'
+import { LabWatch } from '../../lab/lab-watch.ts'
+import type { Feed } from './feed.ts'
+import { outlineOf } from './outline.ts'
+import { OwnControls } from './own-controls.ts'
+
+/**
+ * @param state - the state directory in which other commands find the lab. With null, they do not
+ * @param say - called with each line of progress
+ */
+export function inprocFeed(topology: Topology, state: string | null, say: (text: string) => void): Feed {
+  const controls = new OwnControls('inproc', null)
+  return {
+    outline: outlineOf(topology),
+    origin: 'one process',
+    controls,
+    async run(sink, signal) {
+      const watch = new LabWatch(topology)
+      watch.follow(sink)
+      const reports = setInterval(() => watch.report(), REPORT_MS)
+      try {
+        const onUp = (lab: InprocLab): void => controls.attach(lab, lab)
+        if (state !== null) await runInForeground(topology, { say, signal, state, watch, onUp })
+        else {
+          const lab = await InprocLab.start(topology, { say, watch })
+          onUp(lab)
+          await untilAborted(signal)
+          await lab.close()
+        }
+      } finally {
+        clearInterval(reports)
+      }
+    },
+  }
+}

@@ -1,0 +1,147 @@
+/** Finds the faults of a lab in namespaces: in its journal, which every command writes, and in its processes. */
+import { statSync } from 'node:fs'
+import { optionTexts } from '../../lab/file/events.ts'
+import { IMPAIR_FAULT } from '../../lab/file/impairments.ts'
+import { findLink, type Topology } from '../../lab/file/topology.ts'
+import { type JournalEntry, type ProcessRecord, readJournal } from '../../lab/journal.ts'
+import { LINK_FAULT, PARTITION_FAULT, senderOf } from '../../lab/netns/link-faults.ts'
+import { isAlive, isPaused } from '../../lab/netns/marks.ts'
+import type { FaultEntry } from '../../node/watch/entries.ts'
+
+type Happening = Pick<FaultEntry, 'action' | 'targets' | 'options'>
+type NodeLife = 'runs' | 'paused' | 'dead'
+
+/** A hangup within this time before a node is found dead is taken as its death, in µs. */
+const DYING_US = 1_000_000
+
+const LIFE_AFTER: Readonly<Record<string, NodeLife>> = { start: 'runs', continue: 'runs', pause: 'paused' }
+
+const on = (action: string, target: string, options = {}): Happening => ({
+  action,
+  targets: [target],
+  options,
+})
+
+export class JournalFaults {
+  /** True once the lab has gone down. */
+  isGone = false
+  /** Number of the changed files that `lab up --reconfigure` has applied. */
+  changes = 0
+  /** The latest start of each node, in µs. */
+  readonly startsUs = new Map<string, number>()
+  private readonly path: string
+  private readonly topology: Topology
+  private labId: string | null = null
+  private readBytes = 0
+  private readEntries = 0
+  private readonly processes = new Map<string, ProcessRecord>()
+  /** The state of each node as the timeline has it, and as its process had it at the last look. */
+  private readonly shown = new Map<string, NodeLife>()
+  private readonly seen = new Map<string, NodeLife>()
+  /** Faults that were shown when they began. */
+  private readonly applying = new Set<string>()
+  private readonly hangups = new Map<string, { readonly action: string; readonly us: number }>()
+
+  constructor(path: string, topology: Topology) {
+    this.path = path
+    this.topology = topology
+  }
+
+  isDead(node: string): boolean {
+    return this.shown.get(node) === 'dead'
+  }
+
+  /** Notes that a node's control port has closed, which shows when and how it has ended. */
+  hungUp(node: string, action: 'stop' | 'kill', us: number): void {
+    this.hangups.set(node, { action, us })
+  }
+
+  /** @returns the faults that last at this time. Call it first. */
+  standing(us: number): FaultEntry[] {
+    const latest = new Map<string, Happening>()
+    for (const entry of this.newEntries()) {
+      const happening = entry.kind === 'fault' ? this.linkFaultOf(entry.what, entry.value) : null
+      if (entry.kind === 'fault' && happening !== null) latest.set(entry.what, happening)
+    }
+    const ofLinks = [...latest.values()].filter(({ action }) => action !== 'join' && action !== 'heal')
+    return [...ofLinks.map(one => ({ type: 'fault', us, ...one }) as const), ...this.ofProcesses(us)]
+  }
+
+  /** @returns the faults since the last call */
+  news(nowUs: number): FaultEntry[] {
+    const written = this.newEntries().flatMap(entry => {
+      const us = ('us' in entry ? entry.us : undefined) ?? nowUs
+      if (entry.kind === 'process') return this.ofNode('start', entry.node, us)
+      if (entry.kind === 'stopped') return this.ofNode(entry.action ?? 'kill', entry.node, us)
+      if (entry.kind === 'signalled') return this.ofNode(entry.action, entry.node, us)
+      if (entry.kind !== 'fault' && entry.kind !== 'applying') return []
+      const isShown = entry.kind === 'fault' && this.applying.delete(entry.what)
+      if (entry.kind === 'applying') this.applying.add(entry.what)
+      const happening = isShown ? null : this.linkFaultOf(entry.what, entry.value)
+      return happening === null ? [] : [{ type: 'fault', us, ...happening } as const]
+    })
+    return this.isGone ? [] : [...written, ...this.ofProcesses(nowUs)]
+  }
+
+  private newEntries(): JournalEntry[] {
+    const bytes = statSync(this.path, { throwIfNoEntry: false })?.size
+    if (bytes === this.readBytes) return []
+    const entries = readJournal(this.path)
+    const id = entries[0]?.kind === 'lab' ? entries[0].id : null
+    this.labId ??= id
+    this.isGone = id === null || id !== this.labId
+    if (this.isGone) return []
+    const news = entries.slice(this.readEntries)
+    this.readBytes = bytes ?? 0
+    this.readEntries = entries.length
+    for (const entry of news) {
+      if (entry.kind === 'changed') this.changes++
+      if (entry.kind === 'pid') this.processes.set(entry.node, entry)
+      if (entry.kind !== 'process') continue
+      this.processes.delete(entry.node)
+      this.seen.delete(entry.node)
+    }
+    return news
+  }
+
+  private linkFaultOf(what: string, value: unknown): Happening | null {
+    if (what === PARTITION_FAULT) {
+      const groups = (value ?? []) as string[][]
+      return { action: value ? 'partition' : 'heal', targets: groups.map(group => group.join()), options: {} }
+    }
+    if (what.startsWith(LINK_FAULT)) {
+      const [link, from] = [what.slice(LINK_FAULT.length), senderOf(value)]
+      return from === undefined ? on(value === 'down' ? 'cut' : 'join', link) : on('cut', link, { from })
+    }
+    if (!what.startsWith(IMPAIR_FAULT)) return null
+    const link = what.slice(IMPAIR_FAULT.length)
+    // Without a value, the link is as the file says again.
+    const impair = value === undefined ? findLink(this.topology, link)?.impair : value
+    return impair ? on('impair', link, optionTexts(impair)) : on('clear', link)
+  }
+
+  /** Only a change counts, since a command writes to the journal shortly before or after it sends its signal. */
+  private ofProcesses(nowUs: number): FaultEntry[] {
+    return [...this.processes].flatMap(([node, record]) => {
+      const life = !isAlive(record) ? 'dead' : isPaused(record) ? 'paused' : 'runs'
+      const before = this.seen.get(node) ?? 'runs'
+      this.seen.set(node, life)
+      if (life === before) return []
+      if (life !== 'dead') return this.ofNode(life === 'paused' ? 'pause' : 'continue', node, nowUs)
+      const hangup = this.hangups.get(node)
+      const isRecent = hangup !== undefined && nowUs - hangup.us < DYING_US
+      return isRecent ? this.ofNode(hangup.action, node, hangup.us) : this.ofNode('kill', node, nowUs)
+    })
+  }
+
+  /** @returns nothing if the timeline has that state already */
+  private ofNode(action: string, node: string, us: number): FaultEntry[] {
+    const life = LIFE_AFTER[action] ?? 'dead'
+    const before = this.shown.get(node) ?? 'runs'
+    const isNews = action === 'start' || (life !== before && before !== 'dead')
+    if (!isNews || !this.topology.nodes.some(({ name }) => name === node)) return []
+    this.shown.set(node, life)
+    if (action === 'start') this.startsUs.set(node, us)
+    return [{ type: 'fault', us, ...on(action, node) }]
+  }
+}

@@ -1,0 +1,14 @@
+import { isInOneProcess, type Topology } from '../../lab/file/topology.ts'
+import type { LabDirectory } from '../../lab/lab-directory.ts'
+import { ControlClient } from '../../node/control/client.ts'
+import { StackError } from '../../stack/base/errors.ts'
+
+/** @throws StackError `ERR_NOT_FOUND`, `ERR_NOT_SUPPORTED` */
+export function labNodeClient(directory: LabDirectory, topology: Topology, name: string): ControlClient {
+  const node = topology.nodes.find(one => one.name === name)
+  if (node === undefined)
+    throw new StackError('ERR_NOT_FOUND', `the lab ${topology.name} has no node ${name}`)
+  if (node.kind === 'linux' && !isInOneProcess(topology))
+    throw new StackError('ERR_NOT_SUPPORTED', `${name} is a host of the kernel's stack: it has no plumbing`)
+  return new ControlClient(directory.socket(name))
+}

@@ -1,0 +1,128 @@
+/** Follows a lab in namespaces: the entries of its nodes and of its kernels, and its faults. */
+import { setMaxListeners } from 'node:events'
+import { dirname } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
+import { PlumbingTurns } from '../../lab/file/plumbing-turns.ts'
+import { TUN_DEVICE } from '../../lab/file/topology.ts'
+import { RunningLab } from '../../lab/running-lab.ts'
+import type { ControlClient } from '../../node/control/client.ts'
+import type { EntrySink, FindingEntry, Outline, TimelineEntry } from '../../node/watch/entries.ts'
+import { hostNowUs } from '../../node/watch/host-clock.ts'
+import { EntryMerger } from '../timeline/merge.ts'
+import { ACTIONS_OF, checkHappening, refusePace } from './abilities.ts'
+import { causeFault } from './fault-command.ts'
+import type { Feed } from './feed.ts'
+import { JournalFaults } from './journal-faults.ts'
+import { followKernels } from './kernel-follower.ts'
+import { labNodeClient } from './lab-clients.ts'
+import { outlineOf } from './outline.ts'
+import { portControls } from './port-controls.ts'
+import type { LabControls } from './service/shown.ts'
+import { WatchFollower } from './watch-follower.ts'
+
+const LOOK_MS = 100
+/** Time that entries wait for earlier ones of other nodes, and for faults, in µs. */
+const MERGE_US = 300_000
+/** Longest time that entries wait for the first steps of a node that starts, in µs. */
+const START_US = 3_000_000
+
+/** The kernel counts again what a stack sends through its TUN device. Only the stack has its losses and its queue. */
+const countedOnce = (entry: TimelineEntry): TimelineEntry =>
+  entry.type === 'counts' && entry.link === TUN_DEVICE ? { ...entry, packets: 0, bytes: 0 } : entry
+
+const finding = (text: string, isProblem = false): FindingEntry[] => [
+  { type: 'finding', us: hostNowUs(), text, isProblem },
+]
+
+export class NamespaceFeed implements Feed {
+  outline: Outline
+  readonly origin = 'namespaces'
+  readonly controls: LabControls
+  private lab: RunningLab
+  private followers: ReadonlyMap<string, WatchFollower> = new Map()
+
+  constructor(lab: RunningLab) {
+    this.lab = lab
+    this.outline = outlineOf(lab.topology)
+    this.controls = {
+      ...portControls(this.clientOf, node => this.followers.get(node)?.lookAtPlumbing()),
+      abilities: () => ({ actions: ACTIONS_OF.netns, canPlumb: true, pace: null }),
+      happen: async what => {
+        checkHappening('netns', what)
+        await causeFault(this.lab, what)
+      },
+      setPace: refusePace,
+    }
+  }
+
+  private readonly clientOf = (node: string): ControlClient =>
+    labNodeClient(this.lab.directory, this.lab.topology, node)
+
+  async run(sink: EntrySink, signal: AbortSignal, onOutline?: (outline: Outline) => void): Promise<void> {
+    while (await this.follow(sink, signal, onOutline !== undefined)) {
+      const { name, site, directory } = this.lab
+      this.lab = new RunningLab(name, site.shim, dirname(directory.path))
+      this.outline = outlineOf(this.lab.topology)
+      onOutline!(this.outline)
+      sink(finding('the lab has changed, so its timeline begins again'))
+    }
+  }
+
+  /** @returns true if it has ended because the lab has another outline */
+  private async follow(sink: EntrySink, signal: AbortSignal, endsAtChange: boolean): Promise<boolean> {
+    const { lab } = this
+    const faults = new JournalFaults(lab.directory.journal, lab.topology)
+    const merger = new EntryMerger(sink)
+    merger.take(faults.standing(hostNowUs()))
+    const stacks = lab.topology.nodes.flatMap(({ name, kind }) => (kind === 'linux' ? [] : name))
+    this.followers = new Map(stacks.map(node => [node, this.followerOf(node, faults, merger.take)]))
+    const turns = new PlumbingTurns(stacks)
+    const ended = new AbortController()
+    setMaxListeners(0, ended.signal)
+    const followed = [...this.followers.values()].map(follower => follower.run(ended.signal))
+    followed.push(followKernels(lab, merger.take, ended.signal))
+    try {
+      for (let { changes } = faults; !signal.aborted && !faults.isGone; await delay(LOOK_MS)) {
+        const us = hostNowUs()
+        merger.take(faults.news(us))
+        if (faults.changes > changes && this.isOutdated()) {
+          if (endsAtChange) return true
+          merger.take(finding('the lab has changed; its first map stays, and new nodes are left out'))
+        }
+        changes = faults.changes
+        for (const node of turns.due(us)) this.followers.get(node)!.lookAtPlumbing()
+        merger.release(this.reportedUntil(us, faults))
+      }
+    } finally {
+      ended.abort()
+      await Promise.all(followed)
+    }
+    merger.take(faults.news(hostNowUs()))
+    if (faults.isGone) merger.take(finding('the lab has gone down'))
+    merger.release(Number.POSITIVE_INFINITY)
+    return false
+  }
+
+  private isOutdated(): boolean {
+    const topology = this.lab.directory.readTopology()
+    return topology !== null && !isDeepStrictEqual(outlineOf(topology), this.outline)
+  }
+
+  /** The time up to which all nodes should have reported. A node that starts reports once its control port is open. */
+  private reportedUntil(nowUs: number, faults: JournalFaults): number {
+    const starts = [...faults.startsUs].flatMap(([node, us]) =>
+      nowUs - us < START_US && !faults.isDead(node) && !this.followers.get(node)?.hasReported ? us : [],
+    )
+    return Math.min(nowUs - MERGE_US, ...starts)
+  }
+
+  private followerOf(node: string, faults: JournalFaults, take: EntrySink): WatchFollower {
+    return new WatchFollower(this.clientOf(node), {
+      take: entries => take(entries.map(countedOnce)),
+      shouldRun: () => !faults.isDead(node),
+      onLost: isOrderly => faults.hungUp(node, isOrderly ? 'stop' : 'kill', hostNowUs()),
+      onUnreachable: ({ message }) => take(finding(`${node} cannot be watched: ${message}`, true)),
+    })
+  }
+}

@@ -1,0 +1,51 @@
+/** Follows a lab that runs in one other process, in real time or as a paced simulation. */
+
+import type { Topology } from '../../lab/file/topology.ts'
+import { askLab, labClient } from '../../lab/lab-client.ts'
+import type { LabDirectory } from '../../lab/lab-directory.ts'
+import type { LabNews } from '../../lab/lab-port.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { ACTIONS_OF, checkHappening, refusePace } from './abilities.ts'
+import type { Feed } from './feed.ts'
+import { labNodeClient } from './lab-clients.ts'
+import { outlineOf } from './outline.ts'
+import { portControls } from './port-controls.ts'
+
+export function oneProcessFeed(directory: LabDirectory, topology: Topology): Feed {
+  const { mode } = topology
+  const client = labClient(directory)
+  // A lab that does not answer has ended, and `run` reports that.
+  const send = (path: string, value: unknown): void => void client.json('POST', path, value).catch(() => {})
+  let pace: number | null = null
+  return {
+    outline: outlineOf(topology),
+    origin: mode === 'sim' ? `virtual time, seed ${topology.seed}` : 'one process',
+    controls: {
+      ...portControls(
+        node => labNodeClient(directory, topology, node),
+        node => send('/look', node),
+      ),
+      abilities: () => ({ actions: ACTIONS_OF[mode], canPlumb: true, pace }),
+      async happen(what) {
+        checkHappening(mode, what)
+        await askLab(directory, what)
+      },
+      setPace: given => (mode === 'sim' ? send('/pace', given) : refusePace()),
+    },
+    async run(sink, signal) {
+      try {
+        for await (const news of client.follow<Partial<LabNews>>('GET', '/watch', undefined, signal)) {
+          if (news.entries === undefined)
+            throw new StackError('ERR_NOT_SUPPORTED', `an older Putnext runs the lab ${topology.name}`, {
+              hint: 'take it down, and bring it up again',
+            })
+          pace = news.pace ?? null
+          sink(news.entries)
+        }
+      } catch (error) {
+        const hasEnded = error instanceof StackError && error.code === 'ERR_HANGUP'
+        if (!signal.aborted && !hasEnded) throw error
+      }
+    },
+  }
+}

@@ -1,0 +1,38 @@
+/** A lab's topology as the page needs it. */
+import { cidrAddress } from '../../lab/file/addressing.ts'
+import { optionTexts } from '../../lab/file/events.ts'
+import { isInOneProcess, type LabLink, type LinkEnd, nodeOf, type Topology } from '../../lab/file/topology.ts'
+import { type PlannedWire, wireLinkName, wiresOf } from '../../lab/inproc/inproc-wiring.ts'
+import type { Outline } from '../../node/watch/entries.ts'
+
+export function outlineOf(topology: Topology): Outline {
+  const { name, mode, nodes, links } = topology
+  const wires = new Map<LabLink, PlannedWire[]>(links.map(link => [link, []]))
+  if (isInOneProcess(topology)) for (const wire of wiresOf(topology)) wires.get(wire.link)!.push(wire)
+  const interfacesOf = (link: LabLink, end: LinkEnd): string[] => {
+    const own = wires.get(link)!.filter(wire => wire.nodes.includes(end.node))
+    return isInOneProcess(topology) ? own.map(wire => wireLinkName(own, wire, end.node)) : [end.interface]
+  }
+  // Between namespaces without Ethernet, the ends of a stack's links are its kernel's. The stack sees none of their packets.
+  const isKernelEnd = ({ node }: LinkEnd): boolean =>
+    mode === 'netns' && topology.ethernet !== true && nodeOf(topology, node).kind !== 'linux'
+  const ends = links.flatMap(link => link.ends.filter(end => !isKernelEnd(end)))
+  return {
+    name,
+    mode,
+    nodes: nodes.map(({ name, kind, addresses, services }) => ({
+      name,
+      kind,
+      services: Object.keys(services),
+      addresses: [...addresses, ...ends.flatMap(end => (end.node === name ? end.addresses : []))].map(
+        cidrAddress,
+      ),
+    })),
+    links: links.map(link => ({
+      name: link.name,
+      kind: link.kind,
+      impair: link.impair && optionTexts(link.impair),
+      ends: link.ends.map(end => ({ node: end.node, interfaces: interfacesOf(link, end) })),
+    })),
+  }
+}

@@ -1,0 +1,66 @@
+/** The controls of a lab that runs in this process. */
+
+import type { LabMode } from '../../lab/file/topology.ts'
+import type { InprocLab } from '../../lab/inproc/inproc-lab.ts'
+import type { LiveLab } from '../../lab/lab-port.ts'
+import { changeStream } from '../../node/plumbing/joints.ts'
+import { captureOn, streamChangeOf } from '../../node/watch/page-joints.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { ACTIONS_OF, checkHappening, refusePace } from './abilities.ts'
+import type { LabControls, PageJoint } from './service/shown.ts'
+
+export class OwnControls implements LabControls {
+  private readonly mode: LabMode
+  private firstPace: number | null
+  private running: { readonly live: LiveLab; readonly nodes: InprocLab } | null = null
+
+  /** @param pace - null for a lab in real time */
+  constructor(mode: LabMode, pace: number | null) {
+    this.mode = mode
+    this.firstPace = pace
+  }
+
+  /** Call it when the lab is up. */
+  attach(live: LiveLab, nodes: InprocLab): void {
+    this.running = { live, nodes }
+  }
+
+  private get lab(): NonNullable<typeof this.running> {
+    if (this.running !== null) return this.running
+    throw new StackError('ERR_BUSY', 'the lab is still starting', { hint: 'try again in a moment' })
+  }
+
+  get pace(): number | null {
+    return this.running?.live.pace ?? this.firstPace
+  }
+
+  abilities(): ReturnType<LabControls['abilities']> {
+    return { actions: ACTIONS_OF[this.mode], canPlumb: true, pace: this.pace }
+  }
+
+  async happen(what: string): Promise<void> {
+    checkHappening(this.mode, what)
+    const { live } = this.lab
+    await live.happen(what)
+    live.watch.report()
+  }
+
+  setPace(secondsPerSecond: number): void {
+    if (this.pace === null) refusePace()
+    if (this.running === null) this.firstPace = secondsPerSecond
+    else this.running.live.pace = secondsPerSecond
+  }
+
+  lookAtPlumbing(node: string): void {
+    this.running?.live.watch.lookAtPlumbing(node)
+  }
+
+  async plumb(change: Parameters<LabControls['plumb']>[0]): Promise<void> {
+    await changeStream(this.lab.nodes.node(change.at.node), streamChangeOf(change))
+    this.lookAtPlumbing(change.at.node)
+  }
+
+  capture(at: PageJoint, signal: AbortSignal): AsyncIterable<Uint8Array> {
+    return captureOn(this.lab.nodes.node(at.node), at, signal)
+  }
+}

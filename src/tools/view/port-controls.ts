@@ -1,0 +1,25 @@
+/** The controls that work through the control ports of nodes in other processes. */
+import type { ControlClient } from '../../node/control/client.ts'
+import { streamChangeOf } from '../../node/watch/page-joints.ts'
+import type { LabControls } from './service/shown.ts'
+
+/** @param clientOf - throws for a node that is not shown */
+export function portControls(
+  clientOf: (node: string) => ControlClient,
+  lookAtPlumbing: (node: string) => void,
+): Pick<LabControls, 'plumb' | 'capture' | 'lookAtPlumbing'> {
+  return {
+    lookAtPlumbing,
+    async plumb(change) {
+      await clientOf(change.at.node).change(streamChangeOf(change))
+      lookAtPlumbing(change.at.node)
+    },
+    async *capture({ node, stream, module }, signal) {
+      try {
+        yield* await clientOf(node).capture({ stream, module }, signal)
+      } catch (error) {
+        if (!signal.aborted) throw error
+      }
+    },
+  }
+}

@@ -1,0 +1,48 @@
+/** Declares the service `view`: the page of `putnext view` for this node alone. */
+import * as v from 'valibot'
+import { declareService, onTcp } from '../../../node/services/declaration.ts'
+import { ipAddress, portOption, serviceOptions } from '../../../node/services/options.ts'
+
+export const VIEW_PORT = 7388
+const TICKET = 'must be 16 to 200 letters, digits, - or _, as from "openssl rand -hex 16"'
+/** The reader of files adds the value to a message about a type that begins with "must be", so this one does not. */
+const NO_TEXT = 'is not a text: put it in quotes'
+
+const options = serviceOptions(
+  'A page for the browser with the links, the plumbing and the timeline of this node',
+  {
+    port: portOption(VIEW_PORT, `TCP port (${VIEW_PORT})`),
+    address: v.pipe(
+      v.optional(ipAddress),
+      v.description(
+        'An address of the node, or 0.0.0.0 for all. Without it, the page is at 127.0.0.1 of this machine',
+      ),
+    ),
+    ticket: v.pipe(
+      v.optional(v.pipe(v.string(NO_TEXT), v.regex(/^[\w-]{16,200}$/, TICKET))),
+      v.description(
+        'A secret that browsers give as /?ticket=SECRET. With address it is needed, unless the node has trust',
+      ),
+    ),
+    plumb: v.pipe(v.optional(v.boolean(), false), v.description('Let the page push modules and capture')),
+  },
+)
+
+export const view = declareService({
+  options,
+  ports: onTcp,
+  needsRealTime: true,
+  // The page shows the heads of all packets, so the default rule is empty.
+  underTrust: { protocols: ['http/1.1'], rules: { view: [] } },
+  dryRun: ({ port, address }, { network }) => address && network.listenStreams({ port, address }),
+  check: ({ address, ticket, plumb }, { trust, audit }) =>
+    plumb && audit
+      ? { key: 'plumb', message: 'changes by the page would not be in the audit log: use putnext plumb' }
+      : address !== undefined && ticket === undefined && trust === undefined
+        ? {
+            key: 'address',
+            message: 'other machines need a ticket: add {ticket: SECRET}, or give the node trust',
+          }
+        : null,
+  start: async (given, context) => (await import('./service.ts')).startView(given, context),
+})

@@ -1,0 +1,45 @@
+/** Serves a node's own page. The node is watched only while a browser asks. */
+import type { RunningService, ServiceContext } from '../../../node/services/declaration.ts'
+import type { PageAccess } from './access.ts'
+import { LOOPBACK, listenOnHost, listenOnNode } from './listen.ts'
+import type { SelfView } from './shown.ts'
+
+/** Time without a request after which the watch ends and its events are forgotten, in ms. */
+const IDLE_MS = 120_000
+
+interface ViewConfig {
+  readonly port: number
+  readonly address?: string | undefined
+  readonly ticket?: string | undefined
+  readonly plumb: boolean
+}
+
+export async function startView(config: ViewConfig, context: ServiceContext): Promise<RunningService> {
+  const { port, address, ticket, plumb } = config
+  const viewSelf = await context.loadSelfView()
+  let view: SelfView | null = null
+  const forget = (): void => {
+    view?.close()
+    view = null
+  }
+  const idle = setTimeout(forget, IDLE_MS).unref()
+  const shown = (): SelfView => {
+    idle.refresh()
+    return (view ??= viewSelf({ port, mayPlumb: plumb }))
+  }
+  const access: PageAccess = ticket !== undefined ? { ticket } : address === undefined ? 'local' : 'gate'
+  const place = { port, address: address ?? LOOPBACK, service: 'view' }
+  const ports = [await listenOnNode(context.network, place, shown, access)]
+  const release = (): void => {
+    clearTimeout(idle)
+    for (const one of ports) one.close()
+    forget()
+  }
+  try {
+    if (address === undefined) ports.push(await listenOnHost(context.host, LOOPBACK, port, port))
+  } catch (error) {
+    release()
+    throw error
+  }
+  return { release }
+}

@@ -1,0 +1,86 @@
+/** Runs a lab in virtual time: at a pace that the page sets, or as fast as possible. */
+import { setImmediate } from 'node:timers/promises'
+import type { Topology } from '../../lab/file/topology.ts'
+import { type LabSite, withSite } from '../../lab/inproc/inproc-foreground.ts'
+import { LabWatch } from '../../lab/lab-watch.ts'
+import { AFTER_LAST_MS, Simulation } from '../../lab/sim/lab.ts'
+import type { EntrySink } from '../../node/watch/entries.ts'
+import type { Feed } from './feed.ts'
+import { outlineOf } from './outline.ts'
+import { OwnControls } from './own-controls.ts'
+
+/** Virtual time between two looks at the signal in a run without a pace, in ms. */
+const STEP_MS = 100
+
+export interface SimFeedOptions {
+  /** Virtual seconds per real second at the start; 1 by default. */
+  readonly pace?: number | undefined
+  /** The state directory in which other commands find the lab. Without it, they do not. */
+  readonly state?: string
+  /** Called with one line of text for each event. */
+  readonly say?: (text: string) => void
+}
+
+const describe = (topology: Topology): Pick<Feed, 'outline' | 'origin'> => ({
+  outline: outlineOf(topology),
+  origin: `virtual time, seed ${topology.seed}`,
+})
+
+function start(
+  topology: Topology,
+  sink: EntrySink,
+  say: (text: string) => void,
+  site?: LabSite,
+): Promise<Simulation> {
+  const watch = new LabWatch(topology)
+  watch.follow(sink)
+  return Simulation.start(topology, { say, watch, ...(site && { sockets: site.sockets }) })
+}
+
+/** The lab runs until the signal aborts. Its results are summed up when `lab up` would end it. */
+export function simFeed(topology: Topology, options: SimFeedOptions = {}): Feed {
+  const { pace = 1, state, say = () => {} } = options
+  const controls = new OwnControls('sim', pace)
+  const run = async (sink: EntrySink, signal: AbortSignal, site?: LabSite): Promise<void> => {
+    const simulation = await start(topology, sink, say, site)
+    await site?.up(simulation)
+    simulation.concludeAt(simulation.lastMs + AFTER_LAST_MS)
+    controls.attach(simulation, simulation.lab)
+    await simulation.runAt({ secondsPerSecond: controls.pace!, signal }, Number.POSITIVE_INFINITY)
+    simulation.watch.close()
+    await simulation.end()
+  }
+  return {
+    ...describe(topology),
+    controls,
+    run: (sink, signal) =>
+      state === undefined
+        ? run(sink, signal)
+        : withSite(topology, { say, state }, site => run(sink, signal, site)),
+  }
+}
+
+/**
+ * The run of `lab up --mode sim`, as fast as possible.
+ * @param seconds - of virtual time; by default until five after the last event
+ * @param hasRoom - resolves when the sink can take more
+ */
+export function fastSimFeed(
+  topology: Topology,
+  seconds?: number,
+  hasRoom: () => Promise<unknown> = setImmediate,
+): Feed {
+  return {
+    ...describe(topology),
+    controls: null,
+    async run(sink, signal) {
+      const simulation = await start(topology, sink, () => {})
+      const endMs = seconds === undefined ? simulation.lastMs + AFTER_LAST_MS : seconds * 1_000
+      for (let ms = 0; ms < endMs && !signal.aborted; await hasRoom()) {
+        ms = Math.min(endMs, ms + STEP_MS)
+        await simulation.runTo(ms)
+      }
+      await simulation.end()
+    },
+  }
+}
