@@ -3,6 +3,8 @@
  * The exports that most programs need; each folder's own subpath (`putnext/streams`, `putnext/dgram`, …) has the rest.
  */
 
+import './with-parts.ts'
+
 export { NodeLoop } from './node/loop/loop.ts'
 export { Node } from './node/node.ts'
 export * from './stack/base/index.ts'

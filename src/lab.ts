@@ -1,5 +1,7 @@
 /// <reference types="node" preserve="true" />
 
+import './with-parts.ts'
+
 export { type LabFileOptions, parseLab, readLab } from './lab/file/lab-file.ts'
 export * from './lab/file/topology.ts'
 export * from './lab/inproc/inproc-lab.ts'

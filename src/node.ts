@@ -1,5 +1,7 @@
 /// <reference types="node" preserve="true" />
 
+import './with-parts.ts'
+
 export * from './node/config/config.ts'
 export { ConfigError, type ConfigProblem } from './node/config/yaml-reader.ts'
 export * from './node/control/client.ts'

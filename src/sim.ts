@@ -1,5 +1,7 @@
 /// <reference types="node" preserve="true" />
 
+import './with-parts.ts'
+
 export { drawFaults } from './distributed/parts/store/campaign/faults.ts'
 export {
   type CampaignOptions,

@@ -18,7 +18,7 @@ const BUILTIN_BYTES = 40_000
  * need. Any other module may be: it must only define things.
  */
 const HAS_EFFECTS =
-  /^node:(cluster|test)$|\b(host.shared-clock|host.testing.requirements|ipc.program.answers)\.ts$/
+  /^node:(cluster|test)$|\b(host.shared-clock|host.testing.requirements|ipc.program.answers|processors.thread|with-parts)\.ts$/
 /** A file that only passes on names of one chunk, unchanged. */
 const GO_BETWEEN = /^export \{ [\w$]+(?:, [\w$]+)* \} from "\.\/([^"]+)";\s*$/
 const LAZILY_IMPORTED = /(?<=import\("[./]+(?:chunks\/)?)[^"/]+(?="\))/g
@@ -62,7 +62,7 @@ function nameChunks(graph, inputs, sources) {
     planChunks(
       graph,
       inputs,
-      URGENT.map(name => join(sources, `${name}.ts`)),
+      URGENT.map(path => join(sources, '..', path)),
     ).flatMap(modules => {
       const largest = modules.reduce((a, b) => (bytesOf(b) > bytesOf(a) ? b : a))
       const name = relative(sources, largest).replace(/\.ts$/, '').replace(/[/\\]/g, '.')
@@ -92,8 +92,10 @@ function dropGoBetweens(files) {
 /** @param {string} root of the package, ending in a slash */
 export async function buildCode(root) {
   const sources = join(root, 'src')
-  const sourceOf = (/** @type {string} */ name) => join(sources, `${name}.ts`)
-  const input = Object.fromEntries(buildInputs(root).map(name => [name, sourceOf(name)]))
+  const sourceOf = (/** @type {string} */ path) => join(root, path)
+  const input = Object.fromEntries(
+    Object.entries(buildInputs(root)).map(([name, path]) => [name, sourceOf(path)]),
+  )
   const inputs = Object.values(input)
   /** @type {Map<string, string>} */
   let chunkOf = new Map()
@@ -112,7 +114,12 @@ export async function buildCode(root) {
       {
         name: 'chunks',
         buildEnd(error) {
-          if (!error) chunkOf = nameChunks(readGraph(this, inputs, PROGRAMS.map(sourceOf)), inputs, sources)
+          if (!error)
+            chunkOf = nameChunks(
+              readGraph(this, inputs, Object.values(PROGRAMS).map(sourceOf)),
+              inputs,
+              sources,
+            )
         },
         generateBundle(_, files) {
           dropGoBetweens(files)

@@ -1,102 +1,115 @@
-// The files of dist/ that have a path of their own, each named as its source under src/, without the ending. They share all other
-// code, which lies in dist/chunks. A file that is started or imported by its path has to be listed here.
+// The files of dist/ that have a path of their own, without the ending, each with its source. They share all other code, which
+// lies in dist/chunks. A file that is started or imported by its path has to be listed here, and keeps that path when its source moves.
 
 import { readFileSync } from 'node:fs'
 
 /** Programs of processes and threads. Loading one starts it, so none shares a file with other code. */
-export const PROGRAMS = [
-  'bench/end',
-  'bench/names-end',
-  'bench/node-probe',
-  'bench/processors-app',
-  'bench/rpcbind-end',
-  'bench/store-end',
-  'bench/tls-end',
-  'cli/main',
-  'cli/module/trial-import-thread',
-  'cli/run-process',
-  'cli/run/socks-connect',
-  'course/check-process',
-  'host/program-guard',
-  'ipc/program/preload',
-  'ipc/program/relay',
-  'node/guard/main',
-  'node/processors/thread',
-  'service/mapreduce/thread',
-  'view/kernel-probe',
-]
+export const PROGRAMS = {
+  'bench/end': 'src/tools/bench/end.ts',
+  'bench/names-end': 'src/tools/bench/names-end.ts',
+  'bench/node-probe': 'src/tools/bench/node-probe.ts',
+  'bench/processors-app': 'src/tools/bench/processors-app.ts',
+  'bench/rpcbind-end': 'src/tools/bench/rpcbind-end.ts',
+  'bench/store-end': 'src/tools/bench/store-end.ts',
+  'bench/tls-end': 'src/tools/bench/tls-end.ts',
+  'cli/main': 'src/tools/cli/main.ts',
+  'cli/module/trial-import-thread': 'src/tools/cli/module/trial-import-thread.ts',
+  'cli/run-process': 'src/tools/cli/run-process.ts',
+  'cli/run/socks-connect': 'src/tools/cli/run/socks-connect.ts',
+  'course/check-process': 'src/tools/distributed/course/check-process.ts',
+  'host/program-guard': 'src/stack/host/program-guard.ts',
+  'ipc/program/preload': 'src/stack/ipc/program/preload.ts',
+  'ipc/program/relay': 'src/stack/ipc/program/relay.ts',
+  'node/guard/main': 'src/node/guard/main.ts',
+  'node/processors/thread': 'src/processor.ts',
+  'service/mapreduce/thread': 'src/distributed/service/mapreduce/thread.ts',
+  'view/kernel-probe': 'src/tools/view/kernel-probe.ts',
+}
 
 /** Commands and programs that start often, or by the hundred. They load hardly any code that they do not use. */
 export const URGENT = [
-  'cli/job/job',
-  'cli/kv/kv',
-  'cli/lab/lab-down',
-  'cli/lab/lab-fault',
-  'cli/lab/lab-look',
-  'cli/lab/lab-up',
-  'cli/node/node-run',
-  'cli/node/node-status',
-  'cli/node/ping',
-  'cli/run-process',
-  'ipc/program/preload',
+  'src/tools/distributed/cli/job/job.ts',
+  'src/tools/distributed/cli/kv/kv.ts',
+  'src/tools/cli/lab/lab-down.ts',
+  'src/tools/cli/lab/lab-fault.ts',
+  'src/tools/cli/lab/lab-look.ts',
+  'src/tools/cli/lab/lab-up.ts',
+  'src/tools/cli/node/node-run.ts',
+  'src/tools/cli/node/node-status.ts',
+  'src/tools/cli/node/ping.ts',
+  'src/tools/cli/run-process.ts',
+  'src/stack/ipc/program/preload.ts',
 ]
 
 /** Hooks that Node loads in the thread of its module loader. */
-const HOOKS = ['course/exercise-hooks', 'node/own-package', 'node/typescript-hooks', 'trust/signatures/hooks']
+const HOOKS = {
+  'course/exercise-hooks': 'src/tools/distributed/course/exercise-hooks.ts',
+  'node/own-package': 'src/node/modules/own-package.ts',
+  'node/typescript-hooks': 'src/node/modules/typescript-hooks.ts',
+  'trust/signatures/hooks': 'src/distributed/trust/signatures/hooks.ts',
+}
 
 /** Modules that the checks in docs/course import. */
-const FOR_THE_COURSE = [
-  'course/scratch-node',
-  'service/centre/client/command',
-  'service/centre/client/link',
-  'service/centre/protocol/settings',
-  'store/client/group',
-  'store/device/port',
-  'store/device/rule',
-  'store/device/witness-types',
-  'store/raft/raft-types',
-  'trust/signatures/claims',
-  'trust/signatures/minisign',
-]
+const FOR_THE_COURSE = {
+  'course/scratch-node': 'src/tools/distributed/course/scratch-node.ts',
+  'service/centre/client/command': 'src/distributed/service/centre/client/command.ts',
+  'service/centre/client/link': 'src/distributed/service/centre/client/link.ts',
+  'service/centre/protocol/settings': 'src/distributed/service/centre/protocol/settings.ts',
+  'store/client/group': 'src/distributed/store/client/group.ts',
+  'store/device/port': 'src/distributed/store/device/port.ts',
+  'store/device/rule': 'src/distributed/store/device/rule.ts',
+  'store/device/witness-types': 'src/distributed/store/device/witness-types.ts',
+  'store/raft/raft-types': 'src/distributed/store/raft/raft-types.ts',
+  'trust/signatures/claims': 'src/distributed/trust/signatures/claims.ts',
+  'trust/signatures/minisign': 'src/distributed/trust/signatures/minisign.ts',
+}
 
 /** Modules that scripts and the programs of tests import. */
-const FOR_THE_PROJECT = [
-  'base/prng',
-  'bench/calls',
-  'bench/documents',
-  'cli/commands',
-  'cli/exit-codes',
-  'host/namespace',
-  'host/shim',
-  'lab/inproc-lab',
-  'lab/lab-directory',
-  'lab/lab-file',
-  'lab/reconfigure',
-  'lab/up',
-  'node/module-loader',
-  'node/program-environment',
-  'service/nfs/server',
-  'sim/campaign/clients',
-  'sim/campaign/judge',
-  'sim/checkers/index',
-  'sim/lab',
-  'socket/dgram',
-  'store/server/server',
-  'timeline/timeline',
-  'transport/trust',
-  'trust/certificates/revocation-list',
-  'trust/signatures/secret-key',
-  'trust/signatures/signed-files',
-  'view/page-node',
-  'view/recording-file',
-  'view/sim-feed',
-]
+const FOR_THE_PROJECT = {
+  'with-parts': 'src/with-parts.ts',
+  'base/prng': 'src/stack/base/prng.ts',
+  'bench/calls': 'src/tools/bench/calls.ts',
+  'bench/documents': 'src/tools/bench/documents.ts',
+  'cli/commands': 'src/tools/cli/commands.ts',
+  'cli/exit-codes': 'src/tools/cli/exit-codes.ts',
+  'host/namespace': 'src/stack/host/namespace.ts',
+  'host/shim': 'src/stack/host/shim.ts',
+  'lab/inproc-lab': 'src/lab/inproc/inproc-lab.ts',
+  'lab/lab-directory': 'src/lab/lab-directory.ts',
+  'lab/lab-file': 'src/lab/file/lab-file.ts',
+  'lab/reconfigure': 'src/lab/netns/reconfigure.ts',
+  'lab/up': 'src/lab/netns/up.ts',
+  'node/module-loader': 'src/node/modules/module-loader.ts',
+  'node/program-environment': 'src/node/programs/program-environment.ts',
+  'service/nfs/server': 'src/distributed/service/nfs/server.ts',
+  'sim/campaign/clients': 'src/distributed/parts/store/campaign/clients.ts',
+  'sim/campaign/judge': 'src/distributed/parts/store/campaign/judge.ts',
+  'sim/checkers/index': 'src/lab/sim/checkers/index.ts',
+  'sim/lab': 'src/lab/sim/lab.ts',
+  'socket/dgram': 'src/stack/socket/dgram.ts',
+  'store/server/server': 'src/distributed/store/server/server.ts',
+  'timeline/timeline': 'src/tools/timeline/timeline.ts',
+  'transport/trust': 'src/stack/transport/trust.ts',
+  'trust/certificates/revocation-list': 'src/distributed/trust/certificates/revocation-list.ts',
+  'trust/signatures/secret-key': 'src/distributed/trust/signatures/secret-key.ts',
+  'trust/signatures/signed-files': 'src/distributed/trust/signatures/signed-files.ts',
+  'view/page-node': 'src/tools/view/page-node.ts',
+  'view/recording-file': 'src/tools/view/recording-file.ts',
+  'view/sim-feed': 'src/tools/view/sim-feed.ts',
+}
 
-/** @param {string} root of the package, ending in a slash @returns {string[]} */
+/**
+ * The declarations in dist/ lie as their sources do, so `types` names the source of an entry point.
+ * @param {string} root of the package, ending in a slash
+ * @returns {Record<string, string>} the source of each file
+ */
 export function buildInputs(root) {
   const { exports: entries } = JSON.parse(readFileSync(`${root}package.json`, 'utf8'))
-  const exported = Object.values(entries).flatMap(
-    entry => /^\.\/dist\/(.*)\.js$/.exec(entry.default)?.[1] ?? [],
-  )
-  return [...exported, ...PROGRAMS, ...HOOKS, ...FOR_THE_COURSE, ...FOR_THE_PROJECT]
+  const exported = Object.values(entries)
+    .filter(entry => entry.types !== undefined)
+    .map(entry => [
+      entry.default.replace(/^\.\/dist\/(.*)\.js$/, '$1'),
+      entry.types.replace(/^\.\/dist\/(.*)\.d\.ts$/, 'src/$1.ts'),
+    ])
+  return { ...Object.fromEntries(exported), ...PROGRAMS, ...HOOKS, ...FOR_THE_COURSE, ...FOR_THE_PROJECT }
 }

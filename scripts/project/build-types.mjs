@@ -1,9 +1,10 @@
 // Writes the type declarations into dist/, and keeps those that no entry point leads to out of the package.
 
 import { execFile } from 'node:child_process'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import { promisify } from 'node:util'
+import { buildInputs } from './build-inputs.mjs'
 
 const IMPORTED = /(?:\bfrom|\bimport|\bimport\()\s*['"](\.[^'"]+)\.[jt]s['"]/g
 
@@ -45,12 +46,23 @@ function leaveOut(root, folder, reached) {
     writeFileSync(`${root}${folder}/.npmignore`, others.map(({ name }) => `/${name}\n`).join(''))
 }
 
+/** Gives each file of dist/ declarations beside it, for scripts that import it by its path. @param {string} root */
+function declareInputs(root) {
+  for (const [name, source] of Object.entries(buildInputs(root))) {
+    const [folder, file] = [posix.dirname(name), `${root}dist/${name}.d.ts`]
+    if (existsSync(file)) continue
+    mkdirSync(`${root}dist/${folder}`, { recursive: true })
+    writeFileSync(file, `export * from './${posix.relative(`src/${folder}`, source).replace(/ts$/, 'js')}'\n`)
+  }
+}
+
 /** @param {string} root of the package, ending in a slash */
 export async function buildTypes(root) {
   const args = [`${root}node_modules/typescript/bin/tsc`, '-p', 'tsconfig.build.json']
   await promisify(execFile)(process.execPath, args, { cwd: root }).catch(({ stdout, stderr }) => {
     throw new Error(`TypeScript cannot write the declarations:\n${stdout}${stderr}`)
   })
+  declareInputs(root)
   const read = (/** @type {string} */ path) => readFileSync(`${root}${path}`, 'utf8')
   leaveOut(root, 'dist', typesReached(typeEntries(JSON.parse(read('package.json'))), read))
 }

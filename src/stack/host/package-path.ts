@@ -3,10 +3,12 @@ import { isAbsolute, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 /**
- * The package's directory, ending in a slash. The relative path works from src/stack/host and dist/chunks. Other modules find
- * files from here, since the build moves their code.
+ * The package's directory, ending in a slash. This code lies in src/stack/host, or compiled in dist/chunks. Other modules
+ * find files from here, since the build moves their code.
  */
-export const PACKAGE_ROOT = fileURLToPath(new URL('../../../', import.meta.url))
+export const PACKAGE_ROOT = fileURLToPath(
+  new URL(import.meta.url.endsWith('.ts') ? '../../../' : '../../', import.meta.url),
+)
 
 /**
  * @param path - file path relative to the package's directory

@@ -1,0 +1,7 @@
+/** The load balancer. */
+import type { LabPart } from '../../../lab/part.ts'
+
+export const balancerPart: LabPart = {
+  name: 'balancer',
+  order: 90,
+}

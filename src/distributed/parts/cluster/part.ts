@@ -1,0 +1,7 @@
+/** Members of a cluster, and the work that they share. */
+import type { LabPart } from '../../../lab/part.ts'
+
+export const clusterPart: LabPart = {
+  name: 'cluster',
+  order: 80,
+}

@@ -1,0 +1,31 @@
+/**
+ * The parts that the nodes, labs and commands of this thread were given. The core imports no part. Each of its joints
+ * describes what it takes from a part in a facet, an interface with optional fields; `part.ts` lists the facets.
+ */
+
+export interface Part {
+  readonly name: string
+  /** Parts with lower numbers come first: their services start earlier, and end later. By default a part comes last. */
+  readonly order?: number
+}
+
+const LAST = Number.MAX_SAFE_INTEGER
+
+let given: readonly Part[] | null = null
+
+export function giveParts(parts: readonly Part[]): void {
+  if (given !== null) throw new Error('the parts are given already')
+  given = parts.toSorted((a, b) => (a.order ?? LAST) - (b.order ?? LAST))
+}
+
+/** Must not be called while a module loads, since the parts may load later. */
+export function givenParts<Facet extends Part>(): readonly Facet[] {
+  if (given === null) throw new Error('no parts are given: import with-parts.ts in this program')
+  return given as readonly Facet[]
+}
+
+/** Returns a function that makes a table or schema from the parts at its first call, and keeps it. */
+export function fromParts<Facet extends Part, Made>(make: (parts: readonly Facet[]) => Made): () => Made {
+  let made: Made | undefined
+  return () => (made ??= make(givenParts<Facet>()))
+}

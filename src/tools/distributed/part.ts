@@ -1,0 +1,6 @@
+/** The commands and benchmarks of the distributed layer. */
+import type { ToolPart } from '../part.ts'
+
+export const distributedTools: ToolPart = {
+  name: 'distributed tools',
+}
