@@ -1,6 +1,7 @@
 /** The service `boot` on whole nodes in virtual time. The node `head` is 10.0.0.1. */
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { describeAccess } from '../../src/distributed/parts/trust/access.ts'
 import { joinAuthority } from '../../src/distributed/service/authority/client/join.ts'
 import type { BootAnswer } from '../../src/distributed/service/boot/contract.ts'
 import { DatagramPort } from '../../src/distributed/service/boot/datagrams.ts'
@@ -8,7 +9,6 @@ import { wordOf } from '../../src/distributed/service/boot/settings.ts'
 import { certifiedKeyOf } from '../../src/distributed/trust/certificates/issue.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config/config.ts'
-import { describeAccess } from '../../src/node/control/access.ts'
 import { ownAddress } from '../../src/node/network/live-addresses.ts'
 import { webCall } from '../../src/node/services/http1/client.ts'
 import { replaceWhole } from '../../src/stack/machine/whole-file.ts'

@@ -79,7 +79,7 @@ export const ROUTES: readonly ControlRoute[] = [
     method: 'GET',
     path: '/access',
     summary: 'the ports of the node, the callers that each admits, and the ends of its certificates',
-    run: async ({ node }) => (await import('./access.ts')).describeAccess(node),
+    run: async ({ node }) => (await import('../../distributed/parts/trust/access.ts')).describeAccess(node),
   },
   {
     method: 'GET',

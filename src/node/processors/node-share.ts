@@ -1,10 +1,7 @@
 /** The part of a node that runs on one processor, as the code that shows and changes the whole node sees it. */
 
-import type {
-  ConfiguredNode,
-  ConfiguredParts,
-} from '../../distributed/parts/centre/managed/apply-settings.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
+import type { ConfiguredNode, ConfiguredParts } from '../apply-settings.ts'
 import type { PartCounters } from '../network/network.ts'
 import type { EventLog } from '../status/event-log.ts'
 import type { Processors } from './tasks.ts'

@@ -1,7 +1,6 @@
 /** The tasks with which the first processor has the others run services and programs. */
 
 import { withDefaultRules } from '../../distributed/parts/trust/trust-rules.ts'
-import { callTallies } from '../../distributed/rpc/call-tally.ts'
 import type {
   CredentialState,
   HeldCredentials,
@@ -9,6 +8,7 @@ import type {
 import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
 import { keepLog } from '../../stack/host/process-log.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import { callTallies } from '../../stack/transport/call-tally.ts'
 import { setPortClaims } from '../../stack/transport/port-claims.ts'
 import { trustOf } from '../../stack/transport/trust.ts'
 import type { NodeConfig } from '../config/config.ts'

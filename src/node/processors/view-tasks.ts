@@ -1,11 +1,11 @@
 /** Every processor reports about itself and takes part in each change, so that people see one node. */
 
-import { applySettings } from '../../distributed/parts/centre/managed/apply-settings.ts'
-import { CallTally, callTallies } from '../../distributed/rpc/call-tally.ts'
 import type { FilterTally } from '../../stack/inet/filter/filter.ts'
 import type { FilterTraceLine } from '../../stack/inet/filter/traces.ts'
 import { noteFallen } from '../../stack/streams/fallen.ts'
 import type { AnyQueue, Stream } from '../../stack/streams/index.ts'
+import { CallTally, callTallies } from '../../stack/transport/call-tally.ts'
+import { applySettings } from '../apply-settings.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { findFilter } from '../control/find-filter.ts'
 import type {

@@ -1,5 +1,6 @@
 /** The metrics of one node: what `GET /metrics` answers. */
 
+import { fullDisks, type NodeWithDisks } from '../../distributed/parts/store/node-state.ts'
 import { NODE_TROUBLES } from '../../distributed/service/centre/protocol/overview.ts'
 import type { HeldCredentials } from '../../distributed/trust/certificates/held-credentials.ts'
 import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
@@ -10,7 +11,6 @@ import { trustOf } from '../../stack/transport/trust.ts'
 import type { PartCounters } from '../network/network.ts'
 import { describePlumbing, type StreamView } from '../plumbing/plumbing.ts'
 import { SERVICES } from '../services/services.ts'
-import { fullDisks, type NodeWithDisks } from './full-disks.ts'
 import { formatMetrics, type MetricFamily, type Sample } from './metrics.ts'
 
 interface MetricsSource {

@@ -1,6 +1,7 @@
 /** The status of a node: what `GET /status` answers. */
 
 import type { NodeFollower } from '../../distributed/parts/centre/managed/node-parts.ts'
+import { fullDisks, type NodeWithDisks } from '../../distributed/parts/store/node-state.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { nameServersOf } from '../dns/name-servers.ts'
@@ -11,7 +12,6 @@ import type { Network } from '../network/network.ts'
 import type { CertificateProblem, NodeStatus } from '../node-types.ts'
 import { withoutSecrets } from '../services/option-effects.ts'
 import { SERVICES } from '../services/services.ts'
-import { fullDisks, type NodeWithDisks } from './full-disks.ts'
 
 type StackStatus = Pick<NodeStatus, 'arena' | 'network' | 'processors'>
 

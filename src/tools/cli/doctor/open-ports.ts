@@ -1,7 +1,7 @@
 /** The part of `putnext doctor` that says which ports of the running nodes are open to whom. */
 
+import type { CertificateLife, NodeAccess, PortAccess } from '../../../distributed/parts/trust/access.ts'
 import { StoreV1Client } from '../../../distributed/store/protocol/store-types.ts'
-import type { CertificateLife, NodeAccess, PortAccess } from '../../../node/control/access.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import { knownNodes, resolveNode } from '../../../node/control/state-dir.ts'
 import { NodeStoreCaller } from '../../distributed/cli/remote/node-store-caller.ts'

@@ -1,11 +1,11 @@
 /** Brings a running node to another configuration, for the keys that `changedKeys` calls live. */
 
+import { applySettings, hasKey } from '../../../../node/apply-settings.ts'
 import type { NodeConfig } from '../../../../node/config/config.ts'
 import { takeOver } from '../../../../node/take-over.ts'
 import { trustOf } from '../../../../stack/transport/trust.ts'
 import type { TlsTrust } from '../../../trust/tls/enable.ts'
 import { withDefaultRules } from '../../trust/trust-rules.ts'
-import { applySettings, hasKey } from './apply-settings.ts'
 import { isSameButModules } from './live-keys.ts'
 import type { ManagedNode, NodeParts } from './node-parts.ts'
 

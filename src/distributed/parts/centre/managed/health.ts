@@ -2,7 +2,7 @@
 
 import { linkState } from '../../../../node/links/link-status.ts'
 import { fallenOn } from '../../../../stack/streams/fallen.ts'
-import { callTallies, type ServiceCalls } from '../../../rpc/call-tally.ts'
+import { callTallies, type ServiceCalls } from '../../../../stack/transport/call-tally.ts'
 import { type Health, type RecentCrashes, SERVICES_MAX } from '../../../service/centre/protocol/messages.ts'
 import type { Crash, Keeping } from './image.ts'
 import type { ManagedNode, NodeParts } from './node-parts.ts'

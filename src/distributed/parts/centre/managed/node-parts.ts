@@ -1,11 +1,11 @@
 /** The insides of a node that its follower may change. */
 
+import type { ConfiguredParts } from '../../../../node/apply-settings.ts'
 import type { NodeConfig } from '../../../../node/config/config.ts'
 import type { ChangingNode } from '../../../../node/take-over.ts'
 import type { Machine } from '../../../../stack/machine/machine.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import type { NodeFile, RecentCrashes } from '../../../service/centre/protocol/messages.ts'
-import type { ConfiguredParts } from './apply-settings.ts'
 
 /** The members of `Node` that a follower uses. */
 export interface ManagedNode extends ChangingNode, SocketHost {

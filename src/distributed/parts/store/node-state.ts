@@ -1,10 +1,10 @@
 /** The disks of a node that are full, for its status and its metrics. */
 
-import type { Runtime } from '../../stack/streams/runtime.ts'
-import { auditOf } from '../../stack/transport/audit.ts'
-import type { DiskUser } from '../node-types.ts'
-import type { ServiceContext } from '../services/declaration.ts'
-import { SERVICES } from '../services/services.ts'
+import type { DiskUser } from '../../../node/node-types.ts'
+import type { ServiceContext } from '../../../node/services/declaration.ts'
+import { SERVICES } from '../../../node/services/services.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { auditOf } from '../../../stack/transport/audit.ts'
 
 export interface NodeWithDisks {
   readonly runtime: Runtime

@@ -1,9 +1,9 @@
 /** Changes the modules of an open link. Instances that both lists have keep their state. */
 import { isDeepStrictEqual } from 'node:util'
-import type { LinkConfig } from '../../../../node/config/config.ts'
-import { ETHER, splitAtEther } from '../../../../node/links/links.ts'
-import type { AnyQueue } from '../../../../stack/streams/module.ts'
-import type { Stream } from '../../../../stack/streams/stream.ts'
+import type { AnyQueue } from '../../stack/streams/module.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
+import type { LinkConfig } from '../config/config.ts'
+import { ETHER, splitAtEther } from './links.ts'
 
 type Pushes = LinkConfig['modules']
 

@@ -1,14 +1,14 @@
 /** GET /access: the ports of a running node, and the callers that each admits. */
 
-import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
-import { trustOf } from '../../stack/transport/trust.ts'
-import type { NodeConfig } from '../config/config.ts'
-import { configured, portsOf } from '../config/services.ts'
-import type { Node } from '../node.ts'
-import type { CertificateProblem } from '../node-types.ts'
-import type { ServiceInfo } from '../services/declaration.ts'
-import { kernelAddressOf } from '../services/kernel-options.ts'
-import { ANYONE, callersOf, listeningPorts, type PortAccess } from './port-access.ts'
+import type { NodeConfig } from '../../../node/config/config.ts'
+import { configured, portsOf } from '../../../node/config/services.ts'
+import { ANYONE, callersOf, listeningPorts, type PortAccess } from '../../../node/control/port-access.ts'
+import type { Node } from '../../../node/node.ts'
+import type { CertificateProblem } from '../../../node/node-types.ts'
+import type { ServiceInfo } from '../../../node/services/declaration.ts'
+import { kernelAddressOf } from '../../../node/services/kernel-options.ts'
+import { trustOf } from '../../../stack/transport/trust.ts'
+import type { TlsTrust } from '../../trust/tls/enable.ts'
 
 export type { PortAccess }
 
@@ -109,7 +109,7 @@ const forwardedPorts = ({ services }: NodeConfig): PortAccess[] =>
 async function certificatesOf({ runtime }: Node): Promise<CertificateLife[]> {
   const credentials = (trustOf(runtime) as TlsTrust | null)?.credentials
   if (credentials === undefined) return []
-  const { holderOf, parseCertificates } = await import('../../distributed/trust/certificates/certificate.ts')
+  const { holderOf, parseCertificates } = await import('../../trust/certificates/certificate.ts')
   const chain = credentials.own === null ? [] : parseCertificates(credentials.own.chain)
   const nowMs = runtime.wallMs()
   return [...chain, ...parseCertificates(credentials.roots)].map((certificate, at) => {

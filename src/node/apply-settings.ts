@@ -1,14 +1,14 @@
 /** The parts of a live change that each processor of a node makes for itself. */
 import { isDeepStrictEqual } from 'node:util'
-import type { NodeConfig } from '../../../../node/config/config.ts'
-import { startFilter } from '../../../../node/config/filter.ts'
-import { isWireguard, loadWireguard, type NodeLink, withContext } from '../../../../node/links/links.ts'
-import type { OwnModules } from '../../../../node/modules/own-modules.ts'
-import type { Network } from '../../../../node/network/network.ts'
-import type { RunningServices } from '../../../../node/services/running-services.ts'
-import type { Runtime } from '../../../../stack/streams/runtime.ts'
-import { changeModules } from './link-modules.ts'
-import { isSameButModules } from './live-keys.ts'
+import { isSameButModules } from '../distributed/parts/centre/managed/live-keys.ts'
+import type { Runtime } from '../stack/streams/runtime.ts'
+import type { NodeConfig } from './config/config.ts'
+import { startFilter } from './config/filter.ts'
+import { changeModules } from './links/link-modules.ts'
+import { isWireguard, loadWireguard, type NodeLink, withContext } from './links/links.ts'
+import type { OwnModules } from './modules/own-modules.ts'
+import type { Network } from './network/network.ts'
+import type { RunningServices } from './services/running-services.ts'
 
 export interface ConfiguredNode {
   config: NodeConfig

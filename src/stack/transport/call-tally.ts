@@ -1,7 +1,8 @@
 /** The sum of the calls that all RPC servers of a stack have served, from which a managed node reports its error rate. */
-import { sharedTable } from '../../stack/base/shared-table.ts'
-import type { Runtime } from '../../stack/streams/runtime.ts'
-import type { ServerCounter } from './server-settings.ts'
+
+import type { ServerCounter } from '../../distributed/rpc/server-settings.ts'
+import { sharedTable } from '../base/shared-table.ts'
+import type { Runtime } from '../streams/runtime.ts'
 
 type ServerCounters = Readonly<Record<ServerCounter, number>>
 
