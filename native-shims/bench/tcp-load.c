@@ -359,7 +359,7 @@ static int hold(const struct options *o) {
 
 static const struct options *serving;
 
-// FNV-1a and a polynomial of 31, each of 32 bits, over every byte in order: src/tools/bench/copies-pattern.ts has the same.
+// FNV-1a and a polynomial of 31, each of 32 bits, over every byte in order: src/tools/bench/end/pattern.ts has the same.
 static void digest_one(int fd, char *buffer) {
   uint32_t fnv = 0x811c9dc5, polynomial = 0;
   for (ssize_t n; (n = read(fd, buffer, serving->bytes)) > 0;)

@@ -5,13 +5,13 @@ import { readFileSync } from 'node:fs'
 
 /** Programs of processes and threads. Loading one starts it, so none shares a file with other code. */
 export const PROGRAMS = {
-  'bench/end': 'src/tools/bench/end.ts',
-  'bench/names-end': 'src/tools/bench/names-end.ts',
-  'bench/node-probe': 'src/tools/bench/node-probe.ts',
-  'bench/processors-app': 'src/tools/bench/processors-app.ts',
-  'bench/rpcbind-end': 'src/tools/bench/rpcbind-end.ts',
-  'bench/store-end': 'src/tools/bench/store-end.ts',
-  'bench/tls-end': 'src/tools/bench/tls-end.ts',
+  'bench/end': 'src/tools/bench/end/end.ts',
+  'bench/names-end': 'src/tools/distributed/bench/names/names-end.ts',
+  'bench/node-probe': 'src/tools/bench/harness/node-probe.ts',
+  'bench/processors-app': 'src/tools/bench/processors/processors-app.ts',
+  'bench/rpcbind-end': 'src/tools/distributed/bench/nfs/rpcbind-end.ts',
+  'bench/store-end': 'src/tools/distributed/bench/store/store-end.ts',
+  'bench/tls-end': 'src/tools/distributed/bench/tls/tls-end.ts',
   'cli/main': 'src/tools/cli/main.ts',
   'cli/module/trial-import-thread': 'src/tools/cli/module/trial-import-thread.ts',
   'cli/run-process': 'src/tools/cli/run-process.ts',
@@ -68,7 +68,7 @@ const FOR_THE_COURSE = {
 const FOR_THE_PROJECT = {
   'with-parts': 'src/with-parts.ts',
   'base/prng': 'src/stack/base/prng.ts',
-  'bench/calls': 'src/tools/bench/calls.ts',
+  'bench/calls': 'src/tools/bench/http/calls.ts',
   'bench/documents': 'src/tools/bench/documents.ts',
   'cli/commands': 'src/tools/cli/commands.ts',
   'cli/exit-codes': 'src/tools/cli/exit-codes.ts',

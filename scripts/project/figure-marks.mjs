@@ -13,10 +13,10 @@ import { pageTable } from './page-times.mjs'
 
 /**
  * @typedef {typeof import('../../src/tools/bench/documents.ts')} Bench
- * @typedef {import('../../src/tools/bench/run.ts').BenchRun} Run
- * @typedef {import('../../src/tools/bench/run.ts').ScenarioTable} Scenario
- * @typedef {import('../../src/tools/bench/requirements.ts').BenchRequirement} Requirement
- * @typedef {{ readonly file: string, readonly report: import('../../src/tools/bench/saved.ts').BenchReport, readonly run: Run, readonly scenario: Scenario }} Told
+ * @typedef {import('../../src/tools/bench/report/run.ts').BenchRun} Run
+ * @typedef {import('../../src/tools/bench/report/run.ts').ScenarioTable} Scenario
+ * @typedef {import('../../src/tools/bench/harness/requirements.ts').BenchRequirement} Requirement
+ * @typedef {{ readonly file: string, readonly report: import('../../src/tools/bench/report/saved.ts').BenchReport, readonly run: Run, readonly scenario: Scenario }} Told
  */
 
 export const SAVED = 'docs/benchmarks'

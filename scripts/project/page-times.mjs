@@ -6,7 +6,7 @@ export const PAGE_TIMES = 'docs/benchmarks/page/times.json'
 
 /**
  * @typedef {{ name: string, limitMs: number | null, samplesMs: number[] }} PageTime
- * @typedef {{ machine: import('../../src/tools/bench/machine.ts').MachineInfo, events: number, times: PageTime[] }} PageRun
+ * @typedef {{ machine: import('../../src/tools/bench/harness/machine.ts').MachineInfo, events: number, times: PageTime[] }} PageRun
  */
 
 /** A limit holds for every try. @param {import('./figure-marks.mjs').Bench} bench @param {PageRun} run */

@@ -4,7 +4,11 @@ import type { Node } from '../../src/node/node.ts'
 import { UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp-connection.ts'
 import { allocb, freemsg } from '../../src/stack/streams/index.ts'
-import { FarmWorld as Ethernet, serverAddress, VIRTUAL } from '../../src/tools/bench/farm-world.ts'
+import {
+  FarmWorld as Ethernet,
+  serverAddress,
+  VIRTUAL,
+} from '../../src/tools/distributed/bench/farm/farm-world.ts'
 
 export { serverAddress, VIRTUAL }
 

@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
-import { run } from '../../src/tools/bench/copies.ts'
-import { CHECK_BYTES } from '../../src/tools/bench/copies-pattern.ts'
+import { run } from '../../src/tools/bench/copies/copies.ts'
+import { CHECK_BYTES } from '../../src/tools/bench/end/pattern.ts'
 
 const END = fileURLToPath(new URL('../../dist/bench/end.js', import.meta.url))
 const reason = missing('shim') || (existsSync(END) ? '' : 'dist/ is not compiled')

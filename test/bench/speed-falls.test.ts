@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import { byScenario, inOneRound } from '../../scripts/project/figures-plan.mjs'
 import { judgeFigures } from '../../scripts/project/speed-falls.mjs'
 import * as bench from '../../src/tools/bench/documents.ts'
-import type { BenchRun } from '../../src/tools/bench/run.ts'
+import type { BenchRun } from '../../src/tools/bench/report/run.ts'
 
 const SEND = 'tcp bulk: node, send Gbit/s'
 

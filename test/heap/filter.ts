@@ -1,7 +1,7 @@
 // Packets of known and of new connections through a filter with limits and a dynamic set. Prints what that allocated.
 
 import { makeTestRuntime } from '../../src/stack/streams/testing/index.ts'
-import { benchRules, FilterLoad } from '../../src/tools/bench/filter-load.ts'
+import { benchRules, FilterLoad } from '../../src/tools/bench/filter/filter-load.ts'
 import { measureAllocation } from './allocation.ts'
 
 const PACKETS = 1_000_000

@@ -2,10 +2,10 @@ import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { afterEach, describe, expect, it } from 'vitest'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
-import { serveCalls } from '../../src/tools/bench/calls.ts'
-import { FAR, outputIn } from '../../src/tools/bench/peers.ts'
-import { BenchSite } from '../../src/tools/bench/site.ts'
-import { type BenchStack, openStack } from '../../src/tools/bench/stack.ts'
+import { type BenchStack, openStack } from '../../src/tools/bench/end/stack.ts'
+import { FAR, outputIn } from '../../src/tools/bench/harness/peers.ts'
+import { BenchSite } from '../../src/tools/bench/harness/site.ts'
+import { serveCalls } from '../../src/tools/bench/http/calls.ts'
 
 const CLIENT = fileURLToPath(new URL('answers-client.mjs', import.meta.url))
 const isCompiled = existsSync(new URL('../../dist/bench/calls.js', import.meta.url))

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { listNamespaces } from '../../src/stack/host/namespace.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
-import { run } from '../../src/tools/bench/http.ts'
+import { run } from '../../src/tools/bench/http/http.ts'
 
 const COMPILED = fileURLToPath(new URL('../../dist/bench/end.js', import.meta.url))
 const lacking = [

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os'
 import { describe, expect, it } from 'vitest'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
-import { run } from '../../src/tools/bench/processors.ts'
+import { run } from '../../src/tools/bench/processors/processors.ts'
 
 const reason = availableParallelism() < 2 ? 'one processor' : missing('shim', 'namespaces', 'tun')
 

@@ -7,9 +7,9 @@ import { createNamespace, listNamespaces } from '../../src/stack/host/namespace.
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
 import { shim as loaded, missing, titled } from '../../src/stack/host/testing/requirements.ts'
-import { runOf } from '../../src/tools/bench/run.ts'
-import { pruneSites } from '../../src/tools/bench/site.ts'
-import { run } from '../../src/tools/bench/udp.ts'
+import { pruneSites } from '../../src/tools/bench/harness/site.ts'
+import { runOf } from '../../src/tools/bench/report/run.ts'
+import { run } from '../../src/tools/bench/udp/udp.ts'
 
 const COMPILED = fileURLToPath(new URL('../../dist/bench/node-probe.js', import.meta.url))
 const lacking = [

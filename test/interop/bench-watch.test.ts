@@ -1,7 +1,7 @@
 /** `putnext bench watch` runs and gives figures. Their size is not judged here. */
 import { expect, it } from 'vitest'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
-import { run } from '../../src/tools/bench/watch.ts'
+import { run } from '../../src/tools/bench/watch/watch.ts'
 
 const reason = missing('shim', 'namespaces', 'tun')
 

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
-import { run } from '../../src/tools/bench/wireguard.ts'
+import { run } from '../../src/tools/bench/wireguard/wireguard.ts'
 
 const tools = ['wireguard-go', 'wg'].filter(name => findProgram([name]) === null).map(name => `no ${name}`)
 const reason = [missing('shim', 'namespaces', 'tun'), ...tools].filter(Boolean).join(', ')

@@ -2,11 +2,11 @@ import { once } from 'node:events'
 import { afterEach, expect, it } from 'vitest'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { connect } from '../../src/stack/socket/net.ts'
-import { buildPeers, NEAR } from '../../src/tools/bench/peers.ts'
-import { PeerProcess } from '../../src/tools/bench/processes.ts'
-import { BenchSite } from '../../src/tools/bench/site.ts'
-import { openStack } from '../../src/tools/bench/stack.ts'
-import { tuneKernel } from '../../src/tools/bench/tcp-site.ts'
+import { openStack } from '../../src/tools/bench/end/stack.ts'
+import { tuneKernel } from '../../src/tools/bench/harness/network.ts'
+import { buildPeers, NEAR } from '../../src/tools/bench/harness/peers.ts'
+import { PeerProcess } from '../../src/tools/bench/harness/processes.ts'
+import { BenchSite } from '../../src/tools/bench/harness/site.ts'
 
 const reason = missing('shim', 'namespaces', 'tun')
 let site: BenchSite | null = null

@@ -7,9 +7,9 @@ import type { Browser, CDPSession, Page, Viewport } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findBrowser, startBrowser } from '../../scripts/project/browsers.mjs'
 import { figurePicture } from '../../scripts/project/figure-picture.mjs'
-import type { CopiesResult } from '../../src/tools/bench/copies-result.ts'
+import type { CopiesResult } from '../../src/tools/bench/copies/copies-result.ts'
+import { type Summary, summarizeSamples } from '../../src/tools/bench/harness/statistics.ts'
 import { copiesPage } from '../../src/tools/bench/report/copies-page.ts'
-import { type Summary, summarizeSamples } from '../../src/tools/bench/statistics.ts'
 import * as inPage from './report-in-page.mjs'
 
 const CHROMIUM = findBrowser('chrome')

@@ -19,7 +19,7 @@ import { parseKey } from '../../src/stack/driver/wireguard/primitives.ts'
 import { Tunnel } from '../../src/stack/driver/wireguard/tunnel.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
-import { endChild } from '../../src/tools/bench/processes.ts'
+import { endChild } from '../../src/tools/bench/harness/processes.ts'
 import {
   confText,
   outerEndpoint,

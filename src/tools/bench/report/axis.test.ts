@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { COPIES_ARMS } from '../copies-steps.ts'
-import { digits, narrowRange, rangeText } from '../numbers.ts'
+import { COPIES_ARMS } from '../copies/copies-steps.ts'
 import { axisOf, bytesText } from './axis.ts'
 import { styleOf } from './marks.ts'
+import { digits, narrowRange, rangeText } from './numbers.ts'
 import { escapeText, wrap } from './svg.ts'
 
 const texts = (...given: Parameters<typeof axisOf>): string[] =>

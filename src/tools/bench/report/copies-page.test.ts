@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import type { CopiesResult } from '../copies-result.ts'
+import type { CopiesResult } from '../copies/copies-result.ts'
 import { copiesPage } from './copies-page.ts'
 
 const SAMPLE = JSON.parse(

@@ -1,13 +1,13 @@
 /** Renders the report of `putnext bench copies` as an HTML page. */
-import type { CopiesResult } from '../copies-result.ts'
-import { moduleCost } from '../module-cost.ts'
-import { digits } from '../numbers.ts'
-import { timeText } from '../progress.ts'
-import { armLabel } from '../run.ts'
-import { type ResultTable, requirementsTable } from '../tables.ts'
+import type { CopiesResult } from '../copies/copies-result.ts'
+import { moduleCost } from '../copies/module-cost.ts'
+import { timeText } from '../harness/progress.ts'
 import { bytesText } from './axis.ts'
 import { copiesFigures } from './copies-figures.ts'
+import { digits } from './numbers.ts'
 import { commandsBlock, list, pageMarkup, paragraph, type Section, tableMarkup } from './page.ts'
+import { armLabel } from './run.ts'
+import { type ResultTable, requirementsTable } from './tables.ts'
 
 /** One self-contained HTML file. */
 export function copiesPage(result: CopiesResult): string {

@@ -1,7 +1,8 @@
 /** Renders a report as one self-contained HTML file. It embeds its source data and is readable without scripts. */
-import type { Cell, ResultTable } from '../tables.ts'
+
 import { PAGE_STYLE } from './page-style.ts'
 import { escapeText } from './svg.ts'
+import type { Cell, ResultTable } from './tables.ts'
 
 export interface Section {
   readonly id: string

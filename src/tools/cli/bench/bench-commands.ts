@@ -335,7 +335,7 @@ const benchCentre: CommandSpec = {
     { command: 'bench centre', text: 'anywhere' },
     { command: 'bench centre --nodes 10000 --check', text: 'a few minutes' },
   ],
-  load: async () => (await import('./bench-centre.ts')).benchCentre,
+  load: async () => (await import('../../distributed/cli/bench/bench-centre.ts')).benchCentre,
 }
 
 export const BENCH_COMMANDS: readonly CommandSpec[] = [

@@ -8,7 +8,7 @@ import { parseJson } from '../../../stack/base/json.ts'
 import { replaceFile } from '../../../stack/host/replace-file.ts'
 import { readTextFile, UNREADABLE } from '../../../stack/host/text-file.ts'
 import { writeError } from '../../../stack/host/write-error.ts'
-import type { CopiesResult } from '../../bench/copies-result.ts'
+import type { CopiesResult } from '../../bench/copies/copies-result.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE } from '../exit-codes.ts'
 
@@ -16,7 +16,7 @@ import { EXIT_CHECK_FAILED, EXIT_DONE } from '../exit-codes.ts'
 const REPORT_BYTES_MAX = 64 * 1024 * 1024
 
 export const benchReport: CommandRun = async ({ args, out }) => {
-  const { reportIn } = await import('../../bench/saved.ts')
+  const { reportIn } = await import('../../bench/report/saved.ts')
   const file = args.required('FILE')
   const report = reportIn(readJson(file), file)
   if (report.kind !== 'copies') {
@@ -35,7 +35,7 @@ export const benchReport: CommandRun = async ({ args, out }) => {
 }
 
 export const benchCompare: CommandRun = async ({ args, out }) => {
-  const { compareRuns, comparisonText } = await import('../../bench/compare.ts')
+  const { compareRuns, comparisonText } = await import('../../bench/report/compare.ts')
   const names = [args.required('A'), args.required('B')] as const
   const [a, b] = names.map(readJson)
   const percent = args.number('tolerance')

@@ -1,10 +1,10 @@
 /** `putnext bench`: runs a measurement and prints its report. */
 
 import { replaceFile } from '../../../stack/host/replace-file.ts'
-import { moduleCost } from '../../bench/module-cost.ts'
-import { runOf } from '../../bench/run.ts'
-import type { BenchReport } from '../../bench/saved.ts'
-import { runText } from '../../bench/tables.ts'
+import { moduleCost } from '../../bench/copies/module-cost.ts'
+import { runOf } from '../../bench/report/run.ts'
+import type { BenchReport } from '../../bench/report/saved.ts'
+import { runText } from '../../bench/report/tables.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 
@@ -76,23 +76,23 @@ const bench =
     return isShort && args.flag('check') ? EXIT_CHECK_FAILED : EXIT_DONE
   }
 
-export const benchUdp = bench(() => import('../../bench/udp.ts'))
-export const benchTcp = bench(() => import('../../bench/tcp.ts'))
-export const benchWatch = bench(() => import('../../bench/watch.ts'))
-export const benchWireguard = bench(() => import('../../bench/wireguard.ts'))
-export const benchRpc = bench(() => import('../../bench/rpc.ts'))
-export const benchTls = bench(() => import('../../bench/tls.ts'))
-export const benchStore = bench(() => import('../../bench/store.ts'))
-export const benchNames = bench(() => import('../../bench/names.ts'))
-export const benchNfs = bench(() => import('../../bench/nfs.ts'))
-export const benchFarm = bench(() => import('../../bench/farm.ts'))
-export const benchFilter = bench(() => import('../../bench/filter.ts'))
-export const benchMapreduce = bench(() => import('../../bench/mapreduce.ts'))
-export const benchProcessors = bench(() => import('../../bench/processors.ts'))
+export const benchUdp = bench(() => import('../../bench/udp/udp.ts'))
+export const benchTcp = bench(() => import('../../bench/tcp/tcp.ts'))
+export const benchWatch = bench(() => import('../../bench/watch/watch.ts'))
+export const benchWireguard = bench(() => import('../../bench/wireguard/wireguard.ts'))
+export const benchRpc = bench(() => import('../../distributed/bench/rpc/rpc.ts'))
+export const benchTls = bench(() => import('../../distributed/bench/tls/tls.ts'))
+export const benchStore = bench(() => import('../../distributed/bench/store/store.ts'))
+export const benchNames = bench(() => import('../../distributed/bench/names/names.ts'))
+export const benchNfs = bench(() => import('../../distributed/bench/nfs/nfs.ts'))
+export const benchFarm = bench(() => import('../../distributed/bench/farm/farm.ts'))
+export const benchFilter = bench(() => import('../../bench/filter/filter.ts'))
+export const benchMapreduce = bench(() => import('../../distributed/bench/mapreduce/mapreduce.ts'))
+export const benchProcessors = bench(() => import('../../bench/processors/processors.ts'))
 
-export const benchHttp = bench(() => import('../../bench/http.ts'))
-export const benchModules = bench(() => import('../../bench/modules.ts'))
+export const benchHttp = bench(() => import('../../bench/http/http.ts'))
+export const benchModules = bench(() => import('../../bench/modules/modules.ts'))
 export const benchCopies = bench(async () => {
-  const { run } = await import('../../bench/copies.ts')
+  const { run } = await import('../../bench/copies/copies.ts')
   return { run: ({ only: _, ...given }) => run(given) }
 })

@@ -1,0 +1,231 @@
+/** Sets up the processes of each `bench copies` arm and collects their figures for a load. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { EndOptions, EndUsed } from '../end/end.ts'
+import type { Way } from '../end/message-program.ts'
+import { readCalls } from '../end/meter.ts'
+import { PORT_CHARGEN, PORT_DIGEST, PORT_DISCARD, PORT_ECHO } from '../end/services.ts'
+import { type ArmProcess, type LoadTimes, PATIENCE_MS } from '../harness/harness.ts'
+import { ensurePair, RIGHT_KERNEL } from '../harness/network.ts'
+import { atEnd, FAR, NEAR, type PeerSite, runPeer } from '../harness/peers.ts'
+import { EndProcess, type PeerProcess } from '../harness/processes.ts'
+import type { BenchSite } from '../harness/site.ts'
+import { devicePlace, during, HOUR, service, tunTcp } from '../tcp/tcp-arms.ts'
+import type { CopiesArmId, CopiesCheck, CopiesFigure, InProcessArm } from './copies-result.ts'
+import { STEPS } from './copies-steps.ts'
+
+/**
+ * A load lasts until it has delivered one of these amounts. Bytes in the send buffer are copied but not delivered, so
+ * the copies per byte are right only for much more than a buffer.
+ */
+const LEAST_MESSAGES = 512
+const LEAST_BYTES = 32 * 1024 * 1024
+
+export type Figures = Readonly<Partial<Record<CopiesFigure, number>>>
+
+/** How an arm moves bytes. */
+export interface ArmTransfer {
+  readonly parts: readonly ArmProcess[]
+  /** The only message size this arm supports, in bytes. Default: any size. */
+  readonly onlyBytes?: number
+  /** Transfers known bytes; absent for an arm that is not verified. */
+  readonly check?: () => Promise<CopiesCheck>
+  send(bytes: number, times: LoadTimes, way?: Way): Promise<Figures>
+  pingpong(times: LoadTimes): Promise<Figures>
+}
+
+/** Resources shared by the arms of one run. */
+export interface CopiesSite {
+  /** Null without root, in which case the arms use in-process wires and the loopback. */
+  readonly site: BenchSite | null
+  /** Directory for the sockets of IPC ports. */
+  readonly directory: string
+  /** Path of the module for the `own` arm, or null. */
+  readonly module: string | null
+  readonly moduleOptions?: unknown
+  /** For each arm, maps a service's usual port to its port on the loopback. */
+  readonly ports: Readonly<Partial<Record<CopiesArmId, Readonly<Record<string, number>>>>>
+}
+
+/**
+ * Computes a load's figures from the resource usage of the arm's processes.
+ * @param all - usage per process; the first is the program, which supplies the byte count
+ */
+export function figuresOf(all: readonly EndUsed[]): Figures {
+  const { bytes, seconds } = all[0]!
+  // Late timers make each process's window slightly different, so scale them to one length.
+  const sum = (of: (used: EndUsed) => number): number =>
+    all.reduce((total, used) => total + (of(used) / used.seconds) * seconds, 0)
+  const copied = (place: string): number => sum(used => used.copied[place] ?? 0) / bytes
+  return {
+    gbitPerSecond: (bytes * 8e-9) / seconds,
+    cpuNsPerByte: (sum(used => used.cpuUs) * 1e3) / bytes,
+    userNsPerByte: (sum(used => used.userUs) * 1e3) / bytes,
+    heapBytesPerGb: (sum(used => used.heapBytes) / bytes) * 1e9,
+    gcPausesPerGb: (sum(used => used.pauses) / bytes) * 1e9,
+    gcPauseMaxMs: Math.max(...all.map(used => used.pauseMaxMs)),
+    ...(all.some(used => Object.keys(used.copied).length > 0)
+      ? {
+          copiedStack: copied('stack'),
+          copiedEdge: copied('edge'),
+          copiedKernel: copied('kernel'),
+          copiedIpc: copied('ipc'),
+          copiedIpcKernel: copied('ipc-kernel'),
+        }
+      : {}),
+    ...(all.every(used => (used.calls ?? used.packets) !== null)
+      ? { syscallsPerMb: (sum(used => used.calls ?? used.packets!) / bytes) * 1e6 }
+      : {}),
+  }
+}
+
+/**
+ * A transfer that our own program runs on request.
+ * @param beside - other processes whose resource usage counts
+ * @param peers - processes that need the device
+ */
+function asked(
+  program: EndProcess,
+  beside: readonly EndProcess[],
+  peers: readonly PeerProcess[],
+): ArmTransfer & Required<Pick<ArmTransfer, 'check'>> {
+  return {
+    parts: [...beside, program, ...peers],
+    check: () => program.ask<CopiesCheck>({ ask: 'check' }, PATIENCE_MS * 2),
+    send: async (bytes, times, way = 'messages') => {
+      const [window, limitMs] = during(times)
+      const others = beside.map(each => each.ask<EndUsed>({ ask: 'watch', ...window }, limitMs))
+      // The windows of several processes must stay alike.
+      const leastBytes = beside.length === 0 ? Math.min(LEAST_MESSAGES * bytes, LEAST_BYTES) : 1
+      const own = program.ask<EndUsed>({ ask: 'send', bytes, way, leastBytes, ...window }, limitMs)
+      return figuresOf(await Promise.all([own, ...others]))
+    },
+    pingpong: times => {
+      const [window, limitMs] = during(times)
+      return program.ask<Figures>({ ask: 'pingpong', ...window }, limitMs)
+    },
+  }
+}
+
+/** Sets up the link: a wire, or a device with services on the kernel's side. */
+function linkOf(
+  { site }: CopiesSite,
+  id: string,
+): { place: PeerSite | null; namespace: string | null; peers: PeerProcess[] } {
+  if (site === null) return { place: null, namespace: null, peers: [] }
+  const place = devicePlace(site, `copies${id}`)
+  const one = (mode: string, port: number): PeerProcess => service(atEnd(place, 'near'), mode, NEAR, port)
+  const peers = [one('sink', PORT_DISCARD), one('echo', PORT_ECHO), one('digest', PORT_DIGEST)]
+  return { place, namespace: place.namespace, peers }
+}
+
+const side = (place: PeerSite | null, end: 'near' | 'far'): PeerSite | null =>
+  place === null ? null : atEnd(place, end)
+
+/** `c` to `h`: program and stack in one process. */
+export function inProcess(shared: CopiesSite, id: InProcessArm): ArmTransfer {
+  const { place, namespace, peers } = linkOf(shared, id)
+  const steps = STEPS[id]
+  const program = { by: 'messages', peer: NEAR, head: steps.head } as const
+  const own =
+    id === 'own' && shared.module !== null
+      ? { module: shared.module, moduleOptions: shared.moduleOptions }
+      : {}
+  return asked(
+    new EndProcess(side(place, 'far'), { stack: { namespace, steps, ...own }, program }),
+    [],
+    peers,
+  )
+}
+
+/** Arms `a` and `b`: the stack of arm `g` and the program run in separate processes, each on its own processor. */
+export function behindPort(shared: CopiesSite, id: 'a' | 'b'): ArmTransfer {
+  const { place, namespace, peers } = linkOf(shared, id)
+  const port = { path: join(shared.directory, `${id}.sock`), isMapped: id === 'b' }
+  const end = (which: 'near' | 'far', options: EndOptions) =>
+    new EndProcess(side(place, which), { port, ...options })
+  const daemon = end('far', { stack: { namespace, steps: STEPS.g } })
+  const program = { by: 'messages', peer: NEAR, head: STEPS.g.head } as const
+  return asked(end('near', { program }), [daemon], peers)
+}
+
+/** Where the kernel-socket arms run: in two namespaces, or on the loopback. */
+function kernelPlace({ site, ports }: CopiesSite, id: CopiesArmId) {
+  const pair = site === null ? null : ensurePair(site, `copies${id}`)
+  const address = pair === null ? '127.0.0.1' : RIGHT_KERNEL
+  const port = (usual: number): number => ports[id]?.[usual] ?? usual
+  const right = pair === null ? null : atEnd(pair.right, 'near')
+  const one = (mode: string, usual: number): PeerProcess => service(right, mode, address, port(usual))
+  const peers = [one('sink', PORT_DISCARD), one('echo', PORT_ECHO)]
+  return { left: pair === null ? null : atEnd(pair.left, 'far'), address, port, peers }
+}
+
+/** Node's own sockets. */
+export function nodeSockets(shared: CopiesSite): ArmTransfer {
+  const { left, address, peers } = kernelPlace(shared, 'nodenet')
+  const program = { by: 'sockets', peer: address, ports: shared.ports.nodenet ?? {} } as const
+  const { check: _, ...transfer } = asked(new EndProcess(left, { program }), [], peers)
+  return transfer
+}
+
+/** Converts processor load (CPU seconds per second) to nanoseconds per byte. */
+const nanosecondsPerByte = (load: number, gbitPerSecond: number): number => (load * 8) / gbitPerSecond
+
+const roundTrips = ({ p50Us, p99Us, p999Us }: Record<string, number>): Figures => ({
+  p50Us: p50Us!,
+  p99Us: p99Us!,
+  p999Us: p999Us!,
+})
+
+/** The arm with C programs on kernel sockets at both ends. */
+export function kernelSockets(shared: CopiesSite): ArmTransfer {
+  const { left, address, port, peers } = kernelPlace(shared, 'kernel')
+  return {
+    parts: peers,
+    send: async (bytes, times) => {
+      const args = ['send', address, String(port(PORT_DISCARD)), `--bytes=${bytes}`]
+      const reported = await runPeer(left, 'tcp-load', args, times)
+      const gbitPerSecond = reported['gbitPerSecond']!
+      return {
+        gbitPerSecond,
+        cpuNsPerByte: nanosecondsPerByte(reported['cpu']!, gbitPerSecond),
+        syscallsPerMb: (reported['calls']! / reported['bytes']!) * 1e6,
+      }
+    },
+    pingpong: async times =>
+      roundTrips(await runPeer(left, 'tcp-load', ['pingpong', address, String(port(PORT_ECHO))], times)),
+  }
+}
+
+/** The arm in which `tun-tcp` sends to the kernel. It shows the minimum cost of the device. */
+export function rawTun(site: BenchSite): ArmTransfer {
+  const place = devicePlace(site, 'copiesraw')
+  const peer = tunTcp(site, place, HOUR)
+  const load = (mode: string, port: number, times: LoadTimes) =>
+    runPeer(atEnd(place, 'near'), 'tcp-load', [mode, FAR, String(port)], times)
+  return {
+    parts: [peer],
+    // `tun-tcp` fills super-segments from one buffer, so it has no message size to vary.
+    onlyBytes: 64 * 1024,
+    send: async (_bytes, times) => {
+      const before = useOf(peer.pid)
+      const gbitPerSecond = (await load('receive', PORT_CHARGEN, times))['gbitPerSecond']!
+      const after = useOf(peer.pid)
+      // The peer cannot be sampled at the window's edges, so scale its total usage to the window.
+      const elapsed = after.at - before.at
+      const calls = before.calls === null || after.calls === null ? null : after.calls - before.calls
+      return {
+        gbitPerSecond,
+        cpuNsPerByte: nanosecondsPerByte((after.cpu - before.cpu) / elapsed, gbitPerSecond),
+        ...(calls === null ? {} : { syscallsPerMb: calls / elapsed / (gbitPerSecond * 125) }),
+      }
+    },
+    pingpong: async times => roundTrips(await load('pingpong', PORT_ECHO, times)),
+  }
+}
+
+/** Reads a process's CPU time (proc_pid_schedstat) and the current time, both in seconds. */
+function useOf(pid: number): { at: number; cpu: number; calls: number | null } {
+  const [nanoseconds] = readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ')
+  return { at: performance.now() / 1_000, cpu: Number(nanoseconds) * 1e-9, calls: readCalls(pid) }
+}

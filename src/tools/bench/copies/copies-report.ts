@@ -1,0 +1,262 @@
+/** Builds the report from per-round results: medians, steps, the crossover, the requirements and why any failed. */
+
+import { type BenchFigure, FIGURES } from '../harness/figures.ts'
+import { warningsOf } from '../harness/machine.ts'
+import { once, overRounds } from '../harness/requirements.ts'
+import {
+  compare,
+  compareCommon,
+  judge,
+  type Limit,
+  type Ratio,
+  ROUNDS_MIN,
+  summarizeSamples,
+} from '../harness/statistics.ts'
+import type { ModulesReport } from '../modules/modules.ts'
+import { digits } from '../report/numbers.ts'
+import { armLabel } from '../report/run.ts'
+import { roundsOf } from '../report/tables.ts'
+import {
+  type ArmOrder,
+  COPIES_VERSION,
+  type CopiesArm,
+  type CopiesArmId,
+  type CopiesCheck,
+  type CopiesComparison,
+  type CopiesCrossover,
+  type CopiesFigure,
+  type CopiesRequirement,
+  type CopiesResult,
+  type CopiesRun,
+  type CopiesSeries,
+} from './copies-result.ts'
+import { ARM_TEXTS, COMPARED, COPIES_ARMS } from './copies-steps.ts'
+
+export interface CopiesMeasured extends CopiesRun {
+  /** A figure's scenario is its message size, or `turns`. Each write method of the program counts as an arm too. */
+  readonly figures: readonly BenchFigure[]
+  readonly checks: ReadonlyMap<CopiesArmId, CopiesCheck>
+  readonly modules: ModulesReport | null
+}
+
+/** Minimum required gain of arm (e) over arm (c), as a ratio. */
+const CHAINS_GAIN_MIN = 1.25
+
+export function copiesResult(measured: CopiesMeasured): CopiesResult {
+  const { figures, checks, modules, ...run } = measured
+  const { messageBytes } = run
+  const arms = COPIES_ARMS.filter(id => figures.some(({ arm }) => arm === id)).map(id => ({
+    id,
+    ...ARM_TEXTS[id],
+    check: checks.get(id) ?? null,
+    figures: Object.fromEntries(
+      (Object.keys(FIGURES) as CopiesFigure[]).flatMap(name => {
+        const samples = samplesOf(figures, messageBytes, id, name) ?? samplesOf(figures, 'turns', id, name)
+        return samples === null ? [] : [[name, summarizeSamples(samples)]]
+      }),
+    ),
+  }))
+  const comparisons = comparisonsOf(figures, messageBytes)
+  return {
+    kind: 'copies',
+    version: COPIES_VERSION,
+    ...run,
+    arms,
+    series: seriesOf(figures, modules),
+    comparisons,
+    crossover: crossoverOf(figures, 'write', 'sendOwned'),
+    chainCrossover: crossoverOf(figures, 'd', 'e'),
+    moduleSlope: modules?.slope ?? null,
+    operations: modules?.operations ?? [],
+    requirements: requirementsOf(figures, comparisons, messageBytes),
+    warnings: [...run.warnings, ...cautionsOf(measured, arms, comparisons)],
+  }
+}
+
+const titleOf = (id: CopiesArmId): string => armLabel(id, ARM_TEXTS[id].title)
+
+/** @returns null if the figure is missing from a round */
+function samplesOf(
+  figures: readonly BenchFigure[],
+  size: number | 'turns',
+  arm: string,
+  name: CopiesFigure,
+): readonly number[] | null {
+  const rounds = roundsOf(figures, String(size), arm, name)
+  return rounds?.every(Number.isFinite) ? rounds : null
+}
+
+/** Message sizes of an arm, ascending. */
+const sizesOf = (figures: readonly BenchFigure[], arm: string): number[] =>
+  [...new Set(figures.filter(one => one.arm === arm).map(({ scenario }) => Number(scenario)))]
+    .filter(Number.isFinite)
+    .sort((a, b) => a - b)
+
+// ---- series
+
+const EDGES = { write: 'write: copies', sendOwned: 'sendOwned: does not copy' } as const
+
+const SERIES = [
+  ['throughput-by-size', 'throughput against the size of a message', 'gbitPerSecond', COPIES_ARMS],
+  ['cpu-by-size', 'processor time per byte against the size of a message', 'cpuNsPerByte', COPIES_ARMS],
+  ['copied-by-size', 'bytes copied in the stack against the size of a message', 'copiedStack', COPIES_ARMS],
+  [
+    'edge-throughput-by-size',
+    "a write that copies at the program's edge, and one that does not",
+    'gbitPerSecond',
+    Object.keys(EDGES),
+  ],
+  [
+    'edge-cpu-by-size',
+    'processor time of a write that copies, and of one that does not',
+    'cpuNsPerByte',
+    Object.keys(EDGES),
+  ],
+] as const
+
+function seriesOf(figures: readonly BenchFigure[], modules: ModulesReport | null): CopiesSeries[] {
+  const titles: Readonly<Record<string, string>> = EDGES
+  const x = { title: 'size of a message', unit: 'bytes', scale: 'log' } as const
+  const series = SERIES.map(([id, title, figure, ids]): CopiesSeries => {
+    const lines = ids.map(arm => ({
+      id: arm,
+      title: titles[arm] ?? ARM_TEXTS[arm as CopiesArmId].title,
+      points: sizesOf(figures, arm).flatMap(size => {
+        const samples = samplesOf(figures, size, arm, figure)
+        return samples === null ? [] : [{ x: size, y: summarizeSamples(samples) }]
+      }),
+    }))
+    // An arm with only one point gets no line.
+    return { id, title, x, figure, lines: lines.filter(({ points }) => points.length > 1) }
+  })
+  if (modules === null) return series
+  const points = modules.points.map(point => ({ x: point.modules, y: point.nanoseconds }))
+  return [
+    ...series,
+    {
+      id: 'modules',
+      title: 'time of a message through modules that do nothing',
+      x: { title: 'modules in the way', unit: '', scale: 'linear' },
+      figure: 'nanoseconds',
+      lines: [{ id: 'null', title: 'null modules', points }],
+    },
+  ]
+}
+
+// ---- what the rounds say
+
+/** @param ratios - one per round; above 1 means faster */
+export function orderOf(ratios: readonly number[], roundsMin = ROUNDS_MIN): ArmOrder {
+  if (judge(ratios, { atLeast: 1 }, roundsMin) === 'held') return 'faster'
+  return judge(ratios, { atMost: 1 }, roundsMin) === 'held' ? 'slower' : 'unclear'
+}
+
+/**
+ * Compares processor time per byte, because waiting does not affect it.
+ * @param copying - the arm that copies
+ * @returns null if either arm is missing
+ */
+export function crossoverOf(
+  figures: readonly BenchFigure[],
+  copying: string,
+  not: string,
+): CopiesCrossover | null {
+  const sizes = sizesOf(figures, copying)
+  if (sizes.length === 0 || sizesOf(figures, not).length === 0) return null
+  const ratios = sizes.flatMap(bytes => {
+    const over = samplesOf(figures, bytes, copying, 'cpuNsPerByte')
+    const under = samplesOf(figures, bytes, not, 'cpuNsPerByte')
+    if (over === null || under === null) return []
+    const ratio = compareCommon(over, under)
+    return [{ bytes, ratio, verdict: orderOf(ratio.samples) }]
+  })
+  const contrary = ratios.findLastIndex(({ verdict }) => verdict !== 'faster')
+  const copyWins = ratios.findLast(({ verdict }) => verdict === 'slower')
+  return { bytes: ratios[contrary + 1]?.bytes ?? null, copyWinsUpTo: copyWins?.bytes ?? null, ratios }
+}
+
+function comparisonsOf(figures: readonly BenchFigure[], messageBytes: number): CopiesComparison[] {
+  const ratio = (arm: CopiesArmId, against: CopiesArmId, figure: CopiesFigure): Ratio | null => {
+    const [over, under] = [arm, against].map(id => samplesOf(figures, messageBytes, id, figure))
+    return over == null || under == null || over.length !== under.length ? null : compare(over, under)
+  }
+  return COMPARED.flatMap(({ arm, against, step }) => {
+    const throughput = ratio(arm, against, 'gbitPerSecond')
+    if (throughput === null) return []
+    const verdict = orderOf(throughput.samples)
+    const user = ratio(arm, against, 'userNsPerByte')
+    return [{ arm, against, step, figure: 'gbitPerSecond', ratio: throughput, verdict, user }]
+  })
+}
+
+// ---- requirements
+
+function requirementsOf(
+  figures: readonly BenchFigure[],
+  comparisons: readonly CopiesComparison[],
+  messageBytes: number,
+): CopiesRequirement[] {
+  const size = messageBytes.toLocaleString('en')
+  const compared = (arm: CopiesArmId, other: CopiesArmId, limit: Limit): CopiesRequirement[] => {
+    const found = comparisons.find(each => each.arm === arm && each.against === other)
+    if (found === undefined) return []
+    const { samples, medianOfRatios } = found.ratio
+    const name = `${arm} over ${other}: throughput at ${size} bytes`
+    const required = overRounds(name, limit, 'times', samples, medianOfRatios)
+    return [{ ...required, why: required.verdict === 'held' ? null : whyNot(found) }]
+  }
+  const copied = (['copiedStack', 'copiedEdge', 'copiedIpc'] as const).map(name =>
+    samplesOf(figures, messageBytes, 'g', name),
+  )
+  const rounds = copied[0] ?? []
+  const most = Math.max(
+    ...rounds.map((_, i) => copied.reduce((sum, samples) => sum + (samples?.[i] ?? 0), 0)),
+  )
+  const none = once(`g: copied in user space at ${size} bytes`, { atMost: 0 }, 'bytes per byte', most)
+  const why = none.verdict === 'held' ? null : 'the counters say which place copied: copiedStack, copiedEdge'
+  return [
+    ...compared('e', 'c', { atLeast: CHAINS_GAIN_MIN }),
+    ...(rounds.length === 0 ? [] : [{ ...none, why }]),
+    ...compared('h', 'g', { atMost: 1 }),
+  ]
+}
+
+/** Explains why a comparison does not meet its requirement, as far as the figures show. */
+function whyNot({ ratio, user }: CopiesComparison): string {
+  const spread = Math.round((ratio.max / ratio.min - 1) * 100)
+  const rounds =
+    ratio.samples.length < ROUNDS_MIN
+      ? `${ratio.samples.length} rounds decide nothing`
+      : `the rounds' ratios differ by ${spread} %`
+  return user === null
+    ? rounds
+    : `${rounds}; processor time outside the kernel: ${digits(user.medianOfRatios)} times`
+}
+
+/** Lists reasons why the figures may be unreliable. */
+function cautionsOf(
+  { machine, rounds, mode, missing }: CopiesMeasured,
+  arms: readonly CopiesArm[],
+  comparisons: readonly CopiesComparison[],
+): string[] {
+  const throughputs = arms.flatMap(({ id, figures: { gbitPerSecond } }) =>
+    gbitPerSecond === undefined ? [] : [[`${titleOf(id)}, throughput`, gbitPerSecond] as const],
+  )
+  return [
+    ...warningsOf(machine, rounds, throughputs),
+    ...(mode === 'wire'
+      ? [
+          'two stacks of one process over a wire: no kernel and no device between; processor time is that of both stacks',
+        ]
+      : []),
+    ...missing
+      .filter(({ reason }) => reason.startsWith('it failed'))
+      .map(({ id, title, reason }) => `(${id}) ${title} is not in this run: ${reason}`),
+    ...comparisons
+      .filter(({ verdict, ratio }) => verdict === 'unclear' && ratio.samples.length >= ROUNDS_MIN)
+      .map(
+        ({ arm, against }) =>
+          `${titleOf(arm)} and ${titleOf(against)} cannot be distinguished: the rounds contradict each other`,
+      ),
+  ]
+}

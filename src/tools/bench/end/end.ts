@@ -1,0 +1,203 @@
+/**
+ * The measuring process: one end of a measurement. It uses its own Putnext stack, a stack in another process, or the
+ * kernel sockets of its namespace. It acts as a server, and sends or makes calls on request. Started by `processes.ts`
+ * with its options as the only argument.
+ */
+import * as kernelNet from 'node:net'
+import { VERSION } from '../../../node/node.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { makeSharedMemory } from '../../../stack/host/shared-memory.ts'
+import { loadShim } from '../../../stack/host/shim.ts'
+import { IpcPort } from '../../../stack/ipc/node/port.ts'
+import type { SocketHost } from '../../../stack/socket/host.ts'
+import { TcpConnection } from '../../../stack/socket/tcp-endpoint.ts'
+import { Arena } from '../../../stack/streams/mblk/arena.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { type CopyHow, copyModule } from '../copies/copy-module.ts'
+import { flight, type LoadSeconds, localTurns, turns } from '../harness/loads.ts'
+import { answerQuestions } from '../harness/questions.ts'
+import { quantile } from '../harness/statistics.ts'
+import { type CallKind, openCalls, serveCalls, socketHostOf } from '../http/calls.ts'
+import { type MeasuredProgram, SendingProgram, type Way } from './message-program.ts'
+import { Meter, type Used, type Window } from './meter.ts'
+import { FRAME_PART_BYTES } from './pattern.ts'
+import { type NetModule, serveSockets, serveStreams } from './services.ts'
+import { SocketProgram } from './socket-program.ts'
+import { type BenchStack, openStack, type StackOptions } from './stack.ts'
+
+export interface EndOptions {
+  /** Options for the process's own stack. If unset, the process uses kernel sockets or attaches to a port. */
+  readonly stack?: StackOptions
+  /** IPC port. With `stack`, this process serves it; otherwise it attaches to another process's port. */
+  readonly port?: { readonly path: string; readonly isMapped: boolean }
+  /** The kind of calls to serve or make. @param address - listen address on kernel sockets; null for a client */
+  readonly calls?: { readonly kind: CallKind; readonly address: string | null }
+  /** A program that sends. */
+  readonly program?: {
+    readonly by: 'messages' | 'sockets'
+    /** Address of the other end. */
+    readonly peer: string
+    /** Maps each service's usual port to its actual port on the peer. */
+    readonly ports?: Readonly<Record<string, number>>
+    /** Mode of a "copy" module pushed on each connection. Default: no module. */
+    readonly head?: CopyHow
+    /** Resend the same buffer, to measure the data path instead of the CPU caches. */
+    readonly isRepeated?: boolean
+    /** Also receive data from other senders. */
+    readonly isServer?: boolean
+  }
+}
+
+export type EndQuestion =
+  | ({
+      readonly ask: 'send'
+      /** The window is extended until so many bytes have arrived; 1 by default. */
+      readonly leastBytes?: number
+      readonly bytes: number
+      readonly way?: Way
+      readonly connections?: number
+    } & Window)
+  | ({ readonly ask: 'pingpong' } & Window)
+  | { readonly ask: 'check' }
+  /** Resources that the process uses during the window, whatever it is doing. */
+  | ({ readonly ask: 'watch' } & Window)
+  /** Bytes that were copied in user space, by place. */
+  | { readonly ask: 'copies' }
+  | ({
+      readonly ask: 'turns' | 'flight' | 'blobs'
+      readonly address: string
+      readonly inFlight: number
+    } & LoadSeconds)
+
+/** Result of a `send` and of a `watch`. */
+export interface EndUsed extends Used {
+  /** Number of packets the device read and wrote. Null if there is no device. */
+  readonly packets: number | null
+  /** Byte count per connection. */
+  readonly each: readonly number[]
+}
+
+export interface EndCopies {
+  readonly stack: number
+  readonly edge: number
+}
+
+/** Memory size of a stack that other processes map. */
+const SHARED_BYTES = 64 * 1024 * 1024
+const REPEATED_BYTES = 64 * 1024
+
+const options = JSON.parse(process.argv[2]!) as EndOptions
+const stack = await openOwn(options)
+const host = socketHostOf(options.calls?.kind, await openHost(options, stack))
+const program = await openProgram(options, host)
+const meter = new Meter(host?.runtime.arena.copies ?? null)
+
+async function openOwn({ stack: given, port }: EndOptions): Promise<BenchStack | null> {
+  if (given === undefined) return null
+  if (port === undefined) return openStack(given)
+  // Same setup as `putnext node run --ipc`.
+  const memory = port.isMapped ? makeSharedMemory(loadShim(), SHARED_BYTES) : null
+  const opened = await openStack(given, memory === null ? undefined : new Arena({ memory: memory.bytes }))
+  const { loop, runtime } = opened
+  const { shim, arenaId, pollers } = loop
+  const node = { name: 'bench', version: VERSION, runtime, shim, arenaId, pollers, run: () => loop.run() }
+  await IpcPort.open(node, { path: port.path, ...(memory === null ? {} : { memory: memory.fd }) })
+  return opened
+}
+
+async function openHost({ port }: EndOptions, own: BenchStack | null): Promise<SocketHost | null> {
+  if (own !== null) return { runtime: own.runtime }
+  if (port === undefined) return null
+  const { attach } = await import('../../../stack/ipc/client.ts')
+  return attach(port.path, { mapped: port.isMapped })
+}
+
+async function openProgram(
+  { program: given, stack: on }: EndOptions,
+  of: SocketHost | null,
+): Promise<MeasuredProgram | null> {
+  if (given === undefined) return null
+  const { by, peer, ports = {}, head, isRepeated = false, isServer = false } = given
+  if (by === 'sockets') {
+    const { netOn } = await import('../../../stack/socket/net.ts')
+    const net = of === null ? kernelNet : (netOn(of) as unknown as NetModule)
+    if (isServer) await serveSockets(net)
+    return new SocketProgram(net, peer, port => ports[port] ?? port, isRepeated ? REPEATED_BYTES : undefined)
+  }
+  const runtime: Runtime = of!.runtime
+  if (isServer) serveStreams(runtime)
+  const connect = (port: number): TcpConnection => {
+    const connection = TcpConnection.connect(runtime, { address: peer, port, settings: { noDelay: true } })
+    if (head !== undefined) connection.stream.push(copyModule, { how: head })
+    return connection
+  }
+  // Use packet-sized blocks on a wire: it passes blocks by reference, so each queued segment would pin a large block.
+  const partBytes = on?.namespace === null ? FRAME_PART_BYTES : undefined
+  return new SendingProgram(runtime.arena, connect, partBytes, isRepeated ? 1 : undefined)
+}
+
+async function answer(question: EndQuestion): Promise<unknown> {
+  switch (question.ask) {
+    case 'watch':
+      return { ...(await meter.window(question, () => 0)), packets: null, each: [] }
+    case 'copies': {
+      const copies = host?.runtime.arena.copies
+      return { stack: copies?.stack.bytes ?? 0, edge: copies?.edge.bytes ?? 0 }
+    }
+    case 'turns':
+    case 'flight':
+    case 'blobs':
+      return called(question)
+  }
+  if (program === null) throw new StackError('ERR_NOT_SUPPORTED', `there is no program to ${question.ask}`)
+  switch (question.ask) {
+    case 'check':
+      return program.check()
+    case 'pingpong': {
+      const samples = await program.pingpong(question.startAt, question.seconds)
+      const of = (part: number): number => (samples.length === 0 ? Number.NaN : quantile(samples, part))
+      return { p50Us: of(0.5), p99Us: of(0.99), p999Us: of(0.999) }
+    }
+    case 'send':
+      return sent(program, question)
+  }
+}
+
+async function sent(by: MeasuredProgram, question: EndQuestion & { readonly ask: 'send' }): Promise<EndUsed> {
+  const { bytes, way = 'messages', connections = 1, leastBytes = 1 } = question
+  const sending = await by.send(bytes, way, connections)
+  const looks: { packets: number | null; each: readonly number[] }[] = []
+  const used = await meter.window(
+    question,
+    () => {
+      const counters = stack?.tun?.counters
+      const packets = counters === undefined ? null : counters['tx-packets'] + counters['rx-packets']
+      const each = sending.bytes()
+      looks.push({ packets, each })
+      return each.reduce((sum, one) => sum + one, 0)
+    },
+    leastBytes,
+  )
+  sending.stop()
+  const [from, to] = [looks[0]!, looks.at(-1)!]
+  const packets = from.packets === null || to.packets === null ? null : to.packets - from.packets
+  return { ...used, packets, each: to.each.map((one, i) => one - from.each[i]!) }
+}
+
+async function called(
+  question: EndQuestion & { readonly ask: 'turns' | 'flight' | 'blobs' },
+): Promise<unknown> {
+  const { kind } = options.calls!
+  if (kind === 'local') return localTurns(question)
+  const calls = await openCalls(kind, host, question.address, question.ask === 'blobs')
+  try {
+    if (question.ask === 'turns') return await turns(calls.call, question)
+    return await flight(calls.call, question.inFlight, question)
+  } finally {
+    calls.end()
+  }
+}
+
+const { calls } = options
+if (calls !== undefined && calls.address !== null) await serveCalls(calls.kind, host, calls.address)
+answerQuestions(answer)

@@ -1,0 +1,49 @@
+/** Services and their ports (RFC 862, 863, 864), for measurements without a C peer at the other end. */
+import type * as nodeNet from 'node:net'
+import { StreamServices } from '../../../node/services/small/stream-services.ts'
+import { TcpListener } from '../../../stack/socket/tcp-endpoint.ts'
+import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { Digest } from './pattern.ts'
+
+export const PORT_ECHO = 7
+export const PORT_DISCARD = 9
+export const PORT_CHARGEN = 19
+/** Port of a non-standard service that reads to EOF and replies with a digest of the data. */
+export const PORT_DIGEST = 4_007
+
+/** Starts the services on the message interface. */
+export function serveStreams(runtime: Runtime): void {
+  new StreamServices(runtime, { echo: PORT_ECHO, discard: PORT_DISCARD, chargen: PORT_CHARGEN })
+  const listener = TcpListener.open(runtime, { port: PORT_DIGEST })
+  listener.onConnection = () => {
+    for (let one = listener.accept(); one !== null; one = listener.accept()) {
+      const connection = one
+      const digest = new Digest()
+      connection.onReadable = () => {
+        for (let mp = connection.getmsg(); mp !== null; mp = connection.getmsg()) {
+          for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) digest.add(bp.bytes, bp.rptr, bp.wptr)
+          freemsg(mp)
+        }
+      }
+      connection.onEnd = () => {
+        connection.write(Buffer.from(digest.text()))
+        connection.close()
+      }
+      connection.onClosed = () => connection.close()
+    }
+  }
+}
+
+/** `node:net`, or its equivalent on a Putnext stack. */
+export type NetModule = Pick<typeof nodeNet, 'createServer' | 'connect'>
+
+/** Starts a discard service on `net.Socket`. */
+export async function serveSockets(net: NetModule): Promise<void> {
+  const server = net.createServer({ noDelay: true }, socket => {
+    socket.on('error', () => socket.destroy())
+    socket.resume()
+  })
+  await new Promise<void>(resolve => server.listen(PORT_DISCARD, resolve))
+}

@@ -1,0 +1,98 @@
+/** The sending program of a benchmark, on Node's `net.Socket` or ours. */
+import { once } from 'node:events'
+import type { Socket } from 'node:net'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { CopiesCheck } from '../copies/copies-result.ts'
+import type { MeasuredProgram, MessageSender } from './message-program.ts'
+import { patternBytes } from './pattern.ts'
+import { type NetModule, PORT_DISCARD, PORT_ECHO } from './services.ts'
+
+const PATTERN_BYTES = 4 * 1024 * 1024
+/** Minimum bytes written before yielding to the event loop. */
+const TURN_BYTES = 256 * 1024
+const SAMPLES_MAX = 1_000_000
+const MICROSECONDS = 1_000
+
+export class SocketProgram implements MeasuredProgram {
+  private readonly net: NetModule
+  private readonly host: string
+  private readonly portOf: (port: number) => number
+  private readonly pattern: Buffer
+  private bulk: Socket | null = null
+
+  /**
+   * @param portOf - maps a service's usual port to its actual port
+   * @param patternSize - size in bytes of the buffer that is sent in rotation
+   */
+  constructor(net: NetModule, host: string, portOf: (port: number) => number, patternSize = PATTERN_BYTES) {
+    this.net = net
+    this.host = host
+    this.portOf = portOf
+    this.pattern = Buffer.from(patternBytes(patternSize).buffer)
+  }
+
+  /** Ignores the `way` argument: a socket has only one way to write. */
+  async send(bytes: number): Promise<MessageSender> {
+    this.bulk ??= await this.open(PORT_DISCARD)
+    const socket = this.bulk
+    const parts = Math.max(1, Math.min(1_024, Math.floor(this.pattern.length / bytes)))
+    const all = Array.from({ length: parts }, (_, i) => this.pattern.subarray(i * bytes, (i + 1) * bytes))
+    let next = 0
+    let stopped = false
+    const more = (): void => {
+      // Bound the loop: if the reader keeps up, every write succeeds at once and the loop would never end.
+      for (let left = TURN_BYTES; !stopped && left > 0; left -= bytes) {
+        const taken = socket.write(all[next]!)
+        if (++next === parts) next = 0
+        if (!taken) return
+      }
+      if (!stopped) setImmediate(more)
+    }
+    socket.on('drain', more)
+    more()
+    const stop = (): void => {
+      stopped = true
+      socket.off('drain', more)
+    }
+    return { bytes: () => [socket.bytesWritten - socket.writableLength], stop }
+  }
+
+  check(): Promise<CopiesCheck> {
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      "node:net stands beside the experiment: what the kernel's stack moves is not checked",
+    )
+  }
+
+  async pingpong(startAt: number, seconds: number): Promise<Float64Array> {
+    const socket = await this.open(PORT_ECHO)
+    const samples = new Float64Array(SAMPLES_MAX)
+    const byte = Buffer.from('x')
+    const begin = startAt - performance.timeOrigin
+    const end = begin + seconds * 1_000
+    let count = 0
+    let sentAt = 0
+    await new Promise<void>((resolve, reject) => {
+      const ask = (): void => {
+        sentAt = performance.now()
+        socket.write(byte)
+      }
+      socket.on('data', () => {
+        const now = performance.now()
+        if (sentAt >= begin && count < SAMPLES_MAX) samples[count++] = (now - sentAt) * MICROSECONDS
+        if (now < end || count === 0) ask()
+        else resolve()
+      })
+      socket.on('error', reject)
+      ask()
+    })
+    socket.destroy()
+    return samples.subarray(0, count).sort()
+  }
+
+  private async open(port: number): Promise<Socket> {
+    const socket = this.net.connect({ host: this.host, port: this.portOf(port), noDelay: true })
+    await once(socket, 'connect')
+    return socket
+  }
+}

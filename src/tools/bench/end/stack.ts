@@ -1,0 +1,186 @@
+/**
+ * A Putnext stack in a measuring process, either on a TUN device or wired to a second in-process stack that runs the
+ * services.
+ */
+
+import { integrityModule } from '../../../distributed/trust/integrity/integrity.ts'
+import { NodeLoop } from '../../../node/loop/loop.ts'
+import { formatMac, macOfName } from '../../../stack/base/mac.ts'
+import type { BypassOptions } from '../../../stack/driver/bypass.ts'
+import type { Tun } from '../../../stack/driver/tun.ts'
+import { makeWire } from '../../../stack/driver/wire.ts'
+import { LinkControl } from '../../../stack/host/links.ts'
+import { loadShim } from '../../../stack/host/shim.ts'
+import { InetStack } from '../../../stack/inet/stack.ts'
+import type { TcpControl } from '../../../stack/inet/tcp/stream/module.ts'
+import { Arena } from '../../../stack/streams/mblk/arena.ts'
+import type { AnyModule } from '../../../stack/streams/module.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { Stream } from '../../../stack/streams/stream.ts'
+import { type CopySteps, hiddenCapabilities } from '../copies/copies-steps.ts'
+import { copyModule } from '../copies/copy-module.ts'
+import { FAR, NEAR, TUN } from '../harness/peers.ts'
+import { serveStreams } from './services.ts'
+
+const LINK = 'link0'
+
+export interface StackOptions {
+  /** Path of the device's namespace. Null for a wire. */
+  readonly namespace: string | null
+  /** Device name. Default: `tun0`. */
+  readonly device?: string
+  /** Addresses of the stack and of its peer: the kernel, or the stack at the other end of the wire. */
+  readonly address?: string
+  readonly peer?: string
+  /** Whether the peer is the stack's default gateway. */
+  readonly isRouted?: boolean
+  /** The device is an existing Ethernet interface that is up, and the stack resolves neighbours. */
+  readonly isEthernet?: boolean
+  /** Shared memory that carries large frames to the neighbour. */
+  readonly memory?: BypassOptions
+  /** Modules at the layer boundaries; none by default. */
+  readonly steps?: CopySteps
+  /** Path of a module file. Its modules are pushed between IP and link, at both ends of a wire. */
+  readonly module?: string
+  /** Options for those modules. Default: the options their tests use. */
+  readonly moduleOptions?: unknown
+}
+
+export interface BenchStack {
+  readonly loop: NodeLoop
+  readonly runtime: Runtime
+  /** The device, which counts packets; null on a wire. */
+  readonly tun: Tun | null
+  close(): void
+}
+
+/**
+ * @param arena - given if other processes map the stack's memory
+ * @returns once the links have reported that they are up
+ */
+export async function openStack(options: StackOptions, arena = new Arena()): Promise<BenchStack> {
+  const own = options.module === undefined ? [] : await ownPushes(options.module, options.moduleOptions)
+  const stack =
+    options.namespace === null
+      ? openOnWire(options, arena, own)
+      : openOnDevice(options, options.namespace, arena, own)
+  for (let turns = 0; turns < 3; turns++) await new Promise(resolve => setImmediate(resolve))
+  return stack
+}
+
+interface OwnPush {
+  readonly info: AnyModule
+  readonly options: unknown
+}
+
+/** @param given - module options; by default those that the module's tests use */
+async function ownPushes(file: string, given?: unknown): Promise<OwnPush[]> {
+  const { loadModuleFile } = await import('../../../node/modules/module-loader.ts')
+  const { modules, exported } = await loadModuleFile(file)
+  const { open } = (exported['compliance'] ?? {}) as { open?: unknown }
+  return modules.map(info => ({ info, options: given ?? open }))
+}
+
+/** Pushes the layer-boundary modules around `link`, and builds a stack on that link. */
+function buildStack(
+  runtime: Runtime,
+  link: Stream,
+  { steps, address = FAR, isEthernet = false, memory, device = TUN }: StackOptions,
+  own: readonly OwnPush[],
+): InetStack {
+  if (steps !== undefined) link.push(copyModule, { how: steps.link, hide: hiddenCapabilities(steps.offload) })
+  if (steps?.hasIntegrity) link.push(integrityModule, { secret: 'only for a benchmark' })
+  for (const { info, options } of own) link.push(info, options)
+  const stack = new InetStack(runtime)
+  if (isEthernet) link.insert('ether', { mac: macOf(address, device) }, link.bottom.next!)
+  if (memory !== undefined) link.insert('bypass', memory, link.bottom.next!)
+  if (steps !== undefined) {
+    const named = (name: string): Stream => [...runtime.streams].find(stream => stream.name === name)!
+    named('ip-tcp').push(copyModule, { how: steps.transport })
+    const { transport } = named('tcp').bottom.state as TcpControl
+    transport.tcp.offload = steps.offload === 'segmentation'
+  }
+  stack.attachLink(link, { name: LINK, addresses: [`${address}/24`] })
+  return stack
+}
+
+/** Derives a MAC address that is stable across restarts, so that neighbours need not relearn it. */
+function macOf(address: string, device: string): string {
+  const { high, low } = macOfName(JSON.stringify([address, device]))
+  return formatMac(high, low)
+}
+
+function openOnDevice(
+  options: StackOptions,
+  namespace: string,
+  arena: Arena,
+  own: readonly OwnPush[],
+): BenchStack {
+  const { address = FAR, device = TUN, peer = NEAR, isEthernet = false, isRouted = false, steps } = options
+  const loop = new NodeLoop({ arena })
+  const { runtime } = loop
+  const mtu = steps?.mtu ?? 1_500
+  const link = Stream.open(runtime, isEthernet ? 'ethernet' : 'tun', {
+    name: LINK,
+    options: {
+      name: device,
+      namespace,
+      mtu,
+      offload: steps?.offload !== 'none',
+      ...(isEthernet ? { mac: macOf(address, device) } : {}),
+    },
+  })
+  const stack = buildStack(runtime, link, options, own)
+  if (isRouted) stack.addRoute({ prefix: '0.0.0.0/0', gateway: peer })
+  if (!isEthernet) setUpKernel(namespace, device, peer, mtu)
+  loop.hold()
+  const close = (): void => {
+    stack.close()
+    link.close()
+    loop.close()
+  }
+  return { loop, runtime, tun: link.bottom.state as Tun, close }
+}
+
+function setUpKernel(namespace: string, device: string, address: string, mtu: number): void {
+  const control = new LinkControl(loadShim(), namespace)
+  try {
+    control.addAddress(device, `${address}/24`)
+    control.setMtu(device, mtu)
+    control.setUp(device)
+  } finally {
+    control.close()
+  }
+}
+
+function openOnWire(options: StackOptions, arena: Arena, own: readonly OwnPush[]): BenchStack {
+  const { steps } = options
+  const wire = makeWire(steps === undefined ? {} : { mtu: steps.mtu })
+  const [near, far] = wire.map((driver, i) => {
+    const loop = new NodeLoop({ arena })
+    const link = Stream.open(loop.runtime, driver, { name: LINK })
+    // Give the other end the same link capabilities as the arm.
+    const other = steps === undefined ? {} : { steps: { ...steps, link: 'pass', transport: 'pass' } as const }
+    const stack = buildStack(
+      loop.runtime,
+      link,
+      i === 0 ? options : { ...options, ...other, address: NEAR },
+      own,
+    )
+    return { loop, link, stack }
+  }) as [Built, Built]
+  serveStreams(far.loop.runtime)
+  near.loop.hold()
+  const close = (): void => {
+    for (const { stack } of [near, far]) stack.close()
+    for (const { link } of [near, far]) link.close()
+    for (const { loop } of [near, far]) loop.close()
+  }
+  return { loop: near.loop, runtime: near.loop.runtime, tun: null, close }
+}
+
+interface Built {
+  readonly loop: NodeLoop
+  readonly link: Stream
+  readonly stack: InetStack
+}

@@ -1,0 +1,56 @@
+/** `putnext bench filter`: the time that the packet filter takes for one packet, in process and without a device. */
+import { Lockstep } from '../../../stack/streams/lockstep.ts'
+import { Arena } from '../../../stack/streams/mblk/arena.ts'
+import { measure } from '../harness/harness.ts'
+import { priced } from '../harness/priced.ts'
+import {
+  type Measured,
+  reportScenarios,
+  type ScenarioOptions,
+  type SuiteReport,
+} from '../harness/scenario-run.ts'
+import { BENCH_RULES, benchRules, FilterLoad } from './filter-load.ts'
+
+const KNOWN_NANOSECONDS_MAX = 30
+const NEW_NANOSECONDS_MAX = 2_000
+const ARENA_BYTES = 8 * 1024 * 1024
+/** Name, title, whether the first rule accepts known connections, family and transport. */
+const ARMS = [
+  ['ipv4', 'TCP, IPv4', true, 4, 'tcp'],
+  ['last', 'TCP, IPv4, no rule for established', false, 4, 'tcp'],
+  ['ipv6', 'TCP, IPv6', true, 6, 'tcp'],
+  ['udp4', 'UDP, IPv4', true, 4, 'udp'],
+  ['udp6', 'UDP, IPv6', true, 6, 'udp'],
+] as const
+
+/** @throws the signal's abort reason */
+export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
+  const { rounds = 7, seconds = 0.3, signal, onProgress } = options
+  const runtime = new Lockstep(new Arena({ sizeBytes: ARENA_BYTES })).add(1)
+  const loads = ARMS.map(([name, title, isStateful, family, transport]) => ({
+    name,
+    title,
+    load: new FilterLoad(runtime, benchRules(isStateful), family, transport),
+  }))
+  const scenario = (name: string, what: string, send: 'sendKnown' | 'sendNew', atMost: number): Measured => ({
+    name,
+    title: `${what}, ${BENCH_RULES} rules`,
+    arms: loads.map(({ name, title, load }) => ({ ...priced(name, count => load[send](count)), title })),
+    demands: loads.map(({ name: arm }) => ({ arm, figure: 'nanoseconds', limit: { atMost } })),
+  })
+  const scenarios = [
+    scenario('known', 'a packet of one of 256 known connections', 'sendKnown', KNOWN_NANOSECONDS_MAX),
+    scenario('new', 'a packet of a new connection, with a full table', 'sendNew', NEW_NANOSECONDS_MAX),
+  ]
+  try {
+    const times = { seconds, warmupSeconds: 0, stepSeconds: seconds }
+    await measure(scenarios, { ...times, rounds: 2, signal, onProgress })
+    return await reportScenarios('filter', scenarios, 'one process', seconds, {
+      ...options,
+      ...times,
+      rounds,
+    })
+  } finally {
+    for (const { load } of loads) load.close()
+  }
+}

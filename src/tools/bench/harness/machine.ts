@@ -1,0 +1,108 @@
+/** The machine that a measurement was taken on: figures mean nothing without it. */
+import { readFileSync } from 'node:fs'
+import { cpus, release, totalmem } from 'node:os'
+import { VERSION } from '../../../node/node.ts'
+import { ROUNDS_MIN, SPREAD_MAX, type Summary } from './statistics.ts'
+
+/** Share of the processors' time that other processes may take on a machine that counts as quiet. */
+const QUIET_SHARE = 0.15
+/** Time for which the processors are watched before a measurement, in ms. The kernel counts in steps of 10 ms. */
+const WATCHED_MS = 250
+/** Share of the wanted processor time that a hypervisor may withhold before the report warns. */
+const STOLEN_MAX = 0.05
+
+export interface MachineInfo {
+  readonly processor: string
+  readonly processors: number
+  readonly memoryBytes: number
+  readonly kernel: string
+  readonly architecture: string
+  readonly node: string
+  readonly putnext: string
+  /** Number of processors that other processes kept busy just before the measurement. */
+  readonly load: number
+  /** True if that load is enough to disturb the figures. */
+  readonly busy: boolean
+  /** Start time in ISO 8601 format. */
+  readonly startedAt: string
+}
+
+/** Processor time that other processes have used so far, in ms, up to a constant. */
+function othersMs(): number {
+  const { user, system } = process.cpuUsage()
+  const all = cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0)
+  return all - (user + system) / 1_000
+}
+
+/**
+ * Blocks while it watches the processors. The load average would not do: it still shows a measurement that ended a
+ * minute ago.
+ */
+export function describeMachine(watchedMs = WATCHED_MS): MachineInfo {
+  const all = cpus()
+  const [before, begun] = [othersMs(), performance.now()]
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, watchedMs)
+  const load = Math.max(0, othersMs() - before) / (performance.now() - begun)
+  return {
+    processor: (all[0]?.model ?? 'unknown').trim(),
+    processors: all.length,
+    memoryBytes: totalmem(),
+    kernel: release(),
+    architecture: process.arch,
+    node: process.versions.node,
+    putnext: VERSION,
+    load,
+    busy: load / Math.max(1, all.length) > QUIET_SHARE,
+    startedAt: new Date().toISOString(),
+  }
+}
+
+/** Lists reasons why the figures may be unreliable. @param figures - pairs of name and summary */
+export function warningsOf(
+  { busy, load }: MachineInfo,
+  rounds: number,
+  figures: readonly (readonly [string, Pick<Summary, 'spread'>])[],
+): string[] {
+  return [
+    ...(busy
+      ? [`the machine was busy when it began (load ${load.toFixed(1)}): measure again when it is not`]
+      : []),
+    ...(rounds < ROUNDS_MIN
+      ? [`${rounds} ${rounds === 1 ? 'round decides' : 'rounds decide'} nothing: take at least ${ROUNDS_MIN}`]
+      : []),
+    ...figures
+      .filter(([, { spread }]) => spread > SPREAD_MAX)
+      .map(
+        ([name, { spread }]) =>
+          `${name}: the rounds differ by ${Math.round(spread * 100)} %: too much to tell`,
+      ),
+  ]
+}
+
+/** Text of `/proc/stat`; empty where there is none. */
+export function readProcessorTimes(): string {
+  try {
+    return readFileSync('/proc/stat', 'utf8')
+  } catch {
+    return ''
+  }
+}
+
+/**
+ * Warns if a hypervisor withheld the processors. The load does not show that, and a process that sleeps
+ * between calls then waits up to milliseconds for each wake-up.
+ * @param before - result of {@link readProcessorTimes}, as is `after`
+ */
+export function stolenTimeWarnings(before: string, after: string): string[] {
+  const ticksOf = (text: string): number[] => text.split(/\s+/, 9).slice(1).map(Number)
+  const start = ticksOf(before)
+  const [user = 0, nice = 0, system = 0, , , irq = 0, softIrq = 0, stolen = 0] = ticksOf(after).map(
+    (ticks, i) => ticks - start[i]!,
+  )
+  const share = stolen / (user + nice + system + irq + softIrq + stolen)
+  return share > STOLEN_MAX
+    ? [
+        `the hypervisor withheld ${Math.round(share * 100)} % of the processor time: measure again on a quiet host`,
+      ]
+    : []
+}

@@ -1,0 +1,92 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { findProgram } from '../../../stack/host/privilege.ts'
+import type { Shim } from '../../../stack/host/shim.ts'
+import { shim as loaded, missing, titled } from '../../../stack/host/testing/requirements.ts'
+import { buildPeers, parsePing, runPeer } from './peers.ts'
+import { PeerProcess } from './processes.ts'
+
+describe('bench/peers', () => {
+  it('reads the summary of ping(8), also one that lost some', () => {
+    const text = (received: number): string =>
+      `PING 10.77.1.2 (10.77.1.2) 56(84) bytes of data.\n\n--- 10.77.1.2 ping statistics ---\n` +
+      `10000 packets transmitted, ${received} received, 0% packet loss, time 402ms\n`
+    expect(parsePing(text(10_000))).toEqual({ sent: 10_000, received: 10_000, lost: 0 })
+    expect(parsePing(text(9_998))).toEqual({ sent: 10_000, received: 9_998, lost: 2 })
+    expect(parsePing('ping: invalid option -- f')).toBeNull()
+  })
+})
+
+const noCompiler = findProgram(['cc', 'gcc', 'clang']) === null ? 'no C compiler' : ''
+const reason = missing('shim', 'namespaces') || noCompiler
+
+interface Given {
+  readonly mode?: 'window' | 'pingpong'
+  readonly address?: string
+  readonly port?: number
+  readonly bytes?: number
+  readonly seconds?: number
+  readonly signal?: AbortSignal
+}
+
+describe.skipIf(reason !== '')(titled('bench/peers: udp-load', reason), () => {
+  const PORT = 17_007
+  const place = { shim: loaded as Shim, namespace: '/proc/self/ns/net' }
+  const servers = ['127.0.0.1', '::1'].map(
+    address => new PeerProcess(null, 'udp-load', ['echo', address, String(PORT), '--seconds=3600']),
+  )
+  const load = ({
+    mode = 'window',
+    address = '127.0.0.1',
+    port = PORT,
+    bytes = 64,
+    seconds = 0.2,
+    signal,
+  }: Given) => {
+    const args = [mode, address, String(port), `--bytes=${bytes}`, '--window=64']
+    return runPeer(place, 'udp-load', args, { seconds, warmupSeconds: 0.05, signal })
+  }
+
+  beforeAll(async () => {
+    await buildPeers()
+    await Promise.all(servers.map(server => server.start()))
+  })
+
+  afterAll(async () => {
+    await Promise.all(servers.map(server => server.stop()))
+  })
+
+  it('keeps a window in flight, in both families, and loses nothing over the loopback', async () => {
+    for (const address of ['127.0.0.1', '::1']) {
+      const result = await load({ address })
+      expect(result['received']!).toBeGreaterThan(0)
+      // The rate is printed as a whole number, and the time in milliseconds.
+      const rate = result['received']! / result['seconds']!
+      expect(Math.abs(result['perSecond']! - rate)).toBeLessThan(1 + rate / 200)
+      expect(result['wrong']!).toBe(0)
+      // One that took longer than the load's patience is no loss.
+      expect(result['lost']! - result['late']!).toBeLessThanOrEqual(0)
+    }
+  })
+
+  it('measures trips one by one', async () => {
+    const result = await load({ mode: 'pingpong', bytes: 1_000 })
+    expect(result['p50Us']!).toBeGreaterThan(0)
+    expect(result['p99Us']!).toBeGreaterThanOrEqual(result['p50Us']!)
+    expect(result['p999Us']!).toBeGreaterThanOrEqual(result['p99Us']!)
+    expect(result['received']!).toBeGreaterThan(0)
+  })
+
+  it('nothing that comes back is an error, not a rate of 0', async () => {
+    await expect(load({ port: PORT + 1, seconds: 0.1 })).rejects.toMatchObject({ code: 'ERR_HOST' })
+  })
+
+  it('a load that is aborted ends at once', async () => {
+    // Longer than a test may take.
+    const running = load({ seconds: 3_600, signal: AbortSignal.timeout(100) })
+    await expect(running).rejects.toThrow(/abort/i)
+  })
+
+  it('what the peer refuses is told in its own words', async () => {
+    await expect(load({ bytes: 3 })).rejects.toThrow(/--bytes must be a number from 8/)
+  })
+})

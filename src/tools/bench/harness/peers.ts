@@ -1,0 +1,181 @@
+/** Runs the peers of `native-shims/bench` and ping(8) inside a namespace, and reads the peers' one-line JSON output. */
+import { type ChildProcess, execFile, type SpawnOptions, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { promisify } from 'node:util'
+import { SPIN_US } from '../../../node/loop/loop.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { insideNamespace } from '../../../stack/host/namespace.ts'
+import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
+import { findProgram } from '../../../stack/host/privilege.ts'
+import type { Shim } from '../../../stack/host/shim.ts'
+import { type LoadTimes, limitMsOf } from './harness.ts'
+import { type End, onProcessor } from './placement.ts'
+import type { OnProgress } from './progress.ts'
+
+/** Device name, kernel address and far address, in every namespace with a single device. */
+export const TUN = 'tun0'
+export const NEAR = '10.77.1.1'
+export const FAR = '10.77.1.2'
+
+const BUILD_SCRIPT = 'scripts/build-peers'
+/** Time in microseconds that C peers busy-poll before they sleep. At least as long as a node's loop spins. */
+export const LINGER_US = 1.5 * SPIN_US
+
+const PEERS = ['udp-load', 'tun-echo', 'tcp-load', 'tun-tcp', 'syn-flood'] as const
+/** `rpc-load` is built only with libtirpc and `sqlite-load` only with SQLite, so callers check that they exist. */
+export type PeerProgram = (typeof PEERS)[number] | 'rpc-load' | 'sqlite-load'
+
+export const peerPath = (name: PeerProgram): string => `${PACKAGE_ROOT}build/peers-bin/${name}`
+
+/**
+ * Compiles the peers if a source is newer, and reports progress if that will be slow.
+ * @throws StackError `ERR_NOT_FOUND` if the peers are missing and cannot be built
+ */
+export async function buildPeers(onProgress?: OnProgress): Promise<void> {
+  if (!PEERS.every(name => existsSync(peerPath(name))))
+    onProgress?.('compiling the programs in C that take part: only this once')
+  try {
+    await promisify(execFile)(`${PACKAGE_ROOT}${BUILD_SCRIPT}`)
+  } catch (cause) {
+    const { stderr = '' } = cause as { stderr?: string }
+    if (PEERS.every(name => existsSync(peerPath(name)))) return
+    throw new StackError('ERR_NOT_FOUND', `the measuring peers cannot be built: ${stderr.trim() || cause}`, {
+      cause,
+      hint: `${BUILD_SCRIPT} needs a C compiler`,
+    })
+  }
+}
+
+/** Where a peer runs. */
+export interface PeerSite {
+  readonly shim: Shim
+  /** Path of a network namespace. */
+  readonly namespace: string
+  /** Pins the peer to the processor of this end. By default the scheduler decides. */
+  readonly end?: End
+}
+
+/** Returns `place` pinned to the processor of `end`. */
+export const atEnd = (place: PeerSite, end: End): PeerSite => ({ ...place, end })
+
+/**
+ * Spawns a process in a namespace, which it inherits from the spawning thread.
+ * @param place - null for this process's namespace
+ */
+export function spawnIn(
+  place: PeerSite | null,
+  command: string,
+  args: readonly string[],
+  options: SpawnOptions,
+): ChildProcess {
+  const begin = (): ChildProcess => spawn(...onProcessor(place?.end, command, args), options)
+  return place === null ? begin() : insideNamespace(place.shim, place.namespace, begin)
+}
+
+interface Ended {
+  readonly code: number | null
+  readonly stdout: string
+  readonly stderr: string
+}
+
+/** Runs a program to completion. Kills it on timeout or when `signal` is aborted. */
+async function runIn(
+  place: PeerSite | null,
+  command: string,
+  args: readonly string[],
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+): Promise<Ended> {
+  signal?.throwIfAborted()
+  const child = spawnIn(place, command, args, { stdio: ['ignore', 'pipe', 'pipe'] })
+  const kill = (): void => void child.kill('SIGKILL')
+  const timer = setTimeout(kill, timeoutMs)
+  signal?.addEventListener('abort', kill, { once: true })
+  try {
+    const [stdout, stderr, [code]] = await Promise.all([
+      textOf(child.stdout!),
+      textOf(child.stderr!),
+      once(child, 'close') as Promise<[number | null]>,
+    ])
+    signal?.throwIfAborted()
+    return { code, stdout, stderr }
+  } finally {
+    clearTimeout(timer)
+    signal?.removeEventListener('abort', kill)
+  }
+}
+
+async function textOf(stream: NodeJS.ReadableStream): Promise<string> {
+  let text = ''
+  for await (const chunk of stream) text += String(chunk)
+  return text
+}
+
+/** Runs a program to completion. @returns its output @throws StackError `ERR_HOST` if it failed */
+export async function outputIn(
+  place: PeerSite,
+  command: string,
+  args: readonly string[],
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+): Promise<string> {
+  const { code, stdout, stderr } = await runIn(place, command, args, timeoutMs, signal)
+  if (code === 0) return stdout
+  throw new StackError('ERR_HOST', `${command} ended with ${code}: ${(stderr || stdout).trim().slice(-500)}`)
+}
+
+/**
+ * Runs a load for the given time.
+ * @returns the numbers of its last line of JSON
+ * @throws StackError `ERR_HOST` if it failed
+ */
+export async function runPeer(
+  place: PeerSite | null,
+  name: PeerProgram,
+  args: readonly string[],
+  { seconds, warmupSeconds, signal }: LoadTimes,
+): Promise<Record<string, number>> {
+  const all = [...args, `--seconds=${seconds}`, `--warmup=${warmupSeconds}`]
+  const timeoutMs = limitMsOf({ seconds, warmupSeconds })
+  const { code, stdout, stderr } = await runIn(place, peerPath(name), all, timeoutMs, signal)
+  const last = stdout.trim().split('\n').at(-1) ?? ''
+  const reported = last.startsWith('{') ? (JSON.parse(last) as Record<string, number>) : {}
+  if (code === 0 && reported['error'] === undefined) return reported
+  throw new StackError('ERR_HOST', `${name} ${args.join(' ')}: ${String(reported['error'] ?? stderr.trim())}`)
+}
+
+/** The summary that ping(8) prints in its last lines. */
+export interface PingResult {
+  readonly address: string
+  readonly sent: number
+  readonly received: number
+  readonly lost: number
+}
+
+/**
+ * Runs `ping -f`, which sends each request as soon as the previous one is answered.
+ * @returns null if no ping(8) with flood mode is available
+ */
+export async function floodPing(
+  place: PeerSite,
+  address: string,
+  count: number,
+  signal?: AbortSignal,
+): Promise<PingResult | null> {
+  const ping = findProgram(['ping'])
+  if (ping === null) return null
+  const args = ['-f', '-q', '-n', '-c', String(count), address]
+  const ended = await runIn(place, ping, args, 60_000 + count * 20, signal)
+  const parsed = parsePing(ended.stdout)
+  return parsed === null ? null : { address, ...parsed }
+}
+
+/** @param text - the output of iputils ping(8) @returns null if the text is not in that format */
+export function parsePing(text: string): Omit<PingResult, 'address'> | null {
+  const match = /^(\d+) packets transmitted, (\d+) received/m.exec(text)
+  if (match === null) return null
+  const sent = Number(match[1])
+  const received = Number(match[2])
+  return { sent, received, lost: sent - received }
+}

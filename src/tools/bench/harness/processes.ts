@@ -1,0 +1,321 @@
+/** Starts, queries and stops the processes of a measurement in their namespaces. */
+import { type ChildProcess, fork, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as setTimeoutOf } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
+import { compiledFile } from '../../../lab/compiled-file.ts'
+import type { NodeConfigInput } from '../../../node/config/config.ts'
+import { ControlClient } from '../../../node/control/client.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { insideNamespace } from '../../../stack/host/namespace.ts'
+import type { NamesEndOptions, NamesQuestion } from '../../distributed/bench/names/names-end.ts'
+import type { StoreEndOptions, StoreQuestion } from '../../distributed/bench/store/store-end.ts'
+import type { TlsEndOptions, TlsQuestion } from '../../distributed/bench/tls/tls-end.ts'
+import type { EndOptions, EndQuestion } from '../end/end.ts'
+import { type CopiesByPlace, copiesByPlace } from './copy-counts.ts'
+import type { ArmProcess } from './harness.ts'
+import type { HeapState } from './heap.ts'
+import { type PeerProgram, type PeerSite, peerPath, spawnIn } from './peers.ts'
+import { type End, moveTo } from './placement.ts'
+
+/** V8 shrinks a process that has been idle for some seconds, as an arm is while the others have their turn. */
+const STAYS_WARM = '--no-memory-reducer'
+
+const START_TIMEOUT_MS = 15_000
+/** Start timeout of a store, in ms. It loads all its data first, possibly gigabytes on a busy machine. */
+const STORE_START_TIMEOUT_MS = 300_000
+const END_TIMEOUT_MS = 5_000
+const STDERR_TAIL_BYTES = 2_000
+
+abstract class Process implements ArmProcess {
+  protected child: ChildProcess | null = null
+  private said = ''
+  private ended: Promise<void> = Promise.resolve()
+
+  get pid(): number {
+    return this.child!.pid!
+  }
+
+  abstract start(): Promise<void>
+
+  protected begun(child: ChildProcess): ChildProcess {
+    this.child = child
+    this.said = ''
+    child.stderr?.on('data', chunk => {
+      this.said = (this.said + String(chunk)).slice(-STDERR_TAIL_BYTES)
+    })
+    return child
+  }
+
+  /** Awaits `wanted`. @throws StackError `ERR_HOST` with the process's output if it exits or times out first */
+  protected async orEnd<T>(wanted: Promise<T>, timeoutMs = START_TIMEOUT_MS): Promise<T> {
+    const controller = new AbortController()
+    const { signal } = controller
+    const fail = (text: string): never => {
+      const said = this.said.trim() || 'it said nothing'
+      throw new StackError('ERR_HOST', `a process of the measurement ${text}: ${said}`)
+    }
+    const ended = once(this.child!, 'exit', { signal }).then(([code]) => fail(`ended with ${String(code)}`))
+    const late = once(AbortSignal.timeout(timeoutMs), 'abort', { signal }).then(() => fail('does not answer'))
+    const all = [wanted, ended, late]
+    try {
+      return await (Promise.race(all) as Promise<T>)
+    } finally {
+      for (const each of all) each.catch(() => {})
+      controller.abort()
+    }
+  }
+
+  /** Asks the process to exit, and kills it if it does not. Does nothing if it is not running. */
+  stop(): Promise<unknown> {
+    if (this.child !== null) this.ended = endChild(this.child)
+    this.child = null
+    return this.ended
+  }
+}
+
+/** Signals a child process, and kills it if it does not exit in time. Does nothing if it has already exited. */
+export async function endChild(child: ChildProcess, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
+  if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return
+  const ended = once(child, 'exit')
+  child.kill(signal)
+  const timer = setTimeout(() => child.kill('SIGKILL'), END_TIMEOUT_MS)
+  await ended
+  clearTimeout(timer)
+}
+
+/** A process that answers requests over its message channel. */
+abstract class AskedProcess<Question extends object | string> extends Process {
+  /** @throws StackError `ERR_HOST` with the process's output */
+  async ask<T>(question: Question, timeoutMs = START_TIMEOUT_MS): Promise<T> {
+    if (this.child === null) throw new StackError('ERR_HOST', 'a process of the measurement was stopped')
+    const reported = this.answer(timeoutMs)
+    this.child.send(question)
+    return (await reported) as T
+  }
+
+  protected async answer(timeoutMs = START_TIMEOUT_MS): Promise<unknown> {
+    const [answer] = (await this.orEnd(once(this.child!, 'message'), timeoutMs)) as [
+      { readonly value?: unknown; readonly error?: string },
+    ]
+    if (answer.error === undefined) return answer.value
+    throw new StackError('ERR_HOST', `an end of the measurement: ${answer.error}`)
+  }
+}
+
+/** Runs a program of this folder, with its options as the only argument. */
+class MeasuringProcess<Question extends object> extends AskedProcess<Question> {
+  private readonly place: PeerSite | null
+  private readonly program: string
+  private readonly options: object
+  private readonly startTimeoutMs: number
+
+  /** @param place - null for this process's namespace */
+  constructor(place: PeerSite | null, program: string, options: object, startTimeoutMs = START_TIMEOUT_MS) {
+    super()
+    this.place = place
+    this.program = program
+    this.options = options
+    this.startTimeoutMs = startTimeoutMs
+  }
+
+  async start(): Promise<void> {
+    const { place, program, options } = this
+    const begin = (): ChildProcess =>
+      fork(compiledFile(program), [JSON.stringify(options)], {
+        execArgv: [...process.execArgv, STAYS_WARM],
+        stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+      })
+    const child = this.begun(place === null ? begin() : insideNamespace(place.shim, place.namespace, begin))
+    await this.answer(this.startTimeoutMs)
+    if (place?.end !== undefined) moveTo(place.end, child.pid!)
+  }
+}
+
+/** Runs `end.ts`: a Putnext stack, or Node on kernel sockets. */
+export class EndProcess extends MeasuringProcess<EndQuestion> {
+  constructor(place: PeerSite | null, options: EndOptions) {
+    super(place, 'bench/end.js', options)
+  }
+}
+
+/** `store-end.ts`: a store. */
+export class StoreProcess extends MeasuringProcess<StoreQuestion> {
+  constructor(place: PeerSite | null, options: StoreEndOptions) {
+    super(place, 'bench/store-end.js', options, STORE_START_TIMEOUT_MS)
+  }
+}
+
+/** `tls-end.ts`: a TLS server or its client. */
+export class TlsProcess extends MeasuringProcess<TlsQuestion> {
+  constructor(place: PeerSite, options: TlsEndOptions) {
+    super(place, 'bench/tls-end.js', options)
+  }
+}
+
+/** `names-end.ts`: clients that watch a service. */
+export class NamesProcess extends MeasuringProcess<NamesQuestion> {
+  constructor(place: PeerSite | null, options: NamesEndOptions) {
+    super(place, 'bench/names-end.js', options)
+  }
+}
+
+/** Runs `rpcbind-end.ts`. */
+export class RpcbindProcess extends MeasuringProcess<object> {
+  constructor(place: PeerSite) {
+    super(place, 'bench/rpcbind-end.js', {})
+  }
+}
+
+/** A third-party server that reports readiness in its log file. */
+export class LoggingProcess extends Process {
+  private readonly place: PeerSite
+  private readonly command: readonly string[]
+  private readonly ready: { readonly file: string; readonly text: string }
+
+  constructor(
+    place: PeerSite,
+    command: readonly string[],
+    ready: { readonly file: string; readonly text: string },
+  ) {
+    super()
+    this.place = place
+    this.command = command
+    this.ready = ready
+  }
+
+  async start(): Promise<void> {
+    const [program = '', ...args] = this.command
+    const { file, text } = this.ready
+    rmSync(file, { force: true })
+    this.begun(spawnIn(this.place, program, args, { stdio: ['ignore', 'ignore', 'pipe'] }))
+    let isWaiting = true
+    const isReady = async (): Promise<void> => {
+      while (isWaiting && !(existsSync(file) && readFileSync(file, 'utf8').includes(text)))
+        await setTimeoutOf(50)
+    }
+    await this.orEnd(isReady()).finally(() => {
+      isWaiting = false
+    })
+  }
+}
+
+/** The node's counters since it started. */
+interface NodeTotals {
+  readonly copies: CopiesByPlace
+  /** Number of datagrams delivered to an endpoint. */
+  readonly datagramsIn: number
+}
+
+/** File descriptor on which the node reports readiness. Descriptor 3 is the probe's channel. */
+const READY_FD = 4
+
+interface NodeProcessOptions {
+  readonly config: NodeConfigInput
+  /** Directory for the node's configuration and control socket. */
+  readonly directory: string
+  /** Path of the CLI entry file. Default: this package's. */
+  readonly program?: string
+  /** Pins the node to the processor of this end. By default the scheduler decides. */
+  readonly end?: End
+  /** The namespace to run in; this process's by default. */
+  readonly place?: PeerSite
+}
+
+/** A real `putnext node run` with its control port, and a preloaded probe that reports heap usage. */
+export class NodeProcess extends AskedProcess<'now' | 'collected'> {
+  private readonly options: NodeProcessOptions
+  readonly control: ControlClient
+
+  constructor(options: NodeProcessOptions) {
+    super()
+    this.options = options
+    this.control = new ControlClient(join(options.directory, 'node.sock'))
+  }
+
+  async start(): Promise<void> {
+    const { config, directory, program = compiledFile('cli/main.js'), end, place } = this.options
+    const file = join(directory, 'node.yaml')
+    // JSON is YAML, too.
+    writeFileSync(file, JSON.stringify({ ...config, control: this.control.path }))
+    const probe = pathToFileURL(compiledFile('bench/node-probe.js')).href
+    const args = ['--import', probe, program, 'node', 'run', file, '--quiet', `--ready-fd=${READY_FD}`]
+    const stdio = ['ignore', 'ignore', 'pipe', 'ipc', 'pipe'] as const
+    const begin = (): ChildProcess => spawn(process.execPath, [STAYS_WARM, ...args], { stdio: [...stdio] })
+    const child = this.begun(
+      place === undefined ? begin() : insideNamespace(place.shim, place.namespace, begin),
+    )
+    await this.orEnd(once(child.stdio[READY_FD] as NodeJS.ReadableStream, 'data'))
+    if (end !== undefined) moveTo(end, child.pid!)
+  }
+
+  heap(question: 'now' | 'collected'): Promise<HeapState> {
+    return this.ask(question)
+  }
+
+  /** Reads the totals from the control port. The reply itself leaves garbage on the node's heap. */
+  async totals(): Promise<NodeTotals> {
+    const metrics = await this.control.metrics()
+    const { udp } = await this.control.counters()
+    return { copies: copiesByPlace(metrics), datagramsIn: udp?.['datagrams-in'] ?? Number.NaN }
+  }
+
+  async tcpCounters(): Promise<Readonly<Record<string, number>>> {
+    return (await this.control.counters()).tcp ?? {}
+  }
+}
+
+/**
+ * A `native-shims/bench` peer that prints `{"ready":true}` and runs until stopped, or another program that prints a
+ * line.
+ */
+export class PeerProcess extends Process {
+  private readonly place: PeerSite | null
+  private readonly command: string
+  private readonly args: readonly string[]
+  private readonly ready: () => void
+  private reported = ''
+
+  /** @param ready - called once the peer is running and any device it creates exists */
+  constructor(
+    place: PeerSite | null,
+    name: PeerProgram | 'iperf3' | 'node',
+    args: readonly string[],
+    ready = (): void => {},
+  ) {
+    super()
+    this.place = place
+    this.command = name === 'node' ? process.execPath : name === 'iperf3' ? name : peerPath(name)
+    this.args = args
+    this.ready = ready
+  }
+
+  async start(): Promise<void> {
+    const child = this.begun(
+      spawnIn(this.place, this.command, this.args, { stdio: ['ignore', 'pipe', 'pipe'] }),
+    )
+    this.reported = ''
+    const line = new Promise<void>((resolve, reject) => {
+      child.on('error', reject)
+      child.stdout!.on('data', chunk => {
+        this.reported += String(chunk)
+        if (this.reported.includes('\n')) resolve()
+      })
+    })
+    await this.orEnd(line)
+    if (this.reported.startsWith('{') && !this.reported.includes('"ready":true'))
+      throw new StackError('ERR_HOST', `${this.command}: ${this.reported.trim()}`)
+    this.ready()
+  }
+
+  /** @returns the peer's last line of JSON, or null if it printed none */
+  override async stop(): Promise<Record<string, unknown> | null> {
+    await super.stop()
+    const last = this.reported.trim().split('\n').at(-1) ?? ''
+    return last.startsWith('{') && !last.includes('"ready"')
+      ? (JSON.parse(last) as Record<string, unknown>)
+      : null
+  }
+}

@@ -1,0 +1,219 @@
+/**
+ * Runs the scenarios of `bench tcp`, `rpc`, `http` and `store` in namespaces. `bench farm` shares their report format.
+ */
+import { StackError } from '../../../stack/base/errors.ts'
+import type { BenchFigure } from './figures.ts'
+import { type Arm, measure, type ScenarioTiming } from './harness.ts'
+import {
+  describeMachine,
+  type MachineInfo,
+  readProcessorTimes,
+  stolenTimeWarnings,
+  warningsOf,
+} from './machine.ts'
+import { describePlacement } from './placement.ts'
+import type { OnProgress } from './progress.ts'
+import { type BenchRequirement, overRounds } from './requirements.ts'
+import { BenchSite, requirePrivileges } from './site.ts'
+import { compare, type Limit, median, type Ratio, type Summary, summarizeSamples } from './statistics.ts'
+
+/** A limit on an arm's figure, either absolute or relative to another arm in the same round. */
+export interface Demand {
+  readonly figure: string
+  readonly arm: string
+  /** The arm to compare with. If unset, the limit is absolute. */
+  readonly against?: string
+  readonly limit: Limit
+}
+
+export interface BenchScenario extends ScenarioTiming {
+  readonly name: string
+  readonly title: string
+  /** Run this slow scenario only when it is requested by name. */
+  readonly asked?: boolean
+  /** Whether the kernel must send with CUBIC, which the system may not permit. */
+  readonly needsCubic?: boolean
+  readonly demands: readonly Demand[]
+  /** Builds the arms and creates their namespaces. */
+  arms(site: BenchSite): readonly Arm[]
+}
+
+export interface ScenarioOptions {
+  /** Number of rounds. Default: 5. Fewer are inconclusive. */
+  readonly rounds?: number
+  /** Duration of each load. */
+  readonly seconds?: number
+  /** Unmeasured warm-up before each load, in seconds. */
+  readonly warmupSeconds?: number
+  /** Names of scenarios; all by default. */
+  readonly only?: readonly string[]
+  readonly signal?: AbortSignal
+  readonly onProgress?: OnProgress
+}
+
+export interface ScenarioReport {
+  readonly name: string
+  readonly title: string
+  readonly arms: readonly {
+    readonly name: string
+    readonly title: string
+    /** Results keyed by figure name, which includes the unit. */
+    readonly figures: Readonly<Record<string, Summary>>
+    /** Non-numeric results, by name. */
+    readonly words?: Readonly<Record<string, string>>
+  }[]
+  readonly ratios: readonly {
+    readonly figure: string
+    readonly arm: string
+    readonly against: string
+    readonly ratio: Ratio
+  }[]
+}
+
+export interface SuiteReport {
+  readonly kind:
+    | 'tcp'
+    | 'rpc'
+    | 'http'
+    | 'store'
+    | 'farm'
+    | 'filter'
+    | 'mapreduce'
+    | 'names'
+    | 'nfs'
+    | 'processors'
+    | 'tls'
+    | 'watch'
+    | 'wireguard'
+  readonly machine: MachineInfo
+  readonly rounds: number
+  readonly seconds: number
+  /** Description of which processors the ends ran on. */
+  readonly placement: string
+  readonly scenarios: readonly ScenarioReport[]
+  readonly requirements: readonly BenchRequirement[]
+  readonly warnings: readonly string[]
+}
+
+/**
+ * @param only - scenario names; by default all except those that run only on request
+ * @throws StackError `ERR_BAD_ARGUMENT` for an unknown scenario
+ */
+export function chooseScenarios(
+  kind: SuiteReport['kind'],
+  all: readonly BenchScenario[],
+  only: readonly string[] | undefined,
+): readonly BenchScenario[] {
+  if (only === undefined || only.length === 0) return all.filter(({ asked }) => asked !== true)
+  return only.map(name => {
+    const found = all.find(scenario => scenario.name === name)
+    if (found !== undefined) return found
+    const hint = `scenarios: ${all.map(scenario => scenario.name).join(', ')}`
+    throw new StackError('ERR_BAD_ARGUMENT', `bench ${kind} has no scenario "${name}"`, { hint })
+  })
+}
+
+/**
+ * Cleans up on failure.
+ * @param loads - approximate loads per arm and round, used to estimate the time left
+ * @throws StackError `ERR_PERMISSION` without root or TUN, `ERR_HOST` if an arm fails; or the signal's abort reason
+ */
+export async function runScenarios(
+  kind: SuiteReport['kind'],
+  chosen: readonly BenchScenario[],
+  loads: number,
+  given: ScenarioOptions & Required<Pick<ScenarioOptions, 'rounds' | 'seconds' | 'warmupSeconds'>>,
+): Promise<SuiteReport> {
+  const site = new BenchSite(requirePrivileges())
+  try {
+    const scenarios = chosen.map(scenario => ({ ...scenario, arms: scenario.arms(site) }))
+    const stepSeconds = 3 + loads * (given.seconds + given.warmupSeconds)
+    return await reportScenarios(kind, scenarios, describePlacement(), stepSeconds, given)
+  } finally {
+    site.close()
+  }
+}
+
+/** @param placement - description of where the ends run @param stepSeconds - estimated seconds per arm and round */
+export async function reportScenarios(
+  kind: SuiteReport['kind'],
+  scenarios: readonly Measured[],
+  placement: string,
+  stepSeconds: number,
+  given: ScenarioOptions & Required<Pick<ScenarioOptions, 'rounds' | 'seconds' | 'warmupSeconds'>>,
+): Promise<SuiteReport> {
+  const { rounds, seconds, warmupSeconds, signal, onProgress } = given
+  const machine = describeMachine()
+  const times = { rounds, seconds, warmupSeconds, stepSeconds, signal, onProgress }
+  const before = readProcessorTimes()
+  const figures = await measure(scenarios, times)
+  const reports = scenarios.map(scenario => reportOf(scenario, figures))
+  return {
+    kind,
+    machine,
+    rounds,
+    seconds,
+    placement,
+    scenarios: reports.map(({ report }) => report),
+    requirements: reports.flatMap(({ requirements }) => requirements),
+    warnings: [
+      ...warningsOf(
+        machine,
+        rounds,
+        figures.map(one => [`${one.scenario}, ${one.arm}, ${one.figure}`, summarizeSamples(one.rounds)]),
+      ),
+      ...stolenTimeWarnings(before, readProcessorTimes()),
+      ...reports.flatMap(({ missing }) => missing),
+    ],
+  }
+}
+
+export type Measured = Omit<BenchScenario, 'arms'> & { readonly arms: readonly Arm[] }
+
+function reportOf(
+  { name, title, demands, arms }: Measured,
+  all: readonly BenchFigure[],
+): { report: ScenarioReport; requirements: readonly BenchRequirement[]; missing: readonly string[] } {
+  const figures = all.filter(({ scenario }) => scenario === name)
+  const rounds = (arm: string, figure: string): readonly number[] =>
+    figures.find(one => one.arm === arm && one.figure === figure)?.rounds ?? []
+  // Skip a demand, with a warning, if it compares with an arm that this machine cannot run.
+  const isThere = ({ against }: Demand): boolean =>
+    against === undefined || arms.some(arm => arm.name === against)
+  const met = demands.filter(isThere).map(demand => {
+    const { figure, arm, against } = demand
+    const ratio = against === undefined ? null : compare(rounds(arm, figure), rounds(against, figure))
+    return { ...demand, ratio }
+  })
+  return {
+    report: {
+      name,
+      title,
+      arms: arms.map(arm => ({
+        name: arm.name,
+        title: arm.title,
+        figures: Object.fromEntries(
+          figures.filter(one => one.arm === arm.name).map(one => [one.figure, summarizeSamples(one.rounds)]),
+        ),
+      })),
+      ratios: met.flatMap(({ figure, arm, against, ratio }) =>
+        ratio === null ? [] : [{ figure, arm, against: against!, ratio }],
+      ),
+    },
+    requirements: met.map(({ figure, arm, against, limit, ratio }) => {
+      const own = rounds(arm, figure)
+      return ratio === null
+        ? overRounds(`${name}: ${arm}, ${figure}`, limit, '', own, median(own))
+        : overRounds(
+            `${name}: ${arm}, ${figure}, against ${against}`,
+            limit,
+            'times',
+            ratio.samples,
+            ratio.medianOfRatios,
+          )
+    }),
+    missing: demands
+      .filter(demand => !isThere(demand))
+      .map(({ against }) => `${name}: not compared with ${against}, which is not installed`),
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * Creates a measurement's namespaces and links, and removes them when it ends or fails.
+ * The next measurement removes any leftovers.
+ */
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { StackError } from '../../../stack/base/errors.ts'
+import { LinkControl } from '../../../stack/host/links.ts'
+import { createNamespace, deleteNamespace, listNamespaces } from '../../../stack/host/namespace.ts'
+import { inspectTunNode, readPrivileges } from '../../../stack/host/privilege.ts'
+import { MEMORY_DIRECTORY } from '../../../stack/host/shared-memory.ts'
+import { loadShim, type Shim } from '../../../stack/host/shim.ts'
+import { type PeerSite, TUN } from './peers.ts'
+
+const PREFIX = 'putnext-bench'
+const NAMESPACE = /^putnext-bench-(\d+)-[a-z]+$/
+const DIRECTORY = /^putnext-bench-(\d+)-\w{6}$/
+
+const HINT =
+  'run it as root; "putnext bench udp --inproc" and "putnext bench modules" measure without devices'
+
+/** @throws StackError `ERR_PERMISSION` that names what is missing, `ERR_SHIM_MISSING` */
+export function requirePrivileges(): Shim {
+  const { capabilities } = readPrivileges()
+  for (const needed of ['CAP_SYS_ADMIN', 'CAP_NET_ADMIN'] as const) {
+    if (!capabilities.includes(needed))
+      throw new StackError('ERR_PERMISSION', `measuring in namespaces needs ${needed}`, { hint: HINT })
+  }
+  const { state } = inspectTunNode()
+  if (state !== 'ok')
+    throw new StackError('ERR_PERMISSION', `measuring needs /dev/net/tun, which is ${state}`, { hint: HINT })
+  return loadShim()
+}
+
+/** Whether `name` contains the id of a process that no longer exists. */
+function isLeftOver(name: string, pattern: RegExp): boolean {
+  const pid = pattern.exec(name)?.[1]
+  return pid !== undefined && !existsSync(`/proc/${pid}`)
+}
+
+/**
+ * Removes leftovers of measurements whose process has exited. @returns the removed namespace names and directory paths
+ */
+export function pruneSites(shim: Shim): string[] {
+  const namespaces = listNamespaces().filter(name => isLeftOver(name, NAMESPACE))
+  for (const name of namespaces) deleteNamespace(shim, name)
+  const directories = [tmpdir(), MEMORY_DIRECTORY].flatMap(place =>
+    readdirSync(place)
+      .filter(name => isLeftOver(name, DIRECTORY))
+      .map(name => join(place, name)),
+  )
+  for (const path of directories) rmSync(path, { recursive: true, force: true })
+  return [...namespaces, ...directories]
+}
+
+export class BenchSite {
+  readonly shim: Shim
+  /** Directory for sockets and configuration files. */
+  readonly directory: string
+  /** Directory for memory-mapped files, on an in-memory file system. */
+  readonly memory: string
+  private readonly names: string[] = []
+  private closed = false
+
+  /** @throws StackError as {@link requirePrivileges} */
+  constructor(shim: Shim = requirePrivileges()) {
+    this.shim = shim
+    pruneSites(shim)
+    this.directory = mkdtempSync(join(tmpdir(), `${PREFIX}-${process.pid}-`))
+    this.memory = mkdtempSync(join(MEMORY_DIRECTORY, `${PREFIX}-${process.pid}-`))
+  }
+
+  /** Makes a namespace with its loopback up. @param label - lower-case letters */
+  namespace(label: string): PeerSite {
+    const name = `${PREFIX}-${process.pid}-${label}`
+    const namespace = createNamespace(this.shim, name)
+    this.names.push(name)
+    this.control(namespace, control => control.setUp('lo'))
+    return { shim: this.shim, namespace }
+  }
+
+  /** Makes a directory for one of several nodes that run at once, since each has a control socket. */
+  directoryOf(label: string): string {
+    const directory = join(this.directory, label)
+    mkdirSync(directory, { recursive: true })
+    return directory
+  }
+
+  /** Changes links, addresses and routes of a namespace. */
+  control<T>(namespace: string, change: (control: LinkControl) => T): T {
+    const control = new LinkControl(this.shim, namespace)
+    try {
+      return change(control)
+    } finally {
+      control.close()
+    }
+  }
+
+  /**
+   * Assigns the kernel's addresses to a peer's TUN device and brings it up. @param prefixes - addresses with prefix
+   * lengths
+   */
+  bringUp({ namespace }: PeerSite, ...prefixes: readonly string[]): void {
+    this.control(namespace, control => {
+      for (const prefix of prefixes) control.addAddress(TUN, prefix)
+      control.setUp(TUN)
+    })
+  }
+
+  /** Stop all processes before calling this. Closing twice is harmless. */
+  close(): void {
+    if (this.closed) return
+    this.closed = true
+    for (const name of this.names) deleteNamespace(this.shim, name)
+    for (const path of [this.directory, this.memory]) rmSync(path, { recursive: true, force: true })
+  }
+}

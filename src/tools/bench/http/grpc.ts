@@ -1,0 +1,75 @@
+/**
+ * The benchmark's calls over `@grpc/grpc-js`, which is installed only in a git clone of Putnext.
+ * Uses raw bytes, not Protocol Buffers.
+ */
+import type { Server } from '@grpc/grpc-js'
+import { StackError } from '../../../stack/base/errors.ts'
+import { BLOB_BYTES } from '../../distributed/bench/rpc/rpc-program.ts'
+import type { OneCall } from '../harness/loads.ts'
+
+const same = (bytes: Buffer): Buffer => bytes
+const method = (name: string) => ({
+  path: `/bench.Bench/${name}`,
+  requestStream: false,
+  responseStream: false,
+  requestSerialize: same,
+  requestDeserialize: same,
+  responseSerialize: same,
+  responseDeserialize: same,
+})
+const METHODS = { Nothing: method('Nothing'), Blob: method('Blob') }
+const NOTHING = Buffer.alloc(0)
+
+/** Whether the package is installed. */
+export async function hasGrpc(): Promise<boolean> {
+  return import('@grpc/grpc-js').then(
+    () => true,
+    () => false,
+  )
+}
+
+/** Creates a server for null calls and blobs. The server is not listening yet. */
+export async function makeGrpcServer(): Promise<Server> {
+  const { Server } = await import('@grpc/grpc-js')
+  const blob = Buffer.alloc(BLOB_BYTES, 'x')
+  const server = new Server()
+  type Answer = (error: null, value: Buffer) => void
+  server.addService(METHODS, {
+    Nothing: (_call: unknown, answer: Answer) => answer(null, NOTHING),
+    Blob: (_call: unknown, answer: Answer) => answer(null, blob),
+  })
+  return server
+}
+
+/** Serves gRPC on kernel sockets. */
+export async function serveGrpc(address: string, port: number): Promise<void> {
+  const { ServerCredentials } = await import('@grpc/grpc-js')
+  const server = await makeGrpcServer()
+  await new Promise<void>((resolve, reject) => {
+    server.bindAsync(`${address}:${port}`, ServerCredentials.createInsecure(), error =>
+      error === null ? resolve() : reject(error),
+    )
+  })
+}
+
+/** @param what - null calls or blobs */
+export async function callGrpc(
+  address: string,
+  port: number,
+  what: 'null' | 'blob',
+): Promise<{ call: OneCall; end(): void }> {
+  const { credentials, makeGenericClientConstructor } = await import('@grpc/grpc-js')
+  const Client = makeGenericClientConstructor(METHODS, 'Bench')
+  const client = new Client(`${address}:${port}`, credentials.createInsecure())
+  const name = what === 'null' ? 'Nothing' : 'Blob'
+  type Unary = (argument: Buffer, done: (error: Error | null, value?: Buffer) => void) => void
+  const unary = (client[name] as unknown as Unary).bind(client)
+  const call = (): Promise<number | undefined> =>
+    new Promise((resolve, reject) => {
+      unary(NOTHING, (error, value) => {
+        if (error !== null) reject(new StackError('ERR_HOST', `grpc: ${error.message}`, { cause: error }))
+        else resolve(what === 'blob' ? value!.length : undefined)
+      })
+    })
+  return { call, end: () => client.close() }
+}

@@ -1,0 +1,103 @@
+/**
+ * `putnext bench http`: sends HTTP/1.1, HTTP/2 and gRPC requests to the same server on a node's stack and on kernel
+ * sockets. The client uses kernel sockets. Needs root and a TUN device.
+ */
+import { createRequire } from 'node:module'
+import { type Arm, type LoadTimes, limitMsOf } from '../harness/harness.ts'
+import type { FlightResult } from '../harness/loads.ts'
+import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from '../harness/network.ts'
+import { atEnd } from '../harness/peers.ts'
+import { EndProcess } from '../harness/processes.ts'
+import {
+  type BenchScenario,
+  chooseScenarios,
+  runScenarios,
+  type ScenarioOptions,
+  type SuiteReport,
+} from '../harness/scenario-run.ts'
+import type { BenchSite } from '../harness/site.ts'
+import { type CallKind, PORT_CALLS } from './calls.ts'
+import { requireWrk, runWrk } from './wrk.ts'
+
+/** Requests in flight in the concurrent load. HTTP/1.1 uses a connection for each; the others share one. */
+const MANY = 50
+const ONE_RATE = 'calls/s, one at a time'
+const MANY_RATE = `calls/s, ${MANY} in flight`
+
+/** Packages that scenarios need. They are installed only in a git clone of Putnext. */
+const PACKAGES: Readonly<Record<string, string>> = { express: 'express', grpc: '@grpc/grpc-js' }
+
+function canRun({ name }: BenchScenario): boolean {
+  const needed = PACKAGES[name]
+  try {
+    if (needed !== undefined) createRequire(import.meta.url).resolve(needed)
+    return true
+  } catch {
+    return false
+  }
+}
+
+const usesWrk = (kind: string): boolean => kind === 'http1' || kind === 'express'
+
+function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind: CallKind): Arm {
+  const { left, right } = ensurePair(site, 'http')
+  const isStack = name === 'stack'
+  const address = isStack ? RIGHT_STACK : RIGHT_KERNEL
+  const server = new EndProcess(right, {
+    calls: { kind, address: RIGHT_KERNEL },
+    ...(isStack ? { stack: pairStack(right, 'right') } : {}),
+  })
+  const client = new EndProcess(left, { calls: { kind, address: null } })
+  const load = async (inFlight: number, times: LoadTimes): Promise<number> => {
+    if (usesWrk(kind)) return runWrk(atEnd(left, 'near'), `http://${address}:${PORT_CALLS}/`, inFlight, times)
+    const { seconds, warmupSeconds } = times
+    const question = { ask: 'flight', address, inFlight, seconds, warmupSeconds } as const
+    const limitMs = limitMsOf({ seconds, warmupSeconds })
+    return (await client.ask<FlightResult>(question, limitMs)).perSecond
+  }
+  return {
+    name,
+    title,
+    parts: usesWrk(kind) ? [server] : [server, client],
+    run: async times => {
+      // Run the concurrent load first: V8 needs some ten thousand gRPC calls to warm up, too many to make one at a
+      // time.
+      const many = await load(MANY, times)
+      return { [ONE_RATE]: await load(1, times), [MANY_RATE]: many }
+    },
+  }
+}
+
+const scenario = (name: CallKind, title: string, server: string, manyAtLeast = 1): BenchScenario => ({
+  name,
+  title,
+  keep: true,
+  demands: [ONE_RATE, MANY_RATE].map(figure => ({
+    figure,
+    arm: 'stack',
+    against: 'kernel',
+    limit: { atLeast: figure === MANY_RATE ? manyAtLeast : 1 },
+  })),
+  arms: site => [
+    httpArm(site, 'stack', `${server} on a node's stack`, name),
+    httpArm(site, 'kernel', `${server} on the kernel's sockets`, name),
+  ],
+})
+
+const SCENARIOS: readonly BenchScenario[] = [
+  scenario('http1', `requests of HTTP/1.1 from wrk, on 1 connection and on ${MANY}`, 'node:http', 1.2),
+  scenario('express', 'the same requests to a route of an Express application', 'Express'),
+  scenario('http2', 'requests of HTTP/2 from node:http2, on one connection', 'node:http2'),
+  scenario('grpc', 'null calls of gRPC from @grpc/grpc-js, on one connection', '@grpc/grpc-js'),
+]
+
+/**
+ * @throws StackError `ERR_NOT_FOUND` if wrk is needed but missing, `ERR_BAD_ARGUMENT` for an unknown scenario; see
+ * {@link runScenarios}
+ */
+export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
+  const chosen = chooseScenarios('http', SCENARIOS.filter(canRun), options.only)
+  if (chosen.some(({ name }) => usesWrk(name))) requireWrk()
+  // V8 compiles on the server's processor, and after 15,000 calls of HTTP/2 it still takes a tenth of it.
+  return runScenarios('http', chosen, 2, { rounds: 5, seconds: 2, warmupSeconds: 4, ...options })
+}

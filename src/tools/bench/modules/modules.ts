@@ -1,0 +1,160 @@
+/**
+ * `putnext bench modules`: measures the cost of a module on a message's path, and of message operations. Runs in
+ * process without a device, on streams with 0 to 16 no-op modules, and fits the cost per module.
+ */
+import { StackError } from '../../../stack/base/errors.ts'
+import { discardDriver } from '../../../stack/driver/null.ts'
+import { shimMemory } from '../../../stack/driver/shim-memory.ts'
+import { tryShim } from '../../../stack/host/shim.ts'
+import { Lockstep } from '../../../stack/streams/lockstep.ts'
+import { Arena } from '../../../stack/streams/mblk/arena.ts'
+import { allocb, HEADROOM_BYTES } from '../../../stack/streams/mblk/index.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { Stream } from '../../../stack/streams/stream.ts'
+import { type Arm, measure } from '../harness/harness.ts'
+import { HEAP_BYTES_MAX, type HeapGrowth, HeapWatch, heapGrowth } from '../harness/heap.ts'
+import { describeMachine, type MachineInfo, warningsOf } from '../harness/machine.ts'
+import { priced, type Repeated } from '../harness/priced.ts'
+import type { OnProgress } from '../harness/progress.ts'
+import { type BenchRequirement, byMedian, overRounds } from '../harness/requirements.ts'
+import { fitLine, type Summary, summarizeSamples } from '../harness/statistics.ts'
+import { NULL_MODULES } from './null-modules.ts'
+import { makeOperations } from './operations.ts'
+
+export interface ModulesBenchOptions {
+  /** Number of rounds. Default: 7. Fewer than 5 are inconclusive. */
+  readonly rounds?: number
+  /** Duration of each point in a round; 0.2 by default. */
+  readonly seconds?: number
+  /** Messages sent between the two heap samples of each round. Default: 1,000,000. */
+  readonly heapMessages?: number
+  readonly signal?: AbortSignal
+  readonly onProgress?: OnProgress
+}
+
+export interface ModulesReport {
+  readonly kind: 'modules'
+  readonly machine: MachineInfo
+  readonly rounds: number
+  readonly seconds: number
+  /**
+   * Nanoseconds to allocate a message and pass it from the head through `modules` modules to a driver that frees it.
+   */
+  readonly points: readonly { readonly modules: number; readonly nanoseconds: Summary }[]
+  /** Nanoseconds per module: the slope of a line fitted to `points`, per round. */
+  readonly slope: Summary
+  readonly operations: readonly { readonly name: string; readonly nanoseconds: Summary }[]
+  /** Implementation that copies bytes: the native shim (for 256 bytes or more), or portable code. */
+  readonly memory: 'shim' | 'portable'
+  /** Heap growth with all 16 modules, per round. */
+  readonly heap: readonly HeapGrowth[]
+  readonly requirements: readonly BenchRequirement[]
+  readonly warnings: readonly string[]
+}
+
+const ROUNDS = 7
+const SECONDS = 0.2
+const MODULE_COUNTS = [0, 1, 2, 4, 8, 16] as const
+const PAYLOAD_BYTES = 64
+const ARENA_BYTES = 8 * 1024 * 1024
+const MODULE_NANOSECONDS_MAX = 5
+/** Warm-up in seconds, capped at the measuring time of one point. */
+const WARMUP_SECONDS = 0.15
+const HEAP_MESSAGES = 1_000_000
+
+/** @throws the signal's abort reason, or StackError `ERR_BAD_ARGUMENT` */
+export async function run(options: ModulesBenchOptions = {}): Promise<ModulesReport> {
+  const { rounds = ROUNDS, seconds = SECONDS, heapMessages = HEAP_MESSAGES, signal, onProgress } = options
+  if (!(rounds >= 1) || !(seconds > 0))
+    throw new StackError('ERR_BAD_ARGUMENT', 'a measurement needs at least one round, and time')
+  const machine = describeMachine()
+  const arena = new Arena({ sizeBytes: ARENA_BYTES })
+  const shim = tryShim()
+  const arenaId = shim?.bindArena(arena.bytes) ?? -1
+  if (shim !== null) arena.memory = shimMemory(shim, arena, arenaId)
+  const runtime = new Lockstep(arena).add(1)
+  const streams = MODULE_COUNTS.map(count => openStream(runtime, count))
+  const made = makeOperations(runtime)
+  const watch = new HeapWatch()
+  const heap: HeapGrowth[] = []
+  try {
+    const send = streams.map(sender)
+    const arms = [
+      ...send.map((one, i) => priced(`through ${MODULE_COUNTS[i]} modules`, one)),
+      ...made.all.map(one => priced(one.name, one.run)),
+    ]
+    const longest = send.at(-1)!
+    const times = { seconds, warmupSeconds: 0, stepSeconds: seconds, signal, onProgress }
+    // Warm up twice: in the first pass, V8 optimizes for the first stream before it has seen the other streams.
+    const warmUp = { ...times, rounds: 2, seconds: Math.min(WARMUP_SECONDS, seconds) }
+    await measure([{ name: 'warm-up', arms }], warmUp)
+    longest(heapMessages)
+    arms.push(heapArm(watch, longest, heapMessages, heap))
+    const figures = await measure([{ name: 'modules', arms }], { ...times, rounds })
+    const roundsOf = (name: string): readonly number[] => figures.find(({ arm }) => arm === name)!.rounds
+    const through = MODULE_COUNTS.map(count => roundsOf(`through ${count} modules`))
+    const inRound = (round: number): number[] => through.map(one => one[round]!)
+    const slopes = Array.from({ length: rounds }, (_, round) => fitLine(MODULE_COUNTS, inRound(round)).slope)
+    const slope = summarizeSamples(slopes)
+    const allocated = heap.map(({ allocatedPerPacket }) => allocatedPerPacket)
+    return {
+      kind: 'modules',
+      machine,
+      rounds,
+      seconds,
+      points: MODULE_COUNTS.map((modules, i) => ({ modules, nanoseconds: summarizeSamples(through[i]!) })),
+      slope,
+      operations: made.all.map(({ name, less }) => {
+        const off = less === undefined ? undefined : roundsOf(less)
+        const samples = roundsOf(name).map((price, round) => price - (off?.[round] ?? 0))
+        return { name, nanoseconds: summarizeSamples(samples) }
+      }),
+      memory: shim === null ? 'portable' : 'shim',
+      heap,
+      requirements: [
+        overRounds('a null module', { atMost: MODULE_NANOSECONDS_MAX }, 'ns a message', slopes, slope.median),
+        byMedian('heap allocated by message', { atMost: HEAP_BYTES_MAX }, 'bytes', allocated),
+      ],
+      warnings: warningsOf(machine, rounds, [['the slope', slope]]),
+    }
+  } finally {
+    watch.close()
+    made.close()
+    for (const stream of streams) stream.close()
+    runtime.turn()
+    arena.assertWhole()
+    shim?.releaseArena(arenaId)
+  }
+}
+
+/** Adds to `heap` the growth over `messages` messages, once in each round. */
+const heapArm = (watch: HeapWatch, send: Repeated, messages: number, heap: HeapGrowth[]): Arm => ({
+  name: 'heap',
+  title: 'the heap',
+  parts: [],
+  run: async () => {
+    const before = await watch.collected()
+    send(messages)
+    const after = await watch.now()
+    heap.push(heapGrowth(before, after, await watch.collected(), messages))
+    return {}
+  },
+})
+
+function openStream(runtime: Runtime, count: number): Stream {
+  const stream = Stream.open(runtime, discardDriver, { name: `null-${count}` })
+  for (const info of NULL_MODULES.slice(0, count)) stream.push(info)
+  return stream
+}
+
+/** Sends messages down a stream. */
+const sender =
+  (stream: Stream): Repeated =>
+  messages => {
+    const { arena } = stream.runtime
+    for (let i = 0; i < messages; i++) {
+      const mp = allocb(arena, PAYLOAD_BYTES, HEADROOM_BYTES)!
+      mp.wptr += PAYLOAD_BYTES
+      stream.putmsg(mp)
+    }
+  }

@@ -1,0 +1,151 @@
+/** The message operations that `bench modules` times, each as a loop over preallocated messages. */
+import { assert } from '../../../stack/base/assert.ts'
+import { IPV4_HEADER_SIZE } from '../../../stack/base/wire.ts'
+import { discardDriver } from '../../../stack/driver/null.ts'
+import type { Arena } from '../../../stack/streams/mblk/arena.ts'
+import {
+  adjmsg,
+  allocb,
+  copyBytes,
+  dupb,
+  dupmsg,
+  freeb,
+  freemsg,
+  HEADROOM_BYTES,
+  linkb,
+  type Mblk,
+  prepend,
+  pullupmsg,
+} from '../../../stack/streams/mblk/index.ts'
+import { getq, putq } from '../../../stack/streams/queue.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { Stream } from '../../../stack/streams/stream.ts'
+
+/** An operation to be timed. */
+export interface PricedOperation {
+  readonly name: string
+  /** Name of another operation that this one includes. Its cost is subtracted. */
+  readonly less?: string
+  /** Runs the operation `count` times. */
+  readonly run: (count: number) => void
+}
+
+interface Operations {
+  readonly all: readonly PricedOperation[]
+  readonly close: () => void
+}
+
+const PAYLOAD_BYTES = 64
+const COPY_BYTES = [64, 1_500, 65_536] as const
+
+export function makeOperations(runtime: Runtime): Operations {
+  const { arena } = runtime
+  const mp = filled(arena, PAYLOAD_BYTES)
+  const two = makeChain(arena)
+  const stream = Stream.open(runtime, discardDriver, { name: 'queue' })
+  const all: PricedOperation[] = [
+    { name: 'allocb + freeb', run: count => allocAndFree(arena, count) },
+    { name: 'dupb + freeb', run: count => dupAndFree(mp, count) },
+    { name: 'dupmsg of a chain of two + freemsg', run: count => dupChain(two, count) },
+    { name: 'split of a message in two', run: count => split(mp, count) },
+    { name: 'prepend of 20 bytes', run: count => prependInPlace(mp, count) },
+    { name: 'adjmsg of 20 bytes', run: count => trim(mp, count) },
+    { name: 'a chain of two, made and freed', run: count => chain(arena, count) },
+    {
+      name: 'pullupmsg(64) of a chain of two',
+      less: 'a chain of two, made and freed',
+      run: count => pullUp(arena, count),
+    },
+    { name: 'putq + getq', run: count => queueAndTake(stream, mp, count) },
+    ...COPY_BYTES.map(bytes => copyOperation(arena, bytes)),
+  ]
+  const close = (): void => {
+    freemsg(mp)
+    freemsg(two)
+    stream.close()
+  }
+  return { all, close }
+}
+
+function filled(arena: Arena, bytes: number): Mblk {
+  const mp = allocb(arena, bytes, HEADROOM_BYTES)
+  assert(mp !== null, 'the arena of a measurement is empty')
+  mp.wptr += bytes
+  return mp
+}
+
+function allocAndFree(arena: Arena, count: number): void {
+  for (let i = 0; i < count; i++) freeb(allocb(arena, PAYLOAD_BYTES, HEADROOM_BYTES)!)
+}
+
+function dupAndFree(mp: Mblk, count: number): void {
+  for (let i = 0; i < count; i++) freeb(dupb(mp)!)
+}
+
+function dupChain(mp: Mblk, count: number): void {
+  for (let i = 0; i < count; i++) freemsg(dupmsg(mp)!)
+}
+
+/** Splits a block as TCP splits queued data: duplicates it (`dupb`) and trims both halves. Then undoes the split. */
+function split(mp: Mblk, count: number): void {
+  const { wptr } = mp
+  const middle = mp.rptr + (PAYLOAD_BYTES >> 1)
+  for (let i = 0; i < count; i++) {
+    const rest = dupb(mp)!
+    mp.wptr = middle
+    rest.rptr = middle
+    mp.wptr = wptr
+    freeb(rest)
+  }
+}
+
+function prependInPlace(mp: Mblk, count: number): void {
+  for (let i = 0; i < count; i++) {
+    const same = prepend(mp, IPV4_HEADER_SIZE)
+    assert(same === mp, 'prepend did not find its headroom')
+    mp.rptr += IPV4_HEADER_SIZE
+  }
+}
+
+function trim(mp: Mblk, count: number): void {
+  for (let i = 0; i < count; i++) {
+    adjmsg(mp, IPV4_HEADER_SIZE)
+    mp.rptr -= IPV4_HEADER_SIZE
+  }
+}
+
+/** Builds a chain of a 20-byte header followed by data. */
+function makeChain(arena: Arena): Mblk {
+  const head = filled(arena, IPV4_HEADER_SIZE)
+  linkb(head, filled(arena, PAYLOAD_BYTES))
+  return head
+}
+
+function chain(arena: Arena, count: number): void {
+  for (let i = 0; i < count; i++) freemsg(makeChain(arena))
+}
+
+function pullUp(arena: Arena, count: number): void {
+  for (let i = 0; i < count; i++) freemsg(pullupmsg(makeChain(arena), PAYLOAD_BYTES)!)
+}
+
+/** Times `putq` and `getq` alone: the service procedure never runs, because the loop does not yield to the runtime. */
+function queueAndTake(stream: Stream, mp: Mblk, count: number): void {
+  const q = stream.bottom
+  for (let i = 0; i < count; i++) {
+    putq(q, mp)
+    getq(q)
+  }
+}
+
+function copyOperation(arena: Arena, bytes: number): PricedOperation {
+  const run = (count: number): void => {
+    const from = filled(arena, bytes)
+    const to = filled(arena, bytes)
+    const target = to.dblk.bytes
+    for (let i = 0; i < count; i++) copyBytes(arena, 'stack', target, to.rptr, from.bytes, from.rptr, bytes)
+    freemsg(from)
+    freemsg(to)
+  }
+  return { name: `copy of ${bytes.toLocaleString('en')} bytes`, run }
+}

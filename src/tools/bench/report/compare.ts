@@ -1,0 +1,217 @@
+/**
+ * `putnext bench compare`: compares two runs of one benchmark, from two commits or two machines. Their rounds were not
+ * interleaved, so it compares ranges instead of rounds and ignores differences within a tolerance.
+ */
+import { StackError } from '../../../stack/base/errors.ts'
+import { type BenchFigure, type Better, figureInfo, figureName } from '../harness/figures.ts'
+import { ROUNDS_MIN, type Summary, summarizeSamples } from '../harness/statistics.ts'
+import { digits, rangeText } from './numbers.ts'
+import { type BenchRun, runOf } from './run.ts'
+import { type BenchReport, reportIn } from './saved.ts'
+import { cellOf, textTable, verdictText } from './tables.ts'
+
+/** How the second run compares with the first. `unclear`: the ranges overlap, or there are too few rounds. */
+export type Trend = 'better' | 'worse' | 'same' | 'changed' | 'unclear'
+
+interface ComparedRow {
+  readonly name: string
+  readonly better: Better
+  readonly a: Summary
+  readonly b: Summary
+  /** Median of B divided by median of A. Null if A's median is 0 or negative, which noise around 0 can cause. */
+  readonly ratio: number | null
+  /** The smallest and largest ratio consistent with the rounds. */
+  readonly range: readonly [number, number] | null
+  readonly change: Trend
+}
+
+export interface Comparison {
+  readonly kind: 'compare'
+  readonly of: BenchReport['kind']
+  readonly a: RunHead
+  readonly b: RunHead
+  /** Smallest relative difference that counts as a change, from 0 to 1. */
+  readonly tolerance: number
+  readonly rows: readonly ComparedRow[]
+  /** Verdicts on which the two runs differ. */
+  readonly conclusions: readonly { readonly name: string; readonly a: string; readonly b: string }[]
+  /** Number of conclusions present in both runs, whether or not they agree. */
+  readonly concluded: number
+  readonly onlyInA: readonly string[]
+  readonly onlyInB: readonly string[]
+  /** Reasons why the two runs may not be comparable. */
+  readonly warnings: readonly string[]
+}
+
+interface RunHead {
+  readonly name: string
+  readonly machine: string
+  readonly startedAt: string
+  readonly commit: string | null
+  readonly rounds: number
+}
+
+interface CompareOptions {
+  readonly names: readonly [string, string]
+  /** Smallest relative difference that counts as a change. Default: 0.05. */
+  readonly tolerance?: number
+}
+
+const TOLERANCE = 0.05
+
+/**
+ * @param a - the first run's document, with or without its envelope
+ * @throws StackError `ERR_BAD_ARGUMENT` if either document is not a report, or they come from different benchmarks
+ */
+export function compareRuns(
+  a: unknown,
+  b: unknown,
+  { names, tolerance = TOLERANCE }: CompareOptions,
+): Comparison {
+  const [first, second] = [reportIn(a, names[0]), reportIn(b, names[1])]
+  if (first.kind !== second.kind)
+    throw new StackError(
+      'ERR_BAD_ARGUMENT',
+      `${names[0]} is of bench ${first.kind}, ${names[1]} of bench ${second.kind}`,
+    )
+  const [runA, runB] = [runOf(first), runOf(second)]
+  const [ofA, ofB] = [byName(runA), byName(runB)]
+  const verdictsB = conclusionsOf(runB)
+  const both = [...conclusionsOf(runA)].flatMap(([name, verdict]) => {
+    const other = verdictsB.get(name)
+    return other === undefined ? [] : [{ name, a: verdict, b: other }]
+  })
+  return {
+    kind: 'compare',
+    of: first.kind,
+    a: headOf(first, names[0]),
+    b: headOf(second, names[1]),
+    tolerance,
+    rows: [...ofA].flatMap(([name, figure]) => {
+      const other = ofB.get(name)
+      return other === undefined ? [] : [rowOf(name, figure, other, tolerance)]
+    }),
+    conclusions: both.filter(one => one.a !== one.b),
+    concluded: both.length,
+    onlyInA: [...ofA.keys()].filter(name => !ofB.has(name)),
+    onlyInB: [...ofB.keys()].filter(name => !ofA.has(name)),
+    warnings: warningsOf(first, second),
+  }
+}
+
+const byName = ({ figures }: BenchRun): Map<string, BenchFigure> =>
+  new Map(figures.map(one => [`${one.scenario}: ${one.arm}, ${figureName(one.figure)}`, one]))
+
+/** Verdicts of the requirements and of the comparisons within the run, by name. */
+const conclusionsOf = ({ requirements, ratios }: BenchRun): Map<string, string> =>
+  new Map(
+    [...requirements, ...ratios.filter(({ verdict }) => verdict !== '')].map(one => [one.name, one.verdict]),
+  )
+
+function headOf(report: BenchReport, name: string): RunHead {
+  const { processor, processors, kernel, node, startedAt } = report.machine
+  return {
+    name,
+    machine: `${processor}, ${processors} processors, Linux ${kernel}, Node ${node}`,
+    startedAt,
+    commit: report.kind === 'copies' ? report.commit : null,
+    rounds: report.rounds,
+  }
+}
+
+function rowOf(
+  name: string,
+  { figure, rounds }: BenchFigure,
+  other: BenchFigure,
+  tolerance: number,
+): ComparedRow {
+  const [a, b] = [summarizeSamples(rounds), summarizeSamples(other.rounds)]
+  const { better } = figureInfo(figure)
+  const ratio = a.min > 0 && b.min > 0 ? b.median / a.median : null
+  const range = ratio === null ? null : ([b.min / a.max, b.max / a.min] as const)
+  return { name, better, a, b, ratio, range, change: changeOf(a, b, better, tolerance) }
+}
+
+/** @param tolerance - smallest relative difference that counts, from 0 to 1 */
+export function changeOf(a: Summary, b: Summary, better: Better, tolerance: number): Trend {
+  const isCount = a.spread === 0 && b.spread === 0
+  if (isCount && a.median === b.median) return 'same'
+  const near = (x: number, y: number): boolean => Math.abs(x - y) <= tolerance * Math.abs(y)
+  if (near(b.min, a.max) && near(b.max, a.min)) return 'same'
+  const isMore = b.min > a.max
+  const isApart = isMore || b.max < a.min
+  const rounds = Math.min(a.samples.length, b.samples.length)
+  if (!isApart || (rounds < ROUNDS_MIN && !isCount)) return 'unclear'
+  if (near(b.median, a.median)) return 'same'
+  if (better === null) return 'changed'
+  return (better === 'more') === isMore ? 'better' : 'worse'
+}
+
+function warningsOf(a: BenchReport, b: BenchReport): string[] {
+  const warnings: string[] = []
+  const say = (what: string, one: unknown, other: unknown): void => {
+    if (one !== other) warnings.push(`${what} differ: ${one} and ${other}`)
+  }
+  say('the processors', a.machine.processor, b.machine.processor)
+  say('the numbers of processors', a.machine.processors, b.machine.processors)
+  say('the kernels', a.machine.kernel, b.machine.kernel)
+  say('the versions of Node', a.machine.node, b.machine.node)
+  say('the seconds of a measurement', a.seconds, b.seconds)
+  if ('mode' in a && 'mode' in b) say('the modes', a.mode, b.mode)
+  if (a.kind === 'copies' && b.kind === 'copies') say('the sizes of messages', a.messageBytes, b.messageBytes)
+  for (const [name, { machine, rounds }] of [['A', a] as const, ['B', b] as const]) {
+    if (machine.busy)
+      warnings.push(`the machine of ${name} was busy when it began (load ${machine.load.toFixed(1)})`)
+    if (rounds < ROUNDS_MIN)
+      warnings.push(
+        `${name} has ${rounds} rounds: what differs from round to round is not decided below ${ROUNDS_MIN}`,
+      )
+  }
+  return warnings
+}
+
+// ---- for people
+
+const changeText = (change: Trend): string => (change === 'worse' ? 'WORSE' : verdictText(change))
+
+/** @param all - show every figure, not only those that changed */
+export function comparisonText(comparison: Comparison, all: boolean): string {
+  const { of, a, b, rows, onlyInA, onlyInB, tolerance } = comparison
+  const shown = all ? rows : rows.filter(({ change }) => change !== 'same' && change !== 'unclear')
+  const counts = (['better', 'worse', 'same', 'changed', 'unclear'] as const)
+    .map(change => [rows.filter(row => row.change === change).length, changeText(change)] as const)
+    .filter(([count]) => count > 0)
+  const only = (letter: string, names: readonly string[]): string =>
+    names.length === 0 ? '' : `Only in ${letter}: ${names.join('; ')}`
+  const cells = shown.map(row => [
+    row.name,
+    cellOf(row.a),
+    cellOf(row.b),
+    row.ratio === null ? '' : digits(row.ratio),
+    row.range === null ? '' : rangeText(...row.range),
+    changeText(row.change),
+  ])
+  return [
+    `bench ${of}\n${headText('A', a)}\n${headText('B', b)}`,
+    `${rows.length} figures: ${counts.map(count => count.join(' ')).join(', ')}. Medians of B over those of A; what differs by ${digits(tolerance * 100)} % or less is the same.`,
+    shown.length === 0 ? '' : textTable({ head: ['', 'A', 'B', 'B / A', 'range', ''], rows: cells }),
+    conclusionsText(comparison),
+    only('A', onlyInA),
+    only('B', onlyInB),
+  ]
+    .filter(text => text !== '')
+    .join('\n\n')
+}
+
+const headText = (letter: string, { name, machine, startedAt, commit, rounds }: RunHead): string =>
+  `${letter}: ${name}, ${startedAt.slice(0, 10)}${commit === null ? '' : `, commit ${commit.slice(0, 12)}`}, ${rounds} rounds; ${machine}`
+
+function conclusionsText({ conclusions, concluded }: Comparison): string {
+  if (concluded === 0) return ''
+  if (conclusions.length === 0) return `Both runs come to the same conclusions, all ${concluded}.`
+  // An unclear verdict in one run does not contradict the other run.
+  const moved = conclusions.filter(({ a, b }) => a !== 'unclear' && b !== 'unclear')
+  const undecided = conclusions.filter(one => !moved.includes(one))
+  const rows = [...moved, ...undecided].map(({ name, a, b }) => [name, verdictText(a), verdictText(b)])
+  return `${moved.length} of ${concluded} conclusions moved, and ${undecided.length} only one run could draw:\n${textTable({ head: ['', 'A', 'B'], rows })}`
+}

@@ -1,0 +1,290 @@
+/** Converts the report of any benchmark to a common shape: figures by scenario and arm. */
+import type { CopiesCrossover, CopiesResult } from '../copies/copies-result.ts'
+import type { BenchFigure } from '../harness/figures.ts'
+import type { MachineInfo } from '../harness/machine.ts'
+import type { BenchRequirement } from '../harness/requirements.ts'
+import type { SuiteReport } from '../harness/scenario-run.ts'
+import type { Ratio, Summary } from '../harness/statistics.ts'
+import type { ModulesReport } from '../modules/modules.ts'
+import type { UdpReport } from '../udp/udp.ts'
+import type { Ratios } from '../udp/udp-report.ts'
+import type { BenchReport } from './saved.ts'
+
+/** A scenario, shown in a table of its own. */
+export interface ScenarioTable {
+  readonly name: string
+  readonly title: string
+  readonly arms: readonly {
+    readonly name: string
+    readonly title: string
+    /** Non-numeric results by name, shown as the last columns. */
+    readonly words?: Readonly<Record<string, string>>
+  }[]
+  /** Figures that are shown; all by default. */
+  readonly columns?: readonly string[]
+}
+
+/** The ratio of one arm to another. */
+interface Compared {
+  /** Name of the comparison; the requirement's name if it has one. */
+  readonly name: string
+  readonly scenario: string
+  readonly figure: string
+  readonly arm: string
+  readonly against: string
+  readonly ratio: Ratio
+  readonly verdict: string
+}
+
+export interface BenchRun {
+  readonly kind: BenchReport['kind']
+  readonly machine: MachineInfo
+  readonly rounds: number
+  readonly seconds: number
+  /** Other conditions that the figures depend on, in words. */
+  readonly setting: string
+  readonly figures: readonly BenchFigure[]
+  readonly scenarios: readonly ScenarioTable[]
+  readonly ratios: readonly Compared[]
+  readonly requirements: readonly BenchRequirement[]
+}
+
+type RunSummary = Pick<BenchRun, 'setting' | 'figures' | 'scenarios' | 'ratios'>
+
+export function runOf(report: BenchReport): BenchRun {
+  const { kind, machine, rounds, seconds, requirements } = report
+  const summary = summaryOf(report)
+  const figures = summary.figures
+    // Drop unmeasured values: JSON cannot represent NaN or infinity.
+    .map(figure => ({ ...figure, rounds: figure.rounds.filter(Number.isFinite) }))
+    .filter(figure => figure.rounds.length > 0)
+  return { kind, machine, rounds, seconds, requirements, ...summary, figures }
+}
+
+function summaryOf(report: BenchReport): RunSummary {
+  switch (report.kind) {
+    case 'copies':
+      return ofCopies(report)
+    case 'modules':
+      return ofModules(report)
+    case 'udp':
+      return ofUdp(report)
+    default:
+      return ofScenarios(report)
+  }
+}
+
+const figure = (scenario: string, arm: string, name: string, { samples }: Summary): BenchFigure => ({
+  scenario,
+  arm,
+  figure: name,
+  rounds: samples,
+})
+
+const named = (names: readonly string[]): ScenarioTable['arms'] => names.map(name => ({ name, title: name }))
+
+function ofScenarios({ scenarios, placement }: SuiteReport): RunSummary {
+  return {
+    setting: placement,
+    scenarios: scenarios.map(({ name, title, arms }) => ({ name, title: `${name}: ${title}`, arms })),
+    figures: scenarios.flatMap(({ name, arms }) =>
+      arms.flatMap(arm =>
+        Object.entries(arm.figures).map(([what, summary]) => figure(name, arm.name, what, summary)),
+      ),
+    ),
+    ratios: scenarios.flatMap(({ name: scenario, ratios = [] }) =>
+      ratios.map(one => ({
+        ...one,
+        name: `${scenario}: ${one.arm}, ${one.figure}, against ${one.against}`,
+        scenario,
+        verdict: '',
+      })),
+    ),
+  }
+}
+
+const MODULES = 'modules'
+const CALLS = 'calls'
+
+/** Figures for module cost and message operations, which `bench copies` reports too. */
+function ofPrices(
+  points: readonly { readonly modules: number; readonly nanoseconds: Summary }[],
+  slope: Summary | null,
+  operations: ModulesReport['operations'],
+): Pick<RunSummary, 'figures' | 'scenarios'> {
+  const time = (scenario: string, arm: string, summary: Summary): BenchFigure =>
+    figure(scenario, arm, 'nanoseconds', summary)
+  const through = points.map(({ modules, nanoseconds }) =>
+    time(MODULES, `through ${modules} modules`, nanoseconds),
+  )
+  const each = slope === null ? [] : [time(MODULES, 'each module', slope)]
+  const calls = operations.map(({ name, nanoseconds }) => time(CALLS, name, nanoseconds))
+  const scenario = (name: string, title: string, figures: readonly BenchFigure[]): ScenarioTable[] =>
+    figures.length === 0 ? [] : [{ name, title, arms: named(figures.map(({ arm }) => arm)) }]
+  return {
+    figures: [...through, ...each, ...calls],
+    scenarios: [
+      ...scenario(MODULES, 'a message on its way', [...through, ...each]),
+      ...scenario(CALLS, 'calls on messages', calls),
+    ],
+  }
+}
+
+const ofModules = ({ points, slope, operations, memory }: ModulesReport): RunSummary => ({
+  ...ofPrices(points, slope, operations),
+  setting: `bytes moved by: ${memory}`,
+  ratios: [],
+})
+
+const UDP = 'udp'
+const INSIDE = 'inside'
+
+function ofUdp(report: UdpReport): RunSummary {
+  const { bytes, window, family } = report
+  const setting = `UDP over IPv${family}, ${bytes} bytes, ${window} in flight`
+  const title = 'echoes'
+  const figuresOf = (arm: string, given: object): BenchFigure[] =>
+    Object.entries(given as Readonly<Record<string, Summary>>).flatMap(([name, summary]) =>
+      /^(window|pingpong)P/.test(name) ? [figure(UDP, arm, name, summary)] : [],
+    )
+  if (report.mode === 'inproc') {
+    const arms = [{ name: 'inproc', title: 'two stacks in one process' }]
+    return {
+      setting,
+      scenarios: [{ name: UDP, title, arms }],
+      figures: figuresOf('inproc', report),
+      ratios: [],
+    }
+  }
+  const { candidates, ratios, lingeringRatios, counted, steady } = report
+  const counts = Object.entries({ ...counted, steady }).filter(([, rounds]) => rounds.length > 0)
+  return {
+    setting,
+    scenarios: [
+      { name: UDP, title, arms: candidates },
+      { name: INSIDE, title: 'inside the node, by datagram', arms: named(counts.map(([load]) => load)) },
+    ],
+    figures: [
+      ...candidates.flatMap(one => [
+        ...figuresOf(one.name, one),
+        { scenario: UDP, arm: one.name, figure: 'lost', rounds: [one.lost] },
+      ]),
+      ...counts.flatMap(([load, rounds]) => [
+        ...(['stack', 'edge', 'kernel'] as const).map(place => ({
+          scenario: INSIDE,
+          arm: load,
+          figure: `copies: ${place}`,
+          rounds: rounds.map(({ copies }) => copies.perDatagram[place].calls),
+        })),
+        ...(['keptPerPacket', 'allocatedPerPacket'] as const).map(key => ({
+          scenario: INSIDE,
+          arm: load,
+          figure: key === 'keptPerPacket' ? 'heap that stays, bytes' : 'heap allocated, bytes',
+          rounds: rounds.map(({ heap }) => heap[key]),
+        })),
+      ]),
+    ],
+    ratios: [...udpRatios('ceiling', ratios), ...udpRatios('lingering', lingeringRatios)],
+  }
+}
+
+function udpRatios(against: 'ceiling' | 'lingering', of: Ratios): Compared[] {
+  const compared = (what: string, name: 'windowPerSecond' | 'pingpongP50Us', ratio: Ratio): Compared => ({
+    name: `${what}, against ${against === 'ceiling' ? 'the ceiling' : 'C that lingers'}`,
+    scenario: UDP,
+    figure: name,
+    arm: 'node',
+    against,
+    ratio,
+    verdict: '',
+  })
+  return [
+    compared('UDP echo in a window', 'windowPerSecond', of.window),
+    compared('UDP ping-pong p50', 'pingpongP50Us', of.pingpongP50),
+  ]
+}
+
+/** The columns that fit a terminal's width. */
+const COPIES_COLUMNS = [
+  'gbitPerSecond',
+  'cpuNsPerByte',
+  'copiedStack',
+  'copiedIpcKernel',
+  'syscallsPerMb',
+  'p50Us',
+]
+
+const sizeName = (bytes: number): string => `${bytes} bytes`
+
+function ofCopies(result: CopiesResult): RunSummary {
+  const { arms, series, operations, moduleSlope, messageBytes, mode, comparisons } = result
+  const main = sizeName(messageBytes)
+  const modules = series.find(({ id }) => id === 'modules')?.lines[0]?.points ?? []
+  const prices = ofPrices(
+    modules.map(({ x, y }) => ({ modules: x, nanoseconds: y })),
+    moduleSlope,
+    operations,
+  )
+  const byArm = arms.flatMap(({ id, figures }) =>
+    Object.entries(figures).map(([name, summary]) => figure(main, id, name, summary)),
+  )
+  // Avoid duplicates: at this message size, an arm's own figures are also points of its line in the size plot.
+  const isShown = (scenario: string, arm: string, name: string): boolean =>
+    byArm.some(one => one.scenario === scenario && one.arm === arm && one.figure === name)
+  const bySize = series
+    .filter(({ id }) => id !== 'modules')
+    .flatMap(({ figure: name, lines }) =>
+      lines.flatMap(({ id, points }) =>
+        points
+          .filter(({ x }) => !isShown(sizeName(x), id, name))
+          .map(({ x, y }) => figure(sizeName(x), id, name, y)),
+      ),
+    )
+  const where = mode === 'tun' ? 'the kernel at the other end of a device' : 'two stacks of one process'
+  return {
+    setting: `messages of ${main}; ${where}`,
+    scenarios: [
+      {
+        name: main,
+        title: 'arms',
+        arms: arms.map(({ id, title }) => ({ name: id, title: armLabel(id, title) })),
+        columns: COPIES_COLUMNS,
+      },
+      ...prices.scenarios,
+    ],
+    figures: [...byArm, ...bySize, ...prices.figures],
+    ratios: [
+      ...comparisons.map(({ arm, against, step, ratio, verdict }) => ({
+        name: `${arm === 'own' ? 'your module' : arm} over ${against}: ${step}`,
+        scenario: main,
+        figure: 'gbitPerSecond',
+        arm,
+        against,
+        ratio,
+        verdict,
+      })),
+      ...crossed(result.crossover, 'write', 'sendOwned', 'a write'),
+      ...crossed(result.chainCrossover, 'd', 'e', 'a packet'),
+    ],
+  }
+}
+
+/** Formats a label such as `(e) chains`. Reference arms have no letter. */
+export const armLabel = (id: string, title: string): string => (id.length === 1 ? `(${id}) ${title}` : title)
+
+const crossed = (
+  found: CopiesCrossover | null,
+  arm: string,
+  against: string,
+  what: string,
+): readonly Compared[] =>
+  (found?.ratios ?? []).map(({ bytes, ratio, verdict }) => ({
+    name: `${what} of ${sizeName(bytes)}: time with a copy over time without`,
+    scenario: sizeName(bytes),
+    figure: 'cpuNsPerByte',
+    arm,
+    against,
+    ratio,
+    verdict:
+      verdict === 'faster' ? 'not copying is faster' : verdict === 'slower' ? 'copying is faster' : verdict,
+  }))

@@ -1,0 +1,127 @@
+/** Tables of figures: made once, written as plain text, as Markdown, or by `report/page.ts` as HTML. */
+import { type BenchFigure, figureName } from '../harness/figures.ts'
+import type { BenchRequirement } from '../harness/requirements.ts'
+import { median, type Ratio, type Summary } from '../harness/statistics.ts'
+import { digits, narrowRange } from './numbers.ts'
+import type { BenchRun, ScenarioTable } from './run.ts'
+
+/** A text, or a value with its range. */
+export type Cell = string | { readonly value: string; readonly range: string }
+
+export interface ResultTable {
+  readonly caption: string
+  readonly head: readonly string[]
+  /** The first cell names the row. */
+  readonly rows: readonly (readonly Cell[])[]
+}
+
+export const cellOf = ({ median: value, min, max }: Pick<Summary, 'median' | 'min' | 'max'>): Cell => ({
+  value: digits(value),
+  range: narrowRange(min, max),
+})
+
+const roundsCell = (rounds: readonly number[] | undefined): Cell =>
+  rounds === undefined
+    ? ''
+    : cellOf({ median: median(rounds), min: Math.min(...rounds), max: Math.max(...rounds) })
+
+export const ratioCell = ({ medianOfRatios, min, max }: Ratio): Cell => ({
+  value: `${digits(medianOfRatios)} ×`,
+  range: narrowRange(min, max),
+})
+
+/** Shows an inconclusive verdict as `cannot tell`. */
+export const verdictText = (verdict: string): string => (verdict === 'unclear' ? 'cannot tell' : verdict)
+
+export const roundsOf = (
+  figures: readonly BenchFigure[],
+  scenario: string,
+  arm: string,
+  figure: string,
+): readonly number[] | undefined =>
+  figures.find(one => one.scenario === scenario && one.arm === arm && one.figure === figure)?.rounds
+
+/**
+ * A table with a row per arm and a column per figure. @param only - figures to show; by default all of the scenario's
+ */
+export function scenarioTable(
+  { figures }: Pick<BenchRun, 'figures'>,
+  { name, title, arms, columns }: ScenarioTable,
+  only = columns,
+): ResultTable {
+  const has = (figure: string, arm?: string): boolean =>
+    figures.some(
+      one => one.scenario === name && one.figure === figure && (arm === undefined || one.arm === arm),
+    )
+  const all = new Set(figures.filter(({ scenario }) => scenario === name).map(({ figure }) => figure))
+  const shown = (only ?? [...all]).filter(figure => has(figure))
+  const reported = [...new Set(arms.flatMap(({ words = {} }) => Object.keys(words)))]
+  return {
+    caption: title,
+    head: ['', ...shown.map(figureName), ...reported],
+    rows: arms
+      .filter(arm => shown.some(figure => has(figure, arm.name)))
+      .map(arm => [
+        arm.title,
+        ...shown.map(figure => roundsCell(roundsOf(figures, name, arm.name, figure))),
+        ...reported.map(word => arm.words?.[word] ?? ''),
+      ]),
+  }
+}
+
+/** Table of the comparisons within the run. */
+const ratiosTable = ({ ratios }: BenchRun): ResultTable => ({
+  caption: 'One over the other, by round',
+  head: ['', 'ratio', 'verdict'],
+  rows: ratios.map(({ name, ratio, verdict }) => [name, ratioCell(ratio), verdictText(verdict)]),
+})
+
+/** Formats a number that was chosen, not measured. */
+export const exact = (value: number): string => value.toLocaleString('en', { maximumFractionDigits: 9 })
+
+const limitText = ({ limit }: Pick<BenchRequirement, 'limit'>): string =>
+  'atLeast' in limit ? `at least ${exact(limit.atLeast)}` : `at most ${exact(limit.atMost)}`
+
+export const requirementsTable = (requirements: readonly BenchRequirement[]): ResultTable => ({
+  caption: 'What the run had to show',
+  head: ['required', 'measured', 'limit', 'verdict'],
+  rows: requirements.map(({ name, unit, measured, range, limit, verdict }) => [
+    name,
+    { value: `${digits(measured)} ${unit}`.trim(), range: range === null ? '' : narrowRange(...range) },
+    limitText({ limit }),
+    verdict === 'missed' ? 'MISSED' : verdictText(verdict),
+  ]),
+})
+
+const plain = (cell: Cell): string =>
+  typeof cell === 'string' ? cell : `${cell.value}${cell.range === '' ? '' : ` (${cell.range})`}`
+
+/** Renders a table as text with minimal column widths. The first column is left-aligned, the rest right-aligned. */
+export function textTable({ head, rows }: Pick<ResultTable, 'head' | 'rows'>): string {
+  const all = [head, ...rows.map(row => row.map(plain))]
+  const widths = head.map((_, i) => Math.max(...all.map(row => row[i]?.length ?? 0)))
+  const line = (row: readonly string[]): string =>
+    row.map((cell, i) => (i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!))).join('  ')
+  return all.map(row => line(row).trimEnd()).join('\n')
+}
+
+export function markdownTable({ head, rows }: Pick<ResultTable, 'head' | 'rows'>): string {
+  const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`.replace(/ {2,}/g, ' ')
+  const rule = head.map((_, i) => (i > 0 && rows.some(row => typeof row[i] !== 'string') ? '---:' : '---'))
+  return [line(head), line(rule), ...rows.map(row => line(row.map(plain)))].join('\n')
+}
+
+/** The human-readable report that a command prints. */
+export function runText(run: BenchRun): string {
+  const { machine, rounds, seconds, setting, scenarios, ratios, requirements } = run
+  const { processor, processors, kernel, node, putnext, load } = machine
+  const head =
+    `${processor}, ${processors} processors, Linux ${kernel}, Node ${node}, putnext ${putnext}, load ${load.toFixed(1)}\n` +
+    `${rounds} rounds, loads of ${seconds} s; medians and ranges; ${setting}`
+  const tables = [
+    ...scenarios.map(scenario => scenarioTable(run, scenario)),
+    ...(ratios.length === 0 ? [] : [ratiosTable(run)]),
+    requirementsTable(requirements),
+  ]
+  return [head, ...tables.map(table => `${table.caption}\n${textTable(table)}`)].join('\n\n')
+}

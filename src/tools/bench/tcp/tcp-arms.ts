@@ -1,0 +1,228 @@
+/** The arms of the `bench tcp` scenarios. Each arm makes its own namespaces once. */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { TcpSettings } from '../../../stack/transport/settings.ts'
+import type { EndCopies, EndUsed } from '../end/end.ts'
+import { PORT_CHARGEN, PORT_DISCARD, PORT_ECHO } from '../end/services.ts'
+import { type Arm, type LoadTimes, limitMsOf } from '../harness/harness.ts'
+import {
+  ensurePair,
+  LEFT_STACK,
+  pairStack,
+  RIGHT_KERNEL,
+  RIGHT_STACK,
+  tuneKernel,
+} from '../harness/network.ts'
+import { atEnd, FAR, LINGER_US, NEAR, outputIn, type PeerSite, runPeer, TUN } from '../harness/peers.ts'
+import { EndProcess, NodeProcess, PeerProcess } from '../harness/processes.ts'
+import type { BenchSite } from '../harness/site.ts'
+
+export const HOUR = '--seconds=3600'
+const CHUNK_BYTES = 64 * 1024
+
+/** Returns the measurement window and the timeout for the reply. */
+export const during = ({ seconds, warmupSeconds }: Pick<LoadTimes, 'seconds' | 'warmupSeconds'>) =>
+  [{ startAt: Date.now() + warmupSeconds * 1_000, seconds }, limitMsOf({ seconds, warmupSeconds })] as const
+
+export const gbitOf = (bytes: number, seconds: number): number => (bytes * 8e-9) / seconds
+
+/** Makes a measuring process send bulk data. */
+export function sendFrom(end: EndProcess, times: LoadTimes, connections = 1): Promise<EndUsed> {
+  const [window, limitMs] = during(times)
+  return end.ask<EndUsed>({ ask: 'send', bytes: CHUNK_BYTES, connections, ...window }, limitMs)
+}
+
+/** Runs bulk transfers in both directions and ping-pong, from kernel sockets to the far end. */
+async function bulkLoads(
+  place: PeerSite,
+  address: string,
+  times: LoadTimes,
+): Promise<Record<string, number>> {
+  const load = (mode: string, port: number) =>
+    runPeer(atEnd(place, 'near'), 'tcp-load', [mode, address, String(port)], times)
+  const into = await load('send', PORT_DISCARD)
+  const outOf = await load('receive', PORT_CHARGEN)
+  const turns = await load('pingpong', PORT_ECHO)
+  return {
+    'receive Gbit/s': into['gbitPerSecond']!,
+    'send Gbit/s': outOf['gbitPerSecond']!,
+    'ping-pong p50 µs': turns['p50Us']!,
+    'ping-pong p99 µs': turns['p99Us']!,
+  }
+}
+
+/** Runs `tun-tcp`, the minimal TCP endpoint on the device. */
+export const tunTcp = (site: BenchSite, place: PeerSite, ...args: readonly string[]): PeerProcess =>
+  new PeerProcess(atEnd(place, 'far'), 'tun-tcp', [TUN, FAR, `--linger=${LINGER_US}`, ...args], () =>
+    site.bringUp(place, `${NEAR}/24`),
+  )
+
+/** A namespace with a device in it. */
+export function devicePlace(site: BenchSite, label: string): PeerSite {
+  const place = site.namespace(label)
+  tuneKernel(place)
+  return place
+}
+
+export function ceilingArm(site: BenchSite, offload: boolean): Arm {
+  const place = devicePlace(site, offload ? 'ceiling' : 'plainceiling')
+  return {
+    name: 'ceiling',
+    title: 'C on a TUN device',
+    parts: [tunTcp(site, place, ...(offload ? [] : ['--no-offload']))],
+    run: times => bulkLoads(place, FAR, times),
+  }
+}
+
+/** Our node with its small services, as `putnext node run` starts it. */
+export function makeNode(
+  site: BenchSite,
+  label: string,
+  offload = true,
+  tcp: Partial<TcpSettings> = {},
+): { place: PeerSite; node: NodeProcess } {
+  const place = devicePlace(site, label)
+  const link = {
+    name: TUN,
+    driver: 'tun' as const,
+    netns: place.namespace,
+    offload: offload ? ('auto' as const) : ('off' as const),
+    addresses: [`${FAR}/24`],
+    kernel: { addresses: [`${NEAR}/24`] },
+  }
+  const services = {
+    echo: { port: PORT_ECHO },
+    discard: { port: PORT_DISCARD },
+    chargen: { port: PORT_CHARGEN },
+  }
+  const config = { version: 1 as const, name: label, links: [link], services, tcp }
+  return { place, node: new NodeProcess({ directory: site.directory, config, end: 'far' }) }
+}
+
+export const NODE = { name: 'node', title: 'Putnext node' } as const
+
+export function nodeArm(site: BenchSite, offload: boolean): Arm {
+  const { place, node } = makeNode(site, offload ? 'node' : 'plainnode', offload)
+  return { ...NODE, parts: [node], run: times => bulkLoads(place, FAR, times) }
+}
+
+/** The arm with a stack on a device, in a process that reports its copy counts. */
+export function stackArm(site: BenchSite): Arm {
+  const place = devicePlace(site, 'stack')
+  const end = new EndProcess(atEnd(place, 'far'), {
+    stack: { namespace: place.namespace },
+    program: { by: 'messages', peer: NEAR, isServer: true },
+  })
+  const copied = async (): Promise<number> => {
+    const { stack, edge } = await end.ask<EndCopies>({ ask: 'copies' })
+    return stack + edge
+  }
+  return {
+    name: 'stack',
+    title: 'Putnext stack, messages',
+    parts: [end],
+    run: async times => {
+      const before = await copied()
+      const figures = await bulkLoads(place, FAR, times)
+      return { ...figures, 'copied bytes': (await copied()) - before }
+    },
+  }
+}
+
+/** A stack between two devices, from one namespace to another; or Node's own sockets over the veth pair. */
+export function pairArm(
+  site: BenchSite,
+  name: string,
+  title: string,
+  by: 'messages' | 'sockets',
+  isKernel = false,
+): Arm {
+  const pair = ensurePair(site, name)
+  const [left, right] = (['left', 'right'] as const).map(
+    side =>
+      new EndProcess(pair[side], {
+        ...(isKernel ? {} : { stack: pairStack(pair[side], side) }),
+        program: {
+          by,
+          peer: isKernel ? RIGHT_KERNEL : RIGHT_STACK,
+          isRepeated: true,
+          isServer: side === 'right',
+        },
+      }),
+  ) as [EndProcess, EndProcess]
+  const run = async (times: LoadTimes): Promise<Record<string, number>> => {
+    const { bytes, seconds } = await sendFrom(left, times)
+    return { 'Gbit/s': gbitOf(bytes, seconds) }
+  }
+  return { name, title, parts: [right, left], run }
+}
+
+/** The arm with `tun-tcp` at both ends. */
+export function ceilingPairArm(site: BenchSite): Arm {
+  const { left, right } = ensurePair(site, 'cc')
+  const linger = `--linger=${LINGER_US}`
+  const far = new PeerProcess(right, 'tun-tcp', [TUN, RIGHT_STACK, linger], () =>
+    site.bringUp(right, '10.77.3.1/24'),
+  )
+  const near = new PeerProcess(left, 'tun-tcp', [TUN, LEFT_STACK, linger, `--connect=${RIGHT_STACK}`], () =>
+    site.bringUp(left, '10.77.2.1/24'),
+  )
+  return {
+    name: 'ceiling',
+    title: 'C to C over two TUN devices',
+    parts: [far, near],
+    // The peer reports its rate since it connected, and only when it ends. So each round starts the two again.
+    run: async ({ seconds, warmupSeconds }, round) => {
+      if (round > 0) for (const peer of [far, near]) await peer.start()
+      await delay((seconds + warmupSeconds) * 1_000)
+      const reported = await near.stop()
+      await far.stop()
+      return { 'Gbit/s': Number(reported?.['gbitPerSecond']) }
+    },
+  }
+}
+
+/** A service on kernel sockets. */
+export const service = (place: PeerSite | null, mode: string, address: string, port: number): PeerProcess =>
+  new PeerProcess(place, 'tcp-load', [mode, address, String(port), HOUR])
+
+/** The kernel's sockets at both ends of a veth pair. */
+export function kernelArm(site: BenchSite, label: string): Arm {
+  const { left, right } = ensurePair(site, label)
+  return {
+    name: 'kernel',
+    title: 'kernel sockets over veth',
+    parts: [
+      service(right, 'sink', RIGHT_KERNEL, PORT_DISCARD),
+      service(right, 'source', RIGHT_KERNEL, PORT_CHARGEN),
+      service(right, 'echo', RIGHT_KERNEL, PORT_ECHO),
+    ],
+    run: times => bulkLoads(left, RIGHT_KERNEL, times),
+  }
+}
+
+/** The same with one load only, as {@link pairArm} has it. */
+export function kernelPairArm(site: BenchSite, label: string): Arm {
+  const { left } = ensurePair(site, label)
+  const args = ['send', RIGHT_KERNEL, String(PORT_DISCARD)]
+  return {
+    ...kernelArm(site, label),
+    run: async times => ({ 'Gbit/s': (await runPeer(left, 'tcp-load', args, times))['gbitPerSecond']! }),
+  }
+}
+
+/** iperf3(1) over a veth pair, as the usual reference. Runs only if it is installed. */
+export function iperf3Arm(site: BenchSite): Arm {
+  const { left, right } = ensurePair(site, 'iperf')
+  return {
+    name: 'iperf3',
+    title: 'iperf3 over veth',
+    parts: [new PeerProcess(right, 'iperf3', ['-s', '--forceflush'])],
+    run: async ({ seconds, warmupSeconds, signal }) => {
+      const times = ['-t', String(Math.ceil(seconds)), '-O', String(Math.ceil(warmupSeconds))]
+      const limitMs = limitMsOf({ seconds, warmupSeconds })
+      const reported = await outputIn(left, 'iperf3', ['-c', RIGHT_KERNEL, ...times, '-J'], limitMs, signal)
+      const { end } = JSON.parse(reported) as { end: { sum_received: { bits_per_second: number } } }
+      return { 'Gbit/s': end.sum_received.bits_per_second * 1e-9 }
+    },
+  }
+}

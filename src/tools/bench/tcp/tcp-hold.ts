@@ -1,0 +1,94 @@
+/** A million connections at once: the memory that each takes when idle, and an echo on every one. */
+
+import { once } from 'node:events'
+import { createInterface } from 'node:readline'
+import { setTimeout as delay } from 'node:timers/promises'
+import { PORT_ECHO } from '../end/services.ts'
+import type { Arm } from '../harness/harness.ts'
+import { residentBytes } from '../harness/heap.ts'
+import { atEnd, FAR, type PeerSite, TUN } from '../harness/peers.ts'
+import { PeerProcess } from '../harness/processes.ts'
+import type { BenchSite } from '../harness/site.ts'
+import { makeNode, NODE } from './tcp-arms.ts'
+import { manyPorts } from './tcp-many.ts'
+
+export const HELD = 1_000_000
+/** Connections held per load process, to stay below its descriptor limit (20,000 in many containers). */
+const HELD_BY_ONE = 15_625
+/** Source addresses, one per process, since one address has too few ports. */
+const SOURCES = Array.from({ length: HELD / HELD_BY_ONE }, (_, i) => `10.77.1.${10 + i}`)
+/** Time in ms after which TCP has taken back the records of a connection that was active. */
+const IDLE_MS = 2_500
+/** Longest life of a load process, in seconds. */
+const LIFE_SECONDS = 900
+
+interface Echoes {
+  readonly open: number
+  readonly echoes: number
+  readonly worstMs: number
+}
+
+/** A load process. `start` opens its connections, and `stop` resets them. */
+class Holder extends PeerProcess {
+  constructor(place: PeerSite, source: string) {
+    const options = [`--connections=${HELD_BY_ONE}`, `--source=${source}`, `--seconds=${LIFE_SECONDS}`]
+    super(atEnd(place, 'near'), 'tcp-load', ['hold', FAR, String(PORT_ECHO), ...options])
+  }
+
+  /** Sends a byte on every connection, and waits for the echoes. */
+  async echo(): Promise<Echoes> {
+    const line = once(createInterface(this.child!.stdout!), 'line')
+    this.child!.kill('SIGUSR1')
+    return JSON.parse(String(await this.orEnd(line))) as Echoes
+  }
+}
+
+export function holdArm(site: BenchSite): Arm {
+  const { node, place } = makeNode(site, 'hold', true, { connectionsMax: HELD })
+  manyPorts(place)
+  const holders = SOURCES.map(source => new Holder(place, source))
+  const measure: Arm['run'] = async ({ signal }) => {
+    // The processes take turns, or together they would overrun the queue of the device.
+    const inTurn = async <T>(step: (holder: Holder) => Promise<T>): Promise<[T[], seconds: number]> => {
+      const began = performance.now()
+      const results: T[] = []
+      for (const holder of holders) {
+        signal?.throwIfAborted()
+        results.push(await step(holder))
+      }
+      return [results, (performance.now() - began) / 1_000]
+    }
+    const empty = await node.heap('collected')
+    const [, openSeconds] = await inTurn(holder => holder.start())
+    const [reports, echoSeconds] = await inTurn(holder => holder.echo())
+    await delay(IDLE_MS)
+    const full = await node.heap('collected')
+    const sum = (name: keyof Echoes): number => reports.reduce((all, each) => all + each[name], 0)
+    return {
+      held: sum('open'),
+      'opened/s': sum('open') / openSeconds,
+      'bytes a connection': (full.usedBytes - empty.usedBytes) / sum('open'),
+      'resident MB': residentBytes(node.pid) * 1e-6,
+      'echoes/s': sum('echoes') / echoSeconds,
+      unanswered: HELD - sum('echoes'),
+      'worst echo ms': Math.max(...reports.map(({ worstMs }) => worstMs)),
+    }
+  }
+  return {
+    ...NODE,
+    parts: [node],
+    run: async (times, round) => {
+      site.control(place.namespace, control => {
+        // If the node of the last round had to be killed, its guard has kept the device.
+        const kept = control.addresses(TUN)
+        for (const prefix of SOURCES.map(source => `${source}/24`))
+          if (!kept.includes(prefix)) control.addAddress(TUN, prefix)
+      })
+      try {
+        return await measure(times, round)
+      } finally {
+        for (const holder of holders) await holder.stop()
+      }
+    },
+  }
+}

@@ -1,0 +1,162 @@
+/** The scenarios of `bench tcp`, and what each must show. */
+import { findProgram } from '../../../stack/host/privilege.ts'
+import { warmed } from '../harness/harness.ts'
+import type { BenchScenario, Demand } from '../harness/scenario-run.ts'
+import {
+  ceilingArm,
+  ceilingPairArm,
+  iperf3Arm,
+  kernelArm,
+  kernelPairArm,
+  nodeArm,
+  pairArm,
+  stackArm,
+} from './tcp-arms.ts'
+import { HELD, holdArm } from './tcp-hold.ts'
+import { fairnessArm, goodputArm, type Impairment } from './tcp-impaired.ts'
+import { churnArm, floodArm } from './tcp-many.ts'
+import { linkArm, routedArm } from './wire-arms.ts'
+
+const against = (figure: string, arm: string, other: string, limit: Demand['limit']): Demand => ({
+  figure,
+  arm,
+  against: other,
+  limit,
+})
+
+const RECEIVE = 'receive Gbit/s'
+const SEND = 'send Gbit/s'
+const P50 = 'ping-pong p50 µs'
+const P99 = 'ping-pong p99 µs'
+const PAIR = 'Gbit/s'
+
+/** A link with 20 ms round-trip time, 500 Mbit/s, and a queue of about one round trip. */
+const WIDE: Impairment = { rate: '500mbit', limit: 1_000 }
+
+const goodput = (name: string, title: string, impairment: Impairment): BenchScenario => ({
+  name,
+  title: `one stream over 20 ms and 500 Mbit/s ${title}, to the kernel`,
+  seconds: 8,
+  needsCubic: true,
+  // With loss a stream carries a few percent of what the link could.
+  mostlyWaits: 'loss' in impairment,
+  demands: [against('Mbit/s', 'stack', 'kernel', { atLeast: 1 })],
+  arms: site =>
+    (['stack', 'kernel'] as const).map(by => goodputArm(site, name, by, { ...WIDE, ...impairment })),
+})
+
+export const SCENARIOS: readonly BenchScenario[] = [
+  {
+    name: 'bulk',
+    keep: true,
+    title: 'one stream between the kernel and a stack on a TUN device, offload on, MTU 1500',
+    demands: [
+      against(RECEIVE, 'node', 'ceiling', { atLeast: 1 }),
+      against(SEND, 'node', 'ceiling', { atLeast: 1 }),
+      against(P50, 'node', 'ceiling', { atMost: 1 }),
+      against(P99, 'node', 'ceiling', { atMost: 1.5 }),
+      { figure: 'copied bytes', arm: 'stack', limit: { atMost: 0 } },
+    ],
+    arms: site => [
+      ceilingArm(site, true),
+      warmed(nodeArm(site, true)),
+      warmed(stackArm(site)),
+      kernelArm(site, 'bulk'),
+    ],
+  },
+  {
+    name: 'plain',
+    keep: true,
+    title: 'the same without offload: every packet of 1500 bytes by itself',
+    demands: [
+      against(RECEIVE, 'node', 'ceiling', { atLeast: 1.5 }),
+      against(SEND, 'node', 'ceiling', { atLeast: 0.9 }),
+    ],
+    arms: site => [ceilingArm(site, false), warmed(nodeArm(site, false))],
+  },
+  {
+    name: 'pair',
+    keep: true,
+    title: 'one stream from namespace to namespace, over two TUN devices and a veth pair',
+    demands: [
+      against(PAIR, 'messages', 'ceiling', { atLeast: 0.9 }),
+      against(PAIR, 'messages', 'kernel', { atLeast: 1 }),
+      against(PAIR, 'messages', 'iperf3', { atLeast: 1 }),
+      against(PAIR, 'duplex', 'messages', { atLeast: 0.8 }),
+      against(PAIR, 'duplex', 'nodenet', { atLeast: 1 }),
+    ],
+    arms: site => [
+      ceilingPairArm(site),
+      warmed(pairArm(site, 'messages', 'Putnext to Putnext, messages', 'messages')),
+      warmed(pairArm(site, 'duplex', 'Putnext to Putnext, net.Socket', 'sockets')),
+      warmed(pairArm(site, 'nodenet', 'node:net over veth', 'sockets', true)),
+      kernelPairArm(site, 'kernelpair'),
+      ...(findProgram(['iperf3']) === null ? [] : [iperf3Arm(site)]),
+    ],
+  },
+  {
+    name: 'wire',
+    keep: true,
+    title: 'one stream between stacks on an Ethernet link, and through a third one that routes',
+    demands: [
+      against(PAIR, 'link', 'tun', { atLeast: 1 }),
+      against(PAIR, 'routed', 'link', { atLeast: 0.8 }),
+    ],
+    arms: site => [
+      warmed(linkArm(site)),
+      warmed(routedArm(site)),
+      warmed(pairArm(site, 'tun', 'Putnext to Putnext over two TUN devices, the kernel between', 'messages')),
+      kernelPairArm(site, 'kernelwire'),
+    ],
+  },
+  {
+    name: 'churn',
+    keep: true,
+    title: 'connections opened and closed, one after the other on each of 64',
+    demands: [{ figure: 'connections/s', arm: 'node', limit: { atLeast: 60_000 } }],
+    arms: site => [warmed(churnArm(site, 'node')), churnArm(site, 'kernel')],
+  },
+  {
+    name: 'flood',
+    title:
+      'SYNs from invented addresses as fast as the device takes them, and 16 honest clients that open and close',
+    demands: [
+      { figure: 'honest connections/s', arm: 'node', limit: { atLeast: 1 } },
+      { figure: 'failed', arm: 'node', limit: { atMost: 0 } },
+      { figure: 'grown MB', arm: 'node', limit: { atMost: 8 } },
+    ],
+    arms: site => [floodArm(site)],
+  },
+  goodput('lossnone', 'without loss', {}),
+  goodput('lossrare', 'with a loss of 0.1 %', { loss: '0.1%' }),
+  goodput('losssome', 'with a loss of 1 %', { loss: '1%' }),
+  goodput('lossmuch', 'with a loss of 3 %', { loss: '3%' }),
+  goodput('reorder', 'with 1 % of the packets late', { reorder: '1%', gap: 5 }),
+  {
+    name: 'fairness',
+    title: '8 streams over 20 ms and 1 Gbit/s',
+    // At its fair share, a flow's window takes about six seconds to recover from a loss, so run for several such
+    // cycles.
+    seconds: 30,
+    needsCubic: true,
+    demands: [
+      { figure: 'Jain index', arm: 'alone', limit: { atLeast: 0.95 } },
+      { figure: 'Jain index', arm: 'beside', limit: { atLeast: 0.95 } },
+    ],
+    arms: site =>
+      (['alone', 'beside', 'kernel'] as const).map(name =>
+        fairnessArm(site, name, { rate: '1gbit', limit: 2_000 }),
+      ),
+  },
+  {
+    name: 'hold',
+    title: '1,000,000 connections at once, each of which then echoes one byte',
+    asked: true,
+    demands: [
+      { figure: 'held', arm: 'node', limit: { atLeast: HELD } },
+      { figure: 'bytes a connection', arm: 'node', limit: { atMost: 1_000 } },
+      { figure: 'unanswered', arm: 'node', limit: { atMost: 0 } },
+    ],
+    arms: site => [holdArm(site)],
+  },
+]

@@ -1,0 +1,99 @@
+/** Arms with stacks joined by Ethernet links as in a lab, either directly or through a routing node. */
+import { availableParallelism } from 'node:os'
+import type { BypassOptions } from '../../../stack/driver/bypass.ts'
+import type { Arm } from '../harness/harness.ts'
+import { atEnd, type PeerSite } from '../harness/peers.ts'
+import { EndProcess, NodeProcess } from '../harness/processes.ts'
+import type { BenchSite } from '../harness/site.ts'
+import { gbitOf, sendFrom } from './tcp-arms.ts'
+
+const LEFT = '10.77.4.1'
+const NEXT = '10.77.4.2'
+const BEHIND = '10.77.5.1'
+/** The router's address in each end's subnet. */
+const ROUTERS = ['10.77.4.254', '10.77.5.254'] as const
+const DEVICE = 'eth0'
+
+interface Cable {
+  readonly near: BypassOptions
+  readonly far: BypassOptions
+}
+
+/**
+ * Joins two namespaces as a lab does, with a veth pair and shared memory for large frames.
+ * @param number - unique for each cable
+ */
+export function cable(
+  site: BenchSite,
+  from: PeerSite,
+  to: PeerSite,
+  number: number,
+  farDevice = DEVICE,
+): Cable {
+  site.control(from.namespace, control =>
+    control.createVeth(DEVICE, { name: farDevice, namespace: to.namespace, up: true }, { up: true }),
+  )
+  const folder = site.memory
+  const [there, back] = [2 * number, 2 * number + 1]
+  return { near: { folder, out: there, in: back }, far: { folder, out: back, in: there } }
+}
+
+/** @param router - gateway to the peer; omit if the peer is a neighbour */
+function endOf(
+  place: PeerSite,
+  memory: BypassOptions,
+  address: string,
+  peer: string,
+  router?: string,
+): EndProcess {
+  const { namespace } = place
+  const way = router === undefined ? {} : { peer: router, isRouted: true }
+  return new EndProcess(place, {
+    stack: { namespace, address, device: DEVICE, isEthernet: true, memory, ...way },
+    program: { by: 'messages', peer, isRepeated: true, isServer: address !== LEFT },
+  })
+}
+
+function armOf(name: string, title: string, sender: EndProcess, others: Arm['parts']): Arm {
+  return {
+    name,
+    title,
+    parts: [...others, sender],
+    run: async times => {
+      const { bytes, seconds } = await sendFrom(sender, times)
+      return { 'Gbit/s': gbitOf(bytes, seconds) }
+    },
+  }
+}
+
+export function linkArm(site: BenchSite): Arm {
+  const left = atEnd(site.namespace('linkleft'), 'near')
+  const right = atEnd(site.namespace('linkright'), 'far')
+  const { near, far } = cable(site, left, right, 0)
+  const sender = endOf(left, near, LEFT, NEXT)
+  return armOf('link', 'Putnext to Putnext over an Ethernet link', sender, [endOf(right, far, NEXT, LEFT)])
+}
+
+export function routedArm(site: BenchSite): Arm {
+  const left = atEnd(site.namespace('routedleft'), 'near')
+  const right = atEnd(site.namespace('routedright'), 'far')
+  const middle = site.namespace('router')
+  const cables = [cable(site, left, middle, 1, 'left'), cable(site, right, middle, 2, 'right')] as const
+  const links = (['left', 'right'] as const).map((device, i) => ({
+    name: device,
+    driver: 'ethernet' as const,
+    netns: middle.namespace,
+    memory: cables[i]!.far,
+    addresses: [`${ROUTERS[i]!}/24`],
+  }))
+  // With only two processors, the router shares the receiver's processor, which is less busy than the sender's.
+  const end = availableParallelism() > 2 ? undefined : 'far'
+  const router = new NodeProcess({
+    directory: site.directory,
+    config: { version: 1, name: 'router', forwarding: true, links },
+    ...(end === undefined ? {} : { end }),
+  })
+  const sender = endOf(left, cables[0].near, LEFT, BEHIND, ROUTERS[0])
+  const receiver = endOf(right, cables[1].near, BEHIND, LEFT, ROUTERS[1])
+  return armOf('routed', 'the same through a Putnext node that routes', sender, [router, receiver])
+}

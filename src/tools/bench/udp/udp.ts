@@ -1,0 +1,264 @@
+/**
+ * `putnext bench udp`: measures a datagram's round trip from a TUN device to an echo service, against a minimal C
+ * program. Needs root and a TUN device, except for `inproc`, which measures two stacks in one process.
+ */
+import { StackError } from '../../../stack/base/errors.ts'
+import { copiesPerDatagram } from '../harness/copy-counts.ts'
+import { type Arm, type ArmProcess, type MeasureOptions, measure } from '../harness/harness.ts'
+import { heapGrowth } from '../harness/heap.ts'
+import { describeMachine } from '../harness/machine.ts'
+import {
+  buildPeers,
+  FAR,
+  floodPing,
+  LINGER_US,
+  NEAR,
+  type PeerSite,
+  type PingResult,
+  runPeer,
+  TUN,
+} from '../harness/peers.ts'
+import { NodeProcess, PeerProcess } from '../harness/processes.ts'
+import type { OnProgress } from '../harness/progress.ts'
+import { BenchSite, requirePrivileges } from '../harness/site.ts'
+import { runInproc, type UdpInprocReport } from './udp-inproc.ts'
+import { type NodeCount, reportOf, type UdpNamespaceReport, type UdpPlan } from './udp-report.ts'
+
+export type UdpReport = UdpNamespaceReport | UdpInprocReport
+
+export interface UdpBenchOptions {
+  /** Number of rounds. Default: 5. Fewer are inconclusive. */
+  readonly rounds?: number
+  /** Duration of each load; 3 by default. */
+  readonly seconds?: number
+  /** Measure two stacks in this process, without a device, the kernel or the C baseline. */
+  readonly inproc?: boolean
+  /** Size of each datagram, 8 to 1,400; 64 by default. */
+  readonly bytes?: number
+  /** Datagrams in flight, 1 to 1,024; 64 by default. */
+  readonly window?: number
+  /** IP version. Default: 4. */
+  readonly family?: 4 | 6
+  /** Number of `ping -f` requests, for both IPv4 and IPv6. Default: 10,000. */
+  readonly pings?: number
+  /** Path of a CLI entry file to run instead of this package's. */
+  readonly program?: string
+  readonly signal?: AbortSignal
+  readonly onProgress?: OnProgress
+}
+
+const PORT = 7
+const FAR_V6 = 'fd77:1::2'
+const NEAR_PREFIXES = [`${NEAR}/24`, 'fd77:1::1/64'] as const
+const FAR_PREFIXES = [`${FAR}/24`, `${FAR_V6}/64`] as const
+const WARMUP_SECONDS = 0.5
+
+/** Duration of each of the node's two loads before its first round. V8 compiles in the first seconds. */
+const startSeconds = ({ seconds }: UdpPlan): number => Math.min(3, 6 * seconds)
+
+/**
+ * Duration of a load that shows the heap's growth. Compiled code comes and goes, and only a million datagrams make that
+ * small beside them. So short loads are stretched, up to 3 seconds.
+ */
+const steadySeconds = (plan: UdpPlan): number => Math.max(plan.seconds, startSeconds(plan))
+
+/**
+ * Cleans up on failure.
+ * @throws StackError `ERR_PERMISSION` without root or TUN, `ERR_NOT_FOUND` if the peers are missing, `ERR_HOST` if a
+ * candidate does not answer; or the signal's abort reason
+ */
+export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
+  const plan = planOf(options)
+  if (options.inproc === true) return runInproc(plan)
+  const shim = requirePrivileges()
+  await buildPeers(options.onProgress)
+  const machine = describeMachine()
+  const site = new BenchSite(shim)
+  try {
+    const { place, node } = makeNode(site, options.program)
+    const counted = { window: [] as NodeCount[], pingpong: [] as NodeCount[] }
+    const arms = [
+      ...othersOf(site, plan),
+      echoArm('node', 'Putnext node', place, [node], plan, { node, counted }),
+    ]
+    const { rounds, seconds, signal, onProgress } = plan
+    const times: MeasureOptions = {
+      rounds,
+      seconds,
+      warmupSeconds: WARMUP_SECONDS,
+      stepSeconds: 4 + 2 * seconds,
+      signal,
+      onProgress,
+    }
+    const figures = await measure([{ name: 'udp', arms, keep: true }], times)
+    const last = lastNode(place, node, plan)
+    const steady = { name: 'one node', arms: [last.arm], keep: true }
+    await measure([steady], { ...times, stepSeconds: steadySeconds(plan) })
+    return reportOf(plan, machine, arms, figures, { counted, ...last })
+  } finally {
+    site.close()
+  }
+}
+
+/** @throws StackError `ERR_BAD_ARGUMENT` */
+function planOf(options: UdpBenchOptions): UdpPlan {
+  const { rounds = 5, seconds = 3, bytes = 64, window = 64, family = 4, pings = 10_000 } = options
+  within('rounds', rounds, 1, 1_000)
+  within('seconds', seconds, 0.1, 3_600)
+  within('bytes', bytes, 8, 1_400)
+  // The most that `udp-load` can track.
+  within('window', window, 1, 1_024)
+  const { signal, onProgress } = options
+  return { rounds, seconds, bytes, window, family, pings, signal, onProgress }
+}
+
+function within(name: string, value: number, min: number, max: number): void {
+  if (value >= min && value <= max) return
+  throw new StackError('ERR_BAD_ARGUMENT', `${name} must be ${min} to ${max}, not ${value}`)
+}
+
+/**
+ * Our node, as `putnext node run` starts it. @param program - path of a CLI entry file to run instead of this package's
+ */
+function makeNode(site: BenchSite, program: string | undefined): { place: PeerSite; node: NodeProcess } {
+  const place = site.namespace('node')
+  const link = {
+    name: TUN,
+    driver: 'tun' as const,
+    netns: place.namespace,
+    addresses: [...FAR_PREFIXES],
+    kernel: { addresses: [...NEAR_PREFIXES] },
+  }
+  const config = { version: 1 as const, name: 'bench', links: [link], services: { echo: { port: PORT } } }
+  const { directory } = site
+  return {
+    place,
+    node: new NodeProcess({ directory, config, ...(program === undefined ? {} : { program }) }),
+  }
+}
+
+/**
+ * The reference arms: C on its own device, blocking or busy-polling, and the kernel's stack on both ends of a veth
+ * pair.
+ */
+function othersOf(site: BenchSite, plan: UdpPlan): Arm[] {
+  const onDevice = (name: string, title: string, lingerUs: number): Arm => {
+    const place = site.namespace(name)
+    const args = [TUN, `--linger=${lingerUs}`]
+    const peer = new PeerProcess(place, 'tun-echo', args, () => site.bringUp(place, ...NEAR_PREFIXES))
+    return echoArm(name, title, place, [peer], plan)
+  }
+  const [near, far] = [site.namespace('near'), site.namespace('far')]
+  site.control(near.namespace, control => {
+    control.createVeth('veth0', { name: 'veth0', namespace: far.namespace, up: true }, { up: true })
+    for (const prefix of NEAR_PREFIXES) control.addAddress('veth0', prefix)
+  })
+  site.control(far.namespace, control => {
+    for (const prefix of FAR_PREFIXES) control.addAddress('veth0', prefix)
+  })
+  const address = plan.family === 4 ? FAR : FAR_V6
+  const echo = new PeerProcess(far, 'udp-load', ['echo', address, String(PORT), '--seconds=3600'])
+  return [
+    onDevice('ceiling', 'C on a TUN device', 0),
+    onDevice('lingering', 'C that lingers as the node does', LINGER_US),
+    echoArm('kernel', 'kernel sockets over veth', near, [echo], plan),
+  ]
+}
+
+type Mode = 'window' | 'pingpong'
+
+/** Runs `udp-load` against an echo service. */
+const loadOf =
+  (place: PeerSite, { family, bytes, window, signal }: UdpPlan) =>
+  (mode: Mode, seconds: number, warmupSeconds: number): Promise<Record<string, number>> => {
+    const args = [mode, family === 4 ? FAR : FAR_V6, String(PORT), `--bytes=${bytes}`, `--window=${window}`]
+    return runPeer(place, 'udp-load', args, { seconds, warmupSeconds, signal })
+  }
+
+interface Inside {
+  readonly node: NodeProcess
+  readonly counted: Readonly<Record<Mode, NodeCount[]>>
+}
+
+/** @param inside - the node's internal counters */
+function echoArm(
+  name: string,
+  title: string,
+  place: PeerSite,
+  parts: readonly ArmProcess[],
+  plan: UdpPlan,
+  inside?: Inside,
+): Arm {
+  const load = loadOf(place, plan)
+  const begin = async (): Promise<void> => {
+    if (inside === undefined) return
+    await load('window', startSeconds(plan), 0)
+    await load('pingpong', startSeconds(plan), 0)
+    // The first query allocates on the heap, which must not be charged to the datagrams.
+    await inside.node.totals()
+  }
+  const run: Arm['run'] = async ({ seconds, warmupSeconds }) => {
+    const under = (mode: Mode) => {
+      const loading = () => load(mode, seconds, warmupSeconds)
+      return inside === undefined ? loading() : counting(inside.node, loading, inside.counted[mode])
+    }
+    const inWindow = await under('window')
+    const inTurns = await under('pingpong')
+    const sum = (key: string): number => inWindow[key]! + inTurns[key]!
+    return {
+      windowPerSecond: inWindow['perSecond']!,
+      pingpongP50Us: inTurns['p50Us']!,
+      pingpongP99Us: inTurns['p99Us']!,
+      pingpongP999Us: inTurns['p999Us']!,
+      pingpongPerSecond: inTurns['perSecond']!,
+      lost: sum('lost'),
+      late: sum('late'),
+      wrong: sum('wrong'),
+    }
+  }
+  return { name, title, parts, begin, run }
+}
+
+/** Runs a load, sampling the node's counters before and after. */
+async function counting<T>(node: NodeProcess, load: () => Promise<T>, counts: NodeCount[]): Promise<T> {
+  const totals = await node.totals()
+  const before = await node.heap('collected')
+  const result = await load()
+  const after = await node.heap('now')
+  const rest = await node.heap('collected')
+  const { copies, datagramsIn } = await node.totals()
+  const datagrams = datagramsIn - totals.datagramsIn
+  counts.push({
+    copies: copiesPerDatagram(totals.copies, copies, datagrams),
+    heap: heapGrowth(before, after, rest, datagrams),
+  })
+  return result
+}
+
+/** On an extra node, runs ping(8) floods, then consecutive loads without a restart to show long-term heap behaviour. */
+function lastNode(
+  place: PeerSite,
+  node: NodeProcess,
+  plan: UdpPlan,
+): { readonly arm: Arm; readonly pings: PingResult[]; readonly steady: NodeCount[] } {
+  const pings: PingResult[] = []
+  const steady: NodeCount[] = []
+  const load = loadOf(place, plan)
+  const arm: Arm = {
+    name: 'node',
+    title: 'ping -f, then loads in a row',
+    parts: [node],
+    begin: async () => {
+      for (const address of plan.pings === 0 ? [] : [FAR, FAR_V6]) {
+        const result = await floodPing(place, address, plan.pings, plan.signal)
+        if (result !== null) pings.push(result)
+      }
+      await counting(node, () => load('window', plan.seconds, 0), [])
+    },
+    run: async () => {
+      await counting(node, () => load('window', steadySeconds(plan), 0), steady)
+      return {}
+    },
+  }
+  return { arm, pings, steady }
+}
