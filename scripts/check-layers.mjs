@@ -6,72 +6,55 @@ import { findCircles } from './project/circles.mjs'
 import { checkDoors } from './project/doors.mjs'
 import { codeOnly, filesUnder, importsOf, isMain, readSource, report } from './project/source-text.mjs'
 
-const FLOORS = /** @type {const} */ ([
-  'base',
-  'streams',
-  'host',
-  'machine',
-  'transport',
-  'inet',
-  'module',
-  'driver',
-  'socket',
-  'ipc',
-  'kernel',
-  'rpc',
-  'store',
-  'cluster',
-  'trust',
-  'lecture',
-  'timeline',
-  'service',
-])
+/** @param {string} floor @param {string} names @returns {string[]} */
+const on = (floor, names) => names.split(' ').map(name => `${floor}/${name}`)
+
+const STACK = on('stack', 'base streams host machine transport inet module driver socket ipc kernel')
+const CORE = [...STACK, 'node', 'node/services', 'lab', 'lab/sim']
+const LAYER = on('distributed', 'rpc store cluster trust lecture service parts')
+/** A service sees sockets, and not the protocols behind them. */
+const FOR_SERVICES = on('stack', 'base host machine streams transport socket')
 
 /**
- * The folders that each folder may import: the one place where the architecture is written down for a machine.
- * The upper five see all floors and the ones of the five that stand before them, so that no circle can form.
+ * The folders that each folder may import: the one place where the architecture is written down for a machine. A file belongs
+ * to the innermost folder that is named here. A floor imports only earlier ones, and of the tools only `tools/distributed`
+ * imports the distributed layer.
  * @type {Readonly<Record<string, readonly string[]>>}
  */
 export const ALLOWED = {
-  base: [],
-  streams: ['base'],
-  host: ['base'],
-  machine: ['base', 'host', 'streams'],
-  transport: ['base', 'streams'],
-  inet: ['base', 'streams', 'transport'],
-  module: ['base', 'streams'],
-  driver: ['base', 'host', 'streams', 'module'],
-  socket: ['base', 'streams', 'transport'],
-  ipc: ['base', 'streams', 'host', 'machine', 'driver', 'transport', 'socket'],
-  kernel: ['base', 'streams', 'machine', 'transport', 'socket'],
-  rpc: ['base', 'streams', 'transport', 'socket'],
-  store: ['base', 'machine', 'rpc'],
-  cluster: ['base', 'rpc', 'store'],
-  trust: ['base', 'streams', 'host', 'machine', 'transport', 'socket', 'rpc', 'store'],
-  lecture: ['base', 'streams', 'machine', 'transport', 'socket', 'rpc', 'store', 'trust'],
-  timeline: ['base'],
-  page: ['base', 'timeline'],
-  service: [
-    'base',
-    'host',
-    'machine',
-    'streams',
-    'transport',
-    'socket',
-    'rpc',
-    'store',
-    'cluster',
-    'trust',
-    'lecture',
-    'timeline',
-  ],
-  node: FLOORS,
-  lab: [...FLOORS, 'node'],
-  sim: [...FLOORS, 'node', 'lab'],
-  view: [...FLOORS, 'node', 'lab', 'sim'],
-  course: [...FLOORS, 'node', 'lab', 'sim'],
-  bench: [...FLOORS, 'node', 'lab', 'sim', 'view'],
-  cli: [...FLOORS, 'node', 'lab', 'sim', 'view', 'course', 'bench'],
+  'stack/base': [],
+  'stack/streams': on('stack', 'base'),
+  'stack/host': on('stack', 'base'),
+  'stack/machine': on('stack', 'base host streams'),
+  'stack/transport': on('stack', 'base streams'),
+  'stack/inet': on('stack', 'base streams transport'),
+  'stack/module': on('stack', 'base streams'),
+  'stack/driver': on('stack', 'base host streams module'),
+  'stack/socket': on('stack', 'base streams transport'),
+  'stack/ipc': on('stack', 'base streams host machine driver transport socket'),
+  'stack/kernel': on('stack', 'base streams machine transport socket'),
+
+  node: [...STACK, 'node/services'],
+  'node/services': [...FOR_SERVICES, 'stack/kernel', 'node'],
+
+  lab: [...STACK, 'node', 'node/services'],
+  'lab/sim': [...STACK, 'node', 'node/services', 'lab'],
+
+  'distributed/rpc': on('stack', 'base streams transport socket'),
+  'distributed/store': [...on('stack', 'base machine'), 'distributed/rpc'],
+  'distributed/cluster': ['stack/base', ...on('distributed', 'rpc store')],
+  'distributed/trust': [...FOR_SERVICES, 'node', ...on('distributed', 'rpc store')],
+  'distributed/lecture': [...FOR_SERVICES, ...on('distributed', 'rpc store trust')],
+  'distributed/service': [...FOR_SERVICES, 'node', 'node/services', ...LAYER.slice(0, -2)],
+  'distributed/parts': [...CORE, ...LAYER],
+
+  'tools/timeline': ['stack/base', 'node'],
+  'tools/page': ['stack/base', 'node', 'tools/timeline'],
+  'tools/view': [...CORE, 'tools/timeline'],
+  'tools/bench': [...CORE, ...on('tools', 'timeline view')],
+  'tools/cli': [...CORE, ...on('tools', 'timeline view bench')],
+  tools: [...CORE, ...on('tools', 'view bench cli')],
+  'tools/distributed': [...CORE, ...LAYER, 'tools', ...on('tools', 'timeline view bench cli')],
 }
 
 /**
@@ -79,58 +62,69 @@ export const ALLOWED = {
  * @type {Readonly<Record<string, readonly string[]>>}
  */
 const TESTED_ON = {
-  module: ['driver'],
-  driver: ['inet', 'socket'],
-  socket: ['inet'],
-  service: ['inet', 'node'],
+  'stack/module': ['stack/driver'],
+  'stack/driver': ['stack/inet', 'stack/socket'],
+  'stack/socket': ['stack/inet'],
+  'node/services': ['stack/inet'],
+  'distributed/service': ['stack/inet'],
 }
 
 const ANY_BUILTIN = /^node:/
+/** MapReduce runs programs of users, and their functions on threads. */
+const OF_SERVICES =
+  /^node:(buffer|child_process|crypto|events|fs|http|net|os|path|stream|url|util|worker_threads|zlib)(\/|$)/
 
 /**
  * Node's own modules, by folder; a folder that is not named uses none.
  * @type {Readonly<Record<string, RegExp>>}
  */
 const BUILTINS = {
-  host: ANY_BUILTIN,
-  machine: /^node:(fs|path|util)$/,
-  sim: /^node:path$/,
-  module: /^node:fs(\/|$)/,
+  'stack/host': ANY_BUILTIN,
+  'stack/machine': /^node:(fs|path|util)$/,
+  'stack/module': /^node:fs(\/|$)/,
   // WireGuard's link runs over the host's own UDP sockets.
-  driver: /^node:(crypto|dgram|dns|fs|stream)(\/|$)/,
-  socket: ANY_BUILTIN,
-  ipc: ANY_BUILTIN,
-  kernel: /^node:(crypto|dgram|net|os)$/,
-  trust: ANY_BUILTIN,
-  // MapReduce runs programs of users, and their functions on threads.
-  service:
-    /^node:(buffer|child_process|crypto|events|fs|http|net|os|path|stream|url|worker_threads|zlib)(\/|$)/,
+  'stack/driver': /^node:(crypto|dgram|dns|fs|stream)(\/|$)/,
+  'stack/socket': ANY_BUILTIN,
+  'stack/ipc': ANY_BUILTIN,
+  'stack/kernel': /^node:(crypto|dgram|net|os)$/,
   node: ANY_BUILTIN,
+  'node/services': OF_SERVICES,
   lab: ANY_BUILTIN,
-  view: ANY_BUILTIN,
-  course: ANY_BUILTIN,
-  bench: ANY_BUILTIN,
-  cli: ANY_BUILTIN,
+  'lab/sim': /^node:path$/,
+  'distributed/trust': ANY_BUILTIN,
+  'distributed/service': OF_SERVICES,
+  'distributed/parts': ANY_BUILTIN,
+  'tools/view': ANY_BUILTIN,
+  'tools/bench': ANY_BUILTIN,
+  'tools/cli': ANY_BUILTIN,
+  'tools/distributed': ANY_BUILTIN,
 }
 
 /**
- * npm packages, by folder: configuration is read at the top of the house, and reports are drawn there. Services check what peers send.
+ * npm packages, by folder. The stack has none. Services check what peers send.
  * @type {Readonly<Record<string, readonly string[]>>}
  */
 const PACKAGES = {
-  trust: ['@peculiar/asn1-csr', '@peculiar/asn1-schema', '@peculiar/asn1-x509'],
-  service: ['modern-tar', 'valibot'],
-  // The build puts these into the page's one script.
-  page: ['preact', '@preact/signals'],
   node: ['yaml', 'valibot'],
+  'node/services': ['valibot'],
   lab: ['yaml', 'valibot'],
+  'distributed/trust': ['@peculiar/asn1-csr', '@peculiar/asn1-schema', '@peculiar/asn1-x509'],
+  'distributed/service': ['modern-tar', 'valibot'],
+  'distributed/parts': ['yaml', 'valibot'],
+  // The build puts these into the page's one script.
+  'tools/page': ['preact', '@preact/signals'],
+  'tools/view': ['valibot'],
+  'tools/bench': ['valibot'],
+  'tools/cli': ['yaml', 'valibot'],
   // gRPC is compared with where it is installed.
-  bench: ['valibot', '@grpc/grpc-js'],
-  cli: ['yaml', 'valibot'],
+  'tools/distributed': ['yaml', 'valibot', '@grpc/grpc-js'],
 }
 
 /** Folders that run compliance suites for the user, outside the tests, and the entry point that has them. */
-const MAY_USE_TESTING = ['', 'bench', 'cli']
+const MAY_USE_TESTING = ['', 'tools/bench', 'tools/cli']
+
+/** The programs among the tools import this, to get the parts. */
+const WITH_PARTS = 'src/with-parts.ts'
 
 /** Further packages that tests may use: the runner, its helpers and Node itself. */
 const TEST_PACKAGES = ['vitest', 'fast-check', 'ipaddr.js', '@valibot/to-json-schema']
@@ -141,7 +135,7 @@ const INDEX_STATEMENT = /^export\s+(type\s+)?(\*(\s+as\s+\w+)?|\{[^}]*\})\s+from
 /**
  * @typedef {object} Place
  * @property {string} path from the root, as src/inet/ip/input.ts
- * @property {string} folder the first folder under src; empty for src/index.ts itself
+ * @property {string} folder a key of {@link ALLOWED} if there is one; empty for the files at the top of src
  * @property {boolean} isTest
  * @property {boolean} isTesting stands in a folder named testing: helpers and compliance suites for tests
  */
@@ -152,9 +146,11 @@ const INDEX_STATEMENT = /^export\s+(type\s+)?(\*(\s+as\s+\w+)?|\{[^}]*\})\s+from
  */
 function placeOf(path) {
   const parts = path.split('/')
+  const [floor = '', ...below] = parts.slice(1, -1)
+  const inner = [floor, ...below.slice(0, 1)].join('/')
   return {
     path,
-    folder: parts.length > 2 ? /** @type {string} */ (parts[1]) : '',
+    folder: inner in ALLOWED || !['node', 'lab'].includes(floor) ? inner : floor,
     isTest: TEST_FILE.test(path),
     isTesting: parts.slice(0, -1).includes('testing'),
   }
@@ -177,6 +173,8 @@ function judge(from, specifier) {
     return `imports ${to.path}, which is for tests`
   }
   if (to.folder === from.folder || from.folder === '') return null
+  if (to.path === WITH_PARTS && from.folder.startsWith('tools/')) return null
+  if (to.folder === '' && from.isTest) return null
   if (to.folder === '') return `imports ${to.path}, which re-exports folders above ${from.folder}`
   if (ALLOWED[from.folder]?.includes(to.folder)) return null
   if ((from.isTest || from.isTesting) && TESTED_ON[from.folder]?.includes(to.folder)) return null
@@ -226,7 +224,7 @@ export function checkLayers(root) {
       const wrong = judge(place, specifier)
       return wrong === null ? [] : [`${path}:${line}: ${wrong}`]
     })
-    if (/(^|\/)index\.ts$/.test(path) && !onlyReExports(source))
+    if (/^src\/.*\/index\.ts$/.test(path) && !onlyReExports(source))
       found.push(`${path}: does more than re-export`)
     return found
   })

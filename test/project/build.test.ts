@@ -15,8 +15,8 @@ const reason = existsSync(join(ROOT, 'dist/index.js')) ? '' : 'dist is not built
 
 describe('the inputs of the build', () => {
   it('are all sources', () => {
-    const names = [...buildInputs(`${ROOT}/`), ...URGENT]
-    expect(names.filter(name => !existsSync(join(ROOT, `src/${name}.ts`)))).toEqual([])
+    const paths = [...Object.values(buildInputs(`${ROOT}/`)), ...URGENT]
+    expect(paths.filter(path => !existsSync(join(ROOT, path)))).toEqual([])
   })
 
   // A test that looks for a file that is never built would be skipped for ever.
@@ -28,7 +28,7 @@ describe('the inputs of the build', () => {
       .map(([, name]) => name!)
     expect(named).toContain('node/guard/main')
     const inputs = buildInputs(`${ROOT}/`)
-    expect(named.filter(name => !inputs.includes(name))).toEqual([])
+    expect(named.filter(name => !(name in inputs))).toEqual([])
   })
 
   it('find files from the root of the package only, since the build moves their code', () => {
@@ -57,7 +57,7 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
       (JSON.parse(read(path)).sources as string[]).map(source => posix.join(posix.dirname(path), source)),
     )
     expect(sources).toEqual(
-      expect.arrayContaining(['src/stack/streams/stream.ts', ...PROGRAMS.map(name => `src/${name}.ts`)]),
+      expect.arrayContaining(['src/stack/streams/stream.ts', ...Object.values(PROGRAMS)]),
     )
     expect(sources.length).toBe(new Set(sources).size)
   })
@@ -65,8 +65,8 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
   it('can load every file that it imports later, whatever else shares that file', () => {
     const lazy = filesUnder(ROOT, 'dist', /\.js$/).flatMap(path => importsOf(path, /\bimport\("(\..*?)"\)/g))
     expect(lazy.length).toBeGreaterThan(100)
-    const others = buildInputs(`${ROOT}/`).map(name => `dist/${name}.js`)
-    const programs = PROGRAMS.map(name => `dist/${name}.js`)
+    const others = Object.keys(buildInputs(`${ROOT}/`)).map(name => `dist/${name}.js`)
+    const programs = Object.keys(PROGRAMS).map(name => `dist/${name}.js`)
     const paths = [...new Set([...lazy, ...others])].filter(path => !programs.includes(path))
     const args = ['--input-type=module', '--eval', paths.map(path => `import './${path}'`).join('\n')]
     const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8' })

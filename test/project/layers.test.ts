@@ -20,12 +20,12 @@ describe('scripts/check-layers', () => {
     expect(
       judged({
         'src/stack/base/doors.txt': 'open.ts\r\nunused.ts\r\n',
-        'src/base/open.ts': `import { b } from './inner.ts'`,
-        'src/streams/a.ts': both,
-        'src/streams/a.test.ts': both,
+        'src/stack/base/open.ts': `import { b } from './inner.ts'`,
+        'src/stack/streams/a.ts': both,
+        'src/stack/streams/a.test.ts': both,
       }),
     ).toEqual([
-      'src/streams/a.ts:2: inner.ts is no door; use one that src/stack/base/doors.txt lists, or add it there',
+      'src/stack/streams/a.ts:2: inner.ts is no door; use one that src/stack/base/doors.txt lists, or add it there',
       'src/stack/base/doors.txt: no other folder imports unused.ts; remove the line',
     ])
   })
@@ -33,62 +33,77 @@ describe('scripts/check-layers', () => {
   it.each([
     [
       'an import of a floor above',
-      'src/base/a.ts',
+      'src/stack/base/a.ts',
       `import { x } from '../streams/x.ts'`,
-      'base may import nothing; not streams',
+      'stack/base may import nothing; not stack/streams',
     ],
     [
       'a type of a floor above',
-      'src/inet/ip/a.ts',
+      'src/stack/inet/ip/a.ts',
       `import type { X } from '../../driver/x.ts'`,
-      'not driver',
+      'not stack/driver',
     ],
     [
       'an implementation behind its contract',
-      'src/socket/a.ts',
+      'src/stack/socket/a.ts',
       `import { x } from '../inet/x.ts'`,
-      'not inet',
+      'not stack/inet',
     ],
-    ['a dynamic import of a floor above', 'src/streams/a.ts', `await import('../inet/x.ts')`, 'not inet'],
+    [
+      'a dynamic import of a floor above',
+      'src/stack/streams/a.ts',
+      `await import('../inet/x.ts')`,
+      'not stack/inet',
+    ],
     [
       'an import of the whole package',
-      'src/inet/a.ts',
-      `import { x } from '../index.ts'`,
+      'src/stack/inet/a.ts',
+      `import { x } from '../../index.ts'`,
       'which re-exports folders above',
     ],
     ['a folder that the table does not know', 'src/utils/a.ts', 'export {}', 'src/utils is not in the table'],
-    ['an import from outside src', 'src/cli/a.ts', `import { x } from '../../test/x.ts'`, 'leaves src'],
+    [
+      'an import from outside src',
+      'src/tools/cli/a.ts',
+      `import { x } from '../../../test/x.ts'`,
+      'leaves src',
+    ],
     [
       'an import of a test',
       'src/node/a.ts',
-      `import { x } from '../inet/x.test.ts'`,
+      `import { x } from '../stack/inet/x.test.ts'`,
       'imports the test file',
     ],
     [
       'an import of test helpers',
       'src/node/a.ts',
-      `import { x } from '../streams/testing/x.ts'`,
+      `import { x } from '../stack/streams/testing/x.ts'`,
       'which is for tests',
     ],
     [
       'a builtin in a core',
-      'src/inet/a.ts',
+      'src/stack/inet/a.ts',
       `import { readFileSync } from 'node:fs'`,
       'inet may not use node:fs',
     ],
     [
       'another builtin in a driver',
-      'src/driver/a.ts',
+      'src/stack/driver/a.ts',
       `import net from 'node:net'`,
       'driver may not use node:net',
     ],
     [
       'yaml below the configuration',
-      'src/socket/a.ts',
+      'src/stack/socket/a.ts',
       `import { parse } from 'yaml'`,
       'socket may not use the package yaml',
     ],
-    ['any other package', 'src/cli/a.ts', `import chalk from 'chalk'`, 'cli may not use the package chalk'],
+    [
+      'any other package',
+      'src/tools/cli/a.ts',
+      `import chalk from 'chalk'`,
+      'cli may not use the package chalk',
+    ],
     [
       'code in an index',
       'src/stack/base/index.ts',
@@ -96,7 +111,25 @@ describe('scripts/check-layers', () => {
       'does more than re-export',
     ],
     ['an import in an index', 'src/stack/base/index.ts', `import './a.ts'`, 'does more than re-export'],
-    ['a command above a floor', 'src/lab/a.ts', `import { x } from '../cli/x.ts'`, 'not cli'],
+    [
+      'the layer in the core',
+      'src/node/a.ts',
+      `import type { X } from '../distributed/rpc/x.ts'`,
+      'not distributed/rpc',
+    ],
+    [
+      'the layer in a command of the core',
+      'src/tools/cli/a.ts',
+      `await import('../../distributed/parts/x.ts')`,
+      'not distributed/parts',
+    ],
+    [
+      'the list of parts in the core',
+      'src/lab/a.ts',
+      `import '../with-parts.ts'`,
+      'which re-exports folders above',
+    ],
+    ['a command above a floor', 'src/lab/a.ts', `import { x } from '../tools/cli/x.ts'`, 'not tools/cli'],
   ])('refuses %s', (_, path, source, message) => {
     const problems = judged({ [path]: source })
     expect(problems).toHaveLength(1)
@@ -105,28 +138,40 @@ describe('scripts/check-layers', () => {
   })
 
   it.each([
-    ['its own folder', 'src/inet/ip/a.ts', `import { x } from '../wire/x.ts'`],
-    ['a floor below', 'src/driver/a.ts', `import { x } from '../host/x.ts'\nimport { open } from 'node:fs'`],
+    ['its own folder', 'src/stack/inet/ip/a.ts', `import { x } from '../wire/x.ts'`],
+    [
+      'a floor below',
+      'src/stack/driver/a.ts',
+      `import { x } from '../host/x.ts'\nimport { open } from 'node:fs'`,
+    ],
     [
       'configuration at the top',
       'src/lab/a.ts',
       `import { parse } from 'yaml'\nimport * as v from 'valibot'`,
     ],
-    ['the runner in a test', 'src/inet/a.test.ts', `import { it } from 'vitest'\nimport fs from 'node:fs'`],
+    [
+      'the runner in a test',
+      'src/stack/inet/a.test.ts',
+      `import { it } from 'vitest'\nimport fs from 'node:fs'`,
+    ],
     [
       'an implementation in a test of its contract',
-      'src/socket/a.test.ts',
+      'src/stack/socket/a.test.ts',
       `import { x } from '../inet/x.ts'`,
     ],
-    ['helpers in a test', 'src/inet/a.test.ts', `import { x } from '../streams/testing/x.ts'`],
-    ['what tests share', 'src/inet/a.test.ts', `import { x } from '../../test/support/x.ts'`],
-    ['the word in a comment', 'src/base/a.ts', `// import { x } from '../cli/x.ts'\nexport {}`],
+    ['helpers in a test', 'src/stack/inet/a.test.ts', `import { x } from '../streams/testing/x.ts'`],
+    ['what tests share', 'src/stack/inet/a.test.ts', `import { x } from '../../../test/support/x.ts'`],
+    ['the word in a comment', 'src/stack/base/a.ts', `// import { x } from '../cli/x.ts'\nexport {}`],
     [
       'an index that re-exports',
       'src/stack/base/index.ts',
       `// All of it.\nexport * from './a.ts'\nexport type {\n  B,\n} from './b.ts'\nexport {\n  c,\n  type C,\n} from './c.ts'\n`,
     ],
-    ['the front door', 'src/index.ts', `export * from './cli/index.ts'\nexport { x } from './base/x.ts'`],
+    [
+      'the front door',
+      'src/index.ts',
+      `export * from './tools/cli/index.ts'\nexport { x } from './stack/base/x.ts'`,
+    ],
   ])('allows %s', (_, path, source) => {
     expect(judged({ [path]: source })).toEqual([])
   })
@@ -136,21 +181,21 @@ describe('scripts/check-layers', () => {
     ['types', `import type { B } from './b.ts'`, `import type { A } from './a.ts'`],
     ['both', `import type { B } from './b.ts'`, `await import('./a.ts')`],
   ])('refuses a circle of %s', (_, a, b) => {
-    const problems = judged({ 'src/base/a.ts': a, 'src/base/b.ts': b, 'src/base/c.ts': a })
+    const problems = judged({ 'src/stack/base/a.ts': a, 'src/stack/base/b.ts': b, 'src/stack/base/c.ts': a })
     expect(problems).toEqual([
-      'src/base/a.ts -> src/base/b.ts -> src/base/a.ts: files import each other in a circle',
+      'src/stack/base/a.ts -> src/stack/base/b.ts -> src/stack/base/a.ts: files import each other in a circle',
     ])
   })
 
   it('names the files of each circle in order, the shortest way round', () => {
     const to = (...names: string[]): string => names.map(name => `import './${name}.ts'`).join('\n')
     const problems = judged({
-      'src/base/a.ts': to('b', 'd'),
-      'src/base/b.ts': to('c'),
-      'src/base/c.ts': to('d'),
-      'src/base/d.ts': to('a', 'x'),
-      'src/base/x.ts': to('y'),
-      'src/base/y.ts': to('x'),
+      'src/stack/base/a.ts': to('b', 'd'),
+      'src/stack/base/b.ts': to('c'),
+      'src/stack/base/c.ts': to('d'),
+      'src/stack/base/d.ts': to('a', 'x'),
+      'src/stack/base/x.ts': to('y'),
+      'src/stack/base/y.ts': to('x'),
     })
     expect(problems.map(problem => problem.replaceAll('src/stack/base/', '').split(':')[0])).toEqual([
       'a.ts -> d.ts -> a.ts',
