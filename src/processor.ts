@@ -1,3 +1,4 @@
 /** The program of a further processor's thread. */
 import './with-parts.ts'
-import './node/processors/thread.ts'
+
+await import('./node/processors/thread.ts')

@@ -78,10 +78,10 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
       Object.entries(await import(join(ROOT, path)))
         .map(([key, value]) => (typeof value === 'function' ? `${key} ${value.name}` : key))
         .sort()
-    for (const entry of Object.values<{ default?: string }>(JSON.parse(read('package.json')).exports))
+    for (const entry of Object.values<{ default?: string; types: string }>(JSON.parse(read('package.json')).exports))
       if (entry.default !== undefined)
         expect(await describe(entry.default)).toEqual(
-          await describe(entry.default.replace(/dist(.*)js$/, 'src$1ts')),
+          await describe(entry.types.replace(/dist(.*)d\.ts$/, 'src$1ts')),
         )
   })
 
@@ -98,7 +98,7 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
     const program = `import { Stream } from 'putnext/streams'; Stream.open(null, { name: 'x' })`
     const args = ['--enable-source-maps', '--input-type=module', '--eval', program]
     const { stderr } = spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8' })
-    const line = Number(/at .*src\/streams\/stream\.ts:(\d+)/.exec(stderr)?.[1])
+    const line = Number(/at .*src\/stack\/streams\/stream\.ts:(\d+)/.exec(stderr)?.[1])
     expect(read('src/stack/streams/stream.ts').split('\n')[line - 1], stderr).toContain(
       'is a module, not a driver',
     )
