@@ -70,7 +70,7 @@ const moduleKeygen: CommandSpec = {
     { command: 'module keygen', text: 'your own key' },
     { command: 'module keygen --key release.key --no-password', text: 'one for a build machine' },
   ],
-  load: async () => (await import('./module-keys.ts')).moduleKeygen,
+  load: async () => (await import('../../distributed/cli/module/module-keys.ts')).moduleKeygen,
 }
 
 const moduleSign: CommandSpec = {
@@ -106,7 +106,7 @@ const moduleSign: CommandSpec = {
     { command: 'module sign hop/hop.mjs', text: 'with your own key' },
     { command: 'module sign count.sh --with words.txt --version 2', text: 'the program of a job' },
   ],
-  load: async () => (await import('./module-sign.ts')).moduleSign,
+  load: async () => (await import('../../distributed/cli/module/module-sign.ts')).moduleSign,
 }
 
 const moduleVerify: CommandSpec = {
@@ -125,7 +125,7 @@ const moduleVerify: CommandSpec = {
     },
   },
   examples: [{ command: 'module verify hop/hop.mjs --trusted release.pub', text: 'before you install it' }],
-  load: async () => (await import('./module-sign.ts')).moduleVerify,
+  load: async () => (await import('../../distributed/cli/module/module-sign.ts')).moduleVerify,
 }
 
 export const MODULE_COMMANDS: readonly CommandSpec[] = [

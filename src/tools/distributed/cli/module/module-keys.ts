@@ -8,17 +8,17 @@ import {
   keyIdText,
   publicKeyWord,
   type SigningKey,
-} from '../../../distributed/trust/signatures/minisign.ts'
+} from '../../../../distributed/trust/signatures/minisign.ts'
 import {
   formatSecretKey,
   newSigningKey,
   parseSecretKey,
-} from '../../../distributed/trust/signatures/secret-key.ts'
-import { StackError } from '../../../stack/base/errors.ts'
-import { replaceFiles } from '../../../stack/host/replace-file.ts'
-import { readTextFile } from '../../../stack/host/text-file.ts'
-import { readNewPassword, readPassword } from '../../distributed/cli/people/password.ts'
-import type { CommandRun, Invocation } from '../command.ts'
+} from '../../../../distributed/trust/signatures/secret-key.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import { replaceFiles } from '../../../../stack/host/replace-file.ts'
+import { readTextFile } from '../../../../stack/host/text-file.ts'
+import type { CommandRun, Invocation } from '../../../cli/command.ts'
+import { readNewPassword, readPassword } from '../people/password.ts'
 
 /** The place where minisign looks for a secret key. */
 export function defaultKeyPath({ host: { env } }: Invocation): string {

@@ -8,14 +8,14 @@ import {
   formatClaims,
   isVersion,
   type SignedClaims,
-} from '../../../distributed/trust/signatures/claims.ts'
-import { prepareImport } from '../../../distributed/trust/signatures/memory-import.ts'
+} from '../../../../distributed/trust/signatures/claims.ts'
+import { prepareImport } from '../../../../distributed/trust/signatures/memory-import.ts'
 import {
   keyIdText,
   makeSignature,
   makeSignedChecksums,
-} from '../../../distributed/trust/signatures/minisign.ts'
-import { type CodeSource, locateBeside } from '../../../distributed/trust/signatures/signed-code.ts'
+} from '../../../../distributed/trust/signatures/minisign.ts'
+import { type CodeSource, locateBeside } from '../../../../distributed/trust/signatures/signed-code.ts'
 import {
   CHECKSUMS_ENDING,
   formatFileList,
@@ -26,17 +26,17 @@ import {
   SIGNED_BYTES_MAX,
   SIGNED_FILES_MAX,
   sha256,
-} from '../../../distributed/trust/signatures/signed-files.ts'
-import { importFile, modulesOf } from '../../../node/modules/module-loader.ts'
-import { findModuleFile } from '../../../node/modules/module-path.ts'
-import { counted } from '../../../stack/base/counted.ts'
-import { StackError } from '../../../stack/base/errors.ts'
-import { replaceFile } from '../../../stack/host/replace-file.ts'
-import { isDriver } from '../../../stack/streams/module.ts'
-import { inLine } from '../../distributed/cli/remote/node-store.ts'
-import type { CommandRun, Invocation } from '../command.ts'
-import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
-import { checkExports, tryImport } from './module-check.ts'
+} from '../../../../distributed/trust/signatures/signed-files.ts'
+import { importFile, modulesOf } from '../../../../node/modules/module-loader.ts'
+import { findModuleFile } from '../../../../node/modules/module-path.ts'
+import { counted } from '../../../../stack/base/counted.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import { replaceFile } from '../../../../stack/host/replace-file.ts'
+import { isDriver } from '../../../../stack/streams/module.ts'
+import type { CommandRun, Invocation } from '../../../cli/command.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../cli/exit-codes.ts'
+import { checkExports, tryImport } from '../../../cli/module/module-check.ts'
+import { inLine } from '../remote/node-store.ts'
 import { defaultKeyPath, publicPathOf, readSecretKey } from './module-keys.ts'
 
 const NAME = /^[^\p{Cc}]{1,214}$/u
