@@ -14,11 +14,11 @@ const CHEAP = /^node:(buffer|events|fs|module|os|path|timers\/promises|url|util|
 /** Any other module of Node takes about as long to load as so many bytes of our code. */
 const BUILTIN_BYTES = 40_000
 /**
- * Loading these changes the process, or works only in a certain thread. Like packages and programs, they are never loaded without
- * need. Any other module may be: it must only define things.
+ * Loading these changes the process, waits for other modules, or works only in a certain thread. Like packages and programs, they
+ * are never loaded without need. Any other module may be: it must only define things.
  */
 const HAS_EFFECTS =
-  /^node:(cluster|test)$|\b(host.shared-clock|host.testing.requirements|ipc.program.answers|processors.thread|with-parts)\.ts$/
+  /^node:(cluster|test)$|\b(tools.cli.commands|host.shared-clock|host.testing.requirements|ipc.program.answers|processors.thread|with-parts)\.ts$/
 /** A file that only passes on names of one chunk, unchanged. */
 const GO_BETWEEN = /^export \{ [\w$]+(?:, [\w$]+)* \} from "\.\/([^"]+)";\s*$/
 const LAZILY_IMPORTED = /(?<=import\("[./]+(?:chunks\/)?)[^"/]+(?="\))/g

@@ -30,6 +30,9 @@ export const PROGRAMS = {
 export const URGENT = [
   'src/tools/distributed/cli/job/job.ts',
   'src/tools/distributed/cli/kv/kv.ts',
+  'src/tools/distributed/cli/commands.ts',
+  'src/tools/cli/core-commands.ts',
+  'src/tools/cli/lab/lab-commands.ts',
   'src/tools/cli/lab/lab-down.ts',
   'src/tools/cli/lab/lab-fault.ts',
   'src/tools/cli/lab/lab-look.ts',

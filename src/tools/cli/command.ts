@@ -3,6 +3,7 @@
  * An entry is data only: a command's code is imported when the command runs, so that startup stays fast.
  */
 
+import type { Part } from '../../node/given-parts.ts'
 import type { Arguments } from './arguments.ts'
 import type { CommandHost } from './command-host.ts'
 import type { Output } from './output.ts'
@@ -84,6 +85,10 @@ export interface CommandSpec {
   readonly passThrough?: string
   /** With `--json`, the command streams one JSON document per line instead of writing one at the end. */
   readonly streams?: boolean
+  /** Only other commands use it: it is not in help, completion or the manual. */
+  readonly isInternal?: boolean
+  /** For the command of a part: the name of the command before which it is listed. By default it is the last. */
+  readonly before?: string
   readonly load: () => Promise<CommandRun>
 }
 
@@ -91,6 +96,23 @@ export interface CommandSpec {
 export interface GroupSpec {
   readonly name: string
   readonly summary: string
+}
+
+/** A heading under which the help and the manual list commands. */
+export interface Topic {
+  readonly title: string
+  /** First words of its commands. Each word belongs to one topic. */
+  readonly words: readonly string[]
+  /** Command lines to begin with, for the short help. Only the three main uses have them. */
+  readonly start?: string
+}
+
+/** A part that brings commands. */
+export interface CommandsPart extends Part {
+  /** Called unless the command line names a command of the core. */
+  commands?(): Promise<readonly CommandSpec[]>
+  /** A topic with the title of one of the core adds its words to that. */
+  readonly topics?: readonly Topic[]
 }
 
 /** The first argument of most commands. */

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { runLine } from '../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from './commands.ts'
 import { parseArguments, resolveCommand } from './parse.ts'
-import { TOPICS } from './topics.ts'
+import { allTopics } from './topics.ts'
 
 const run = (line: string) => runLine({ commands: COMMANDS, groups: GROUPS }, line)
 
@@ -65,7 +65,7 @@ describe('putnext --help --all', () => {
 
   it('has the headings of the short help', async () => {
     const headings = (await run('--help --all')).stdout.match(/^\S.*(?=:$)/gm)
-    expect(headings).toEqual([...TOPICS.map(({ title }) => title), 'Options', 'Exit codes'])
+    expect(headings).toEqual([...allTopics().map(({ title }) => title), 'Options', 'Exit codes'])
   })
 
   it('is no option of a group', async () => {

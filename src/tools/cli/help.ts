@@ -1,8 +1,8 @@
 /** Generates help text from the command table, with examples first. */
 import { withPackagePaths } from '../../stack/host/package-path.ts'
-import { type CommandSpec, GLOBAL_OPTIONS, type GroupSpec, type OptionSpec } from './command.ts'
+import { type CommandSpec, GLOBAL_OPTIONS, type GroupSpec, type OptionSpec, type Topic } from './command.ts'
 import { EXIT_CODES } from './exit-codes.ts'
-import { commandsOf, TOPICS, type Topic } from './topics.ts'
+import { allTopics, commandsOf } from './topics.ts'
 
 const GAP = 3
 
@@ -83,13 +83,14 @@ const title = (version: string): string =>
 
 /** Top-level help. It fits a terminal of 24 lines and 80 columns. */
 export function shortHelp(version: string): string {
-  const width = Math.max(...TOPICS.map(topic => topic.title.length)) + GAP
+  const width = Math.max(...allTopics().map(topic => topic.title.length)) + GAP
   const row = (topic: Topic): string => `${`${topic.title}:`.padEnd(width)}${topic.words.join(', ')}`
-  const uses = TOPICS.filter(({ start }) => start !== undefined)
+  const uses = allTopics().filter(({ start }) => start !== undefined)
   return [
     title(version),
     uses.map(topic => `${row(topic)}\n  $ ${topic.start}`).join('\n'),
-    TOPICS.filter(topic => !uses.includes(topic))
+    allTopics()
+      .filter(topic => !uses.includes(topic))
       .map(row)
       .join('\n'),
     columns([
@@ -101,7 +102,7 @@ export function shortHelp(version: string): string {
 
 /** Top-level help with `--all`. */
 export function fullHelp(commands: readonly CommandSpec[], version: string): string {
-  const listed = TOPICS.map(topic => ({
+  const listed = allTopics().map(topic => ({
     topic,
     own: topic.words.flatMap(word => commandsOf(word, commands)),
   }))

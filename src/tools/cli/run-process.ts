@@ -2,9 +2,9 @@
 import { setMaxListeners } from 'node:events'
 import '../../with-parts.ts'
 import type { CommandHost, MessageLog } from './command-host.ts'
-import { COMMANDS, GROUPS, INTERNAL_COMMANDS } from './commands.ts'
 import { EXIT_FAILED, EXIT_INTERRUPTED } from './exit-codes.ts'
 import { runCli } from './program.ts'
+import { programFor } from './program-for.ts'
 
 /** Longest time for which a daemon that ends waits for the reader of its log, in ms. */
 const FLUSH_MS = 5_000
@@ -63,8 +63,8 @@ const written = (stream: NodeJS.WritableStream): Promise<void> =>
   })
 
 async function run(): Promise<void> {
-  const program = { commands: COMMANDS, groups: GROUPS, internal: INTERNAL_COMMANDS }
-  const code = await runCli(program, process.argv.slice(2), host, controller.signal)
+  const argv = process.argv.slice(2)
+  const code = await runCli(await programFor(argv), argv, host, controller.signal)
   if (log !== null) setTimeout(() => process.exit(code), FLUSH_MS)
   // Writes to a pipe are asynchronous, so exiting now would truncate the output.
   await Promise.all([written(host.stdout), written(host.stderr)])

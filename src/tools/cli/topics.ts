@@ -1,15 +1,8 @@
 /** The headings under which the help and the manual list the commands. */
-import type { CommandSpec } from './command.ts'
+import { fromParts } from '../../node/given-parts.ts'
+import type { CommandSpec, CommandsPart, Topic } from './command.ts'
 
-export interface Topic {
-  readonly title: string
-  /** First words of its commands. Each word belongs to one topic. */
-  readonly words: readonly string[]
-  /** Command lines to begin with, for the short help. Only the three main uses have them. */
-  readonly start?: string
-}
-
-export const TOPICS: readonly Topic[] = [
+const FIRST: readonly Topic[] = [
   {
     title: 'Nodes in namespaces',
     words: ['lab', 'node', 'view', 'doctor'],
@@ -26,14 +19,23 @@ export const TOPICS: readonly Topic[] = [
     start: 'putnext module new hop; putnext module check hop/hop.mjs',
   },
   { title: 'Network tools', words: ['ping', 'nc', 'curl', 'serve', 'iperf', 'run', 'socks', 'filter', 'wg'] },
-  { title: 'RPC and services', words: ['rpc', 'rpcgen', 'name', 'service', 'farm', 'fs'] },
-  { title: 'Replicated stores', words: ['kv', 'cluster', 'lease', 'txn', 'journal'] },
-  { title: 'Batch jobs', words: ['job', 'mapreduce', 'mapreduce-filter'] },
-  { title: 'Security', words: ['ca', 'tls', 'login', 'whoami', 'logout', 'user', 'group', 'audit'] },
-  { title: 'Fleet management', words: ['centre', 'config', 'upgrade', 'boot', 'console'] },
-  { title: 'Simulation, teaching', words: ['sim', 'tcp', 'election', 'course'] },
+]
+
+const LAST: readonly Topic[] = [
+  { title: 'Simulation, teaching', words: ['sim', 'tcp'] },
   { title: 'Shell', words: ['completion'] },
 ]
+
+/** The topics of the parts stand between the core's first and last ones. */
+export const allTopics = fromParts((parts: readonly CommandsPart[]): readonly Topic[] => {
+  const added = parts.flatMap(part => part.topics ?? [])
+  const extended = (topic: Topic): Topic => ({
+    ...topic,
+    words: [topic, ...added].flatMap(({ title, words }) => (title === topic.title ? words : [])),
+  })
+  const isNew = ({ title }: Topic): boolean => ![...FIRST, ...LAST].some(topic => topic.title === title)
+  return [...FIRST.map(extended), ...added.filter(isNew), ...LAST.map(extended)]
+})
 
 /** The command that is this word, or all that begin with it. */
 export const commandsOf = (word: string, commands: readonly CommandSpec[]): CommandSpec[] =>

@@ -3,4 +3,13 @@ import type { ToolPart } from '../part.ts'
 
 export const distributedTools: ToolPart = {
   name: 'distributed tools',
+  topics: [
+    { title: 'RPC and services', words: ['rpc', 'rpcgen', 'name', 'service', 'farm', 'fs'] },
+    { title: 'Replicated stores', words: ['kv', 'cluster', 'lease', 'txn', 'journal'] },
+    { title: 'Batch jobs', words: ['job', 'mapreduce', 'mapreduce-filter'] },
+    { title: 'Security', words: ['ca', 'tls', 'login', 'whoami', 'logout', 'user', 'group', 'audit'] },
+    { title: 'Fleet management', words: ['centre', 'config', 'upgrade', 'boot', 'console'] },
+    { title: 'Simulation, teaching', words: ['election', 'course'] },
+  ],
+  commands: async () => (await import('./cli/commands.ts')).DISTRIBUTED_COMMANDS,
 }

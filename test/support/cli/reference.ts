@@ -11,7 +11,7 @@ import {
 import { EXIT_CODES } from '../../../src/tools/cli/exit-codes.ts'
 import { optionForm, optionText, PROGRAM_OPTIONS, usageLine } from '../../../src/tools/cli/help.ts'
 import { amountText, settingRangeText } from '../../../src/tools/cli/plumb/plumb-settings.ts'
-import { commandsOf, TOPICS } from '../../../src/tools/cli/topics.ts'
+import { allTopics, commandsOf } from '../../../src/tools/cli/topics.ts'
 
 const INTRODUCTION = `\`npx vitest run src/tools/cli -u\` makes this page from the command table; a test compares. Commands print data on stdout, and messages on stderr.
 
@@ -70,7 +70,7 @@ export function reference(commands: readonly CommandSpec[], groups: readonly Gro
     if (group === undefined) return own.map(command => section('###', command))
     return [`### putnext ${word}`, group.summary, ...own.map(command => section('####', command))]
   }
-  const index = TOPICS.map(({ title, words }) => {
+  const index = allTopics().map(({ title, words }) => {
     const links = words.map(word => `[${word}](#putnext-${word})`)
     return `| ${title} | ${links.join(', ')} |`
   })
@@ -80,7 +80,7 @@ export function reference(commands: readonly CommandSpec[], groups: readonly Gro
     INTRODUCTION,
     `## Options of every command\n\n${optionTable({ ...GLOBAL_OPTIONS, ...PROGRAM_OPTIONS })}`,
     `## Exit codes\n\n| code | |\n| --- | --- |\n${EXIT_CODES.map(([code, text]) => `| ${code} | ${text} |`).join('\n')}`,
-    ...TOPICS.flatMap(({ title, words }) => [`## ${title}`, ...words.flatMap(part)]),
+    ...allTopics().flatMap(({ title, words }) => [`## ${title}`, ...words.flatMap(part)]),
   ].join('\n\n')}\n`
 }
 

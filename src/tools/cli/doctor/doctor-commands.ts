@@ -15,12 +15,13 @@ const doctor: CommandSpec = {
   load: async () => (await import('./doctor.ts')).doctor,
 }
 
-/** Internal command that `doctor` runs in a separate namespace. Hidden from help. */
-export const DOCTOR_PROBE: CommandSpec = {
+/** `doctor` runs it in a separate namespace. */
+const probe: CommandSpec = {
   name: 'doctor-probe',
+  isInternal: true,
   summary: 'open a TUN device here and report its capabilities',
   examples: [{ command: 'doctor-probe --json', text: 'in a namespace of its own' }],
   load: async () => (await import('./doctor.ts')).doctorProbe,
 }
 
-export const DOCTOR_COMMANDS: readonly CommandSpec[] = [doctor]
+export const DOCTOR_COMMANDS: readonly CommandSpec[] = [doctor, probe]

@@ -109,6 +109,7 @@ const run: CommandSpec = {
 /** Runs on machines of a Slurm cluster. */
 const task: CommandSpec = {
   name: 'mapreduce-task',
+  isInternal: true,
   summary: 'do one task of a job in a shared folder',
   arguments: [
     { name: 'DIR', summary: 'the folder of the job' },
@@ -134,5 +135,4 @@ const filter: CommandSpec = {
   load: async () => (await import('./mapreduce-filter.ts')).mapreduceFilter,
 }
 
-export const MAPREDUCE_COMMANDS: readonly CommandSpec[] = [run, filter]
-export const MAPREDUCE_INTERNAL: readonly CommandSpec[] = [task]
+export const MAPREDUCE_COMMANDS: readonly CommandSpec[] = [run, filter, task]

@@ -1,0 +1,85 @@
+/** The core's commands, and the table that joins them with those of the parts. It imports no command's code. */
+
+import { givenParts } from '../../node/given-parts.ts'
+import { BENCH_COMMANDS } from './bench/bench-commands.ts'
+import { BENCH_REPORT_COMMANDS } from './bench/bench-report-commands.ts'
+import type { CommandSpec, CommandsPart } from './command.ts'
+import { SHELLS, type Shell } from './completion.ts'
+import { DOCTOR_COMMANDS } from './doctor/doctor-commands.ts'
+import { UsageError } from './exit-codes.ts'
+import { FILTER_COMMANDS } from './filter/filter-commands.ts'
+import { LAB_COMMANDS } from './lab/lab-commands.ts'
+import { MODULE_COMMANDS } from './module/module-commands.ts'
+import { NODE_COMMANDS } from './node/node-commands.ts'
+import type { CliProgram } from './program.ts'
+import { RUN_COMMANDS } from './run/run-commands.ts'
+import { SIM_COMMANDS } from './sim/sim-commands.ts'
+import { TCP_COMMANDS } from './tcp/tcp-commands.ts'
+import { TRAFFIC_COMMANDS } from './traffic/traffic-commands.ts'
+import { VIEW_COMMANDS } from './view/view-commands.ts'
+import { WG_COMMANDS } from './wg/wg-commands.ts'
+
+const completion: CommandSpec = {
+  name: 'completion',
+  summary: 'print a completion script for a shell',
+  arguments: [{ name: 'SHELL', summary: SHELLS.join(', ') }],
+  examples: [
+    { command: 'completion bash > /etc/bash_completion.d/putnext', text: 'for all users' },
+    { command: 'completion fish > ~/.config/fish/completions/putnext.fish', text: 'for yourself' },
+  ],
+  load: async () => {
+    const { completionScript } = await import('./completion.ts')
+    return async ({ args, out }) => {
+      const shell = args.required('SHELL')
+      if (!SHELLS.includes(shell as Shell))
+        throw new UsageError(`no completion for "${shell}"`, `known: ${SHELLS.join(', ')}`)
+      const script = completionScript(shell as Shell, (await wholeProgram()).commands)
+      out.report({ shell, script }, script.trimEnd())
+    }
+  },
+}
+
+/** Lists names for shell completion. */
+const names: CommandSpec = {
+  name: 'names',
+  isInternal: true,
+  summary: 'names of the nodes or labs that run',
+  arguments: [{ name: 'KIND', summary: 'nodes, lab-nodes or labs' }],
+  examples: [{ command: 'names nodes', text: 'a line each' }],
+  load: async () => (await import('./names.ts')).names,
+}
+
+export const CORE_COMMANDS: readonly CommandSpec[] = [
+  ...LAB_COMMANDS,
+  ...VIEW_COMMANDS,
+  ...NODE_COMMANDS,
+  ...TRAFFIC_COMMANDS,
+  ...FILTER_COMMANDS,
+  ...RUN_COMMANDS,
+  ...WG_COMMANDS,
+  ...MODULE_COMMANDS,
+  ...TCP_COMMANDS,
+  ...SIM_COMMANDS,
+  ...BENCH_COMMANDS,
+  ...BENCH_REPORT_COMMANDS,
+  ...DOCTOR_COMMANDS,
+  completion,
+  names,
+]
+
+/** Loads the commands of all parts too. */
+export async function wholeProgram(): Promise<Required<CliProgram>> {
+  const all = [...CORE_COMMANDS]
+  for (const part of givenParts<CommandsPart>())
+    for (const command of (await part.commands?.()) ?? []) {
+      const at = all.findIndex(({ name }) => name === command.before)
+      all.splice(at < 0 ? all.length : at, 0, command)
+    }
+  return {
+    commands: all.filter(({ isInternal }) => !isInternal),
+    groups: all.flatMap(({ name, groupSummary: summary }) =>
+      summary === undefined ? [] : { name: name.split(' ')[0]!, summary },
+    ),
+    internal: all.filter(({ isInternal }) => isInternal),
+  }
+}
