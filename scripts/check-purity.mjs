@@ -6,24 +6,29 @@ import { existsSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { codeOnly, filesUnder, isMain, lineAt, readSource, report } from './project/source-text.mjs'
 
-const PURE_FOLDERS = [
-  'base',
-  'streams',
-  'transport',
-  'inet',
-  'rpc',
-  'store',
-  'cluster',
-  'lecture',
-  'sim/soak',
-  'sim/script',
+export const PURE_FOLDERS = [
+  'stack/base',
+  'stack/streams',
+  'stack/transport',
+  'stack/inet',
+  'distributed/rpc',
+  'distributed/store',
+  'distributed/cluster',
+  'distributed/lecture',
+  'lab/sim/soak',
+  'lab/sim/script',
 ]
 
 /** A simulation runs these files and all that they import statically. */
-const SIMULATIONS = ['src/lab/sim/world.ts', 'src/lab/sim/lab.ts']
+export const SIMULATIONS = ['src/lab/sim/world.ts', 'src/lab/sim/lab.ts', 'src/parts.ts']
 
 /** Not cores: tests, the helpers of tests, and what a simulated machine stands in for. */
-const EXEMPT = [/\.test\.ts$/, /\/testing\//, /^src\/host\//, /^src\/machine\/host(-disk)?\.ts$/]
+const EXEMPT = [
+  /\.test\.ts$/,
+  /\/testing\//,
+  /^src\/stack\/host\//,
+  /^src\/stack\/machine\/host(-disk)?\.ts$/,
+]
 
 /**
  * Each name is matched where it stands by itself, not as a property of something else.

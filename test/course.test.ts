@@ -22,8 +22,11 @@ const HEADINGS = ['The claim', 'The lab', 'On the page', 'Question', 'Exercise']
 const HOLE = /^ *\/\/ The hole begins\b.*?\/\/ The hole ends\b/gms
 
 const textOf = (part: PartName, name: string): string => readFileSync(partFile(part, name), 'utf8')
-const importCompiled = <T>(path: string): Promise<T> =>
-  import(pathToFileURL(join(PACKAGE_ROOT, 'dist', path)).href)
+
+async function importCompiled<T>(path: string): Promise<T> {
+  await import(pathToFileURL(join(PACKAGE_ROOT, 'dist/with-parts.js')).href)
+  return import(pathToFileURL(join(PACKAGE_ROOT, 'dist', path)).href)
+}
 
 async function readLabs(part: PartName): Promise<Topology[]> {
   const { readLab } = await importCompiled<typeof import('../src/lab/file/lab-file.ts')>('lab/lab-file.js')

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs'
 export const CAMPAIGNS = [
   'src/lab/sim/{soak,script,share}/*.test.ts',
   'src/stack/inet/tcp/transfer.test.ts',
-  'src/stack/inet/{ip/reassembly-limits,tcp/hostile,tcp/receive/reassembly,tcp/recover/sack}.test.ts',
+  'src/stack/inet/{ip/fragments/reassembly-limits,tcp/hostile,tcp/receive/reassembly,tcp/recover/sack}.test.ts',
   'test/{campaigns,conformance,hostile}/*.test.ts',
   'test/rpc/{at-most-once,hostile,overload}.test.ts',
   'test/store/raft/*.test.ts',

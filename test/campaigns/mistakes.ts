@@ -20,7 +20,7 @@ interface Found extends Mistake {
 export const MISTAKES: readonly Found[] = [
   {
     name: 'a member whose log has rotted votes before the others have brought it up to date',
-    file: 'store/raft/standing.ts',
+    file: 'src/distributed/store/raft/standing.ts',
     right: 'return this.log.vote.candidate === FORGOTTEN',
     wrong: 'return false',
     lab: 'replicated',
@@ -28,42 +28,42 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'a flush is done when it is written, before the disk has it',
-    file: 'store/journal/segments.ts',
+    file: 'src/distributed/store/journal/segments.ts',
     right: 'await this.files.get(this.current)!.writeDurably(bytes, at)\n    this.at += bytes.length',
     wrong: 'await this.files.get(this.current)!.write(bytes, at)\n    this.at += bytes.length',
     seed: 1,
   },
   {
     name: 'the folder of a new segment is not synced',
-    file: 'store/journal/segments.ts',
+    file: 'src/distributed/store/journal/segments.ts',
     right: 'await this.disk.syncFolder(this.folder)\n    this.files.set(number, file)',
     wrong: 'this.files.set(number, file)',
     faults: eachStore(OFTEN, store => `power-off ${store} for=20ms`),
   },
   {
     name: 'a snapshot gets its name before the disk has its bytes',
-    file: 'machine/whole-file.ts',
+    file: 'src/stack/machine/whole-file.ts',
     right: 'await file.sync()',
     wrong: '',
     seed: 1,
   },
   {
     name: 'a journal that could not be read keeps its lock',
-    file: 'store/server/store.ts',
+    file: 'src/distributed/store/server/store.ts',
     right: 'await journal.abandon()\n      throw error',
     wrong: 'throw error',
     faults: ['s1', 's2', 's3'].map(store => `at 500ms: disk ${store} error=10% for=2s`),
   },
   {
     name: 'the fence lets everybody in',
-    file: 'store/lease/fence.ts',
+    file: 'src/distributed/store/lease/fence.ts',
     right: 'if (number < this.newest)',
     wrong: 'if (number < 0n)',
     faults: PAUSES,
   },
   {
     name: 'a participant says yes before that is durable',
-    file: 'store/server/joint-txns.ts',
+    file: 'src/distributed/store/server/joint-txns.ts',
     right: 'await this.commands.propose({ kind: CommandKind.PREPARE, prepare })',
     wrong:
       'this.state.check(prepare.change)\n    this.commands.propose({ kind: CommandKind.PREPARE, prepare }).catch(() => {})',
@@ -71,7 +71,7 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'the decision is told before it is durable',
-    file: 'store/commit/coordinator.ts',
+    file: 'src/distributed/store/commit/coordinator.ts',
     right: 'const done = await store.joint.commit(commit)',
     wrong:
       'for (const { store: place } of writers) void this.sendOutcome(place, id, true)\n    const done = await store.joint.commit(commit)',
@@ -79,21 +79,21 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'a commit does not look whether what was read has changed',
-    file: 'store/client/transaction.ts',
+    file: 'src/distributed/store/client/transaction.ts',
     right: 'compares: [...this.reads.values()]',
     wrong: 'compares: []',
     faults: [],
   },
   {
     name: 'what is prepared locks nothing',
-    file: 'store/state/state.ts',
+    file: 'src/distributed/store/state/state.ts',
     right: 'this.locks.add(name, accessOf(prepare.change.txn))',
     wrong: '',
     faults: [],
   },
   {
     name: 'a participant hears of a commit, and does not do its part',
-    file: 'store/state/state.ts',
+    file: 'src/distributed/store/state/state.ts',
     right:
       'return prepared !== null && decide.isCommitted ? this.doPart(prepared.change) : this.applied(null)',
     wrong: 'return this.applied(null)',
@@ -101,7 +101,7 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'a coordinator that starts again takes its commits for aborted',
-    file: 'store/commit/coordinator.ts',
+    file: 'src/distributed/store/commit/coordinator.ts',
     right: 'return store.joint.hasCommitted(id) ? Outcome.COMMITTED : Outcome.ABORTED',
     wrong: 'return Outcome.ABORTED',
     faults: [
@@ -111,28 +111,28 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'a commit goes on although one store said no',
-    file: 'store/commit/coordinator.ts',
+    file: 'src/distributed/store/commit/coordinator.ts',
     right: 'if (refusal === undefined) return',
     wrong: 'if (refusal !== null) return',
     faults: [],
   },
   {
     name: 'who is in line for a lease takes it at once',
-    file: 'store/lease/leases.ts',
+    file: 'src/distributed/store/lease/leases.ts',
     right: 'if (before === null) return',
     wrong: 'return',
     faults: [],
   },
   {
     name: 'a change of what was read is overlooked',
-    file: 'store/state/execute.ts',
+    file: 'src/distributed/store/state/execute.ts',
     right: 'orderOf(history.lastChangeIn(compare.key, compare.end), compare.number)',
     wrong: 'orderOf(0n, compare.number)',
     faults: [],
   },
   {
     name: 'a store that starts again leaves out the first command behind its snapshot',
-    file: 'store/server/store.ts',
+    file: 'src/distributed/store/server/store.ts',
     right: 'journal.read(restored.applied + 1)',
     wrong: 'journal.read(restored.applied + 2)',
     faults: eachStore(OFTEN, store => `kill ${store} for=20ms`),

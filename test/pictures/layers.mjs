@@ -6,16 +6,21 @@ import { box, path, picture } from './svg.mjs'
 
 const [STEP, BOX_WIDTH, BOX_HEIGHT] = [50, 84, 26]
 
+/** Floors that are drawn as one box. Of the others, each folder is one. */
+const FOLDER = /^src\/(node|lab|\w+\/\w+)\//
+/** @type {Readonly<Record<string, string>>} by floor */
+const COLOURS = { stack: 'a', distributed: 'b' }
+
 /** @param {string} root @returns {Map<string, Set<string>>} the folders that each folder of src imports */
 function importedFolders(root) {
   const imported = new Map()
   for (const file of filesUnder(root, 'src', /(?<!\.test)\.tsx?$/)) {
-    const [, folder, below] = file.split('/')
-    if (below === undefined || file.includes('/testing/')) continue
+    const folder = FOLDER.exec(file)?.[1]
+    if (folder === undefined || file.includes('/testing/')) continue
     if (!imported.has(folder)) imported.set(folder, new Set())
     for (const { specifier } of importsOf(readSource(root, file))) {
-      const [top, other, inside] = posix.join(posix.dirname(file), specifier).split('/')
-      if (specifier.startsWith('.') && top === 'src' && other !== folder && inside)
+      const other = FOLDER.exec(posix.join(posix.dirname(file), specifier))?.[1]
+      if (specifier.startsWith('.') && other !== undefined && other !== folder)
         imported.get(folder).add(other)
     }
   }
@@ -95,9 +100,9 @@ export function drawLayers(root) {
   })
   const boxes = [...floors.keys()].map(folder => {
     const { x, y } = placeOf(folder)
-    const isOnNode = folder === 'node' || reached.get(folder)?.has('node')
-    const colour = isOnNode ? 'c' : folder === 'rpc' || reached.get(folder)?.has('rpc') ? 'b' : 'a'
-    return box({ x: x - BOX_WIDTH / 2, y, width: BOX_WIDTH, height: BOX_HEIGHT }, folder, colour)
+    const colour = COLOURS[posix.dirname(folder)] ?? 'c'
+    const place = { x: x - BOX_WIDTH / 2, y, width: BOX_WIDTH, height: BOX_HEIGHT }
+    return box(place, posix.basename(folder), colour)
   })
   const height = top * STEP + BOX_HEIGHT + 24
   return picture(

@@ -86,7 +86,7 @@ describe('package.json', () => {
     const documents = [
       'README.md',
       ...filesUnder(ROOT, 'docs', /\.(md|mjs|ts)$/),
-      ...filesUnder(ROOT, 'src/tools/cli', /-template\.ts$/),
+      ...filesUnder(ROOT, 'src/tools', /-template\.ts$/),
     ]
     const imported = documents.flatMap(path =>
       [...readFileSync(join(ROOT, path), 'utf8').matchAll(/from 'putnext((?:\/[a-z-]+)*)'/g)].map(

@@ -10,10 +10,10 @@ it('the text that each planted mistake replaces stands exactly once in its file'
   const all = [
     ...OF_STORES,
     ...OF_MEMBERS,
-    ...OF_RAFT.map(one => ({ ...one, file: `store/raft/${one.file}` })),
+    ...OF_RAFT.map(one => ({ ...one, file: `src/distributed/store/raft/${one.file}` })),
   ]
   const lost = all.filter(
-    ({ file, right }) => readFileSync(`${ROOT}/src/${file}`, 'utf8').split(right).length !== 2,
+    ({ file, right }) => readFileSync(`${ROOT}/${file}`, 'utf8').split(right).length !== 2,
   )
   expect(lost.map(({ file, name }) => `${file}: ${name}`)).toEqual([])
   expect(all.length).toBeGreaterThanOrEqual(58)

@@ -1,12 +1,15 @@
+import { existsSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { checkPurity, EXCEPTIONS } from '../../scripts/check-purity.mjs'
+import { checkPurity, EXCEPTIONS, PURE_FOLDERS, SIMULATIONS } from '../../scripts/check-purity.mjs'
 import { ROOT, Tree } from './tree.ts'
 
 describe('scripts/check-purity', () => {
   it('passes the tree as it is, and looks at all of it', () => {
     const { files, problems } = checkPurity(ROOT)
     expect(problems).toEqual([])
-    expect(files).toBeGreaterThan(15)
+    expect(files).toBeGreaterThan(700)
+    const named = [...PURE_FOLDERS.map(folder => `src/${folder}`), ...SIMULATIONS]
+    expect(named.filter(path => !existsSync(ROOT + path))).toEqual([])
   })
 
   it('gives a reason for each exception', () => {
@@ -37,10 +40,10 @@ describe('scripts/check-purity', () => {
     'new FinalizationRegistry(f)',
     'new ReadableStream()',
   ])('refuses %j in a core', source => {
-    using tree = new Tree({ 'src/inet/ip/core.ts': `export {}\n${source}\n` })
+    using tree = new Tree({ 'src/stack/inet/ip/core.ts': `export {}\n${source}\n` })
     const { problems } = checkPurity(tree.root, [])
     expect(problems).toHaveLength(1)
-    expect(problems[0]).toMatch(/^src\/inet\/ip\/core\.ts:2: a core uses /)
+    expect(problems[0]).toMatch(/^src\/stack\/inet\/ip\/core\.ts:2: a core uses /)
   })
 
   it.each([
@@ -53,29 +56,29 @@ describe('scripts/check-purity', () => {
     'const most = 2 ** bits - 1',
     'function process(x: number) { return x }',
   ])('allows %j', source => {
-    using tree = new Tree({ 'src/streams/core.ts': source })
+    using tree = new Tree({ 'src/stack/streams/core.ts': source })
     expect(checkPurity(tree.root, []).problems).toEqual([])
   })
 
   it('leaves tests alone, but not the adapters of the distributed cores', () => {
     const source = 'Date.now()'
     using tree = new Tree({
-      'src/inet/a.test.ts': source,
-      'src/streams/testing/a.ts': source,
-      'src/store/raft/node.ts': source,
-      'src/host/a.ts': source,
+      'src/stack/inet/a.test.ts': source,
+      'src/stack/streams/testing/a.ts': source,
+      'src/distributed/store/raft/node.ts': source,
+      'src/stack/host/a.ts': source,
       'src/distributed/store/raft/core.ts': source,
     })
     expect(checkPurity(tree.root, []).problems).toEqual([
       'src/distributed/store/raft/core.ts:1: a core uses Date',
-      'src/store/raft/node.ts:1: a core uses Date',
+      'src/distributed/store/raft/node.ts:1: a core uses Date',
     ])
   })
 
   it('looks at all that a simulation loads, but not at what is loaded when it is wanted, nor at types', () => {
     const source = 'Date.now()'
     using tree = new Tree({
-      'src/lab/sim/world.ts': `import { a } from '../node/a.ts'\nimport type { B } from '../node/b.ts'\nawait import('../node/c.ts')`,
+      'src/lab/sim/world.ts': `import { a } from '../../node/a.ts'\nimport type { B } from '../../node/b.ts'\nawait import('../../node/c.ts')`,
       'src/node/a.ts': `export * from './deep.ts'`,
       'src/node/deep.ts': source,
       'src/node/b.ts': source,
@@ -85,10 +88,10 @@ describe('scripts/check-purity', () => {
   })
 
   it('knows exceptions, and tells when one is no longer needed', () => {
-    using tree = new Tree({ 'src/base/a.ts': 'process.env' })
-    const used = { path: 'src/base/a.ts', name: 'process' }
+    using tree = new Tree({ 'src/stack/base/a.ts': 'process.env' })
+    const used = { path: 'src/stack/base/a.ts', name: 'process' }
     expect(checkPurity(tree.root, [used]).problems).toEqual([])
-    const { problems } = checkPurity(tree.root, [used, { path: 'src/base/a.ts', name: 'Date' }])
+    const { problems } = checkPurity(tree.root, [used, { path: 'src/stack/base/a.ts', name: 'Date' }])
     expect(problems).toEqual([expect.stringContaining('no longer uses Date')])
   })
 })

@@ -1,19 +1,15 @@
 /** What RFC 9293 asks of programs: those of this package keep to it. */
-import { readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { filesUnder, readSource } from '../../scripts/project/source-text.mjs'
 
-/** Where programs are; the script door (`sim`) does what its script says. */
-const PROGRAMS = ['node', 'lab', 'bench', 'cli']
-/** The port for programs of other processes does what they say. */
-const PORT = join('src', 'node', 'ipc-')
+/** Where programs are. */
+const PROGRAMS = ['src/node', 'src/lab', 'src/distributed/parts', 'src/tools']
+/** The script door does what its script says. */
+const SCRIPTS = 'src/lab/sim/'
 
 function filesThatSay(what: RegExp): string[] {
-  return PROGRAMS.flatMap(folder =>
-    readdirSync(join('src', folder), { recursive: true, encoding: 'utf8' })
-      .filter(name => name.endsWith('.ts') && !name.endsWith('.test.ts'))
-      .map(name => join('src', folder, name))
-      .filter(path => !path.startsWith(PORT) && what.test(readFileSync(path, 'utf8'))),
+  return PROGRAMS.flatMap(folder => filesUnder('.', folder, /(?<!\.test)\.ts$/)).filter(
+    path => !path.startsWith(SCRIPTS) && what.test(readSource('.', path)),
   )
 }
 

@@ -412,7 +412,7 @@ describe('lab/schema', () => {
   it('the committed JSON Schema is the one of the code (npx vitest run src/lab -u writes it anew)', async () => {
     const schema = withExtensions(toJsonSchema(labSchema, { errorMode: 'ignore', typeMode: 'input' }))
     await expect(`${JSON.stringify(schema, null, 2)}\n`).toMatchFileSnapshot(
-      '../../docs/reference/lab.schema.json',
+      '../../../docs/reference/lab.schema.json',
     )
   })
 })

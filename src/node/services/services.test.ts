@@ -48,7 +48,7 @@ it('the manual has each service and its options (-u writes it anew)', async () =
     'node starts them. Defaults are in parentheses. This page is generated from the declarations of the ' +
     'services.'
   await expect(`${[head, ...sections].join('\n\n')}\n`).toMatchFileSnapshot(
-    '../../docs/reference/services.md',
+    '../../../docs/reference/services.md',
   )
 })
 

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
  * find files from here, since the build moves their code.
  */
 export const PACKAGE_ROOT = fileURLToPath(
-  new URL(import.meta.url.endsWith('.ts') ? '../../../' : '../../', import.meta.url),
+  new URL(import.meta.url.includes('/stack/host/package-path.') ? '../../../' : '../../', import.meta.url),
 )
 
 /**

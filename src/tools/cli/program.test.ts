@@ -350,11 +350,11 @@ describe('cli/commands', () => {
   })
 
   it('the committed manual is that of the table (npx vitest run src/tools/cli -u writes it anew)', async () => {
-    await expect(reference(COMMANDS, GROUPS)).toMatchFileSnapshot('../../docs/reference/cli.md')
+    await expect(reference(COMMANDS, GROUPS)).toMatchFileSnapshot('../../../docs/reference/cli.md')
   })
 
   it('the committed table of TCP settings is that of the ranges (npx vitest run src/tools/cli -u writes it anew)', async () => {
-    await expect(tcpSettingsReference()).toMatchFileSnapshot('../../docs/reference/tcp-settings.md')
+    await expect(tcpSettingsReference()).toMatchFileSnapshot('../../../docs/reference/tcp-settings.md')
   })
 })
 

@@ -126,19 +126,19 @@ describe('raft with a quorum device', () => {
   it.each([
     {
       name: 'half of the voters commit before the device knows the holders',
-      file: 'store/raft/witness.ts',
+      file: 'src/distributed/store/raft/witness.ts',
       right: 'isHeld && replication.holders !== holders ? { ...reported, holders, isWhole: false } : null',
       wrong: '((replication.holders = holders), null)',
     },
     {
       name: 'what the device knows of earlier holders counts',
-      file: 'store/raft/replication.ts',
+      file: 'src/distributed/store/raft/replication.ts',
       right: 'this.holders = []\n',
       wrong: '\n',
     },
     {
       name: 'one voter changes in one step',
-      file: 'store/raft/change-members.ts',
+      file: 'src/distributed/store/raft/change-members.ts',
       right: '(moved > 0 && (before.witness ?? witness) !== null)',
       wrong: 'false',
     },

@@ -9,7 +9,7 @@ const SEEDS_MAX = 10_000
 
 describe('a campaign of raft finds that', () => {
   itFindsEach(MISTAKES, async ({ faults, stoppedBy = '', ...mistake }) => {
-    const file = `store/raft/${mistake.file}`
+    const file = `src/distributed/store/raft/${mistake.file}`
     const { runCampaign } = await withMistake<typeof Campaign>(
       { ...mistake, file },
       'test/store/raft/campaign.ts',

@@ -10,7 +10,7 @@ import { releaseOnly } from '../run-size.ts'
 export interface Mistake {
   /** What somebody might have forgotten, or thought. */
   readonly name: string
-  /** From `src` on. */
+  /** From the root on. */
   readonly file: string
   /** Stands there once. */
   readonly right: string
@@ -47,7 +47,7 @@ export async function withMistake<T>(mistake: Mistake, script: string): Promise<
       {
         name: 'mistake',
         transform(code, id) {
-          if (id !== join(ROOT, 'src', mistake.file)) return null
+          if (id !== join(ROOT, mistake.file)) return null
           count = code.split(mistake.right).length - 1
           return code.replace(mistake.right, () => mistake.wrong)
         },
@@ -58,9 +58,7 @@ export async function withMistake<T>(mistake: Mistake, script: string): Promise<
   const { output } = await bundle.generate({ codeSplitting: false })
   await bundle.close()
   if (count !== 1)
-    throw new Error(
-      `src/${mistake.file} has ${count} times what "${mistake.name}" replaces: ${mistake.right}`,
-    )
+    throw new Error(`${mistake.file} has ${count} times what "${mistake.name}" replaces: ${mistake.right}`)
   // Packages are found from here.
   mkdirSync(join(ROOT, 'build'), { recursive: true })
   const folder = mkdtempSync(join(ROOT, 'build/mistake-'))

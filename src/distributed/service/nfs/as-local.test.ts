@@ -102,7 +102,7 @@ it.runIf(process.getuid?.() === 0)(
   async () => {
     const site = new FileSite()
     const local = fs.mkdtempSync(join(tmpdir(), 'putnext-local-'))
-    const child = fork(join(import.meta.dirname, '../../../test/support/nfs/local-user.mjs'), [local], {
+    const child = fork(join(import.meta.dirname, '../../../../test/support/nfs/local-user.mjs'), [local], {
       execArgv: [],
     })
     onTestFinished(async () => {

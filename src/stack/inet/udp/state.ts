@@ -18,7 +18,7 @@ export interface SourceChoice {
   /** The source address of packets to `remote`, or null if no route leads there. */
   sourceFor(remote: IpAddress): IpAddress | null
   /**
-   * Adds the zone to a link-local address (`../../base/zone.ts`). @throws StackError `ERR_BAD_ADDRESS` for an unknown
+   * Adds the zone to a link-local address (`base/zone.ts`). @throws StackError `ERR_BAD_ADDRESS` for an unknown
    * link
    */
   withZone?(address: IpAddress): IpAddress

@@ -55,7 +55,7 @@ export class IpInterface {
   /** Interface number used in control blocks, starting at 1. */
   readonly index: number
   readonly name: string
-  /** Zone number that this link's link-local addresses carry (`../../base/zone.ts`). */
+  /** Zone number that this link's link-local addresses carry (`base/zone.ts`). */
   readonly zone: number
   readonly loopback: boolean
   readonly isTunnel: boolean

@@ -12,7 +12,7 @@ import { CA_LOSS, CA_OPEN, type Flight } from './flight.ts'
 import { sendPiece } from './send-piece.ts'
 
 /**
- * Smallest accepted path MTU, as in `ip/path-mtu.ts` and RFC 8200 §5. A smaller reported MTU is an attempt to make us
+ * Smallest accepted path MTU, as in `ip/routing/path-mtu.ts` and RFC 8200 §5. A smaller reported MTU is an attempt to make us
  * send little but headers.
  */
 const FLOOR_4 = 552

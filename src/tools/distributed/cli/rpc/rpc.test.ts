@@ -14,7 +14,7 @@ import { COMMANDS, GROUPS } from '../../../cli/commands.ts'
 import { parseNumber } from './rpc-target.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }
-const RPCBIND_X = join(import.meta.dirname, '../../rpc/rpcbind/rpcbind.x')
+const RPCBIND_X = join(import.meta.dirname, '../../../../distributed/rpc/rpcbind/rpcbind.x')
 const CALC_X = `
 program CALC_PROG {
     version CALC_OLD { void CALC_NULL(void) = 0; } = 1;
