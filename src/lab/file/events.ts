@@ -6,7 +6,7 @@ import {
   FALLACIES,
   type FallacyName,
   TIMES_MAX,
-} from '../../distributed/parts/lecture/fallacies.ts'
+} from '../../distributed/parts/lecture/events.ts'
 import { parseAddress } from '../../stack/base/address.ts'
 import { didYouMean, suggestion } from '../../stack/base/did-you-mean.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'

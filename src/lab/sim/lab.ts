@@ -6,7 +6,7 @@
 import { LabOperator } from '../../distributed/parts/centre/lab-operator.ts'
 import { LabMembers, WORK_PIECES } from '../../distributed/parts/cluster/lab-members.ts'
 import { LabWordCount } from '../../distributed/parts/cluster/lab-wordcount.ts'
-import type { AttackName } from '../../distributed/parts/lecture/fallacies.ts'
+import type { AttackName } from '../../distributed/parts/lecture/events.ts'
 import { type AttackReport, LabAttacks, loadAttacks } from '../../distributed/parts/lecture/lab-attacks.ts'
 import { type ElectionStep, LabElections } from '../../distributed/parts/lecture/lab-elections.ts'
 import { type BeliefReport, LabFallacies } from '../../distributed/parts/lecture/lab-fallacies.ts'

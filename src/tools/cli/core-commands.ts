@@ -13,7 +13,6 @@ import { MODULE_COMMANDS } from './module/module-commands.ts'
 import { NODE_COMMANDS } from './node/node-commands.ts'
 import type { CliProgram } from './program.ts'
 import { RUN_COMMANDS } from './run/run-commands.ts'
-import { SIM_COMMANDS } from './sim/sim-commands.ts'
 import { TCP_COMMANDS } from './tcp/tcp-commands.ts'
 import { TRAFFIC_COMMANDS } from './traffic/traffic-commands.ts'
 import { VIEW_COMMANDS } from './view/view-commands.ts'
@@ -59,7 +58,6 @@ export const CORE_COMMANDS: readonly CommandSpec[] = [
   ...WG_COMMANDS,
   ...MODULE_COMMANDS,
   ...TCP_COMMANDS,
-  ...SIM_COMMANDS,
   ...BENCH_COMMANDS,
   ...BENCH_REPORT_COMMANDS,
   ...DOCTOR_COMMANDS,

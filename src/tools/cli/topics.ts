@@ -22,7 +22,7 @@ const FIRST: readonly Topic[] = [
 ]
 
 const LAST: readonly Topic[] = [
-  { title: 'Simulation, teaching', words: ['sim', 'tcp'] },
+  { title: 'Simulation, teaching', words: ['tcp'] },
   { title: 'Shell', words: ['completion'] },
 ]
 
@@ -31,7 +31,11 @@ export const allTopics = fromParts((parts: readonly CommandsPart[]): readonly To
   const added = parts.flatMap(part => part.topics ?? [])
   const extended = (topic: Topic): Topic => ({
     ...topic,
-    words: [topic, ...added].flatMap(({ title, words }) => (title === topic.title ? words : [])),
+    words: [
+      ...added.filter(({ isFirst }) => isFirst),
+      topic,
+      ...added.filter(({ isFirst }) => !isFirst),
+    ].flatMap(({ title, words }) => (title === topic.title ? words : [])),
   })
   const isNew = ({ title }: Topic): boolean => ![...FIRST, ...LAST].some(topic => topic.title === title)
   return [...FIRST.map(extended), ...added.filter(isNew), ...LAST.map(extended)]

@@ -11,11 +11,11 @@ import type { Topology } from '../../lab/file/topology.ts'
 import { askLab } from '../../lab/lab-client.ts'
 import { LabDirectory } from '../../lab/lab-directory.ts'
 import { ControlClient } from '../../node/control/client.ts'
+import { replayWatched } from '../distributed/cli/sim/replay-timeline.ts'
 import { Timeline } from '../timeline/timeline.ts'
 import { inprocFeed } from './inproc-feed.ts'
 import { nodeFeed } from './node-feed.ts'
 import { oneProcessFeed } from './one-process-feed.ts'
-import { replayWatched } from './replay-timeline.ts'
 import { fastSimFeed, simFeed } from './sim-feed.ts'
 
 const example = (name: string): Topology =>

@@ -1,3 +1,3 @@
 /** One script with both runs of a replay, so that a planted mistake is in both. */
 export { runCampaign } from '../../../src/sim.ts'
-export { replayWatched } from '../../../src/tools/view/replay-timeline.ts'
+export { replayWatched } from '../../../src/tools/distributed/cli/sim/replay-timeline.ts'

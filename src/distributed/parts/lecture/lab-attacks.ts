@@ -5,7 +5,7 @@ import type { InprocLab } from '../../../lab/inproc/inproc-lab.ts'
 import { markProgram, runtimeEnd } from '../../../lab/sim/lab-programs.ts'
 import type { World } from '../../../lab/sim/world.ts'
 import type { Attack, AttackOutcome, AttackScene } from '../../lecture/attacks/bank.ts'
-import type { AttackName } from './fallacies.ts'
+import type { AttackName } from './events.ts'
 
 export interface AttackReport {
   readonly that: AttackName

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { sectionsOf } from '../../../../test/support/handouts.ts'
 import { parseLab, readLab } from '../../../lab/file/lab-file.ts'
 import { simulateLab } from '../../../lab/sim/lab.ts'
-import { FALLACIES } from './fallacies.ts'
+import { FALLACIES } from './events.ts'
 import type { BeliefReport } from './lab-fallacies.ts'
 
 const FOLDER = new URL('../../../../docs/examples/labs/fallacies/', import.meta.url).pathname

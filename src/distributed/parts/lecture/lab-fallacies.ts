@@ -11,7 +11,7 @@ import { fallacies } from '../../lecture/fallacies/fallacies.ts'
 import type { Ending, Scene } from '../../lecture/fallacies/scene.ts'
 import { RpcError } from '../../rpc/index.ts'
 import { Names } from '../../service/naming/names.ts'
-import type { FallacyName } from './fallacies.ts'
+import type { FallacyName } from './events.ts'
 
 /** Time limit for each of the two programs, in ms of virtual time. */
 const LIMIT_MS = 1_500_000

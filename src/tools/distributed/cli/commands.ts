@@ -24,6 +24,7 @@ import { PEOPLE_COMMANDS } from './people/people-commands.ts'
 import { RPC_COMMANDS } from './rpc/rpc-commands.ts'
 import { RPCGEN_COMMANDS } from './rpcgen/rpcgen-commands.ts'
 import { SERVICE_COMMANDS } from './service/service-commands.ts'
+import { SIM_COMMANDS } from './sim/sim-commands.ts'
 import { TLS_COMMANDS } from './tls/tls-commands.ts'
 import { TXN_COMMANDS } from './txn/txn-commands.ts'
 import { UPGRADE_PACK } from './upgrade/pack-command.ts'
@@ -35,6 +36,7 @@ const BEFORE: Readonly<Record<string, readonly CommandSpec[]>> = {
   nc: [...BOOT_COMMANDS, ...CONSOLE_COMMANDS],
   'tcp script': [...AUDIT_COMMANDS, ...RPC_COMMANDS, ...RPCGEN_COMMANDS, ...FS_COMMANDS],
   'bench udp': [
+    ...SIM_COMMANDS,
     ...KV_COMMANDS,
     ...PEOPLE_COMMANDS,
     ...CLUSTER_COMMANDS,

@@ -2,13 +2,13 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { runLine } from '../../../../test/support/cli/run-line.ts'
-import { parseHistory } from '../../../lab/sim/checkers/history.ts'
-import { COMMANDS, GROUPS } from '../commands.ts'
+import { runLine } from '../../../../../test/support/cli/run-line.ts'
+import { parseHistory } from '../../../../lab/sim/checkers/history.ts'
+import { COMMANDS, GROUPS } from '../../../cli/commands.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }
 
-const STORES = new URL('../../../../docs/examples/labs/stores.yaml', import.meta.url).pathname
+const STORES = new URL('../../../../../docs/examples/labs/stores.yaml', import.meta.url).pathname
 /** Of which every seed fails. */
 const BROKEN = 'version: 1\nname: x\nnodes: {a: , b: }\nlinks: [{endpoints: [a, b], impair: {loss: 100%}}]\n'
 

@@ -2,14 +2,14 @@
 
 import { existsSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
-import { decodePacket } from '../../../lab/sim/script/packet-decode.ts'
-import type { TcpFields } from '../../../lab/sim/script/packet-fields.ts'
-import { soak } from '../../../lab/sim/soak/run.ts'
-import { drawScenario } from '../../../lab/sim/soak/scenario.ts'
-import type { PacketListener } from '../../../lab/sim/trace.ts'
-import { similarFileHint } from '../../../stack/host/text-file.ts'
-import type { CommandRun, Invocation } from '../command.ts'
-import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
+import { decodePacket } from '../../../../lab/sim/script/packet-decode.ts'
+import type { TcpFields } from '../../../../lab/sim/script/packet-fields.ts'
+import { soak } from '../../../../lab/sim/soak/run.ts'
+import { drawScenario } from '../../../../lab/sim/soak/scenario.ts'
+import type { PacketListener } from '../../../../lab/sim/trace.ts'
+import { similarFileHint } from '../../../../stack/host/text-file.ts'
+import type { CommandRun, Invocation } from '../../../cli/command.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../cli/exit-codes.ts'
 
 export const simRun: CommandRun = async invocation => {
   const { args, out, signal } = invocation

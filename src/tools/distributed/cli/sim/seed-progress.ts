@@ -1,6 +1,6 @@
 /** Shows a campaign's progress and estimated time left. */
-import type { CommandHost } from '../command-host.ts'
-import type { Output } from '../output.ts'
+import type { CommandHost } from '../../../cli/command-host.ts'
+import type { Output } from '../../../cli/output.ts'
 
 /** Progress intervals in ms. A terminal redraws the line; other outputs get a new line each time. */
 const TERMINAL_MS = 500

@@ -1,13 +1,13 @@
 /** Shows how a seed of a campaign failed. */
 
-import { historyProblems } from '../../distributed/parts/store/campaign/judge.ts'
-import { type CampaignResult, runCampaign } from '../../distributed/parts/store/campaign/run.ts'
-import type { Topology } from '../../lab/file/topology.ts'
-import { LabWatch } from '../../lab/lab-watch.ts'
-import type { FindingEntry } from '../../node/watch/entries.ts'
-import type { Opening } from '../timeline/answers.ts'
-import { Timeline } from '../timeline/timeline.ts'
-import { outlineOf } from './outline.ts'
+import { historyProblems } from '../../../../distributed/parts/store/campaign/judge.ts'
+import { type CampaignResult, runCampaign } from '../../../../distributed/parts/store/campaign/run.ts'
+import type { Topology } from '../../../../lab/file/topology.ts'
+import { LabWatch } from '../../../../lab/lab-watch.ts'
+import type { FindingEntry } from '../../../../node/watch/entries.ts'
+import type { Opening } from '../../../timeline/answers.ts'
+import { Timeline } from '../../../timeline/timeline.ts'
+import { outlineOf } from '../../../view/outline.ts'
 
 export interface ReplayedRun {
   readonly timeline: Timeline

@@ -1,18 +1,18 @@
 /** `putnext sim run LAB`, `sim replay`, `sim shrink`: campaigns of faults over a simulated lab. */
 import { setImmediate } from 'node:timers/promises'
-import { drawFaults } from '../../../distributed/parts/store/campaign/faults.ts'
-import { type CampaignResult, runCampaign } from '../../../distributed/parts/store/campaign/run.ts'
-import { shrink } from '../../../distributed/parts/store/campaign/shrink.ts'
-import { eventText } from '../../../lab/file/events.ts'
-import { readLab } from '../../../lab/file/lab-file.ts'
-import type { LabEvent, Topology } from '../../../lab/file/topology.ts'
-import { formatHistory } from '../../../lab/sim/checkers/history.ts'
-import { counted } from '../../../stack/base/counted.ts'
-import { replaceFile } from '../../../stack/host/replace-file.ts'
-import { assertWritable } from '../bench/bench-report.ts'
-import type { CommandRun, Invocation } from '../command.ts'
-import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
-import type { Output } from '../output.ts'
+import { drawFaults } from '../../../../distributed/parts/store/campaign/faults.ts'
+import { type CampaignResult, runCampaign } from '../../../../distributed/parts/store/campaign/run.ts'
+import { shrink } from '../../../../distributed/parts/store/campaign/shrink.ts'
+import { eventText } from '../../../../lab/file/events.ts'
+import { readLab } from '../../../../lab/file/lab-file.ts'
+import type { LabEvent, Topology } from '../../../../lab/file/topology.ts'
+import { formatHistory } from '../../../../lab/sim/checkers/history.ts'
+import { counted } from '../../../../stack/base/counted.ts'
+import { replaceFile } from '../../../../stack/host/replace-file.ts'
+import { assertWritable } from '../../../cli/bench/bench-report.ts'
+import type { CommandRun, Invocation } from '../../../cli/command.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../cli/exit-codes.ts'
+import type { Output } from '../../../cli/output.ts'
 import { lastFailure, rememberFailure } from './last-failure.ts'
 import { SeedProgress } from './seed-progress.ts'
 
@@ -129,8 +129,8 @@ async function showReplay(
   result: CampaignResult,
 ): Promise<void> {
   const { args, out, signal } = invocation
-  const { replayWatched } = await import('../../view/replay-timeline.ts')
-  const { showPage } = await import('../view/show-feed.ts')
+  const { replayWatched } = await import('./replay-timeline.ts')
+  const { showPage } = await import('../../../cli/view/show-feed.ts')
   const { timeline, opening, trace } = await out.waitFor(
     'running it again for the page',
     unlessAborted(replayWatched(topology, result, seconds), signal),

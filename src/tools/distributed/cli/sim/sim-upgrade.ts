@@ -1,9 +1,9 @@
 /** `putnext sim run bad-upgrade` and `good-upgrade`. */
 
-import { runUpgrade } from '../../../distributed/parts/centre/upgrade/run.ts'
-import { counted } from '../../../stack/base/counted.ts'
-import type { Invocation } from '../command.ts'
-import { EXIT_CHECK_FAILED, EXIT_DONE } from '../exit-codes.ts'
+import { runUpgrade } from '../../../../distributed/parts/centre/upgrade/run.ts'
+import { counted } from '../../../../stack/base/counted.ts'
+import type { Invocation } from '../../../cli/command.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE } from '../../../cli/exit-codes.ts'
 
 export async function runUpgrades(
   { args, out, signal }: Invocation,

@@ -1,6 +1,6 @@
 /** Declarations of the simulation commands; see {@link CommandSpec}. */
-import type { ArgumentSpec, CommandSpec, OptionSpec } from '../command.ts'
-import { PAGE_OPTIONS } from '../view/page-options.ts'
+import type { ArgumentSpec, CommandSpec, OptionSpec } from '../../../cli/command.ts'
+import { PAGE_OPTIONS } from '../../../cli/view/page-options.ts'
 
 const SECONDS: OptionSpec = {
   type: 'number',
