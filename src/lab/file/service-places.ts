@@ -1,7 +1,7 @@
 /** Resolves service options that name nodes, folders or files. Each service declares these options under `inLab`. */
 
 import { resolve } from 'node:path'
-import { withCentreKeys } from '../../distributed/parts/centre/lab-centre.ts'
+import { withCentreKeys } from '../../distributed/parts/centre/lab.ts'
 import { placeAuthority } from '../../distributed/parts/trust/lab-renewal.ts'
 import { DECLARED } from '../../node/config/services.ts'
 import type { LabMeaning, ServiceInfo } from '../../node/services/declaration.ts'

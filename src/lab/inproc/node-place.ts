@@ -6,7 +6,7 @@ import { Wires } from '../../node/links/wires.ts'
 import { type CloseReport, type CreationListener, Node, type NodeOptions } from '../../node/node.ts'
 import { EventLog } from '../../node/status/event-log.ts'
 import { PausableHost } from '../../stack/machine/pausable-host.ts'
-import { StartQueue } from '../netns/start-queue.ts'
+import { StartQueue } from './start-queue.ts'
 
 /** Runs a lab's nodes, in real time or in a simulation's virtual time. */
 export interface NodePlace {

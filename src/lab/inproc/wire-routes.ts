@@ -1,10 +1,11 @@
 /** The routes of a stack whose links are wires to its neighbours. */
+
+import { announcedAddresses } from '../../distributed/parts/balancer/lab.ts'
 import { asHostRoute, cidrAddress, familyOf, isCidr, numberPrefix, overlaps } from '../file/addressing.ts'
 import { type RouteDestination, RouteTree } from '../file/route-tree.ts'
 import { type Hop, pathsFrom, prefixesOf } from '../file/routes.ts'
 import { asRouted } from '../file/switched.ts'
 import { type LabLink, type LabNode, linksOf, type Topology } from '../file/topology.ts'
-import { announcedAddresses } from '../file/virtual-addresses.ts'
 
 /** An address in the lab, and the node that owns it. */
 interface WireDestination extends RouteDestination {

@@ -5,7 +5,6 @@
 import { setMaxListeners } from 'node:events'
 import { availableParallelism } from 'node:os'
 import { startingWaves } from '../file/dependencies.ts'
-import { untilAnnounced } from '../file/named-services.ts'
 import { addressesOf } from '../file/own-addresses.ts'
 import type { LabNode } from '../file/topology.ts'
 import { Turns } from '../file/turns.ts'
@@ -15,6 +14,7 @@ import { reportIfSlow } from '../waiting.ts'
 import { announceHost } from './announce.ts'
 import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { openHostPorts } from './host-ports.ts'
+import { untilAnnounced } from './late-services.ts'
 import { certifyNode, type LabPlace, nodeStart, runCommands, startNode } from './node-process.ts'
 
 interface StartOptions {

@@ -2,7 +2,6 @@
 
 import { cidrAddress } from '../../../lab/file/addressing.ts'
 import { type LabNode, linksOf, type Topology } from '../../../lab/file/topology.ts'
-import { virtualAddresses } from '../../../lab/file/virtual-addresses.ts'
 import { knownLabs, LabDirectory } from '../../../lab/lab-directory.ts'
 import { stateDirectory } from '../../../node/control/state-dir.ts'
 import { didYouMean } from '../../../stack/base/did-you-mean.ts'
@@ -27,6 +26,7 @@ import {
   makeRoot,
 } from '../../trust/certificates/issue.ts'
 import { isCertifiable } from '../../trust/certificates/names.ts'
+import { virtualAddresses } from '../balancer/lab.ts'
 import type { TrustConfig } from './options.ts'
 
 export class LabAuthority {

@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { until } from '../../../test/support/until.ts'
-import { RemoteAuthority } from '../../distributed/service/authority/client/remote-authority.ts'
-import { parseLab } from '../file/lab-file.ts'
-import { StartQueue } from '../netns/start-queue.ts'
-import { InprocLab } from './inproc-lab.ts'
-import { ThisProcess } from './node-place.ts'
+import { until } from '../../../../test/support/until.ts'
+import { parseLab } from '../../../lab/file/lab-file.ts'
+import { InprocLab } from '../../../lab/inproc/inproc-lab.ts'
+import { ThisProcess } from '../../../lab/inproc/node-place.ts'
+import { StartQueue } from '../../../lab/inproc/start-queue.ts'
+import { RemoteAuthority } from '../../service/authority/client/remote-authority.ts'
 
 const labIn = (directory: string): string => `version: 1
 name: restarts

@@ -1,7 +1,8 @@
 /** The addresses at which a lab's node answers besides its own. Its certificate must contain them. */
-import { splitHostPort } from '../../stack/base/hosts.ts'
-import { cidrAddress } from './addressing.ts'
-import type { LabNode, Topology } from './topology.ts'
+
+import { cidrAddress } from '../../../lab/file/addressing.ts'
+import type { LabNode, Topology } from '../../../lab/file/topology.ts'
+import { splitHostPort } from '../../../stack/base/hosts.ts'
 
 /** A farm as a lab file writes it. */
 interface WrittenFarm {

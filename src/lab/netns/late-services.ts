@@ -1,7 +1,7 @@
 /** Makes `lab up` wait until a lab's named services can be found by name. */
 import { ControlClient } from '../../node/control/client.ts'
+import type { LabNode } from '../file/topology.ts'
 import type { LabDirectory } from '../lab-directory.ts'
-import type { LabNode } from './topology.ts'
 
 /** Timeout in ms for a store that does not answer. */
 const STORE_MS = 5_000
