@@ -1,5 +1,6 @@
 /** The centre's configuration on a real store in virtual time. The nodes are bare records, so there can be thousands. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { mistakesOf, restartKeysOf } from '../../src/distributed/parts/centre/file-mistakes.ts'
 import { RpcClient } from '../../src/distributed/rpc/client.ts'
 import { type ChangeAnswer, openConfig } from '../../src/distributed/service/centre/config/part.ts'
 import type { Labels, NodeFile } from '../../src/distributed/service/centre/protocol/messages.ts'
@@ -11,7 +12,6 @@ import type {
 import { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { World } from '../../src/lab/sim/world.ts'
-import { mistakesOf, restartKeysOf } from '../../src/node/config/file-mistakes.ts'
 import { place, routerConfig, storeConfig } from '../store/site.ts'
 
 let world: World

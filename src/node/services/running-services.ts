@@ -14,13 +14,13 @@ import { admitsPlainText } from '../../stack/socket/trusted.ts'
 import { auditOf } from '../../stack/transport/audit.ts'
 import type { ServiceCalls } from '../../stack/transport/call-tally.ts'
 import { trustOf } from '../../stack/transport/trust.ts'
+import type { SelfViewedNode } from '../../tools/view/service/self-view.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { configured, portsOf, type ServicesConfig } from '../config/services.ts'
 import { importFile } from '../modules/module-loader.ts'
 import { currentAddresses, ownAddress } from '../network/live-addresses.ts'
 import type { Network, PartCounters } from '../network/network.ts'
 import type { Processors } from '../processors/tasks.ts'
-import type { SelfViewedNode } from '../watch/self-view.ts'
 import type { ObservedNode, RunningService, ServiceContext, ServiceInfo } from './declaration.ts'
 
 type ServicesHost = SocketHost &
@@ -261,8 +261,9 @@ export class RunningServices {
       centres: node.config.centre?.address,
       machineSockets: async () =>
         (await import('../network/machine-sockets.ts')).machineSockets(node.runtime),
-      loadFileCheck: () => import('../config/file-mistakes.ts'),
-      loadSelfView: async () => (await import('../watch/self-view.ts')).viewSelf.bind(null, node),
+      loadFileCheck: () => import('../../distributed/parts/centre/file-mistakes.ts'),
+      loadSelfView: async () =>
+        (await import('../../tools/view/service/self-view.ts')).viewSelf.bind(null, node),
       metrics: async () => node.whole?.during(['metrics'], () => node.metrics()) ?? node.metrics(),
       packageKeys: node.config.centre?.trusted ?? node.config.signing?.trusted,
       audit: auditOf(node.runtime),

@@ -4,9 +4,9 @@ import type { LabMode } from '../../lab/file/topology.ts'
 import type { InprocLab } from '../../lab/inproc/inproc-lab.ts'
 import type { LiveLab } from '../../lab/lab-port.ts'
 import { changeStream } from '../../node/plumbing/joints.ts'
-import { captureOn, streamChangeOf } from '../../node/watch/page-joints.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { ACTIONS_OF, checkHappening, refusePace } from './abilities.ts'
+import { captureOn, streamChangeOf } from './service/page-joints.ts'
 import type { LabControls, PageJoint } from './service/shown.ts'
 
 export class OwnControls implements LabControls {

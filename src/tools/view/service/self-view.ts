@@ -1,16 +1,17 @@
 /** A node as its own page shows it, for `services.view`. */
-import { StackError } from '../../stack/base/errors.ts'
-import { Timeline } from '../../tools/timeline/timeline.ts'
-import type { SelfView, SelfViewOptions } from '../../tools/view/service/shown.ts'
-import type { NodeConfig } from '../config/config.ts'
-import { configured } from '../config/services.ts'
-import { currentAddresses } from '../network/live-addresses.ts'
-import type { Network } from '../network/network.ts'
-import { changeStream, type PlumbedNode } from '../plumbing/joints.ts'
-import type { Outline } from './entries.ts'
-import { hostNowUs } from './host-clock.ts'
-import { NodeWatch, type WatchedNode } from './node-watch.ts'
+
+import type { NodeConfig } from '../../../node/config/config.ts'
+import { configured } from '../../../node/config/services.ts'
+import { currentAddresses } from '../../../node/network/live-addresses.ts'
+import type { Network } from '../../../node/network/network.ts'
+import { changeStream, type PlumbedNode } from '../../../node/plumbing/joints.ts'
+import type { Outline } from '../../../node/watch/entries.ts'
+import { hostNowUs } from '../../../node/watch/host-clock.ts'
+import { NodeWatch, type WatchedNode } from '../../../node/watch/node-watch.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { Timeline } from '../../timeline/timeline.ts'
 import { captureOn, streamChangeOf } from './page-joints.ts'
+import type { SelfView, SelfViewOptions } from './shown.ts'
 
 const REPORT_MS = 50
 /** Most events that are kept. A page may stay open for weeks, and they take the memory of a node that has other work. */

@@ -1,9 +1,9 @@
 /** The page's changes and captures on a node of this process. */
 import { Readable } from 'node:stream'
-import { StackError } from '../../stack/base/errors.ts'
-import type { PageJoint, PlumbingChange } from '../../tools/view/service/shown.ts'
-import { type PlumbedNode, startCapture } from '../plumbing/joints.ts'
-import type { StreamChange } from '../plumbing/stream-change.ts'
+import { type PlumbedNode, startCapture } from '../../../node/plumbing/joints.ts'
+import type { StreamChange } from '../../../node/plumbing/stream-change.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { PageJoint, PlumbingChange } from './shown.ts'
 
 /** Most bytes of a capture that wait for a slow reader; then the capture ends. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024

@@ -1,12 +1,12 @@
 /** Checks the file of another node, as far as that is possible without its disk. */
 
-import { changedKeys } from '../../distributed/parts/centre/managed/live-keys.ts'
-import { readCommands } from '../../stack/inet/filter/rules/read-commands.ts'
-import { kernelSideMistakes } from '../links/kernel-side.ts'
-import { checkNodeConfig } from './config.ts'
-import { rulesOf } from './filter.ts'
-import { validNodeConfig } from './meaning.ts'
-import { ConfigError } from './yaml-reader.ts'
+import { checkNodeConfig } from '../../../node/config/config.ts'
+import { rulesOf } from '../../../node/config/filter.ts'
+import { validNodeConfig } from '../../../node/config/meaning.ts'
+import { ConfigError } from '../../../node/config/yaml-reader.ts'
+import { kernelSideMistakes } from '../../../node/links/kernel-side.ts'
+import { readCommands } from '../../../stack/inet/filter/rules/read-commands.ts'
+import { changedKeys } from './managed/live-keys.ts'
 
 /** @returns one line for each mistake, which begins with its key */
 export function mistakesOf(file: unknown): string[] {
