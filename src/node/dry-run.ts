@@ -2,6 +2,8 @@
 
 import type { NodeConfig } from './config/config.ts'
 import { checkFilter } from './config/filter.ts'
+import type { ConfigPart } from './config/schema.ts'
+import { givenParts } from './given-parts.ts'
 import { checkModules } from './modules/check-modules.ts'
 
 /**
@@ -16,9 +18,7 @@ export async function checkNodeFiles(config: NodeConfig, directory: string): Pro
   ])
   if (config.filter !== undefined) await checkFilter(config.filter, directory)
   await checkModules(config.modules, pushes, directory, config.signing)
-  const warnings: string[] = []
-  if (config.trust?.authority !== undefined && config.trust.certificate.includes('-----BEGIN '))
-    warnings.push('trust.certificate is PEM text, so a restart forgets renewals and revocations: use a file')
+  const warnings = givenParts<ConfigPart>().flatMap(part => part.warnings?.(config) ?? [])
   for (const link of config.links) {
     if (link.driver !== 'wireguard') continue
     const { readLinkConf } = await import('./links/wireguard-link.ts')

@@ -9,8 +9,14 @@ import type { Member } from '../distributed/cluster/member.ts'
 import type { ElectionServer } from '../distributed/lecture/election/server.ts'
 import type { NodeAudit } from '../distributed/parts/audit/node-audit.ts'
 import type { NodeFollower } from '../distributed/parts/centre/managed/node-parts.ts'
+import { authority as authorityService } from '../distributed/service/authority/declaration.ts'
 import type { AuthorityService } from '../distributed/service/authority/service.ts'
+import { balancer as balancerService } from '../distributed/service/balancer/declaration.ts'
 import type { BalancerService } from '../distributed/service/balancer/service.ts'
+import { boot as bootService } from '../distributed/service/boot/declaration.ts'
+import { election as electionService } from '../distributed/service/election/declaration.ts'
+import { member as memberService } from '../distributed/service/member/declaration.ts'
+import { names as namesService } from '../distributed/service/naming/declaration.ts'
 import type { Names } from '../distributed/service/naming/names.ts'
 import { counted } from '../stack/base/counted.ts'
 import { StackError } from '../stack/base/errors.ts'
@@ -60,7 +66,6 @@ import type { WholeNode } from './processors/whole-node.ts'
 import { kernelAddressOf } from './services/kernel-options.ts'
 import type { KernelServices } from './services/kernel-services.ts'
 import { RunningServices } from './services/running-services.ts'
-import { SERVICES } from './services/services.ts'
 import { EventLog } from './status/event-log.ts'
 import { nodeMetrics, stackFamilies, stateGauges } from './status/node-metrics.ts'
 import { nodeStatus } from './status/node-status.ts'
@@ -289,25 +294,25 @@ export class Node {
 
   /** This node as a member of its cluster; null if the configuration names none. */
   get member(): Member | null {
-    return this.services.find(SERVICES.member)?.running.member ?? null
+    return this.services.find(memberService)?.running.member ?? null
   }
 
   /** Services by name; null if the configuration has no `services.names`. */
   get names(): Names | null {
-    return this.services.find(SERVICES.names)?.running.names ?? null
+    return this.services.find(namesService)?.running.names ?? null
   }
 
   /** The node's load balancer service; null if none is configured. */
   get balancer(): BalancerService | null {
-    return this.services.find(SERVICES.balancer)?.running.service ?? null
+    return this.services.find(balancerService)?.running.service ?? null
   }
 
   get authority(): AuthorityService | null {
-    return this.services.find(SERVICES.authority)?.running.service ?? null
+    return this.services.find(authorityService)?.running.service ?? null
   }
 
   get boot() {
-    return this.services.find(SERVICES.boot)?.running.service ?? null
+    return this.services.find(bootService)?.running.service ?? null
   }
 
   /** Host names that this node's sockets can resolve. */
@@ -413,7 +418,7 @@ export class Node {
 
   /** The node's election server; null if none is configured. */
   get election(): ElectionServer | null {
-    return this.services.find(SERVICES.election)?.running.server ?? null
+    return this.services.find(electionService)?.running.server ?? null
   }
 
   /** Resolves once a managed node has caught up with its centre and started its services, and at once for others. */
@@ -424,7 +429,7 @@ export class Node {
   /** Resolves once other nodes can find the announced services. Their store may start later than this node. */
   async announced(): Promise<void> {
     await this.serving()
-    await this.services.find(SERVICES.names)?.running.announced
+    await this.services.find(namesService)?.running.announced
   }
 
   /** Shuts the node down gracefully. A second call returns the same report. */

@@ -1,4 +1,7 @@
-import type { Part } from './given-parts.ts'
+import type { ConfigPart } from './config/schema.ts'
+import type { ServicesPart } from './config/services.ts'
+import type { HooksPart } from './services/hooks.ts'
+import type { EffectsPart } from './services/option-effects.ts'
 
 /** All that a part may add to a node. */
-export type NodePart = Part
+export interface NodePart extends ConfigPart, EffectsPart, ServicesPart, HooksPart {}

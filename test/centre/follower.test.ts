@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { afterAll, afterEach, describe, expect, it } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/client.ts'
 import { RpcServer } from '../../src/distributed/rpc/server.ts'
+import { centre as centreService } from '../../src/distributed/service/centre/declaration.ts'
 import { makePackage } from '../../src/distributed/service/centre/package/release.ts'
 import {
   CentreOutcome,
@@ -17,7 +18,6 @@ import { sendPackage } from '../../src/distributed/service/centre/upgrade/send-p
 import { publicKeyWord } from '../../src/distributed/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
 import type { RunningServices } from '../../src/node/services/running-services.ts'
-import { SERVICES } from '../../src/node/services/services.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp-endpoint.ts'
 import { connectTrusted } from '../../src/stack/socket/trusted.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
@@ -52,7 +52,7 @@ const logged = (pattern: RegExp) => site.log.filter(line => line.startsWith('n1 
 const serviceLog = () => logged(/ test\./).map(line => line.slice('n1 test.'.length))
 function knownNode() {
   const { services } = site.world.node('c1') as unknown as { services: RunningServices }
-  return services.find(SERVICES.centre)!.running.term!.table.nodes.get('n1')!
+  return services.find(centreService)!.running.term!.table.nodes.get('n1')!
 }
 const DROP_NEW = 'table inet t { chain out { type filter hook output priority 0; ct state new drop; } }'
 

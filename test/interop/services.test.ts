@@ -41,7 +41,7 @@ function withPrograms(title: string, programs: string[], tests: () => void): voi
       mkdirSync(join(directory, 'www'))
       site = await TcpSite.open()
       node = site.side.node!
-      const config = parse(servicesSchema, {
+      const config = parse(servicesSchema(), {
         echo: true,
         discard: true,
         chargen: true,

@@ -11,7 +11,7 @@ import { afterAll, expect, it } from 'vitest'
 import type { TreePath } from '../../src/distributed/service/centre/config/tree.ts'
 import { certifiedKeyOf } from '../../src/distributed/trust/certificates/issue.ts'
 import { ROUTES } from '../../src/node/control/routes.ts'
-import { OPTION_EFFECTS } from '../../src/node/services/option-effects.ts'
+import { optionsWith } from '../../src/node/services/option-effects.ts'
 import { tryShim } from '../../src/stack/host/shim.ts'
 import { COMMANDS, GROUPS } from '../../src/tools/cli/commands.ts'
 import { runLine, type Said } from '../support/cli/run-line.ts'
@@ -271,10 +271,9 @@ function expectNothingLeftOut(): void {
   const notRun = names.filter(name => !linesRun.some(line => begins(line, name)))
   expect(notRun.filter(name => !excused.some(words => begins(name, words)))).toEqual([])
   expect(excused.filter(words => !notRun.some(name => begins(name, words)))).toEqual([])
-  const { secret, commands, foreign } = OPTION_EFFECTS
   const isPlanted = (key: TreePath) =>
     planted.some(path => key.every((word, at) => word === '*' || word === path[at]))
-  expect([...secret, ...commands, ...foreign].filter(key => !isPlanted(key))).toEqual([])
+  expect(optionsWith('secret', 'commands', 'foreign').filter(key => !isPlanted(key))).toEqual([])
 }
 
 it('no output shows a secret', async () => {

@@ -17,12 +17,11 @@ import { placeServices } from './service-places.ts'
 import type { LabMode, Topology } from './topology.ts'
 import { unitlessNumbers } from './unitless.ts'
 
-const withServices = v.object({ services: servicesSchema })
 /** The places of services, whose options are checked with the file of each node. */
-const SERVICES_IN_LAB = v.object({
-  nodes: v.record(v.string(), withServices),
-  defaults: v.object({ node: withServices }),
-})
+function servicesInLab(): v.GenericSchema {
+  const node = v.object({ services: servicesSchema() })
+  return v.object({ nodes: v.record(v.string(), node), defaults: v.object({ node }) })
+}
 
 export interface LabFileOptions {
   /** Overrides the file's mode. */
@@ -88,7 +87,7 @@ export function readLab(path: string, options: LabFileOptions = {}): Topology {
 export async function checkOwnOptions(path: string, { nodes }: Topology): Promise<void> {
   const complaints: Complaint[] = []
   for (const { name, services, signing } of nodes.filter(node => Object.hasOwn(node.services, 'own')))
-    for (const { path, message } of await checkOwnServices(v.parse(servicesSchema, services), '/', signing))
+    for (const { path, message } of await checkOwnServices(v.parse(servicesSchema(), services), '/', signing))
       complaints.push({ path: ['nodes', name, ...path], message })
   if (complaints.length > 0) inputOf(new ConfigFile(path, readTextFile(path))).refuse(complaints)
 }
@@ -98,7 +97,7 @@ export async function checkOwnOptions(path: string, { nodes }: Topology): Promis
  * `defaults` for services that a node inherits from there.
  */
 function inputOf(file: ConfigFile): { input: LabInput; refuse(complaints: readonly Complaint[]): void } {
-  const written = file.check(labSchema, SERVICES_IN_LAB)
+  const written = file.check(labSchema, servicesInLab())
   const ofRanges: Complaint[] = []
   const { input, asWritten } = spellOutRanges(
     written,

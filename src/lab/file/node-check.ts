@@ -4,7 +4,7 @@
 
 import { checkNodeConfig } from '../../node/config/config.ts'
 import { LINKS_MAX, type NodeConfig, type NodeConfigInput } from '../../node/config/schema.ts'
-import { DECLARED } from '../../node/config/services.ts'
+import { declaredServices } from '../../node/config/services.ts'
 import { ConfigError } from '../../node/config/yaml-reader.ts'
 import { TEXT_BYTES_MAX } from '../../stack/host/text-file.ts'
 import { ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
@@ -51,7 +51,7 @@ export function* trialConfigs(topology: Topology): Generator<NodeConfig> {
   for (const node of topology.nodes.filter(({ kind }) => kind !== 'linux' || wires !== null)) {
     const input = wires ? inprocConfigOf(topology, node, wires, null) : inNamespace(topology, node, SOCKETS)
     const { trust, audit, ...config } = checkNodeConfig(withTrust(node, input))
-    const leftOut = DECLARED.filter(([name, info]) =>
+    const leftOut = declaredServices().filter(([name, info]) =>
       name === 'authority' ? trust : topology.mode === 'sim' && info.needsRealTime,
     )
     yield {

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path'
 import { withCentreKeys } from '../../distributed/parts/centre/lab.ts'
 import { placeAuthority } from '../../distributed/parts/trust/lab-renewal.ts'
-import { DECLARED } from '../../node/config/services.ts'
+import { declaredServices } from '../../node/config/services.ts'
 import type { LabMeaning, ServiceInfo } from '../../node/services/declaration.ts'
 import { suggestion } from '../../stack/base/did-you-mean.ts'
 import { cidrAddress } from './addressing.ts'
@@ -16,7 +16,7 @@ type Replace = (text: string, path: LabKeyPath) => string
 
 /** Whether any of these services has `flag` set in its declaration. */
 export const anyService = (services: Services, flag: keyof ServiceInfo): boolean =>
-  DECLARED.some(([name, info]) => info[flag] === true && Boolean(services[name]))
+  declaredServices().some(([name, info]) => info[flag] === true && Boolean(services[name]))
 
 /**
  * Copies a value, replacing each string whose key path matches `pattern`. Values of the wrong shape are reported later.
@@ -36,7 +36,7 @@ function replaceAt(value: unknown, pattern: readonly string[], path: LabKeyPath,
 /** A node's services, with `replace` applied to every option that `inLab` declares as `meaning`. */
 export function replaceOptions({ name, services }: LabNode, meaning: LabMeaning, replace: Replace): Services {
   let replaced: unknown = services
-  for (const [service, { inLab = {} }] of DECLARED)
+  for (const [service, { inLab = {} }] of declaredServices())
     for (const [pattern, declared] of Object.entries(inLab))
       if (declared === meaning && Object.hasOwn(services, service))
         replaced = replaceAt(

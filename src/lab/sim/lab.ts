@@ -17,7 +17,7 @@ import {
 } from '../../distributed/parts/store/lab-commits.ts'
 import { type CountReport, LabGroups, loggingWorld } from '../../distributed/parts/store/lab-groups.ts'
 import { rotLog } from '../../distributed/parts/store/rot.ts'
-import { DECLARED } from '../../node/config/services.ts'
+import { declaredServices } from '../../node/config/services.ts'
 import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { Prng, type Random } from '../../stack/base/prng.ts'
@@ -87,7 +87,10 @@ export const AFTER_LAST_MS = 5_000
  * Services left out of simulations. They need the host's files and Node's streams, whose ordering differs between
  * versions.
  */
-const NOT_SIMULATED = DECLARED.filter(([, service]) => service.needsRealTime).map(([name]) => name)
+const notSimulated = (): string[] =>
+  declaredServices()
+    .filter(([, service]) => service.needsRealTime)
+    .map(([name]) => name)
 
 /**
  * Runs a lab from start to end.
@@ -118,7 +121,7 @@ function simulated(node: LabNode, say: (text: string) => void): LabNode {
   if (node.ports !== undefined && node.ports.length > 0)
     say(`${node.name}: its "ports" are not forwarded in virtual time; --mode inproc forwards them`)
   const services = { ...node.services }
-  for (const name of NOT_SIMULATED) {
+  for (const name of notSimulated()) {
     if (services[name] === undefined) continue
     say(`${node.name}: the service "${name}" is not simulated`)
     delete services[name]

@@ -381,7 +381,7 @@ describe('node/config', () => {
   })
 
   it('the committed JSON Schema is the one of the code (npx vitest run src/node -u writes it anew)', async () => {
-    const schema = toJsonSchema(nodeSchema, { errorMode: 'ignore', typeMode: 'input' })
+    const schema = toJsonSchema(nodeSchema(), { errorMode: 'ignore', typeMode: 'input' })
     await expect(`${JSON.stringify(schema, null, 2)}\n`).toMatchFileSnapshot(
       '../../../docs/reference/node.schema.json',
     )

@@ -33,7 +33,7 @@ export function readNodeConfig(file: string): NodeConfig {
  */
 export function parseNodeConfig(text: string, file: string): NodeConfig {
   const document = new ConfigFile(file, text)
-  const config = document.check(nodeSchema)
+  const config = document.check(nodeSchema())
   document.refuse(contradictions(config))
   return withOwnFile(config, document.value)
 }

@@ -1,10 +1,11 @@
 /** Checks of a node's configuration as a whole, beyond the shape of each value. Does not deal with files. */
 import * as v from 'valibot'
-import { ruleNames, tooWideRules, unknownRules } from '../../distributed/parts/trust/trust-rules.ts'
-import type { NodeFile } from '../../distributed/service/centre/protocol/messages.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { givenParts } from '../given-parts.ts'
+import type { NodeOutline } from '../services/declaration.ts'
 import { type ConfigPath, checkNetwork, hasFrames } from './network.ts'
 import { checkProcessors } from './processors.ts'
+import type { ConfigPart } from './schema.ts'
 import { type NodeConfig, nodeSchema } from './schema.ts'
 import { configured, type ServiceName, servicePlaces } from './services.ts'
 
@@ -42,17 +43,10 @@ export function contradictions(config: NodeConfig): Contradiction[] {
     )
       say(['routes', i, 'via'], `${route.via} is of another family than ${route.to}`)
   }
-  if (config.audit !== undefined && config.trust === undefined)
-    say(['audit'], "the log is signed with the node's certificate: add trust: {root, certificate, key}")
   checkNetwork(config, say)
   checkProcessors(config, say)
-  if (config.trust !== undefined)
-    for (const [name, message] of [
-      ...unknownRules(config.trust.allow, ruleNames(config.services)),
-      ...tooWideRules(config.services, config.trust.allow),
-    ])
-      say(['trust', 'allow', name], message)
-  return found.concat(switchLinks(config), servicePorts(config), declaredProblems(config))
+  for (const part of givenParts<ConfigPart>()) part.check?.(config, say)
+  return found.concat(switchLinks(config), servicePorts(config.services, config), declaredProblems(config))
 }
 
 /** A switch handles only frames, so its links must have no settings that need an address. */
@@ -90,7 +84,7 @@ function declaredProblems(config: NodeConfig): Contradiction[] {
   })
 }
 
-function servicePorts({ services, trust }: NodeConfig): Contradiction[] {
+function servicePorts(services: NodeConfig['services'], { trust }: NodeOutline): Contradiction[] {
   const taken = new Map<string, string>()
   const found: Contradiction[] = []
   for (const { service, protocol, port } of servicePlaces(services, trust !== undefined)) {
@@ -105,17 +99,19 @@ function servicePorts({ services, trust }: NodeConfig): Contradiction[] {
 
 /** @returns null if anything is wrong; `checkNodeConfig` reports the details */
 export function validNodeConfig(value: unknown): NodeConfig | null {
-  const result = v.safeParse(nodeSchema, value)
+  const result = v.safeParse(nodeSchema(), value)
   return result.success && contradictions(result.output).length === 0
     ? withOwnFile(result.output, value)
     : null
 }
 
+type NodeFile = Readonly<Record<string, unknown>>
+
 const ownFiles = new WeakMap<NodeConfig, NodeFile>()
 
-/** Remembers the file of a managed node as it was written: the centre's values are merged with that, without defaults. */
+/** Remembers a node's file as it was written, so that other values can be merged with it, without its defaults. */
 export function withOwnFile(config: NodeConfig, file: unknown): NodeConfig {
-  if (config.centre !== undefined) ownFiles.set(config, file as NodeFile)
+  ownFiles.set(config, file as NodeFile)
   return config
 }
 

@@ -59,7 +59,7 @@ describe('node/config-network', () => {
     ['must be 2 to', { limits: { reassemblyDatagrams: 1 } }],
   ])('refuses what the start would refuse: %s', async (message, part) => {
     expect(() => checkNodeConfig(whole(part))).toThrow(message)
-    const shaped = v.safeParse(nodeSchema, whole(part))
+    const shaped = v.safeParse(nodeSchema(), whole(part))
     if (shaped.success) await expect(run(shaped.output)).rejects.toThrow()
   })
 

@@ -6,29 +6,10 @@ import type { TreePath } from '../../distributed/service/centre/config/tree.ts'
 import { isDriver } from '../../stack/streams/module.ts'
 import { LAZY_MODULES } from '../modules/builtin-modules.ts'
 import { Node } from '../node.ts'
-import { OPTION_EFFECTS, withoutSecrets } from '../services/option-effects.ts'
-import { SERVICES } from '../services/services.ts'
+import { optionsWith, withoutSecrets } from '../services/option-effects.ts'
 import { checkNodeConfig } from './config.ts'
 import { nodeSchema } from './schema.ts'
-
-/** Options that accept a path, and that the centre may set on any node. */
-const HARMLESS = {
-  'read, and not passed on': [
-    ...['filter', 'filter.file', 'links.*.file', 'links.*.netns', 'services.authority.certificate'],
-    ...['services.authority.key', 'services.boot.trusted', 'services.centre.trusted'],
-  ],
-  'code whose signature is verified, and its arguments': [
-    ...['modules', 'modules.files', 'links.*.modules', 'autopush.*', 'services.app', 'services.app.module'],
-    ...['services.app.args', 'services.own.*', 'services.programs.*', 'services.programs.*.module'],
-  ],
-  'run on another machine': ['power.on', 'power.off', 'power.state', 'services.boot.arguments'],
-  text: [
-    ...['filter.rules', 'services.dns.domain', 'services.store.name', 'services.election.nominates'],
-    ...['services.boot.links', 'services.boot.centre', 'services.boot.anyone.arguments'],
-    ...['services.boot.machines.*.arguments', 'services.balancer.service', 'services.balancer.check.http'],
-    ...['services.balancer.*.service', 'services.balancer.*.check.http'],
-  ],
-}
+import { declaredServices } from './services.ts'
 
 interface Form {
   readonly type: string
@@ -57,15 +38,23 @@ function optionsOf(
   ]
 }
 
-const OPTIONS = optionsOf(nodeSchema as unknown as Form)
-const DECLARED = Object.values(OPTION_EFFECTS).flat()
+const OPTIONS = optionsOf(nodeSchema() as unknown as Form)
+const DECLARED = optionsWith(
+  'runs',
+  'writes',
+  'serves',
+  'takesWork',
+  'choosesWork',
+  'secret',
+  'commands',
+  'foreign',
+)
 const isIn = (path: TreePath, key: TreePath) => key.every((word, at) => word === path[at])
 
 describe('the effects of options', () => {
-  it('are declared in option-effects.ts, or listed here as harmless, for each that accepts a path', () => {
-    const harmless = Object.values(HARMLESS).flat()
-    const { runs, writes, serves, foreign } = OPTION_EFFECTS
-    const declared = [...runs, ...writes, ...serves, ...foreign, ...OWN_KEYS]
+  it('are declared by the core or a part, if only as harmless, for each that accepts a path', () => {
+    const harmless = optionsWith('harmless').map(key => key.join('.'))
+    const declared = [...optionsWith('runs', 'writes', 'serves', 'foreign'), ...OWN_KEYS]
     const undeclared = OPTIONS.filter(({ takesPath }) => takesPath)
       .filter(({ path }) => !declared.some(key => isIn(path, key)))
       .map(({ path }) => path.join('.'))
@@ -80,8 +69,8 @@ describe('the effects of options', () => {
   })
 
   it("are declared for each service that takes a cluster's work", () => {
-    const workers = Object.entries(SERVICES).filter(([, { needs = {} }]) => 'member' in needs)
-    expect(OPTION_EFFECTS.takesWork).toEqual(
+    const workers = declaredServices().filter(([, { needs = {} }]) => 'member' in needs)
+    expect(optionsWith('takesWork')).toEqual(
       expect.arrayContaining(workers.map(([name]) => ['services', name])),
     )
   })
@@ -91,7 +80,7 @@ describe('the effects of options', () => {
     const { registry } = node.runtime
     const names = [...registry.names().filter(name => !isDriver(registry.find(name))), ...LAZY_MODULES]
     await node.close()
-    const declared = OPTION_EFFECTS.writes.flatMap(key => (key[0] === 'autopush' ? key[3]! : []))
+    const declared = optionsWith('writes').flatMap(key => (key[0] === 'autopush' ? key[3]! : []))
     const withoutFiles = ['ether', 'filter', 'impair', 'integrity', 'null', 'rpcmod']
     expect(names.filter(name => !declared.includes(name)).sort()).toEqual(withoutFiles)
   })

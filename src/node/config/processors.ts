@@ -2,6 +2,7 @@
 import { availableParallelism } from 'node:os'
 import * as v from 'valibot'
 import type { Machine } from '../../stack/machine/machine.ts'
+import { configured, type ServicesConfig } from './services.ts'
 
 type KeyPath = (string | number)[]
 
@@ -29,7 +30,6 @@ interface ProcessorsConfig {
   readonly processors?: number | 'auto' | undefined
   readonly kind: string
   readonly links: readonly { readonly driver: string; readonly wire?: string }[]
-  readonly services: { readonly balancer: unknown }
 }
 
 /** The number of processors that a node runs with. In virtual time there are no threads, so it has one. */
@@ -40,14 +40,14 @@ export function processorCount({ processors = 1 }: ProcessorsConfig, machine: Ma
 
 /** Reports the parts of a node that cannot be divided among processors. */
 export function checkProcessors(
-  config: ProcessorsConfig,
+  config: ProcessorsConfig & { readonly services: ServicesConfig },
   say: (path: KeyPath, message: string) => void,
 ): void {
   if ((config.processors ?? 1) === 1) return
   const refuse = (path: KeyPath, why: string): void => say(path, `${why}, so it needs "processors: 1"`)
   if (config.kind === 'switch') refuse(['kind'], 'a switch learns all its addresses in one table')
-  if (config.services.balancer !== null)
-    refuse(['services', 'balancer'], 'a balancer keeps all its flows in one table')
+  for (const { name, info } of configured(config.services))
+    if (info.needsOneProcessor !== undefined) refuse(['services', name], info.needsOneProcessor)
   for (const [i, { driver, wire }] of config.links.entries())
     if (driver === 'wireguard' || (driver === 'wire' && !wire?.startsWith(ADDRESS_WIRE)))
       refuse(['links', i, 'driver'], `a link of the driver ${driver} has one queue`)

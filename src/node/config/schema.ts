@@ -2,22 +2,19 @@
 
 import { isIP } from 'node:net'
 import * as v from 'valibot'
-import { auditSchema } from '../../distributed/parts/audit/options.ts'
-import { centreSchema } from '../../distributed/parts/centre/options.ts'
-import { clusterSchema } from '../../distributed/parts/cluster/options.ts'
-import { trustSchema } from '../../distributed/parts/trust/options.ts'
-import { powerSchema } from '../../distributed/service/power/options.ts'
 import { parsePrefix } from '../../stack/base/address.ts'
 import { isHostMac, parseMac } from '../../stack/base/mac.ts'
 import { MTU_MAX, MTU_MIN } from '../../stack/base/wire.ts'
 import { FILES_MAX } from '../../stack/driver/slots.ts'
 import { METRIC_MAX, ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
 import { isDomain } from '../../stack/inet/wire/domain-names.ts'
+import { fromParts, givenParts, type Part } from '../given-parts.ts'
 import { byName, nodeName as name, size } from '../services/options.ts'
 import { filterSchema } from './filter.ts'
 import { modulesSchema, splitModules } from './modules.ts'
 import { processorsSchema } from './processors.ts'
-import { inCluster, servicesSchema } from './services.ts'
+import type { KeyPath } from './schema-keys.ts'
+import { servicesSchema } from './services.ts'
 import { tcpSchema } from './tcp.ts'
 
 export const LINKS_MAX = 64
@@ -341,107 +338,139 @@ const ipcSchema = v.pipe(
   ),
 )
 
-export const nodeSchema = v.pipe(
-  v.strictObject({
-    version: v.pipe(v.literal(1, 'must be 1'), described('Version of this format: 1')),
-    name,
-    kind: v.pipe(
-      v.optional(v.picklist(['host', 'switch'], 'must be host or switch'), 'host'),
-      described('host: has addresses. switch: passes Ethernet frames on between its links'),
+const keysBeforeServices = {
+  version: v.pipe(v.literal(1, 'must be 1'), described('Version of this format: 1')),
+  name,
+  kind: v.pipe(
+    v.optional(v.picklist(['host', 'switch'], 'must be host or switch'), 'host'),
+    described('host: has addresses. switch: passes Ethernet frames on between its links'),
+  ),
+  seed: v.pipe(
+    v.optional(integer(0, Number.MAX_SAFE_INTEGER, 'Repeats losses and jitter of the links')),
+    described('Repeats losses and jitter of the links; the identity of the node is new at each start'),
+  ),
+  processors: processorsSchema,
+  arena: v.optional(
+    v.strictObject({
+      size: v.pipe(
+        v.optional(size(ARENA_MIN_BYTES, ARENA_MAX_BYTES), '64MiB'),
+        described('Memory for packets: a size as 64MiB'),
+      ),
+    }),
+    { size: '64MiB' },
+  ),
+  control: v.pipe(
+    v.optional(v.union([v.literal(false), v.pipe(v.string(), v.nonEmpty())], 'must be a path, or false')),
+    described('Path of the control socket; NAME.sock in the state directory by default; false for none'),
+  ),
+  ipc: v.pipe(
+    v.optional(ipcSchema),
+    described(
+      'Path of a socket through which programs of other processes have the sockets of this node; true: NAME.ipc in the state directory',
     ),
-    seed: v.pipe(
-      v.optional(integer(0, Number.MAX_SAFE_INTEGER, 'Repeats losses and jitter of the links')),
-      described('Repeats losses and jitter of the links; the identity of the node is new at each start'),
-    ),
-    processors: processorsSchema,
-    arena: v.optional(
-      v.strictObject({
-        size: v.pipe(
-          v.optional(size(ARENA_MIN_BYTES, ARENA_MAX_BYTES), '64MiB'),
-          described('Memory for packets: a size as 64MiB'),
-        ),
-      }),
-      { size: '64MiB' },
-    ),
-    control: v.pipe(
-      v.optional(v.union([v.literal(false), v.pipe(v.string(), v.nonEmpty())], 'must be a path, or false')),
-      described('Path of the control socket; NAME.sock in the state directory by default; false for none'),
-    ),
-    ipc: v.pipe(
-      v.optional(ipcSchema),
-      described(
-        'Path of a socket through which programs of other processes have the sockets of this node; true: NAME.ipc in the state directory',
+  ),
+  guard: v.pipe(
+    v.optional(
+      v.union(
+        [v.literal(false), duration(0, 86_400_000)],
+        'must be a duration as 30s or 15m, up to 1440m, or false',
       ),
     ),
-    guard: v.pipe(
-      v.optional(
-        v.union(
-          [v.literal(false), duration(0, 86_400_000)],
-          'must be a duration as 30s or 15m, up to 1440m, or false',
-        ),
+    described('How long a guard refuses connections after the node was killed (15m); false for no guard'),
+  ),
+  links: v.pipe(
+    v.optional(
+      v.pipe(
+        v.array(v.variant('driver', [tunLink, tapLink, ethernetLink, wireLink, wireguardLink])),
+        v.maxLength(LINKS_MAX),
       ),
-      described('How long a guard refuses connections after the node was killed (15m); false for no guard'),
+      [],
     ),
-    links: v.pipe(
-      v.optional(
-        v.pipe(
-          v.array(v.variant('driver', [tunLink, tapLink, ethernetLink, wireLink, wireguardLink])),
-          v.maxLength(LINKS_MAX),
-        ),
-        [],
-      ),
-      described('Where packets come from and go to'),
+    described('Where packets come from and go to'),
+  ),
+  routes: v.optional(v.pipe(v.array(route), v.maxLength(ROUTES_MAX)), []),
+  hosts: v.pipe(
+    v.optional(byName(v.pipe(v.string(), v.nonEmpty()), v.array(address)), {}),
+    v.check(hosts => Object.keys(hosts).length <= HOSTS_MAX, `at most ${HOSTS_MAX} names`),
+    described(
+      'Names and their addresses, as in /etc/hosts: for sockets of this node, and commands that use it',
     ),
-    routes: v.optional(v.pipe(v.array(route), v.maxLength(ROUTES_MAX)), []),
-    hosts: v.pipe(
-      v.optional(byName(v.pipe(v.string(), v.nonEmpty()), v.array(address)), {}),
-      v.check(hosts => Object.keys(hosts).length <= HOSTS_MAX, `at most ${HOSTS_MAX} names`),
-      described(
-        'Names and their addresses, as in /etc/hosts: for sockets of this node, and commands that use it',
-      ),
+  ),
+  dns: v.pipe(
+    v.optional(dnsSchema, {}),
+    described(
+      'Name servers for sockets of this node and programs that use it; by default those from DHCP and routers',
     ),
-    dns: v.pipe(
-      v.optional(dnsSchema, {}),
-      described(
-        'Name servers for sockets of this node and programs that use it; by default those from DHCP and routers',
-      ),
+  ),
+  forwarding: v.pipe(v.optional(v.boolean(), false), described('Pass on packets for others (RFC 1812)')),
+  filter: v.optional(filterSchema),
+}
+
+const keysAfterServices = {
+  autopush: v.pipe(
+    v.optional(byName(v.string(), v.array(modulePush)), {}),
+    described(
+      'By driver (tun, tap, ethernet, wire, wireguard, tcp, udp, icmp): modules pushed on each stream that opens it, first to last',
     ),
-    forwarding: v.pipe(v.optional(v.boolean(), false), described('Pass on packets for others (RFC 1812)')),
-    filter: v.optional(filterSchema),
-    cluster: v.optional(clusterSchema),
-    centre: v.optional(centreSchema),
-    trust: v.optional(trustSchema),
-    audit: v.optional(auditSchema),
-    services: v.optional(servicesSchema, {}),
-    autopush: v.pipe(
-      v.optional(byName(v.string(), v.array(modulePush)), {}),
-      described(
-        'By driver (tun, tap, ethernet, wire, wireguard, tcp, udp, icmp): modules pushed on each stream that opens it, first to last',
-      ),
+  ),
+  modules: v.pipe(
+    v.optional(modulesSchema, []),
+    described(
+      'ES modules to load, each with ModuleInfo exports; paths relative to this file. With {trusted, files} the node runs only signed code',
     ),
-    modules: v.pipe(
-      v.optional(modulesSchema, []),
-      described(
-        'ES modules to load, each with ModuleInfo exports; paths relative to this file. With {trusted, files} the node runs only signed code',
-      ),
-    ),
-    limits: v.optional(limits, {}),
-    tcp: v.optional(tcpSchema, {}),
-    power: v.optional(powerSchema),
-  }),
-  v.title('Putnext node'),
-  v.description('One node: its links, routes, services and limits'),
-  v.transform(({ modules, ...config }) => ({
-    ...config,
-    ...splitModules(modules, config.name),
-    services: inCluster(config.services, config.cluster),
-  })),
-)
+  ),
+  limits: v.optional(limits, {}),
+  tcp: v.optional(tcpSchema, {}),
+}
+
+/** What a part adds to node files. */
+export interface ConfigPart extends Part {
+  /** The schemas of its keys, each of which a file may leave out. Add their types to {@link PartKeys}. */
+  readonly keys?: v.ObjectEntries
+  /** The key before which they are listed; they come last by default. */
+  readonly keysBefore?: string
+  /** Fills in the values that follow from other keys, before the checks. */
+  complete?(config: NodeConfig): NodeConfig
+  /** Reports mistakes that no single value shows. It is called for every file, also one without the part's keys. */
+  check?(config: NodeConfig, say: (path: KeyPath, message: string) => void): void
+  /** The warnings of a dry run. */
+  warnings?(config: NodeConfig): readonly string[]
+}
+
+/** The schemas of the parts' keys. */
+// biome-ignore lint/suspicious/noEmptyInterface: the parts add its members
+export interface PartKeys {}
+
+type PartEntries = { [Key in keyof PartKeys]: v.OptionalSchema<PartKeys[Key], undefined> }
+
+function withPartKeys<Own extends v.ObjectEntries>(own: Own): Own & PartEntries {
+  const entries: [string, unknown][] = Object.entries(own)
+  for (const { keys = {}, keysBefore } of givenParts<ConfigPart>())
+    for (const [key, schema] of Object.entries(keys)) {
+      const at = entries.findIndex(([other]) => other === keysBefore)
+      entries.splice(at < 0 ? entries.length : at, 0, [key, v.optional(schema)])
+    }
+  return Object.fromEntries(entries) as Own & PartEntries
+}
+
+/** Generic, because the type {@link NodeConfig} is derived from its result. */
+const completed = <Config>(config: Config): Config =>
+  givenParts<ConfigPart>().reduce((all, part) => part.complete?.(all) ?? all, config as NodeConfig) as Config
+
+export const nodeSchema = fromParts(() => {
+  const services = v.optional(servicesSchema(), {})
+  return v.pipe(
+    v.strictObject(withPartKeys({ ...keysBeforeServices, services, ...keysAfterServices })),
+    v.title('Putnext node'),
+    v.description('One node: its links, routes, services and limits'),
+    v.transform(({ modules, ...config }) => completed({ ...config, ...splitModules(modules, config.name) })),
+  )
+})
 
 /** A checked configuration: defaults filled in, sizes in bytes, durations in milliseconds, services as ports or null. */
-export type NodeConfig = v.InferOutput<typeof nodeSchema>
+export type NodeConfig = v.InferOutput<ReturnType<typeof nodeSchema>>
 /** The input form of {@link NodeConfig}, as a program writes it. */
-export type NodeConfigInput = v.InferInput<typeof nodeSchema>
+export type NodeConfigInput = v.InferInput<ReturnType<typeof nodeSchema>>
 export type LinkConfig = NodeConfig['links'][number]
 export type TunLinkConfig = Extract<LinkConfig, { driver: 'tun' }>
 export type TapLinkConfig = Extract<LinkConfig, { driver: 'tap' }>

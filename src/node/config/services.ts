@@ -1,59 +1,71 @@
 /** The `services` section of a node's configuration, derived from the services' declarations. */
 import * as v from 'valibot'
-import { NO_CLUSTER } from '../../distributed/parts/cluster/options.ts'
 import { didYouMean } from '../../stack/base/did-you-mean.ts'
-import type { ClusterConfig, ServiceInfo, ServicePort } from '../services/declaration.ts'
+import { fromParts, type Part } from '../given-parts.ts'
+import { app } from '../services/app/declaration.ts'
+import type { ServiceInfo, ServicePort } from '../services/declaration.ts'
+import { files } from '../services/files/declaration.ts'
+import { iperf } from '../services/iperf/declaration.ts'
 import { kernelAddressOf } from '../services/kernel-options.ts'
-import { SERVICES } from '../services/services.ts'
+import { metrics } from '../services/metrics/declaration.ts'
+import { own } from '../services/own/declaration.ts'
+import { chargen, discard, echo } from '../services/small/declaration.ts'
 
-export type ServiceName = keyof typeof SERVICES
+export interface ServicesPart extends Part {
+  /** Its services, by their keys in node files, in start order. Add their types to {@link Services}. */
+  readonly services?: Readonly<Record<string, ServiceInfo>>
+}
 
-/** All declared services, in start order. */
-export const DECLARED = Object.entries(SERVICES) as [ServiceName, ServiceInfo][]
+/** Services that start before those of the parts. */
+const FIRST = { echo, discard, chargen, files, iperf }
+/** Services that start after them, so that a user's code finds all others running. */
+const LAST = { metrics, own, app }
 
-const serviceMap = v.strictObject(
-  Object.fromEntries(DECLARED.map(([name, { options }]) => [name, options])) as {
-    [Name in ServiceName]: v.OptionalSchema<(typeof SERVICES)[Name]['options'], false>
-  },
-)
+type CoreServices = typeof FIRST & typeof LAST
 
-/** Services that have no required options. */
-const BY_NAME = DECLARED.filter(([, { required }]) => required === undefined).map(([name]) => name)
+/** The declarations of all services, by their keys in node files. */
+export interface Services extends CoreServices {}
 
-const serviceName = v.picklist(BY_NAME, ({ input }) => {
-  const name = String(input)
-  const [what, example] = DECLARED.find(([known]) => known === name)?.[1].required ?? []
-  return what === undefined
-    ? `no service is called ${JSON.stringify(input)}; ${didYouMean(name, BY_NAME)}`
-    : `${name} needs ${what}: write services as {${name}: {${example}}}`
+export type ServiceName = keyof Services
+
+/** All declared services. They start in this order, and end in the reverse. */
+export const declaredServices = fromParts((parts: readonly ServicesPart[]) => {
+  const all = [FIRST, ...parts.map(({ services = {} }) => services), LAST]
+  return all.flatMap(Object.entries) as [ServiceName, ServiceInfo][]
 })
 
-export const servicesSchema = v.pipe(
-  v.union([v.array(serviceName), serviceMap], 'must be a list of services, or {NAME: true}'),
-  v.transform(value =>
-    Array.isArray(value) ? v.parse(serviceMap, Object.fromEntries(value.map(name => [name, true]))) : value,
-  ),
-  v.description('Services of the node: [echo, iperf], or {echo: true, files: {directory: PATH}}'),
-)
+type ServiceEntries = { [Name in ServiceName]: v.OptionalSchema<Services[Name]['options'], false> }
+
+export const servicesSchema = fromParts(() => {
+  const declared = declaredServices()
+  const entries = declared.map(([name, { options }]) => [name, options])
+  const serviceMap = v.strictObject(Object.fromEntries(entries) as ServiceEntries)
+  const byName = declared.filter(([, { required }]) => required === undefined).map(([name]) => name)
+  const serviceName = v.picklist(byName, ({ input }) => {
+    const name = String(input)
+    const [what, example] = declared.find(([known]) => known === name)?.[1].required ?? []
+    return what === undefined
+      ? `no service is called ${JSON.stringify(input)}; ${didYouMean(name, byName)}`
+      : `${name} needs ${what}: write services as {${name}: {${example}}}`
+  })
+  return v.pipe(
+    v.union([v.array(serviceName), serviceMap], 'must be a list of services, or {NAME: true}'),
+    v.transform(value =>
+      Array.isArray(value) ? v.parse(serviceMap, Object.fromEntries(value.map(name => [name, true]))) : value,
+    ),
+    v.description('Services of the node: [echo, iperf], or {echo: true, files: {directory: PATH}}'),
+  )
+})
 
 /** The validated `services` section: each service's port or options, or null if it is off. */
-export type ServicesConfig = v.InferOutput<typeof servicesSchema>
+export type ServicesConfig = v.InferOutput<ReturnType<typeof servicesSchema>>
 
 /** The services that a configuration enables, in start order. */
 export const configured = (services: ServicesConfig) =>
-  DECLARED.flatMap(([name, info]) => {
+  declaredServices().flatMap(([name, info]) => {
     const options: unknown = services[name] ?? null
     return options === null ? [] : [{ name, info, options }]
   })
-
-/** The options of all services, completed from the key `cluster`. */
-export function inCluster(services: ServicesConfig, cluster: ClusterConfig = NO_CLUSTER): ServicesConfig {
-  const completed = configured(services).map(({ name, info, options }) => [
-    name,
-    info.inCluster?.(options, cluster) ?? options,
-  ])
-  return { ...services, ...Object.fromEntries(completed) }
-}
 
 /** The ports of a service, on a node with or without `trust`. */
 export const portsOf = (info: ServiceInfo, options: unknown, hasTrust: boolean): readonly ServicePort[] =>

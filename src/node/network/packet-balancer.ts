@@ -1,5 +1,5 @@
-/** The interface that this folder needs from the packet side of a stack; `inet/balancer/balancer.ts` implements it. */
-import type { SharedFlow } from '../../distributed/service/balancer/farm-types.ts'
+/** What a service needs from the packet side of a stack; `stack/inet/balancer/balancer.ts` implements it. */
+import type { SharedFlow } from '../../stack/inet/balancer/sharing.ts'
 
 /** A backend, as the packet side sees it. */
 export interface PacketMember {

@@ -4,13 +4,11 @@
  * only in `start`.
  */
 import type * as v from 'valibot'
-import type { StoreClient } from '../../distributed/store/client/client.ts'
 import type { SignedCode } from '../../distributed/trust/signatures/signed-code.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import type { StreamNetwork } from '../../stack/socket/stream-listener.ts'
 import type { Audit } from '../../stack/transport/audit.ts'
-import type { SelfView, SelfViewOptions } from '../../tools/view/service/shown.ts'
 import type { PacketBalancer } from '../network/packet-balancer.ts'
 import type { LimitReporter } from './service-limit.ts'
 
@@ -58,29 +56,15 @@ export interface ImportedFile {
   whereThrown(error: unknown): string
 }
 
-/** Addresses of the nodes that have a store, and its port. */
-export interface StoreLocation {
-  readonly store: readonly string[]
-  readonly port: number
-}
-
-/** The key `cluster` of a node file. */
-export interface ClusterConfig extends StoreLocation {
-  readonly name?: string | undefined
-}
-
 /** The parts of a node that a service may show to people elsewhere. */
 export interface ObservedNode {
-  readonly config: {
-    readonly audit?: { readonly directory: string; readonly whenFull: 'refuse' | 'continue' } | undefined
-  }
   readonly events: { since(): readonly object[]; listen(listener: (event: object) => void): () => void }
   status(): { readonly name: string; readonly links: readonly object[] }
   plumbing(): readonly object[]
   modules(): readonly string[]
 }
 
-/** The context that a node passes to a service at its start. */
+/** The context that a node passes to a service at its start. Parts add members, as `store`. */
 export interface ServiceContext {
   /**
    * Opens sockets: `createServer(host)` of `putnext/net`, `new RpcServer(host)`. On a node with `trust` they use TLS,
@@ -110,32 +94,12 @@ export interface ServiceContext {
   find<Options, Running extends RunningService>(
     service: ServiceInfo<Options, Running>,
   ): { readonly options: Options; readonly running: Running } | null
-  /**
-   * The node's client of a store, which all its services share and which ends with the node. Its calls wait until the
-   * store can be reached.
-   * @param location - the cluster's store by default
-   * @param event - name of the warning in the log if the store cannot be reached at first
-   */
-  store(location?: StoreLocation, event?: string): Promise<StoreClient>
-  /** The key `cluster` of the node file, if it has one. */
-  readonly cluster?: ClusterConfig | null | undefined
-  /** Addresses of the centres that the node follows. */
-  readonly centres?: readonly string[] | undefined
   /** The kernel's sockets, for the calls of a service with `kernel: true`. They end with the node. */
   machineSockets(): Promise<SocketHost>
   /** Loads a file or package that the node file names. @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
   importFile(file: string): Promise<ImportedFile>
-  /** Loads the checks for the files of other nodes: their mistakes, and the changes that need a restart. They read no disk. */
-  loadFileCheck(): Promise<{
-    mistakesOf(file: unknown): readonly string[]
-    restartKeysOf(before: unknown, after: unknown): readonly string[]
-  }>
-  /** Loads the function with which the node watches itself, for its page. */
-  loadSelfView(): Promise<(options: SelfViewOptions) => SelfView>
   /** Reads the node's metrics, in the text format of Prometheus. */
   metrics(): Promise<string>
-  /** The public keys that sign packages, or their files, as the node file names them. */
-  readonly packageKeys?: readonly string[] | undefined
   /** The node's audit log; null if it keeps none. */
   readonly audit?: Audit | null
   /** Set if the node runs only signed code: a service must get all code of users through it or `importFile`. */
@@ -156,7 +120,6 @@ export interface NodeOutline {
   readonly name: string
   readonly kind: string
   readonly forwarding: boolean
-  readonly cluster?: ClusterConfig | undefined
   readonly trust?: object | undefined
   readonly audit?: object | undefined
   readonly services: Readonly<Record<string, unknown>>
@@ -226,9 +189,7 @@ export interface ServiceInfo<
   readonly needsRealTime?: boolean
   /** The counters of work that was done and of work that failed, if the service has no `calls` and `errors`. */
   readonly errorRate?: { readonly done: readonly string[]; readonly failed: readonly string[] }
-  /** Whether a centre may depend on the service. A managed node then starts its services without waiting for one. */
-  readonly precedesCentre?: boolean
-  /** Services that a managed node cannot start, stop or change while it has this one, which may be among them. */
+  /** Services that a running node cannot start, stop or change while it has this one, which may be among them. */
   readonly fixes?: readonly string[]
   /**
    * How many processors run the service, at most. Each has an instance of its own, and they share nothing but their
@@ -236,6 +197,8 @@ export interface ServiceInfo<
    * @param running - the instance on the first processor
    */
   processors?(options: NoInfer<Options>, running: NoInfer<Running>): number | 'all'
+  /** The reason why a node with this service cannot have several processors. */
+  readonly needsOneProcessor?: string
   /** True if the service runs a user's code. */
   readonly loadsCode?: boolean
   /** Divides the options among users' services, by name. Each is started, and restarted, by itself. */
@@ -246,8 +209,6 @@ export interface ServiceInfo<
   ports?(options: NoInfer<Options>): readonly ServicePort[]
   /** Details that `putnext node status` shows in addition to its ports. */
   describe?(options: NoInfer<Options>): readonly string[]
-  /** Fills in the service's options from the `cluster` key of the node file. */
-  inCluster?(options: NoInfer<Options>, cluster: ClusterConfig): NoInfer<Options>
   check?(options: NoInfer<Options>, node: NodeOutline): OptionProblem | null
   /**
    * Makes the checks of `start` in a dry run, and changes nothing on the host. Without it, a dry run starts the service

@@ -13,6 +13,7 @@ import { type Machine, turnOf } from '../../stack/machine/machine.ts'
 import { setListenDriver } from '../../stack/socket/listen-driver.ts'
 import type { AnyDriver } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import { trustOf } from '../../stack/transport/trust.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { configured, portsOf } from '../config/services.ts'
 import { hostPortInUse, rethrowKernelError } from '../network/port-in-use.ts'
@@ -40,13 +41,13 @@ export class KernelServices {
   private readonly services: readonly Configured[]
 
   /** Create it before the services start. @throws StackError `ERR_NOT_SUPPORTED` in a simulation */
-  constructor(runtime: Runtime, machine: Machine, { services, trust }: NodeConfig) {
+  constructor(runtime: Runtime, machine: Machine, { services }: NodeConfig) {
     if (!(machine instanceof HostMachine))
       throw new StackError('ERR_NOT_SUPPORTED', "a simulated node has no kernel's sockets", {
         hint: 'leave out "kernel: true"',
       })
     this.machine = machine
-    this.hasTrust = trust !== undefined
+    this.hasTrust = trustOf(runtime) !== null
     this.services = configured(services).filter(({ options }) => kernelAddressOf(options) !== null)
     this.sockets = new KernelSockets(loopOf(runtime))
     this.drivers = {

@@ -2,42 +2,75 @@
  * Declares what options of a node file may do, or hold, beyond plain settings. `*` stands for any key or item of a list.
  * A test fails for each option that accepts a path and is not declared.
  */
+import { fromParts, type Part } from '../given-parts.ts'
 
-import { isTree, type TreePath } from '../../distributed/service/centre/config/tree.ts'
-import { COMMANDS_RULE } from '../../distributed/service/centre/protocol/settings.ts'
-import { CENTRE_KEYS_RULE, RAFT_RULE } from '../../distributed/store/protocol/port.ts'
+type TreePath = readonly string[]
+/** Keys of a node file, as `services.files.directory`. */
+type Keys = readonly string[]
 
-const keys = (...texts: string[]): TreePath[] => texts.map(text => text.split('.'))
+export interface OptionEffects {
+  /** Options that run programs without a signature, or let local programs into the node's memory. */
+  readonly runs?: Keys
+  /** Options that name a file which the node writes, or let clients name one. */
+  readonly writes?: Keys
+  /** Options that choose files for clients to read, which may be the node's key. */
+  readonly serves?: Keys
+  /** Options that accept a path and do none of this: text, files that are read and not passed on, and verified code. */
+  readonly harmless?: Keys
+  readonly secret?: Keys
+  /** Lists of a program and its arguments. Any argument may be a password, as in `ipmitool -P`, so all are secrets. */
+  readonly commands?: Keys
+  /** Maps of options for a module or a user's service. They have no schema here, so a secret is known by its name. */
+  readonly foreign?: Keys
+}
+
+export interface EffectsPart extends Part {
+  /** The effects of its keys, and of its services' options. */
+  readonly effects?: OptionEffects
+}
+
 /** Keys below the two lists of modules to push. */
 const pushed = (key: string): string[] => [`links.*.modules.*.${key}`, `autopush.*.*.${key}`]
-const withRule = (service: string): string[] => [`services.${service}`, `trust.allow.${service}`]
 
-export const OPTION_EFFECTS = {
-  /** Options that run programs without a signature, or let local programs into the node's memory. */
-  runs: keys(...withRule('console'), 'services.centre.power', 'ipc'),
-  /** Options that name a file which the node writes, or let clients name one. */
-  writes: keys(
-    ...['nfs', 'mapreduce'].flatMap(withRule),
-    ...['authority', 'boot', 'election', 'jobs', 'store', 'witness'].map(one => `services.${one}.directory`),
-    ...['services.election.name', 'audit.directory', 'links.*.leaseFile', 'links.*.memory.folder'],
-    ...['capture.file', 'bypass.folder'].flatMap(pushed),
-  ),
-  /** Options that choose files for clients to read, which may be the node's key. */
-  serves: keys('services.files.directory', 'services.files.hidden', 'services.files.symlinks'),
-  /** Options with which a node takes programs, their arguments or access to files from a store. */
-  takesWork: keys('services.jobs', 'services.mapreduce', 'services.nfs.store', 'services.centre.power'),
-  /** Options that choose that store, or who may put work into it. */
-  choosesWork: keys(
-    ...['cluster', 'services.member', 'services.jobs.submitters', 'trust.plain'],
-    ...['store', 'etcd'].flatMap(withRule),
-    ...['jobs', RAFT_RULE, COMMANDS_RULE, CENTRE_KEYS_RULE].map(rule => `trust.allow.${rule}`),
-  ),
-  secret: keys('services.view.ticket', 'services.app.args'),
-  /** Lists of a program and its arguments. Any argument may be a password, as in `ipmitool -P`, so all are secrets. */
-  commands: keys('power.on', 'power.off', 'power.state', 'services.console.terminals.*.command'),
-  /** Maps of options for a module or a user's service. They have no schema here, so a secret is known by its name. */
-  foreign: keys(...pushed('*'), 'services.own.*'),
-} as const
+const CORE_EFFECTS: OptionEffects = {
+  runs: ['ipc'],
+  writes: [
+    'links.*.leaseFile',
+    'links.*.memory.folder',
+    ...pushed('capture.file'),
+    ...pushed('bypass.folder'),
+  ],
+  serves: ['services.files.directory', 'services.files.hidden', 'services.files.symlinks'],
+  harmless: [
+    'filter',
+    'filter.file',
+    'filter.rules',
+    'links.*.file',
+    'links.*.netns',
+    'links.*.modules',
+    'autopush.*',
+    'modules',
+    'modules.files',
+    'services.app',
+    'services.app.module',
+    'services.app.args',
+    'services.own.*',
+  ],
+  secret: ['services.app.args'],
+  foreign: [...pushed('*'), 'services.own.*'],
+}
+
+const effectTable = fromParts((parts: readonly EffectsPart[]) => {
+  const table: Record<string, TreePath[]> = {}
+  for (const effects of [CORE_EFFECTS, ...parts.map(part => part.effects ?? {})])
+    for (const [effect, keys] of Object.entries<Keys>({ ...effects }))
+      table[effect] = [...(table[effect] ?? []), ...keys.map(key => key.split('.'))]
+  return table
+})
+
+/** The options that have one of these effects. */
+export const optionsWith = (...effects: (keyof OptionEffects)[]): TreePath[] =>
+  effects.flatMap(effect => effectTable()[effect] ?? [])
 
 const SECRET_WORD = '(?:secret|password|passphrase|token|ticket|(?<!public.?)key)'
 const SECRET_NAME = new RegExp(`${SECRET_WORD}s?$`, 'i')
@@ -51,9 +84,9 @@ const isBelow = (path: TreePath, key: TreePath): boolean =>
   key.every((word, at) => word === '*' || word === path[at])
 
 const isSecretPlace = (path: TreePath): boolean =>
-  OPTION_EFFECTS.secret.some(key => isBelow(path, key)) ||
-  OPTION_EFFECTS.commands.some(key => isBelow(path, key) && path[key.length] !== '0') ||
-  OPTION_EFFECTS.foreign.some(key => isBelow(path, key) && path.slice(key.length).some(isSecretName))
+  optionsWith('secret').some(key => isBelow(path, key)) ||
+  optionsWith('commands').some(key => isBelow(path, key) && path[key.length] !== '0') ||
+  optionsWith('foreign').some(key => isBelow(path, key) && path.slice(key.length).some(isSecretName))
 
 const isSecretName = (name: string): boolean => SECRET_NAME.test(name)
 
@@ -76,6 +109,6 @@ export function withoutSecrets<T>(value: T, path: TreePath = [], hide = (_: stri
   if (typeof value === 'number' && isSecretPlace(path) && !isCount(path)) return hide(`${value}`) as T
   const inner = (one: unknown, key: string | number) => withoutSecrets(one, [...path, `${key}`], hide)
   if (Array.isArray(value)) return value.map(inner) as T
-  if (!isTree(value)) return value
+  if (typeof value !== 'object' || value === null) return value
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, inner(one, key)])) as T
 }

@@ -2,39 +2,20 @@
 
 import { resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import type { SharedStore } from '../../distributed/cluster/late-store.ts'
-import { NO_CLUSTER } from '../../distributed/parts/cluster/options.ts'
-import type { NodeGate } from '../../distributed/trust/gate/node-gate.ts'
 import type { SignedCode } from '../../distributed/trust/signatures/signed-code.ts'
-import type { Disk } from '../../stack/machine/disk.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
-import type { SocketHost } from '../../stack/socket/host.ts'
 import type { ListenOptions } from '../../stack/socket/stream-listener.ts'
 import { admitsPlainText } from '../../stack/socket/trusted.ts'
 import { auditOf } from '../../stack/transport/audit.ts'
 import type { ServiceCalls } from '../../stack/transport/call-tally.ts'
-import { trustOf } from '../../stack/transport/trust.ts'
-import type { SelfViewedNode } from '../../tools/view/service/self-view.ts'
-import type { NodeConfig } from '../config/config.ts'
+import { gateOf } from '../../stack/transport/gate.ts'
 import { configured, portsOf, type ServicesConfig } from '../config/services.ts'
+import { givenParts } from '../given-parts.ts'
 import { importFile } from '../modules/module-loader.ts'
 import { currentAddresses, ownAddress } from '../network/live-addresses.ts'
-import type { Network, PartCounters } from '../network/network.ts'
-import type { Processors } from '../processors/tasks.ts'
-import type { ObservedNode, RunningService, ServiceContext, ServiceInfo } from './declaration.ts'
-
-type ServicesHost = SocketHost &
-  ObservedNode &
-  SelfViewedNode & {
-    readonly name: string
-    readonly config: NodeConfig
-    readonly disk: Disk
-    readonly network: Network
-    readonly processors?: Processors | null
-    readonly whole?: { during(topics: ['metrics'], read: () => string): Promise<string> } | null
-    metrics(): string
-    openPrograms(path: string): Promise<{ readonly path: string }>
-  }
+import type { PartCounters } from '../network/network.ts'
+import type { RunningService, ServiceContext, ServiceInfo } from './declaration.ts'
+import type { HooksPart, ServiceHooks, ServicesHost } from './hooks.ts'
 
 /** A service, or one of those that a declaration hosts for a user. */
 interface ServiceUnit {
@@ -92,14 +73,13 @@ export class RunningServices {
   private isEnded = false
   /** The calls and errors of services that were stopped. */
   private readonly stopped = { calls: 0, errors: 0 }
-  private gate: NodeGate | null = null
-  /** The clients of stores, by their addresses and port. */
-  private readonly stores = new Map<string, SharedStore>()
+  private readonly hooks: readonly ServiceHooks[]
   private signedCode: SignedCode | null = null
 
   constructor(node: ServicesHost, machine: Partial<Machine> = {}) {
     this.node = node
     this.machine = machine
+    this.hooks = givenParts<HooksPart>().flatMap(part => part.aroundServices?.(node) ?? [])
   }
 
   /**
@@ -114,7 +94,7 @@ export class RunningServices {
   ): Promise<void> {
     this.signedCode = signedCode
     this.directory = directory
-    await this.guard(services)
+    await this.prepare(services)
     await this.node.network.startServices?.(services, directory)
     for (const unit of this.unitsOf(services)) await this.startOne(unit, signal)
     await this.runOnOthers(signal)
@@ -129,14 +109,15 @@ export class RunningServices {
     for (const service of this.lastFirst()) if (!keys.includes(keyOf(service))) await this.stopOne(service)
   }
 
-  /** Puts the services, and the node's own calls, behind its `trust`. */
-  async guard(services = this.node.config.services): Promise<void> {
-    const { config, runtime } = this.node
-    const trust = trustOf(runtime)
-    if (trust === null) return
-    await this.machine.atRest?.()
-    const { startGate } = await this.still(() => import('../../distributed/parts/trust/service-gate.ts'))
-    this.gate = startGate(runtime, trust, services, config.trust?.plain ?? [], this.gate ?? undefined)
+  /** Lets the parts prepare for these services. */
+  async prepare(services = this.node.config.services): Promise<void> {
+    for (const hooks of this.hooks) {
+      const work = hooks.prepare?.(services, async load => {
+        await this.machine.atRest?.()
+        return this.still(load)
+      })
+      if (work !== undefined) await work
+    }
   }
 
   /**
@@ -145,7 +126,7 @@ export class RunningServices {
    */
   async change(): Promise<void> {
     const { services } = this.node.config
-    if (this.directory === null) return this.guard()
+    if (this.directory === null) return this.prepare()
     const wanted = this.unitsOf(services)
     const isAmong = (units: readonly ServiceUnit[], unit: ServiceUnit): boolean =>
       units.some(
@@ -165,7 +146,7 @@ export class RunningServices {
       if (old.info.change === undefined || !wanted.some(unit => isSame(unit, old))) await this.stopOne(old)
     // Their ports must be free on all processors before another service takes them.
     await this.spread?.keepOnly(this.started.map(keyOf))
-    await this.guard()
+    await this.prepare()
     const place = (unit: ServiceUnit): number => wanted.findIndex(each => isSame(each, unit))
     for (const unit of wanted) {
       const old = this.started.find(each => isSame(each, unit))
@@ -229,23 +210,22 @@ export class RunningServices {
   /** Runs work that loads code. Virtual time stands still meanwhile. */
   async still<T>(work: () => Promise<T>): Promise<T> {
     // The other nodes start services only while their world stands still anyway.
-    const isManaged = this.node.config.centre !== undefined
-    return isManaged && this.machine.still !== undefined ? this.machine.still(work) : work()
+    const startsLate = this.hooks.some(hooks => hooks.startsLate)
+    return startsLate && this.machine.still !== undefined ? this.machine.still(work) : work()
   }
 
   private contextOf(service: string, uses: Set<object>, startSignal?: AbortSignal): ServiceContext {
     const directory = this.directory!
     const { node } = this
     const { name, disk, processors = null } = node
-    const isNamed = this.gate !== null || processors !== null
-    return {
+    const isNamed = gateOf(node.runtime) !== null || processors !== null
+    const context: Partial<ServiceContext> = {
       ...(isNamed ? socketsOf(node, service) : { host: node, network: node.network }),
       processor: { index: processors?.index ?? 0, count: processors?.count ?? 1 },
       name,
       node,
       disk,
       startSignal,
-      store: this.store,
       find: other => {
         uses.add(other)
         return this.find(other)
@@ -257,19 +237,14 @@ export class RunningServices {
       addresses: () => currentAddresses(node),
       importFile: file => this.still(() => importFile(file, directory, this.signedCode)),
       signedCode: this.signedCode,
-      cluster: node.config.cluster,
-      centres: node.config.centre?.address,
       machineSockets: async () =>
         (await import('../network/machine-sockets.ts')).machineSockets(node.runtime),
-      loadFileCheck: () => import('../../distributed/parts/centre/file-mistakes.ts'),
-      loadSelfView: async () =>
-        (await import('../../tools/view/service/self-view.ts')).viewSelf.bind(null, node),
       metrics: async () => node.whole?.during(['metrics'], () => node.metrics()) ?? node.metrics(),
-      packageKeys: node.config.centre?.trusted ?? node.config.signing?.trusted,
       audit: auditOf(node.runtime),
       programEnvironment: async () =>
         (await import('../programs/program-environment.ts')).programEnvironment(node),
     }
+    return Object.assign(context, ...this.hooks.map(hooks => hooks.context?.()))
   }
 
   readonly find: ServiceContext['find'] = <Options, Running extends RunningService>(
@@ -278,16 +253,6 @@ export class RunningServices {
     (this.started.find(({ info }) => info === (service as object)) as
       | { options: Options; running: Running }
       | undefined) ?? null
-
-  private readonly store: ServiceContext['store'] = async (location, event = 'cluster.no-store') => {
-    const { SharedStore } = await import('../../distributed/cluster/late-store.ts')
-    const { store, port } = location ?? this.node.config.cluster ?? NO_CLUSTER
-    const key = `${store.toSorted()} ${port}`
-    const shared = this.stores.get(key) ?? new SharedStore(this.node, store, port)
-    this.stores.set(key, shared)
-    shared.warnAs(event)
-    return shared.client
-  }
 
   get counters(): PartCounters {
     const parts: Record<string, Record<string, number>> = {}
@@ -301,8 +266,7 @@ export class RunningServices {
       ])
       parts[part] = { ...parts[part], ...Object.fromEntries(named) }
     }
-    if (this.gate === null) return parts
-    return { ...parts, gate: { ...this.gate.counters }, tls: { ...trustOf(this.node.runtime)?.counters } }
+    return Object.assign(parts, ...this.hooks.map(hooks => hooks.counters?.()))
   }
 
   /** The results of the services' health checks, and the calls that they have counted since the node started. */
@@ -334,20 +298,18 @@ export class RunningServices {
   async close(): Promise<void> {
     if (this.isEnded) return
     this.isEnded = true
-    for (const { name, running } of this.lastFirst())
+    for (const { name, info, running } of this.lastFirst())
       try {
-        // Close the store clients first: they end their sessions, which may be in the node's own store.
-        if (name === 'store') await this.closeStores()
+        for (const work of this.closing(info)) await work
         await running.close?.()
       } catch (error) {
         this.node.runtime.event('error', `${name}.ended`, (error as Error).message)
       }
-    await this.closeStores()
+    for (const work of this.closing(null)) await work
   }
 
-  private async closeStores(): Promise<void> {
-    await Promise.all([...this.stores.values()].map(store => store.close()))
-    this.stores.clear()
+  private closing(next: ServiceInfo | null): Promise<void>[] {
+    return this.hooks.flatMap(hooks => hooks.closing?.(next) ?? [])
   }
 
   abandon(): void {

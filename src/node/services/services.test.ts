@@ -1,6 +1,6 @@
 import { toJsonSchema } from '@valibot/to-json-schema'
 import { expect, it } from 'vitest'
-import { DECLARED } from '../config/services.ts'
+import { declaredServices } from '../config/services.ts'
 
 type Schema = ReturnType<typeof toJsonSchema>
 
@@ -24,14 +24,16 @@ function optionsOf(schema: Schema, prefix = ''): Option[] {
 const asText = (text = ''): string => text.replace(/[|<*]/g, '\\$&')
 
 it('each service stands after those that it needs', () => {
-  const names = DECLARED.map(([name]): string => name)
-  const needs = DECLARED.flatMap(([, { needs = {} }], at) => Object.keys(needs).map(need => ({ need, at })))
+  const names = declaredServices().map(([name]): string => name)
+  const needs = declaredServices().flatMap(([, { needs = {} }], at) =>
+    Object.keys(needs).map(need => ({ need, at })),
+  )
   expect(needs.filter(({ need, at }) => !names.slice(0, at).includes(need))).toEqual([])
   expect(needs.length).toBeGreaterThan(3)
 })
 
 it('the manual has each service and its options (-u writes it anew)', async () => {
-  const sections = DECLARED.map(([name, { options, needs = {} }]) => {
+  const sections = declaredServices().map(([name, { options, needs = {} }]) => {
     const schema = toJsonSchema(options, { errorMode: 'ignore', typeMode: 'input' })
     const rows = [...new Map(optionsOf(schema))].map(([key, text]) => `| \`${key}\` | ${asText(text)} |`)
     return [

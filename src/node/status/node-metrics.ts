@@ -1,7 +1,9 @@
 /** The metrics of one node: what `GET /metrics` answers. */
 
 import { fullDisks, type NodeWithDisks } from '../../distributed/parts/store/node-state.ts'
+import { centre as centreService } from '../../distributed/service/centre/declaration.ts'
 import { NODE_TROUBLES } from '../../distributed/service/centre/protocol/overview.ts'
+import { store as storeService } from '../../distributed/service/store/declaration.ts'
 import type { HeldCredentials } from '../../distributed/trust/certificates/held-credentials.ts'
 import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
 import { addCounter } from '../../stack/base/counters.ts'
@@ -10,7 +12,6 @@ import type { Runtime } from '../../stack/streams/runtime.ts'
 import { trustOf } from '../../stack/transport/trust.ts'
 import type { PartCounters } from '../network/network.ts'
 import { describePlumbing, type StreamView } from '../plumbing/plumbing.ts'
-import { SERVICES } from '../services/services.ts'
 import { formatMetrics, type MetricFamily, type Sample } from './metrics.ts'
 
 interface MetricsSource {
@@ -58,9 +59,9 @@ function gauge(name: string, help: string, value: number | boolean | Sample[] | 
 export function stateGauges(node: WatchedNode): MetricFamily[] {
   const trust = node.config.trust && (trustOf(node.runtime) as TlsTrust | null)
   const untilMs = (trust?.credentials as HeldCredentials | undefined)?.ownUntilMs ?? null
-  const server = node.services.find(SERVICES.store)?.running.server
+  const server = node.services.find(storeService)?.running.server
   const store = server !== undefined && 'leadership' in server ? server.leadership : undefined
-  const centre = node.services.find(SERVICES.centre)?.running
+  const centre = node.services.find(centreService)?.running
   const { nodes, upgrade } = centre?.term?.fleet() ?? {}
   const troubled = NODE_TROUBLES.map(trouble => ({
     labels: { trouble },

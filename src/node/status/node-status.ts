@@ -2,6 +2,7 @@
 
 import type { NodeFollower } from '../../distributed/parts/centre/managed/node-parts.ts'
 import { fullDisks, type NodeWithDisks } from '../../distributed/parts/store/node-state.ts'
+import { store as storeService } from '../../distributed/service/store/declaration.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { nameServersOf } from '../dns/name-servers.ts'
@@ -11,7 +12,6 @@ import type { InterfacesView } from '../network/live-addresses.ts'
 import type { Network } from '../network/network.ts'
 import type { CertificateProblem, NodeStatus } from '../node-types.ts'
 import { withoutSecrets } from '../services/option-effects.ts'
-import { SERVICES } from '../services/services.ts'
 
 type StackStatus = Pick<NodeStatus, 'arena' | 'network' | 'processors'>
 
@@ -40,7 +40,7 @@ export function nodeStatus(node: DescribedNode, version: string): NodeStatus {
   const stacks = node.whole?.status() ?? stackStatus(node)
   const certificateProblem = node.certificateProblem()
   const full = fullDisks(node)
-  const store = node.services.find(SERVICES.store)?.running.server
+  const store = node.services.find(storeService)?.running.server
   return {
     name: config.name,
     version,

@@ -1,10 +1,21 @@
 /** The `cluster` key of a node file, and the options that point a service at a store other than the cluster's. */
 
 import * as v from 'valibot'
-import type { ClusterConfig, StoreLocation } from '../../../node/services/declaration.ts'
+import { configured, type ServicesConfig } from '../../../node/config/services.ts'
 import { ipAddress, portNumber, portOption } from '../../../node/services/options.ts'
 import { NAME_BYTES } from '../../cluster/member-types.ts'
 import { STORE_PORT } from '../../store/protocol/port.ts'
+
+/** Addresses of the nodes that have a store, and its port. */
+export interface StoreLocation {
+  readonly store: readonly string[]
+  readonly port: number
+}
+
+/** The key `cluster` of a node file. */
+export interface ClusterConfig extends StoreLocation {
+  readonly name?: string | undefined
+}
 
 export const STORES_MAX = 16
 
@@ -65,3 +76,12 @@ export const locateStore = ({ store, port }: StoreLocation, cluster: ClusterConf
   store.length === 0
     ? { store: cluster.store, port: port || cluster.port }
     : { store, port: port || STORE_PORT }
+
+/** The options of all services, completed from the key `cluster`. */
+export function inCluster(services: ServicesConfig, cluster: ClusterConfig = NO_CLUSTER): ServicesConfig {
+  const completed = configured(services).map(({ name, info, options }) => [
+    name,
+    info.inCluster?.(options, cluster) ?? options,
+  ])
+  return { ...services, ...Object.fromEntries(completed) }
+}

@@ -1,7 +1,19 @@
 /** The file server. */
 import type { LabPart } from '../../../lab/part.ts'
+import { nfs } from '../../service/nfs/declaration.ts'
+
+declare module '../../../node/config/services.ts' {
+  interface Services {
+    nfs: typeof nfs
+  }
+}
 
 export const nfsPart: LabPart = {
   name: 'nfs',
   order: 60,
+  services: { nfs },
+  effects: {
+    writes: ['services.nfs', 'trust.allow.nfs'],
+    takesWork: ['services.nfs.store'],
+  },
 }

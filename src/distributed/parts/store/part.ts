@@ -1,7 +1,31 @@
 /** The store, its witness and its etcd port. */
 import type { LabPart } from '../../../lab/part.ts'
+import { etcd } from '../../service/etcd/declaration.ts'
+import { store } from '../../service/store/declaration.ts'
+import { witness } from '../../service/witness/declaration.ts'
+import { RAFT_RULE } from '../../store/protocol/port.ts'
+
+declare module '../../../node/config/services.ts' {
+  interface Services {
+    witness: typeof witness
+    store: typeof store
+    etcd: typeof etcd
+  }
+}
 
 export const storePart: LabPart = {
   name: 'store',
   order: 40,
+  services: { witness, store, etcd },
+  effects: {
+    writes: ['services.store.directory', 'services.witness.directory'],
+    choosesWork: [
+      'services.store',
+      'trust.allow.store',
+      'services.etcd',
+      'trust.allow.etcd',
+      `trust.allow.${RAFT_RULE}`,
+    ],
+    harmless: ['services.store.name'],
+  },
 }

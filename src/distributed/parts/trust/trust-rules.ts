@@ -1,6 +1,7 @@
 /** The rules of a node with `trust`: those of its file, and the defaults that its services declare. */
 
-import { configured, DECLARED, type ServicesConfig } from '../../../node/config/services.ts'
+import type { ConfigPart } from '../../../node/config/schema.ts'
+import { configured, declaredServices, type ServicesConfig } from '../../../node/config/services.ts'
 import { didYouMean } from '../../../stack/base/did-you-mean.ts'
 import type { TrustConfig } from './options.ts'
 
@@ -17,7 +18,7 @@ const nodesOnly = (services: ServicesConfig): [name: string, reason: string][] =
   })
 
 export function withDefaultRules(services: ServicesConfig, allow: Rules = {}): Rules {
-  const defaults = DECLARED.map(([name, { underTrust }]) => {
+  const defaults = declaredServices().map(([name, { underTrust }]) => {
     const inherited = underTrust?.inherits === undefined ? undefined : allow[underTrust.inherits]
     return { ...underTrust?.rules, ...(inherited === undefined ? {} : { [name]: inherited }) }
   })
@@ -30,7 +31,7 @@ export function withDefaultRules(services: ServicesConfig, allow: Rules = {}): R
 }
 
 /** The rules that would give a node's rights to other callers. */
-export const tooWideRules = (services: ServicesConfig, allow: Rules): [name: string, message: string][] =>
+const tooWideRules = (services: ServicesConfig, allow: Rules): [name: string, message: string][] =>
   nodesOnly(services).flatMap(([name, reason]) => {
     const others = allow[name]?.filter(caller => !caller.startsWith('node:')) ?? []
     return others.length === 0
@@ -45,7 +46,7 @@ export const tooWideRules = (services: ServicesConfig, allow: Rules): [name: str
 export const ruleNames = (services: Readonly<Record<string, unknown>>): string[] => [
   'rpc',
   ...new Set(
-    DECLARED.flatMap(([name, { underTrust }]) => [
+    declaredServices().flatMap(([name, { underTrust }]) => [
       ...(underTrust?.hosted?.(services[name] ?? {}) ?? [name]),
       ...Object.keys(underTrust?.rules ?? {}),
     ]),
@@ -57,3 +58,9 @@ export const unknownRules = (allow: Rules, known: readonly string[]): [name: str
   Object.keys(allow)
     .filter(name => !known.includes(name) && !name.includes('.'))
     .map(name => [name, `no service is called ${JSON.stringify(name)}; ${didYouMean(name, known)}`])
+
+export const checkRules: NonNullable<ConfigPart['check']> = ({ trust, services }, say) => {
+  if (trust === undefined) return
+  const wrong = [...unknownRules(trust.allow, ruleNames(services)), ...tooWideRules(services, trust.allow)]
+  for (const [name, message] of wrong) say(['trust', 'allow', name], message)
+}

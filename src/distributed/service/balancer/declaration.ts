@@ -293,6 +293,7 @@ export const balancer = declareService({
   describe: ({ farms }) => [...new Set(farms.map(({ address }) => `balancer of ${address}`))],
   inLab: { store: 'node', backends: 'node', 'backends.address': 'node' },
   forwards: true,
+  needsOneProcessor: 'a balancer keeps all its flows in one table',
   // Not `broken`: a good upgrade breaks connections too, when it restarts a backend.
   errorRate: {
     done: ['connections', 'requests-answered'],

@@ -1,10 +1,11 @@
 /** A service's access to users: those in its node's own store, or else in the cluster's. */
 
-import type { ServiceContext, StoreLocation } from '../../../node/services/declaration.ts'
+import type { ServiceContext } from '../../../node/services/declaration.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import { lateStore, noStore, storeAt } from '../../cluster/late-store.ts'
+import type { StoreLocation } from '../../parts/cluster/options.ts'
 import { NO_CLUSTER } from '../../parts/cluster/options.ts'
 import type { StoreApi } from '../../store/client/client.ts'
 import { peopleCommand } from '../../store/people/commands.ts'

@@ -2,8 +2,8 @@
 
 import { spawnSync } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
+import { declaredServices } from '../../../node/config/services.ts'
 import { stateDirectory } from '../../../node/control/state-dir.ts'
-import { SERVICES } from '../../../node/services/services.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { loadOptionalPackage } from '../../../stack/host/optional-package.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
@@ -72,7 +72,12 @@ export const doctor: CommandRun = async ({ host, out }) => {
     offloadCheck(probe),
     multiQueueCheck(probe),
     stateCheck(),
-    ok('services', Object.keys(SERVICES).join(', ')),
+    ok(
+      'services',
+      declaredServices()
+        .map(([name]) => name)
+        .join(', '),
+    ),
     ...toolChecks(),
   ]
   const code = verdict(checks)

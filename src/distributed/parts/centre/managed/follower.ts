@@ -95,7 +95,7 @@ export class CentreFollower implements NodeFollower {
       await parts.startServices()
       follower.state.endStart(null)
       follower.onServing()
-    } else await parts.services.guard()
+    } else await parts.services.prepare()
     return follower
   }
 

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { NodeConfig } from '../../../../node/config/config.ts'
 import { contradictions } from '../../../../node/config/meaning.ts'
-import { DECLARED } from '../../../../node/config/services.ts'
+import { declaredServices } from '../../../../node/config/services.ts'
 import { isGiven } from '../../../../node/links/given-addresses.ts'
 import { kernelAddressOf } from '../../../../node/services/kernel-options.ts'
 
@@ -65,7 +65,7 @@ export const isSameButModules = (one: object, other: object): boolean =>
 function isLiveService(name: string, ...configs: NodeConfig[]): boolean {
   return configs.every(({ services }) => {
     const optionsOf = (service: string): unknown => (services as Values)[service] ?? null
-    const isFixed = DECLARED.some(
+    const isFixed = declaredServices().some(
       ([other, { fixes = [] }]) => fixes.includes(name) && optionsOf(other) !== null,
     )
     return !isFixed && kernelAddressOf(optionsOf(name)) === null

@@ -1,5 +1,5 @@
 /** Puts a node's file together from its own file and the centre's values. The centre and the node both use this. */
-import { OPTION_EFFECTS } from '../../../../node/services/option-effects.ts'
+import { optionsWith } from '../../../../node/services/option-effects.ts'
 import type { Assignment, NodeFile } from '../protocol/messages.ts'
 import { entryOf, isTree, parseKey, type TreePath, type ValueTree, valueAt, withValue } from './tree.ts'
 
@@ -10,8 +10,8 @@ export const OWN_KEYS: readonly TreePath[] = [
   ...['trusted', 'allowOlder', 'versions'].map(key => ['modules', key]),
 ]
 
-/** Options that give control of a node's files, among them its own file and its key. */
-const UNSIGNED_ACCESS = [...OPTION_EFFECTS.runs, ...OPTION_EFFECTS.writes, ...OPTION_EFFECTS.serves]
+/** Effects that give control of a node's files, among them its own file and its key. */
+const UNSIGNED_ACCESS = ['runs', 'writes', 'serves'] as const
 
 export const runsOnlySigned = (own: NodeFile): boolean => valueAt(own, ['modules', 'trusted']) !== undefined
 
@@ -28,8 +28,8 @@ export function ownKeysOf(own: NodeFile, values: NodeFile): readonly TreePath[] 
   if (!runsOnlySigned(own)) return OWN_KEYS
   const lower = longForm(own)
   const file = overridden(lower, longForm(values))
-  const takesWork = OPTION_EFFECTS.takesWork.some(option => valueAt(lower, option))
-  const options = takesWork ? [...UNSIGNED_ACCESS, ...OPTION_EFFECTS.choosesWork] : UNSIGNED_ACCESS
+  const takesWork = optionsWith('takesWork').some(option => valueAt(lower, option))
+  const options = takesWork ? optionsWith(...UNSIGNED_ACCESS, 'choosesWork') : optionsWith(...UNSIGNED_ACCESS)
   const found = options.flatMap(option => [...keysOf(file, option), ...keysOf(lower, option)])
   const keys = found.flatMap(path => {
     const entry = path.slice(0, -1)

@@ -19,8 +19,8 @@ import { nodesText, printable, waitForNodes } from './config-wait.ts'
 const EFFECTS_MAX = 10
 
 /** The centre keeps values as they are given, and checks them as part of each node's file. */
-const VALUES = v.union([nodeSchema, v.custom(() => true)])
-const LAYERS = v.record(v.string(), v.object({ values: VALUES }))
+const valuesSchema = () => v.union([nodeSchema(), v.custom(() => true)])
+const layersSchema = () => v.record(v.string(), v.object({ values: valuesSchema() }))
 
 export interface ProposalSummary {
   readonly id: string
@@ -101,7 +101,7 @@ function settingOf([key, text]: readonly string[]): [string, unknown] {
     throw new UsageError(`${key} has no value`, '"putnext config unset" removes a value')
   const isYaml = YAML_FORM.test(text!) || YAML_WORD.test(text!)
   const file = new ConfigFile(key!, isYaml ? text! : JSON.stringify(text))
-  const value = file.settingAt(VALUES, parseKey(key!))
+  const value = file.settingAt(valuesSchema(), parseKey(key!))
   // JSON would turn these into null, which removes the key.
   JSON.stringify(value, (_, inner) => {
     if (typeof inner !== 'number' || Number.isFinite(inner)) return inner
@@ -167,7 +167,7 @@ export const configApply = changeCommand('apply', args => {
   const path = args.required('FILE')
   const file = new ConfigFile(path, readTextFile(path))
   // The centre checks it too, but only this check can name lines.
-  file.check(documentSchema, v.object({ groups: LAYERS, nodes: LAYERS }))
+  file.check(documentSchema, v.object({ groups: layersSchema(), nodes: layersSchema() }))
   return { document: file.value }
 })
 

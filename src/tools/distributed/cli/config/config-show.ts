@@ -47,7 +47,7 @@ export const configExport: CommandRun = async invocation => {
 }
 
 function defaultText(key: string): string {
-  const value = defaultAt(nodeSchema, parseKey(key))
+  const value = defaultAt(nodeSchema(), parseKey(key))
   return `${key} has no value, so its default applies${value === null ? '' : `: ${value}`}`
 }
 
