@@ -1,11 +1,11 @@
 /** The part of `putnext doctor` that says which ports of the running nodes are open to whom. */
 
 import type { CertificateLife, NodeAccess, PortAccess } from '../../../distributed/parts/trust/access.ts'
+import { peopleOf } from '../../../distributed/store/client/people.ts'
 import { StoreV1Client } from '../../../distributed/store/protocol/store-types.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import { knownNodes, resolveNode } from '../../../node/control/state-dir.ts'
 import { NodeStoreCaller } from '../../distributed/cli/remote/node-store-caller.ts'
-import { peopleOf } from '../../distributed/cli/remote/store-people.ts'
 import type { CommandHost } from '../command-host.ts'
 
 /** Longest wait for one node, in ms. */

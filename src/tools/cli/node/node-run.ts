@@ -13,6 +13,7 @@ import {
 } from '../../../node/control/state-dir.ts'
 import { collectLessOften } from '../../../node/loop/collect-less.ts'
 import { compileSooner } from '../../../node/loop/compile-sooner.ts'
+import { type LifeOutcome, type NodePlan, runLife } from '../../../node/node-life.ts'
 import { checkOwnServices } from '../../../node/services/check-own-services.ts'
 import { withoutSecrets } from '../../../node/services/option-effects.ts'
 import { EventLog, type NodeEvent } from '../../../node/status/event-log.ts'
@@ -26,14 +27,15 @@ import type { Arguments } from '../arguments.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
-import { type LifeOutcome, type NodePlan, runLife } from './node-life.ts'
 
 export const nodeRun: CommandRun = async invocation => {
   const { args, out, host, signal } = invocation
   const file = args.required('FILE')
   if (!args.flag('dry-run')) await out.beginDaemon()
   const child =
-    host.env[KEEPER_VARIABLE] === undefined ? null : await (await import('./kept-child.ts')).joinKeeper()
+    host.env[KEEPER_VARIABLE] === undefined
+      ? null
+      : await (await import('../../../distributed/parts/centre/keeper/kept-child.ts')).joinKeeper()
   const text = child?.text ?? readTextFile(file)
   const config = withPort(await readConfig(file, text), args.string('ipc'), args.flag('ipc-mapped'), host.env)
   const mistakes = await checkOwnServices(config.services, dirname(file), config.signing)
@@ -65,7 +67,7 @@ export const nodeRun: CommandRun = async invocation => {
   const onReady = (ipc: string | null): void => sayReady(invocation, plan, ipc)
   if (child !== null) return report(out, await child.run(plan, signal))
   if (config.centre === undefined) return report(out, await runAlone(plan, signal, onReady))
-  const { keepNode } = await import('./keep-node.ts')
+  const { keepNode } = await import('../../../distributed/parts/centre/keeper/keep-node.ts')
   return report(out, await keepNode(invocation, plan, onReady))
 }
 

@@ -13,11 +13,11 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { runLine } from '../../../../../test/support/cli/run-line.ts'
+import { cpioOf, type ImageFiles } from '../../../../distributed/parts/boot/image/cpio.ts'
+import { addModules, findKernel } from '../../../../distributed/parts/boot/image/kernel-files.ts'
 import { findProgram } from '../../../../stack/host/privilege.ts'
 import { titled } from '../../../../stack/host/testing/requirements.ts'
 import { COMMANDS, GROUPS } from '../../../cli/commands.ts'
-import { cpioOf, type ImageFiles } from './cpio.ts'
-import { addModules, findKernel } from './kernel-files.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'putnext-image-'))
 afterAll(() => rmSync(root, { recursive: true }))

@@ -16,9 +16,9 @@ import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
 import { tableText } from '../../../cli/output.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
-import { findSoon } from '../../../cli/remote/young-node.ts'
 import { storeOf } from '../remote/node-store.ts'
 import { NodeStoreCaller } from '../remote/node-store-caller.ts'
+import { findSoon } from '../remote/young-node.ts'
 
 /** Maximum pieces of work listed per member. */
 const WORK_SHOWN = 8

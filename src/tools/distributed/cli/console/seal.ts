@@ -3,12 +3,12 @@
 import { once } from 'node:events'
 import type { Duplex } from 'node:stream'
 import { connect, type TLSSocket } from 'node:tls'
+import { KeptRevocations, readTicket } from '../../../../distributed/parts/trust/ticket/ticket.ts'
 import { peerChainOf } from '../../../../distributed/trust/tls/peer-chain.ts'
 import type { TicketPlace } from '../../../../node/control/ticket-place.ts'
 import { isLoopback, parseAddress } from '../../../../stack/base/address.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { isLocalhost } from '../../../../stack/base/hosts.ts'
-import { KeptRevocations, readTicket } from '../remote/ticket.ts'
 
 interface ExpectedServer {
   readonly address: string

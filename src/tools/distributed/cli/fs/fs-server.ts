@@ -1,5 +1,6 @@
 /** Connects to the file servers named on a command line, through a node's stack or the kernel's. */
 
+import { useTicket } from '../../../../distributed/parts/trust/ticket/use-ticket.ts'
 import { NFS_PORT } from '../../../../distributed/service/nfs/port.ts'
 import {
   Files,
@@ -18,7 +19,6 @@ import { UsageError } from '../../../cli/exit-codes.ts'
 import { chooseAddress } from '../../../cli/remote/dial.ts'
 import { calledName } from '../../../cli/remote/host-port.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
-import { useTicket } from '../../../cli/remote/use-ticket.ts'
 
 const WAIT_MS = 120_000
 

@@ -4,12 +4,12 @@ import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { StoreNode } from '../../../../../test/support/cli/store-node.ts'
+import { makeBackup } from '../../../../distributed/parts/store/backup/backup.ts'
 import { Leases } from '../../../../distributed/store/lease/leases.ts'
 import { mayBegin } from '../../../../distributed/store/server/beginning.ts'
 import { openStore } from '../../../../distributed/store/server/open.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
 import { timersOf } from '../../../../stack/machine/timers.ts'
-import { makeBackup } from './kv-backup.ts'
 
 const node = new StoreNode()
 const run = node.run.bind(node)

@@ -2,12 +2,22 @@
 
 import { setTimeout as delay } from 'node:timers/promises'
 import {
+  allKeys,
+  type Backup,
+  type BackupSource,
+  makeBackup,
+  openBackup,
+  openSurvivor,
+  type SavedKey,
+} from '../../../../distributed/parts/store/backup/backup.ts'
+import {
   ACTIVE_KEY,
   CANDIDATES,
   LOADING_KEY,
   STORE_IS_LOADING,
 } from '../../../../distributed/service/centre/server/keys.ts'
 import { StoreClient } from '../../../../distributed/store/client/client.ts'
+import { changePeople, peopleOf } from '../../../../distributed/store/client/people.ts'
 import { CENTRE_MARK } from '../../../../distributed/store/people/centre-keys.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import {
@@ -27,16 +37,6 @@ import type { CommandRun } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
 import type { Output } from '../../../cli/output.ts'
 import { storeApi, storeOf } from '../remote/node-store.ts'
-import { changePeople, peopleOf } from '../remote/store-people.ts'
-import {
-  allKeys,
-  type Backup,
-  type BackupSource,
-  makeBackup,
-  openBackup,
-  openSurvivor,
-  type SavedKey,
-} from './kv-backup.ts'
 
 /** Show progress once a copy takes longer than this many ms. */
 const SHOWN_MS = 1_000

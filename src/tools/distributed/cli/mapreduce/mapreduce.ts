@@ -37,7 +37,10 @@ export const mapreduce: CommandRun = async invocation => {
     return invocation.out.report({ command }, command)
   }
   const warnings = inputWarnings(spec.files, leftOut)
-  const run = engine === 'slurm' ? (await import('./mapreduce-slurm.ts')).runOnSlurm : runOnNodes
+  const run =
+    engine === 'slurm'
+      ? (await import('../../../../distributed/service/mapreduce/slurm.ts')).runOnSlurm
+      : runOnNodes
   try {
     await run(invocation, spec, leftOut)
   } finally {

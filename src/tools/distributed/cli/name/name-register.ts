@@ -9,8 +9,8 @@ import { isListening } from '../../../../stack/host/socket-file.ts'
 import type { CommandRun } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
 import { pairOf } from '../../../cli/parse.ts'
-import { whenGone } from '../../../cli/remote/node-gone.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
+import { whenGone } from '../remote/node-gone.ts'
 import { namesStore, openNames } from './name-store.ts'
 
 const EVERY_MS = 5_000

@@ -4,9 +4,9 @@ import { Book, PREFIX } from '../../../../distributed/service/naming/book.ts'
 import { checkLabel, type Instance } from '../../../../distributed/service/naming/instance.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { CommandRun, Invocation } from '../../../cli/command.ts'
-import { whenGone } from '../../../cli/remote/node-gone.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
-import { findSoon } from '../../../cli/remote/young-node.ts'
+import { whenGone } from '../remote/node-gone.ts'
+import { findSoon } from '../remote/young-node.ts'
 import { interrupted, namesStore, openNames } from './name-store.ts'
 
 async function bookOf(invocation: Invocation): Promise<Book> {

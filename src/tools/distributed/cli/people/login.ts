@@ -2,6 +2,12 @@
 
 import { existsSync, mkdirSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { askAuthority, lastLogin, onSockets } from '../../../../distributed/parts/trust/ticket/last-login.ts'
+import {
+  type CheckedTicket,
+  KeptRevocations,
+  readTicket,
+} from '../../../../distributed/parts/trust/ticket/ticket.ts'
 import { fetchRoot } from '../../../../distributed/service/authority/client/join.ts'
 import { logIn, loginServer } from '../../../../distributed/service/authority/client/login.ts'
 import {
@@ -25,9 +31,7 @@ import { writeError } from '../../../../stack/host/write-error.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
-import { isRootFile } from '../../../cli/remote/root-option.ts'
-import { askAuthority, lastLogin, onSockets } from '../remote/last-login.ts'
-import { type CheckedTicket, KeptRevocations, readTicket } from '../remote/ticket.ts'
+import { isRootFile } from '../remote/root-option.ts'
 import { readPassword, readPasswordChange } from './password.ts'
 
 const groupsText = (groups: readonly string[]): string => groups.join(', ') || 'none'

@@ -1,6 +1,7 @@
 /** `putnext user` and `putnext group`: the users of a store, their groups, and the keys that groups may use. */
 
 import { hashPassword, scryptOnThread } from '../../../../distributed/service/people/passwords.ts'
+import { changePeople, peopleOf } from '../../../../distributed/store/client/people.ts'
 import { checkName, ROOT } from '../../../../distributed/store/people/records.ts'
 import { keyOf, prefixEnd } from '../../../../distributed/store/protocol/bytes.ts'
 import { refuseIf } from '../../../../distributed/store/protocol/refusal.ts'
@@ -15,7 +16,6 @@ import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
 import { tableText } from '../../../cli/output.ts'
 import { keyText, storeApi } from '../remote/node-store.ts'
-import { changePeople, peopleOf } from '../remote/store-people.ts'
 import { readNewPassword } from './password.ts'
 
 /** Hashes on this machine, so that the store never sees the password. */

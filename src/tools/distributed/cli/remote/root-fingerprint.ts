@@ -2,7 +2,7 @@
 import { fingerprintDigits } from '../../../../distributed/service/authority/client/join.ts'
 import { readCertificates } from '../../../../distributed/trust/certificates/files.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
-import { isRootFile } from '../../../cli/remote/root-option.ts'
+import { isRootFile } from './root-option.ts'
 
 export function rootFingerprint(root: string): string {
   if (!isRootFile(root)) return fingerprintDigits(root)

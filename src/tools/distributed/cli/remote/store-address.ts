@@ -1,5 +1,6 @@
 /** Calls a store by address over this machine's sockets, so no local node is needed. */
 
+import { useTicket } from '../../../../distributed/parts/trust/ticket/use-ticket.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { RAFT_RULE } from '../../../../distributed/store/protocol/port.ts'
 import { knownNodes } from '../../../../node/control/state-dir.ts'
@@ -11,7 +12,6 @@ import type { CommandHost } from '../../../cli/command-host.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
 import { chooseAddress } from '../../../cli/remote/dial.ts'
 import { parsePort } from '../../../cli/remote/host-port.ts'
-import { useTicket } from '../../../cli/remote/use-ticket.ts'
 import { CALL_MS, type NodeService, UnansweredCall } from './node-calls.ts'
 
 export interface StoreAddress {

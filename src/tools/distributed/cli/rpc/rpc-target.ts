@@ -6,6 +6,7 @@ import {
   type RpcCallsRequest,
   rpcCalls,
 } from '../../../../distributed/parts/rpc/rpc-calls.ts'
+import { useTicket } from '../../../../distributed/parts/trust/ticket/use-ticket.ts'
 import { programNumber, RPCBIND_PORT } from '../../../../distributed/rpc/rpcbind/well-known.ts'
 import { ControlClient } from '../../../../node/control/client.ts'
 import { resolveNode } from '../../../../node/control/state-dir.ts'
@@ -17,7 +18,6 @@ import type { Output } from '../../../cli/output.ts'
 import { chooseAddress } from '../../../cli/remote/dial.ts'
 import { calledName } from '../../../cli/remote/host-port.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
-import { useTicket } from '../../../cli/remote/use-ticket.ts'
 
 const WAIT_MS = 10_000
 

@@ -5,8 +5,8 @@ import { labelOf } from '../../../../distributed/service/naming/start.ts'
 import type { CommandRun } from '../../../cli/command.ts'
 import { tableText } from '../../../cli/output.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
-import { findSoon } from '../../../cli/remote/young-node.ts'
 import { namesStore } from '../name/name-store.ts'
+import { findSoon } from '../remote/young-node.ts'
 
 export const serviceList: CommandRun = async invocation => {
   const found = await listServices(await namesStore(invocation))

@@ -6,6 +6,9 @@ import { existsSync, mkdtempSync, realpathSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from 'node:os'
 import { basename, join, parse, relative } from 'node:path'
 import { promisify } from 'node:util'
+import { writeTree } from '../../../../distributed/parts/centre/keeper/unpack-putnext.ts'
+import type { PackageManifest } from '../../../../distributed/parts/centre/pack/npm-files.ts'
+import { PackedFiles, readManifest } from '../../../../distributed/parts/centre/pack/pack-files.ts'
 import {
   contentsOf,
   makeArchive,
@@ -25,11 +28,8 @@ import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../cli/exit-codes.ts'
 import { tryImport } from '../../../cli/module/module-check.ts'
 import { bytesText } from '../../../cli/node/copies.ts'
-import { writeTree } from '../../../cli/node/unpack-putnext.ts'
 import { readSecretKey } from '../module/module-keys.ts'
 import { checkLoaded, Recording } from '../module/module-sign.ts'
-import type { PackageManifest } from './npm-files.ts'
-import { PackedFiles, readManifest } from './pack-files.ts'
 
 /** Longest time for the trial start of a packed Putnext, in ms. */
 const TRY_MS = 120_000

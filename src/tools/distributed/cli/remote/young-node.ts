@@ -3,7 +3,7 @@
  * registered its services.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { StackError } from '../../../stack/base/errors.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
 
 /** Uptime in ms by which a node, and the nodes started with it, have finished registering with the store. */
 const YOUNG_MS = 4_000

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { StackError } from '../../../stack/base/errors.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
 import { findSoon } from './young-node.ts'
 
 const { signal } = new AbortController()

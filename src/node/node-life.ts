@@ -1,13 +1,13 @@
 /** One life of a node in this process, with its control port. */
 import { dirname } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
-import type { NodeConfig } from '../../../node/config/config.ts'
-import { ControlPort } from '../../../node/control/control.ts'
-import { blameModules } from '../../../node/modules/stray-faults.ts'
-import { Node, type NodeOptions } from '../../../node/node.ts'
-import type { EventLog } from '../../../node/status/event-log.ts'
-import { takeWatchRequests } from '../../../node/watch/watch-request.ts'
-import { Uncaught } from '../../../stack/host/uncaught.ts'
+import { Uncaught } from '../stack/host/uncaught.ts'
+import type { NodeConfig } from './config/config.ts'
+import { ControlPort } from './control/control.ts'
+import { blameModules } from './modules/stray-faults.ts'
+import { Node, type NodeOptions } from './node.ts'
+import type { EventLog } from './status/event-log.ts'
+import { takeWatchRequests } from './watch/watch-request.ts'
 
 /** The node that `node run` is to run. */
 export interface NodePlan {
@@ -48,7 +48,7 @@ export async function runLife(
 ): Promise<LifeOutcome> {
   const { config = own, onStarted, onReady, onEnding, ...given } = options
   const watchers = control === null ? 0 : takeWatchRequests(control)
-  const early = watchers === 0 ? null : await import('../../../node/watch/early-watches.ts')
+  const early = watchers === 0 ? null : await import('./watch/early-watches.ts')
   const onCreated = (node: Node): void => early?.watchEarly(node, watchers)
   const faults = new Uncaught(blameModules)
   const node = await Node.start(config, { events, directory: dirname(file), onCreated, ...given }).catch(

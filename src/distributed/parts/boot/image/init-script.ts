@@ -1,5 +1,5 @@
 /** The first process of a machine that boots from our image. */
-import { MAC_ARGUMENT, URL_ARGUMENT } from '../../../../distributed/service/boot/contract.ts'
+import { MAC_ARGUMENT, URL_ARGUMENT } from '../../../service/boot/contract.ts'
 
 /** Label of the file system that keeps a machine's node. Other disks are never touched. */
 const DISK_LABEL = 'putnext'

@@ -1,9 +1,9 @@
 /** Lets commands that run until Ctrl-C detect that their node is gone. A quick restart does not count. */
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
-import type { ControlClient } from '../../../node/control/client.ts'
-import { StackError } from '../../../stack/base/errors.ts'
-import { isListening } from '../../../stack/host/socket-file.ts'
+import type { ControlClient } from '../../../../node/control/client.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import { isListening } from '../../../../stack/host/socket-file.ts'
 
 const LOOK_MS = 500
 /** Time in ms after which a node counts as gone. Its registrations expire after the same time. */

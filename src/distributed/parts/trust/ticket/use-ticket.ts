@@ -1,6 +1,6 @@
 /** Lets commands call with the user's ticket. The code for TLS is loaded only if there is one. */
-import { placeWithTicket, type UserEnvironment } from '../../../node/control/ticket-place.ts'
-import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { placeWithTicket, type UserEnvironment } from '../../../../node/control/ticket-place.ts'
+import type { Runtime } from '../../../../stack/streams/runtime.ts'
 
 /**
  * Makes a command's own stack call with the user's ticket, if there is one. It then never falls back to plain text,
@@ -9,6 +9,5 @@ import type { Runtime } from '../../../stack/streams/runtime.ts'
  */
 export async function useTicket(runtime: Runtime, env: UserEnvironment): Promise<void> {
   const place = placeWithTicket(env)
-  if (place !== null)
-    await (await import('../../distributed/cli/remote/ticket.ts')).applyTicket(runtime, place)
+  if (place !== null) await (await import('./ticket.ts')).applyTicket(runtime, place)
 }

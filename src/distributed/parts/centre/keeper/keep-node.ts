@@ -5,23 +5,18 @@
 import { spawn } from 'node:child_process'
 import { createServer, type Socket } from 'node:net'
 import { dirname, join } from 'node:path'
-import type { DiskImages } from '../../../distributed/parts/centre/managed/disk-images.ts'
-import {
-  imagesFolder,
-  Keeper,
-  type LifeControl,
-  lifeOf,
-} from '../../../distributed/parts/centre/managed/keeper.ts'
-import { ownFileOf, withOwnFile } from '../../../node/config/meaning.ts'
-import { forwardConnection, PUBLISHED_CONNECTIONS_MAX } from '../../../node/network/publish.ts'
-import { StackError } from '../../../stack/base/errors.ts'
-import { resetSocket } from '../../../stack/base/reset-socket.ts'
-import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
-import { KEEPER_VARIABLE, withholdDescriptors } from '../../../stack/host/processes.ts'
-import { HostMachine } from '../../../stack/machine/host.ts'
-import type { Invocation } from '../command.ts'
+import { ownFileOf, withOwnFile } from '../../../../node/config/meaning.ts'
+import { forwardConnection, PUBLISHED_CONNECTIONS_MAX } from '../../../../node/network/publish.ts'
+import { type LifeOutcome, type NodePlan, runLife } from '../../../../node/node-life.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import { resetSocket } from '../../../../stack/base/reset-socket.ts'
+import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
+import { KEEPER_VARIABLE, withholdDescriptors } from '../../../../stack/host/processes.ts'
+import { HostMachine } from '../../../../stack/machine/host.ts'
+import type { Invocation } from '../../../../tools/cli/command.ts'
+import type { DiskImages } from '../managed/disk-images.ts'
+import { imagesFolder, Keeper, type LifeControl, lifeOf } from '../managed/keeper.ts'
 import { BEAT_MS, type KeeperMessage, type KeptMessage } from './keeper-messages.ts'
-import { type LifeOutcome, type NodePlan, runLife } from './node-life.ts'
 import { unpackPutnext } from './unpack-putnext.ts'
 
 /** Shortest time that a child gets to start its node, in ms. Loading code on a busy machine delays heartbeats. */

@@ -1,11 +1,11 @@
 /** Reads and changes the users and groups of the store that a command names. */
 
-import type { StoreApi } from '../../../../distributed/store/client/client.ts'
-import { peopleCommand } from '../../../../distributed/store/people/commands.ts'
-import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
-import type { PeopleChange, PeopleRecords } from '../../../../distributed/store/protocol/store-types.ts'
-import { StackError } from '../../../../stack/base/errors.ts'
-import { HostRandom } from '../../../../stack/base/host-random.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { HostRandom } from '../../../stack/base/host-random.ts'
+import { peopleCommand } from '../people/commands.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+import type { PeopleChange, PeopleRecords } from '../protocol/store-types.ts'
+import type { StoreApi } from './client.ts'
 
 /** @throws StoreRefusal */
 export async function peopleOf(api: StoreApi): Promise<PeopleRecords> {

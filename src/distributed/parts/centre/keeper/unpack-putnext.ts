@@ -6,8 +6,8 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import type { DiskImages } from '../../../distributed/parts/centre/managed/disk-images.ts'
-import { StackError } from '../../../stack/base/errors.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import type { DiskImages } from '../managed/disk-images.ts'
 
 const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true })
 

@@ -2,8 +2,9 @@
  * The messages between a keeper and its child, on Node's IPC channel. The two may be different versions of Putnext, so
  * messages are only ever added, and unknown ones are ignored.
  */
-import type { Crash } from '../../../distributed/parts/centre/managed/image.ts'
-import type { LifeOutcome } from './node-life.ts'
+
+import type { LifeOutcome } from '../../../../node/node-life.ts'
+import type { Crash } from '../managed/image.ts'
 
 /** Interval between heartbeats, in ms. */
 export const BEAT_MS = 250

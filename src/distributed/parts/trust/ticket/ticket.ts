@@ -1,24 +1,24 @@
 /** A person's credentials: the ticket, and the revocation list that is kept with it. */
 import { existsSync, readFileSync, statSync } from 'node:fs'
-import { knownCall } from '../../../../distributed/parts/audit/calls.ts'
-import { signCalls } from '../../../../distributed/trust/audit/call-signer.ts'
-import type { Certificate } from '../../../../distributed/trust/certificates/certificate.ts'
-import { CertificateError, type CertificateFault } from '../../../../distributed/trust/certificates/faults.ts'
-import {
-  applyRevocationFile,
-  readCertificates,
-  readKey,
-  readPemOrDer,
-} from '../../../../distributed/trust/certificates/files.ts'
-import { HeldCredentials } from '../../../../distributed/trust/certificates/held-credentials.ts'
-import { certifiedKeyOf } from '../../../../distributed/trust/certificates/issue.ts'
-import { isSamePair } from '../../../../distributed/trust/certificates/keys.ts'
-import { enableTrust } from '../../../../distributed/trust/tls/enable.ts'
 import type { TicketPlace } from '../../../../node/control/ticket-place.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { replaceFile } from '../../../../stack/host/replace-file.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import type { PeerIdentity } from '../../../../stack/transport/trust.ts'
+import { signCalls } from '../../../trust/audit/call-signer.ts'
+import type { Certificate } from '../../../trust/certificates/certificate.ts'
+import { CertificateError, type CertificateFault } from '../../../trust/certificates/faults.ts'
+import {
+  applyRevocationFile,
+  readCertificates,
+  readKey,
+  readPemOrDer,
+} from '../../../trust/certificates/files.ts'
+import { HeldCredentials } from '../../../trust/certificates/held-credentials.ts'
+import { certifiedKeyOf } from '../../../trust/certificates/issue.ts'
+import { isSamePair } from '../../../trust/certificates/keys.ts'
+import { enableTrust } from '../../../trust/tls/enable.ts'
+import { knownCall } from '../../audit/calls.ts'
 
 export interface CheckedTicket {
   readonly identity: PeerIdentity
@@ -145,7 +145,7 @@ export class KeptRevocations {
   async fetch(signal: AbortSignal, waitMs?: number): Promise<string | null> {
     const [{ askAuthority }, { loginServer }] = await Promise.all([
       import('./last-login.ts'),
-      import('../../../../distributed/service/authority/client/login.ts'),
+      import('../../../service/authority/client/login.ts'),
     ])
     const failure = await askAuthority(
       this.place,

@@ -3,14 +3,14 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { FolderJob } from '../../../../distributed/service/mapreduce/folder-job.ts'
-import type { LeftOut } from '../../../../distributed/service/mapreduce/inputs.ts'
-import type { JobSpec } from '../../../../distributed/service/mapreduce/mapreduce-types.ts'
-import { counted } from '../../../../stack/base/counted.ts'
-import { StackError } from '../../../../stack/base/errors.ts'
-import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
-import { spawnPiped, whenClosed } from '../../../../stack/host/pipes.ts'
-import type { Invocation } from '../../../cli/command.ts'
+import { counted } from '../../../stack/base/counted.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
+import { spawnPiped, whenClosed } from '../../../stack/host/pipes.ts'
+import type { Invocation } from '../../../tools/cli/command.ts'
+import { FolderJob } from './folder-job.ts'
+import type { LeftOut } from './inputs.ts'
+import type { JobSpec } from './mapreduce-types.ts'
 
 const MAIN = `${PACKAGE_ROOT}dist/cli/main.js`
 const ERROR_SHOWN = 2_000

@@ -2,23 +2,23 @@
 
 import { closeSync, existsSync, fstatSync, openSync, readdirSync, readSync, rmSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { BoltFault } from '../../../../distributed/service/etcd/bolt-reader.ts'
-import { SnapshotReader } from '../../../../distributed/service/etcd/snapshot-reader.ts'
-import type { StoreClient } from '../../../../distributed/store/client/client.ts'
-import { INCOMPLETE, isOfJournal, refuseIncomplete } from '../../../../distributed/store/journal/files.ts'
-import { prefixEnd } from '../../../../distributed/store/protocol/bytes.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import { HostDisk } from '../../../../stack/machine/host-disk.ts'
+import { BoltFault } from '../../../service/etcd/bolt-reader.ts'
+import { SnapshotReader } from '../../../service/etcd/snapshot-reader.ts'
+import type { StoreClient } from '../../../store/client/client.ts'
+import { peopleOf } from '../../../store/client/people.ts'
+import { INCOMPLETE, isOfJournal, refuseIncomplete } from '../../../store/journal/files.ts'
+import { prefixEnd } from '../../../store/protocol/bytes.ts'
 import {
   KEY_BYTES,
   type KeyValue,
   type PeopleRecords,
   type Range,
   VALUE_BYTES,
-} from '../../../../distributed/store/protocol/store-types.ts'
-import { openStore } from '../../../../distributed/store/server/open.ts'
-import { readSurvivor } from '../../../../distributed/store/server/restored.ts'
-import { StackError } from '../../../../stack/base/errors.ts'
-import { HostDisk } from '../../../../stack/machine/host-disk.ts'
-import { peopleOf } from '../remote/store-people.ts'
+} from '../../../store/protocol/store-types.ts'
+import { openStore } from '../../../store/server/open.ts'
+import { readSurvivor } from '../../../store/server/restored.ts'
 
 export type SavedKey = Pick<KeyValue, 'key' | 'value' | 'lease'>
 
