@@ -6,7 +6,7 @@ import { expect, it } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { connectStore } from '../../src/distributed/store/index.ts'
 import { tryShim } from '../../src/stack/host/shim.ts'
-import { FAR, Pair } from './programs.ts'
+import { FAR, Pair } from '../ipc/programs.ts'
 
 /** Longer than a test may take: whoever waits for it fails. */
 const timeoutMs = 600_000

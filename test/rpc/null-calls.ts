@@ -15,7 +15,7 @@ import { assert } from '../../src/stack/base/assert.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../src/stack/streams/mblk/arena.ts'
 import { linkb } from '../../src/stack/streams/mblk/message.ts'
-import { measureAllocation } from './allocation.ts'
+import { measureAllocation } from '../heap/allocation.ts'
 
 const CALLS = 1_000_000
 const PROGRAM = 0x2000_0001
