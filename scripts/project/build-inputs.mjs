@@ -1,7 +1,7 @@
 // The files of dist/ that have a path of their own, without the ending, each with its source. They share all other code, which
 // lies in dist/chunks. A file that is started or imported by its path has to be listed here, and keeps that path when its source moves.
 
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 
 /** Programs of processes and threads. Loading one starts it, so none shares a file with other code. */
 export const PROGRAMS = {
@@ -101,6 +101,9 @@ const FOR_THE_PROJECT = {
   'view/sim-feed': 'src/tools/view/sim-feed.ts',
 }
 
+/** Sources that are left out where the distributed layer is deleted: its own, and `putnext/sim`, which exports its campaigns. */
+const NEEDS_LAYER = /\/distributed\/|^src\/sim\.ts$/
+
 /**
  * The declarations in dist/ lie as their sources do, so `types` names the source of an entry point.
  * @param {string} root of the package, ending in a slash
@@ -114,5 +117,13 @@ export function buildInputs(root) {
       entry.default.replace(/^\.\/dist\/(.*)\.js$/, '$1'),
       entry.types.replace(/^\.\/dist\/(.*)\.d\.ts$/, 'src/$1.ts'),
     ])
-  return { ...Object.fromEntries(exported), ...PROGRAMS, ...HOOKS, ...FOR_THE_COURSE, ...FOR_THE_PROJECT }
+  const all = {
+    ...Object.fromEntries(exported),
+    ...PROGRAMS,
+    ...HOOKS,
+    ...FOR_THE_COURSE,
+    ...FOR_THE_PROJECT,
+  }
+  if (existsSync(`${root}src/distributed`)) return all
+  return Object.fromEntries(Object.entries(all).filter(([, source]) => !NEEDS_LAYER.test(source)))
 }

@@ -64,5 +64,7 @@ export async function buildTypes(root) {
   })
   declareInputs(root)
   const read = (/** @type {string} */ path) => readFileSync(`${root}${path}`, 'utf8')
-  leaveOut(root, 'dist', typesReached(typeEntries(JSON.parse(read('package.json'))), read))
+  const built = Object.values(buildInputs(root)).map(source => source.replace(/^src(.*)ts$/, 'dist$1d.ts'))
+  const entries = typeEntries(JSON.parse(read('package.json'))).filter(path => built.includes(path))
+  leaveOut(root, 'dist', typesReached(entries, read))
 }

@@ -1,5 +1,7 @@
 // The stages of scripts/test. Several run at once, and start in this order: the longest first, then what fails often.
 
+import { CORE } from './test-files.mjs'
+
 /**
  * @typedef {'short' | 'all' | 'release'} Size plain scripts/test, --all, or --release
  *
@@ -9,6 +11,7 @@
  * @property {readonly string[]} command
  * @property {Size} from the smallest run that has it
  * @property {boolean} [isAlone] it runs after all others, with the machine to itself
+ * @property {boolean} [isByName] it runs only if it is named, since other stages have its tests
  * @property {boolean} [usesRegistry] it fetches npm packages
  * @property {boolean} [counts] it has tests, which are counted
  */
@@ -54,6 +57,14 @@ export const stagesAt = size => [
     title: 'unit tests and campaigns',
     command: vitest('unit*'),
     from: 'short',
+    counts: true,
+  },
+  {
+    name: 'core',
+    title: 'the unit tests and campaigns that need no distributed layer',
+    command: [...vitest('unit*'), ...CORE.map(folder => `${folder}/`)],
+    from: 'all',
+    isByName: true,
     counts: true,
   },
   { name: 'lint', title: 'format and lint', command: ['npm', 'run', '--silent', 'lint'], from: 'short' },

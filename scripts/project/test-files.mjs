@@ -1,6 +1,6 @@
 // Which test files run how. `scripts/test --all` runs every file; these lists only say where and in which order.
 
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 
 /** Files with a process of their own: V8 optimizes best for long campaigns there, and some measure its heap or count its steps. */
 export const CAMPAIGNS = [
@@ -10,6 +10,23 @@ export const CAMPAIGNS = [
   'test/{campaigns,conformance,hostile}/*.test.ts',
   'test/rpc/{at-most-once,hostile,overload}.test.ts',
   'test/store/raft/*.test.ts',
+]
+
+/** Folders whose tests pass without the distributed layer. */
+export const CORE = [
+  'src/stack',
+  'src/node',
+  'src/lab',
+  ...readdirSync(new URL('../../src/tools', import.meta.url), { withFileTypes: true })
+    .filter(entry => entry.isDirectory() && entry.name !== 'distributed')
+    .map(({ name }) => `src/tools/${name}`),
+  'test/bench',
+  'test/conformance',
+  'test/heap',
+  'test/hostile',
+  'test/ipc',
+  'test/net',
+  'test/tcp',
 ]
 
 /** Files that talk to the kernel or to other people's programs. Each gets a network of its own. */

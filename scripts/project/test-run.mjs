@@ -33,10 +33,10 @@ const SIZE_OPTIONS = {
   '--nightly': 'release',
 }
 
-const stageList = stagesAt('all').map(
-  ({ name, title, from }) =>
-    `  ${name.padEnd(9)} ${(from === 'short' ? '' : `--${from}`).padEnd(10)} ${title}`,
-)
+const stageList = stagesAt('all').map(({ name, title, from, isByName }) => {
+  const when = isByName ? 'by name' : from === 'short' ? '' : `--${from}`
+  return `  ${name.padEnd(9)} ${when.padEnd(10)} ${title}`
+})
 
 const HELP = `usage: scripts/test [--all | --rest | --release] [--keep-times] [STAGE...]
 
@@ -76,7 +76,8 @@ function readRequest(args) {
 function choose({ size, names }, done) {
   if (names.length > 0) return stagesAt(size).filter(({ name }) => names.includes(name))
   return stagesAt(size).filter(
-    ({ name, from }) => SIZES.indexOf(from) <= SIZES.indexOf(size) && !done.includes(name),
+    ({ name, from, isByName }) =>
+      !isByName && SIZES.indexOf(from) <= SIZES.indexOf(size) && !done.includes(name),
   )
 }
 
