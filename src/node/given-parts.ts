@@ -12,10 +12,18 @@ export interface Part {
 const LAST = Number.MAX_SAFE_INTEGER
 
 let given: readonly Part[] | null = null
+const waiting: (() => void)[] = []
 
 export function giveParts(parts: readonly Part[]): void {
   if (given !== null) throw new Error('the parts are given already')
   given = parts.toSorted((a, b) => (a.order ?? LAST) - (b.order ?? LAST))
+  for (const call of waiting.splice(0)) call()
+}
+
+/** For a class that gets members from the parts: they must be there before its first use. Calls at once if it can. */
+export function whenGiven<Facet extends Part>(use: (parts: readonly Facet[]) => void): void {
+  if (given === null) waiting.push(() => use(givenParts()))
+  else use(givenParts())
 }
 
 /** Must not be called while a module loads, since the parts may load later. */

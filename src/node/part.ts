@@ -1,7 +1,17 @@
 import type { ConfigPart } from './config/schema.ts'
 import type { ServicesPart } from './config/services.ts'
+import type { ClientPart } from './control/client.ts'
+import type { ControlPart } from './control/control-part.ts'
+import type { CodePart } from './modules/code-source.ts'
 import type { HooksPart } from './services/hooks.ts'
 import type { EffectsPart } from './services/option-effects.ts'
 
 /** All that a part may add to a node. */
-export interface NodePart extends ConfigPart, EffectsPart, ServicesPart, HooksPart {}
+export interface NodePart
+  extends ConfigPart,
+    EffectsPart,
+    ServicesPart,
+    HooksPart,
+    ControlPart,
+    ClientPart,
+    CodePart {}

@@ -1,4 +1,5 @@
 /** A node with an audit log, through its commands, its control socket and etcd's interface. */
+
 import { execFile, spawnSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -7,6 +8,8 @@ import { promisify } from 'node:util'
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { AuditFiles } from '../../src/distributed/trust/audit/files.ts'
 import type { CertifiedKey } from '../../src/distributed/trust/credentials.ts'
+import { ControlClient } from '../../src/node/control/client.ts'
+import { controlRoutes } from '../../src/node/control/routes.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import { COMMANDS, GROUPS } from '../../src/tools/cli/commands.ts'
 import { runLine } from '../support/cli/run-line.ts'
@@ -114,6 +117,33 @@ describe('audit log of a node', () => {
     expect((await local('kv get n1 a')).stdout).toContain('2')
     await shown('strict', 'control.refused action="store.write"')
     await expectIntact('strict')
+  })
+
+  it('requireSigned: covers every route that posts or upgrades, also those of other parts', async () => {
+    await start('routes', ', requireSigned: true')
+    const client = new ControlClient(join(folder, 'n1.sock'), 60_000, {})
+    const bodies: Record<string, object> = {
+      '/plumbing': { op: 'pop', stream: 'w' },
+      '/inject': { stream: 'w', packets: [] },
+      '/capture/stop': { id: '1' },
+      '/serve': { directory: folder },
+      '/iperf': { role: 'server' },
+      '/programs': { path: join(folder, 'programs.sock') },
+      '/faults': { link: 'w' },
+      '/filter': { commands: '' },
+      '/config': { config: {} },
+      '/authority/code': { name: 'n2' },
+      '/authority/revoke': { target: 'n2' },
+      '/join': { authority: '', root: '', code: '' },
+      '/rpc': { address: '127.0.0.1', program: 1, version: 1, procedure: 1 },
+      '/farm': { op: 'drain', backend: '127.0.0.1' },
+    }
+    const refused = 'only signed changes'
+    for (const { method, path } of controlRoutes())
+      if (method === 'POST' && path !== '/ping' && path !== '/reach')
+        await expect(client.json(method, path, bodies[path] ?? {}), path).rejects.toThrow(refused)
+    await expect(client.datagrams({})).rejects.toThrow(refused)
+    await expect(client.openStream({ accept: 1 })).rejects.toThrow(refused)
   })
 
   it('has the signature of a command that names an address', async () => {

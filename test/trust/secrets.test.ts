@@ -10,7 +10,7 @@ import { text } from 'node:stream/consumers'
 import { afterAll, expect, it } from 'vitest'
 import type { TreePath } from '../../src/distributed/service/centre/config/tree.ts'
 import { certifiedKeyOf } from '../../src/distributed/trust/certificates/issue.ts'
-import { ROUTES } from '../../src/node/control/routes.ts'
+import { controlRoutes } from '../../src/node/control/routes.ts'
 import { optionsWith } from '../../src/node/services/option-effects.ts'
 import { tryShim } from '../../src/stack/host/shim.ts'
 import { COMMANDS, GROUPS } from '../../src/tools/cli/commands.ts'
@@ -176,7 +176,7 @@ async function searchNodes(): Promise<void> {
   for (const node of ['c1', 'n1']) {
     await run(`plumb ${node} set w integrity secret=${OF_FILE}`)
     await runAll(`node status ${node} --events`, `plumb ${node}`)
-    for (const { method, path } of ROUTES)
+    for (const { method, path } of controlRoutes())
       if (method === 'GET') search(path, await get(at(`${node}.sock`), path))
     search('services', await get(at(`${node}.sock`), '/status?only=services'))
   }

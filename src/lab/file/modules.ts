@@ -1,9 +1,8 @@
 /** Resolves the user's module files in a lab file once, so that each node finds them whenever it starts. */
 
 import { resolve } from 'node:path'
-import { publicKeyWord } from '../../distributed/trust/signatures/minisign.ts'
-import { readPublicKey } from '../../distributed/trust/signatures/signed-files.ts'
 import { LAZY_MODULES, registerBuiltinModules } from '../../node/modules/builtin-modules.ts'
+import { signatures } from '../../node/modules/code-source.ts'
 import { noModuleFile } from '../../node/modules/module-loader.ts'
 import { findModuleFile, isModulePath } from '../../node/modules/module-path.ts'
 import { didYouMean } from '../../stack/base/did-you-mean.ts'
@@ -76,7 +75,7 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
     ),
   )
   const trusted = (signed?.trusted ?? []).map((key, i) =>
-    attempt(['modules', 'trusted', i], () => publicKeyWord(readPublicKey(key, directory)), key),
+    attempt(['modules', 'trusted', i], () => signatures().readKeyWord(key, directory), key),
   )
   const signingOf = ({ name }: LabNode): Pick<LabNode, 'signing'> => {
     if (signed === undefined) return {}

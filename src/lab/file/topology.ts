@@ -2,8 +2,8 @@
 
 import type { AuditConfig } from '../../distributed/parts/audit/options.ts'
 import type { LabNodeTrust } from '../../distributed/parts/trust/lab-trust.ts'
-import type { SigningConfig } from '../../distributed/trust/signatures/signed-code.ts'
 import type { NodeConfigInput } from '../../node/config/schema.ts'
+import type { SigningConfig } from '../../node/modules/code-source.ts'
 import type { LabAction } from './actions.ts'
 import type { GivenNumbers } from './numbers.ts'
 import type { ImpairInput } from './schema.ts'

@@ -1,14 +1,13 @@
 /** Talks to the control port of a node. */
+
 import { type IncomingHttpHeaders, type IncomingMessage, request } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ControlSigning } from '../../distributed/parts/audit/control-signing.ts'
-import type { RpcCallLine } from '../../distributed/parts/rpc/rpc-calls.ts'
-import type { BalancerStatus } from '../../distributed/service/balancer/service.ts'
 import { ERROR_CODES, type ErrorCode, StackError } from '../../stack/base/errors.ts'
 import { isListening } from '../../stack/host/socket-file.ts'
 import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
 import type { NodeConfigInput } from '../config/config.ts'
+import { givenParts, type Part, whenGiven } from '../given-parts.ts'
 import type { Reloaded } from '../modules/reload.ts'
 import type { EchoResult, PartCounters } from '../network/network.ts'
 import type { NodeStatus } from '../node.ts'
@@ -23,18 +22,15 @@ import { DATAGRAMS_PROTOCOL } from './datagram-frames.ts'
 import type { PingSummary } from './ping-statistics.ts'
 import type {
   CaptureRequest,
-  FarmRequest,
   InjectRequest,
   IperfOptions,
   PingOptions,
   PlumbingRequest,
-  RpcOptions,
   ServeOptions,
   TcpListenInput,
 } from './requests.ts'
 import type { ServeLine } from './serve.ts'
 import type { ListenLine } from './tcp.ts'
-import type { UserEnvironment } from './ticket-place.ts'
 
 /**
  * Sets an empty TLS server name. Otherwise `node:http` checks whether the host is an IP address, which takes 10 ms the
@@ -68,12 +64,39 @@ export interface RemoteWatch {
   askPlumbing(): Promise<void>
 }
 
+export type UserEnvironment = Readonly<Record<string, string | undefined>>
+
+export interface ProgramPort {
+  readonly path: string
+  /** Only a node with several processors has it. */
+  readonly processors?: number
+}
+
+/** A request that may change something. */
+export interface ControlCall {
+  readonly method: string
+  /** Path and query. */
+  readonly target: string
+  readonly body: string
+}
+
+/** The contributions of a part to the client. */
+export interface ClientPart extends Part {
+  /** Further methods. The part declares them in `interface ControlClient`. */
+  readonly clientMethods?: Partial<ControlClient> & ThisType<ControlClient>
+  changeHeaders?(
+    client: ControlClient,
+    env: UserEnvironment,
+    call: ControlCall,
+  ): Promise<Record<string, string>>
+}
+
 export class ControlClient {
   /** The socket's path. */
   readonly path: string
 
   private readonly answerMs: number
-  private readonly signing: ControlSigning
+  private readonly env: UserEnvironment
   private answeredMs = Number.NEGATIVE_INFINITY
 
   /**
@@ -81,7 +104,7 @@ export class ControlClient {
    * @param env - leads to the user's ticket, whose key signs changes for a node that keeps an audit log
    */
   constructor(path: string, answerMs: number = ANSWER_MS, env: UserEnvironment = process.env) {
-    this.signing = new ControlSigning(env, () => this.json('GET', '/audit'))
+    this.env = env
     this.path = path
     this.answerMs = answerMs
   }
@@ -122,12 +145,8 @@ export class ControlClient {
     return (await this.programPort(path)).path
   }
 
-  /** As {@link programs}, and reports the node's `trust` and its processors, if it has several. */
-  programPort(path: string): Promise<{
-    readonly path: string
-    readonly processors?: number
-    readonly trust?: { readonly plain: string[] }
-  }> {
+  /** As {@link programs}, with all that the node tells its programs. */
+  programPort(path: string): Promise<ProgramPort> {
     return this.json('POST', '/programs', { path })
   }
 
@@ -222,20 +241,6 @@ export class ControlClient {
     return this.json('POST', '/capture/stop', { id })
   }
 
-  /** @throws StackError `ERR_NOT_FOUND` if the node is not a load balancer */
-  farm(): Promise<BalancerStatus> {
-    return this.json('GET', '/farm')
-  }
-
-  changeFarm(request: FarmRequest): Promise<BalancerStatus> {
-    return this.json('POST', '/farm', request)
-  }
-
-  /** Resolves once the services that the node announces can be found by others. */
-  announced(): Promise<{ announced: boolean }> {
-    return this.json('GET', '/names/announced')
-  }
-
   shutdown(): Promise<{ ending: boolean }> {
     return this.json('POST', '/shutdown')
   }
@@ -277,16 +282,6 @@ export class ControlClient {
     return this.follow('POST', '/serve', options, signal)
   }
 
-  /** Makes remote calls one after the other; a failed call is yielded, not thrown. */
-  rpc(
-    { serverName, ...options }: RpcOptions & { serverName?: string | undefined },
-    signal?: AbortSignal,
-  ): AsyncGenerator<RpcCallLine> {
-    // Not in the body, where a node of 0.3.0 would refuse it.
-    const query = serverName === undefined ? '' : `?${new URLSearchParams({ serverName })}`
-    return this.follow('POST', `/rpc${query}`, options, signal)
-  }
-
   /** A throughput test, or a server for them until `signal` is aborted. */
   iperf(options: IperfOptions, signal?: AbortSignal): AsyncGenerator<IperfLine> {
     return this.follow('POST', '/iperf', options, signal)
@@ -298,6 +293,13 @@ export class ControlClient {
     yield* lines<T>(this.path, await this.send(method, path, body, signal), signal)
   }
 
+  private async changeHeaders(call: ControlCall): Promise<Record<string, string>> {
+    const headers = {}
+    for (const part of givenParts<ClientPart>())
+      Object.assign(headers, await part.changeHeaders?.(this, this.env, call))
+    return headers
+  }
+
   private async upgrade(
     path: string,
     query: Readonly<Record<string, string | number>>,
@@ -306,13 +308,13 @@ export class ControlClient {
   ): Promise<{ socket: Duplex; headers: IncomingHttpHeaders }> {
     const search = new URLSearchParams()
     for (const [key, value] of Object.entries(query)) search.set(key, String(value))
-    const signature = await this.signing.headers('GET', `${path}?${search}`, '')
+    const added = await this.changeHeaders({ method: 'GET', target: `${path}?${search}`, body: '' })
     return new Promise((resolve, reject) => {
       const asked = request({
         ...NO_SERVER_NAME,
         socketPath: this.path,
         path: `${path}?${search}`,
-        headers: { connection: 'upgrade', upgrade: protocol, ...signature },
+        headers: { connection: 'upgrade', upgrade: protocol, ...added },
         ...(signal === undefined ? {} : { signal }),
       })
       asked.on('upgrade', (response, socket, head) => {
@@ -351,12 +353,12 @@ export class ControlClient {
     signal?: AbortSignal,
   ): Promise<IncomingMessage> {
     const text = body === undefined ? '' : JSON.stringify(body)
-    const signature = method === 'POST' ? await this.signing.headers(method, path, text) : {}
+    const added = method === 'POST' ? await this.changeHeaders({ method, target: path, body: text }) : {}
     return new Promise((resolve, reject) => {
       // Use chunked encoding. After a fixed-length body Node makes an extra empty write, which fails with EPIPE if the
       // node has already closed.
       const length = text === '' ? { 'content-length': 0 } : { 'transfer-encoding': 'chunked' }
-      const headers = { 'content-type': 'application/json', ...length, ...signature }
+      const headers = { 'content-type': 'application/json', ...length, ...added }
       const options = { ...NO_SERVER_NAME, socketPath: this.path, method, path, headers, agent: false }
       const asked = request(signal === undefined ? options : { ...options, signal })
       asked.on('error', error => void connectError(this.path, error).then(reject))
@@ -369,6 +371,11 @@ export class ControlClient {
     })
   }
 }
+
+whenGiven((parts: readonly ClientPart[]) => {
+  for (const [name, value] of parts.flatMap(({ clientMethods = {} }) => Object.entries(clientMethods)))
+    Object.defineProperty(ControlClient.prototype, name, { value, writable: true, configurable: true })
+})
 
 function peerName(header: string | string[] | undefined): PeerName {
   const [address = '', port = '0'] = String(header ?? '').split(' ')

@@ -10,11 +10,13 @@ import { didYouMean } from '../../stack/base/did-you-mean.ts'
 import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
 import { jsonProblem, parseJson } from '../../stack/base/json.ts'
 import { listenOnSocket } from '../../stack/host/socket-file.ts'
+import { givenParts } from '../given-parts.ts'
 import type { Node } from '../node.ts'
 import { Captures } from '../plumbing/captures.ts'
+import { checkRequest } from './check-request.ts'
 import { CONNECTIONS_MAX, ControlConnections, REFUSALS_MAX } from './connections.ts'
-import { checkRequest } from './requests.ts'
-import { type ControlRoute, ROUTES, UPGRADES } from './routes.ts'
+import type { ControlPart, ControlRoute } from './control-part.ts'
+import { controlRoutes } from './routes.ts'
 
 /** Maximum request body in bytes. Fits a 1 MiB store value and its key as base64. */
 const BODY_BYTES_MAX = 3 * 1024 * 1024
@@ -130,7 +132,8 @@ export class ControlPort {
       const url = urlOf(request)
       const route = findRoute(request.method ?? 'GET', url.pathname, response)
       const text = await readText(request)
-      const body = route.schema === undefined ? undefined : checkBody(route.schema, text)
+      const handler = 'load' in route ? await route.load() : route
+      const body = handler.schema === undefined ? undefined : checkBody(handler.schema, text)
       const signal = AbortSignal.any([gone.signal, this.closing.signal])
       const shutdown = (): void => {
         const { onShutdown } = this
@@ -141,7 +144,7 @@ export class ControlPort {
         response.on('finish', () => setImmediate(onShutdown))
       }
       const run = (): unknown =>
-        route.run({
+        handler.run({
           node: this.node,
           captures: this.captures,
           counters: this.connections.counters,
@@ -151,16 +154,22 @@ export class ControlPort {
           signal,
           shutdown,
         })
-      const { audit } = this.node
-      const isRecorded = audit !== null && route.method === 'POST'
-      const result = await (isRecorded
-        ? audit.control(request, route.schema === undefined ? '' : text, run)
-        : run())
+      const checked = handler.schema === undefined ? '' : text
+      const result = await (route.method === 'POST' ? this.change(request, checked, run) : run())
       if (!response.headersSent) sendJson(response, 200, result ?? {})
       else if (!response.writableEnded) response.end()
     } catch (error) {
       this.refuse(response, error)
     }
+  }
+
+  /** Runs a request that may change something, unless a part refuses it. */
+  private change(request: IncomingMessage, body: string, run: () => unknown): unknown {
+    return givenParts<ControlPart>().reduceRight<() => unknown>(
+      (inner, { aroundChange }) =>
+        aroundChange ? () => aroundChange(this.node, request, body, inner) : inner,
+      run,
+    )()
   }
 
   private refuse(response: ServerResponse, error: unknown): void {
@@ -183,11 +192,12 @@ export class ControlPort {
     const begin = async (): Promise<void> => {
       if (this.connections.isRefused(socket)) throw new PortFull()
       const url = urlOf(request)
-      const run = UPGRADES.get(url.pathname)
+      const run = (await import('./changes.ts')).UPGRADES.get(url.pathname)
       if (run === undefined)
         throw new StackError('ERR_NOT_FOUND', `there is nothing to upgrade to at ${url.pathname}`)
-      const connect = (): Promise<void> => run(this.node, url, socket)
-      await (this.node.audit?.control(request, '', connect) ?? connect())
+      // No handler would hear of a client that left while the handlers were loaded.
+      if (socket.destroyed || socket.readableEnded) return void socket.destroy()
+      await this.change(request, '', () => run(this.node, url, socket))
     }
     begin().catch(error => {
       const { status, document } = errorAnswer(error)
@@ -236,7 +246,7 @@ function urlOf(request: IncomingMessage): URL {
 
 /** Finds the route for a request. An unknown path or method throws an error that has its own HTTP status. */
 function findRoute(method: string, path: string, response: ServerResponse): ControlRoute {
-  const here = ROUTES.filter(route => route.path === path)
+  const here = controlRoutes().filter(route => route.path === path)
   const found = here.find(route => route.method === method)
   if (found !== undefined) return found
   if (here.length > 0) {
@@ -246,7 +256,7 @@ function findRoute(method: string, path: string, response: ServerResponse): Cont
       `${path} takes ${here.map(route => route.method).join(', ')}, not ${method}`,
     )
   }
-  const known = ROUTES.map(route => route.path)
+  const known = controlRoutes().map(route => route.path)
   throw new StackError('ERR_NOT_FOUND', `there is nothing at ${path}`, { hint: didYouMean(path, known) })
 }
 

@@ -1,13 +1,10 @@
 /** Schemas of the request bodies of a control port, checked before anything is done. */
+
 import * as v from 'valibot'
-import { readBackend } from '../../distributed/service/balancer/declaration.ts'
-import { StackError } from '../../stack/base/errors.ts'
 import { IPERF_PORT } from '../services/iperf/declaration.ts'
 import { BLOCK_BYTES_MAX, OMIT_SECONDS_MAX, SECONDS_MAX, STREAMS_MAX } from '../services/iperf/parameters.ts'
+import { port, text, whole } from './check-request.ts'
 
-const NAME_MAX = 200
-
-const text = v.pipe(v.string(), v.nonEmpty(), v.maxLength(NAME_MAX))
 const options = v.optional(v.unknown())
 
 const push = v.strictObject({ op: v.literal('push'), stream: text, module: text, options })
@@ -68,26 +65,6 @@ export const faultRequest = v.strictObject({
   impair: v.optional(v.nullable(v.record(v.string(), v.unknown())), null),
 })
 
-/** POST /farm: changes the backends behind the virtual address of a balancer. */
-export const farmRequest = v.strictObject({
-  op: v.picklist(['drain', 'undrain', 'add', 'remove']),
-  /** Address of the backend, optionally with a port. */
-  backend: v.pipe(
-    text,
-    v.check(given => readBackend(given) !== null, 'must be an address, as 10.0.0.1 or 10.0.0.1:8080'),
-  ),
-  /** The virtual address, with an optional port. Needed if the node has several. */
-  of: v.optional(
-    v.pipe(
-      text,
-      v.check(given => readBackend(given) !== null, 'must be a virtual address, as 10.0.0.9 or 10.0.0.9:80'),
-    ),
-  ),
-  /** Weight of a backend that is added; 0 for a spare. */
-  weight: v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(1_000)), 1),
-})
-export type FarmRequest = v.InferOutput<typeof farmRequest>
-
 /** POST /filter: changes the packet filter of the node, or of one link. */
 export const filterRequest = v.strictObject({
   /** Commands in the syntax of nft. */
@@ -138,7 +115,6 @@ export const udpRequest = v.strictObject({
   address: v.optional(text),
 })
 
-const port = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535))
 const anyPort = v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)), 0)
 
 /**
@@ -183,26 +159,7 @@ export const serveRequest = v.strictObject({
   symlinks: v.optional(v.picklist(['none', 'inside', 'all']), 'inside'),
 })
 
-const whole = (min: number, max: number) => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max))
 const intervalSeconds = v.optional(v.pipe(v.number(), v.minValue(0.1), v.maxValue(60)), 1)
-
-/** POST /rpc */
-export const rpcRequest = v.strictObject({
-  address: text,
-  /** Server port. If omitted, it is looked up with the server's rpcbind. */
-  port: v.optional(port),
-  transport: v.optional(v.picklist(['tcp', 'udp']), 'tcp'),
-  program: whole(0, 0xffff_ffff),
-  version: whole(0, 0xffff_ffff),
-  procedure: v.optional(whole(0, 0xffff_ffff), 0),
-  /** The call's arguments as base64-encoded XDR. */
-  args: v.optional(v.pipe(v.string(), v.base64('must be base64')), ''),
-  count: v.optional(whole(1, 1_000_000), 1),
-  intervalMs: v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(3_600_000)), 1_000),
-  timeoutMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(3_600_000)), 10_000),
-  /** User id for AUTH_SYS credentials; without it no credentials are sent. */
-  uid: v.optional(whole(0, 0xffff_ffff)),
-})
 
 /** POST /iperf */
 export const iperfRequest = v.variant('role', [
@@ -251,18 +208,6 @@ export type TcpRequest = v.InferOutput<typeof tcpRequest>
 export type TcpListenRequest = v.InferOutput<typeof tcpListenRequest>
 export type TcpListenInput = v.InferInput<typeof tcpListenRequest>
 export type ServeRequest = v.InferOutput<typeof serveRequest>
-export type RpcOptions = v.InferInput<typeof rpcRequest>
 export type IperfRequest = v.InferOutput<typeof iperfRequest>
 export type IperfOptions = v.InferInput<typeof iperfRequest>
 export type ServeOptions = v.InferInput<typeof serveRequest>
-
-/** @throws StackError `ERR_BAD_ARGUMENT`, naming every field that is wrong */
-export function checkRequest(schema: v.GenericSchema, value: unknown): unknown {
-  const result = v.safeParse(schema, value)
-  if (result.success) return result.output
-  const problems = result.issues.map(issue => {
-    const path = v.getDotPath(issue)
-    return path === null ? issue.message : `${path}: ${issue.message}`
-  })
-  throw new StackError('ERR_BAD_ARGUMENT', problems.join('; '))
-}

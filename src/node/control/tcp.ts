@@ -3,15 +3,18 @@
  * directions then carry the frames of `bridged-stream.ts`; POST /tcp/listen announces connections as lines of JSON,
  * each to be accepted with GET /tcp?accept=ID within a time limit.
  */
+
 import type { Duplex } from 'node:stream'
 import { StackError } from '../../stack/base/errors.ts'
 import type { StreamSocket } from '../../stack/socket/stream-listener.ts'
+import { trustOf } from '../../stack/transport/trust.ts'
 import { portInUse } from '../network/port-in-use.ts'
 import type { Node } from '../node.ts'
 import { ServiceLimit } from '../services/service-limit.ts'
 import { BridgedStream, joinStreams, STREAM_PROTOCOL } from './bridged-stream.ts'
+import { checkRequest } from './check-request.ts'
 import type { ControlContext } from './context.ts'
-import { checkRequest, type TcpListenRequest, type TcpRequest, tcpRequest } from './requests.ts'
+import { type TcpListenRequest, type TcpRequest, tcpRequest } from './requests.ts'
 
 /** Time after which an announced connection that has not been accepted is reset, in ms. */
 const UNTAKEN_MS = 10_000
@@ -65,7 +68,7 @@ async function connect(
 ): Promise<StreamSocket> {
   const { to, toPort, port, address, timeoutMs } = request
   const isTrusted = request.trust !== undefined
-  if (isTrusted && node.config.trust === undefined)
+  if (isTrusted && trustOf(node.runtime) === null)
     throw new StackError('ERR_BAD_ARGUMENT', `the node ${node.name} has no certificate`, {
       hint: 'leave out --trust, or give the node "trust" in its file',
     })

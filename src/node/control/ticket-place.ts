@@ -1,8 +1,7 @@
 /** The folder of a person's ticket. Commands load the code for TLS and for signatures only if it has one. */
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-
-export type UserEnvironment = Readonly<Record<string, string | undefined>>
+import type { UserEnvironment } from './client.ts'
 
 export interface TicketPlace {
   /** The private key, the ticket and the authority's certificate: one file, so that a login replaces all at once. */

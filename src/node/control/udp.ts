@@ -10,8 +10,9 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { DatagramEndpoint, DatagramOptions } from '../network/network.ts'
 import { portInUse } from '../network/port-in-use.ts'
 import type { Node } from '../node.ts'
+import { checkRequest } from './check-request.ts'
 import { DATAGRAMS_PROTOCOL, DatagramReader, frameDatagram } from './datagram-frames.ts'
-import { checkRequest, type UdpRequest, udpRequest } from './requests.ts'
+import { type UdpRequest, udpRequest } from './requests.ts'
 
 export async function upgradeToDatagrams(node: Node, url: URL, socket: Duplex): Promise<void> {
   const request = udpQuery(url)

@@ -1,10 +1,10 @@
 /** Checks a node's pushed modules in a dry run. Their names are known only after their files are loaded. */
 
-import type { SigningConfig } from '../../distributed/trust/signatures/signed-code.ts'
 import { didYouMean } from '../../stack/base/did-you-mean.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { type PushSpec, Registry } from '../../stack/streams/registry.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
+import type { SigningConfig } from './code-source.ts'
 import { loadModuleFile, trialCode } from './module-loader.ts'
 import { nameModules } from './module-names.ts'
 

@@ -1,10 +1,9 @@
-/** The resolver against Node's own, on drawn trees; and the names that only a running package uses. */
+/** The resolver against Node's own, on drawn trees. */
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { mountPackage } from '../../distributed/trust/signatures/memory-import.ts'
 import { Prng } from '../../stack/base/prng.ts'
 import { resolveIn } from './memory-resolve.ts'
 
@@ -108,18 +107,4 @@ it('finds the file that Node finds, and none that a package withholds', () => {
     expect(resolveIn(files, name, from, how), `${how} ${name} from ${root}${from}`).toBe(expected)
   }
   expect(compared).toBeGreaterThan(cases.length / 3)
-})
-
-it('loads files by absolute path and by URL, and modules of Node through "imports"', async () => {
-  const sources = {
-    'package.json': '{"imports": {"#path": "path", "#module": "module"}}',
-    'main.mjs': `import { sep } from '#path'; import { register } from '#module'; import other from './a%20b.cjs?v=1'
-      const { default: byUrl } = await import(new URL('./one.json', import.meta.url))
-      export const all = [sep, register.name, byUrl, ...other]`,
-    'a b.cjs': `module.exports = [require(__dirname + '/one'), require(require.resolve('./one')), require('#path').sep]`,
-    'one.json': '1',
-  }
-  const files = new Map(Object.entries(sources).map(([path, text]) => [path, Buffer.from(text)]))
-  const { all } = await mountPackage('a@1', 'f00d', files, 'main.mjs').prepare(undefined).run()
-  expect(all).toEqual(['/', 'refuse', 1, 1, 1, '/'])
 })

@@ -4,11 +4,10 @@ import { spawnSync } from 'node:child_process'
 import { realpathSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type { CodeSource, SignedCode, SigningConfig } from '../../distributed/trust/signatures/signed-code.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { HostDisk } from '../../stack/machine/host-disk.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
 import type { ImportedFile } from '../services/declaration.ts'
+import { type CodeGate, type CodeSource, type SigningConfig, signatures } from './code-source.ts'
 import { findModuleFile, isModulePath, isTypeScript, mounted } from './module-path.ts'
 import { providePutnext } from './own-package.ts'
 
@@ -108,10 +107,8 @@ async function prepare(path: string, code: CodeSource | null): ReturnType<CodeSo
 export async function trialCode(
   signing: SigningConfig | undefined,
   directory: string,
-): Promise<SignedCode | null> {
-  if (signing === undefined) return null
-  const { SignedCode } = await import('../../distributed/trust/signatures/signed-code.ts')
-  return new SignedCode(signing, directory, new HostDisk(null), null)
+): Promise<CodeGate | null> {
+  return signing === undefined ? null : signatures().openGate(signing, directory, null)
 }
 
 export const modulesOf = (exported: Readonly<Record<string, unknown>>): AnyModule[] => [

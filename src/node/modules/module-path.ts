@@ -1,9 +1,10 @@
 /** Finds the file of a module that a configuration or a command names: a path, the folder of a package, or an installed package. */
+
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
-import type { PreparedImport } from '../../distributed/trust/signatures/memory-import.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import type { PreparedImport } from './code-source.ts'
 import { entryIn, manifestIn } from './memory-resolve.ts'
 import type { Transpiler } from './transpilers.ts'
 

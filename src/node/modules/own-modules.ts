@@ -1,13 +1,13 @@
 /** The modules that a node loaded from files: loading, reloading, and replacing their earlier versions. */
+
 import { basename } from 'node:path'
-import type { CodeSource, SignedCode, SigningConfig } from '../../distributed/trust/signatures/signed-code.ts'
-import type { SignedFiles } from '../../distributed/trust/signatures/signed-files.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { type AuditAction, auditOf } from '../../stack/transport/audit.ts'
 import type { NodeConfig } from '../config/config.ts'
+import { type CodeGate, type CodeSource, signatures } from './code-source.ts'
 import { loadModuleFile } from './module-loader.ts'
 import { nameModules } from './module-names.ts'
 import { type Reloaded, replaceInstances, trySuccessors } from './reload.ts'
@@ -29,7 +29,7 @@ export interface ReadModules {
 
 export class OwnModules {
   /** The gate for all code of users; null if the node runs unsigned code. */
-  signed: SignedCode | null = null
+  signed: CodeGate | null = null
   private readonly runtime: Runtime
   private readonly disk: Disk
   private readonly early: AuditAction[] = []
@@ -42,27 +42,6 @@ export class OwnModules {
 
   private source(allowsOlder: boolean): CodeSource | null {
     return allowsOlder ? (this.signed?.allowingOlder ?? null) : this.signed
-  }
-
-  private async requireSignatures(signing: SigningConfig, directory: string): Promise<void> {
-    const { SignedCode } = await import('../../distributed/trust/signatures/signed-code.ts')
-    const onLoaded = ({ file, keyId, claims, digest }: SignedFiles): void => {
-      this.note({
-        action: 'code.verified',
-        detail: { file, key: keyId, name: claims.name, version: claims.version, digest },
-      })
-      const { version = 'none', check = 'unknown' } = claims
-      this.runtime.event(
-        'info',
-        'code.verified',
-        `${file}: key ${keyId}, version ${version}, check: ${check}`,
-      )
-      this.runtime.watcher?.mark({
-        kind: 'trust',
-        text: `accepts the signature of key ${keyId} on ${file}, version ${version}`,
-      })
-    }
-    this.signed = new SignedCode(signing, directory, this.disk, this.keepsRecords ? onLoaded : null)
   }
 
   /** Every processor checks signatures, but only the first remembers versions and writes to the audit log. */
@@ -129,7 +108,10 @@ export class OwnModules {
    * @returns the configuration's links, with module names in place of files and packages
    */
   async setUp(config: NodeConfig, directory = '.'): Promise<NodeConfig['links']> {
-    if (config.signing !== undefined) await this.requireSignatures(config.signing, directory)
+    const { runtime, disk } = this
+    const note = this.keepsRecords ? (action: AuditAction) => this.note(action) : null
+    if (config.signing !== undefined)
+      this.signed = await signatures().openGate(config.signing, directory, { runtime, disk, note })
     return this.change({ modules: [], autopush: {} }, config, directory)
   }
 

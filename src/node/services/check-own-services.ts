@@ -1,8 +1,9 @@
 /** The check of a user's services before a node starts: their options are known only after their files have loaded. */
+
 import type { BaseIssue, GenericSchema } from 'valibot'
-import type { SigningConfig } from '../../distributed/trust/signatures/signed-code.ts'
 import type { Contradiction } from '../config/meaning.ts'
 import type { ServicesConfig } from '../config/services.ts'
+import type { SigningConfig } from '../modules/code-source.ts'
 import { importFile, noModuleFile, trialCode } from '../modules/module-loader.ts'
 import { findModuleFile } from '../modules/module-path.ts'
 

@@ -4,11 +4,11 @@
  * only in `start`.
  */
 import type * as v from 'valibot'
-import type { SignedCode } from '../../distributed/trust/signatures/signed-code.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import type { StreamNetwork } from '../../stack/socket/stream-listener.ts'
 import type { Audit } from '../../stack/transport/audit.ts'
+import type { CodeGate } from '../modules/code-source.ts'
 import type { PacketBalancer } from '../network/packet-balancer.ts'
 import type { LimitReporter } from './service-limit.ts'
 
@@ -103,7 +103,7 @@ export interface ServiceContext {
   /** The node's audit log; null if it keeps none. */
   readonly audit?: Audit | null
   /** Set if the node runs only signed code: a service must get all code of users through it or `importFile`. */
-  readonly signedCode?: SignedCode | null
+  readonly signedCode?: CodeGate | null
   /** Returns the environment variables that make a Node.js program use this node's sockets, as `putnext run` does. */
   programEnvironment(): Promise<Record<string, string>>
 }

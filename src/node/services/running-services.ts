@@ -2,7 +2,6 @@
 
 import { resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import type { SignedCode } from '../../distributed/trust/signatures/signed-code.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
 import type { ListenOptions } from '../../stack/socket/stream-listener.ts'
 import { admitsPlainText } from '../../stack/socket/trusted.ts'
@@ -11,6 +10,7 @@ import type { ServiceCalls } from '../../stack/transport/call-tally.ts'
 import { gateOf } from '../../stack/transport/gate.ts'
 import { configured, portsOf, type ServicesConfig } from '../config/services.ts'
 import { givenParts } from '../given-parts.ts'
+import type { CodeGate } from '../modules/code-source.ts'
 import { importFile } from '../modules/module-loader.ts'
 import { currentAddresses, ownAddress } from '../network/live-addresses.ts'
 import type { PartCounters } from '../network/network.ts'
@@ -74,7 +74,7 @@ export class RunningServices {
   /** The calls and errors of services that were stopped. */
   private readonly stopped = { calls: 0, errors: 0 }
   private readonly hooks: readonly ServiceHooks[]
-  private signedCode: SignedCode | null = null
+  private signedCode: CodeGate | null = null
 
   constructor(node: ServicesHost, machine: Partial<Machine> = {}) {
     this.node = node
@@ -90,7 +90,7 @@ export class RunningServices {
     services: ServicesConfig,
     directory: string,
     signal?: AbortSignal,
-    signedCode: SignedCode | null = null,
+    signedCode: CodeGate | null = null,
   ): Promise<void> {
     this.signedCode = signedCode
     this.directory = directory

@@ -1,15 +1,9 @@
 /** Describes a request of the control port for the audit log. The command that signs it and the node do this alike. */
+import type { ControlCall } from '../../../node/control/client.ts'
 import type { AuditAction } from '../../../stack/transport/audit.ts'
 import { factsOf, namesOf } from '../../../stack/transport/audit-details.ts'
 import { actionOfBytes } from '../../trust/audit/audited-calls.ts'
 import { knownCall } from './calls.ts'
-
-export interface ControlCall {
-  readonly method: string
-  /** Path and query. */
-  readonly target: string
-  readonly body: string
-}
 
 /** Fields of requests that hold no secret. Options of modules may, so only their names are shown. */
 const FACTS = new Set(

@@ -1,9 +1,10 @@
 /** Signs a command's requests to a node that keeps an audit log. */
+import type { ControlCall } from '../../../node/control/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { readTextFile } from '../../../stack/host/text-file.ts'
 import { type RequestTarget, signRequest } from '../../trust/audit/signed-request.ts'
 import { AuditSigner } from '../../trust/audit/signing.ts'
-import { type ControlCall, contentOf, controlAction } from './control-actions.ts'
+import { contentOf, controlAction } from './control-actions.ts'
 
 export function signerIn(ticket: string): AuditSigner {
   try {

@@ -1,6 +1,6 @@
 /** The signatures on requests to the control port of a node that keeps an audit log. */
 
-import { placeWithTicket, type UserEnvironment } from '../../../node/control/ticket-place.ts'
+import type { ControlCall, ControlClient } from '../../../node/control/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { AuditHead } from '../../trust/audit/log.ts'
 import type { RequestTarget } from '../../trust/audit/signed-request.ts'
@@ -16,32 +16,25 @@ export interface AuditStatus extends RequestTarget {
 /** Time for which a node without an audit log is not asked again, in ms. */
 const UNAUDITED_MS = 1_000
 
-export class ControlSigning {
-  private readonly env: UserEnvironment
-  private readonly askStatus: () => Promise<AuditStatus>
-  private unauditedMs = Number.NEGATIVE_INFINITY
+const unauditedSince = new WeakMap<ControlClient, number>()
 
-  constructor(env: UserEnvironment, askStatus: () => Promise<AuditStatus>) {
-    this.env = env
-    this.askStatus = askStatus
-  }
-
-  /**
-   * Signs a request if the user has a ticket and the node keeps a log. Reads both anew each time, since the ticket and
-   * the node's run may change during a long command.
-   * @returns the headers to add
-   */
-  async headers(method: string, target: string, body: string): Promise<Record<string, string>> {
-    const place = placeWithTicket(this.env)
-    if (place === null || performance.now() - this.unauditedMs < UNAUDITED_MS) return {}
-    const status = await this.askStatus().catch(error => {
-      if (!(error instanceof StackError && error.code === 'ERR_NOT_FOUND')) throw error
-      this.unauditedMs = performance.now()
-      return null
-    })
-    if (status === null) return {}
-    const { signControlCall } = await import('./control-signer.ts')
-    const signature = signControlCall(place.ticket, status, { method, target, body })
-    return signature === null ? {} : { [SIGNATURE_HEADER]: signature }
-  }
+/**
+ * Signs a request if the node keeps a log. Asks the node each time, since its run may change during a long command.
+ * @param ticket - path of the file with the user's key and certificate
+ */
+export async function signedHeaders(
+  client: ControlClient,
+  ticket: string,
+  call: ControlCall,
+): Promise<Record<string, string>> {
+  if (performance.now() - (unauditedSince.get(client) ?? Number.NEGATIVE_INFINITY) < UNAUDITED_MS) return {}
+  const status = await client.json<AuditStatus>('GET', '/audit').catch(error => {
+    if (!(error instanceof StackError && error.code === 'ERR_NOT_FOUND')) throw error
+    unauditedSince.set(client, performance.now())
+    return null
+  })
+  if (status === null) return {}
+  const { signControlCall } = await import('./control-signer.ts')
+  const signature = signControlCall(ticket, status, call)
+  return signature === null ? {} : { [SIGNATURE_HEADER]: signature }
 }

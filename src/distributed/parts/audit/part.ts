@@ -1,5 +1,8 @@
 /** The audit log. */
+
 import type { LabPart } from '../../../lab/part.ts'
+import { placeWithTicket } from '../../../node/control/ticket-place.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import { auditSchema } from './options.ts'
 
 declare module '../../../node/config/schema.ts' {
@@ -26,4 +29,26 @@ export const auditPart: LabPart = {
       say(['audit'], "the log is signed with the node's certificate: add trust: {root, certificate, key}")
   },
   effects: { writes: ['audit.directory'] },
+  routes: [
+    {
+      method: 'GET',
+      path: '/audit',
+      summary: 'the last entry of the audit log, and the names that a signed request needs',
+      run: ({ node }) => {
+        if (node.audit !== null) return node.audit.status
+        throw new StackError('ERR_NOT_FOUND', `${node.name} keeps no audit log`, {
+          hint: 'add audit: {directory: PATH} to its file',
+        })
+      },
+    },
+  ],
+  aroundChange: ({ audit }, request, body, run) =>
+    audit === null ? run() : audit.control(request, body, run),
+  async changeHeaders(client, env, call) {
+    // Looked up for each request, since the ticket may change during a long command.
+    const place = placeWithTicket(env)
+    return place === null
+      ? {}
+      : (await import('./control-signing.ts')).signedHeaders(client, place.ticket, call)
+  },
 }

@@ -1,10 +1,21 @@
 /** The load balancer. */
+
 import type { LabPart } from '../../../lab/part.ts'
 import { balancer } from '../../service/balancer/declaration.ts'
+import type { BalancerStatus } from '../../service/balancer/service.ts'
+import type { FarmRequest } from './control-farm.ts'
 
 declare module '../../../node/config/services.ts' {
   interface Services {
     balancer: typeof balancer
+  }
+}
+
+declare module '../../../node/control/client.ts' {
+  interface ControlClient {
+    /** @throws StackError `ERR_NOT_FOUND` if the node is not a load balancer */
+    farm(): Promise<BalancerStatus>
+    changeFarm(request: FarmRequest): Promise<BalancerStatus>
   }
 }
 
@@ -19,5 +30,27 @@ export const balancerPart: LabPart = {
       'services.balancer.*.service',
       'services.balancer.*.check.http',
     ],
+  },
+  routes: [
+    {
+      method: 'GET',
+      path: '/farm',
+      summary: 'the backends behind the virtual addresses of a balancer, and the load of each',
+      load: async () => (await import('./control-farm.ts')).statusRoute,
+    },
+    {
+      method: 'POST',
+      path: '/farm',
+      summary: 'drain, undrain, add or remove a backend',
+      load: async () => (await import('./control-farm.ts')).changeRoute,
+    },
+  ],
+  clientMethods: {
+    farm() {
+      return this.json('GET', '/farm')
+    },
+    changeFarm(request) {
+      return this.json('POST', '/farm', request)
+    },
   },
 }

@@ -1,5 +1,7 @@
 /** Machines that boot from the network. */
+
 import type { LabPart } from '../../../lab/part.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import { boot } from '../../service/boot/declaration.ts'
 
 declare module '../../../node/config/services.ts' {
@@ -23,4 +25,17 @@ export const bootPart: LabPart = {
       'services.boot.machines.*.arguments',
     ],
   },
+  routes: [
+    {
+      method: 'GET',
+      path: '/boot/leases',
+      summary: 'the leases of a boot service, and the last step of each machine',
+      run: ({ node }) => {
+        if (node.boot !== null) return node.boot.list()
+        throw new StackError('ERR_NOT_FOUND', `${node.name} runs no boot service`, {
+          hint: 'a node does if its file has services: {boot: {directory: PATH}}',
+        })
+      },
+    },
+  ],
 }

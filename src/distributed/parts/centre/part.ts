@@ -64,4 +64,5 @@ export const centrePart: LabPart = {
     choosesWork: [`trust.allow.${COMMANDS_RULE}`, `trust.allow.${CENTRE_KEYS_RULE}`],
     harmless: ['services.centre.trusted'],
   },
+  takeOver: ({ follower }, file, reopen) => follower?.changeOwn(file, reopen),
 }

@@ -10,9 +10,32 @@ declare module '../../../node/config/services.ts' {
   }
 }
 
+declare module '../../../node/control/client.ts' {
+  interface ControlClient {
+    /** Resolves once the services that the node announces can be found by others. */
+    announced(): Promise<{ announced: boolean }>
+  }
+}
+
 export const namingPart: LabPart = {
   name: 'naming',
   order: 70,
   services: { names, dns },
   effects: { harmless: ['services.dns.domain'] },
+  routes: [
+    {
+      method: 'GET',
+      path: '/names/announced',
+      summary: 'answers when others find the services that this node announces',
+      run: async ({ node }) => {
+        await node.announced()
+        return { announced: true }
+      },
+    },
+  ],
+  clientMethods: {
+    announced() {
+      return this.json('GET', '/names/announced')
+    },
+  },
 }

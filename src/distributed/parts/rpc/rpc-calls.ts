@@ -3,7 +3,6 @@
  * directly on the kernel's.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { ControlContext } from '../../../node/control/context.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { type OpaqueAuth, sysAuth } from '../../rpc/auth.ts'
@@ -45,16 +44,6 @@ const SERVER_RULES = new Map([
   [0x20706e08, 'mapreduce'],
   [0x20706e11, 'centre-nodes'],
 ])
-
-/** POST /rpc: remote calls on the node's own stack, each result a line of JSON. */
-export async function postRpc({ node, url, body, response, signal }: ControlContext): Promise<void> {
-  const serverName = url.searchParams.get('serverName') ?? undefined
-  // Send the HTTP header only with the first result, so that a missing server can still get its own status code.
-  await rpcCalls({ runtime: node.runtime }, { ...(body as RpcCallsRequest), serverName }, signal, line => {
-    if (!response.headersSent) response.writeHead(200, { 'content-type': 'application/x-ndjson' })
-    if (!response.destroyed) response.write(`${JSON.stringify(line)}\n`)
-  })
-}
 
 /** The outcome of one call. */
 export type RpcCallLine =

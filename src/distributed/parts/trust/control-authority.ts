@@ -1,6 +1,8 @@
 /** Control requests for a node that is an authority, and for one that joins an authority. */
+
 import * as v from 'valibot'
 import type { ControlContext } from '../../../node/control/context.ts'
+import type { RouteHandler } from '../../../node/control/control-part.ts'
 import { certificateGroup, nodeName } from '../../../node/services/options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { JoinRequest } from '../../service/authority/client/join.ts'
@@ -16,7 +18,7 @@ const subject = v.pipe(
   v.check(text => canonicalSubject(text) !== null, 'must be a DNS name or an address'),
 )
 
-export const codeRequest = v.strictObject({
+const codeRequest = v.strictObject({
   name: nodeName,
   groups: v.optional(v.pipe(v.array(certificateGroup), v.maxLength(32)), []),
   /** Further DNS names and addresses. */
@@ -24,7 +26,7 @@ export const codeRequest = v.strictObject({
   lifetimeMs: v.optional(v.pipe(v.number(), v.minValue(1_000), v.maxValue(CODE_MS_MAX))),
 })
 
-export const revokeRequest = v.strictObject({
+const revokeRequest = v.strictObject({
   /** A serial number, a holder, or a certificate as PEM. */
   target: v.pipe(v.string(), v.nonEmpty()),
   reason: v.optional(
@@ -33,7 +35,7 @@ export const revokeRequest = v.strictObject({
   ),
 })
 
-export const joinRequest = v.strictObject({ authority: v.string(), root: v.string(), code: v.string() })
+const joinRequest = v.strictObject({ authority: v.string(), root: v.string(), code: v.string() })
 
 /** The result of a join, as PEM. */
 export interface JoinedFiles {
@@ -49,23 +51,26 @@ function authorityOf({ node }: ControlContext): AuthorityService {
   })
 }
 
-export const getAuthority = (context: ControlContext): unknown => authorityOf(context).list()
-
-export async function postCode(context: ControlContext): Promise<unknown> {
+async function postCode(context: ControlContext): Promise<unknown> {
   const { lifetimeMs, ...grant } = context.body as v.InferOutput<typeof codeRequest>
   const authority = authorityOf(context)
   const code = await authority.makeCode(grant, BY, lifetimeMs)
   return { ...code, root: authority.root.fingerprint, authority: authority.address }
 }
 
-export async function postRevoke(context: ControlContext): Promise<unknown> {
+async function postRevoke(context: ControlContext): Promise<unknown> {
   const { target, reason } = context.body as v.InferOutput<typeof revokeRequest>
   const authority = authorityOf(context)
   const revoked = await authority.revoke(target, reason, BY)
   return { revoked: revoked.map(({ account: _, ...one }) => one), withinMs: authority.refreshMs }
 }
 
-export async function postJoin({ node, body, signal }: ControlContext): Promise<JoinedFiles> {
+async function postJoin({ node, body, signal }: ControlContext): Promise<JoinedFiles> {
   const { joinAuthority } = await import('../../service/authority/client/join.ts')
   return joinAuthority(node, body as JoinRequest, signal)
 }
+
+export const listRoute: RouteHandler = { run: context => authorityOf(context).list() }
+export const codeRoute: RouteHandler = { schema: codeRequest, run: postCode }
+export const revokeRoute: RouteHandler = { schema: revokeRequest, run: postRevoke }
+export const joinRoute: RouteHandler = { schema: joinRequest, run: postJoin }

@@ -1,6 +1,9 @@
 /** Certificates, TLS, signed code and the authority. */
+
 import type { LabPart } from '../../../lab/part.ts'
 import { authority } from '../../service/authority/declaration.ts'
+import { readKeyWord } from '../../trust/signatures/key-word.ts'
+import type { SignedCode } from '../../trust/signatures/signed-code.ts'
 import { gateHooks } from './gate-hooks.ts'
 import { trustSchema } from './options.ts'
 import { checkRules } from './trust-rules.ts'
@@ -14,6 +17,16 @@ declare module '../../../node/config/schema.ts' {
 declare module '../../../node/config/services.ts' {
   interface Services {
     authority: typeof authority
+  }
+}
+
+declare module '../../../node/modules/code-source.ts' {
+  interface CodeGate extends Pick<SignedCode, 'admit' | 'admitModule'> {}
+}
+
+declare module '../../../node/control/client.ts' {
+  interface ProgramPort {
+    readonly trust?: { readonly plain: string[] }
   }
 }
 
@@ -34,4 +47,41 @@ export const trustPart: LabPart = {
     choosesWork: ['trust.plain'],
     harmless: ['services.authority.certificate', 'services.authority.key'],
   },
+  signatures: {
+    readKeyWord,
+    openGate: async (...given) => (await import('./code-gate.ts')).openGate(...given),
+  },
+  routes: [
+    {
+      method: 'GET',
+      path: '/access',
+      summary: 'the ports of the node, the callers that each admits, and the ends of its certificates',
+      run: async ({ node }) => (await import('./access.ts')).describeAccess(node),
+    },
+    {
+      method: 'GET',
+      path: '/authority',
+      summary: 'the certificates and open codes of an authority',
+      load: async () => (await import('./control-authority.ts')).listRoute,
+    },
+    {
+      method: 'POST',
+      path: '/authority/code',
+      summary: 'make a one-time code for a node',
+      load: async () => (await import('./control-authority.ts')).codeRoute,
+    },
+    {
+      method: 'POST',
+      path: '/authority/revoke',
+      summary: 'revoke certificates',
+      load: async () => (await import('./control-authority.ts')).revokeRoute,
+    },
+    {
+      method: 'POST',
+      path: '/join',
+      summary: "join an authority through the node's stack; the answer has key and certificate",
+      load: async () => (await import('./control-authority.ts')).joinRoute,
+    },
+  ],
+  programFacts: ({ config: { trust } }) => trust && { trust: { plain: trust.plain ?? [] } },
 }

@@ -4,8 +4,7 @@ import type { ServiceContext } from '../../../node/services/declaration.ts'
 import { WebServer } from '../../../node/services/http1/server.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
-import { publicKeyWord } from '../../trust/signatures/minisign.ts'
-import { readPublicKey } from '../../trust/signatures/signed-files.ts'
+import { readKeyWord } from '../../trust/signatures/key-word.ts'
 import { authority } from '../authority/declaration.ts'
 import { centre } from '../centre/declaration.ts'
 import { CENTRE_PORT } from '../centre/protocol/settings.ts'
@@ -192,7 +191,7 @@ export class BootService {
 function sharedPart(config: BootConfig, context: ServiceContext): PagesSetup['shared'] {
   const here = context.find(centre)?.options
   const keys = [config.trusted, here?.trusted, context.packageKeys].find(list => list?.length) ?? []
-  const trusted = keys.map(key => publicKeyWord(readPublicKey(key, context.path('.'))))
+  const trusted = keys.map(key => readKeyWord(key, context.path('.')))
   const named = config.centre.length > 0 ? config.centre : (context.centres ?? [])
   if (named.length > 0 || here === undefined || here.kernel === true)
     return () => ({ trusted, centre: named })

@@ -1,9 +1,10 @@
 /** Runs the programs of jobs as processes of this host, each in a folder of its own with the files that came with it. */
+
 import { chmod, copyFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { CodeGate } from '../../../node/modules/code-source.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { GuardedPrograms, type ProgramEnd } from '../../../stack/host/guarded-programs.ts'
-import type { SignedCode } from '../../trust/signatures/signed-code.ts'
 import type { TaskEnd } from './job.ts'
 import { type Launch, type Leash, shortened, type TaskRunner } from './job-node.ts'
 import type { File } from './jobs-types.ts'
@@ -18,7 +19,7 @@ export interface JobPlace {
   readonly earlyMs: number
   readonly node: string
   /** Set if the node runs only signed programs. */
-  readonly signedCode?: SignedCode | null
+  readonly signedCode?: CodeGate | null
   /** Environment variables that give a program the node's sockets. */
   readonly stackEnvironment: () => Promise<Readonly<Record<string, string>>>
 }

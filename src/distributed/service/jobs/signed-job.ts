@@ -1,6 +1,6 @@
 /** The files of a job on a node that runs only signed code. */
+import type { CodeGate } from '../../../node/modules/code-source.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import type { SignedCode } from '../../trust/signatures/signed-code.ts'
 import { LIST_ENDING, SIGNATURE_ENDINGS } from '../../trust/signatures/signed-files.ts'
 import type { File, Order } from './jobs-types.ts'
 
@@ -19,7 +19,7 @@ function refuse(message: string, hint: string): never {
 export async function verifiedFiles(
   { command, files, environment }: Order,
   need: (file: File) => Promise<string>,
-  code: SignedCode,
+  code: CodeGate,
 ): Promise<ReadonlyMap<string, Uint8Array>> {
   const program = files.find(({ name }) => `./${name}` === command[0])?.name
   if (program === undefined)

@@ -1,10 +1,11 @@
 /** Runs tasks on this host's threads and files. */
+
 import { appendFile, open, readdir, rm } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
+import type { CodeGate } from '../../../node/modules/code-source.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { VerifiedModule } from '../../trust/signatures/memory-import.ts'
-import type { SignedCode } from '../../trust/signatures/signed-code.ts'
 import { makeFolder, publishFolder } from './host-output.ts'
 import type { VerifiedSteps } from './load-steps.ts'
 import { type JobSpec, StepKind } from './mapreduce-types.ts'
@@ -15,10 +16,10 @@ export class HostPlace implements Workplace {
   readonly slots: number
   private readonly threads = new Threads()
   private readonly directory: string
-  private readonly signedCode: SignedCode | null
+  private readonly signedCode: CodeGate | null
 
   /** @param directory - for intermediate data between map and reduce; private to this worker */
-  constructor(directory: string, slots = availableParallelism(), signedCode: SignedCode | null = null) {
+  constructor(directory: string, slots = availableParallelism(), signedCode: CodeGate | null = null) {
     this.signedCode = signedCode
     this.directory = directory
     this.slots = slots

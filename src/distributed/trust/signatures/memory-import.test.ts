@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
+import { mountPackage } from './memory-import.ts'
 
 const NODES = [
   ['this Node', process.execPath],
@@ -48,4 +49,18 @@ describe('trust/signatures: imports', () => {
       },
     )
   }
+})
+
+it('loads files by absolute path and by URL, and modules of Node through "imports"', async () => {
+  const sources = {
+    'package.json': '{"imports": {"#path": "path", "#module": "module"}}',
+    'main.mjs': `import { sep } from '#path'; import { register } from '#module'; import other from './a%20b.cjs?v=1'
+      const { default: byUrl } = await import(new URL('./one.json', import.meta.url))
+      export const all = [sep, register.name, byUrl, ...other]`,
+    'a b.cjs': `module.exports = [require(__dirname + '/one'), require(require.resolve('./one')), require('#path').sep]`,
+    'one.json': '1',
+  }
+  const files = new Map(Object.entries(sources).map(([path, text]) => [path, Buffer.from(text)]))
+  const { all } = await mountPackage('a@1', 'f00d', files, 'main.mjs').prepare(undefined).run()
+  expect(all).toEqual(['/', 'refuse', 1, 1, 1, '/'])
 })

@@ -1,7 +1,9 @@
 /** Imports a module and all that it imports from bytes in memory. */
+
 import * as nodeModule from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { MessageChannel } from 'node:worker_threads'
+import type { PreparedImport } from '../../../node/modules/code-source.ts'
 import { type FilesInMemory, resolveIn } from '../../../node/modules/memory-resolve.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import { MOUNT_ROOT, markOf, resolve, type ServedSource, type SourceAnswer } from './hooks.ts'
@@ -15,12 +17,6 @@ export interface VerifiedModule {
   readonly digest: string
   /** The bytes of all files, by such paths. */
   readonly files: ReadonlyMap<string, Uint8Array>
-}
-
-export interface PreparedImport {
-  /** The module's name in stack traces. */
-  readonly url: string
-  run(): Promise<Record<string, unknown>>
 }
 
 type ModulesByMark = Map<string, MemoryModules>

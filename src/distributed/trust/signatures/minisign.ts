@@ -2,15 +2,13 @@
  * Public keys and signatures in the format of minisign. Its first two lines are the format of signify. Both use
  * Ed25519: over the file itself (legacy), or over its BLAKE2b-512 hash (prehashed).
  */
+
 import { createHash, createPublicKey, type KeyObject, sign, verify } from 'node:crypto'
 import { StackError } from '../../../stack/base/errors.ts'
+import { decodeBase64, ED25519, KEY_ID_BYTES, linesOf, parseKeyWord, UNTRUSTED } from './key-word.ts'
 
-export const UNTRUSTED = 'untrusted comment: '
 const TRUSTED = 'trusted comment: '
-export const ED25519 = 'Ed'
 const PREHASHED = 'ED'
-export const KEY_ID_BYTES = 8
-const PUBLIC_KEY_BYTES = 2 + KEY_ID_BYTES + 32
 const ED25519_BYTES = 64
 const SIGNATURE_BYTES = 2 + KEY_ID_BYTES + ED25519_BYTES
 
@@ -32,14 +30,6 @@ export interface FileSignature {
 /** A key's number as minisign prints it. */
 export const keyIdText = (id: Buffer): string => Buffer.from(id).reverse().toString('hex').toUpperCase()
 
-export const linesOf = (text: string): string[] => text.trimEnd().split(/\r?\n/)
-
-/** @returns null unless `line` is exactly the Base64 of its bytes: Node's decoder skips anything else */
-export function decodeBase64(line: string): Buffer | null {
-  const bytes = Buffer.from(line, 'base64')
-  return bytes.toString('base64') === line ? bytes : null
-}
-
 export const rawPublicKey = (key: KeyObject): Buffer =>
   Buffer.from(key.export({ format: 'jwk' }).x!, 'base64url')
 
@@ -50,21 +40,9 @@ export const publicKeyWord = ({ id, key }: SigningKey): string =>
 export const formatPublicKey = (key: SigningKey): string =>
   `${UNTRUSTED}minisign public key ${keyIdText(key.id)}\n${publicKeyWord(key)}\n`
 
-/**
- * @param text - a key file, or its second line
- * @param name - the text's origin, for messages
- * @throws StackError `ERR_BAD_CONFIG`
- */
+/** Takes what {@link parseKeyWord} takes. @throws StackError `ERR_BAD_CONFIG` */
 export function parsePublicKey(text: string, name: string): SigningKey {
-  const lines = linesOf(text)
-  const bytes = decodeBase64((lines[0]!.startsWith(UNTRUSTED) ? (lines[1] ?? '') : lines[0]!).trim())
-  const isEd25519 = bytes?.toString('latin1', 0, 2) === ED25519
-  if (bytes === null || !isEd25519 || bytes.length !== PUBLIC_KEY_BYTES) {
-    const isSecret = isEd25519 && bytes!.length > 2 * PUBLIC_KEY_BYTES
-    throw new StackError('ERR_BAD_CONFIG', `${name} is ${isSecret ? 'a secret key' : 'not a public key'}`, {
-      hint: 'name the .pub file that "putnext module keygen" wrote, or give its second line',
-    })
-  }
+  const bytes = Buffer.from(parseKeyWord(text, name), 'base64')
   const x = bytes.subarray(2 + KEY_ID_BYTES).toString('base64url')
   const key = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' })
   return { id: bytes.subarray(2, 2 + KEY_ID_BYTES), key }

@@ -2,15 +2,8 @@
 import { createPrivateKey, generateKeyPairSync, randomBytes, scryptSync } from 'node:crypto'
 import { StackError } from '../../../stack/base/errors.ts'
 import { blake2b } from './blake2b.ts'
-import {
-  decodeBase64,
-  ED25519,
-  KEY_ID_BYTES,
-  linesOf,
-  rawPublicKey,
-  type SigningKey,
-  UNTRUSTED,
-} from './minisign.ts'
+import { decodeBase64, ED25519, KEY_ID_BYTES, linesOf, UNTRUSTED } from './key-word.ts'
+import { rawPublicKey, type SigningKey } from './minisign.ts'
 
 const KDF = 2
 const CHECKSUM_KIND = 4

@@ -1,8 +1,15 @@
 /** The one gate through which a node with `modules.trusted` gets a user's code. */
+
 import { realpathSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
+import type {
+  CodeGate,
+  CodeSource,
+  PreparedImport,
+  SigningConfig,
+} from '../../../node/modules/code-source.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { type PreparedImport, prepareVerified, type VerifiedModule } from './memory-import.ts'
+import { prepareVerified, type VerifiedModule } from './memory-import.ts'
 import type { VerifiedBytes } from './memory-modules.ts'
 import type { SigningKey } from './minisign.ts'
 import {
@@ -15,27 +22,13 @@ import {
 } from './signed-files.ts'
 import { LoadedVersions } from './versions.ts'
 
-/** The part of a node file's `modules` that concerns signatures. */
-export interface SigningConfig {
-  /** Public keys, or the paths of their files. */
-  readonly trusted: readonly string[]
-  readonly allowOlder: boolean
-  /** Path of the file with the versions that were loaded last. */
-  readonly versions: string
-}
-
-/** Loads a user's module in place of Node's own `import`. */
-export interface CodeSource {
-  prepare(path: string, strip: VerifiedBytes['strip']): Promise<PreparedImport>
-}
-
 /** Finds the signature beside the given path, and the further files from the real one, as Node finds imports. */
 export function locateBeside(path: string): FileLocator {
   const own = ['', LIST_ENDING, ...SIGNATURE_ENDINGS].map(ending => basename(path) + ending)
   return relative => resolve(dirname(own.includes(relative) ? path : realpathSync(path)), relative)
 }
 
-export class SignedCode implements CodeSource {
+export class SignedCode implements CodeGate {
   private readonly keys: readonly SigningKey[]
   private readonly versions: LoadedVersions
   private readonly allowsOlder: boolean

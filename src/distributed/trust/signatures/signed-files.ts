@@ -2,13 +2,14 @@
  * Reads a signed file into memory and verifies it there. `FILE.minisig` signs `FILE`. If further files belong to it,
  * `FILE.sha256` lists them as sha256sum does, and the trusted comment has the hash of that list.
  */
+
 import { createHash } from 'node:crypto'
-import { constants, existsSync } from 'node:fs'
+import { constants } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { basename, resolve } from 'node:path'
+import { basename } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
-import { readTextFile } from '../../../stack/host/text-file.ts'
 import { CLAIMS_FORMAT, parseClaims, type SignedClaims } from './claims.ts'
+import { readKeyWord } from './key-word.ts'
 import {
   fitsComment,
   fitsContent,
@@ -28,7 +29,6 @@ export const SIGNATURE_ENDINGS = [SIGNATURE_ENDING, '.sig']
 export const SIGNED_BYTES_MAX = 256 * 1024 * 1024
 export const SIGNED_FILES_MAX = 10_000
 const SIGNATURE_BYTES_MAX = 16 * 1024
-const KEY_WORD = /^RW[A-Za-z0-9+/]{54}$/
 const SIGN_AGAIN = 'get the original, or sign it again if you changed it yourself: putnext module sign FILE'
 
 export interface SignedFiles {
@@ -53,12 +53,8 @@ export const formatFileList = (files: Iterable<readonly [string, Uint8Array]>): 
   [...files].map(([path, bytes]) => `${sha256(bytes)}  ${path}\n`).join('')
 
 /** @param given - a public key, or the path of its file from `directory` @throws StackError */
-export function readPublicKey(given: string, directory: string): SigningKey {
-  const path = resolve(directory, given)
-  if (KEY_WORD.test(given) || (given.startsWith('RW') && !existsSync(path)))
-    return parsePublicKey(given, `"${given}"`)
-  return parsePublicKey(readTextFile(path), path)
-}
+export const readPublicKey = (given: string, directory: string): SigningKey =>
+  parsePublicKey(readKeyWord(given, directory), given)
 
 function refuse(message: string, hint: string): never {
   throw new StackError('ERR_ACCESS', message, { hint })

@@ -19,6 +19,7 @@ import { JOURNAL_COMMANDS } from './journal/journal-commands.ts'
 import { KV_COMMANDS } from './kv/kv-commands.ts'
 import { LEASE_COMMANDS } from './lease/lease-commands.ts'
 import { MAPREDUCE_COMMANDS } from './mapreduce/mapreduce-commands.ts'
+import { SIGNING_COMMANDS } from './module/signing-commands.ts'
 import { NAME_COMMANDS } from './name/name-commands.ts'
 import { PEOPLE_COMMANDS } from './people/people-commands.ts'
 import { RPC_COMMANDS } from './rpc/rpc-commands.ts'
@@ -34,7 +35,7 @@ import { ROLLOUT_COMMANDS } from './upgrade/rollout-commands.ts'
 const BEFORE: Readonly<Record<string, readonly CommandSpec[]>> = {
   'node run': COURSE_COMMANDS,
   nc: [...BOOT_COMMANDS, ...CONSOLE_COMMANDS],
-  'tcp script': [...AUDIT_COMMANDS, ...RPC_COMMANDS, ...RPCGEN_COMMANDS, ...FS_COMMANDS],
+  'tcp script': [...SIGNING_COMMANDS, ...AUDIT_COMMANDS, ...RPC_COMMANDS, ...RPCGEN_COMMANDS, ...FS_COMMANDS],
   'bench udp': [
     ...SIM_COMMANDS,
     ...KV_COMMANDS,

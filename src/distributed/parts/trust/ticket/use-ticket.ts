@@ -1,5 +1,6 @@
 /** Lets commands call with the user's ticket. The code for TLS is loaded only if there is one. */
-import { placeWithTicket, type UserEnvironment } from '../../../../node/control/ticket-place.ts'
+import type { UserEnvironment } from '../../../../node/control/client.ts'
+import { placeWithTicket } from '../../../../node/control/ticket-place.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 
 /**

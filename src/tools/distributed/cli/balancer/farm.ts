@@ -1,10 +1,10 @@
 /** `putnext farm`: the backends behind a virtual address, as a text diagram. */
 
 import { setTimeout as delay } from 'node:timers/promises'
+import type { FarmRequest } from '../../../../distributed/parts/balancer/control-farm.ts'
 import type { BackendView, FarmView } from '../../../../distributed/service/balancer/balanced-farm.ts'
 import type { BalancerStatus } from '../../../../distributed/service/balancer/service.ts'
 import type { ControlClient } from '../../../../node/control/client.ts'
-import type { FarmRequest } from '../../../../node/control/requests.ts'
 import { counted } from '../../../../stack/base/counted.ts'
 import { addressesOfHost, splitHostPort } from '../../../../stack/base/hosts.ts'
 import type { CommandRun } from '../../../cli/command.ts'

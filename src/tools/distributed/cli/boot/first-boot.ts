@@ -5,8 +5,7 @@ import { setTimeout } from 'node:timers/promises'
 import { bootServiceUrl } from '../../../../distributed/parts/boot/boot-answer.ts'
 import { LEASE_FILE } from '../../../../distributed/parts/boot/boot-files.ts'
 import { type Enrolment, enrol, mayPass, nameOfMac } from '../../../../distributed/parts/boot/enrol.ts'
-import { publicKeyWord } from '../../../../distributed/trust/signatures/minisign.ts'
-import { readPublicKey } from '../../../../distributed/trust/signatures/signed-files.ts'
+import { readKeyWord } from '../../../../distributed/trust/signatures/key-word.ts'
 import { checkNodeConfig } from '../../../../node/config/config.ts'
 import { dhcpOf } from '../../../../node/links/lease-file.ts'
 import { isReachable } from '../../../../node/network/live-addresses.ts'
@@ -96,7 +95,7 @@ function enrolmentOf({ args, host }: Invocation, directory: string): Enrolment {
     centre: args.strings('centre').flatMap(text => text.split(',')),
     root: root === undefined ? undefined : rootFingerprint(root),
     labels: Object.fromEntries(labels),
-    trusted: args.strings('trusted').map(key => publicKeyWord(readPublicKey(key, '.'))),
+    trusted: args.strings('trusted').map(key => readKeyWord(key, '.')),
   }
 }
 

@@ -15,7 +15,7 @@ import {
   makeSignature,
   makeSignedChecksums,
 } from '../../../../distributed/trust/signatures/minisign.ts'
-import { type CodeSource, locateBeside } from '../../../../distributed/trust/signatures/signed-code.ts'
+import { locateBeside } from '../../../../distributed/trust/signatures/signed-code.ts'
 import {
   CHECKSUMS_ENDING,
   formatFileList,
@@ -27,6 +27,7 @@ import {
   SIGNED_FILES_MAX,
   sha256,
 } from '../../../../distributed/trust/signatures/signed-files.ts'
+import type { CodeSource } from '../../../../node/modules/code-source.ts'
 import { importFile, modulesOf } from '../../../../node/modules/module-loader.ts'
 import { findModuleFile } from '../../../../node/modules/module-path.ts'
 import { counted } from '../../../../stack/base/counted.ts'

@@ -1,6 +1,6 @@
 /** Declares `putnext upgrade pack`; see {@link CommandSpec}. */
 import type { CommandSpec } from '../../../cli/command.ts'
-import { SIGNING_OPTIONS } from '../../../cli/module/module-commands.ts'
+import { SIGNING_OPTIONS } from '../module/signing-commands.ts'
 
 export const UPGRADE_PACK: CommandSpec = {
   name: 'upgrade pack',

@@ -1,0 +1,95 @@
+/** The handlers of the control port's POST requests and upgrades. */
+import type { Duplex } from 'node:stream'
+import { checkNodeConfig } from '../config/config.ts'
+import { givenParts } from '../given-parts.ts'
+import { isWireguard, loadWireguard } from '../links/links.ts'
+import type { Node } from '../node.ts'
+import { injectPackets } from '../plumbing/inject.ts'
+import { takeOver } from '../take-over.ts'
+import { postCapture, startCapture, stopCapture } from './capture.ts'
+import type { ControlContext } from './context.ts'
+import type { ControlPart, RouteHandler } from './control-part.ts'
+import { postPing, postReach } from './ping.ts'
+import { changePlumbing, impairLink } from './plumbing.ts'
+import {
+  type ConfigRequest,
+  captureRequest,
+  captureStopRequest,
+  configRequest,
+  type FaultRequest,
+  faultRequest,
+  filterRequest,
+  filterTraceRequest,
+  type InjectRequest,
+  injectRequest,
+  iperfRequest,
+  type PlumbingRequest,
+  type ProgramsRequest,
+  pingRequest,
+  plumbingRequest,
+  programsRequest,
+  reachRequest,
+  serveRequest,
+  tcpListenRequest,
+} from './requests.ts'
+import { postListen, upgradeToStream } from './tcp.ts'
+import { upgradeToDatagrams } from './udp.ts'
+
+export const POSTS = {
+  '/plumbing': {
+    schema: plumbingRequest,
+    run: ({ node, body }) => changePlumbing(node, body as PlumbingRequest),
+  },
+  '/inject': {
+    schema: injectRequest,
+    run: ({ node, body }) =>
+      node.whole?.inject(body as InjectRequest) ?? injectPackets(node.runtime, body as InjectRequest),
+  },
+  '/ping': { schema: pingRequest, run: postPing },
+  '/reach': { schema: reachRequest, run: postReach },
+  '/capture': { schema: captureRequest, run: postCapture },
+  '/capture/start': { schema: captureRequest, run: startCapture },
+  '/capture/stop': { schema: captureStopRequest, run: stopCapture },
+  '/tcp/listen': { schema: tcpListenRequest, run: postListen },
+  '/serve': { schema: serveRequest, run: async context => (await import('./serve.ts')).postServe(context) },
+  '/iperf': { schema: iperfRequest, run: async context => (await import('./iperf.ts')).postIperf(context) },
+  '/programs': { schema: programsRequest, run: postPrograms },
+  '/faults': { schema: faultRequest, run: ({ node, body }) => impairLink(node, body as FaultRequest) },
+  '/filter': {
+    schema: filterRequest,
+    run: async context => (await import('./filter.ts')).postFilter(context),
+  },
+  '/filter/trace': {
+    schema: filterTraceRequest,
+    run: async context => (await import('./filter.ts')).postFilterTrace(context),
+  },
+  '/config': { schema: configRequest, run: postConfig },
+} satisfies Record<string, RouteHandler>
+
+export type PostedPath = keyof typeof POSTS
+
+/** Handlers for `GET` with an `Upgrade`, by path. */
+export const UPGRADES = new Map<string, (node: Node, url: URL, socket: Duplex) => Promise<void>>([
+  ['/udp', upgradeToDatagrams],
+  ['/tcp', upgradeToStream],
+])
+
+async function postPrograms({ node, body }: ControlContext): Promise<unknown> {
+  const { path } = await node.openPrograms((body as ProgramsRequest).path)
+  const several = node.processors && { processors: node.processors.count }
+  return Object.assign({ path }, several, ...givenParts<ControlPart>().map(part => part.programFacts?.(node)))
+}
+
+async function postConfig({ node, body }: ControlContext): Promise<unknown> {
+  const { config, reopen } = body as ConfigRequest
+  const checked = checkNodeConfig(config)
+  if (checked.links.some(isWireguard)) await loadWireguard()
+  let taken: Promise<void> | undefined
+  for (const part of givenParts<ControlPart>())
+    taken ??= part.takeOver?.(node, config as Record<string, unknown>, reopen)
+  if (taken === undefined) takeOver(node, checked, reopen)
+  else await taken
+  await node.whole?.applySettings(node.config, [])
+  await node.whole?.confirmLinks()
+  return { links: [...node.links.keys()] }
+}

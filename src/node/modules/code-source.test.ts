@@ -1,0 +1,40 @@
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { checkNodeConfig } from '../config/config.ts'
+import { givenParts } from '../given-parts.ts'
+import { Node } from '../node.ts'
+import { checkModules } from './check-modules.ts'
+import { CANNOT_VERIFY, type CodePart } from './code-source.ts'
+
+describe('a build without a part that verifies signatures', () => {
+  const trusted = [`RW${'A'.repeat(54)}`]
+
+  beforeEach(() => {
+    for (const part of givenParts<CodePart>().filter(({ signatures }) => signatures !== undefined)) {
+      const { signatures } = part
+      Object.assign(part, { signatures: undefined })
+      onTestFinished(() => void Object.assign(part, { signatures }))
+    }
+  })
+
+  it('refuses a file with modules.trusted', () => {
+    expect(() => checkNodeConfig({ version: 1, name: 'n1', modules: { trusted } })).toThrow(CANNOT_VERIFY)
+  })
+
+  it('runs no code for a configuration that asks for signatures and was checked elsewhere', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'putnext-unsigned-'))
+    onTestFinished(() => rmSync(directory, { recursive: true }))
+    const ran = join(directory, 'ran')
+    writeFileSync(
+      join(directory, 'm.mjs'),
+      `(await import('node:fs')).writeFileSync(${JSON.stringify(ran)}, '')`,
+    )
+    const signing = { trusted, allowOlder: false, versions: 'versions.json' }
+    const config = { ...checkNodeConfig({ version: 1, name: 'n1', modules: ['m.mjs'] }), signing }
+    await expect(Node.start(config, { directory, shim: null })).rejects.toThrow(CANNOT_VERIFY)
+    await expect(checkModules(config.modules, {}, directory, signing)).rejects.toThrow(CANNOT_VERIFY)
+    expect(existsSync(ran)).toBe(false)
+  })
+})

@@ -1,0 +1,64 @@
+/** The source of users' code, if it is not Node's own `import`. A node with `modules.trusted` gets all of it from a part. */
+import { StackError } from '../../stack/base/errors.ts'
+import type { Disk } from '../../stack/machine/disk.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { AuditAction } from '../../stack/transport/audit.ts'
+import { givenParts, type Part } from '../given-parts.ts'
+import type { Transpiler } from './transpilers.ts'
+
+/** The part of a node file's `modules` that concerns signatures. */
+export interface SigningConfig {
+  /** Public keys, or the paths of their files. */
+  readonly trusted: readonly string[]
+  readonly allowOlder: boolean
+  /** Path of the file with the versions that were loaded last. */
+  readonly versions: string
+}
+
+export interface PreparedImport {
+  /** The module's name in stack traces. */
+  readonly url: string
+  run(): Promise<Record<string, unknown>>
+}
+
+/** Loads a user's module in place of Node's own `import`. */
+export interface CodeSource {
+  prepare(path: string, strip: Transpiler | undefined): Promise<PreparedImport>
+}
+
+/** A source that refuses code without a trusted signature, and versions older than the one loaded last. */
+export interface CodeGate extends CodeSource {
+  readonly allowingOlder: CodeSource
+}
+
+/** The running node behind a gate. */
+export interface GatedNode {
+  readonly runtime: Runtime
+  readonly disk: Disk
+  /** Writes to the audit log. Null on a processor that remembers no versions and reports no loads. */
+  readonly note: ((action: AuditAction) => void) | null
+}
+
+export interface Signatures {
+  /** @param given - a public key, or the path of its file @returns the key as one word @throws StackError */
+  readKeyWord(given: string, directory: string): string
+  /** @param node - null for a trial before the node starts @throws StackError if a key cannot be read */
+  openGate(config: SigningConfig, directory: string, node: GatedNode | null): Promise<CodeGate>
+}
+
+export interface CodePart extends Part {
+  readonly signatures?: Signatures
+}
+
+export const CANNOT_VERIFY =
+  'this build of Putnext cannot verify signatures, so it runs no node with modules.trusted'
+
+export const findSignatures = (): Signatures | undefined =>
+  givenParts<CodePart>().find(part => part.signatures !== undefined)?.signatures
+
+/** @throws StackError `ERR_NOT_SUPPORTED` if no part verifies signatures: code must then not run unsigned */
+export function signatures(): Signatures {
+  const found = findSignatures()
+  if (found === undefined) throw new StackError('ERR_NOT_SUPPORTED', CANNOT_VERIFY)
+  return found
+}
