@@ -1,8 +1,8 @@
 /** The audit log. */
 
 import type { LabPart } from '../../../lab/part.ts'
-import { placeWithTicket } from '../../../node/control/ticket-place.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { placeWithTicket } from '../trust/ticket/ticket-place.ts'
 import { auditSchema } from './options.ts'
 
 declare module '../../../node/config/schema.ts' {

@@ -1,6 +1,5 @@
 /** A person's credentials: the ticket, and the revocation list that is kept with it. */
 import { existsSync, readFileSync, statSync } from 'node:fs'
-import type { TicketPlace } from '../../../../node/control/ticket-place.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { replaceFile } from '../../../../stack/host/replace-file.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
@@ -19,6 +18,7 @@ import { certifiedKeyOf } from '../../../trust/certificates/issue.ts'
 import { isSamePair } from '../../../trust/certificates/keys.ts'
 import { enableTrust } from '../../../trust/tls/enable.ts'
 import { knownCall } from '../../audit/calls.ts'
+import type { TicketPlace } from './ticket-place.ts'
 
 export interface CheckedTicket {
   readonly identity: PeerIdentity

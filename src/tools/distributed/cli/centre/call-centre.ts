@@ -1,6 +1,7 @@
 /** The way of every command to the active centre: through a node of this machine, or by address with a ticket. */
 import { userInfo } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
+import { placeWithTicket } from '../../../../distributed/parts/trust/ticket/ticket-place.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { CentreOnStandby, sendCommand } from '../../../../distributed/service/centre/client/command.ts'
 import type { CentrePlace } from '../../../../distributed/service/centre/protocol/centre-types.ts'
@@ -8,7 +9,6 @@ import { CENTRE_PORT } from '../../../../distributed/service/centre/protocol/set
 import { isAway } from '../../../../distributed/store/client/away.ts'
 import { ControlClient } from '../../../../node/control/client.ts'
 import { knownNodes, resolveNode } from '../../../../node/control/state-dir.ts'
-import { placeWithTicket } from '../../../../node/control/ticket-place.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { Invocation } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'

@@ -4,9 +4,9 @@
  */
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
+import { placeWithTicket } from '../../../../distributed/parts/trust/ticket/ticket-place.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import type { ControlClient } from '../../../../node/control/client.ts'
-import { placeWithTicket } from '../../../../node/control/ticket-place.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { relay } from '../../../../stack/socket/relay.ts'
 import type { Invocation } from '../../../cli/command.ts'

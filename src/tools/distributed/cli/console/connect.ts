@@ -1,5 +1,6 @@
 /** Connects to the console that a command line names. */
 import type { Duplex } from 'node:stream'
+import { placeWithTicket } from '../../../../distributed/parts/trust/ticket/ticket-place.ts'
 import {
   CONSOLE_PORT,
   type ConsolePlace,
@@ -7,7 +8,6 @@ import {
 } from '../../../../distributed/service/console/options.ts'
 import type { ControlClient } from '../../../../node/control/client.ts'
 import { knownNodes } from '../../../../node/control/state-dir.ts'
-import { placeWithTicket } from '../../../../node/control/ticket-place.ts'
 import { kernelAddressOf } from '../../../../node/services/kernel-options.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { Invocation } from '../../../cli/command.ts'

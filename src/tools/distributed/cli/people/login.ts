@@ -8,6 +8,11 @@ import {
   KeptRevocations,
   readTicket,
 } from '../../../../distributed/parts/trust/ticket/ticket.ts'
+import {
+  placeWithTicket,
+  type TicketPlace,
+  ticketPlace,
+} from '../../../../distributed/parts/trust/ticket/ticket-place.ts'
 import { fetchRoot } from '../../../../distributed/service/authority/client/join.ts'
 import { logIn, loginServer } from '../../../../distributed/service/authority/client/login.ts'
 import {
@@ -24,7 +29,6 @@ import { readCertificates } from '../../../../distributed/trust/certificates/fil
 import { HeldCredentials } from '../../../../distributed/trust/certificates/held-credentials.ts'
 import { certifiedKeyOf } from '../../../../distributed/trust/certificates/issue.ts'
 import { enableTrust } from '../../../../distributed/trust/tls/enable.ts'
-import { placeWithTicket, type TicketPlace, ticketPlace } from '../../../../node/control/ticket-place.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { replaceFile } from '../../../../stack/host/replace-file.ts'
 import { writeError } from '../../../../stack/host/write-error.ts'

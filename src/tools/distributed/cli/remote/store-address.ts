@@ -1,10 +1,10 @@
 /** Calls a store by address over this machine's sockets, so no local node is needed. */
 
+import { placeWithTicket } from '../../../../distributed/parts/trust/ticket/ticket-place.ts'
 import { useTicket } from '../../../../distributed/parts/trust/ticket/use-ticket.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { RAFT_RULE } from '../../../../distributed/store/protocol/port.ts'
 import { knownNodes } from '../../../../node/control/state-dir.ts'
-import { placeWithTicket } from '../../../../node/control/ticket-place.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { splitHostPort } from '../../../../stack/base/hosts.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
