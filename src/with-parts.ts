@@ -2,4 +2,7 @@
 import { giveParts } from './node/given-parts.ts'
 import * as parts from './parts.ts'
 
+// So that the declarations of the entry points lead to the members that the parts add to the core's types.
+export type * from './parts.ts'
+
 giveParts(Object.values(parts))

@@ -1,3 +1,4 @@
+import '../../src/with-parts.ts'
 import {
   documentEdits,
   editedExactly,

@@ -30,6 +30,14 @@ import type { Server, Socket } from 'putnext/net'
 export const asNodes = (socket: Socket, server: Server): [net.Socket, net.Server] => [socket, server]
 `
 
+/** The parts add these members, and a program must see them. */
+const OF_PARTS = `
+import type { NodeConfig, ServiceContext } from 'putnext/node'
+
+export const ofContext: (keyof ServiceContext)[] = ['store', 'cluster', 'centres', 'packageKeys', 'loadSelfView']
+export const ofConfig: (keyof NodeConfig)[] = ['cluster', 'centre', 'trust', 'audit', 'power']
+`
+
 const typesOf = (version: number): string =>
   join(ROOT, version === 20 ? 'node_modules/@types/node' : `build/peers/node_modules/types-node-${version}`)
 
@@ -40,7 +48,7 @@ function makeProject(types: string): string {
   symlinkSync(ROOT, join(project, 'node_modules/putnext'))
   symlinkSync(types, join(project, 'node_modules/@types/node'))
   const imports = ENTRY_POINTS.map((name, index) => `export * as entry${index} from '${name}'\n`)
-  writeFileSync(join(project, 'program.mts'), imports.join('') + USES)
+  writeFileSync(join(project, 'program.mts'), imports.join('') + USES + OF_PARTS)
   return project
 }
 
