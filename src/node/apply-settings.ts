@@ -1,10 +1,9 @@
 /** The parts of a live change that each processor of a node makes for itself. */
 import { isDeepStrictEqual } from 'node:util'
-import { isSameButModules } from '../distributed/parts/centre/managed/live-keys.ts'
 import type { Runtime } from '../stack/streams/runtime.ts'
 import type { NodeConfig } from './config/config.ts'
 import { startFilter } from './config/filter.ts'
-import { changeModules } from './links/link-modules.ts'
+import { changeModules, isSameButModules } from './links/link-modules.ts'
 import { isWireguard, loadWireguard, type NodeLink, withContext } from './links/links.ts'
 import type { OwnModules } from './modules/own-modules.ts'
 import type { Network } from './network/network.ts'

@@ -1,7 +1,5 @@
 /** The options of a node's start, and its status. */
 
-import type { Keeping } from '../distributed/parts/centre/managed/image.ts'
-import type { FollowerStatus } from '../distributed/parts/centre/managed/node-parts.ts'
 import type { Shim } from '../stack/host/shim.ts'
 import type { NameServers } from '../stack/inet/ether/link-configurer.ts'
 import type { Machine } from '../stack/machine/machine.ts'
@@ -28,8 +26,6 @@ export interface NodeOptions {
   readonly network?: NetworkFactory
   /** Stops waiting for `services.app` or a service of `services.own` to start: `start` then throws the signal's reason. */
   readonly signal?: AbortSignal
-  /** The images and the restarts of a node whose file has `centre`. */
-  readonly keeper?: Keeping
 }
 
 /** Not for programs. */
@@ -46,14 +42,6 @@ export interface CloseReport {
   readonly arena: ArenaState
 }
 
-/** The reason why peers refuse a node's own certificate. */
-export interface CertificateProblem {
-  /** `revoked`, `expired`, … */
-  readonly fault: string
-  readonly message: string
-  readonly hint: string
-}
-
 /** The work of one processor since the node started. */
 export interface ProcessorStatus {
   readonly index: number
@@ -67,8 +55,6 @@ export interface ProcessorStatus {
   /** False if it did not answer in time. The status then has the last values that it reported. */
   readonly answers: boolean
 }
-
-export type DiskUser = 'store' | 'audit'
 
 export interface NodeStatus {
   readonly name: string
@@ -85,11 +71,4 @@ export interface NodeStatus {
   readonly network: unknown
   /** Only a node with several processors has it. */
   readonly processors?: readonly ProcessorStatus[]
-  readonly certificateProblem?: CertificateProblem
-  /** The parts whose last write found its disk full; left out if there are none. */
-  readonly fullDisks?: readonly DiskUser[]
-  /** Only a member of a replicated store that knows no leader has it. */
-  readonly storeHasNoLeader?: true
-  /** Only a managed node has it. */
-  readonly centre?: FollowerStatus
 }

@@ -5,19 +5,6 @@
 
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import type { Member } from '../distributed/cluster/member.ts'
-import type { ElectionServer } from '../distributed/lecture/election/server.ts'
-import type { NodeAudit } from '../distributed/parts/audit/node-audit.ts'
-import type { NodeFollower } from '../distributed/parts/centre/managed/node-parts.ts'
-import { authority as authorityService } from '../distributed/service/authority/declaration.ts'
-import type { AuthorityService } from '../distributed/service/authority/service.ts'
-import { balancer as balancerService } from '../distributed/service/balancer/declaration.ts'
-import type { BalancerService } from '../distributed/service/balancer/service.ts'
-import { boot as bootService } from '../distributed/service/boot/declaration.ts'
-import { election as electionService } from '../distributed/service/election/declaration.ts'
-import { member as memberService } from '../distributed/service/member/declaration.ts'
-import { names as namesService } from '../distributed/service/naming/declaration.ts'
-import type { Names } from '../distributed/service/naming/names.ts'
 import { counted } from '../stack/base/counted.ts'
 import { StackError } from '../stack/base/errors.ts'
 import { Prng } from '../stack/base/prng.ts'
@@ -40,6 +27,7 @@ import { processorCount } from './config/processors.ts'
 import { delayExit, pausesWhile } from './delivery.ts'
 import { nameServersOf } from './dns/name-servers.ts'
 import { DnsResolver } from './dns/resolver.ts'
+import { givenParts } from './given-parts.ts'
 import type { NodeGuard } from './guard/node-guard.ts'
 import { givenAddresses, waitsForAddresses } from './links/given-addresses.ts'
 import {
@@ -58,7 +46,7 @@ import { OwnModules } from './modules/own-modules.ts'
 import type { Reloaded } from './modules/reload.ts'
 import { inetNetwork } from './network/inet-network.ts'
 import type { Network, PartCounters } from './network/network.ts'
-import type { CertificateProblem, CloseReport, NodeOptions, NodeStatus, StartHooks } from './node-types.ts'
+import type { CloseReport, NodeOptions, NodeStatus, StartHooks } from './node-types.ts'
 import { describePlumbing, pushableModules, type StreamView } from './plumbing/plumbing.ts'
 import type { Processors } from './processors/tasks.ts'
 import type { ProcessorThreads } from './processors/threads.ts'
@@ -67,8 +55,9 @@ import { kernelAddressOf } from './services/kernel-options.ts'
 import type { KernelServices } from './services/kernel-services.ts'
 import { RunningServices } from './services/running-services.ts'
 import { EventLog } from './status/event-log.ts'
-import { nodeMetrics, stackFamilies, stateGauges } from './status/node-metrics.ts'
+import { nodeMetrics, stackFamilies } from './status/node-metrics.ts'
 import { nodeStatus } from './status/node-status.ts'
+import { addMembers, type NodeStart, runSteps, type StepsPart, stepsAt } from './steps.ts'
 
 export type { LinkStatus } from './links/link-status.ts'
 export type { CloseReport, NodeOptions, NodeStatus }
@@ -80,6 +69,8 @@ export const VERSION = (
 
 export type CreationListener = (node: Node) => void
 
+const stepsParts = givenParts<StepsPart<Node>>
+
 export class Node {
   /** Current configuration. A lab or the centre may change it. */
   config: NodeConfig
@@ -90,12 +81,6 @@ export class Node {
   readonly loop: NodeLoop
   readonly events: EventLog
   readonly network: Network
-  /** The audit log; null if the node keeps none. */
-  audit: NodeAudit | null = null
-  /** Returns the reason why peers refuse the node's certificate, or null. */
-  certificateProblem: () => CertificateProblem | null = () => null
-  /** Null unless the node is managed. */
-  follower: NodeFollower | null = null
   /** Null unless the node has several processors. */
   processors: Processors | null = null
   /** Reads and changes all processors as one node. Null with one processor, and on all but the first. */
@@ -173,19 +158,16 @@ export class Node {
     return node
   }
 
-  private async setUp({ directory, signal, keeper, follows }: NodeOptions & StartHooks<Node>): Promise<void> {
-    const { config, runtime } = this
+  /** The steps of the start. Their order carries guarantees; those of the parts come at the places that `Steps` names. */
+  private async setUp(options: NodeOptions & StartHooks<Node>): Promise<void> {
+    const { config, runtime, machine } = this
+    const { directory, signal, follows } = options
     const { shim } = this.loop
     if (follows !== undefined) await follows(this).then(() => this.joinProcessors())
     if (config.links.some(isWireguard)) await loadWireguard()
     const links = await this.own.setUp(config, directory)
-    const count = processorCount(config, this.machine)
-    if (follows === undefined && count > 1) {
-      this.threads = new (await import('./processors/threads.ts')).ProcessorThreads(this, count)
-      this.processors = this.threads.group
-      await this.joinProcessors()
-      await this.threads.start(this.directory)
-    }
+    const count = processorCount(config, machine)
+    if (follows === undefined && count > 1) await this.startProcessors(count)
     // The rules come after the processors, which share their state, and before the links, so that no packet evades them.
     if (config.filter !== undefined) await startFilter(this.network, config.filter, directory)
     if (follows !== undefined)
@@ -194,48 +176,34 @@ export class Node {
     if (shim?.abstractListen !== undefined && this.network.mirrorTo !== undefined)
       this.guard = new (await import('./guard/node-guard.ts')).NodeGuard(this, shim)
     for (const link of links) this.addLink(link)
-    if (waitsForAddresses(config, this.machine)) await givenAddresses(runtime, config.links, this.network)
+    if (waitsForAddresses(config, machine)) await givenAddresses(runtime, config.links, this.network)
     for (const route of config.routes) this.addRoute(route)
     if (this.threads !== null) await this.threads.ready()
     // A router or switch serves other nodes, so keep running even if no local program is waiting.
     if (servesOthers(config)) this.loop.hold()
-    if (config.trust !== undefined) {
-      await this.machine.atRest?.()
-      const { certificateProblemOf, startTrust } = await import('../distributed/parts/trust/start-trust.ts')
-      const credentials = startTrust(this, config.trust, this.machine, directory)
-      this.certificateProblem = () => certificateProblemOf(credentials)
-      if (config.audit !== undefined) {
-        const { NodeAudit } = await import('../distributed/parts/audit/node-audit.ts')
-        this.audit = await NodeAudit.start(this, config.audit, credentials, directory)
-        await this.own.recordLoads()
-      }
-    }
     const startServices = (): Promise<void> => this.startServices(signal)
-    if (config.centre === undefined) await startServices()
-    else {
-      const parts = { ...this.parts, version: VERSION, machine: this.machine, startServices }
-      this.follower = await (
-        await import('../distributed/parts/centre/managed/follower.ts')
-      ).CentreFollower.open(this, parts, keeper)
-    }
-    if (config.trust?.authority !== undefined || this.authority !== null) {
-      await this.machine.atRest?.()
-      await (await import('../distributed/parts/trust/start-renewal.ts')).startRenewal(
-        this,
-        this.machine,
-        directory,
-      )
-    }
+    const start: NodeStart = { ...this.parts, options, version: VERSION, machine, startServices }
+    for (const step of stepsAt('beforeServices', this, start)) await step
+    const [instead] = stepsAt('insteadOfServices', this, start)
+    await (instead ?? startServices())
+    for (const step of stepsAt('afterServices', this, start)) await step
     // Wait one turn: the far end of a wire notices this end only then, and the path is not up before that.
-    await turnOf(this.machine)
+    await turnOf(machine)
     if (config.ipc !== undefined) this.port = await this.openPort(config.ipc)
     this.started = true
     this.events.add('info', 'node.started', `${config.name}: ${counted(this.open.size, 'link')}`)
-    this.follower?.start()
+    runSteps('started', this)
   }
 
   private get parts(): ConfiguredParts {
     return { directory: this.directory, links: this.open, modules: this.own, services: this.services }
+  }
+
+  private async startProcessors(count: number): Promise<void> {
+    this.threads = new (await import('./processors/threads.ts')).ProcessorThreads(this, count)
+    this.processors = this.threads.group
+    await this.joinProcessors()
+    await this.threads.start(this.directory)
   }
 
   private async joinProcessors(): Promise<void> {
@@ -290,29 +258,6 @@ export class Node {
   /** The IPC port for programs in other processes; null until it is opened. */
   get ipc(): IpcPort | null {
     return this.port
-  }
-
-  /** This node as a member of its cluster; null if the configuration names none. */
-  get member(): Member | null {
-    return this.services.find(memberService)?.running.member ?? null
-  }
-
-  /** Services by name; null if the configuration has no `services.names`. */
-  get names(): Names | null {
-    return this.services.find(namesService)?.running.names ?? null
-  }
-
-  /** The node's load balancer service; null if none is configured. */
-  get balancer(): BalancerService | null {
-    return this.services.find(balancerService)?.running.service ?? null
-  }
-
-  get authority(): AuthorityService | null {
-    return this.services.find(authorityService)?.running.service ?? null
-  }
-
-  get boot() {
-    return this.services.find(bootService)?.running.service ?? null
   }
 
   /** Host names that this node's sockets can resolve. */
@@ -387,7 +332,7 @@ export class Node {
   }
 
   status(): NodeStatus {
-    return nodeStatus(this, VERSION)
+    return Object.assign(nodeStatus(this, VERSION), ...stepsParts().map(part => part.status?.(this)))
   }
 
   get uptimeSeconds(): number {
@@ -413,23 +358,13 @@ export class Node {
   metrics(): string {
     const { name, runtime, uptimeSeconds } = this
     const all = this.whole?.metrics() ?? [stackFamilies(runtime, this.counters())]
-    return nodeMetrics({ name, version: VERSION, uptimeSeconds, gauges: stateGauges(this) }, all)
+    const gauges = stepsParts().flatMap(part => part.gauges?.(this) ?? [])
+    return nodeMetrics({ name, version: VERSION, uptimeSeconds, gauges }, all)
   }
 
-  /** The node's election server; null if none is configured. */
-  get election(): ElectionServer | null {
-    return this.services.find(electionService)?.running.server ?? null
-  }
-
-  /** Resolves once a managed node has caught up with its centre and started its services, and at once for others. */
+  /** Resolves once the services have started: at once, unless a part puts them off, as for a managed node. */
   async serving(): Promise<void> {
-    await this.follower?.serving
-  }
-
-  /** Resolves once other nodes can find the announced services. Their store may start later than this node. */
-  async announced(): Promise<void> {
-    await this.serving()
-    await this.services.find(namesService)?.running.announced
+    for (const step of stepsAt('serving', this)) await step
   }
 
   /** Shuts the node down gracefully. A second call returns the same report. */
@@ -462,16 +397,19 @@ export class Node {
     if (others !== undefined) yield others
   }
 
-  /** @param delivers - wait for gracefully closed connections to deliver their data, as long as they make progress */
+  /**
+   * The steps of the end, as {@link setUp} has those of the start.
+   * @param delivers - wait for gracefully closed connections to deliver their data, as long as they make progress
+   */
   private async end(delivers = true): Promise<CloseReport> {
     const { runtime, threads } = this
-    this.follower?.stop()
+    runSteps('ending', this)
     this.delivered()
     this.loop.hold()
     if (delivers && threads !== null) await threads.closeServices()
     if (delivers) await this.services.close()
     else this.services.abandon()
-    if (this.audit !== null) await this.audit.log.close(delivers)
+    for (const step of stepsAt('servicesClosed', this, delivers)) await step
     this.port?.shut()
     if (this.whole !== null) await this.whole.close()
     if (delivers) for (const pause of this.deliver()) await pause
@@ -507,3 +445,5 @@ export class Node {
     await this.close()
   }
 }
+
+addMembers(Node.prototype)

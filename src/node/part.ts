@@ -2,9 +2,13 @@ import type { ConfigPart } from './config/schema.ts'
 import type { ServicesPart } from './config/services.ts'
 import type { ClientPart } from './control/client.ts'
 import type { ControlPart } from './control/control-part.ts'
+import type { BuiltinModulesPart } from './modules/builtin-modules.ts'
 import type { CodePart } from './modules/code-source.ts'
+import type { Node } from './node.ts'
+import type { ProcessorsPart } from './processors/program-tasks.ts'
 import type { HooksPart } from './services/hooks.ts'
 import type { EffectsPart } from './services/option-effects.ts'
+import type { StepsPart } from './steps.ts'
 
 /** All that a part may add to a node. */
 export interface NodePart
@@ -14,4 +18,7 @@ export interface NodePart
     HooksPart,
     ControlPart,
     ClientPart,
-    CodePart {}
+    CodePart,
+    StepsPart<Node>,
+    BuiltinModulesPart,
+    ProcessorsPart {}

@@ -6,7 +6,6 @@ import { buffer } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { applyLive } from '../../src/distributed/parts/centre/managed/apply-live.ts'
 import { changedKeys } from '../../src/distributed/parts/centre/managed/live-keys.ts'
-import type { NodeParts } from '../../src/distributed/parts/centre/managed/node-parts.ts'
 import { makeSignature, publicKeyWord } from '../../src/distributed/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
@@ -334,7 +333,7 @@ describe.skipIf(reason !== '')(titled('two processors are one node', reason), ()
     const filter =
       'table ip t { chain in { type filter hook input priority 0; udp dport 98 counter drop; }; }'
     const config = checkNodeConfig({ ...file, links, filter, tcp: { synBacklog: 77 } })
-    await applyLive(node, node['parts'] as NodeParts, config, changedKeys(node.config, config).live)
+    await applyLive(node, node['parts'], config, changedKeys(node.config, config).live)
     expect(await site.modules()).toEqual(['probe'])
     const { answers } = await site.client.change({ op: 'ioctl', stream: 'tcp', command: 'tcp.settings' })
     expect(answers).toMatchObject([{ synBacklog: 77 }, { synBacklog: 77 }])

@@ -1,6 +1,7 @@
 /** Resolves the user's module files in a lab file once, so that each node finds them whenever it starts. */
 
 import { resolve } from 'node:path'
+import { fromParts } from '../../node/given-parts.ts'
 import { LAZY_MODULES, registerBuiltinModules } from '../../node/modules/builtin-modules.ts'
 import { signatures } from '../../node/modules/code-source.ts'
 import { noModuleFile } from '../../node/modules/module-loader.ts'
@@ -16,8 +17,11 @@ import { replaceOptions } from './service-places.ts'
 import type { LabModule, LabNode, Topology } from './topology.ts'
 import { tunnelFileOf } from './tunnels.ts'
 
-const BUILTIN = new Registry()
-registerBuiltinModules(BUILTIN)
+const builtin = fromParts(() => {
+  const registry = new Registry()
+  registerBuiltinModules(registry)
+  return registry
+})
 
 interface PlacedModules {
   readonly nodes: readonly LabNode[]
@@ -129,11 +133,11 @@ function fileOf(name: string, directory: string): string {
 function placed(push: LabModule, directory: string, loads: boolean): LabModule {
   const [name, ...more] = typeof push === 'string' ? [push] : Object.keys(push)
   // Anything but the push of a single module is reported when the node's file is checked.
-  if (name === undefined || more.length > 0 || name === ETHER || BUILTIN.has(name)) return push
+  if (name === undefined || more.length > 0 || name === ETHER || builtin().has(name)) return push
   const file = isModulePath(name) ? fileOf(name, directory) : findModuleFile(name, directory)
   if (file !== null) return typeof push === 'string' ? file : { [file]: push[name] }
   if (loads || LAZY_MODULES.includes(name)) return push
   throw new StackError('ERR_NOT_FOUND', `no module named "${name}"`, {
-    hint: didYouMean(name, BUILTIN.names()),
+    hint: didYouMean(name, builtin().names()),
   })
 }

@@ -1,12 +1,10 @@
 /** The ports on which a stack listens now, and the callers that each admits. */
 
-import { DEFAULT_CALLERS, withDefaultRules } from '../../distributed/parts/trust/trust-rules.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import { isDatagramEnd } from '../../stack/transport/datagram-end.ts'
 import type { ListeningEnd } from '../../stack/transport/ends.ts'
 import { sealedListeners } from '../../stack/transport/gate.ts'
-import type { NodeConfig } from '../config/config.ts'
 
 export interface PortAccess {
   /** Name of the port's rule; `program` for a port that no service declares and that has no TLS. */
@@ -23,15 +21,11 @@ export interface PortAccess {
 
 export const ANYONE = ['anyone']
 
-export const callersOf = (config: NodeConfig, service: string): readonly string[] =>
-  new Map(Object.entries(withDefaultRules(config.services, config.trust?.allow))).get(service) ??
-  DEFAULT_CALLERS
-
-export const listeningPorts = (runtime: Runtime, config: NodeConfig): PortAccess[] =>
-  [...runtime.streams].flatMap(stream => openPorts(stream, config))
+/** The callers of a sealed port are left empty: the rules of the node's configuration name them. */
+export const listeningPorts = (runtime: Runtime): PortAccess[] => [...runtime.streams].flatMap(openPorts)
 
 /** The port of a listener or of a bound UDP endpoint; none for any other stream. */
-function openPorts(stream: Stream, config: NodeConfig): PortAccess[] {
+function openPorts(stream: Stream): PortAccess[] {
   const end: unknown = stream.driverState
   const open = { service: 'program', kernel: null, state: 'open', callers: ANYONE } as const
   if (isDatagramEnd(end)) {
@@ -43,14 +37,8 @@ function openPorts(stream: Stream, config: NodeConfig): PortAccess[] {
   }
   if (typeof end !== 'object' || end === null || !('hasNext' in end)) return []
   const place = { protocol: 'tcp', port: (end as ListeningEnd).local.port } as const
-  const sealed = sealedListeners.get(stream)?.map(
-    (service): PortAccess => ({
-      ...open,
-      ...place,
-      service,
-      state: 'sealed',
-      callers: callersOf(config, service),
-    }),
-  )
+  const sealed = sealedListeners
+    .get(stream)
+    ?.map((service): PortAccess => ({ ...open, ...place, service, state: 'sealed', callers: [] }))
   return sealed ?? [{ ...open, ...place }]
 }

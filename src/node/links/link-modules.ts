@@ -7,6 +7,9 @@ import { ETHER, splitAtEther } from './links.ts'
 
 type Pushes = LinkConfig['modules']
 
+export const isSameButModules = (one: object, other: object): boolean =>
+  isDeepStrictEqual({ ...one, modules: [] }, { ...other, modules: [] })
+
 const below = (read: AnyQueue): AnyQueue => read.other.next!.other
 
 /** Modules that were pushed by hand or by `autopush` stay. @throws StackError if a new one fails; nothing changes then */

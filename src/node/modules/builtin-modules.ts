@@ -1,17 +1,19 @@
 /** The modules that every node can push without loading anything. */
 
-import { rpcmod } from '../../distributed/rpc/rpcmod.ts'
-import { integrityModule } from '../../distributed/trust/integrity/integrity.ts'
 import { nullModule } from '../../stack/driver/null.ts'
 import { captureModule } from '../../stack/module/capture/capture-file.ts'
 import { impairModule } from '../../stack/module/impair/impair.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
 import type { Registry } from '../../stack/streams/registry.ts'
+import { givenParts, type Part } from '../given-parts.ts'
 
-const BUILTIN: readonly AnyModule[] = [captureModule, impairModule, integrityModule, nullModule, rpcmod]
+export interface BuiltinModulesPart extends Part {
+  readonly builtinModules?: readonly AnyModule[]
+}
 
 export function registerBuiltinModules(registry: Registry): void {
-  for (const info of BUILTIN) registry.register(info)
+  const ofParts = givenParts<BuiltinModulesPart>().flatMap(part => part.builtinModules ?? [])
+  for (const info of [captureModule, impairModule, nullModule, ...ofParts]) registry.register(info)
 }
 
 /** Modules that are loaded at their first use. A user's module of the same name comes first. */

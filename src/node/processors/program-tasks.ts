@@ -1,17 +1,11 @@
 /** The tasks with which the first processor has the others run services and programs. */
 
-import { withDefaultRules } from '../../distributed/parts/trust/trust-rules.ts'
-import type {
-  CredentialState,
-  HeldCredentials,
-} from '../../distributed/trust/certificates/held-credentials.ts'
-import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
 import { keepLog } from '../../stack/host/process-log.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { callTallies } from '../../stack/transport/call-tally.ts'
 import { setPortClaims } from '../../stack/transport/port-claims.ts'
-import { trustOf } from '../../stack/transport/trust.ts'
 import type { NodeConfig } from '../config/config.ts'
+import { givenParts, type Part } from '../given-parts.ts'
 import type { RunningServices, ServicesHealth } from '../services/running-services.ts'
 import { exitAsProcess } from './as-process.ts'
 import { PortTable } from './port-table.ts'
@@ -27,15 +21,31 @@ export interface ProgramNode {
   findName(name: string, family?: 0 | 4 | 6): Promise<readonly string[] | null>
 }
 
-/** Time between two looks at the health of a managed node's services, in ms. */
+/** The steps of a part on a node with several processors. */
+export interface ProcessorSteps {
+  /** On each further processor, before it has links: sets what it does for the part's tasks. */
+  join?(node: ProgramNode): void
+  /** On the first, each time before it gives the others their services. */
+  share?(node: ProgramNode): void
+  /** On each further processor, when it has the first one's configuration, and before its services change. */
+  follow?(node: ProgramNode): Promise<void>
+}
+
+export interface ProcessorsPart extends Part {
+  readonly onProcessors?: ProcessorSteps
+}
+
+export const processorSteps = (): ProcessorSteps[] =>
+  givenParts<ProcessorsPart>().flatMap(part => part.onProcessors ?? [])
+
+/** Time between two looks at the health of the services of a node that counts its calls, in ms. */
 const HEALTH_MS = 250
 
 export const SHARE_PORTS = processorTask<SharedArrayBuffer>('programs.ports')
-export const FOLLOW_CREDENTIALS = processorTask<CredentialState>('programs.credentials')
 /** Stops all services but these. */
 export const KEEP_SERVICES = processorTask<readonly string[]>('programs.keep')
 export const RUN_SERVICES = processorTask<
-  { readonly keys: readonly string[] } & Pick<NodeConfig, 'services' | 'trust'>,
+  { readonly keys: readonly string[]; readonly config: NodeConfig },
   ServicesHealth
 >('programs.run')
 export const OPEN_PORT = processorTask<string>('programs.open-port')
@@ -48,31 +58,22 @@ export const FIND_NAME = processorTask<[name: string, family: 0 | 4 | 6], readon
 )
 export const SHARE_ENDED = processorTask<string>('programs.share-ended')
 
-export const credentialsOf = (runtime: Runtime): HeldCredentials | null =>
-  ((trustOf(runtime) as TlsTrust | null)?.credentials as HeldCredentials | undefined) ?? null
-
 export function servePrograms(node: ProgramNode): void {
   const { runtime, services } = node
   const processors = node.processors!
   services.keys = []
   processors.handle(SHARE_PORTS, memory => setPortClaims(runtime, new PortTable(memory, processors.index)))
-  let credentials: CredentialState | null = null
-  processors.handle(FOLLOW_CREDENTIALS, state => {
-    credentials = state
-    credentialsOf(runtime)?.follow(state)
-  })
+  for (const steps of processorSteps()) steps.join?.(node)
   processors.handle(KEEP_SERVICES, keys => services.keepOnly(keys))
-  processors.handle(RUN_SERVICES, async ({ keys, ...parts }) => {
-    if (parts.trust !== undefined && trustOf(runtime) === null)
-      (await import('../../distributed/parts/trust/start-trust.ts')).followTrust(runtime, credentials!)
-    node.config = { ...node.config, ...parts }
-    ;(trustOf(runtime) as TlsTrust | null)?.setRules(withDefaultRules(parts.services, parts.trust?.allow))
+  processors.handle(RUN_SERVICES, async ({ keys, config }) => {
+    node.config = config
+    for (const steps of processorSteps()) await steps.follow?.(node)
     services.keys = keys
     await services.change()
     return healthOf(node)
   })
   processors.handle(OPEN_PORT, async path => void (await node.openPrograms(path)))
-  if (node.config.centre !== undefined) reportHealth(node, processors)
+  if (callTallies.has(runtime)) reportHealth(node, processors)
   // Only the first processor knows the name servers that DHCP and routers have given.
   node.findName = (name, family = 0) => processors.call(0, FIND_NAME, [name, family]).catch(() => null)
   keepLog()

@@ -1,17 +1,17 @@
 /** The first processor's part in services that run on several: it decides which run where, and keeps them in step. */
 
+import { auditOf } from '../../stack/transport/audit.ts'
 import { setPortClaims } from '../../stack/transport/port-claims.ts'
 import { mounted } from '../modules/module-path.ts'
 import { kernelAddressOf } from '../services/kernel-options.ts'
 import type { ServiceSpread, ServicesHealth, SpreadService } from '../services/running-services.ts'
 import { makePortMemory, PortTable } from './port-table.ts'
 import {
-  credentialsOf,
   END_PROCESS,
   FIND_NAME,
-  FOLLOW_CREDENTIALS,
   KEEP_SERVICES,
   type ProgramNode,
+  processorSteps,
   REPORT_HEALTH,
   RUN_SERVICES,
   SHARE_PORTS,
@@ -66,16 +66,13 @@ class OtherServices implements ServiceSpread {
   async run(running: readonly SpreadService[], signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted()
     const { processors } = this
-    const { services, trust } = this.node.config
-    this.shareCredentials()
+    const { config } = this.node
+    for (const steps of processorSteps()) steps.share?.(this.node)
     const counts = running.map(service => ({ key: service.key, count: this.countOf(service) }))
     const others = Array.from({ length: processors.count - 1 }, async (_, i) => {
       const index = i + 1
       const keys = counts.filter(({ count }) => count > index).map(({ key }) => key)
-      this.reports.set(
-        index,
-        await processors.call(index, RUN_SERVICES, { keys, services, ...(trust && { trust }) }),
-      )
+      this.reports.set(index, await processors.call(index, RUN_SERVICES, { keys, config }))
     })
     // No processor may still be starting a service when the caller takes the change back.
     await unlessAborted(Promise.allSettled(others), signal)
@@ -86,7 +83,7 @@ class OtherServices implements ServiceSpread {
     const wanted = info.processors?.(options, running) ?? 1
     if (wanted === 1 || kernelAddressOf(options) !== null) return 1
     const reason =
-      this.node.config.audit !== undefined
+      auditOf(this.node.runtime) !== null
         ? 'only that one writes the audit log'
         : info.loadsCode === true && mounted.size > 0
           ? "only that one has the centre's packages"
@@ -100,14 +97,5 @@ class OtherServices implements ServiceSpread {
       )
     this.warned.add(reason)
     return 1
-  }
-
-  /** Only the first processor renews the certificate and fetches revocations. */
-  private shareCredentials(): void {
-    const credentials = credentialsOf(this.node.runtime)
-    if (credentials === null || credentials.onChange !== null) return
-    credentials.onChange = () =>
-      void this.processors.callOthers(FOLLOW_CREDENTIALS, credentials.state).catch(() => {})
-    credentials.onChange()
   }
 }

@@ -23,7 +23,7 @@ const READERS = {
   counters: countersOf,
   metrics: (share: NodeShare) => stackFamilies(share.node.runtime, countersOf(share)),
   copies: ({ node }: NodeShare) => node.runtime.arena.copies,
-  ports: ({ node }: NodeShare) => listeningPorts(node.runtime, node.config),
+  ports: ({ node }: NodeShare) => listeningPorts(node.runtime),
 }
 
 export type ReadingTopic = keyof typeof READERS

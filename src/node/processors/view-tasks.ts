@@ -4,7 +4,6 @@ import type { FilterTally } from '../../stack/inet/filter/filter.ts'
 import type { FilterTraceLine } from '../../stack/inet/filter/traces.ts'
 import { noteFallen } from '../../stack/streams/fallen.ts'
 import type { AnyQueue, Stream } from '../../stack/streams/index.ts'
-import { CallTally, callTallies } from '../../stack/transport/call-tally.ts'
 import { applySettings } from '../apply-settings.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { findFilter } from '../control/find-filter.ts'
@@ -74,7 +73,6 @@ export function serveView(share: NodeShare) {
     memory: (name, bytes) => processors.shared.memory(name, bytes),
     onFault: followFaults(share, changes),
   }
-  if (node.config.centre !== undefined) callTallies.set(runtime, new CallTally())
   serveReadings(share)
   processors.handle(INJECT, request =>
     streamNamed(share, request.stream) ? injectPackets(runtime, request) : null,

@@ -16,6 +16,18 @@ export interface MetricFamily {
   readonly samples: readonly Sample[]
 }
 
+export const one = (value: number): Sample[] => [{ labels: {}, value }]
+
+/** @param value - undefined if the node lacks that part */
+export function gauge(
+  name: string,
+  help: string,
+  value: number | boolean | Sample[] | undefined,
+): MetricFamily {
+  const samples = typeof value === 'object' ? value : value === undefined ? [] : one(Number(value))
+  return { name, help, type: 'gauge', samples }
+}
+
 const escapeHelp = (text: string): string => text.replace(/\\/g, '\\\\').replace(/\n/g, '\\n')
 const escapeValue = (text: string): string => escapeHelp(text).replace(/"/g, '\\"')
 

@@ -1,30 +1,17 @@
 /** The metrics of one node: what `GET /metrics` answers. */
 
-import { fullDisks, type NodeWithDisks } from '../../distributed/parts/store/node-state.ts'
-import { centre as centreService } from '../../distributed/service/centre/declaration.ts'
-import { NODE_TROUBLES } from '../../distributed/service/centre/protocol/overview.ts'
-import { store as storeService } from '../../distributed/service/store/declaration.ts'
-import type { HeldCredentials } from '../../distributed/trust/certificates/held-credentials.ts'
-import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
 import { addCounter } from '../../stack/base/counters.ts'
 import { lostLogLines } from '../../stack/host/process-log.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
-import { trustOf } from '../../stack/transport/trust.ts'
 import type { PartCounters } from '../network/network.ts'
 import { describePlumbing, type StreamView } from '../plumbing/plumbing.ts'
-import { formatMetrics, type MetricFamily, type Sample } from './metrics.ts'
+import { formatMetrics, gauge, type MetricFamily, one, type Sample } from './metrics.ts'
 
 interface MetricsSource {
   readonly name: string
   readonly version: string
   readonly uptimeSeconds: number
   readonly gauges?: readonly MetricFamily[]
-}
-
-/** The parts of a node on whose state an operator sets alerts. */
-interface WatchedNode extends NodeWithDisks {
-  readonly config: { readonly trust?: object | undefined }
-  certificateProblem(): object | null
 }
 
 /** @param all - the {@link stackFamilies} of each processor, which are added up */
@@ -45,50 +32,6 @@ export function stackFamilies(runtime: Runtime, network: PartCounters): MetricFa
     ...arenaFamilies(runtime),
     ...plumbingFamilies(streams, network),
     networkFamily(network),
-  ]
-}
-
-const one = (value: number): Sample[] => [{ labels: {}, value }]
-
-/** @param value - undefined if the node lacks that part */
-function gauge(name: string, help: string, value: number | boolean | Sample[] | undefined): MetricFamily {
-  const samples = typeof value === 'object' ? value : value === undefined ? [] : one(Number(value))
-  return { name, help, type: 'gauge', samples }
-}
-
-export function stateGauges(node: WatchedNode): MetricFamily[] {
-  const trust = node.config.trust && (trustOf(node.runtime) as TlsTrust | null)
-  const untilMs = (trust?.credentials as HeldCredentials | undefined)?.ownUntilMs ?? null
-  const server = node.services.find(storeService)?.running.server
-  const store = server !== undefined && 'leadership' in server ? server.leadership : undefined
-  const centre = node.services.find(centreService)?.running
-  const { nodes, upgrade } = centre?.term?.fleet() ?? {}
-  const troubled = NODE_TROUBLES.map(trouble => ({
-    labels: { trouble },
-    value: nodes?.filter(({ troubles }) => troubles.some(each => each.trouble === trouble)).length ?? 0,
-  }))
-  return [
-    gauge(
-      'putnext_certificate_expiry_timestamp_seconds',
-      "First end of a certificate in the node's chain.",
-      untilMs === null ? [] : untilMs / 1_000,
-    ),
-    gauge(
-      'putnext_certificate_valid',
-      'Whether it is neither expired nor revoked.',
-      untilMs === null ? [] : node.certificateProblem() === null,
-    ),
-    gauge('putnext_disk_full', 'Whether the store or the audit log has no room.', fullDisks(node).length > 0),
-    gauge('putnext_store_has_leader', 'Whether this member knows a leader.', store?.hasLeader),
-    gauge('putnext_store_is_leader', 'Whether this member leads.', store?.isLeader),
-    gauge('putnext_centre_active', 'Whether this centre is the active one.', centre && centre.term !== null),
-    gauge('putnext_centre_nodes', 'Nodes that the centre knows.', nodes?.length),
-    gauge('putnext_centre_troubled_nodes', 'Nodes by their state in "centre status".', nodes && troubled),
-    gauge(
-      'putnext_upgrade_state',
-      'The upgrade that runs, or else the last one; always 1.',
-      upgrade ? [{ labels: { package: upgrade.name, state: upgrade.state }, value: 1 }] : [],
-    ),
   ]
 }
 

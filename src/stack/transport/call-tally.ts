@@ -1,13 +1,10 @@
 /** The sum of the calls that all RPC servers of a stack have served, from which a managed node reports its error rate. */
 
-import type { ServerCounter } from '../../distributed/rpc/server-settings.ts'
 import { sharedTable } from '../base/shared-table.ts'
 import type { Runtime } from '../streams/runtime.ts'
 
-type ServerCounters = Readonly<Record<ServerCounter, number>>
-
 /** Answers that a bad version of a server causes. A caller that lacks a right is not among them. */
-const FAILURES: readonly ServerCounter[] = [
+const FAILURES = [
   'system-err',
   'garbage-args',
   'proc-unavail',
@@ -15,7 +12,9 @@ const FAILURES: readonly ServerCounter[] = [
   'shed-queue-full',
   'shed-deadline',
   'shed-replies-full',
-]
+] as const
+
+type ServerCounters = Readonly<Record<'calls' | (typeof FAILURES)[number], number>>
 
 /** The calls that one service or RPC program has handled since it started. */
 export interface ServiceCalls {

@@ -3,6 +3,7 @@
 import type { LabPart } from '../../../lab/part.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { placeWithTicket } from '../trust/ticket/ticket-place.ts'
+import { auditInNode } from './in-node.ts'
 import { auditSchema } from './options.ts'
 
 declare module '../../../node/config/schema.ts' {
@@ -19,9 +20,12 @@ declare module '../../../node/services/declaration.ts' {
   }
 }
 
+export type * from './in-node.ts'
+
 export const auditPart: LabPart = {
   name: 'audit',
   order: 20,
+  ...auditInNode,
   keys: { audit: auditSchema },
   keysBefore: 'services',
   check({ audit, trust }, say) {

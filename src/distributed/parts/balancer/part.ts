@@ -2,7 +2,7 @@
 
 import type { LabPart } from '../../../lab/part.ts'
 import { balancer } from '../../service/balancer/declaration.ts'
-import type { BalancerStatus } from '../../service/balancer/service.ts'
+import type { BalancerService, BalancerStatus } from '../../service/balancer/service.ts'
 import type { FarmRequest } from './control-farm.ts'
 
 declare module '../../../node/config/services.ts' {
@@ -19,9 +19,21 @@ declare module '../../../node/control/client.ts' {
   }
 }
 
+declare module '../../../node/node.ts' {
+  interface Node {
+    /** The node's load balancer service; null if none is configured. */
+    readonly balancer: BalancerService | null
+  }
+}
+
 export const balancerPart: LabPart = {
   name: 'balancer',
   order: 90,
+  members: {
+    get balancer() {
+      return this.services.find(balancer)?.running.service ?? null
+    },
+  },
   services: { balancer },
   effects: {
     harmless: [

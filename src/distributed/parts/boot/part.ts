@@ -3,6 +3,7 @@
 import type { LabPart } from '../../../lab/part.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { boot } from '../../service/boot/declaration.ts'
+import type { BootService } from '../../service/boot/service.ts'
 
 declare module '../../../node/config/services.ts' {
   interface Services {
@@ -10,9 +11,20 @@ declare module '../../../node/config/services.ts' {
   }
 }
 
+declare module '../../../node/node.ts' {
+  interface Node {
+    readonly boot: BootService | null
+  }
+}
+
 export const bootPart: LabPart = {
   name: 'boot',
   order: 120,
+  members: {
+    get boot() {
+      return this.services.find(boot)?.running.service ?? null
+    },
+  },
   services: { boot },
   effects: {
     writes: ['services.boot.directory'],

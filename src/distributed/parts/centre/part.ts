@@ -3,6 +3,7 @@ import type { LabPart } from '../../../lab/part.ts'
 import { centre } from '../../service/centre/declaration.ts'
 import { COMMANDS_RULE } from '../../service/centre/protocol/settings.ts'
 import { CENTRE_KEYS_RULE } from '../../store/protocol/port.ts'
+import { centreInNode } from './in-node.ts'
 import { centreSchema } from './options.ts'
 
 declare module '../../../node/config/schema.ts' {
@@ -44,9 +45,12 @@ declare module '../../../node/services/option-effects.ts' {
   }
 }
 
+export type * from './in-node.ts'
+
 export const centrePart: LabPart = {
   name: 'centre',
   order: 100,
+  ...centreInNode,
   keys: { centre: centreSchema },
   keysBefore: 'trust',
   aroundServices: node => ({

@@ -1,5 +1,6 @@
 /** Members of a cluster, and the work that they share. */
 import type { LabPart } from '../../../lab/part.ts'
+import type { Member } from '../../cluster/member.ts'
 import { jobs } from '../../service/jobs/declaration.ts'
 import { mapreduce } from '../../service/mapreduce/declaration.ts'
 import { member } from '../../service/member/declaration.ts'
@@ -44,9 +45,21 @@ declare module '../../../node/services/declaration.ts' {
   }
 }
 
+declare module '../../../node/node.ts' {
+  interface Node {
+    /** This node as a member of its cluster; null if the configuration names none. */
+    readonly member: Member | null
+  }
+}
+
 export const clusterPart: LabPart = {
   name: 'cluster',
   order: 80,
+  members: {
+    get member() {
+      return this.services.find(member)?.running.member ?? null
+    },
+  },
   keys: { cluster: clusterSchema },
   keysBefore: 'trust',
   complete: config => ({ ...config, services: inCluster(config.services, config.cluster) }),

@@ -1,5 +1,6 @@
 /** Elections, fallacies and attacks, for teaching. */
 import type { LabPart } from '../../../lab/part.ts'
+import type { ElectionServer } from '../../lecture/election/server.ts'
 import { election } from '../../service/election/declaration.ts'
 
 declare module '../../../node/config/services.ts' {
@@ -8,9 +9,21 @@ declare module '../../../node/config/services.ts' {
   }
 }
 
+declare module '../../../node/node.ts' {
+  interface Node {
+    /** The node's election server; null if none is configured. */
+    readonly election: ElectionServer | null
+  }
+}
+
 export const lecturePart: LabPart = {
   name: 'lecture',
   order: 50,
+  members: {
+    get election() {
+      return this.services.find(election)?.running.server ?? null
+    },
+  },
   services: { election },
   effects: {
     writes: ['services.election.directory', 'services.election.name'],

@@ -2,6 +2,7 @@
 import type { LabPart } from '../../../lab/part.ts'
 import { names } from '../../service/naming/declaration.ts'
 import { dns } from '../../service/naming/dns/declaration.ts'
+import type { Names } from '../../service/naming/names.ts'
 
 declare module '../../../node/config/services.ts' {
   interface Services {
@@ -17,9 +18,27 @@ declare module '../../../node/control/client.ts' {
   }
 }
 
+declare module '../../../node/node.ts' {
+  interface Node {
+    /** Services by name; null if the configuration has no `services.names`. */
+    readonly names: Names | null
+    /** Resolves once other nodes can find the announced services. Their store may start later than this node. */
+    announced(): Promise<void>
+  }
+}
+
 export const namingPart: LabPart = {
   name: 'naming',
   order: 70,
+  members: {
+    get names() {
+      return this.services.find(names)?.running.names ?? null
+    },
+    async announced() {
+      await this.serving()
+      await this.services.find(names)?.running.announced
+    },
+  },
   services: { names, dns },
   effects: { harmless: ['services.dns.domain'] },
   routes: [

@@ -1,6 +1,7 @@
 /** Remote procedure calls and rpcbind. */
 
 import type { LabPart } from '../../../lab/part.ts'
+import { rpcmod } from '../../rpc/rpcmod.ts'
 import { rpcbind } from '../../service/rpcbind/declaration.ts'
 import type { RpcOptions } from './control-rpc.ts'
 import type { RpcCallLine } from './rpc-calls.ts'
@@ -24,6 +25,7 @@ declare module '../../../node/control/client.ts' {
 export const rpcPart: LabPart = {
   name: 'rpc',
   order: 30,
+  builtinModules: [rpcmod],
   services: { rpcbind },
   routes: [
     {

@@ -4,6 +4,7 @@ import { etcd } from '../../service/etcd/declaration.ts'
 import { store } from '../../service/store/declaration.ts'
 import { witness } from '../../service/witness/declaration.ts'
 import { RAFT_RULE } from '../../store/protocol/port.ts'
+import { storeInNode } from './in-node.ts'
 
 declare module '../../../node/config/services.ts' {
   interface Services {
@@ -13,9 +14,12 @@ declare module '../../../node/config/services.ts' {
   }
 }
 
+export type * from './in-node.ts'
+
 export const storePart: LabPart = {
   name: 'store',
   order: 40,
+  ...storeInNode,
   services: { witness, store, etcd },
   effects: {
     writes: ['services.store.directory', 'services.witness.directory'],

@@ -2,13 +2,14 @@
 
 import type { NodeConfig } from '../../../node/config/config.ts'
 import { configured, portsOf } from '../../../node/config/services.ts'
-import { ANYONE, callersOf, listeningPorts, type PortAccess } from '../../../node/control/port-access.ts'
+import { ANYONE, listeningPorts, type PortAccess } from '../../../node/control/port-access.ts'
 import type { Node } from '../../../node/node.ts'
-import type { CertificateProblem } from '../../../node/node-types.ts'
 import type { ServiceInfo } from '../../../node/services/declaration.ts'
 import { kernelAddressOf } from '../../../node/services/kernel-options.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
 import type { TlsTrust } from '../../trust/tls/enable.ts'
+import type { CertificateProblem } from './own-certificate.ts'
+import { DEFAULT_CALLERS, withDefaultRules } from './trust-rules.ts'
 
 export type { PortAccess }
 
@@ -33,12 +34,16 @@ export interface NodeAccess {
 /** A certificate is near its end in the last fifth of its life, when a renewal is overdue, but no earlier than this. */
 const WARN_MS_MAX = 30 * 86_400_000
 
+const callersOf = (config: NodeConfig, service: string): readonly string[] =>
+  new Map(Object.entries(withDefaultRules(config.services, config.trust?.allow))).get(service) ??
+  DEFAULT_CALLERS
+
 export async function describeAccess(node: Node): Promise<NodeAccess> {
   const { config } = node
   const declared = declaredPorts(config)
-  const others = ((await node.whole?.ports()) ?? listeningPorts(node.runtime, config)).filter(
-    one => !declared.some(({ protocol, port }) => protocol === one.protocol && port === one.port),
-  )
+  const others = ((await node.whole?.ports()) ?? listeningPorts(node.runtime))
+    .filter(one => !declared.some(({ protocol, port }) => protocol === one.protocol && port === one.port))
+    .map(one => (one.state === 'sealed' ? { ...one, callers: callersOf(config, one.service) } : one))
   return {
     trust: config.trust !== undefined,
     ports: [...declared, ...others.map(one => named(one, declared, config)), ...forwardedPorts(config)],

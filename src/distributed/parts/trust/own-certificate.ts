@@ -1,12 +1,19 @@
 /** Reports that peers refuse a node's own certificate, which the node would otherwise not notice. */
 
-import type { CertificateProblem } from '../../../node/node-types.ts'
 import { after, seconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { CertificateError } from '../../trust/certificates/faults.ts'
 import type { HeldCredentials } from '../../trust/certificates/held-credentials.ts'
 import { FILE_POLL_SECONDS } from '../../trust/certificates/watched-files.ts'
+
+/** The reason why peers refuse a node's own certificate. */
+export interface CertificateProblem {
+  /** `revoked`, `expired`, … */
+  readonly fault: string
+  readonly message: string
+  readonly hint: string
+}
 
 const REVOKED_HINT =
   'peers refuse this node: get a code with "putnext ca code", join again with "putnext node join", and restart the node'

@@ -5,6 +5,7 @@ import { authority } from '../../service/authority/declaration.ts'
 import { readKeyWord } from '../../trust/signatures/key-word.ts'
 import type { SignedCode } from '../../trust/signatures/signed-code.ts'
 import { gateHooks } from './gate-hooks.ts'
+import { trustInNode } from './in-node.ts'
 import { trustSchema } from './options.ts'
 import { checkRules } from './trust-rules.ts'
 
@@ -30,9 +31,12 @@ declare module '../../../node/control/client.ts' {
   }
 }
 
+export type * from './in-node.ts'
+
 export const trustPart: LabPart = {
   name: 'trust',
   order: 10,
+  ...trustInNode,
   keys: { trust: trustSchema },
   keysBefore: 'services',
   check: checkRules,

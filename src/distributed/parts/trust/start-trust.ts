@@ -4,16 +4,18 @@
  */
 import { resolve } from 'node:path'
 import type { ServicesConfig } from '../../../node/config/services.ts'
+import type { ProgramNode } from '../../../node/processors/program-tasks.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { HostMachine } from '../../../stack/machine/host.ts'
 import type { Machine } from '../../../stack/machine/machine.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { trustOf } from '../../../stack/transport/trust.ts'
 import { signCalls } from '../../trust/audit/call-signer.ts'
 import type { CredentialFiles } from '../../trust/certificates/files.ts'
 import { type CredentialState, HeldCredentials } from '../../trust/certificates/held-credentials.ts'
 import { isPem } from '../../trust/certificates/pem.ts'
 import { readOwnCredentials, watchCredentials } from '../../trust/certificates/watched-files.ts'
-import { enableTrust } from '../../trust/tls/enable.ts'
+import { enableTrust, type TlsTrust } from '../../trust/tls/enable.ts'
 import { knownCall } from '../audit/calls.ts'
 import type { TrustConfig } from './options.ts'
 import { logCertificateProblems } from './own-certificate.ts'
@@ -56,11 +58,14 @@ export function startTrust(
   return credentials
 }
 
-/** Starts `trust` on a further processor, with the credentials of the first. Its rules come with its services. */
-export function followTrust(runtime: Runtime, state: CredentialState): void {
+/** Starts `trust` on a further processor, with the credentials of the first, or changes its rules. */
+export function followTrust({ runtime, config }: ProgramNode, state: CredentialState): void {
+  const allow = withDefaultRules(config.services, config.trust?.allow)
+  const trust = trustOf(runtime) as TlsTrust | null
+  if (trust !== null) return trust.setRules(allow)
   const credentials = new HeldCredentials({ roots: state.roots, wallMs: runtime.wallMs })
   credentials.follow(state)
-  useCredentials(runtime, credentials, {})
+  useCredentials(runtime, credentials, allow)
 }
 
 function useCredentials(runtime: Runtime, credentials: HeldCredentials, allow: TrustConfig['allow']): void {

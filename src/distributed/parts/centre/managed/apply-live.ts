@@ -1,13 +1,14 @@
 /** Brings a running node to another configuration, for the keys that `changedKeys` calls live. */
 
+import type { ConfiguredParts } from '../../../../node/apply-settings.ts'
 import { applySettings, hasKey } from '../../../../node/apply-settings.ts'
 import type { NodeConfig } from '../../../../node/config/config.ts'
+import { isSameButModules } from '../../../../node/links/link-modules.ts'
 import { takeOver } from '../../../../node/take-over.ts'
 import { trustOf } from '../../../../stack/transport/trust.ts'
 import type { TlsTrust } from '../../../trust/tls/enable.ts'
 import { withDefaultRules } from '../../trust/trust-rules.ts'
-import { isSameButModules } from './live-keys.ts'
-import type { ManagedNode, NodeParts } from './node-parts.ts'
+import type { ManagedNode } from './node-parts.ts'
 
 /**
  * Parts of the node that the keys do not concern stay as they are, with changes that were made by hand.
@@ -15,7 +16,7 @@ import type { ManagedNode, NodeParts } from './node-parts.ts'
  */
 export async function applyLive(
   node: ManagedNode,
-  parts: NodeParts,
+  parts: ConfiguredParts,
   config: NodeConfig,
   keys: readonly string[],
 ): Promise<void> {

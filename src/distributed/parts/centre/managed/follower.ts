@@ -5,6 +5,7 @@
 
 import { configured } from '../../../../node/config/services.ts'
 import { ownAddress } from '../../../../node/network/live-addresses.ts'
+import type { NodeStart } from '../../../../node/steps.ts'
 import { takeOver } from '../../../../node/take-over.ts'
 import { backoff, pause } from '../../../../stack/base/delay.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -24,7 +25,7 @@ import { healthOf, recentCrashes, shortened } from './health.ts'
 import type { FailureCode, Keeping } from './image.ts'
 import { changedKeys, withKeys } from './live-keys.ts'
 import { managedConfig } from './managed-config.ts'
-import type { FollowerStatus, ManagedNode, NodeFollower, NodeParts } from './node-parts.ts'
+import type { FollowerStatus, ManagedNode, NodeFollower } from './node-parts.ts'
 
 /** Pause after a failed call, in ms. It doubles with each failure in a row, and a random half of it is left out. */
 const PAUSE_MS_MIN = 100
@@ -39,7 +40,7 @@ const reasonOf = (error: unknown): string => shortened(error instanceof Error ? 
 export class CentreFollower implements NodeFollower {
   readonly serving: Promise<void>
   private readonly node: ManagedNode
-  private readonly parts: NodeParts
+  private readonly parts: NodeStart
   private keeper: Keeping
   private readonly settings: CentreConfig
   private readonly host: SocketHost
@@ -60,7 +61,7 @@ export class CentreFollower implements NodeFollower {
   })
   private readonly trial = new Timer(() => this.overdue())
 
-  private constructor(node: ManagedNode, parts: NodeParts, keeper: Keeping, host: SocketHost) {
+  private constructor(node: ManagedNode, parts: NodeStart, keeper: Keeping, host: SocketHost) {
     this.node = node
     this.parts = parts
     this.keeper = keeper
@@ -76,7 +77,7 @@ export class CentreFollower implements NodeFollower {
   /** Also starts the services if the centre may depend on them. @throws StackError */
   static async open(
     node: ManagedNode,
-    parts: NodeParts,
+    parts: NodeStart,
     keeper: Keeping | undefined,
   ): Promise<CentreFollower> {
     if (keeper === undefined)

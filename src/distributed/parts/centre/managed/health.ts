@@ -1,11 +1,12 @@
 /** The health that a managed node reports. An upgrade compares it before and after each stage. */
 
+import type { ConfiguredParts } from '../../../../node/apply-settings.ts'
 import { linkState } from '../../../../node/links/link-status.ts'
 import { fallenOn } from '../../../../stack/streams/fallen.ts'
 import { callTallies, type ServiceCalls } from '../../../../stack/transport/call-tally.ts'
 import { type Health, type RecentCrashes, SERVICES_MAX } from '../../../service/centre/protocol/messages.ts'
 import type { Crash, Keeping } from './image.ts'
-import type { ManagedNode, NodeParts } from './node-parts.ts'
+import type { ManagedNode } from './node-parts.ts'
 
 const PROBLEMS_MAX = 16
 /** Longest sentence in a report, in characters. */
@@ -25,7 +26,7 @@ export function recentCrashes(crashes: readonly Crash[], wallMs: number): Recent
 /** @param known - problems that the caller knows of */
 export function healthOf(
   node: ManagedNode,
-  { services }: NodeParts,
+  { services }: ConfiguredParts,
   known: readonly string[],
   keeper: Keeping,
 ): Health {

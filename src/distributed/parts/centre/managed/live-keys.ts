@@ -4,6 +4,7 @@ import type { NodeConfig } from '../../../../node/config/config.ts'
 import { contradictions } from '../../../../node/config/meaning.ts'
 import { declaredServices } from '../../../../node/config/services.ts'
 import { isGiven } from '../../../../node/links/given-addresses.ts'
+import { isSameButModules } from '../../../../node/links/link-modules.ts'
 import { kernelAddressOf } from '../../../../node/services/kernel-options.ts'
 
 /** Keys of a node file, as `hosts` or `services.echo`. */
@@ -58,9 +59,6 @@ function isLive(key: string, before: NodeConfig, after: NodeConfig): boolean {
 const routesAwaitAddresses = (before: NodeConfig, { links, routes }: NodeConfig): boolean =>
   routes.length > 0 &&
   links.some(link => isGiven(link) && !before.links.some(old => isSameButModules(old, link)))
-
-export const isSameButModules = (one: object, other: object): boolean =>
-  isDeepStrictEqual({ ...one, modules: [] }, { ...other, modules: [] })
 
 function isLiveService(name: string, ...configs: NodeConfig[]): boolean {
   return configs.every(({ services }) => {

@@ -1,9 +1,7 @@
-/** The insides of a node that its follower may change. */
+/** A node as its follower sees it, and the follower as the node sees it. */
 
-import type { ConfiguredParts } from '../../../../node/apply-settings.ts'
 import type { NodeConfig } from '../../../../node/config/config.ts'
 import type { ChangingNode } from '../../../../node/take-over.ts'
-import type { Machine } from '../../../../stack/machine/machine.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import type { NodeFile, RecentCrashes } from '../../../service/centre/protocol/messages.ts'
 
@@ -17,13 +15,6 @@ export interface ManagedNode extends ChangingNode, SocketHost {
     confirmLinks(): Promise<void>
   } | null
   certificateProblem(): { readonly message: string } | null
-}
-
-export interface NodeParts extends ConfiguredParts {
-  readonly version: string
-  readonly machine: Machine
-  /** Starts the services of the current configuration. Call it once. */
-  startServices(): Promise<void>
 }
 
 /** The part `centre` of a managed node's status. */

@@ -1,0 +1,76 @@
+/** What a part adds to a `Node`: steps at named places of its start and end, members, and facts about its state. */
+import type { Machine } from '../stack/machine/machine.ts'
+import type { ConfiguredParts } from './apply-settings.ts'
+import { givenParts, type Part, whenGiven } from './given-parts.ts'
+import type { NodeOptions, NodeStatus } from './node-types.ts'
+import type { MetricFamily } from './status/metrics.ts'
+
+/** The insides of a node that the steps of its start may use. */
+export interface NodeStart extends ConfiguredParts {
+  readonly options: NodeOptions
+  readonly version: string
+  readonly machine: Machine
+  /** Starts the services of the current configuration. Call it once. */
+  startServices(): Promise<void>
+}
+
+/** A step that has nothing to do returns no promise, so that the node goes on in the same turn. */
+type Work = Promise<void> | undefined
+
+/**
+ * The places, in the order in which `Node.setUp` and `Node.end` reach them. Further processors have only those of the
+ * end, and so has a node whose start fails early.
+ */
+export interface Steps<Node> {
+  /** Filter, links and routes are there. */
+  beforeServices?(node: Node, start: NodeStart): Work
+  /** The first part that returns a promise decides when the services start, and calls `start.startServices`. */
+  insteadOfServices?(node: Node, start: NodeStart): Work
+  /** Programs in other processes cannot connect yet. */
+  afterServices?(node: Node, start: NodeStart): Work
+  started?(node: Node): void
+  /** `Node.serving` waits for it. */
+  serving?(node: Node): Work
+  /** Nothing is closed yet. */
+  ending?(node: Node): void
+  /** The network is still there. @param delivers - false if the node is killed */
+  servicesClosed?(node: Node, delivers: boolean): Work
+}
+
+export interface StepsPart<Node> extends Part {
+  readonly steps?: Steps<Node>
+  /** Methods, getters and initial values of fields. The part also adds their types to the interface `Node`. */
+  readonly members?: Partial<Node> & ThisType<Node>
+  /** Its fields of `GET /status`. */
+  status?(node: Node): Partial<NodeStatus>
+  /** Its metrics on which an operator sets alerts. */
+  gauges?(node: Node): MetricFamily[]
+}
+
+type Place = keyof Steps<unknown>
+type ArgumentsAt<At extends Place> = Parameters<NonNullable<Steps<unknown>[At]>>
+
+/** Begins the step of each part in turn, and yields those for which the caller must wait before the next. */
+export function* stepsAt<At extends Place>(place: At, ...given: ArgumentsAt<At>): Generator<Promise<void>> {
+  for (const { steps } of givenParts<StepsPart<unknown>>()) {
+    const work = (steps?.[place] as ((...all: unknown[]) => Work) | undefined)?.(...given)
+    if (work !== undefined) yield work
+  }
+}
+
+/** Runs the steps of a place at which the node does not wait. */
+export function runSteps(place: 'started' | 'ending', node: unknown): void {
+  for (const { steps } of givenParts<StepsPart<unknown>>()) steps?.[place]?.(node)
+}
+
+/** Adds the members of the parts, as soon as these are given. */
+export function addMembers(prototype: object): void {
+  whenGiven<StepsPart<object>>(parts => {
+    for (const part of parts)
+      for (const [name, member] of Object.entries(Object.getOwnPropertyDescriptors(part.members ?? {}))) {
+        if (name in prototype)
+          throw new Error(`the part ${part.name} adds the member ${name}, which a node has`)
+        Object.defineProperty(prototype, name, { ...member, enumerable: false })
+      }
+  })
+}
