@@ -63,7 +63,7 @@ export type JournalEntry =
   | { readonly kind: 'fault'; readonly what: string; readonly value: unknown; readonly us?: number }
 
 /** The settings that take effect only when a node starts. Other changes are applied to the running node. */
-export type NodeStart = Omit<LabNode, 'dependsOn' | 'power'>
+export type NodeStart = Omit<LabNode, 'dependsOn'>
 
 /** Called after each entry is written, so that a test can kill the command there. */
 export type JournalHook = (entry: JournalEntry) => void

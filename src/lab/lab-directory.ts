@@ -11,7 +11,6 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { joinedPlace } from '../distributed/parts/trust/lab-renewal.ts'
 import { PORT_SUFFIX, stateDirectory } from '../node/control/state-dir.ts'
 import { StackError } from '../stack/base/errors.ts'
 import { NETNS_DIRECTORY } from '../stack/host/namespace.ts'
@@ -165,14 +164,11 @@ export class LabDirectory {
     for (const file of [2 * link, 2 * link + 1]) rmSync(join(this.memory, String(file)), { force: true })
   }
 
-  /** Removes the files of a node that is gone. */
+  /** Removes the files of a node that is gone: all that are called `NODE.*`, also those of parts. */
   removeNode(node: string): void {
-    const { control, ipc } = this.sockets(node)
-    const { resolv } = this.namesOf(node)
-    const { certificate, key } = this.trustFiles(node)
-    for (const path of [control, ipc, resolv, certificate, key, this.nodeFile(node), this.log(node)])
-      rmSync(path, { force: true })
-    rmSync(joinedPlace(control).directory, { recursive: true, force: true })
+    for (const name of this.exists ? readdirSync(this.path) : [])
+      if (name.startsWith(`${node}.`) && name !== TOPOLOGY)
+        rmSync(join(this.path, name), { recursive: true, force: true })
   }
 
   get hasMemory(): boolean {

@@ -7,6 +7,7 @@ import { StackError } from '../stack/base/errors.ts'
 import { parseJson } from '../stack/base/json.ts'
 import { listenOnSocket } from '../stack/host/socket-file.ts'
 import type { Topology } from './file/topology.ts'
+import type { InprocShare } from './inproc/shares.ts'
 import type { WireStatus } from './inproc/wire-faults.ts'
 import { WHOLE_LAB } from './lab-client.ts'
 import type { LabDirectory } from './lab-directory.ts'
@@ -15,8 +16,7 @@ import type { LabWatch } from './lab-watch.ts'
 /** The interface of a single-process lab for other commands. */
 export interface LiveLab {
   readonly topology: Topology
-  /** The authority of a lab with `trust`. */
-  readonly authority?: { save(directory: LabDirectory): void } | null
+  readonly shares: readonly InprocShare[]
   readonly watch: LabWatch
   /** Virtual seconds per real second, which may be changed. Absent or null in real time. */
   pace?: number | null

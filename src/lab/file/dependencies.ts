@@ -1,5 +1,5 @@
 /** In which order nodes start and end. */
-import { anyService } from './service-places.ts'
+import { givenParts, type Part } from '../../node/given-parts.ts'
 import type { LabNode } from './topology.ts'
 
 /** @returns the names along a cycle, the first again at the end; null if there is no cycle */
@@ -37,15 +37,13 @@ export function startingWaves(nodes: readonly LabNode[]): LabNode[][] {
   return waves
 }
 
-/**
- * A node's rank in the shutdown order, lowest first. Nodes that use another node's store end early: they need the
- * store, and the path to it, to remove their entries (such as names and service state).
- */
-export function endingTurn({ services, cluster }: Pick<LabNode, 'services' | 'cluster'>): 0 | 1 | 2 {
-  const usesStore =
-    (cluster !== undefined && anyService(services, 'usesClusterStore')) ||
-    Object.values(services).some(service => typeof service === 'object' && Object.hasOwn(service, 'store'))
-  if (!usesStore) return 2
-  // A node that also hosts a store ends later, since other nodes may depend on it.
-  return Object.hasOwn(services, 'store') ? 1 : 0
+/** A node's rank in the shutdown order, lowest first. */
+type EndingTurn = 0 | 1 | 2
+
+export interface EndingPart extends Part {
+  /** A low rank for a node that needs others in order to end. */
+  endingTurn?(node: Omit<LabNode, 'dependsOn'>): EndingTurn
 }
+
+export const endingTurn = (node: Omit<LabNode, 'dependsOn'>): number =>
+  Math.min(2, ...givenParts<EndingPart>().map(part => part.endingTurn?.(node) ?? 2))

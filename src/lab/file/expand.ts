@@ -1,6 +1,5 @@
 /** Fills in what a lab file omits (addresses, interface names, defaults) and reports inconsistencies. */
 
-import { nodeTrustOf, strayRules } from '../../distributed/parts/trust/lab-trust.ts'
 import { suggestion } from '../../stack/base/did-you-mean.ts'
 import { MTU_DEFAULT } from '../../stack/base/wire.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
@@ -104,7 +103,6 @@ function expand(input: LabInput, mode: LabMode, numbers: Numbers): Expanded {
         ['links', place, 'modules'],
         'a kernel is between the ends: write "ethernet: true" into the lab file',
       )
-  for (const [rule, message] of strayRules(input.trust, nodes)) complain(['trust', 'allow', rule], message)
   checkNodes(topology, complain)
   checkAddresses(topology, complain)
   checkImpairments(topology, places, complain)
@@ -146,10 +144,6 @@ function expandNode(
   )
   const dns = node.dns ?? defaults.dns
   const services = node.services ?? (isStack ? (defaults.services ?? {}) : {})
-  const trust = node.kind === 'switch' ? null : nodeTrustOf(services, input.trust, node.trust)
-  for (const [rule, message] of strayRules(node.trust, [{ services }]))
-    complain(['nodes', name, 'trust', 'allow', rule], message)
-  if (node.kind === 'switch' && node.trust) complain(['nodes', name, 'trust'], 'a switch has no certificate')
   return {
     name,
     kind: node.kind,
@@ -164,10 +158,6 @@ function expandNode(
     ...(node.silent === undefined ? {} : { silent: node.silent }),
     ...(node.forward === undefined ? {} : { forward: node.forward }),
     ...(dns === undefined || node.kind === 'switch' ? {} : { dns }),
-    ...(trust === null ? {} : { trust }),
-    ...(node.trust === false && input.trust
-      ? { allowAfterJoin: nodeTrustOf(services, input.trust)!.allow }
-      : {}),
     ipc: node.ipc ?? (isStack && defaults.ipc === true),
     ...(node.ports === undefined ? {} : { ports: node.ports }),
     exec: node.exec ?? [],

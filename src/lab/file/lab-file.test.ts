@@ -410,7 +410,7 @@ function withExtensions(schema: unknown): unknown {
 
 describe('lab/schema', () => {
   it('the committed JSON Schema is the one of the code (npx vitest run src/lab -u writes it anew)', async () => {
-    const schema = withExtensions(toJsonSchema(labSchema, { errorMode: 'ignore', typeMode: 'input' }))
+    const schema = withExtensions(toJsonSchema(labSchema(), { errorMode: 'ignore', typeMode: 'input' }))
     await expect(`${JSON.stringify(schema, null, 2)}\n`).toMatchFileSnapshot(
       '../../../docs/reference/lab.schema.json',
     )

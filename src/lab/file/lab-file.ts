@@ -11,6 +11,7 @@ import type { Complaint } from './complaints.ts'
 import { expandLab } from './expand.ts'
 import { placeLinkModules, placeModules } from './modules.ts'
 import { checkNodes } from './node-check.ts'
+import { passedIn } from './part-settings.ts'
 import { spellOutRanges } from './ranges.ts'
 import { type LabInput, labSchema } from './schema.ts'
 import { placeServices } from './service-places.ts'
@@ -97,7 +98,10 @@ export async function checkOwnOptions(path: string, { nodes }: Topology): Promis
  * `defaults` for services that a node inherits from there.
  */
 function inputOf(file: ConfigFile): { input: LabInput; refuse(complaints: readonly Complaint[]): void } {
-  const written = file.check(labSchema, servicesInLab())
+  const written = file.check(labSchema(), servicesInLab())
+  // The node's own check gets passed keys as they are written, not as this one has converted them.
+  for (const [name, node] of Object.entries((file.value as LabInput).nodes))
+    Object.assign(written.nodes[name] ?? {}, passedIn(node))
   const ofRanges: Complaint[] = []
   const { input, asWritten } = spellOutRanges(
     written,

@@ -12,6 +12,8 @@ import { inprocConfigOf, wiresOf } from '../inproc/inproc-wiring.ts'
 import type { Complaint } from './complaints.ts'
 import { ethernetConfigOf } from './ethernet.ts'
 import { nodeConfigOf } from './node-file.ts'
+import { forTrial } from './part-settings.ts'
+import { isLabWide } from './schema.ts'
 import { type LabNode, linksOf, type Topology } from './topology.ts'
 
 /** Maps the node file keys that come from a lab file to their names in the lab file. */
@@ -30,42 +32,30 @@ const LOOPBACK_ROUTES = 2
 export function checkNodes(topology: Topology): Complaint[] {
   if (topology.mode === 'netns') {
     const stacks = topology.nodes.filter(node => node.kind !== 'linux')
-    return stacks.flatMap(node =>
-      checkNode(node, () => checkedFile(withTrust(node, nodeConfigOf(topology, node, SOCKETS)))),
-    )
+    return stacks.flatMap(node => checkNode(node, () => checkedFile(nodeConfigOf(topology, node, SOCKETS))))
   }
   const wires = wiresOf(topology)
   return topology.nodes.flatMap(node => {
     const tooMany = checkWires(topology, node)
     if (tooMany !== null) return [tooMany]
-    return checkNode(node, () =>
-      checkedRoutes(withTrust(node, inprocConfigOf(topology, node, wires, SOCKETS))),
-    )
+    return checkNode(node, () => checkedRoutes(inprocConfigOf(topology, node, wires, SOCKETS)))
   })
 }
 
-/** Yields the configuration of each stack, without the certificates that the lab issues only when it comes up. */
+/** Yields the configuration of each stack, without what parts add only when the lab comes up. */
 export function* trialConfigs(topology: Topology): Generator<NodeConfig> {
   const wires = topology.mode === 'netns' ? null : wiresOf(topology)
   const inNamespace = topology.ethernet ? ethernetConfigOf : nodeConfigOf
   for (const node of topology.nodes.filter(({ kind }) => kind !== 'linux' || wires !== null)) {
     const input = wires ? inprocConfigOf(topology, node, wires, null) : inNamespace(topology, node, SOCKETS)
-    const { trust, audit, ...config } = checkNodeConfig(withTrust(node, input))
-    const leftOut = declaredServices().filter(([name, info]) =>
-      name === 'authority' ? trust : topology.mode === 'sim' && info.needsRealTime,
-    )
+    const config = forTrial(checkNodeConfig(input))
+    const leftOut = declaredServices().filter(([, info]) => topology.mode === 'sim' && info.needsRealTime)
     yield {
       ...config,
       services: { ...config.services, ...Object.fromEntries(leftOut.map(([name]) => [name, null])) },
     }
   }
 }
-
-/** Some services check whether their node has `trust`. Its files exist only once the lab is up. */
-const withTrust = ({ trust, audit }: LabNode, input: NodeConfigInput): NodeConfigInput =>
-  trust === undefined
-    ? input
-    : { ...input, ...(audit && { audit }), trust: { root: 'root', certificate: 'certificate', key: 'key' } }
 
 /** Maximum wires per node. One link is reserved for the node's own address. */
 const WIRES_MAX = LINKS_MAX - 1
@@ -113,8 +103,9 @@ function checkNode(node: LabNode, check: () => NodeConfig): Complaint[] {
     if (!(error instanceof ConfigError)) throw error
     return error.problems.map(({ where, message }) => {
       const keys = where.split(/\.|(?=\[)/).map(key => (key.startsWith('[') ? Number(key.slice(1, -1)) : key))
-      if (keys[0] === 'services') return { path: [...path, ...keys], message }
-      if (keys[0] === 'cluster') return { path: keys, message }
+      if (keys[0] === 'services' || Object.hasOwn(node.passedOn ?? {}, keys[0]!))
+        return { path: [...path, ...keys], message }
+      if (isLabWide(String(keys[0]))) return { path: keys, message }
       const key = HANDED_ON.find(([pattern]) => pattern.test(where))?.[1]
       const rest = where.replace(/^(?:links\[0\]\.)?\w+\.?/, '')
       return {

@@ -1,8 +1,10 @@
 /** The node file of a lab's stack node: what `putnext node run` is given in the node's namespace. */
+
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { cidrAddress, familyOf } from './addressing.ts'
 import { hostsOf } from './hosts.ts'
 import { type ImpairModule, impairModules } from './impairments.ts'
+import { type NodeKeys, partKeysOf } from './part-settings.ts'
 import { anyService } from './service-places.ts'
 import { type LabNode, type Topology, TUN_DEVICE } from './topology.ts'
 
@@ -36,19 +38,11 @@ export interface NodeSockets {
   readonly ipc: string
 }
 
-/** Converts a node's lab file settings to node file format: loaded and auto-pushed modules, DNS servers and cluster. */
-export function inheritedConfig({
-  load,
-  signing,
-  autopush,
-  dns,
-  filter,
-  cluster,
-  centre,
-}: LabNode): Pick<NodeConfigInput, 'modules' | 'autopush' | 'dns' | 'filter' | 'cluster' | 'centre'> {
+/** Converts a node's lab file settings to node file format: modules, DNS servers, filter, and the keys of parts. */
+export function inheritedConfig(node: LabNode): NodeKeys {
+  const { load, signing, autopush, dns, filter } = node
   return {
-    ...(cluster === undefined ? {} : { cluster }),
-    ...(centre === undefined ? {} : { centre }),
+    ...partKeysOf(node),
     ...(filter === undefined ? {} : { filter }),
     ...(dns === undefined ? {} : { dns }),
     ...(load === undefined ? {} : { modules: [...load] }),

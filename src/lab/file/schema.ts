@@ -1,23 +1,26 @@
 /** The schema of a lab file. The committed JSON Schema for editors is made from this. */
+
 import { isIP } from 'node:net'
 import * as v from 'valibot'
-import { auditSchema } from '../../distributed/parts/audit/options.ts'
-import {
-  centreAddresses,
-  centreList,
-  followerEntries,
-  labelsSchema,
-} from '../../distributed/parts/centre/options.ts'
-import { clusterName, STORES_MAX } from '../../distributed/parts/cluster/options.ts'
-import { labTrustSchema } from '../../distributed/parts/trust/lab-trust.ts'
-import { powerSchema } from '../../distributed/service/power/options.ts'
 import { filterSchema } from '../../node/config/filter.ts'
 import { MODULES_FORMS, signedEntries } from '../../node/config/modules.ts'
 import { processorsSchema } from '../../node/config/processors.ts'
-import { dnsSchema } from '../../node/config/schema.ts'
-import { byName, portNumber } from '../../node/services/options.ts'
+import { type ConfigPart, dnsSchema, type KeySet, withKeys } from '../../node/config/schema.ts'
+import { fromParts, givenParts } from '../../node/given-parts.ts'
+import { byName } from '../../node/services/options.ts'
 import { IPV6_MTU_MIN, MTU_MAX } from '../../stack/base/wire.ts'
 import { isCidr } from './addressing.ts'
+
+/**
+ * A part adds the types of these keys to {@link LabInput} and {@link NodeInput}. A key of node files that it does not
+ * declare here is a key of a lab's nodes, too: see {@link passedKeys}.
+ */
+export interface LabKeysPart extends ConfigPart {
+  /** Keys at the top level of lab files. */
+  readonly labKeys?: KeySet
+  /** Keys on the nodes of lab files. */
+  readonly labNodeKeys?: KeySet
+}
 
 /** Valid names. They appear in namespace names (LAB-NODE) and as interface names, so they have at most 15 bytes. */
 const NAME = /^[a-z0-9](?:[a-z0-9-]{0,13}[a-z0-9])?$/
@@ -139,7 +142,7 @@ const isPort = (port: number): boolean => Number.isInteger(port) && port > 0 && 
 
 const condition = v.picklist(['healthy', 'started'])
 
-const nodeSchema = v.strictObject({
+const nodeEntries = {
   kind: v.pipe(
     v.optional(v.picklist(['stack', 'linux', 'switch']), 'stack'),
     v.description(
@@ -195,15 +198,6 @@ const nodeSchema = v.strictObject({
       'Programs of other processes may use the sockets of this node: putnext/ipc, the socket NODE.ipc',
     ),
   ),
-  trust: v.pipe(
-    v.optional(labTrustSchema),
-    v.description("Changes the lab's trust for this node; false: the node gets no certificate"),
-  ),
-  labels: v.optional(labelsSchema),
-  centre: v.pipe(
-    v.optional(v.boolean()),
-    v.description("false: the stack does not follow the lab's centre. true: a centre follows it, too"),
-  ),
   ports: v.pipe(
     v.optional(v.array(portOnHost)),
     v.description(
@@ -218,12 +212,11 @@ const nodeSchema = v.strictObject({
     v.optional(v.string()),
     v.description("Congestion control of the kernel's TCP in the namespace, as reno"),
   ),
-  power: v.optional(powerSchema),
   depends_on: v.pipe(
     v.optional(byName(v.string(), condition)),
     v.description('Nodes that come first: {n1: healthy} or {n1: started}'),
   ),
-})
+}
 
 /** A link's modules, which may include modules that need a peer. */
 const linkModules = v.pipe(
@@ -248,21 +241,7 @@ const segment = v.strictObject({
 
 const pool = v.strictObject({ ipv4: v.optional(cidr), ipv6: v.optional(cidr) })
 
-const centreSettings = v.strictObject({
-  nodes: v.pipe(centreAddresses, v.description('The node that has services.centre, or several')),
-  directory: v.pipe(
-    v.optional(v.pipe(v.string(), v.nonEmpty('must be a directory'))),
-    v.description('Keeps the images of each node in DIRECTORY/NODE; without it they end with the lab'),
-  ),
-  ...followerEntries,
-})
-
-const labCentreSchema = v.pipe(
-  v.union([v.string(), centreList, centreSettings], 'must be a node, a list of them, or {nodes, trusted}'),
-  v.description('The node that has services.centre, or several. All other stacks follow it'),
-)
-
-export const labSchema = v.strictObject({
+const labEntries = {
   version: v.pipe(v.literal(1), v.description('Version of this format')),
   name,
   seed: v.pipe(
@@ -282,35 +261,6 @@ export const labSchema = v.strictObject({
   uplink: v.pipe(
     v.optional(name),
     v.description('A node whose namespace leads out: from there all nodes reach what this host reaches'),
-  ),
-  cluster: v.pipe(
-    v.optional(
-      v.strictObject({
-        name: v.pipe(v.optional(clusterName), v.description("The lab's name by default")),
-        store: v.pipe(
-          v.optional(
-            v.union(
-              [v.string(), v.pipe(v.array(v.string()), v.minLength(1), v.maxLength(STORES_MAX))],
-              'must be a node, or a list of them',
-            ),
-          ),
-          v.description(
-            'The node that has the store, or several, by name or address; each node itself by default',
-          ),
-        ),
-        port: v.optional(portNumber),
-      }),
-    ),
-    v.description('The cluster of all nodes, whose store their services use: {name: NAME, store: NODE}'),
-  ),
-  trust: v.pipe(
-    v.optional(labTrustSchema),
-    v.description("Gives every node a certificate of the lab's own authority: true, or {allow, lifetime}"),
-  ),
-  centre: v.optional(labCentreSchema),
-  audit: v.pipe(
-    v.optional(auditSchema),
-    v.description('As in a node file, for every stack that has a certificate. Each log is in DIRECTORY/NODE'),
   ),
   addressing: v.optional(
     v.strictObject({ nodes: v.optional(pool), links: v.optional(pool), segments: v.optional(pool) }),
@@ -339,7 +289,9 @@ export const labSchema = v.strictObject({
     ),
   ),
   autopush,
-  nodes: v.pipe(byName(nameOrRange, v.nullable(nodeSchema)), v.minEntries(1), v.maxEntries(NODES_MAX)),
+}
+
+const linksAndEvents = {
   links: v.pipe(
     v.optional(v.array(v.union([v.pipe(v.string(), v.description('n1 -- n2')), longLink, segment])), []),
     v.maxLength(LINKS_MAX),
@@ -348,9 +300,38 @@ export const labSchema = v.strictObject({
     v.optional(v.pipe(v.array(byName(v.string(), v.string())), v.maxLength(EVENTS_MAX))),
     v.description('Events for mode sim, as "at 5s: cut n1--n2"'),
   ),
+}
+
+type OutputOf<Entries extends v.ObjectEntries> = v.InferOutput<v.StrictObjectSchema<Entries, undefined>>
+
+export interface NodeInput extends OutputOf<typeof nodeEntries> {}
+export interface LabInput extends OutputOf<typeof labEntries & typeof linksAndEvents> {
+  readonly nodes: Readonly<Record<string, NodeInput | null>>
+}
+
+const has = (set: KeySet | undefined, key: string): boolean => Object.hasOwn(set?.keys ?? {}, key)
+
+/** The keys of a lab's nodes that go into their node files as they are written. */
+export const passedKeys = fromParts((parts: readonly LabKeysPart[]): v.ObjectEntries => {
+  const passed = parts.flatMap(({ keys = {}, labKeys, labNodeKeys }) =>
+    Object.entries(keys).filter(
+      ([key]) => !has(labKeys, key) && !has(labNodeKeys, key) && !(key in nodeEntries),
+    ),
+  )
+  return Object.fromEntries(passed)
 })
 
-export type LabInput = v.InferOutput<typeof labSchema>
-export type NodeInput = v.InferOutput<typeof nodeSchema>
+export const labSchema = fromParts((parts: readonly LabKeysPart[]) => {
+  const onNodes = [...parts.flatMap(part => part.labNodeKeys ?? []), { keys: passedKeys() }]
+  const node = v.strictObject(withKeys(nodeEntries, onNodes))
+  const nodes = v.pipe(byName(nameOrRange, v.nullable(node)), v.minEntries(1), v.maxEntries(NODES_MAX))
+  const atTop = parts.flatMap(part => part.labKeys ?? [])
+  return v.strictObject(withKeys({ ...labEntries, nodes, ...linksAndEvents }, atTop))
+})
+
+/** Whether a part has this key at the top level of lab files, and not on their nodes. */
+export const isLabWide = (key: string): boolean =>
+  givenParts<LabKeysPart>().some(part => has(part.labKeys, key) && !has(part.labNodeKeys, key))
+
 export type LinkInput = LabInput['links'][number]
 export type ImpairInput = v.InferOutput<typeof impairSchema>

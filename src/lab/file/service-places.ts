@@ -1,13 +1,12 @@
 /** Resolves service options that name nodes, folders or files. Each service declares these options under `inLab`. */
 
 import { resolve } from 'node:path'
-import { withCentreKeys } from '../../distributed/parts/centre/lab.ts'
-import { placeAuthority } from '../../distributed/parts/trust/lab-renewal.ts'
 import { declaredServices } from '../../node/config/services.ts'
 import type { LabMeaning, ServiceInfo } from '../../node/services/declaration.ts'
 import { suggestion } from '../../stack/base/did-you-mean.ts'
 import { cidrAddress } from './addressing.ts'
 import type { Complain, LabKeyPath } from './complaints.ts'
+import { placeParts } from './part-settings.ts'
 import type { LabInput } from './schema.ts'
 import type { LabNode, Topology } from './topology.ts'
 
@@ -59,7 +58,7 @@ export function serviceFiles(node: LabNode): string[] {
 }
 
 /**
- * Returns the lab's nodes with their cluster filled in, node names replaced by addresses, and paths made absolute,
+ * Returns the lab's nodes with node names replaced by addresses, the fields of parts, and paths made absolute,
  * since node files are written to another folder than the lab file.
  */
 export function placeServices(
@@ -76,39 +75,14 @@ export function placeServices(
     else if (/^[a-z][^:]*$/i.test(text)) complain(path, `there is no node ${text}${suggestion(text, names)}`)
     return text
   }
-  const storeOf: Replace = (text, path) => {
-    const node = nodes.find(({ name }) => name === text)
-    // A kernel host may run a store that the file does not show.
-    if (node?.kind === 'stack' && !node.services['store'])
-      complain(
-        path,
-        `${text} has no store: name a node that has one, or add store: {directory: PATH} to its services`,
-      )
-    return addressOf(text, path)
-  }
-  const cluster = input.cluster && {
-    name: input.name,
-    ...(replaceAt(input.cluster, ['store'], ['cluster'], storeOf) as object),
-  }
-  const { audit } = input
   const placed = nodes.map((given): LabNode => {
-    const node = { ...given, ...(cluster === undefined || given.kind !== 'stack' ? {} : { cluster }) }
-    const commands = input.nodes[node.name]?.power
-    if (commands !== undefined) node.power = { commands, directory: resolve(base) }
+    const node = { ...given }
     node.services = replaceOptions(node, 'node', addressOf)
     node.services = replaceOptions(node, 'path', path => resolve(base, path))
     // In virtual time every node has a disk of its own.
     if (mode !== 'sim')
       node.services = replaceOptions(node, 'own-folder', path => resolve(base, path, node.name))
-    if (audit === undefined || node.kind !== 'stack' || node.trust === undefined) return node
-    const directory =
-      mode === 'sim' ? resolve('/', audit.directory) : resolve(base, audit.directory, node.name)
-    return { ...node, audit: { ...audit, directory } }
+    return node
   })
-  if (audit !== undefined && !placed.some(node => node.audit !== undefined))
-    complain(
-      ['audit'],
-      'a log is signed with the certificate of a stack: write "trust: true" into the lab file',
-    )
-  return withCentreKeys(input, placeAuthority(placed, complain), base, complain)
+  return placeParts(placed, { input, mode, directory: base, complain, addressOf })
 }

@@ -1,7 +1,5 @@
 /** A fully expanded lab as plain values: the file's settings plus all derived ones. */
 
-import type { AuditConfig } from '../../distributed/parts/audit/options.ts'
-import type { LabNodeTrust } from '../../distributed/parts/trust/lab-trust.ts'
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import type { SigningConfig } from '../../node/modules/code-source.ts'
 import type { LabAction } from './actions.ts'
@@ -28,6 +26,7 @@ export interface PortOnHost {
   readonly to: number
 }
 
+/** Parts add fields of their own. */
 export interface LabNode {
   readonly name: string
   readonly kind: NodeKind
@@ -56,18 +55,8 @@ export interface LabNode {
    * routers.
    */
   readonly dns?: NonNullable<NodeConfigInput['dns']>
-  /** As in a node file; absent for none. */
-  readonly cluster?: NonNullable<NodeConfigInput['cluster']>
-  /** As in a node file; absent for a node that is not managed. */
-  readonly centre?: NonNullable<NodeConfigInput['centre']>
-  /** Absent for a node without a certificate. */
-  readonly trust?: LabNodeTrust
-  /** As in a node file; absent for none. */
-  readonly audit?: AuditConfig
   /** Rules and settings of the packet filter; absent for none. */
   readonly filter?: { readonly rules: string; readonly connections?: number }
-  /** For a node without a certificate: the lab's rules, which apply once it has joined. */
-  readonly allowAfterJoin?: LabNodeTrust['allow']
   /** Absolute path of the `.conf` file of its WireGuard link; absent for none. */
   readonly wireguard?: string
   /** Whether other processes may use the node's sockets. */
@@ -78,8 +67,8 @@ export interface LabNode {
   readonly forward?: boolean
   /** Ports of the host that lead to servers on the node; absent for none. */
   readonly ports?: readonly PortOnHost[]
-  /** Commands that switch the node's machine, and their working directory; absent for none. */
-  readonly power?: { readonly commands: NodeConfigInput['power']; readonly directory: string }
+  /** Keys of parts that go into the node file as they are written; absent for none. */
+  readonly passedOn?: Readonly<Record<string, unknown>>
   readonly exec: readonly string[]
   readonly congestion: string | null
   readonly dependsOn: readonly Dependency[]

@@ -2,14 +2,13 @@
  * A whole lab in one process. It needs no privileges or devices and runs on any system. Kernel hosts are replaced by
  * stacks with the same addresses, and their commands are not run. There are no namespaces to run programs in.
  */
+
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import type { LifeListener } from '../../distributed/parts/centre/managed/kept-node.ts'
-import type { LabAuthority } from '../../distributed/parts/trust/lab-authority.ts'
-import { joinedTrust, withLabAuthority } from '../../distributed/parts/trust/lab-renewal.ts'
 import { checkNodeConfig, type NodeConfig } from '../../node/config/config.ts'
 import type { ControlPort } from '../../node/control/control.ts'
+import { givenParts } from '../../node/given-parts.ts'
 import type { Node } from '../../node/node.ts'
 import { counted } from '../../stack/base/counted.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -22,8 +21,10 @@ import type { ImpairInput } from '../file/schema.ts'
 import { type LabEvent, type LabNode, nodeOf, type Topology } from '../file/topology.ts'
 import type { LiveLab } from '../lab-port.ts'
 import { LabWatch } from '../lab-watch.ts'
+import { type LifeListener, supervisorOf } from '../supervised.ts'
 import { inprocConfigOf, type PlannedWire, wiresOf } from './inproc-wiring.ts'
 import { type NodePlace, ThisProcess } from './node-place.ts'
+import type { InprocPart, InprocShare } from './shares.ts'
 import { WireFaults, type WireStatus } from './wire-faults.ts'
 
 export interface InprocOptions {
@@ -39,8 +40,7 @@ export interface InprocOptions {
 
 export class InprocLab implements LiveLab {
   readonly topology: Topology
-  /** Null for a lab without `trust`. */
-  authority: LabAuthority | null = null
+  readonly shares: InprocShare[] = []
   readonly watch: LabWatch
   private temporary: string | null = null
   private readonly wires: readonly PlannedWire[]
@@ -72,11 +72,9 @@ export class InprocLab implements LiveLab {
   static async start(topology: Topology, options: InprocOptions = {}): Promise<InprocLab> {
     const lab = new InprocLab(topology, options)
     const say = options.say ?? (() => {})
-    if (topology.nodes.some(({ trust }) => trust !== undefined))
-      lab.authority = new (await import('../../distributed/parts/trust/lab-authority.ts')).LabAuthority(
-        topology,
-        lab.place.virtualMs,
-      )
+    for (const part of givenParts<InprocPart>())
+      if (part.inProcess !== undefined) lab.shares.push(await part.inProcess(topology, lab.place.virtualMs))
+    Object.assign(lab, ...lab.shares.map(({ members }) => members))
     const several = topology.nodes.filter(({ processors }) => processors !== undefined).length
     if (several > 0)
       say(`${counted(several, 'node')} with "processors": in one process, each node runs with one`)
@@ -102,9 +100,8 @@ export class InprocLab implements LiveLab {
     }
   }
 
-  /** Place for the state of `services.authority`, or the images of a node. It ends with the lab. */
   private folderFor(name: string, controlSocket: string | undefined): string {
-    if (this.place.virtualMs !== undefined) return name === 'trust' ? '/authority' : `/${name}`
+    if (this.place.virtualMs !== undefined) return `/${name}`
     if (controlSocket !== undefined) return join(dirname(controlSocket), name)
     this.temporary ??= mkdtempSync(join(tmpdir(), 'putnext-lab-'))
     return join(this.temporary, name)
@@ -113,31 +110,24 @@ export class InprocLab implements LiveLab {
   private async run(node: LabNode): Promise<void> {
     const sockets = this.options.sockets?.(node.name) ?? null
     const file = inprocConfigOf(this.topology, node, this.wires, sockets)
-    const trust = node.trust ? this.authority!.configOf(node) : sockets && joinedTrust(node, sockets.control)
-    const config = checkNodeConfig({
-      ...file,
-      ...(trust && { trust }),
-      ...(node.audit && { audit: node.audit }),
-    })
-    const signer = () => ({ ...this.authority!.signer, directory: this.folderFor('trust', sockets?.control) })
-    const added = { ...(trust && { trust }), ...(node.audit && { audit: node.audit }), hosts: this.hosts }
+    const home = {
+      control: sockets?.control,
+      folder: (name: string) => this.folderFor(name, sockets?.control),
+    }
+    for (const share of this.shares) Object.assign(file, share.keysOf?.(node, home))
+    const { hosts } = this
     const attach = async (started: Node): Promise<ControlPort | null> => {
       this.running.set(node.name, { node: started, port: null })
       if (sockets === null) return null
       const { ControlPort } = await import('../../node/control/control.ts')
       return ControlPort.open(started, { path: sockets.control })
     }
-    const { centre } = config
-    if (centre === undefined) {
-      const services = withLabAuthority(config.services, signer)
-      const started = await this.startWatched({ ...config, ...added, services })
+    if (supervisorOf(file) === undefined) {
+      const started = await this.startWatched({ ...checkNodeConfig(file), hosts })
       this.running.set(node.name, { node: started, port: await attach(started) })
       return
     }
-    const directory = centre.directory ?? this.folderFor(`${node.name}.images`, sockets?.control)
-    const services = withLabAuthority(file.services, signer)
-    const own = checkNodeConfig({ ...file, ...added, services, centre: { ...centre, directory } })
-    await this.startWatched(own, async started => {
+    await this.startWatched(checkNodeConfig({ ...file, hosts }), async started => {
       const isRestart = this.running.has(node.name)
       const opened = attach(started)
       if (isRestart) this.faults.apply()

@@ -1,16 +1,16 @@
 /** The places where the nodes of a lab in one process run. */
 
-import type { KeptNode, LifeListener } from '../../distributed/parts/centre/managed/kept-node.ts'
 import type { NodeConfig } from '../../node/config/config.ts'
 import { Wires } from '../../node/links/wires.ts'
 import { type CloseReport, type CreationListener, Node, type NodeOptions } from '../../node/node.ts'
 import { EventLog } from '../../node/status/event-log.ts'
 import { PausableHost } from '../../stack/machine/pausable-host.ts'
+import { type LifeListener, type LoadSupervisor, type Supervisor, supervisorOf } from '../supervised.ts'
 import { StartQueue } from './start-queue.ts'
 
 /** Runs a lab's nodes, in real time or in a simulation's virtual time. */
 export interface NodePlace {
-  /** @param onLife - called for each life of a managed node, which its keeper may restart */
+  /** @param onLife - called for each life of a node that has a supervisor, which may restart it */
   start(config: NodeConfig, onCreated: CreationListener, onLife?: LifeListener): Promise<Node>
   /** Stops a node gracefully. */
   stop(name: string): Promise<unknown>
@@ -26,9 +26,9 @@ export interface NodePlace {
 export class ThisProcess implements NodePlace {
   private readonly wires = new Wires({ alwaysUp: true })
   private readonly running = new Map<string, Node>()
-  private readonly kept = new Map<string, KeptNode>()
+  private readonly kept = new Map<string, Supervisor>()
   private readonly starts = new StartQueue()
-  /** The machine of each node, and that of its keeper. */
+  /** The machine of each node, and that of its supervisor. */
   private readonly machines = new Map<string, PausableHost[]>()
   /** True if every node that ended freed all its memory. */
   isWhole = true
@@ -38,18 +38,24 @@ export class ThisProcess implements NodePlace {
     const machine = new PausableHost(config.ipc === undefined ? null : undefined)
     this.machines.set(config.name, [machine])
     const options = { wires: this.wires, machine, onCreated }
-    if (config.centre !== undefined) return this.startKept(config, options, onLife)
+    const load = supervisorOf(config)
+    if (load !== undefined) return this.startKept(load, config, options, onLife)
     const node = await Node.start(config, options)
     this.running.set(config.name, node)
     return node
   }
 
-  private async startKept(config: NodeConfig, options: NodeOptions, onLife?: LifeListener): Promise<Node> {
-    const { KeptNode } = await import('../../distributed/parts/centre/managed/kept-node.ts')
+  private async startKept(
+    load: LoadSupervisor,
+    config: NodeConfig,
+    options: NodeOptions,
+    onLife?: LifeListener,
+  ): Promise<Node> {
+    const Supervisor = await load()
     const machine = new PausableHost(null)
     this.machines.get(config.name)!.push(machine)
     const events = new EventLog()
-    const kept = new KeptNode({
+    const kept = new Supervisor({
       machine,
       disk: machine.beginLife().disk,
       events,

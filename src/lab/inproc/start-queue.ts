@@ -1,5 +1,5 @@
 /**
- * Lets the managed nodes of one process start one after the other. A start is followed by several TLS handshakes. If a
+ * Lets the supervised nodes of one process start one after the other. A start is followed by several TLS handshakes. If a
  * hundred nodes began theirs together, all would finish last, and on a slow machine all would time out and begin again.
  */
 import { untilIdle } from '../../stack/host/idle.ts'

@@ -1,7 +1,7 @@
 /** The routes of a stack whose links are wires to its neighbours. */
 
-import { announcedAddresses } from '../../distributed/parts/balancer/lab.ts'
 import { asHostRoute, cidrAddress, familyOf, isCidr, numberPrefix, overlaps } from '../file/addressing.ts'
+import { announcedAddresses } from '../file/part-settings.ts'
 import { type RouteDestination, RouteTree } from '../file/route-tree.ts'
 import { type Hop, pathsFrom, prefixesOf } from '../file/routes.ts'
 import { asRouted } from '../file/switched.ts'

@@ -14,7 +14,7 @@ import { applyLinkFaults, LINK_FAULT } from './link-faults.ts'
 import { asImpairedNow, clearImpairment, impairLink, matchImpairments } from './live-impairments.ts'
 import { endProcesses, isAlive, processesInside } from './marks.ts'
 import { giveWay, makePieces, ownNamespaces, removeLink, removePiece } from './namespaces.ts'
-import { certifyNode, nodeStart, writeNodeFile } from './node-process.ts'
+import { nodeStart, prepareNode } from './node-process.ts'
 import { startNodes } from './start-nodes.ts'
 import type { UpOptions } from './up.ts'
 import { updateUplink } from './uplink.ts'
@@ -187,8 +187,7 @@ async function updateRunning(
   for (const node of running) {
     await giveWay(signal)
     // Its new links have new addresses.
-    await certifyNode(place, node)
-    const config = writeNodeFile(place, node)
+    const config = await prepareNode(place, node)
     const client = new ControlClient(lab.directory.socket(node.name))
     await client.configure(config, [...(summary.newInterfaces.get(node.name) ?? [])])
     if (lab.topology.ethernet !== true) await matchImpairments(lab, node, before, place.topology)

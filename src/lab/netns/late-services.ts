@@ -1,20 +1,22 @@
-/** Makes `lab up` wait until a lab's named services can be found by name. */
+/** Makes `lab up` wait for services that are of use only some time after their node answers. */
 import { ControlClient } from '../../node/control/client.ts'
+import { givenParts, type Part } from '../../node/given-parts.ts'
 import type { LabNode } from '../file/topology.ts'
 import type { LabDirectory } from '../lab-directory.ts'
 
-/** Timeout in ms for a store that does not answer. */
-const STORE_MS = 5_000
+export interface LateServicesPart extends Part {
+  /** Asks a node to answer when the part's services are of use. Called once all nodes of a lab in namespaces run. */
+  untilServing?(node: LabNode, control: ControlClient): Promise<unknown> | undefined
+}
 
-/**
- * Waits until the nodes have announced their services, and managed nodes have started theirs. A node that fails or is late does not delay the others.
- * @param nodes - running nodes; the nodes with their stores must run too
- */
-export async function untilAnnounced(directory: LabDirectory, nodes: readonly LabNode[]): Promise<void> {
-  const announcing = nodes.filter(
-    ({ centre, services: { names } }) =>
-      centre !== undefined || (typeof names === 'object' && 'announce' in names),
-  )
-  const asked = announcing.map(({ name }) => new ControlClient(directory.socket(name), STORE_MS).announced())
+/** Longest wait for a node's answer, in ms. */
+const ANSWER_MS = 5_000
+
+/** A node that fails or is late does not delay the others. */
+export async function untilServing(directory: LabDirectory, nodes: readonly LabNode[]): Promise<void> {
+  const asked = nodes.flatMap(node => {
+    const control = new ControlClient(directory.socket(node.name), ANSWER_MS)
+    return givenParts<LateServicesPart>().map(part => part.untilServing?.(node, control))
+  })
   await Promise.allSettled(asked)
 }

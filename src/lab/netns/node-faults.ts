@@ -2,9 +2,11 @@
 
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { partKeysOf } from '../file/part-settings.ts'
 import type { LabNode } from '../file/topology.ts'
 import type { ProcessRecord } from '../journal.ts'
 import type { RunningLab } from '../running-lab.ts'
+import { supervisorOf } from '../supervised.ts'
 import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { openHostPorts } from './host-ports.ts'
 import { asImpairedNow } from './live-impairments.ts'
@@ -17,7 +19,7 @@ import {
   markedProcesses,
   signalProcess,
 } from './marks.ts'
-import { certifyNode, type StartedNode, startNode } from './node-process.ts'
+import { prepareNode, type StartedNode, startNode } from './node-process.ts'
 
 function running(lab: RunningLab, node: LabNode): ProcessRecord {
   const record = lab.process(node.name)
@@ -27,10 +29,10 @@ function running(lab: RunningLab, node: LabNode): ProcessRecord {
   })
 }
 
-/** The node's process, and the child in which a keeper runs a node with packages. */
+/** The node's process, and the child in which a supervisor may run the node. */
 function processesOf(lab: RunningLab, node: LabNode): ProcessRecord[] {
   const record = running(lab, node)
-  if (node.centre === undefined) return [record]
+  if (supervisorOf(partKeysOf(node)) === undefined) return [record]
   return [record, ...markedProcesses(lab.place.site.mark).filter(one => keptBy(one) === record.pid)]
 }
 
@@ -72,7 +74,7 @@ export async function startAgain(
   if (lab.process(node.name) !== null)
     throw new StackError('ERR_ALREADY', `the node ${node.name} of ${lab.name} runs already`)
   const place = { ...lab.place, topology: asImpairedNow(lab.topology, lab.summary()) }
-  await certifyNode(place, node)
+  await prepareNode(place, node)
   const ports = await openHostPorts(node)
   const started: StartedNode = lab.record(journal => startNode(place, journal, node, ports.published))
   ports.close()

@@ -3,8 +3,8 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
-import { joinedTrust, withLabAuthority } from '../../distributed/parts/trust/lab-renewal.ts'
 import type { NodeConfigInput } from '../../node/config/schema.ts'
+import { givenParts, type Part } from '../../node/given-parts.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { insideNamespace, netnsPath } from '../../stack/host/namespace.ts'
@@ -13,6 +13,7 @@ import { removeSocketFile } from '../../stack/host/socket-file.ts'
 import { compiledFile } from '../compiled-file.ts'
 import { ethernetConfigOf } from '../file/ethernet.ts'
 import { nodeConfigOf } from '../file/node-file.ts'
+import type { NodeKeys } from '../file/part-settings.ts'
 import { type LabNode, namespaceName, type Topology } from '../file/topology.ts'
 import type { Journal, NodeStart, ProcessRecord } from '../journal.ts'
 import type { LabDirectory } from '../lab-directory.ts'
@@ -48,40 +49,34 @@ export function spawnInside(
   return insideNamespace(site.shim, path, () => spawn(command, args, { ...options, env }))
 }
 
-/** @returns the configuration that was written */
-export function writeNodeFile(place: LabPlace, node: LabNode): NodeConfigInput {
-  const { directory } = place
-  const { allow, plain, authority } = node.trust ?? {}
-  const trust =
-    node.trust === undefined
-      ? joinedTrust(node, directory.socket(node.name))
-      : { ...directory.trustFiles(node.name), allow, plain, authority }
-  const bare = configOf(place, node)
-  const services = withLabAuthority(bare.services, () => ({ directory: directory.trust }))
-  const config = {
-    ...bare,
-    services,
-    ...(trust === undefined ? {} : { trust }),
-    ...(node.audit && { audit: node.audit }),
-  }
+export interface NamespacePart extends Part {
+  /**
+   * Called before each start of a node, also of a kernel host, and when the lab changes around a running one. Files
+   * called `NODE.*` in the lab's directory are removed with the node.
+   */
+  inNamespace?(node: LabNode, place: LabPlace): Promise<NodeKeys>
+  /** Fields of lab nodes that only commands read. A node does not start again when they change. */
+  readonly labNotes?: readonly (keyof LabNode)[]
+}
+
+export async function takePartSteps(place: LabPlace, node: LabNode): Promise<NodeKeys> {
+  const added: NodeKeys = {}
+  for (const part of givenParts<NamespacePart>()) Object.assign(added, await part.inNamespace?.(node, place))
+  return added
+}
+
+/** Takes the parts' steps for a stack, and writes its node file. @returns the file's content */
+export async function prepareNode(place: LabPlace, node: LabNode): Promise<NodeConfigInput> {
+  const config = { ...configOf(place, node), ...(await takePartSteps(place, node)) } as NodeConfigInput
   // JSON is YAML, too.
   writeFileSync(place.directory.nodeFile(node.name), `${JSON.stringify(config, null, 2)}\n`, { mode: 0o600 })
   return config
 }
 
-/** Gives a node a new certificate, if it has `trust`. A running node notices the files by itself. */
-export async function certifyNode({ directory, topology }: LabPlace, node: LabNode): Promise<void> {
-  if (node.trust !== undefined)
-    (await import('../../distributed/parts/trust/lab-authority.ts')).writeLabCertificate(
-      directory,
-      topology,
-      node,
-    )
-}
-
 /** The settings that concern a node's own start, and no other node. */
-export function nodeStart({ dependsOn: _, power: __, ...start }: LabNode): NodeStart {
-  return start
+export function nodeStart({ dependsOn: _, ...start }: LabNode): NodeStart {
+  const notes: string[] = givenParts<NamespacePart>().flatMap(part => part.labNotes ?? [])
+  return Object.fromEntries(Object.entries(start).filter(([key]) => !notes.includes(key))) as NodeStart
 }
 
 /** A node's process as its starter sees it. */
@@ -110,7 +105,7 @@ function configOf({ directory, topology, memories }: LabPlace, node: LabNode): N
 }
 
 /**
- * Starts a stack node's process, which outlives this one.
+ * Starts a stack node's process, which outlives this one. {@link prepareNode} comes first.
  * @param published - sockets from `openHostPorts`
  * @throws StackError `ERR_HOST` if it cannot be started
  */
@@ -123,7 +118,6 @@ export function startNode(
   const { directory } = place
   // A killed node leaves its socket files behind, with nothing listening.
   for (const path of Object.values(directory.sockets(node.name))) removeSocketFile(path)
-  writeNodeFile(place, node)
   const main = compiledFile('cli/main.js')
   journal.write({ kind: 'process', node: node.name, us: hostNowUs() })
   withholdDescriptors()

@@ -14,8 +14,15 @@ import { reportIfSlow } from '../waiting.ts'
 import { announceHost } from './announce.ts'
 import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { openHostPorts } from './host-ports.ts'
-import { untilAnnounced } from './late-services.ts'
-import { certifyNode, type LabPlace, nodeStart, runCommands, startNode } from './node-process.ts'
+import { untilServing } from './late-services.ts'
+import {
+  type LabPlace,
+  nodeStart,
+  prepareNode,
+  runCommands,
+  startNode,
+  takePartSteps,
+} from './node-process.ts'
 
 interface StartOptions {
   readonly say: (text: string) => void
@@ -50,7 +57,7 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
 
   const startStack = async (node: LabNode, hasStarted: () => void): Promise<string> => {
     signal.throwIfAborted()
-    await certifyNode(place, node)
+    await prepareNode(place, node)
     const ports = await openHostPorts(node)
     const started = startNode(place, journal, node, ports.published)
     ports.close()
@@ -63,7 +70,7 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
     hasStarted()
     if (node.exec.length > 0) progress.begin(node.name, `the commands of ${node.name}`)
     announceHost(place, node)
-    await certifyNode(place, node)
+    await takePartSteps(place, node)
     await runCommands(place, node, signal)
     journal.write({ kind: 'started', node: node.name, as: nodeStart(node) })
     return "the kernel's stack"
@@ -105,5 +112,5 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
     await Promise.allSettled(all)
     clearInterval(timer)
   }
-  await reportIfSlow(options.say, 'services to be found by name', untilAnnounced(place.directory, nodes))
+  await reportIfSlow(options.say, 'services to be found by name', untilServing(place.directory, nodes))
 }

@@ -257,8 +257,8 @@ export class Simulation implements LiveLab {
     return Math.max(0, ...this.events.map(event => event.atMs + lasts(event)))
   }
 
-  get authority(): InprocLab['authority'] {
-    return this.lab.authority
+  get shares(): InprocLab['shares'] {
+    return this.lab.shares
   }
 
   get watch(): LabWatch {

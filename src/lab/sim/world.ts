@@ -4,7 +4,7 @@
  * and their machines, and not Node's timers, streams or files.
  */
 
-import type { KeptNode, LifeListener } from '../../distributed/parts/centre/managed/kept-node.ts'
+import type { KeptNode } from '../../distributed/parts/centre/managed/kept-node.ts'
 import type { NodeConfig } from '../../node/config/config.ts'
 import { Wires } from '../../node/links/wires.ts'
 import { type CloseReport, type CreationListener, Node } from '../../node/node.ts'
@@ -15,6 +15,7 @@ import type { WireOptions } from '../../stack/driver/wire.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import { letRequestsPass } from '../../stack/machine/host.ts'
 import { type AnyDriver, type AnyQueue, type DriverInfo, M_DATA } from '../../stack/streams/index.ts'
+import type { LifeListener } from '../supervised.ts'
 import { keepArena, takeArena } from './arenas.ts'
 import { VirtualMachine, VirtualTime } from './machine.ts'
 import type { VirtualProcessor } from './processor.ts'

@@ -423,12 +423,16 @@ const keysAfterServices = {
   tcp: v.optional(tcpSchema, {}),
 }
 
-/** What a part adds to node files. */
-export interface ConfigPart extends Part {
-  /** The schemas of its keys, each of which a file may leave out. Add their types to {@link PartKeys}. */
+/** Keys that a part adds to a file. */
+export interface KeySet {
+  /** The schemas of its keys, each of which a file may leave out. For node files, add their types to {@link PartKeys}. */
   readonly keys?: v.ObjectEntries
   /** The key before which they are listed; they come last by default. */
   readonly keysBefore?: string
+}
+
+/** What a part adds to node files. */
+export interface ConfigPart extends Part, KeySet {
   /** Fills in the values that follow from other keys, before the checks. */
   complete?(config: NodeConfig): NodeConfig
   /** Reports mistakes that no single value shows. It is called for every file, also one without the part's keys. */
@@ -443,15 +447,18 @@ export interface PartKeys {}
 
 type PartEntries = { [Key in keyof PartKeys]: v.OptionalSchema<PartKeys[Key], undefined> }
 
-function withPartKeys<Own extends v.ObjectEntries>(own: Own): Own & PartEntries {
+export function withKeys<Own extends v.ObjectEntries>(own: Own, sets: readonly KeySet[]): Own {
   const entries: [string, unknown][] = Object.entries(own)
-  for (const { keys = {}, keysBefore } of givenParts<ConfigPart>())
+  for (const { keys = {}, keysBefore } of sets)
     for (const [key, schema] of Object.entries(keys)) {
       const at = entries.findIndex(([other]) => other === keysBefore)
       entries.splice(at < 0 ? entries.length : at, 0, [key, v.optional(schema)])
     }
-  return Object.fromEntries(entries) as Own & PartEntries
+  return Object.fromEntries(entries) as Own
 }
+
+const withPartKeys = <Own extends v.ObjectEntries>(own: Own) =>
+  withKeys(own, givenParts<ConfigPart>()) as Own & PartEntries
 
 /** Generic, because the type {@link NodeConfig} is derived from its result. */
 const completed = <Config>(config: Config): Config =>

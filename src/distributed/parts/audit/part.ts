@@ -4,6 +4,7 @@ import type { LabPart } from '../../../lab/part.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { placeWithTicket } from '../trust/ticket/ticket-place.ts'
 import { auditInNode } from './in-node.ts'
+import { auditInLab } from './lab.ts'
 import { auditSchema } from './options.ts'
 
 declare module '../../../node/config/schema.ts' {
@@ -55,4 +56,5 @@ export const auditPart: LabPart = {
       ? {}
       : (await import('./control-signing.ts')).signedHeaders(client, place.ticket, call)
   },
+  ...auditInLab,
 }

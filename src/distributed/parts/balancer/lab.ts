@@ -1,7 +1,8 @@
-/** The addresses at which a lab's node answers besides its own. Its certificate must contain them. */
+/** The addresses of a lab's farms. */
 
 import { cidrAddress } from '../../../lab/file/addressing.ts'
 import type { LabNode, Topology } from '../../../lab/file/topology.ts'
+import type { InLab } from '../../../lab/part.ts'
 import { splitHostPort } from '../../../stack/base/hosts.ts'
 
 /** A farm as a lab file writes it. */
@@ -16,22 +17,18 @@ const farmsOf = ({ services }: LabNode): WrittenFarm[] =>
     .flat()
     .filter(farm => typeof farm?.address === 'string')
 
-/** The virtual addresses that a node announces on its links. */
-export function announcedAddresses(node: LabNode): string[] {
-  const { virtualAddress } = (node.services['nfs'] || {}) as { readonly virtualAddress?: string }
-  return [
-    ...farmsOf(node).map(({ address }) => address),
-    ...(typeof virtualAddress === 'string' ? [virtualAddress] : []),
-  ]
-}
+export const balancerInLab: InLab = { announcedBy: node => farmsOf(node).map(({ address }) => address) }
 
-export function virtualAddresses({ nodes }: Topology, node: LabNode): string[] {
+/** The addresses of the farms in which a node is a backend. Its certificate must contain them. */
+export function servedAddresses({ nodes }: Topology, node: LabNode): string[] {
   const own = [node.name, ...node.addresses.map(cidrAddress)]
   // A farm without a list finds its backends by name, so any node may be one.
   const serves = ({ backends }: WrittenFarm): boolean =>
     backends?.some(each => own.includes(hostOf(typeof each === 'string' ? each : each.address))) ?? true
-  const farms = nodes.flatMap(farmsOf).filter(serves)
-  return [...announcedAddresses(node), ...farms.map(({ address }) => address)]
+  return nodes
+    .flatMap(farmsOf)
+    .filter(serves)
+    .map(({ address }) => address)
 }
 
 /** Removes the port from `HOST:PORT` or `[ADDRESS]:PORT`. */

@@ -1,26 +1,78 @@
 /** The key `centre` of lab files, which makes the other stacks managed nodes. */
+
 import { resolve } from 'node:path'
+import * as v from 'valibot'
 import { cidrAddress } from '../../../lab/file/addressing.ts'
 import type { Complain } from '../../../lab/file/complaints.ts'
-import type { LabInput } from '../../../lab/file/schema.ts'
+import type { LabReading } from '../../../lab/file/part-settings.ts'
 import type { LabNode } from '../../../lab/file/topology.ts'
+import type { InLab } from '../../../lab/part.ts'
+import type { NodeConfigInput } from '../../../node/config/schema.ts'
+import { labelsSchema } from '../../../node/services/options.ts'
 import { suggestion } from '../../../stack/base/did-you-mean.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { CENTRE_KEYS_RULE, RAFT_RULE } from '../../store/protocol/port.ts'
-import { publicKeyWord } from '../../trust/signatures/minisign.ts'
-import { readPublicKey } from '../../trust/signatures/signed-files.ts'
+import { readKeyWord } from '../../trust/signatures/key-word.ts'
+import { centreAddresses, centreList, centreSchema, followerEntries } from './options.ts'
 
-type CentreSettings = Extract<LabInput['centre'], { nodes: unknown }>
+const centreSettings = v.strictObject({
+  nodes: v.pipe(centreAddresses, v.description('The node that has services.centre, or several')),
+  directory: v.pipe(
+    v.optional(v.pipe(v.string(), v.nonEmpty('must be a directory'))),
+    v.description('Keeps the images of each node in DIRECTORY/NODE; without it they end with the lab'),
+  ),
+  ...followerEntries,
+})
 
-/**
- * Gives each managed node the key `centre` of its node file.
- * @param base - directory of the lab file
- */
-export function withCentreKeys(
-  input: LabInput,
+const labCentreSchema = v.pipe(
+  v.union([v.string(), centreList, centreSettings], 'must be a node, a list of them, or {nodes, trusted}'),
+  v.description('The node that has services.centre, or several. All other stacks follow it'),
+)
+
+type CentreSettings = v.InferOutput<typeof centreSettings>
+
+declare module '../../../lab/file/schema.ts' {
+  interface LabInput {
+    readonly centre?: v.InferOutput<typeof labCentreSchema> | undefined
+  }
+  interface NodeInput {
+    readonly labels?: v.InferOutput<typeof labelsSchema> | undefined
+    readonly centre?: boolean | undefined
+  }
+}
+
+declare module '../../../lab/file/topology.ts' {
+  interface LabNode {
+    /** As in a node file; absent for a node that is not managed. */
+    readonly centre?: NonNullable<NodeConfigInput['centre']>
+  }
+}
+
+const follows = v.pipe(
+  v.boolean(),
+  v.description("false: the stack does not follow the lab's centre. true: a centre follows it, too"),
+)
+
+export const centreInLab: InLab = {
+  labKeys: { keys: { centre: labCentreSchema }, keysBefore: 'audit' },
+  labNodeKeys: { keys: { labels: labelsSchema, centre: follows }, keysBefore: 'ports' },
+  placeInLab: withCentreKeys,
+  inNodeFile: ({ centre }) => (centre === undefined ? undefined : { centre }),
+  untilServing: ({ centre }, control) => (centre === undefined ? undefined : control.announced()),
+  inProcess: () => ({
+    keysOf(node, { folder }) {
+      if (node.centre === undefined) return undefined
+      const centre = v.parse(centreSchema, node.centre)
+      return { centre: { ...centre, directory: centre.directory ?? folder(`${node.name}.images`) } }
+    },
+  }),
+  supervisor: { key: 'centre', load: async () => (await import('./managed/kept-node.ts')).KeptNode },
+}
+
+/** Gives each managed node the key `centre` of its node file. */
+function withCentreKeys(
   nodes: readonly LabNode[],
-  base: string,
-  complain: Complain,
+  { input, directory: base, complain }: LabReading,
 ): readonly LabNode[] {
   const given = input.centre ?? []
   const written: Partial<CentreSettings> =
@@ -102,7 +154,7 @@ function addressOf(name: string, nodes: readonly LabNode[], complain: Complain):
 
 function keyOf(key: string, base: string, complain: Complain): string {
   try {
-    return publicKeyWord(readPublicKey(key, base))
+    return readKeyWord(key, base)
   } catch (error) {
     if (!(error instanceof StackError)) throw error
     complain(['centre', 'trusted'], error.message)

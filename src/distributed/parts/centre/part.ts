@@ -1,9 +1,11 @@
 /** The centre, and the nodes that it manages. */
+
 import type { LabPart } from '../../../lab/part.ts'
 import { centre } from '../../service/centre/declaration.ts'
 import { COMMANDS_RULE } from '../../service/centre/protocol/settings.ts'
 import { CENTRE_KEYS_RULE } from '../../store/protocol/port.ts'
 import { centreInNode } from './in-node.ts'
+import { centreInLab } from './lab.ts'
 import { centreSchema } from './options.ts'
 
 declare module '../../../node/config/schema.ts' {
@@ -69,4 +71,5 @@ export const centrePart: LabPart = {
     harmless: ['services.centre.trusted'],
   },
   takeOver: ({ follower }, file, reopen) => follower?.changeOwn(file, reopen),
+  ...centreInLab,
 }

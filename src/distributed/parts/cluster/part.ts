@@ -1,4 +1,5 @@
 /** Members of a cluster, and the work that they share. */
+
 import type { LabPart } from '../../../lab/part.ts'
 import type { Member } from '../../cluster/member.ts'
 import { jobs } from '../../service/jobs/declaration.ts'
@@ -6,6 +7,7 @@ import { mapreduce } from '../../service/mapreduce/declaration.ts'
 import { member } from '../../service/member/declaration.ts'
 import { programs } from '../../service/moving/declaration.ts'
 import type { StoreClient } from '../../store/client/client.ts'
+import { clusterInLab } from './lab.ts'
 import { type ClusterConfig, clusterSchema, inCluster, type StoreLocation } from './options.ts'
 import { shareStores } from './shared-stores.ts'
 
@@ -71,4 +73,5 @@ export const clusterPart: LabPart = {
     choosesWork: ['cluster', 'services.member', 'services.jobs.submitters', 'trust.allow.jobs'],
     harmless: ['services.programs.*', 'services.programs.*.module'],
   },
+  ...clusterInLab,
 }

@@ -1,7 +1,9 @@
 /** The console, and the power of machines. */
+
 import type { LabPart } from '../../../lab/part.ts'
 import { consoleService } from '../../service/console/declaration.ts'
 import { powerSchema } from '../../service/power/options.ts'
+import { powerInLab } from './lab.ts'
 
 declare module '../../../node/config/schema.ts' {
   interface PartKeys {
@@ -25,4 +27,5 @@ export const consolePart: LabPart = {
     commands: ['power.on', 'power.off', 'power.state', 'services.console.terminals.*.command'],
     harmless: ['power.on', 'power.off', 'power.state'],
   },
+  ...powerInLab,
 }

@@ -57,4 +57,6 @@ export const namingPart: LabPart = {
       return this.json('GET', '/names/announced')
     },
   },
+  untilServing: ({ services: { names } }, control) =>
+    typeof names === 'object' && 'announce' in names ? control.announced() : undefined,
 }

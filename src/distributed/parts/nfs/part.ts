@@ -16,4 +16,8 @@ export const nfsPart: LabPart = {
     writes: ['services.nfs', 'trust.allow.nfs'],
     takesWork: ['services.nfs.store'],
   },
+  announcedBy({ services }) {
+    const { virtualAddress } = (services['nfs'] || {}) as { readonly virtualAddress?: unknown }
+    return typeof virtualAddress === 'string' ? [virtualAddress] : []
+  },
 }

@@ -1,6 +1,7 @@
 /** The authority of a lab with `trust`. It certifies each node at each start, with all its names and addresses. */
 
 import { cidrAddress } from '../../../lab/file/addressing.ts'
+import { announcedAddresses } from '../../../lab/file/part-settings.ts'
 import { type LabNode, linksOf, type Topology } from '../../../lab/file/topology.ts'
 import { knownLabs, LabDirectory } from '../../../lab/lab-directory.ts'
 import { stateDirectory } from '../../../node/control/state-dir.ts'
@@ -26,7 +27,7 @@ import {
   makeRoot,
 } from '../../trust/certificates/issue.ts'
 import { isCertifiable } from '../../trust/certificates/names.ts'
-import { virtualAddresses } from '../balancer/lab.ts'
+import { servedAddresses } from '../balancer/lab.ts'
 import type { TrustConfig } from './options.ts'
 
 export class LabAuthority {
@@ -72,7 +73,8 @@ export class LabAuthority {
       name,
       `${name}.${topology.name}`,
       ...own,
-      ...virtualAddresses(topology, node),
+      ...announcedAddresses(node),
+      ...servedAddresses(topology, node),
       ...forwarded,
       ...(isOnHost ? LOOPBACK : []),
     ]

@@ -1,10 +1,11 @@
 /** A lab's authority as a service: the nodes renew there, and bare nodes may join. It loads no certificate code. */
+
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { cidrAddress } from '../../../lab/file/addressing.ts'
 import type { Complain } from '../../../lab/file/complaints.ts'
+import type { NodeKeys } from '../../../lab/file/part-settings.ts'
 import type { LabNode } from '../../../lab/file/topology.ts'
-import type { TrustConfig } from './options.ts'
 
 /** Stands for the directory of the lab's own authority, which is known only when the lab starts. */
 const OF_LAB = '(the lab)'
@@ -12,9 +13,8 @@ const JOINED_FILE = 'trust.json'
 
 type Services = LabNode['services']
 
-/** In a checked node file, a service that is off is null. */
 const optionsOf = ({ authority }: Services): Readonly<Record<string, unknown>> =>
-  typeof authority === 'object' && authority !== null ? authority : {}
+  typeof authority === 'object' ? authority : {}
 
 /** Makes a `services.authority` without a directory serve the lab's authority, and the other nodes renew there. */
 export function placeAuthority(nodes: readonly LabNode[], complain: Complain): readonly LabNode[] {
@@ -39,9 +39,10 @@ export function placeAuthority(nodes: readonly LabNode[], complain: Complain): r
 }
 
 /** @param files - returns the options that lead to the lab's authority; called only if these services need them */
-export function withLabAuthority<T extends object | undefined>(services: T, files: () => object): T {
-  const options = optionsOf((services ?? {}) as Services)
-  return options['directory'] === OF_LAB ? { ...services, authority: { ...options, ...files() } } : services
+export function withLabAuthority({ services }: LabNode, files: () => object): NodeKeys | undefined {
+  const options = optionsOf(services)
+  if (options['directory'] !== OF_LAB) return undefined
+  return { services: { ...services, authority: { ...options, ...files() } } } as NodeKeys
 }
 
 /** The directory in which `node join` leaves the files of a lab's node, and the file with its `trust`. */
@@ -50,11 +51,9 @@ export function joinedPlace(controlSocket: string): { readonly directory: string
   return { directory, file: join(directory, JOINED_FILE) }
 }
 
-/** The `trust` of a node that began without a certificate; undefined until it has joined. */
-export function joinedTrust(
-  { allowAfterJoin = {} }: LabNode,
-  controlSocket: string,
-): TrustConfig | undefined {
-  const { file } = joinedPlace(controlSocket)
-  return existsSync(file) ? { ...JSON.parse(readFileSync(file, 'utf8')), allow: allowAfterJoin } : undefined
+/** The `trust` of a node that began without a certificate, once it has joined. */
+export function joinedTrust({ allowAfterJoin = {} }: LabNode, controlSocket: string | undefined): NodeKeys {
+  const file = controlSocket && joinedPlace(controlSocket).file
+  if (!file || !existsSync(file)) return {}
+  return { trust: { ...JSON.parse(readFileSync(file, 'utf8')), allow: allowAfterJoin } }
 }

@@ -1,5 +1,8 @@
 /** The key `trust` of lab files. It loads no certificate code: see `lab-authority.ts`. */
+
 import * as v from 'valibot'
+import type { LabReading } from '../../../lab/file/part-settings.ts'
+import type { LabNode } from '../../../lab/file/topology.ts'
 import { allowSchema, plainSchema, type TrustConfig } from './options.ts'
 import { ruleNames, unknownRules } from './trust-rules.ts'
 
@@ -33,6 +36,24 @@ export const labTrustSchema = v.union(
 type Services = Readonly<Record<string, unknown>>
 type LabTrustInput = v.InferOutput<typeof labTrustSchema>
 
+declare module '../../../lab/file/schema.ts' {
+  interface LabInput {
+    readonly trust?: LabTrustInput | undefined
+  }
+  interface NodeInput {
+    readonly trust?: LabTrustInput | undefined
+  }
+}
+
+declare module '../../../lab/file/topology.ts' {
+  interface LabNode {
+    /** Absent for a node without a certificate. */
+    readonly trust?: LabNodeTrust
+    /** For a node without a certificate: the lab's rules, which apply once it has joined. */
+    readonly allowAfterJoin?: LabNodeTrust['allow']
+  }
+}
+
 export interface LabNodeTrust {
   readonly allow: TrustConfig['allow']
   readonly plain?: string[]
@@ -45,7 +66,7 @@ export interface LabNodeTrust {
  * Merges a node's own settings into the lab's. Leaves out the lab's rules for other nodes' own services.
  * @returns null for a node without a certificate
  */
-export function nodeTrustOf(
+function nodeTrustOf(
   services: Services,
   ofLab: LabTrustInput = false,
   ofNode: LabTrustInput = ofLab,
@@ -64,10 +85,22 @@ export function nodeTrustOf(
 }
 
 /** The rules that name no service of these nodes. */
-export const strayRules = (
-  trust: LabTrustInput | undefined,
-  nodes: readonly { readonly services: Services }[],
-) =>
+const strayRules = (trust: LabTrustInput | undefined, nodes: readonly { readonly services: Services }[]) =>
   unknownRules(typeof trust === 'object' ? (trust.allow ?? {}) : {}, [
     ...new Set(nodes.flatMap(({ services }) => ruleNames(services))),
   ])
+
+export function placeTrust(nodes: readonly LabNode[], { input, complain }: LabReading): LabNode[] {
+  for (const [rule, message] of strayRules(input.trust, nodes)) complain(['trust', 'allow', rule], message)
+  return nodes.map(node => {
+    const { name, kind, services } = node
+    const own = input.nodes[name]?.trust
+    for (const [rule, message] of strayRules(own, [node]))
+      complain(['nodes', name, 'trust', 'allow', rule], message)
+    if (kind === 'switch' && own) complain(['nodes', name, 'trust'], 'a switch has no certificate')
+    if (own === false && input.trust)
+      return { ...node, allowAfterJoin: nodeTrustOf(services, input.trust)!.allow }
+    const trust = kind === 'switch' ? null : nodeTrustOf(services, input.trust, own)
+    return trust === null ? node : { ...node, trust }
+  })
+}

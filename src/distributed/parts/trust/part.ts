@@ -6,6 +6,7 @@ import { readKeyWord } from '../../trust/signatures/key-word.ts'
 import type { SignedCode } from '../../trust/signatures/signed-code.ts'
 import { gateHooks } from './gate-hooks.ts'
 import { trustInNode } from './in-node.ts'
+import { trustInLab } from './lab.ts'
 import { trustSchema } from './options.ts'
 import { checkRules } from './trust-rules.ts'
 
@@ -88,4 +89,5 @@ export const trustPart: LabPart = {
     },
   ],
   programFacts: ({ config: { trust } }) => trust && { trust: { plain: trust.plain ?? [] } },
+  ...trustInLab,
 }

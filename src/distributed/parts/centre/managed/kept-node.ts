@@ -1,17 +1,8 @@
 /** A managed node that runs in its keeper's process, also with packages: that of a `World`, or of a lab in one process. */
-import type { NodeConfig } from '../../../../node/config/config.ts'
-import type { CloseReport, Node, NodeOptions } from '../../../../node/node.ts'
+import type { LifeListener, Supervisor, SupervisorPlace } from '../../../../lab/supervised.ts'
+import type { CloseReport, Node } from '../../../../node/node.ts'
 import type { DiskImages } from './disk-images.ts'
 import { Keeper, type KeeperPlace, type LifeControl, lifeOf } from './keeper.ts'
-
-/** Called for each life of a node. It may return a function, which is called before that life ends. */
-export type LifeListener = (node: Node) => Promise<(() => Promise<void>) | undefined> | undefined
-
-export interface KeptPlace extends Omit<KeeperPlace, 'live'> {
-  start(config: NodeConfig, options: NodeOptions): Promise<Node>
-  readonly onLife?: LifeListener | undefined
-  onEnded(node: Node, report: CloseReport): void
-}
 
 const aborted = (signal: AbortSignal): Promise<void> =>
   new Promise(resolve => {
@@ -19,21 +10,21 @@ const aborted = (signal: AbortSignal): Promise<void> =>
     else signal.addEventListener('abort', () => resolve(), { once: true })
   })
 
-export class KeptNode {
+export class KeptNode implements Supervisor {
   /** Null between two lives. */
   node: Node | null = null
   /** The first life that starts. */
   readonly first: Promise<Node>
   /** Resolves when no life is in the middle of its start. */
   private starting: Promise<unknown> = Promise.resolve()
-  private readonly place: KeptPlace
+  private readonly place: SupervisorPlace
   private readonly ending = new AbortController()
   private readonly done: Promise<void>
   private onFirst: (node: Node) => void = () => {}
   /** Ends the current life at once. */
   private endAbruptly: (reason: Error) => Promise<void> = async () => {}
 
-  constructor(place: KeptPlace) {
+  constructor(place: SupervisorPlace) {
     this.place = place
     const live: KeeperPlace['live'] = (images, control) => this.live(images, control)
     this.done = new Keeper({ ...place, live }, this.ending.signal).run()
