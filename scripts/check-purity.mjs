@@ -119,7 +119,7 @@ export const EXCEPTIONS = [
     reason: 'keeps a program running, which a simulated machine never does',
   },
   {
-    path: 'src/stack/socket/uncaught.ts',
+    path: 'src/stack/base/rethrow.ts',
     name: 'process',
     reason: 'what a callback of a program throws is told as Node tells it',
   },

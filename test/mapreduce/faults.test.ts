@@ -1,7 +1,6 @@
 /** Jobs on simulated nodes, whose workers and masters die, hang and are cut off: the outputs are those of a sequential run, to the byte. */
 import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
-import { lateStore } from '../../src/distributed/cluster/late-store.ts'
 import { MemorySource } from '../../src/distributed/service/mapreduce/bytes-source.ts'
 import { jobKey } from '../../src/distributed/service/mapreduce/job-keys.ts'
 import {
@@ -16,6 +15,7 @@ import { MapReduceService } from '../../src/distributed/service/mapreduce/servic
 import { splitsOf } from '../../src/distributed/service/mapreduce/splits.ts'
 import { removeJob, submitJob, watchJob } from '../../src/distributed/service/mapreduce/submit.ts'
 import { type JobSteps, runMap, runReduce, stepsOf } from '../../src/distributed/service/mapreduce/task.ts'
+import { lateStore } from '../../src/distributed/store/client/late-store.ts'
 import { prefixEnd } from '../../src/distributed/store/protocol/bytes.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'

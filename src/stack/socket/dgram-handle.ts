@@ -6,6 +6,7 @@
 
 import { type BlockList, isIP } from 'node:net'
 import { StackError } from '../base/errors.ts'
+import { rethrow } from '../base/rethrow.ts'
 import { Stream } from '../streams/stream.ts'
 import type { EndpointNames } from '../transport/datagram-end.ts'
 import { checkDatagramPort } from '../transport/gate.ts'
@@ -21,7 +22,6 @@ import { finderOf } from './lookup.ts'
 import { blockedError } from './net-errors.ts'
 import { infoOf } from './net-types.ts'
 import { ClosedHandle } from './node-handle.ts'
-import { rethrow } from './uncaught.ts'
 
 /** Default size of both buffers, in bytes. */
 const BUFFER_BYTES = 256 * 1024

@@ -6,6 +6,7 @@
  * calls. Data that a program does not read stays queued and closes the window: that is how it pauses.
  */
 import { StackError } from '../base/errors.ts'
+import { rethrow } from '../base/rethrow.ts'
 import { esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../streams/mblk/arena.ts'
 import type { Holder, Mblk } from '../streams/mblk/mblk.ts'
@@ -39,7 +40,6 @@ import type { TcpInfo } from '../transport/tcp-info.ts'
 import type { TcpConnectOptions } from '../transport/tcp-options.ts'
 import { checkMessage, checkOwned } from './tcp-arguments.ts'
 import { openTcp } from './tcp-open.ts'
-import { rethrow } from './uncaught.ts'
 
 /** Bytes that {@link TcpConnection.write} copies into one message. */
 const WRITE_BYTES = 64 * 1024

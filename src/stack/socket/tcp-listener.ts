@@ -1,6 +1,7 @@
 /** A listener from which a program accepts TCP connections. */
 
 import { StackError } from '../base/errors.ts'
+import { rethrow } from '../base/rethrow.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { AnyDriver } from '../streams/module.ts'
 import { getq } from '../streams/queue.ts'
@@ -16,7 +17,6 @@ import type { TcpListenOptions } from '../transport/tcp-options.ts'
 import { listenDriver } from './listen-driver.ts'
 import { TcpConnection } from './tcp-connection.ts'
 import { openTcp } from './tcp-open.ts'
-import { rethrow } from './uncaught.ts'
 
 export class TcpListener {
   readonly stream: Stream

@@ -1,15 +1,15 @@
 /** The clients of stores that the services of a node share. */
 import type { ServiceContext } from '../../../node/services/declaration.ts'
 import type { ServiceHooks, ServicesHost } from '../../../node/services/hooks.ts'
-import type { SharedStore } from '../../cluster/late-store.ts'
 import { store as ownStore } from '../../service/store/declaration.ts'
+import type { SharedStore } from '../../store/client/late-store.ts'
 import { NO_CLUSTER } from './options.ts'
 
 export function shareStores(node: ServicesHost): ServiceHooks {
   /** By their addresses and port. */
   const stores = new Map<string, SharedStore>()
   const clientOf: ServiceContext['store'] = async (location, event = 'cluster.no-store') => {
-    const { SharedStore } = await import('../../cluster/late-store.ts')
+    const { SharedStore } = await import('../../store/client/late-store.ts')
     const { store, port } = location ?? node.config.cluster ?? NO_CLUSTER
     const key = `${store.toSorted()} ${port}`
     const shared = stores.get(key) ?? new SharedStore(node, store, port)

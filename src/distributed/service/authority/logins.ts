@@ -17,10 +17,10 @@ import { certificatesPem } from '../../trust/certificates/certificate.ts'
 import { IDENTITY_NAME } from '../../trust/certificates/issue.ts'
 import { parseRequest } from '../../trust/certificates/request.ts'
 import { PasswordDesk, TooManyAttempts } from '../people/password-desk.ts'
-import { UserSource } from '../people/user-source.ts'
 import type { Issuer } from './issuer.ts'
 import type { CertificateRecord } from './records.ts'
 import { REVOCATION_REASONS } from './settings.ts'
+import { UserSource } from './user-source.ts'
 
 /** Lifetime of a ticket unless the login asks for another, in ms. The authority's `lifetime` limits both. */
 const TICKET_MS = 12 * 3_600_000

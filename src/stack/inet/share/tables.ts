@@ -6,12 +6,12 @@ import type { IpAddress, Prefix } from '../../base/address.ts'
 import type { GroupMember } from '../../transport/groups.ts'
 import { Ether } from '../ether/ether.ts'
 import type { NameServers } from '../ether/link-configurer.ts'
+import { FollowerEther } from '../ether/shared-neighbours.ts'
 import type { AddressRole, OwnAddress } from '../ip/addresses/addresses.ts'
 import { groupsOf } from '../ip/addresses/group-choice.ts'
 import { sourcesOf } from '../ip/addresses/groups.ts'
 import type { Ip } from '../ip/ip.ts'
 import type { IpRoute } from '../ip/routing/routes.ts'
-import { FollowerEther } from './neighbours.ts'
 
 interface AddressRow {
   readonly link: string

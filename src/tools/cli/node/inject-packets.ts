@@ -5,7 +5,6 @@ import { readFileSync, statSync } from 'node:fs'
 import { u16 } from '../../../stack/base/bytes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { ETHERNET_HEADER_SIZE, ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../../../stack/base/wire.ts'
-import { isPcap, readPcap } from '../../../stack/module/capture/pcap-reader.ts'
 import {
   FLAG_INBOUND,
   FLAG_OUTBOUND,
@@ -13,6 +12,7 @@ import {
   LINKTYPE_RAW,
 } from '../../../stack/module/capture/pcapng.ts'
 import { isPcapng, readPcapng } from '../../../stack/module/capture/pcapng-reader.ts'
+import { isPcap, readPcap } from './pcap-reader.ts'
 
 const FILE_BYTES_MAX = 64 * 1024 * 1024
 /** Link types that mean raw IP, including the numbers other systems use. */

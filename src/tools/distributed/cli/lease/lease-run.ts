@@ -4,13 +4,13 @@ import { isAway } from '../../../../distributed/store/client/away.ts'
 import { StoreClient } from '../../../../distributed/store/client/client.ts'
 import type { Lease, LeaseTime } from '../../../../distributed/store/lease/lease.ts'
 import { type LeaseOptions, Leases, TTL_MS } from '../../../../distributed/store/lease/leases.ts'
-import { RunningLeases } from '../../../../distributed/store/lease/running-leases.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
 import { timersOf } from '../../../../stack/machine/timers.ts'
 import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
 import { storeApi } from '../remote/node-store.ts'
 import { runLeased } from './lease-program.ts'
+import { RunningLeases } from './running-leases.ts'
 
 export const leaseRun: CommandRun = invocation => {
   const { args } = invocation

@@ -1,9 +1,10 @@
 /** `putnext lease list` and `revoke`. */
-import { RUNNING_ROOT } from '../../../../distributed/store/lease/running-leases.ts'
+
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import type { LeaseTold } from '../../../../distributed/store/protocol/store-types.ts'
 import type { CommandRun } from '../../../cli/command.ts'
 import { chosen, inLine, keyText, leaderApi } from '../remote/node-store.ts'
+import { RUNNING_ROOT } from './running-leases.ts'
 
 const idOf = ({ lease }: LeaseTold): string => lease.toString(16).padStart(16, '0')
 

@@ -3,7 +3,7 @@
  * passes to the next waiter at once, while the old program may still run. So the next `lease run` also waits for this
  * second lease.
  */
-import { Leases } from './leases.ts'
+import { Leases } from '../../../../distributed/store/lease/leases.ts'
 
 export const RUNNING_ROOT = 'lease-run/'
 

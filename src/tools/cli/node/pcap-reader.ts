@@ -1,7 +1,7 @@
 /**
  * Reads the older pcap format, which many tools still write. Supports both byte orders, and micro- or nanosecond times.
  */
-import { StackError } from '../../base/errors.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 
 const MAGICS = [0xa1b2c3d4, 0xa1b23c4d]
 const FILE_HEADER = 24

@@ -1,7 +1,7 @@
 // Made from nlm.x by putnext rpcgen. Edits are lost when it runs again.
-import type { Awaitable, RpcCallOptions, RpcContext, RpcService } from '../../rpc/stubs.ts'
-import { rpcClientClass, rpcProcedures, rpcService } from '../../rpc/stubs.ts'
-import { type XdrCodec, xdr } from '../../rpc/xdr/index.ts'
+import type { Awaitable, RpcCallOptions, RpcContext, RpcService } from '../../../rpc/stubs.ts'
+import { rpcClientClass, rpcProcedures, rpcService } from '../../../rpc/stubs.ts'
+import { type XdrCodec, xdr } from '../../../rpc/xdr/index.ts'
 
 export const HOSTS = 1024
 

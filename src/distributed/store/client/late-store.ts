@@ -1,9 +1,9 @@
 /** A client for a store that may not be up yet. Calls wait until it is reachable. */
-import { delay } from '../../stack/base/delay.ts'
-import type { SocketHost } from '../rpc/index.ts'
-import { isAway } from '../store/client/away.ts'
-import { type StoreApi, StoreClient } from '../store/client/client.ts'
-import { connectStore, type StoreConnectOptions } from '../store/client/remote.ts'
+import { delay } from '../../../stack/base/delay.ts'
+import type { SocketHost } from '../../rpc/index.ts'
+import { isAway } from './away.ts'
+import { type StoreApi, StoreClient } from './client.ts'
+import { connectStore, type StoreConnectOptions } from './remote.ts'
 
 /** Delay between attempts to reach the store, in ms. */
 const RETRY_MS = 500
