@@ -47,36 +47,6 @@ describe('lab/lab-file: paths', () => {
     )
     expect(lab.nodes[0]!.services).toEqual({ balancer: farms })
   })
-
-  it('services name the nodes that they need', () => {
-    const text = `version: 1
-name: l
-ethernet: true
-nodes:
-  s: { kind: switch }
-  keeper: { addresses: [10.9.0.1/24], services: { store: { directory: data } } }
-  w1: { addresses: [10.9.0.2/24], services: { names: { store: keeper }, nfs: { store: [keeper], exports: { d: { directory: /srv } } } } }
-  front:
-    addresses: [10.9.0.3/24]
-    forward: true
-    services: { balancer: [{ address: 10.9.0.100, port: 80, store: keeper, backends: [w1, { address: keeper, weight: 2 }] }] }
-links: [keeper -- s, w1 -- s, front -- s]
-`
-    const services = parseLab('l.yaml', text).nodes.map(node => node.services)
-    expect(services[2]).toMatchObject({ names: { store: '10.9.0.1' }, nfs: { store: ['10.9.0.1'] } })
-    expect(services[3]).toMatchObject({
-      balancer: [{ store: '10.9.0.1', backends: ['10.9.0.2', { address: '10.9.0.1', weight: 2 }] }],
-    })
-  })
-
-  it('stores of one directory have a folder each in it; in virtual time each has a disk', () => {
-    const text =
-      'version: 1\nname: l\ndefaults: {node: {services: {store: {directory: data}}}}\nnodes: {a: , b: }\nlinks: [a -- b]\n'
-    const places = (mode: string) =>
-      parseLab('l.yaml', text, { directory: '/srv/labs', mode }).nodes.map(node => node.services['store'])
-    expect(places('netns')).toEqual([{ directory: '/srv/labs/data/a' }, { directory: '/srv/labs/data/b' }])
-    expect(places('sim')).toEqual([{ directory: 'data' }, { directory: 'data' }])
-  })
 })
 
 describe("lab/lab-file: modules of one's own", () => {

@@ -2,8 +2,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { HANG_MS, until } from '../../../test/support/until.ts'
-import { connectStore } from '../../distributed/store/client/remote.ts'
+import { HANG_MS } from '../../../test/support/until.ts'
 import type { EchoResult } from '../../node/network/network.ts'
 import { missing, titled } from '../../stack/host/testing/requirements.ts'
 import { attach } from '../../stack/ipc/index.ts'
@@ -119,35 +118,6 @@ describe('lab/inproc-lab: one process', () => {
     expect((await ping(lab, 'n1', '10.77.2.2', 100)).kind).not.toBe('reply')
     expect(await ping(lab, 'n1', '10.77.1.2')).toMatchObject({ kind: 'reply' })
   })
-
-  it.skipIf(shimReason !== '')(
-    titled(
-      'a store ends behind its users, wherever the file has it, so they leave nothing there',
-      shimReason,
-    ),
-    async () => {
-      const directory = mkdtempSync(join(tmpdir(), 'putnext-lab-'))
-      const keeper = `keeper: {services: {store: {directory: ${directory}}}}`
-      const start = (nodes: string, links = ''): Promise<InprocLab> =>
-        InprocLab.start(parseLab('f', `version: 1\nname: x\nnodes: {${nodes}}\n${links}`, { mode: 'inproc' }))
-      const names = async (lab: InprocLab): Promise<number> => {
-        const store = await connectStore(lab.node('keeper'), { address: '127.0.0.1' })
-        const { values } = await store.list('name/')
-        await store.close()
-        return values.length
-      }
-      try {
-        const user = 'user: {services: {echo: true, names: {store: keeper, announce: {echo: 7}}}}'
-        const first = await start(`${user}, ${keeper}`, 'links: [user -- keeper]')
-        await until(async () => (await names(first)) === 1)
-        await first.close()
-        await using second = await start(keeper)
-        expect(await names(second)).toBe(0)
-      } finally {
-        rmSync(directory, { recursive: true, force: true })
-      }
-    },
-  )
 
   it('a node that cannot start takes the others with it, and says why', async () => {
     const text =

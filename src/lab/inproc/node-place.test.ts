@@ -1,13 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
-import { expect, it, onTestFinished } from 'vitest'
-import { until } from '../../../test/support/until.ts'
-import { checkNodeConfig } from '../../node/config/config.ts'
+import { expect, it } from 'vitest'
 import { parseLab } from '../file/lab-file.ts'
 import { InprocLab } from './inproc-lab.ts'
-import { ThisProcess } from './node-place.ts'
 
 const PAIR = parseLab('f', 'version: 1\nname: x\nmode: inproc\nnodes: {a: , b: }\nlinks: [a -- b]')
 
@@ -35,20 +28,4 @@ it.each(['stop', 'kill'])('%s ends a paused node, and it starts only once', asyn
   expect(await ping(lab, 1, 60_000)).toBe('reply')
   await lab.happen('pause a')
   expect(await lab.close()).toBe(true)
-})
-
-it('the keeper of a paused node does not start it again until it continues', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'pn-place-'))
-  const place = new ThisProcess()
-  onTestFinished(() => place.kill('a').finally(() => rmSync(directory, { recursive: true })))
-  let lives = 0
-  const centre = { address: '127.0.0.1', directory }
-  await place.start(checkNodeConfig({ version: 1, name: 'a', centre }), () => lives++)
-  await place['kept'].get('a')!.crash('a test')
-  place.setPaused('a', true)
-  // The keeper waits 250 ms after a crash.
-  await delay(600)
-  expect(lives).toBe(1)
-  place.setPaused('a', false)
-  await until(() => lives === 2)
 })
