@@ -1,6 +1,7 @@
 /**
  * BLAKE2b of one block (RFC 7693). The checksum in minisign's secret keys is BLAKE2b-256, and Node offers only
- * BLAKE2b-512, which begins from another state.
+ * BLAKE2b-512, which begins from another state. Signatures use Node's, which hashes 20 MB in 26 ms.
+ * `@noble/hashes` 2.5.1 takes 200 ms for that, and would install 60 more files, beyond the package's limit.
  */
 import { assert } from '../../../stack/base/assert.ts'
 

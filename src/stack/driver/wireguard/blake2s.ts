@@ -1,4 +1,8 @@
-/** BLAKE2s with a key and a chosen digest length (RFC 7693). `node:crypto` has neither. */
+/**
+ * BLAKE2s with a key and a chosen digest length (RFC 7693). `node:crypto` has neither.
+ * `@noble/hashes` 2.5.1 would install 60 more files, beyond the package's limit, and take 7 ms longer to load. On
+ * Node 20 it makes a mac1 in 6 µs instead of 9, which is lost in a handshake of 3 ms.
+ */
 import { i32le } from '../../base/bytes.ts'
 
 const BLOCK_BYTES = 64
