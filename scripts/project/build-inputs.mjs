@@ -9,6 +9,7 @@ export const PROGRAMS = {
   'bench/names-end': 'src/tools/distributed/bench/names/names-end.ts',
   'bench/node-probe': 'src/tools/bench/harness/node-probe.ts',
   'bench/processors-app': 'src/tools/bench/processors/processors-app.ts',
+  'bench/rpc-end': 'src/tools/distributed/bench/rpc/rpc-end.ts',
   'bench/rpcbind-end': 'src/tools/distributed/bench/nfs/rpcbind-end.ts',
   'bench/store-end': 'src/tools/distributed/bench/store/store-end.ts',
   'bench/tls-end': 'src/tools/distributed/bench/tls/tls-end.ts',

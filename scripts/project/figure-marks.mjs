@@ -25,7 +25,7 @@ export const DOCUMENTS = ['docs/benchmarks.md', 'docs/guides/copy-avoidance.md']
 const MARK = /<!--= (.+?) -->([\s\S]*?)<!--\/-->/g
 /** Runs up to release 0.3.0 label the programs in C so, although Putnext beats them in some figures. */
 const OLD_LABEL = ' (ceiling)'
-/** In the order of the documents. */
+/** In the order of the documents. @type {Readonly<Record<string, string>>} */
 const TITLES = {
   udp: 'UDP',
   tcp: 'TCP',
@@ -121,7 +121,7 @@ function blockOf(bench, saved, name) {
   const own = saved.filter(({ run }) => run.kind === kind)
   const { report } = own[0] ?? {}
   const tables =
-    id !== undefined && report?.kind === 'copies'
+    id !== undefined && report !== undefined && bench.isCopies(report)
       ? bench.copiesFigures(report).find(figure => figure.id === id)?.tables
       : own
           .filter(({ scenario }) => id === undefined || scenario.name === id)

@@ -13,6 +13,6 @@ const get = () =>
 const calls =
   kind === 'http1'
     ? { call: get, end: () => agent.destroy() }
-    : await openCalls(kind === 'grpc' ? kind : 'http2', null, host, false)
+    : await openCalls(kind === 'grpc' ? kind : 'http2', host)
 for (let i = 0; i < Number(count); i++) await calls.call()
 calls.end()

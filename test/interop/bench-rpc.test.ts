@@ -7,7 +7,7 @@ import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { run } from '../../src/tools/distributed/bench/rpc/rpc.ts'
 
-const COMPILED = fileURLToPath(new URL('../../dist/bench/end.js', import.meta.url))
+const COMPILED = fileURLToPath(new URL('../../dist/bench/rpc-end.js', import.meta.url))
 const lacking = [
   missing('shim', 'namespaces', 'tun'),
   findProgram(['cc', 'gcc', 'clang']) === null ? 'no C compiler' : '',
@@ -22,7 +22,7 @@ function leftovers(): string[] {
   const children = readFileSync(`/proc/self/task/${process.pid}/children`, 'utf8').trim().split(' ')
   const running = children.filter(pid => {
     const file = `/proc/${pid}/cmdline`
-    return existsSync(file) && /bench\/end|rpc-load/.test(readFileSync(file, 'utf8'))
+    return existsSync(file) && /bench\/(rpc-)?end|rpc-load/.test(readFileSync(file, 'utf8'))
   })
   return [...listNamespaces().filter(mine), ...readdirSync(tmpdir()).filter(mine), ...running]
 }

@@ -3,6 +3,7 @@
  * (`copies-steps.ts`). As root it runs over TUN devices against the kernel, otherwise between two stacks in one
  * process.
  */
+
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
@@ -12,6 +13,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import { tryShim } from '../../../stack/host/shim.ts'
 import { PORT_DISCARD, PORT_ECHO } from '../end/services.ts'
+import { whyNoIntegrity } from '../end/stack.ts'
 import { type Arm, measure } from '../harness/harness.ts'
 import { describeMachine } from '../harness/machine.ts'
 import { buildPeers } from '../harness/peers.ts'
@@ -265,6 +267,7 @@ function transfersOf(shared: CopiesSite, noPeers: string | null): Made[] {
   const { site } = shared
   const needsPeers = (make: () => ArmTransfer): Made[1] => noPeers ?? make
   const onLink = site === null ? (make: () => ArmTransfer): Made[1] => make : needsPeers
+  const noHash = site === null ? whyNoIntegrity() : NEEDS_TWO_STACKS
   const ports = ['a', 'b'] as const
   return [
     ...ports.map(
@@ -274,10 +277,7 @@ function transfersOf(shared: CopiesSite, noPeers: string | null): Made[] {
       ],
     ),
     ...IN_PROCESS.filter(id => id !== 'own' || shared.module !== null).map(
-      (id): Made => [
-        id,
-        id === 'i' && site !== null ? NEEDS_TWO_STACKS : onLink(() => inProcess(shared, id)),
-      ],
+      (id): Made => [id, id === 'i' && noHash !== null ? noHash : onLink(() => inProcess(shared, id))],
     ),
     ['kernel', needsPeers(() => kernelSockets(shared))],
     ['nodenet', needsPeers(() => nodeSockets(shared))],

@@ -3,6 +3,7 @@
  * kernel sockets of its namespace. It acts as a server, and sends or makes calls on request. Started by `processes.ts`
  * with its options as the only argument.
  */
+import '../../../with-parts.ts'
 import * as kernelNet from 'node:net'
 import { VERSION } from '../../../node/node.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -14,10 +15,10 @@ import { TcpConnection } from '../../../stack/socket/tcp-endpoint.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { type CopyHow, copyModule } from '../copies/copy-module.ts'
-import { flight, type LoadSeconds, localTurns, turns } from '../harness/loads.ts'
+import { flight, type LoadSeconds } from '../harness/loads.ts'
 import { answerQuestions } from '../harness/questions.ts'
 import { quantile } from '../harness/statistics.ts'
-import { type CallKind, openCalls, serveCalls, socketHostOf } from '../http/calls.ts'
+import { type CallKind, openCalls, serveCalls } from '../http/calls.ts'
 import { type MeasuredProgram, SendingProgram, type Way } from './message-program.ts'
 import { Meter, type Used, type Window } from './meter.ts'
 import { FRAME_PART_BYTES } from './pattern.ts'
@@ -64,7 +65,7 @@ export type EndQuestion =
   /** Bytes that were copied in user space, by place. */
   | { readonly ask: 'copies' }
   | ({
-      readonly ask: 'turns' | 'flight' | 'blobs'
+      readonly ask: 'flight'
       readonly address: string
       readonly inFlight: number
     } & LoadSeconds)
@@ -88,7 +89,7 @@ const REPEATED_BYTES = 64 * 1024
 
 const options = JSON.parse(process.argv[2]!) as EndOptions
 const stack = await openOwn(options)
-const host = socketHostOf(options.calls?.kind, await openHost(options, stack))
+const host = await openHost(options, stack)
 const program = await openProgram(options, host)
 const meter = new Meter(host?.runtime.arena.copies ?? null)
 
@@ -144,10 +145,10 @@ async function answer(question: EndQuestion): Promise<unknown> {
       const copies = host?.runtime.arena.copies
       return { stack: copies?.stack.bytes ?? 0, edge: copies?.edge.bytes ?? 0 }
     }
-    case 'turns':
-    case 'flight':
-    case 'blobs':
-      return called(question)
+    case 'flight': {
+      const { call, end } = await openCalls(options.calls!.kind, question.address)
+      return flight(call, question.inFlight, question).finally(end)
+    }
   }
   if (program === null) throw new StackError('ERR_NOT_SUPPORTED', `there is no program to ${question.ask}`)
   switch (question.ask) {
@@ -182,20 +183,6 @@ async function sent(by: MeasuredProgram, question: EndQuestion & { readonly ask:
   const [from, to] = [looks[0]!, looks.at(-1)!]
   const packets = from.packets === null || to.packets === null ? null : to.packets - from.packets
   return { ...used, packets, each: to.each.map((one, i) => one - from.each[i]!) }
-}
-
-async function called(
-  question: EndQuestion & { readonly ask: 'turns' | 'flight' | 'blobs' },
-): Promise<unknown> {
-  const { kind } = options.calls!
-  if (kind === 'local') return localTurns(question)
-  const calls = await openCalls(kind, host, question.address, question.ask === 'blobs')
-  try {
-    if (question.ask === 'turns') return await turns(calls.call, question)
-    return await flight(calls.call, question.inFlight, question)
-  } finally {
-    calls.end()
-  }
 }
 
 const { calls } = options

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
+import { titled } from '../../../stack/host/testing/requirements.ts'
 import { TcpConnection } from '../../../stack/socket/tcp-endpoint.ts'
 import type { InProcessArm } from '../copies/copies-result.ts'
 import { IN_PROCESS, STEPS } from '../copies/copies-steps.ts'
@@ -9,7 +10,7 @@ import { copyModule } from '../copies/copy-module.ts'
 import { NEAR } from '../harness/peers.ts'
 import { SendingProgram } from './message-program.ts'
 import { CHECK_BYTES, Digest, FRAME_PART_BYTES } from './pattern.ts'
-import { type BenchStack, openStack } from './stack.ts'
+import { type BenchStack, openStack, whyNoIntegrity } from './stack.ts'
 
 const open: BenchStack[] = []
 afterEach(() => {
@@ -45,30 +46,35 @@ const BOUNDARIES: Readonly<Record<InProcessArm, number>> = {
   own: 0,
 }
 
+for (const id of IN_PROCESS) {
+  const reason = id === 'i' ? (whyNoIntegrity() ?? '') : ''
+  describe.skipIf(reason !== '')(titled(`bench/copies: arm ${id} over a wire`, reason), () => {
+    it('delivers every byte, in order', async () => {
+      const { program } = await programOf(id)
+      const { bytes, sent, arrived } = await program.check()
+      expect(bytes).toBe(CHECK_BYTES)
+      expect(arrived).toBe(sent)
+    })
+
+    it('copies messages of 64 KiB at its own boundaries and nowhere else', async () => {
+      const { program, stack } = await programOf(id)
+      const { stack: copies } = stack.runtime.arena.copies
+      const sending = await program.send(65_536, 'messages')
+      const arrived = (): number => sending.bytes()[0]!
+      while (arrived() < 4_000_000) await new Promise(resolve => setImmediate(resolve))
+      const from = { bytes: arrived(), copied: copies.bytes }
+      while (arrived() < 40_000_000) await new Promise(resolve => setImmediate(resolve))
+      const perByte = (copies.bytes - from.copied) / (arrived() - from.bytes)
+      sending.stop()
+      // What is on its way at both ends of the window, and headers.
+      expect(Math.round(perByte)).toBe(BOUNDARIES[id])
+      // The module "integrity" moves its own header.
+      if (BOUNDARIES[id] === 0) expect(perByte).toBeLessThanOrEqual(id === 'i' ? 0.02 : 0)
+    })
+  })
+}
+
 describe('bench/copies: the arms over a wire', () => {
-  it.each(IN_PROCESS)('%s delivers every byte, in order', async id => {
-    const { program } = await programOf(id)
-    const { bytes, sent, arrived } = await program.check()
-    expect(bytes).toBe(CHECK_BYTES)
-    expect(arrived).toBe(sent)
-  })
-
-  it.each(IN_PROCESS)('%s copies messages of 64 KiB at its own boundaries and nowhere else', async id => {
-    const { program, stack } = await programOf(id)
-    const { stack: copies } = stack.runtime.arena.copies
-    const sending = await program.send(65_536, 'messages')
-    const arrived = (): number => sending.bytes()[0]!
-    while (arrived() < 4_000_000) await new Promise(resolve => setImmediate(resolve))
-    const from = { bytes: arrived(), copied: copies.bytes }
-    while (arrived() < 40_000_000) await new Promise(resolve => setImmediate(resolve))
-    const perByte = (copies.bytes - from.copied) / (arrived() - from.bytes)
-    sending.stop()
-    // What is on its way at both ends of the window, and headers.
-    expect(Math.round(perByte)).toBe(BOUNDARIES[id])
-    // The module "integrity" moves its own header.
-    if (BOUNDARIES[id] === 0) expect(perByte).toBeLessThanOrEqual(id === 'i' ? 0.02 : 0)
-  })
-
   it('own: the module of a file stands on the link, at both ends of a wire', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'putnext-bench-'))
     const streams = new URL('../../../stack/streams/index.ts', import.meta.url).pathname

@@ -3,8 +3,8 @@
  * services.
  */
 
-import { integrityModule } from '../../../distributed/trust/integrity/integrity.ts'
 import { NodeLoop } from '../../../node/loop/loop.ts'
+import { registerBuiltinModules } from '../../../node/modules/builtin-modules.ts'
 import { formatMac, macOfName } from '../../../stack/base/mac.ts'
 import type { BypassOptions } from '../../../stack/driver/bypass.ts'
 import type { Tun } from '../../../stack/driver/tun.ts'
@@ -15,6 +15,7 @@ import { InetStack } from '../../../stack/inet/stack.ts'
 import type { TcpControl } from '../../../stack/inet/tcp/stream/module.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { AnyModule } from '../../../stack/streams/module.ts'
+import { Registry } from '../../../stack/streams/registry.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
 import { type CopySteps, hiddenCapabilities } from '../copies/copies-steps.ts'
@@ -23,6 +24,7 @@ import { FAR, NEAR, TUN } from '../harness/peers.ts'
 import { serveStreams } from './services.ts'
 
 const LINK = 'link0'
+const INTEGRITY = 'integrity'
 
 export interface StackOptions {
   /** Path of the device's namespace. Null for a wire. */
@@ -60,12 +62,28 @@ export interface BenchStack {
  */
 export async function openStack(options: StackOptions, arena = new Arena()): Promise<BenchStack> {
   const own = options.module === undefined ? [] : await ownPushes(options.module, options.moduleOptions)
+  if (options.steps?.hasIntegrity)
+    own.unshift({
+      info: builtinModules().find(INTEGRITY),
+      options: { secret: 'only for a benchmark' },
+    })
   const stack =
     options.namespace === null
       ? openOnWire(options, arena, own)
       : openOnDevice(options, options.namespace, arena, own)
   for (let turns = 0; turns < 3; turns++) await new Promise(resolve => setImmediate(resolve))
   return stack
+}
+
+function builtinModules(): Registry {
+  const registry = new Registry()
+  registerBuiltinModules(registry)
+  return registry
+}
+
+/** The module "integrity" comes with a part. @returns the reason if it is not there, or null */
+export function whyNoIntegrity(): string | null {
+  return builtinModules().has(INTEGRITY) ? null : `no part brings the module "${INTEGRITY}"`
 }
 
 interface OwnPush {
@@ -89,7 +107,6 @@ function buildStack(
   own: readonly OwnPush[],
 ): InetStack {
   if (steps !== undefined) link.push(copyModule, { how: steps.link, hide: hiddenCapabilities(steps.offload) })
-  if (steps?.hasIntegrity) link.push(integrityModule, { secret: 'only for a benchmark' })
   for (const { info, options } of own) link.push(info, options)
   const stack = new InetStack(runtime)
   if (isEthernet) link.insert('ether', { mac: macOf(address, device) }, link.bottom.next!)

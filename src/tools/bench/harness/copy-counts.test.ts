@@ -3,7 +3,7 @@ import { checkNodeConfig } from '../../../node/config/config.ts'
 import { Node } from '../../../node/node.ts'
 import { copiesByPlace, copiesPerDatagram } from './copy-counts.ts'
 
-describe('bench/copies-check', () => {
+describe('bench/copy-counts', () => {
   it('reads what a node tells, by place', async () => {
     const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1', arena: { size: '8MiB' } }), {
       shim: null,

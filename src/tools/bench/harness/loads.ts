@@ -20,6 +20,12 @@ export interface FlightResult {
 /** Makes one call. Resolves with the size of its result in bytes, or with nothing. */
 export type OneCall = () => Promise<unknown>
 
+/** An open client. */
+export interface Calls {
+  readonly call: OneCall
+  end(): void
+}
+
 const SAMPLES_MAX = 1_000_000
 /** Calls between two clock reads. Reading the clock is a noticeable fraction of a call's cost. */
 const CALLS_PER_LOOK = 16

@@ -10,9 +10,6 @@ import type { NodeConfigInput } from '../../../node/config/config.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { insideNamespace } from '../../../stack/host/namespace.ts'
-import type { NamesEndOptions, NamesQuestion } from '../../distributed/bench/names/names-end.ts'
-import type { StoreEndOptions, StoreQuestion } from '../../distributed/bench/store/store-end.ts'
-import type { TlsEndOptions, TlsQuestion } from '../../distributed/bench/tls/tls-end.ts'
 import type { EndOptions, EndQuestion } from '../end/end.ts'
 import { type CopiesByPlace, copiesByPlace } from './copy-counts.ts'
 import type { ArmProcess } from './harness.ts'
@@ -24,8 +21,6 @@ import { type End, moveTo } from './placement.ts'
 const STAYS_WARM = '--no-memory-reducer'
 
 const START_TIMEOUT_MS = 15_000
-/** Start timeout of a store, in ms. It loads all its data first, possibly gigabytes on a busy machine. */
-const STORE_START_TIMEOUT_MS = 300_000
 const END_TIMEOUT_MS = 5_000
 const STDERR_TAIL_BYTES = 2_000
 
@@ -105,8 +100,8 @@ abstract class AskedProcess<Question extends object | string> extends Process {
   }
 }
 
-/** Runs a program of this folder, with its options as the only argument. */
-class MeasuringProcess<Question extends object> extends AskedProcess<Question> {
+/** Runs a program of `dist/`, with its options as the only argument. */
+export class MeasuringProcess<Question extends object> extends AskedProcess<Question> {
   private readonly place: PeerSite | null
   private readonly program: string
   private readonly options: object
@@ -138,34 +133,6 @@ class MeasuringProcess<Question extends object> extends AskedProcess<Question> {
 export class EndProcess extends MeasuringProcess<EndQuestion> {
   constructor(place: PeerSite | null, options: EndOptions) {
     super(place, 'bench/end.js', options)
-  }
-}
-
-/** `store-end.ts`: a store. */
-export class StoreProcess extends MeasuringProcess<StoreQuestion> {
-  constructor(place: PeerSite | null, options: StoreEndOptions) {
-    super(place, 'bench/store-end.js', options, STORE_START_TIMEOUT_MS)
-  }
-}
-
-/** `tls-end.ts`: a TLS server or its client. */
-export class TlsProcess extends MeasuringProcess<TlsQuestion> {
-  constructor(place: PeerSite, options: TlsEndOptions) {
-    super(place, 'bench/tls-end.js', options)
-  }
-}
-
-/** `names-end.ts`: clients that watch a service. */
-export class NamesProcess extends MeasuringProcess<NamesQuestion> {
-  constructor(place: PeerSite | null, options: NamesEndOptions) {
-    super(place, 'bench/names-end.js', options)
-  }
-}
-
-/** Runs `rpcbind-end.ts`. */
-export class RpcbindProcess extends MeasuringProcess<object> {
-  constructor(place: PeerSite) {
-    super(place, 'bench/rpcbind-end.js', {})
   }
 }
 

@@ -1,6 +1,4 @@
-/**
- * Runs the scenarios of `bench tcp`, `rpc`, `http` and `store` in namespaces. `bench farm` shares their report format.
- */
+/** Runs a benchmark that consists of scenarios, and makes its report. */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { BenchFigure } from './figures.ts'
 import { type Arm, measure, type ScenarioTiming } from './harness.ts'
@@ -71,20 +69,8 @@ export interface ScenarioReport {
 }
 
 export interface SuiteReport {
-  readonly kind:
-    | 'tcp'
-    | 'rpc'
-    | 'http'
-    | 'store'
-    | 'farm'
-    | 'filter'
-    | 'mapreduce'
-    | 'names'
-    | 'nfs'
-    | 'processors'
-    | 'tls'
-    | 'watch'
-    | 'wireguard'
+  /** The benchmark's name: `tcp` for `bench tcp`. */
+  readonly kind: string
   readonly machine: MachineInfo
   readonly rounds: number
   readonly seconds: number
@@ -100,7 +86,7 @@ export interface SuiteReport {
  * @throws StackError `ERR_BAD_ARGUMENT` for an unknown scenario
  */
 export function chooseScenarios(
-  kind: SuiteReport['kind'],
+  kind: string,
   all: readonly BenchScenario[],
   only: readonly string[] | undefined,
 ): readonly BenchScenario[] {
@@ -119,7 +105,7 @@ export function chooseScenarios(
  * @throws StackError `ERR_PERMISSION` without root or TUN, `ERR_HOST` if an arm fails; or the signal's abort reason
  */
 export async function runScenarios(
-  kind: SuiteReport['kind'],
+  kind: string,
   chosen: readonly BenchScenario[],
   loads: number,
   given: ScenarioOptions & Required<Pick<ScenarioOptions, 'rounds' | 'seconds' | 'warmupSeconds'>>,
@@ -136,7 +122,7 @@ export async function runScenarios(
 
 /** @param placement - description of where the ends run @param stepSeconds - estimated seconds per arm and round */
 export async function reportScenarios(
-  kind: SuiteReport['kind'],
+  kind: string,
   scenarios: readonly Measured[],
   placement: string,
   stepSeconds: number,

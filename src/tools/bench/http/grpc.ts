@@ -4,8 +4,10 @@
  */
 import type { Server } from '@grpc/grpc-js'
 import { StackError } from '../../../stack/base/errors.ts'
-import { BLOB_BYTES } from '../../distributed/bench/rpc/rpc-program.ts'
-import type { OneCall } from '../harness/loads.ts'
+import type { Calls } from '../harness/loads.ts'
+
+/** Size of a large result. */
+export const BLOB_BYTES = 1024 * 1024
 
 const same = (bytes: Buffer): Buffer => bytes
 const method = (name: string) => ({
@@ -53,11 +55,7 @@ export async function serveGrpc(address: string, port: number): Promise<void> {
 }
 
 /** @param what - null calls or blobs */
-export async function callGrpc(
-  address: string,
-  port: number,
-  what: 'null' | 'blob',
-): Promise<{ call: OneCall; end(): void }> {
+export async function callGrpc(address: string, port: number, what: 'null' | 'blob'): Promise<Calls> {
   const { credentials, makeGenericClientConstructor } = await import('@grpc/grpc-js')
   const Client = makeGenericClientConstructor(METHODS, 'Bench')
   const client = new Client(`${address}:${port}`, credentials.createInsecure())

@@ -7,7 +7,7 @@ import { type BenchFigure, type Better, figureInfo, figureName } from '../harnes
 import { ROUNDS_MIN, type Summary, summarizeSamples } from '../harness/statistics.ts'
 import { digits, rangeText } from './numbers.ts'
 import { type BenchRun, runOf } from './run.ts'
-import { type BenchReport, reportIn } from './saved.ts'
+import { type BenchReport, isCopies, reportIn } from './saved.ts'
 import { cellOf, textTable, verdictText } from './tables.ts'
 
 /** How the second run compares with the first. `unclear`: the ranges overlap, or there are too few rounds. */
@@ -114,7 +114,7 @@ function headOf(report: BenchReport, name: string): RunHead {
     name,
     machine: `${processor}, ${processors} processors, Linux ${kernel}, Node ${node}`,
     startedAt,
-    commit: report.kind === 'copies' ? report.commit : null,
+    commit: isCopies(report) ? report.commit : null,
     rounds: report.rounds,
   }
 }
@@ -158,7 +158,7 @@ function warningsOf(a: BenchReport, b: BenchReport): string[] {
   say('the versions of Node', a.machine.node, b.machine.node)
   say('the seconds of a measurement', a.seconds, b.seconds)
   if ('mode' in a && 'mode' in b) say('the modes', a.mode, b.mode)
-  if (a.kind === 'copies' && b.kind === 'copies') say('the sizes of messages', a.messageBytes, b.messageBytes)
+  if (isCopies(a) && isCopies(b)) say('the sizes of messages', a.messageBytes, b.messageBytes)
   for (const [name, { machine, rounds }] of [['A', a] as const, ['B', b] as const]) {
     if (machine.busy)
       warnings.push(`the machine of ${name} was busy when it began (load ${machine.load.toFixed(1)})`)

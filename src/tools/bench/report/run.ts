@@ -37,7 +37,7 @@ interface Compared {
 }
 
 export interface BenchRun {
-  readonly kind: BenchReport['kind']
+  readonly kind: string
   readonly machine: MachineInfo
   readonly rounds: number
   readonly seconds: number
@@ -62,6 +62,7 @@ export function runOf(report: BenchReport): BenchRun {
 }
 
 function summaryOf(report: BenchReport): RunSummary {
+  if ('scenarios' in report) return ofScenarios(report)
   switch (report.kind) {
     case 'copies':
       return ofCopies(report)
@@ -69,8 +70,6 @@ function summaryOf(report: BenchReport): RunSummary {
       return ofModules(report)
     case 'udp':
       return ofUdp(report)
-    default:
-      return ofScenarios(report)
   }
 }
 

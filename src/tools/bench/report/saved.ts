@@ -11,6 +11,8 @@ import type { UdpReport } from '../udp/udp.ts'
 
 export type BenchReport = CopiesResult | ModulesReport | SuiteReport | UdpReport
 
+export const isCopies = (report: BenchReport): report is CopiesResult => report.kind === 'copies'
+
 const text = v.string()
 /** A value that could not be measured is null, since JSON has no NaN. */
 const number = v.nullable(v.number())
@@ -55,7 +57,9 @@ const udp = v.object({
   ratios,
   lingeringRatios: ratios,
 })
+const inproc = v.object({ ...HEAD, windowPerSecond: summary, pingpongP50Us: summary, pingpongP99Us: summary })
 
+/** Schemas of the benchmarks that have a report of their own. */
 const SHAPES = {
   copies: v.object({
     ...HEAD,
@@ -82,28 +86,17 @@ const SHAPES = {
     moduleSlope: v.nullish(summary),
     operations,
   }),
-  farm: scenarios,
-  filter: scenarios,
-  http: scenarios,
-  processors: scenarios,
-  mapreduce: scenarios,
   modules: v.object({
     ...HEAD,
     points: v.array(v.object({ modules: v.number(), nanoseconds: summary })),
     slope: summary,
     operations,
   }),
-  names: scenarios,
-  nfs: scenarios,
-  tls: scenarios,
-  rpc: scenarios,
-  store: scenarios,
-  tcp: scenarios,
   udp,
-  watch: scenarios,
-  wireguard: scenarios,
-  inproc: v.object({ ...HEAD, windowPerSecond: summary, pingpongP50Us: summary, pingpongP99Us: summary }),
 }
+
+/** The fields that tell which schema a document must have. */
+type Head = { kind?: string; mode?: string; version?: number; scenarios?: unknown; placement?: unknown }
 
 /**
  * @param document - with or without the `--json` envelope
@@ -112,12 +105,15 @@ const SHAPES = {
  */
 export function reportIn(document: unknown, name: string): BenchReport {
   const inner = (document as { readonly result?: unknown } | null)?.result
-  const report = (inner ?? document) as { kind?: string; mode?: string; version?: number } | null
+  const report = (inner ?? document) as Head | null
   const refuse = (what: string, hint: string): never => {
     throw new StackError('ERR_BAD_ARGUMENT', `${name} ${what}`, { hint })
   }
   const kind = report?.kind ?? ''
-  if (!Object.hasOwn(SHAPES, kind) || kind === 'inproc')
+  const own = Object.hasOwn(SHAPES, kind) ? SHAPES[kind as keyof typeof SHAPES] : null
+  // Reports of scenarios are all alike, so they are read whether or not this program has their benchmark.
+  const hasScenarios = kind !== '' && (report?.scenarios ?? report?.placement) !== undefined
+  if (own === null && !hasScenarios)
     return refuse(
       'is not a report of putnext bench',
       'it takes what putnext bench copies, farm, filter, http, mapreduce, modules, names, nfs, processors, rpc, store, tcp, tls, udp, watch or wireguard wrote with --json',
@@ -127,7 +123,7 @@ export function reportIn(document: unknown, name: string): BenchReport {
       `is of version ${report?.version}, not ${COPIES_VERSION}`,
       'measure again with this version of putnext',
     )
-  const shape = SHAPES[report?.mode === 'inproc' ? 'inproc' : (kind as keyof typeof SHAPES)]
+  const shape = report?.mode === 'inproc' ? inproc : (own ?? scenarios)
   const { issues } = v.safeParse(shape, report, { abortEarly: true })
   if (issues !== undefined) {
     const [issue] = issues

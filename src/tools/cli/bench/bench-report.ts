@@ -16,10 +16,10 @@ import { EXIT_CHECK_FAILED, EXIT_DONE } from '../exit-codes.ts'
 const REPORT_BYTES_MAX = 64 * 1024 * 1024
 
 export const benchReport: CommandRun = async ({ args, out }) => {
-  const { reportIn } = await import('../../bench/report/saved.ts')
+  const { isCopies, reportIn } = await import('../../bench/report/saved.ts')
   const file = args.required('FILE')
   const report = reportIn(readJson(file), file)
-  if (report.kind !== 'copies') {
+  if (!isCopies(report)) {
     const hint = `putnext bench ${report.kind} prints its own; putnext bench compare takes two of them`
     throw new StackError(
       'ERR_BAD_ARGUMENT',

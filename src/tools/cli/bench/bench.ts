@@ -3,7 +3,7 @@
 import { replaceFile } from '../../../stack/host/replace-file.ts'
 import { moduleCost } from '../../bench/copies/module-cost.ts'
 import { runOf } from '../../bench/report/run.ts'
-import type { BenchReport } from '../../bench/report/saved.ts'
+import { type BenchReport, isCopies } from '../../bench/report/saved.ts'
 import { runText } from '../../bench/report/tables.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
@@ -23,7 +23,8 @@ interface Given extends Readonly<Partial<Record<(typeof NUMBERS)[number], number
   readonly onProgress: (text: string) => void
 }
 
-type Measure = () => Promise<{ run(options: Given): Promise<BenchReport> }>
+/** Loads the code of a benchmark. */
+export type Measure = () => Promise<{ run(options: Given): Promise<BenchReport> }>
 
 /** Resolves the module file's path. Also loads the file, so that a mistake is reported before anything is measured. */
 async function ownModule(name: string | undefined): Promise<string | null> {
@@ -34,7 +35,7 @@ async function ownModule(name: string | undefined): Promise<string | null> {
   return findModuleFile(name, '.')
 }
 
-const bench =
+export const bench =
   (load: Measure): CommandRun =>
   async ({ args, out, signal }) => {
     // Report progress first, because loading the code alone takes seconds on a busy machine.
@@ -66,33 +67,12 @@ const bench =
       signal,
       onProgress: text => out.progress(text),
     })
-    if (report.kind === 'copies' && pages !== null) replaceFile(file!, await pages.copiesPageOf(report))
+    if (isCopies(report) && pages !== null) replaceFile(file!, await pages.copiesPageOf(report))
     out.progressDone()
-    const cost = report.kind === 'copies' ? moduleCost(report) : null
+    const cost = isCopies(report) ? moduleCost(report) : null
     out.report(report, () => [runText(runOf(report)), ...(cost === null ? [] : [cost])].join('\n\n'))
     for (const warning of report.warnings) out.warn(warning)
     if (file !== undefined) out.note(`report: ${file}`)
     const isShort = report.requirements.some(({ verdict }) => verdict === 'missed')
     return isShort && args.flag('check') ? EXIT_CHECK_FAILED : EXIT_DONE
   }
-
-export const benchUdp = bench(() => import('../../bench/udp/udp.ts'))
-export const benchTcp = bench(() => import('../../bench/tcp/tcp.ts'))
-export const benchWatch = bench(() => import('../../bench/watch/watch.ts'))
-export const benchWireguard = bench(() => import('../../bench/wireguard/wireguard.ts'))
-export const benchRpc = bench(() => import('../../distributed/bench/rpc/rpc.ts'))
-export const benchTls = bench(() => import('../../distributed/bench/tls/tls.ts'))
-export const benchStore = bench(() => import('../../distributed/bench/store/store.ts'))
-export const benchNames = bench(() => import('../../distributed/bench/names/names.ts'))
-export const benchNfs = bench(() => import('../../distributed/bench/nfs/nfs.ts'))
-export const benchFarm = bench(() => import('../../distributed/bench/farm/farm.ts'))
-export const benchFilter = bench(() => import('../../bench/filter/filter.ts'))
-export const benchMapreduce = bench(() => import('../../distributed/bench/mapreduce/mapreduce.ts'))
-export const benchProcessors = bench(() => import('../../bench/processors/processors.ts'))
-
-export const benchHttp = bench(() => import('../../bench/http/http.ts'))
-export const benchModules = bench(() => import('../../bench/modules/modules.ts'))
-export const benchCopies = bench(async () => {
-  const { run } = await import('../../bench/copies/copies.ts')
-  return { run: ({ only: _, ...given }) => run(given) }
-})

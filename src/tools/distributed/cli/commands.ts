@@ -3,6 +3,7 @@
 import type { CommandSpec } from '../../cli/command.ts'
 import { AUDIT_COMMANDS } from './audit/audit-commands.ts'
 import { BALANCER_COMMANDS } from './balancer/balancer-commands.ts'
+import { BENCH_COMMANDS_BEFORE } from './bench/bench-commands.ts'
 import { BOOT_COMMANDS } from './boot/boot-commands.ts'
 import { AUTHORITY_COMMANDS } from './ca/authority-commands.ts'
 import { CA_COMMANDS } from './ca/ca-commands.ts'
@@ -59,6 +60,7 @@ const BEFORE: Readonly<Record<string, readonly CommandSpec[]>> = {
     ...AUTHORITY_COMMANDS,
     ...TLS_COMMANDS,
   ],
+  ...BENCH_COMMANDS_BEFORE,
 }
 
 export const DISTRIBUTED_COMMANDS: readonly CommandSpec[] = Object.entries(BEFORE).flatMap(

@@ -11,9 +11,10 @@ import type { StackOptions } from '../../../bench/end/stack.ts'
 import { type Arm, type ArmProcess, type LoadTimes, limitMsOf } from '../../../bench/harness/harness.ts'
 import type { FlightResult } from '../../../bench/harness/loads.ts'
 import { type PeerSite, spawnIn } from '../../../bench/harness/peers.ts'
-import { endChild, StoreProcess } from '../../../bench/harness/processes.ts'
+import { endChild } from '../../../bench/harness/processes.ts'
 import type { BenchSite } from '../../../bench/harness/site.ts'
 import type { MembersPlace, StoreEndOptions, StoreQuestion } from '../store/store-end.ts'
+import { StoreProcess } from '../store/store-process.ts'
 import { type SuspendedProcess, takingTurns } from './taking-turns.ts'
 
 const MEMBERS = 3

@@ -1,14 +1,16 @@
 /**
  * Three replicated stores, over lab-style Ethernet links or TUN devices. All are neighbours, or one is behind a router.
  */
+
 import { join } from 'node:path'
 import type { StackOptions } from '../../../bench/end/stack.ts'
 import { type Arm, type ArmProcess, type LoadTimes, limitMsOf } from '../../../bench/harness/harness.ts'
 import type { FlightResult } from '../../../bench/harness/loads.ts'
 import type { PeerSite } from '../../../bench/harness/peers.ts'
-import { NodeProcess, StoreProcess } from '../../../bench/harness/processes.ts'
+import { NodeProcess } from '../../../bench/harness/processes.ts'
 import type { BenchSite } from '../../../bench/harness/site.ts'
 import { cable } from '../../../bench/tcp/wire-arms.ts'
+import { StoreProcess } from '../store/store-process.ts'
 import { commitsBy, memberSite, stackOf, storesOf } from './members-arms.ts'
 
 const CLIENTS = 256

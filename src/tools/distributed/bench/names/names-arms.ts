@@ -11,11 +11,11 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import { findProgram } from '../../../../stack/host/privilege.ts'
 import type { Arm, ArmProcess, LoadTimes } from '../../../bench/harness/harness.ts'
 import { atEnd, type PeerSite, spawnIn } from '../../../bench/harness/peers.ts'
-import { endChild, NamesProcess, NodeProcess } from '../../../bench/harness/processes.ts'
+import { endChild, MeasuringProcess, NodeProcess } from '../../../bench/harness/processes.ts'
 import type { BenchSite } from '../../../bench/harness/site.ts'
 import { median } from '../../../bench/harness/statistics.ts'
 import { runDnsperf } from './dnsperf.ts'
-import type { NotifyTimes } from './names-end.ts'
+import type { NamesEndOptions, NamesQuestion, NotifyTimes } from './names-end.ts'
 
 export const QUERIES = 'queries/s'
 export const REPORTED = 'ms to the last watcher'
@@ -141,7 +141,8 @@ export function watchersArm(site: BenchSite): Arm {
   const { client, server } = endsOf(site, 'watch')
   const { namespace } = client
   const stack = { namespace, device: DEVICE, isEthernet: true, address: CLIENT }
-  const watching = new NamesProcess(client, { stack, address: SERVER, watchers: WATCHERS })
+  const options: NamesEndOptions = { stack, address: SERVER, watchers: WATCHERS }
+  const watching = new MeasuringProcess<NamesQuestion>(client, 'bench/names-end.js', options)
   const changesFor = (seconds: number, changes = 1): Promise<NotifyTimes> =>
     watching.ask({ seconds, changes }, seconds * 1_000 + WARM_MS)
   return {

@@ -1,6 +1,6 @@
 /**
  * The watcher process of `bench names`: many clients on a Putnext stack, each with its own connection to the name
- * store, watch one changing entry. Started by `processes.ts` with its options as the only argument.
+ * store, watch one changing entry. Started by `names-arms.ts` with its options as the only argument.
  */
 
 import { setTimeout as delay } from 'node:timers/promises'

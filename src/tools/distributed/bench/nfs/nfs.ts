@@ -20,7 +20,7 @@ import type { Arm, ArmProcess, LoadTimes } from '../../../bench/harness/harness.
 import { ensurePair, RIGHT_KERNEL, receiveAtEnd, tuneKernel } from '../../../bench/harness/network.ts'
 import { atEnd, FAR, NEAR, outputIn, type PeerSite, TUN } from '../../../bench/harness/peers.ts'
 import type { End } from '../../../bench/harness/placement.ts'
-import { LoggingProcess, NodeProcess, RpcbindProcess } from '../../../bench/harness/processes.ts'
+import { LoggingProcess, MeasuringProcess, NodeProcess } from '../../../bench/harness/processes.ts'
 import {
   type BenchScenario,
   runScenarios,
@@ -202,7 +202,7 @@ EXPORT { Export_Id = 1; Path = ${directory}; Pseudo = /data; Protocols = 3; Tran
   const server = new LoggingProcess(right, [...words, '-N', 'EVENT'], ready)
   return {
     client: left,
-    parts: [new RpcbindProcess(right), server],
+    parts: [new MeasuringProcess(right, 'bench/rpcbind-end.js', {}), server],
     server,
     url: name => `nfs://${RIGHT_KERNEL}${directory}/${name}?nfsport=2049&mountport=20048`,
   }

@@ -1,18 +1,16 @@
 /** The arms of the `bench rpc` scenarios: clients and servers in different namespaces. */
+
 import { existsSync } from 'node:fs'
 import type { EndCopies } from '../../../bench/end/end.ts'
 import { type Arm, type LoadTimes, limitMsOf } from '../../../bench/harness/harness.ts'
 import type { FlightResult, TurnsResult } from '../../../bench/harness/loads.ts'
 import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from '../../../bench/harness/network.ts'
 import { atEnd, peerPath, runPeer } from '../../../bench/harness/peers.ts'
-import { EndProcess, PeerProcess } from '../../../bench/harness/processes.ts'
+import { MeasuringProcess, PeerProcess } from '../../../bench/harness/processes.ts'
 import type { BenchSite } from '../../../bench/harness/site.ts'
-import type { CallKind } from '../../../bench/http/calls.ts'
 import { HOUR, pairArm } from '../../../bench/tcp/tcp-arms.ts'
+import type { RpcEndOptions, RpcLoad, RpcQuestion } from './rpc-end.ts'
 import { PORT_RPC } from './rpc-program.ts'
-
-/** `turns`: one call at a time. `flight`: concurrent null calls on one connection. `blobs`: 1 MiB replies. */
-export type RpcLoad = 'turns' | 'flight' | 'blobs'
 
 export const P50 = 'p50 µs'
 export const P99 = 'p99 µs'
@@ -31,27 +29,22 @@ type Figures = Readonly<Record<string, number>>
 export function callsArm(
   site: BenchSite,
   load: RpcLoad,
-  name: 'stack' | 'kernel' | Exclude<CallKind, 'rpc'>,
+  name: 'stack' | 'kernel' | Exclude<RpcEndOptions['kind'], 'rpc'>,
   title: string,
 ): Arm {
-  const { left, right } = ensurePair(site, `rpc${name}`)
+  const pair = ensurePair(site, `rpc${name}`)
   const isStack = name === 'stack'
   const isOurs = isStack || name === 'kernel'
   const kind = isOurs ? 'rpc' : name
   const address = isStack ? RIGHT_STACK : RIGHT_KERNEL
-  const server = new EndProcess(right, {
-    calls: { kind, address: RIGHT_KERNEL },
-    ...(isStack ? { stack: pairStack(right, 'right') } : {}),
-  })
-  const client = new EndProcess(left, {
-    calls: { kind, address: null },
-    ...(isStack ? { stack: pairStack(left, 'left') } : {}),
-  })
+  const endAt = (side: 'left' | 'right') => {
+    const own = isStack ? { stack: pairStack(pair[side], side) } : {}
+    const options: RpcEndOptions = { kind, address, isServer: side === 'right', ...own }
+    return new MeasuringProcess<RpcQuestion>(pair[side], 'bench/rpc-end.js', options)
+  }
+  const [server, client] = [endAt('right'), endAt('left')]
   const ask = <T>(inFlight: number, { seconds, warmupSeconds }: LoadTimes): Promise<T> =>
-    client.ask<T>(
-      { ask: load, address, inFlight, seconds, warmupSeconds },
-      limitMsOf({ seconds, warmupSeconds }),
-    )
+    client.ask<T>({ ask: load, inFlight, seconds, warmupSeconds }, limitMsOf({ seconds, warmupSeconds }))
   /** Sums the copies of client and server. */
   const copies = async (): Promise<EndCopies> => {
     const [a, b] = await Promise.all([client, server].map(end => end.ask<EndCopies>({ ask: 'copies' })))

@@ -1,6 +1,6 @@
 /** A minimal remote call over `node:net`: echoes frames made of a length, a number and a payload. */
 import { connect, createServer, type Socket } from 'node:net'
-import type { OneCall } from '../../../bench/harness/loads.ts'
+import type { Calls } from '../../../bench/harness/loads.ts'
 
 /** Frame size in bytes. Equals an ONC RPC null call with its record mark. */
 const FRAME_BYTES = 44
@@ -36,7 +36,7 @@ export function serveFrames(address: string, port: number): Promise<void> {
   return new Promise(resolve => server.listen(port, address, () => resolve()))
 }
 
-export async function callFrames(address: string, port: number): Promise<{ call: OneCall; end(): void }> {
+export async function callFrames(address: string, port: number): Promise<Calls> {
   const socket = await new Promise<Socket>((resolve, reject) => {
     const one = connect({ host: address, port, noDelay: true }, () => resolve(one))
     one.on('error', reject)

@@ -1,12 +1,16 @@
 /** The RPC program that `bench rpc` calls. `native-shims/bench/rpc-load.c` implements it too. */
+import { RpcClient } from '../../../../distributed/rpc/client.ts'
+import { RpcServer } from '../../../../distributed/rpc/server.ts'
 import { type RpcProcedure, type RpcService, rpcHandler } from '../../../../distributed/rpc/stub-types.ts'
 import { type XdrCodec, XdrOpaque, xdrUint, xdrVoid } from '../../../../distributed/rpc/xdr/index.ts'
+import type { SocketHost } from '../../../../stack/socket/host.ts'
+import type { Calls, OneCall } from '../../../bench/harness/loads.ts'
+import { BLOB_BYTES } from '../../../bench/http/grpc.ts'
 
 export const PORT_RPC = 4_600
 
 const PROGRAM = 0x2000_0bee
 const VERSION = 1
-export const BLOB_BYTES = 1024 * 1024
 
 /** Zero-copy codec: decodes to a view of the received bytes, which is borrowed. */
 const viewXdr: XdrCodec<XdrOpaque> = {
@@ -16,7 +20,7 @@ const viewXdr: XdrCodec<XdrOpaque> = {
 
 const of = { program: PROGRAM, version: VERSION, isIdempotent: true } as const
 
-export const NULL_CALL: RpcProcedure<void, void> = {
+const NULL_CALL: RpcProcedure<void, void> = {
   ...of,
   name: 'BENCH_NULL',
   procedure: 0,
@@ -33,7 +37,7 @@ export const BLOB_CALL: RpcProcedure<number, XdrOpaque> = {
   result: viewXdr,
 }
 
-export function benchService(): RpcService {
+function benchService(): RpcService {
   const bytes = new Uint8Array(BLOB_BYTES).fill(0x78)
   const blob = XdrOpaque.of(bytes)
   return {
@@ -47,4 +51,22 @@ export function benchService(): RpcService {
       ),
     ],
   }
+}
+
+export async function serveRpc(host: SocketHost): Promise<void> {
+  const server = new RpcServer(host)
+  server.add(benchService())
+  await server.listen({ port: PORT_RPC, transports: ['tcp'] })
+}
+
+/** @param isBlob - make calls with 1 MiB results instead of null calls @throws if no server is listening */
+export async function callRpc(host: SocketHost, address: string, isBlob: boolean): Promise<Calls> {
+  const client = await RpcClient.connect(host, { transport: 'tcp', address, port: PORT_RPC })
+  const blob: OneCall = async () => {
+    const view = await client.call(BLOB_CALL, BLOB_BYTES)
+    const { length } = view
+    view.free()
+    return length
+  }
+  return { call: isBlob ? blob : () => client.call(NULL_CALL, undefined), end: () => client.close() }
 }

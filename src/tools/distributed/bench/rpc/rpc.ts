@@ -2,6 +2,7 @@
  * `putnext bench rpc`: compares our RPC between namespaces with libtirpc in C, gRPC, bare frames and a local function
  * call. Needs root and a TUN device.
  */
+
 import type { Arm } from '../../../bench/harness/harness.ts'
 import { buildPeers } from '../../../bench/harness/peers.ts'
 import {
@@ -23,9 +24,9 @@ import {
   P50,
   plainTcpArm,
   RATE,
-  type RpcLoad,
   SEVERAL,
 } from './rpc-arms.ts'
+import type { RpcLoad } from './rpc-end.ts'
 
 export interface RpcBenchOptions extends ScenarioOptions {
   /** Finish within two minutes: two rounds of shorter loads, with inconclusive results. */

@@ -1,4 +1,5 @@
 /** The arms of the `bench store` scenarios. */
+
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import {
@@ -11,10 +12,10 @@ import {
 import type { FlightResult, TurnsResult } from '../../../bench/harness/loads.ts'
 import { ensurePair, LEFT_STACK, pairStack, RIGHT_STACK } from '../../../bench/harness/network.ts'
 import { peerPath, runPeer } from '../../../bench/harness/peers.ts'
-import { StoreProcess } from '../../../bench/harness/processes.ts'
 import type { BenchSite } from '../../../bench/harness/site.ts'
 import type { OpenCost } from './store-end.ts'
 import type { HoldResult } from './store-leases.ts'
+import { StoreProcess } from './store-process.ts'
 
 export const ONE = 'transactions/s, 1 client'
 export const MANY = 'transactions/s, 64 clients'

@@ -1,6 +1,6 @@
 /**
  * The measuring process of `bench store`. It opens a store in a folder and either uses it or serves it on a Putnext
- * stack. Started by `processes.ts` with its options as the only argument.
+ * stack. Started by `store-process.ts` with its options as the only argument.
  */
 
 import { basename } from 'node:path'

@@ -1,11 +1,12 @@
-/** One end of `bench tls`. Started by `processes.ts` with its options as the only argument. */
+/** One end of `bench tls`. Started by `tls.ts` with its options as the only argument. */
+
 import { HeldCredentials } from '../../../../distributed/trust/certificates/held-credentials.ts'
 import { enableTrust, TlsTrust } from '../../../../distributed/trust/tls/enable.ts'
 import { Meter, type Window } from '../../../bench/end/meter.ts'
 import { openStack, type StackOptions } from '../../../bench/end/stack.ts'
 import { flight, type LoadSeconds, turns, warmUp } from '../../../bench/harness/loads.ts'
 import { answerQuestions } from '../../../bench/harness/questions.ts'
-import { openCalls, serveCalls } from '../../../bench/http/calls.ts'
+import { callRpc, serveRpc } from '../rpc/rpc-program.ts'
 import { nodeCandidate, stackCandidate, type TlsIdentity } from './tls-candidates.ts'
 
 export interface TlsEndOptions {
@@ -38,7 +39,7 @@ const candidate =
           : enableTrust(host.runtime, credentials, { engine }),
       )
 const received = server === null ? await candidate.serve() : () => 0
-if (server === null && host !== null) await serveCalls('rpc', host, '::')
+if (server === null && host !== null) await serveRpc(host)
 const meter = new Meter(null)
 
 answerQuestions(async (question: TlsQuestion): Promise<unknown> => {
@@ -47,7 +48,7 @@ answerQuestions(async (question: TlsQuestion): Promise<unknown> => {
   // A result of 0 bytes makes the load read the clock after each call.
   if (question.ask === 'handshakes')
     return flight(() => candidate.shakeHands(server!).then(() => 0), question.inFlight, question)
-  const { call, end } = await openCalls('rpc', host, server!, false)
+  const { call, end } = await callRpc(host!, server!, false)
   await warmUp(call)
   return (
     question.ask === 'turns' ? turns(call, question) : flight(call, question.inFlight, question)

@@ -15,7 +15,7 @@ import type { Used } from '../../../bench/end/meter.ts'
 import { type Arm, limitMsOf } from '../../../bench/harness/harness.ts'
 import type { FlightResult, TurnsResult } from '../../../bench/harness/loads.ts'
 import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from '../../../bench/harness/network.ts'
-import { TlsProcess } from '../../../bench/harness/processes.ts'
+import { MeasuringProcess } from '../../../bench/harness/processes.ts'
 import {
   type BenchScenario,
   chooseScenarios,
@@ -27,6 +27,7 @@ import type { BenchSite } from '../../../bench/harness/site.ts'
 import { during, gbitOf } from '../../../bench/tcp/tcp-arms.ts'
 import { IN_FLIGHT, P50, P99, RATE } from '../rpc/rpc-arms.ts'
 import type { TlsIdentity } from './tls-candidates.ts'
+import type { TlsEndOptions, TlsQuestion } from './tls-end.ts'
 
 const BULK = 'Gbit/s'
 const HANDSHAKES = 'handshakes/s'
@@ -39,6 +40,7 @@ const TITLES = {
   plain: 'RPC without TLS',
 } as const
 
+type TlsProcess = MeasuringProcess<TlsQuestion>
 type TlsLoad = 'bulk' | 'handshakes' | 'turns' | 'flight'
 
 /** @throws StackError `ERR_BAD_ARGUMENT` for an unknown scenario; see {@link runScenarios} */
@@ -66,13 +68,13 @@ function scenarios(identities: ReturnType<typeof makeIdentities>): readonly Benc
     const pair = ensurePair(site, `tls${name}`)
     const address = name === 'node' ? RIGHT_KERNEL : RIGHT_STACK
     const end = (side: 'left' | 'right'): TlsProcess =>
-      new TlsProcess(pair[side], {
+      new MeasuringProcess(pair[side], 'bench/tls-end.js', {
         identity: identities[side],
         server: side === 'left' ? address : null,
         ...(name === 'node' ? {} : { stack: pairStack(pair[side], side) }),
         ...(name === 'portable' ? { engine: 'node' } : {}),
         isPlain: name === 'plain',
-      })
+      } satisfies TlsEndOptions)
     const [server, client] = [end('right'), end('left')]
     return { name, title: TITLES[name], parts: [server, client], run: loadOf(load, client, server) }
   }
