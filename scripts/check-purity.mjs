@@ -20,7 +20,16 @@ export const PURE_FOLDERS = [
 ]
 
 /** A simulation runs these files and all that they import statically. */
-export const SIMULATIONS = ['src/lab/sim/world.ts', 'src/lab/sim/lab.ts', 'src/parts.ts']
+export const SIMULATIONS = [
+  'src/lab/sim/world.ts',
+  'src/lab/sim/lab.ts',
+  'src/parts.ts',
+  'src/distributed/parts/centre/lab-operator.ts',
+  'src/distributed/parts/cluster/players.ts',
+  'src/distributed/parts/lecture/players.ts',
+  'src/distributed/parts/rpc/lab-calls.ts',
+  'src/distributed/parts/store/players.ts',
+]
 
 /** Not cores: tests, the helpers of tests, and what a simulated machine stands in for. */
 const EXEMPT = [

@@ -3,11 +3,8 @@
 import './with-parts.ts'
 
 export { drawFaults } from './distributed/parts/store/campaign/faults.ts'
-export {
-  type CampaignOptions,
-  type CampaignResult,
-  runCampaign,
-} from './distributed/parts/store/campaign/run.ts'
+export type { CampaignOptions, CampaignResult } from './distributed/parts/store/campaign/run.ts'
+export { runCampaign } from './distributed/parts/store/campaign/run.ts'
 export { VirtualMachine } from './lab/sim/machine.ts'
 export { COMMANDS } from './lab/sim/script/commands.ts'
 export { decodePacket } from './lab/sim/script/packet-decode.ts'

@@ -1,17 +1,45 @@
 /**
- * The actions of lab events and their syntax. To add one, add a row here and a case in `InprocLab.play`, or in
- * `Simulation.players` if it needs virtual time.
+ * The actions of lab events and their syntax. A part declares its own in `events`. Those below are played by
+ * `InprocLab.play`, or by the simulation if they need virtual time.
  */
+import { fromParts, type Part } from '../../node/given-parts.ts'
+import type { InprocLab } from '../inproc/inproc-lab.ts'
+import type { LabEvent, LabNode, Topology } from './topology.ts'
 
-export interface ActionRules<Name = LabAction> {
+export type LabAction = string
+
+/**
+ * Plays an event. Virtual time stands still until it is done, so it only begins what takes time on a node.
+ * @param say - prints a line among those of the lab
+ */
+export type PlayEvent = (event: LabEvent, lab: InprocLab, say: (text: string) => void) => unknown
+
+export interface ActionRules {
   /** Kind and number of its targets. For `nodes` and `groups` the number is a minimum. */
   readonly targets: readonly ['link' | 'node' | 'nodes' | 'groups', number]
   /** Its options, each with the form of its value. */
   readonly options?: Readonly<Record<string, RegExp>>
   /** The action that undoes this one once the `for=` time has passed. */
-  readonly undo?: Name
+  readonly undo?: LabAction
+  /** For an action that ends by itself after the `for=` time: its duration without that option, in ms. */
+  readonly lastsMs?: number
   /** The action is performed by a program on the target nodes. */
   readonly isProgram?: boolean
+  /** The action behind which messages list it. Default: the one before it in its part, or the last of all. */
+  readonly after?: LabAction
+  /** Checks the nodes of an action that takes `node` or `nodes`. @throws RangeError */
+  checkNodes?(nodes: readonly LabNode[]): void
+  /** Checks what the forms of `options` cannot. @throws RangeError */
+  check?(event: LabEvent, topology: Topology): void
+  /** Loads what plays it in the modes `inproc` and `sim`. An action that needs virtual time has a `Player` instead. */
+  load?(): Promise<PlayEvent>
+}
+
+export type LabActions = Readonly<Record<LabAction, ActionRules>>
+
+export interface EventsPart extends Part {
+  /** Its events of labs, by the name of their action. */
+  readonly events?: LabActions
 }
 
 const LINK = ['link', 1] as const
@@ -20,7 +48,7 @@ const PAIR = ['node', 2] as const
 /** Matches any value. For options that `events.ts` checks itself, with its own message. */
 const ANY = /^/
 
-const ROWS = {
+const OWN: LabActions = {
   cut: { targets: LINK, options: { from: ANY }, undo: 'join' },
   join: { targets: LINK },
   // Takes the options of the `impair` module.
@@ -33,7 +61,6 @@ const ROWS = {
   start: { targets: NODE },
   restart: { targets: NODE },
   'power-off': { targets: NODE, undo: 'start' },
-  rot: { targets: NODE, undo: 'start' },
   backup: { targets: NODE },
   restore: { targets: NODE, undo: 'start' },
   pause: { targets: NODE, undo: 'continue' },
@@ -50,23 +77,39 @@ const ROWS = {
   },
   ping: { targets: PAIR, options: { every: ANY }, undo: 'stop-ping', isProgram: true },
   'stop-ping': { targets: PAIR },
-  call: { targets: PAIR, options: { every: ANY, at: ANY }, undo: 'stop-call', isProgram: true },
-  'stop-call': { targets: PAIR },
-  // Needs no `undo`: iperf ends by itself after the `for=` time.
-  iperf: { targets: PAIR, isProgram: true },
-  hold: { targets: PAIR, options: { as: ANY }, isProgram: true },
-  commit: { targets: ['nodes', 2], options: { by: ANY }, isProgram: true },
-  elect: { targets: NODE, isProgram: true },
-  found: { targets: ['nodes', 1], options: { device: ANY }, isProgram: true },
-  count: { targets: ['nodes', 2], options: { every: ANY, majority: /^no$/ }, isProgram: true },
-  work: { targets: ['nodes', 1], options: { pieces: /^[1-9]\d{0,2}$/ }, isProgram: true },
-  wordcount: { targets: ['nodes', 2], isProgram: true },
-  configure: { targets: PAIR, options: { target: /./, set: /^[^=]+=./ }, isProgram: true },
-  reload: { targets: NODE, options: { file: /./ }, isProgram: true },
-  believe: { targets: ['nodes', 2], options: { that: ANY, times: /^[1-9]\d{0,4}$/ }, isProgram: true },
-  attack: { targets: ['node', 3], options: { that: ANY }, isProgram: true },
-} as const satisfies Record<string, ActionRules<string>>
+  iperf: {
+    targets: PAIR,
+    lastsMs: 1_000,
+    isProgram: true,
+    checkNodes([, server]) {
+      if (!server!.services['iperf'])
+        throw new RangeError(`iperf: ${server!.name} has no server for it; write "services: [iperf]" there`)
+    },
+  },
+  reload: {
+    targets: NODE,
+    options: { file: /./ },
+    isProgram: true,
+    check({ options }) {
+      if (options['file'] === undefined) throw new RangeError('reload: name the module, as in "file=hop.mjs"')
+    },
+  },
+}
 
-export type LabAction = keyof typeof ROWS
+/** All actions, with those of the parts. */
+export const labActions = fromParts((parts: readonly EventsPart[]): ReadonlyMap<LabAction, ActionRules> => {
+  const rows = Object.entries(OWN)
+  for (const { name, events = {} } of parts) {
+    let at = rows.length
+    for (const [action, rules] of Object.entries(events)) {
+      if (rows.some(([other]) => other === action))
+        throw new Error(`the part ${name} declares the event ${action}, which exists already`)
+      at = rows.findIndex(([other]) => other === rules.after) + 1 || at
+      rows.splice(at++, 0, [action, rules])
+    }
+  }
+  return new Map(rows)
+})
 
-export const ACTIONS: Readonly<Record<LabAction, ActionRules>> = ROWS
+/** The rules of an action that exists. */
+export const rulesOf = (action: LabAction): ActionRules => labActions().get(action)!

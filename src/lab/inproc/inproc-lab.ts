@@ -13,6 +13,7 @@ import type { Node } from '../../node/node.ts'
 import { counted } from '../../stack/base/counted.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { letRequestsPass } from '../../stack/machine/host.ts'
+import { labActions } from '../file/actions.ts'
 import { endingTurn, startingWaves } from '../file/dependencies.ts'
 import { readEvent } from '../file/events.ts'
 import { hostsOf } from '../file/hosts.ts'
@@ -193,7 +194,8 @@ export class InprocLab implements LiveLab {
   }
 
   /** Executes an event now, ignoring its scheduled time. @throws StackError if it cannot be executed */
-  async play({ action, targets, options }: LabEvent): Promise<void> {
+  async play(event: LabEvent): Promise<void> {
+    const { action, targets, options } = event
     const [first = ''] = targets
     switch (action) {
       case 'cut':
@@ -222,9 +224,11 @@ export class InprocLab implements LiveLab {
         return this.place.setPaused(this.node(first).name, true)
       case 'continue':
         return this.place.setPaused(first, false)
-      default:
-        throw new StackError('ERR_NOT_SUPPORTED', `${action} is an event of mode sim only`)
     }
+    const play = await labActions().get(action)?.load?.()
+    if (play === undefined)
+      throw new StackError('ERR_NOT_SUPPORTED', `${action} is an event of mode sim only`)
+    await play(event, this, this.options.say ?? (() => {}))
   }
 
   /** Starts a node that was stopped or killed. @throws StackError `ERR_ALREADY` if it runs, `ERR_NOT_FOUND` */

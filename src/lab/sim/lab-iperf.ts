@@ -7,10 +7,9 @@ import type { EndLine } from '../../node/services/iperf/lines.ts'
 import { TCP_BLOCK_BYTES, type TestParameters } from '../../node/services/iperf/parameters.ts'
 import { endSum } from '../../node/services/iperf/report.ts'
 import { TcpNetwork } from '../../node/services/iperf/tcp-network.ts'
-import { cidrAddress } from '../file/addressing.ts'
-import { nodeOf } from '../file/topology.ts'
-import type { InprocLab } from '../inproc/inproc-lab.ts'
+import { rulesOf } from '../file/actions.ts'
 import { runtimeEnd } from './lab-programs.ts'
+import { Player, type PlayerReports, type Plays, type ResultLine } from './player.ts'
 
 export interface IperfReport {
   readonly from: string
@@ -26,32 +25,28 @@ export interface IperfReport {
   readonly failed: string | null
 }
 
-/** Test duration if the event has no `for`, in ms. */
-export const IPERF_MS = 1_000
 /** Timeout for the server's reply in each step, in ms. */
 const TIMEOUT_MS = 10_000
 const INTERVAL_SECONDS = 1
 const NOTHING = { seconds: 0, sent: 0, received: 0, bitsPerSecond: 0, retransmits: 0 }
 
-export class LabIperf {
-  private readonly lab: InprocLab
-  private readonly say: (text: string) => void
+export class LabIperf extends Player {
+  override readonly order = 20
+  override readonly endingTurn = 1
+  readonly plays: Plays = { iperf: ({ targets, forMs }) => this.begin(targets[0]!, targets[1]!, forMs) }
   private readonly runs: Promise<IperfReport>[] = []
   /** Reports of the tests that have ended. */
-  readonly reported: IperfReport[] = []
+  private readonly reported: IperfReport[] = []
+  /** At the end: the reports of all tests, in start order. */
+  private all: IperfReport[] = []
   private readonly over = new AbortController()
 
-  constructor(lab: InprocLab, say: (text: string) => void) {
-    this.lab = lab
-    this.say = say
-  }
-
   /** @throws StackError `ERR_NOT_FOUND` if one of the nodes does not run */
-  begin(from: string, to: string, forMs = IPERF_MS): void {
+  private begin(from: string, to: string, forMs = rulesOf('iperf').lastsMs!): void {
     const node = this.lab.node(from)
     // The topology guarantees that the target node has the iperf service.
     const port = iperfPort(this.lab.node(to).config.services.iperf!)
-    const address = cidrAddress(nodeOf(this.lab.topology, to).addresses[0]!)
+    const address = this.addressOf(to)
     const run = this.measure(node, address, port, forMs / 1_000).then(
       result => ({ from, to, ...result, failed: null }),
       (error: Error) => ({ from, to, ...NOTHING, failed: error.message }),
@@ -96,11 +91,24 @@ export class LabIperf {
     }
   }
 
-  /** Aborts the tests that are still running. @returns the reports of all tests, in start order */
-  end(): Promise<IperfReport[]> {
-    this.over.abort()
-    return Promise.all(this.runs)
+  override findings(): (readonly [unknown, ResultLine])[] {
+    return this.reported.map(report => [report, iperfLine(report)])
   }
+
+  /** Aborts the tests that are still running. */
+  override async end(): Promise<void> {
+    this.over.abort()
+    this.all = await Promise.all(this.runs)
+  }
+
+  override report(): Partial<PlayerReports> {
+    return { iperf: this.all }
+  }
+}
+
+function iperfLine({ from, to, bitsPerSecond, retransmits, failed }: IperfReport): ResultLine {
+  const result = failed ?? `${(bitsPerSecond / 1e6).toFixed(1)} Mbit/s, ${retransmits} sent again`
+  return { text: `iperf ${from} -> ${to}: ${result}`, isProblem: failed !== null }
 }
 
 const parametersOf = (seconds: number): TestParameters => ({

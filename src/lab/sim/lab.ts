@@ -1,28 +1,15 @@
 /**
- * A lab in virtual time: its nodes run in one process, the events of its file are played, and pings and calls show the
- * effects. The lab runs either as fast as possible, or paced by real time so that other commands can interact with it.
+ * A lab in virtual time: its nodes run in one process, the events of its file are played, and pings and other requests
+ * show the effects. It runs as fast as possible, or paced by real time so that other commands can interact with it.
  */
 
-import { LabOperator } from '../../distributed/parts/centre/lab-operator.ts'
-import { LabMembers, WORK_PIECES } from '../../distributed/parts/cluster/lab-members.ts'
-import { LabWordCount } from '../../distributed/parts/cluster/lab-wordcount.ts'
-import type { AttackName } from '../../distributed/parts/lecture/events.ts'
-import { type AttackReport, LabAttacks, loadAttacks } from '../../distributed/parts/lecture/lab-attacks.ts'
-import { type ElectionStep, LabElections } from '../../distributed/parts/lecture/lab-elections.ts'
-import { type BeliefReport, LabFallacies } from '../../distributed/parts/lecture/lab-fallacies.ts'
-import {
-  type CommitProtocol,
-  type CommitReport,
-  LabCommits,
-} from '../../distributed/parts/store/lab-commits.ts'
-import { type CountReport, LabGroups, loggingWorld } from '../../distributed/parts/store/lab-groups.ts'
-import { rotLog } from '../../distributed/parts/store/rot.ts'
 import { declaredServices } from '../../node/config/services.ts'
+import { givenParts } from '../../node/given-parts.ts'
 import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { Prng, type Random } from '../../stack/base/prng.ts'
-import { ACTIONS, type LabAction } from '../file/actions.ts'
-import { COMMIT_PROTOCOLS, readEvent, readTimeMs } from '../file/events.ts'
+import { rulesOf } from '../file/actions.ts'
+import { readEvent } from '../file/events.ts'
 import type { LabEvent, LabNode, Topology } from '../file/topology.ts'
 import type { LabSite } from '../inproc/inproc-foreground.ts'
 import { InprocLab } from '../inproc/inproc-lab.ts'
@@ -31,13 +18,14 @@ import type { WireStatus } from '../inproc/wire-faults.ts'
 import type { LiveLab } from '../lab-port.ts'
 import { LabWatch } from '../lab-watch.ts'
 import { LabFindings } from './lab-findings.ts'
-import { IPERF_MS, type IperfReport, LabIperf } from './lab-iperf.ts'
+import { LabIperf } from './lab-iperf.ts'
+import { LabMachines } from './lab-machines.ts'
 import { keepPace } from './lab-pace.ts'
-import { LabTraffic, type TrafficReport } from './lab-traffic.ts'
-import { START_WALL_MS, type VirtualMachine } from './machine.ts'
-import { faultEnd, skewClock, spoilDisk } from './machine-faults.ts'
-import type { Platter } from './platter.ts'
-import type { World } from './world.ts'
+import { LabTraffic } from './lab-traffic.ts'
+import { START_WALL_MS } from './machine.ts'
+import { faultEnd } from './machine-faults.ts'
+import { type Player, type PlayerReports, type SimPart, type Stage, timed } from './player.ts'
+import { World } from './world.ts'
 
 export interface SimulationOptions {
   /**
@@ -47,6 +35,8 @@ export interface SimulationOptions {
   readonly seconds?: number
   /** Called with one line of text for each event. */
   readonly say?: (text: string) => void
+  /** Called after the end with each line of the players' results. */
+  readonly onResult?: (text: string) => void
   /** Runs at a pace tied to real time, instead of as fast as possible. */
   readonly pace?: SimPace
 }
@@ -60,20 +50,10 @@ export interface SimPace {
   readonly site: LabSite
 }
 
-export interface SimulationReport {
+export interface SimulationReport extends PlayerReports {
   readonly seed: number
   /** Duration in seconds of virtual time. */
   readonly seconds: number
-  readonly traffic: readonly TrafficReport[]
-  readonly iperf: readonly IperfReport[]
-  readonly commits: readonly CommitReport[]
-  /** The steps of election members, in order. */
-  readonly elections: readonly ElectionStep[]
-  /** Reports of programs that count in a store. */
-  readonly counts: readonly CountReport[]
-  /** Results of the fallacy demonstrations, for the naive program and for Putnext's. */
-  readonly beliefs: readonly BeliefReport[]
-  readonly attacks: readonly AttackReport[]
   readonly packets: number
   /** A hash over every packet and event: the same for the same lab and seed. */
   readonly trace: string
@@ -112,10 +92,13 @@ export async function simulateLab(
     await pace.site.up(simulation)
     await simulation.runAt(pace, endMs ?? Number.POSITIVE_INFINITY)
   }
-  return simulation.end()
+  const report = await simulation.end()
+  for (const { text } of simulation.players.flatMap(player => player.lines?.() ?? []))
+    options.onResult?.(text)
+  return report
 }
 
-/** Adapts a node for simulation. Every node gets an rpcbind, so that it can be called. */
+/** Adapts a node for simulation. */
 function simulated(node: LabNode, say: (text: string) => void): LabNode {
   if (node.kind === 'switch') return node
   if (node.ports !== undefined && node.ports.length > 0)
@@ -126,7 +109,23 @@ function simulated(node: LabNode, say: (text: string) => void): LabNode {
     say(`${node.name}: the service "${name}" is not simulated`)
     delete services[name]
   }
-  return { ...node, ipc: false, services: { rpcbind: true, ...services } }
+  const everywhere = givenParts<SimPart>().map(({ simServices }) => simServices)
+  return { ...node, ipc: false, services: Object.assign({}, ...everywhere, services) }
+}
+
+/** Creates a world that prints the events of nodes' logs that the parts name. */
+function loggingWorld(seed: number, say: (text: string) => void): World {
+  const printed = givenParts<SimPart>().flatMap(({ simLog = [] }) => simLog)
+  const world: World = new World({
+    seed,
+    onEvent: (node, { name, text }) => {
+      const [, verb] = printed.find(([event]) => event.test(name)) ?? []
+      // A node that is stopping logs such events too: do not print those.
+      if (verb !== undefined && world.nodes.some(one => one.name === node))
+        say(timed(world, `${node} ${verb}: ${text}`))
+    },
+  })
+  return world
 }
 
 export interface SimulationPlace {
@@ -138,58 +137,69 @@ export interface SimulationPlace {
   readonly onStarted?: (node: Node) => void
   /** Decides whether a due event of the file is played. Default: all are. */
   readonly mayPlay?: (event: LabEvent) => boolean
-  /** If true, nodes send each other no pings or calls unless the file says so. */
+  /** If true, nodes send each other no requests unless the file says so. */
   readonly isSilent?: boolean
   /** A watch that is followed from the lab's start. */
   readonly watch?: LabWatch | undefined
 }
 
 /** A started lab, initially at time zero. */
-export class Simulation implements LiveLab {
+export class Simulation implements LiveLab, Stage {
   readonly topology: Topology
   readonly world: World
-  readonly lab: InprocLab
+  lab!: InprocLab
   /** Virtual seconds per real second; null unless {@link runAt} runs the lab. */
   pace: number | null = null
-  private readonly findings: LabFindings
-  private readonly say: (text: string) => void
+  private findings!: LabFindings
+  readonly say: (text: string) => void
   readonly traffic: LabTraffic
-  private readonly iperf: LabIperf
-  private readonly commits: LabCommits
-  private readonly elections: LabElections
-  private readonly groups: LabGroups
-  private readonly members: LabMembers
-  private readonly operator: LabOperator
-  private readonly wordCount: LabWordCount
-  private readonly fallacies: LabFallacies
-  private readonly attacks: LabAttacks
+  /** In the order of their results. */
+  readonly players: readonly Player[]
   /** The file's events, in the order of their times. */
   private readonly events: LabEvent[]
   /** Queued commands, which run once the world is idle. */
   private readonly asked: (() => Promise<void>)[] = []
   private readonly commands: string[] = []
   private ending = false
-  private readonly random: Random
-  /** Backups of disks, by node. */
-  private readonly backups = new Map<string, Platter>()
+  readonly random: Random
   private readonly mayPlay: (event: LabEvent) => boolean
 
   /** @throws StackError of a node that cannot be started */
   static async start(topology: Topology, options: SimulationPlace): Promise<Simulation> {
-    const { say, sockets, onStarted, isSilent = false, mayPlay = () => true } = options
-    if (topology.events?.some(({ action }) => action === 'attack')) await loadAttacks()
-    let started: Simulation | null = null
-    // At the end all nodes are stopped one after the other: leader changes during that are not worth reporting.
-    const report = (text: string): void => {
-      if (started?.ending !== true) say(text)
-    }
-    const world = options.world ?? loggingWorld(topology.seed, report)
-    const nodes = topology.nodes.map(node => simulated(node, say))
-    const elections = new LabElections(world, say)
+    const brought = await Promise.all(givenParts<SimPart>().map(part => part.players?.() ?? []))
+    const simulation = new Simulation(topology, options, [LabIperf, LabMachines, ...brought.flat()])
+    for (const player of simulation.players) await player.prepare?.()
+    await simulation.startNodes(options)
+    if (!options.isSilent && !simulation.events.some(({ action }) => rulesOf(action).isProgram))
+      simulation.traffic.betweenNeighbours()
+    return simulation
+  }
+
+  private constructor(
+    topology: Topology,
+    { world, say, mayPlay = () => true }: SimulationPlace,
+    players: readonly (new (stage: Stage) => Player)[],
+  ) {
+    this.mayPlay = mayPlay
+    this.say = say
+    this.topology = { ...topology, nodes: topology.nodes.map(node => simulated(node, say)) }
+    // At the end all nodes are stopped one after the other: what they log then is not worth reporting.
+    this.world = world ?? loggingWorld(topology.seed, text => void (this.ending || say(text)))
+    this.random = new Prng(~this.world.seed)
+    this.events = [...(topology.events ?? [])].sort((a, b) => a.atMs - b.atMs)
+    this.traffic = new LabTraffic(this)
+    this.players = [this.traffic, ...players.map(Kind => new Kind(this))].sort((a, b) => a.order - b.order)
+  }
+
+  private async startNodes(options: SimulationPlace): Promise<void> {
+    const { world, say, topology, players } = this
+    const { sockets, onStarted, watch = new LabWatch(topology) } = options
     const place: NodePlace = {
       start: async (config, onCreated, onLife) => {
+        let isGreeted = false
         const greet = (node: Node): void => {
-          elections.watch(node)
+          isGreeted = true
+          for (const player of players) player.started?.(node)
           onStarted?.(node)
         }
         const greetLife: typeof onLife = life => {
@@ -197,7 +207,7 @@ export class Simulation implements LiveLab {
           return onLife?.(life)
         }
         const node = await world.start(config, greetLife, onCreated)
-        if (config.centre === undefined) greet(node)
+        if (!isGreeted) greet(node)
         return node
       },
       stop: name => world.stop(name),
@@ -207,53 +217,18 @@ export class Simulation implements LiveLab {
       },
       virtualMs: () => START_WALL_MS + world.nowMs,
     }
-    const watch = options.watch ?? new LabWatch(topology)
     watch.nowUs = () => Math.round(world.nowMs * 1_000)
-    const where = { say, place, watch, ...(sockets === undefined ? {} : { sockets }) }
-    const lab = await InprocLab.start({ ...topology, nodes }, where)
-    const simulation = new Simulation(world, lab, say, elections, mayPlay)
-    started = simulation
-    if (!isSilent && !simulation.events.some(({ action }) => ACTIONS[action].isProgram))
-      simulation.traffic.betweenNeighbours()
-    return simulation
-  }
-
-  private constructor(
-    world: World,
-    lab: InprocLab,
-    say: (text: string) => void,
-    elections: LabElections,
-    mayPlay: (event: LabEvent) => boolean,
-  ) {
-    this.mayPlay = mayPlay
-    this.elections = elections
-    this.topology = lab.topology
-    this.world = world
-    this.lab = lab
-    this.say = say
-    this.traffic = new LabTraffic(world, lab)
-    const report = (text: string): void => say(`${(world.nowMs / 1_000).toFixed(3)} s: ${text}`)
-    this.iperf = new LabIperf(lab, report)
-    this.commits = new LabCommits(lab, report)
-    this.groups = new LabGroups(world, lab, report)
-    this.members = new LabMembers(world, lab, report)
-    this.operator = new LabOperator(world, lab, report)
-    this.wordCount = new LabWordCount(world, lab, report)
-    this.fallacies = new LabFallacies(world, lab, report)
-    this.attacks = new LabAttacks(world, lab, report)
-    const { traffic, iperf, groups, fallacies, attacks } = this
-    this.findings = new LabFindings(lab.watch, { traffic, iperf, groups, fallacies, attacks })
+    this.lab = await InprocLab.start(topology, { say, place, watch, ...(sockets && { sockets }) })
+    this.findings = new LabFindings(watch, players)
     world.onRest = () => {
       this.findings.look()
-      lab.watch.report()
+      watch.report()
     }
-    this.random = new Prng(~world.seed)
-    this.events = [...(lab.topology.events ?? [])].sort((a, b) => a.atMs - b.atMs)
   }
 
   /** The time at which the file's last event ends, in ms. */
   get lastMs(): number {
-    const lasts = ({ action, forMs = action === 'iperf' ? IPERF_MS : 0 }: LabEvent): number => forMs
+    const lasts = ({ action, forMs = rulesOf(action).lastsMs ?? 0 }: LabEvent): number => forMs
     return Math.max(0, ...this.events.map(event => event.atMs + lasts(event)))
   }
 
@@ -320,52 +295,12 @@ export class Simulation implements LiveLab {
     // A clock or disk event without options restores normal operation.
     const end =
       (action === 'clock' || action === 'disk') && values.length === 0 ? ['is healthy again'] : values
-    this.say(`${(this.world.nowMs / 1_000).toFixed(3)} s: ${[action, ...targets, ...end].join(' ')}`)
-    const player = this.players[action]
-    await this.watch.during(event, () =>
-      player === undefined ? this.lab.play(event) : player(targets[0]!, event),
-    )
-    if (event.forMs !== undefined && ACTIONS[action].undo !== undefined)
+    this.say(timed(this.world, [action, ...targets, ...end].join(' ')))
+    // The lab plays the actions that are the same in real time.
+    const play = this.players.find(({ plays }) => Object.hasOwn(plays, action))?.plays[action]
+    await this.watch.during(event, () => (play === undefined ? this.lab.play(event) : play(event)))
+    if (event.forMs !== undefined && rulesOf(action).undo !== undefined)
       this.plan(faultEnd(event, this.topology))
-  }
-
-  /** Handlers for actions that exist only in a simulation, or do more in one. The lab plays all other actions. */
-  private readonly players: Partial<Record<LabAction, (first: string, event: LabEvent) => unknown>> = {
-    ping: (_, event) => this.traffic.begin('ping', event),
-    call: (_, event) => this.traffic.begin('call', event),
-    'stop-ping': (_, event) => this.traffic.stop('ping', event),
-    'stop-call': (_, event) => this.traffic.stop('call', event),
-    hold: (from, { targets, options }) =>
-      this.traffic.hold(from, targets[1]!, options['as'] === 'master', this.say),
-    iperf: (from, { targets, forMs }) => this.iperf.begin(from, targets[1]!, forMs),
-    commit: (_, { targets, options }) =>
-      this.commits.begin(targets, (options['by'] ?? COMMIT_PROTOCOLS[0]) as CommitProtocol),
-    elect: name => this.elections.begin(this.lab.node(name)),
-    work: (_, { targets, options }) => this.members.begin(targets, Number(options['pieces'] ?? WORK_PIECES)),
-    wordcount: (from, { targets }) => this.wordCount.begin(from, targets.slice(1)),
-    configure: (_, event) => this.operator.configure(event),
-    reload: (_, event) => this.operator.reload(event),
-    believe: (_, { targets, options }) => this.fallacies.begin(targets, options),
-    attack: (_, { targets, options }) => this.attacks.begin(targets, options['that'] as AttackName),
-    found: (_, { targets, options }) => this.groups.found(targets, options['device']),
-    count: (from, { targets, options: { every = '1s', majority } }) =>
-      this.groups.count(from, targets.slice(1), readTimeMs(every)!, majority !== 'no'),
-    clock: (name, { options }) => skewClock(this.world.machine(name), options),
-    disk: (name, { options }) => spoilDisk(this.world.machine(name), options, this.random),
-    'power-off': async name => (await this.diskOfKilled(name)).losePower(),
-    rot: async name => rotLog((await this.diskOfKilled(name)).platter, this.random),
-    backup: name => this.backups.set(name, this.world.machine(name).disk.platter.copy()),
-    restore: async name => {
-      const backup = this.backups.get(name)
-      if (backup === undefined) throw new StackError('ERR_NOT_FOUND', `there is no backup of ${name}`)
-      const { platter } = await this.diskOfKilled(name)
-      platter.restore(backup)
-    },
-  }
-
-  private async diskOfKilled(name: string): Promise<VirtualMachine['disk']> {
-    await this.lab.killNode(name)
-    return this.world.machine(name).disk
   }
 
   /** Adds an event to those of the file. */
@@ -388,43 +323,31 @@ export class Simulation implements LiveLab {
     }
   }
 
-  /** Sums up the run on the timeline, while it goes on. This asks the stores about each commit, as {@link end} does. */
+  /** Sums up the run on the timeline, while it goes on. The players ask the nodes for that, as in {@link end}. */
   concludeAt(ms: number): void {
-    this.world.at(ms, () => void this.commits.reports().then(commits => this.findings.conclude(commits)))
+    this.world.at(ms, () => void this.ask().then(() => this.findings.conclude()))
+  }
+
+  private ask(): Promise<unknown> {
+    return Promise.all(this.players.map(player => player.ask?.()))
   }
 
   async end(): Promise<SimulationReport> {
-    const { world, traffic, commands } = this
+    const { world, players, commands } = this
     // A paused machine could not shut down.
     for (const { name } of this.topology.nodes) world.machine(name).isPaused = false
-    const beliefs = await world.until(this.fallacies.reports())
-    const attacks = await world.until(this.attacks.reports())
+    for (const player of players) await world.until(Promise.resolve(player.finish?.()))
     const seconds = Math.round(world.nowMs) / 1_000
-    const commits = await world.until(this.commits.reports())
-    this.members.end()
-    await world.until(this.wordCount.end())
-    const iperf = await world.until(this.iperf.end())
-    await world.until(traffic.end())
-    await world.until(this.groups.end())
-    this.findings.conclude(commits)
+    await world.until(this.ask())
+    for (const player of players.toSorted((a, b) => a.endingTurn - b.endingTurn)) {
+      const ended = player.end?.()
+      if (ended !== undefined) await world.until(ended)
+    }
+    this.findings.conclude()
     this.ending = true
     await this.lab.close()
     const trace = await world.end()
-    const { packets } = world.trace
-    const { seed } = this.topology
-    return {
-      seed,
-      seconds,
-      traffic: traffic.reports(),
-      iperf,
-      commits,
-      elections: this.elections.steps,
-      counts: this.groups.reports(),
-      beliefs,
-      attacks,
-      packets,
-      trace,
-      commands,
-    }
+    const reports: PlayerReports = Object.assign({}, ...players.map(player => player.report?.()))
+    return { seed: this.topology.seed, seconds, ...reports, packets: world.trace.packets, trace, commands }
   }
 }

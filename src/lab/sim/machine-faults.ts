@@ -1,6 +1,6 @@
 /** Applies a lab file's clock and disk faults, and builds the event that ends a fault of any kind. */
 import type { Random } from '../../stack/base/prng.ts'
-import { ACTIONS } from '../file/actions.ts'
+import { rulesOf } from '../file/actions.ts'
 import { readTimeMs } from '../file/events.ts'
 import { findLink, type LabEvent, type Topology } from '../file/topology.ts'
 import type { VirtualMachine } from './machine.ts'
@@ -37,6 +37,6 @@ export function faultEnd({ action, targets, atMs, forMs }: LabEvent, topology: T
   const impair = action === 'impair' ? findLink(topology, targets[0]!)!.impair : null
   // The `impair` module accepts the lab file's values unconverted, whether strings or numbers.
   return impair === null
-    ? { ...end, action: ACTIONS[action].undo! }
+    ? { ...end, action: rulesOf(action).undo! }
     : { ...end, action: 'impair', options: impair as LabEvent['options'] }
 }

@@ -3,7 +3,7 @@ import type { InprocLab } from '../inproc/inproc-lab.ts'
 import type { World } from './world.ts'
 
 /**
- * Starts the nodes of a lab at time zero. They send no pings or calls of their own, and `events` are not played.
+ * Starts the nodes of a lab at time zero. They send no requests of their own, and `events` are not played.
  * @param file - the keys of a lab file; `version` and `name` may be left out
  * @throws ConfigError for a wrong file; StackError of a node that cannot be started
  */

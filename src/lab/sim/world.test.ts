@@ -1,7 +1,4 @@
 import { describe, expect, it } from 'vitest'
-import { RpcClient } from '../../distributed/rpc/client.ts'
-import { nullProcedure } from '../../distributed/rpc/client-call.ts'
-import { RPCBIND_PORT, RPCBIND_PROGRAM } from '../../distributed/rpc/rpcbind/well-known.ts'
 import { checkNodeConfig, type NodeConfig } from '../../node/config/config.ts'
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { TcpConnection, TcpListener } from '../../stack/socket/tcp-endpoint.ts'
@@ -17,7 +14,7 @@ function config(number: number, impair: object | null = null): NodeConfig {
     arena: { size: '8MiB' },
     control: false,
     links: [{ name: 'eth0', driver: 'wire', wire: 'w', addresses: [`10.0.0.${number}/24`], modules }],
-    services: { echo: true, rpcbind: true },
+    services: { echo: true },
   }
   return checkNodeConfig(input as unknown as NodeConfigInput)
 }
@@ -72,25 +69,6 @@ describe('sim/world', () => {
     expect((await ping()).kind).toBe('reply')
     expect(after.life).not.toBe(before.life)
     expect(after.runtime.identity.int32()).not.toBe(before.runtime.identity.int32())
-    await world.end()
-  })
-
-  it('a call ends with the node that it was made on', async () => {
-    const world = new World()
-    const one = await world.start(config(1, { delay: '20ms' }))
-    await world.start(config(2))
-    const client = await RpcClient.connect(one, {
-      address: '10.0.0.2',
-      port: RPCBIND_PORT,
-      transport: 'tcp',
-      lazy: true,
-    })
-    const called = expect(client.call(nullProcedure(RPCBIND_PROGRAM, 4), undefined)).rejects.toMatchObject({
-      code: 'ERR_HANGUP',
-    })
-    await world.run(30)
-    await world.kill('n1')
-    await called
     await world.end()
   })
 

@@ -4,7 +4,6 @@
  * and their machines, and not Node's timers, streams or files.
  */
 
-import type { KeptNode } from '../../distributed/parts/centre/managed/kept-node.ts'
 import type { NodeConfig } from '../../node/config/config.ts'
 import { Wires } from '../../node/links/wires.ts'
 import { type CloseReport, type CreationListener, Node } from '../../node/node.ts'
@@ -15,7 +14,7 @@ import type { WireOptions } from '../../stack/driver/wire.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import { letRequestsPass } from '../../stack/machine/host.ts'
 import { type AnyDriver, type AnyQueue, type DriverInfo, M_DATA } from '../../stack/streams/index.ts'
-import type { LifeListener } from '../supervised.ts'
+import { type LifeListener, type LoadSupervisor, type Supervisor, supervisorOf } from '../supervised.ts'
 import { keepArena, takeArena } from './arenas.ts'
 import { VirtualMachine, VirtualTime } from './machine.ts'
 import type { VirtualProcessor } from './processor.ts'
@@ -49,8 +48,8 @@ export class World {
     q => this.processors.get(q.stream.runtime.clock)?.takes(q) ?? true,
   )
   private readonly running = new Map<string, Node>()
-  /** The managed nodes, each with its keeper's mount of the disk. */
-  private readonly kept = new Map<string, { readonly keeper: KeptNode; readonly disk: Disk }>()
+  /** The supervised nodes, each with its supervisor's mount of the disk. */
+  private readonly kept = new Map<string, { readonly supervisor: Supervisor; readonly disk: Disk }>()
   private readonly leaks: string[] = []
   private readonly onEvent: WorldOptions['onEvent']
   private steps = 0
@@ -79,7 +78,7 @@ export class World {
 
   /**
    * Starts a node on the machine of its name. Nodes whose links name the same wire are joined; a wire stays when a node
-   * ends, and packets sent to an unattached end are lost. A node with `centre` gets a keeper, which may restart it:
+   * ends, and packets sent to an unattached end are lost. A part may give a node a supervisor, which restarts it:
    * {@link node} returns its current life.
    * @param onLife - called for each life of such a node
    * @throws StackError as `Node.start`, and `ERR_ALREADY` if it is running
@@ -95,7 +94,8 @@ export class World {
       this.trace.event(`${this.time.now()} ${name} ${event.level} ${event.name}`)
       this.onEvent?.(name, event)
     })
-    if (config.centre !== undefined) return this.startKept(config, events, onLife, onCreated)
+    const load = supervisorOf(config)
+    if (load !== undefined) return this.startKept(load, config, events, onLife, onCreated)
     machine.disk.isInstant = true
     const arena = takeArena(config.arena.size)
     const node = await this.still(
@@ -108,17 +108,18 @@ export class World {
   }
 
   private async startKept(
+    load: LoadSupervisor,
     config: NodeConfig,
     events: EventLog,
     onLife?: LifeListener,
     onCreated?: CreationListener,
   ): Promise<Node> {
-    const { KeptNode } = await import('../../distributed/parts/centre/managed/kept-node.ts')
+    const Supervisor = await load()
     const { wires } = this
     const machine = this.machine(config.name)
     const disk = machine.disk.share()
     machine.disk.isInstant = true
-    const keeper = new KeptNode({
+    const supervisor = new Supervisor({
       machine,
       disk,
       events,
@@ -133,23 +134,26 @@ export class World {
         Node.start(whole, { ...options, machine, wires, onCreated, arena: takeArena(whole.arena.size) }),
       onEnded: (node, report) => this.ended(node, report),
     })
-    this.kept.set(config.name, { keeper, disk })
-    return this.until(keeper.first).catch(error => {
+    this.kept.set(config.name, { supervisor, disk })
+    return this.until(supervisor.first).catch(error => {
       machine.disk.isInstant = false
       this.kept.delete(config.name)
       throw error
     })
   }
 
-  /** @throws StackError `ERR_NOT_FOUND`, also while a keeper restarts the node */
+  /** @throws StackError `ERR_NOT_FOUND`, also while a supervisor restarts the node */
   node(name: string): Node {
-    const node = this.running.get(name) ?? this.kept.get(name)?.keeper.node ?? undefined
+    const node = this.running.get(name) ?? this.kept.get(name)?.supervisor.node ?? undefined
     if (node === undefined) throw new StackError('ERR_NOT_FOUND', `no node ${name} runs`)
     return node
   }
 
   get nodes(): readonly Node[] {
-    return [...this.running.values(), ...[...this.kept.values()].flatMap(({ keeper }) => keeper.node ?? [])]
+    return [
+      ...this.running.values(),
+      ...[...this.kept.values()].flatMap(({ supervisor }) => supervisor.node ?? []),
+    ]
   }
 
   /** Stops a node gracefully. Virtual time passes while its peers receive the remaining data. */
@@ -158,7 +162,7 @@ export class World {
     if (kept !== undefined) {
       this.kept.delete(name)
       this.machine(name).isPaused = false
-      return this.until(kept.keeper.stop())
+      return this.until(kept.supervisor.stop())
     }
     const node = this.node(name)
     this.running.delete(name)
@@ -166,13 +170,13 @@ export class World {
     this.ended(node, await this.until(node.close()))
   }
 
-  /** Ends a node, and its keeper if it has one, as `kill -9` does. */
+  /** Ends a node, and its supervisor if it has one, as `kill -9` does. */
   async kill(name: string): Promise<void> {
     const kept = this.kept.get(name)
     if (kept !== undefined) {
       this.kept.delete(name)
       this.machine(name).disk.unshare(kept.disk)
-      await this.endKept(name, kept.keeper, () => kept.keeper.kill())
+      await this.endKept(name, kept.supervisor, () => kept.supervisor.kill())
       return this.machine(name).disk.unmount()
     }
     const node = this.node(name)
@@ -185,17 +189,17 @@ export class World {
     this.ended(node, await this.still(ended))
   }
 
-  /** Ends a managed node as a crash does: its keeper stays, and starts it again. @throws StackError `ERR_NOT_FOUND` */
+  /** Ends a supervised node as a crash does: its supervisor stays, and starts it again. @throws StackError `ERR_NOT_FOUND` */
   async crash(name: string): Promise<void> {
-    const keeper = this.kept.get(name)?.keeper
-    if (keeper === undefined) throw new StackError('ERR_NOT_FOUND', `no keeper of a node ${name} runs`)
-    return this.endKept(name, keeper, () => keeper.crash('the node crashed'))
+    const supervisor = this.kept.get(name)?.supervisor
+    if (supervisor === undefined) throw new StackError('ERR_NOT_FOUND', `no keeper of a node ${name} runs`)
+    return this.endKept(name, supervisor, () => supervisor.crash('the node crashed'))
   }
 
-  private async endKept(name: string, keeper: KeptNode, end: () => Promise<void>): Promise<void> {
+  private async endKept(name: string, supervisor: Supervisor, end: () => Promise<void>): Promise<void> {
     const machine = this.machine(name)
     // A start takes no time, and needs the disk to finish.
-    if (keeper.node !== null) machine.disk.unmount()
+    if (supervisor.node !== null) machine.disk.unmount()
     const ended = end()
     machine.isPaused = false
     await this.still(ended)

@@ -4,6 +4,7 @@ import type { LabPart } from '../../../lab/part.ts'
 import { centre } from '../../service/centre/declaration.ts'
 import { COMMANDS_RULE } from '../../service/centre/protocol/settings.ts'
 import { CENTRE_KEYS_RULE } from '../../store/protocol/port.ts'
+import { CENTRE_EVENTS } from './events.ts'
 import { centreInNode } from './in-node.ts'
 import { centreInLab } from './lab.ts'
 import { centreSchema } from './options.ts'
@@ -72,4 +73,6 @@ export const centrePart: LabPart = {
   },
   takeOver: ({ follower }, file, reopen) => follower?.changeOwn(file, reopen),
   ...centreInLab,
+  events: CENTRE_EVENTS,
+  players: async () => [(await import('./lab-operator.ts')).LabOperator],
 }

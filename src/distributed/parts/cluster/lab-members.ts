@@ -3,8 +3,7 @@
  * piece.
  */
 
-import type { InprocLab } from '../../../lab/inproc/inproc-lab.ts'
-import type { World } from '../../../lab/sim/world.ts'
+import { Player, type Plays } from '../../../lab/sim/player.ts'
 import type { Node } from '../../../node/node.ts'
 import { anyAborted } from '../../../stack/base/again.ts'
 import type { Piece } from '../../cluster/piece.ts'
@@ -13,25 +12,19 @@ const GROUP = 'work'
 /** Changes within this time, in ms, are reported together. */
 const REPORTED_AFTER_MS = 50
 const LOOK_MS = 200
-export const WORK_PIECES = 6
+const WORK_PIECES = 6
 
-export class LabMembers {
-  private readonly world: World
-  private readonly lab: InprocLab
-  private readonly say: (text: string) => void
+export class LabMembers extends Player {
+  readonly plays: Plays = {
+    work: ({ targets, options }) => this.begin(targets, Number(options['pieces'] ?? WORK_PIECES)),
+  }
   /** The pieces of work that each node holds. */
   private readonly work = new Map<string, Set<string>>()
   private readonly reported = new Set<string>()
   private last = ''
   private isOver = false
 
-  constructor(world: World, lab: InprocLab, say: (text: string) => void) {
-    this.world = world
-    this.lab = lab
-    this.say = say
-  }
-
-  begin(names: readonly string[], pieces: number): void {
+  private begin(names: readonly string[], pieces: number): void {
     const all = Array.from({ length: pieces }, (_, at) => `${at + 1}`)
     for (const name of names) void this.run(name, all)
   }
@@ -79,7 +72,7 @@ export class LabMembers {
     })
   }
 
-  end(): void {
+  override end(): undefined {
     this.isOver = true
   }
 }

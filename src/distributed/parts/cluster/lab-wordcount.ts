@@ -1,8 +1,7 @@
 /** A MapReduce job in a simulated lab. Master and workers are the real ones; only their files are in memory. */
 
-import type { InprocLab } from '../../../lab/inproc/inproc-lab.ts'
 import { runSimProgram } from '../../../lab/sim/lab-programs.ts'
-import type { World } from '../../../lab/sim/world.ts'
+import { Player, type Plays } from '../../../lab/sim/player.ts'
 import type { Node } from '../../../node/node.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { Prng } from '../../../stack/base/prng.ts'
@@ -28,22 +27,14 @@ const STEPS = stepsOf({
   reduce: 'sum',
 })
 
-export class LabWordCount {
-  private readonly world: World
-  private readonly lab: InprocLab
-  private readonly say: (text: string) => void
+export class LabWordCount extends Player {
+  readonly plays: Plays = { wordcount: ({ targets }) => this.begin(targets[0]!, targets.slice(1)) }
   private readonly folder = new SharedFolder()
   private readonly workers: Promise<void>[] = []
   private readonly ended = new AbortController()
 
-  constructor(world: World, lab: InprocLab, say: (text: string) => void) {
-    this.world = world
-    this.lab = lab
-    this.say = say
-  }
-
   /** @throws StackError `ERR_ALREADY`, `ERR_NOT_FOUND` */
-  begin(from: string, workers: readonly string[]): void {
+  private begin(from: string, workers: readonly string[]): void {
     const { world, lab } = this
     const { signal } = this.ended
     if (this.workers.length > 0) throw new StackError('ERR_ALREADY', 'a lab counts words only once')
@@ -115,7 +106,7 @@ export class LabWordCount {
     return `has the result, ${isSame ? 'the same as' : 'NOT the same as'} its own count: ${counts}`
   }
 
-  async end(): Promise<void> {
+  override async end(): Promise<void> {
     this.ended.abort()
     await Promise.all(this.workers)
   }

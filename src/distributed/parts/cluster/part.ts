@@ -7,6 +7,7 @@ import { mapreduce } from '../../service/mapreduce/declaration.ts'
 import { member } from '../../service/member/declaration.ts'
 import { programs } from '../../service/moving/declaration.ts'
 import type { StoreClient } from '../../store/client/client.ts'
+import { CLUSTER_EVENTS } from './events.ts'
 import { clusterInLab } from './lab.ts'
 import { type ClusterConfig, clusterSchema, inCluster, type StoreLocation } from './options.ts'
 import { shareStores } from './shared-stores.ts'
@@ -74,4 +75,6 @@ export const clusterPart: LabPart = {
     harmless: ['services.programs.*', 'services.programs.*.module'],
   },
   ...clusterInLab,
+  events: CLUSTER_EVENTS,
+  players: async () => (await import('./players.ts')).PLAYERS,
 }

@@ -1,4 +1,5 @@
-/** The names of the stories that simulated labs can play. */
+/** Lab events: elections, and the stories that simulated labs can play. */
+import type { LabActions } from '../../../lab/file/actions.ts'
 
 /** The fallacies of distributed computing that the lab event `believe` can play, each with the roles of its nodes. */
 export const FALLACIES = {
@@ -15,7 +16,7 @@ export const FALLACIES = {
 export type FallacyName = keyof typeof FALLACIES
 
 /** The attacks that the lab event `attack` can play, with a client, an attacker and a bank. */
-export const ATTACKS = [
+const ATTACKS = [
   'eavesdropper',
   'replay',
   'man-in-the-middle',
@@ -27,4 +28,32 @@ export const ATTACKS = [
 export type AttackName = (typeof ATTACKS)[number]
 
 /** Maximum calls, guesses or changes per story. */
-export const TIMES_MAX = 10_000
+const TIMES_MAX = 10_000
+
+export const LECTURE_EVENTS: LabActions = {
+  elect: { targets: ['node', 1], isProgram: true, after: 'commit' },
+  believe: {
+    targets: ['nodes', 2],
+    options: { that: /^/, times: /^[1-9]\d{0,4}$/ },
+    isProgram: true,
+    after: 'reload',
+    check({ targets, options: { that, times = '1' } }) {
+      const names = Object.keys(FALLACIES)
+      if (that === undefined || !names.includes(that))
+        throw new RangeError(`believe: say what, as in "that=reliable"; there are ${names.join(', ')}`)
+      const parts = FALLACIES[that as FallacyName]
+      if (targets.length !== parts.length)
+        throw new RangeError(`believe that=${that} takes ${parts.length} nodes: ${parts.join(', ')}`)
+      if (Number(times) > TIMES_MAX) throw new RangeError(`believe: "times" is at most ${TIMES_MAX}`)
+    },
+  },
+  attack: {
+    targets: ['node', 3],
+    options: { that: /^/ },
+    isProgram: true,
+    check({ options: { that } }) {
+      if (!ATTACKS.includes(that as AttackName))
+        throw new RangeError(`attack: say which, as in "that=replay"; there are ${ATTACKS.join(', ')}`)
+    },
+  },
+}

@@ -1,9 +1,7 @@
 /** Attacks in a simulated lab. The lab file alone decides whether one succeeds: by `trust`, or by a filter. */
-import { cidrAddress } from '../../../lab/file/addressing.ts'
-import { nodeOf } from '../../../lab/file/topology.ts'
-import type { InprocLab } from '../../../lab/inproc/inproc-lab.ts'
+
 import { markProgram, runtimeEnd } from '../../../lab/sim/lab-programs.ts'
-import type { World } from '../../../lab/sim/world.ts'
+import { Player, type PlayerReports, type Plays, type ResultLine } from '../../../lab/sim/player.ts'
 import type { Attack, AttackOutcome, AttackScene } from '../../lecture/attacks/bank.ts'
 import type { AttackName } from './events.ts'
 
@@ -17,26 +15,31 @@ export interface AttackReport {
 let loaded: Readonly<Record<AttackName, Attack>> | null = null
 
 /** Loads the attacks, with certificates and TLS. That takes real time, so a lab that will need them does it first. */
-export async function loadAttacks(): Promise<NonNullable<typeof loaded>> {
+async function loadAttacks(): Promise<NonNullable<typeof loaded>> {
   loaded = (await import('../../lecture/attacks/attacks.ts')).attacks
   return loaded
 }
 
-export class LabAttacks {
-  private readonly world: World
-  private readonly lab: InprocLab
-  private readonly say: (text: string) => void
+declare module '../../../lab/sim/player.ts' {
+  interface PlayerReports {
+    readonly attacks: readonly AttackReport[]
+  }
+}
+
+export class LabAttacks extends Player {
+  override readonly order = 70
+  readonly plays: Plays = {
+    attack: ({ targets, options }) => this.begin(targets, options['that'] as AttackName),
+  }
   /** Runs the attacks one at a time, since they share the attacker's node. */
   private last: Promise<unknown> = Promise.resolve()
-  readonly reported: AttackReport[] = []
+  private readonly reported: AttackReport[] = []
 
-  constructor(world: World, lab: InprocLab, say: (text: string) => void) {
-    this.world = world
-    this.lab = lab
-    this.say = say
+  override async prepare(): Promise<void> {
+    if (this.stage.topology.events?.some(({ action }) => action === 'attack')) await loadAttacks()
   }
 
-  begin(names: readonly string[], that: AttackName): void {
+  private begin(names: readonly string[], that: AttackName): void {
     this.last = this.last.then(async () => {
       this.reported.push({ that, target: names[2]!, outcome: await this.play(names, that) })
     })
@@ -71,7 +74,7 @@ export class LabAttacks {
       world,
       say,
       nodes,
-      addresses: names.map(name => cidrAddress(nodeOf(lab.topology, name).addresses[0]!)),
+      addresses: names.map(name => this.addressOf(name)),
       takeAddress(address) {
         network.holdAddress?.(address)
         return () => network.releaseAddress?.(address)
@@ -80,8 +83,23 @@ export class LabAttacks {
     }
   }
 
-  async reports(): Promise<readonly AttackReport[]> {
-    await this.last
-    return this.reported
+  override findings(): (readonly [unknown, ResultLine])[] {
+    return this.reported.map(report => [report, attackLine(report)])
   }
+
+  override finish(): Promise<unknown> {
+    return this.last
+  }
+
+  override report(): Partial<PlayerReports> {
+    return { attacks: this.reported }
+  }
+}
+
+function attackLine({ target, outcome }: AttackReport): ResultLine {
+  const result =
+    outcome === null
+      ? 'could not be played'
+      : `${outcome.succeeded ? 'succeeded' : 'failed'}: ${outcome.text}`
+  return { text: `the attack on ${target} ${result}`, isProblem: outcome?.succeeded !== false }
 }

@@ -1,6 +1,6 @@
 /** Elections in a simulated lab, step by step. */
 
-import type { World } from '../../../lab/sim/world.ts'
+import { Player, type PlayerReports, type Plays } from '../../../lab/sim/player.ts'
 import type { Node } from '../../../node/node.ts'
 import { type StepDocument, stepDocument, stepText } from '../../lecture/election/step-reports.ts'
 
@@ -9,28 +9,33 @@ export interface ElectionStep extends StepDocument {
   readonly seconds: number
 }
 
-export class LabElections {
-  readonly steps: ElectionStep[] = []
-  private readonly world: World
-  private readonly say: (text: string) => void
-
-  constructor(world: World, say: (text: string) => void) {
-    this.world = world
-    this.say = say
+declare module '../../../lab/sim/player.ts' {
+  interface PlayerReports {
+    /** The steps of election members, in order. */
+    readonly elections: readonly ElectionStep[]
   }
+}
 
-  /** Called for each node that starts. */
-  watch({ election }: Node): void {
+export class LabElections extends Player {
+  override readonly order = 40
+  readonly plays: Plays = { elect: ({ targets }) => this.begin(this.lab.node(targets[0]!)) }
+  private readonly steps: ElectionStep[] = []
+
+  override started({ election }: Node): void {
     election?.watch(step => {
       const seconds = Math.round(this.world.nowMs * 1_000) / 1e6
       this.steps.push({ seconds, ...stepDocument(step, election.members) })
-      this.say(`${seconds.toFixed(3)} s: ${stepText(step, election.members)}`)
+      this.stage.say(`${seconds.toFixed(3)} s: ${stepText(step, election.members)}`)
     })
   }
 
-  begin({ name, election }: Node): void {
-    if (election === null) this.say(`${name} is not a member of elections`)
+  private begin({ name, election }: Node): void {
+    if (election === null) this.stage.say(`${name} is not a member of elections`)
     // A disk error is already reported in the node's log.
     else election.call().catch(() => {})
+  }
+
+  override report(): Partial<PlayerReports> {
+    return { elections: this.steps }
   }
 }

@@ -2,11 +2,10 @@
  * Demonstrations in a simulated lab: a naive program that believes a fallacy of distributed computing does a job, then
  * a Putnext program does the same job.
  */
-import { cidrAddress } from '../../../lab/file/addressing.ts'
-import { type LabEvent, nodeOf } from '../../../lab/file/topology.ts'
-import type { InprocLab } from '../../../lab/inproc/inproc-lab.ts'
+
+import type { LabEvent } from '../../../lab/file/topology.ts'
 import { markProgram, runtimeEnd } from '../../../lab/sim/lab-programs.ts'
-import type { World } from '../../../lab/sim/world.ts'
+import { Player, type PlayerReports, type Plays, type ResultLine } from '../../../lab/sim/player.ts'
 import { fallacies } from '../../lecture/fallacies/fallacies.ts'
 import type { Ending, Scene } from '../../lecture/fallacies/scene.ts'
 import { RpcError } from '../../rpc/index.ts'
@@ -24,34 +23,34 @@ export interface BeliefReport {
   readonly ours: Ending | null
 }
 
-export class LabFallacies {
-  private readonly world: World
-  private readonly lab: InprocLab
-  private readonly print: (text: string) => void
+declare module '../../../lab/sim/player.ts' {
+  interface PlayerReports {
+    /** Results of the fallacy demonstrations, for the naive program and for Putnext's. */
+    readonly beliefs: readonly BeliefReport[]
+  }
+}
+
+export class LabFallacies extends Player {
+  override readonly order = 60
+  readonly plays: Plays = { believe: ({ targets, options }) => this.begin(targets, options) }
   /** The node whose program plays now. */
   private player = ''
   /** Runs the stories one at a time, so that they do not interfere. */
   private last: Promise<unknown> = Promise.resolve()
-  readonly reported: BeliefReport[] = []
+  private readonly reported: BeliefReport[] = []
   /** Whether a program that timed out is still running and holding its port. */
   private isStuck = false
 
-  constructor(world: World, lab: InprocLab, say: (text: string) => void) {
-    this.world = world
-    this.lab = lab
-    this.print = say
-  }
-
-  private readonly say = (text: string): void => {
-    this.print(text)
+  private readonly tell = (text: string): void => {
+    this.say(text)
     markProgram(this.lab, this.player, `reports: ${text}`)
   }
 
-  begin(names: readonly string[], { that, times }: LabEvent['options']): void {
-    this.last = this.last.then(() => this.report(names, that as FallacyName, times))
+  private begin(names: readonly string[], { that, times }: LabEvent['options']): void {
+    this.last = this.last.then(() => this.playBoth(names, that as FallacyName, times))
   }
 
-  private async report(
+  private async playBoth(
     names: readonly string[],
     that: FallacyName,
     times: string | undefined,
@@ -61,14 +60,14 @@ export class LabFallacies {
     const scene = (): Scene => ({
       world: this.world,
       nodes: names.map(name => this.lab.node(name)),
-      addresses: names.map(name => cidrAddress(nodeOf(this.lab.topology, name).addresses[0]!)),
+      addresses: names.map(name => this.addressOf(name)),
       ...(times === undefined ? {} : { times: Number(times) }),
-      say: this.say,
+      say: this.tell,
       names: (store, node) => new Names(store, node.runtime),
     })
-    this.say(`the naive program believes that ${sentence[0]!.toLowerCase()}${sentence.slice(1)}: ${belief}`)
+    this.tell(`the naive program believes that ${sentence[0]!.toLowerCase()}${sentence.slice(1)}: ${belief}`)
     const first = await this.play('the naive program', naive, scene)
-    this.say(`our program does not: ${remedy}`)
+    this.tell(`our program does not: ${remedy}`)
     const second = await this.play('our program', ours, scene)
     this.reported.push({ that, sentence, naive: first, ours: second })
   }
@@ -89,17 +88,38 @@ export class LabFallacies {
         )
       })
       const ending = await Promise.race([act(place), late, ...dead])
-      this.say(`${who} ${ending.text}`)
+      this.tell(`${who} ${ending.text}`)
       return ending
     } catch (error) {
       const isUnanswered = error instanceof RpcError && error.outcome !== 'answered'
-      this.say(`${who} did not get to its end: ${isUnanswered ? 'no answer came' : (error as Error).message}`)
+      this.tell(
+        `${who} did not get to its end: ${isUnanswered ? 'no answer came' : (error as Error).message}`,
+      )
       return null
     }
   }
 
-  async reports(): Promise<readonly BeliefReport[]> {
-    await this.last
-    return this.reported
+  override findings(): (readonly [unknown, ResultLine])[] {
+    return this.reported.map(report => [report, beliefLine(report)])
+  }
+
+  override finish(): Promise<unknown> {
+    return this.last
+  }
+
+  override report(): Partial<PlayerReports> {
+    return { beliefs: this.reported }
+  }
+
+  override lines(): ResultLine[] {
+    return this.reported.map(beliefLine)
+  }
+}
+
+function beliefLine({ sentence, naive, ours }: BeliefReport): ResultLine {
+  const verdict = (isOk: boolean | undefined): string => (isOk === true ? 'did its work' : 'broke')
+  return {
+    text: `${sentence}? The naive program ${verdict(naive?.isWell)}, ours ${verdict(ours?.isWell)}.`,
+    isProblem: naive?.isWell !== true || ours?.isWell !== true,
   }
 }

@@ -1,7 +1,9 @@
 /** Elections, fallacies and attacks, for teaching. */
+
 import type { LabPart } from '../../../lab/part.ts'
 import type { ElectionServer } from '../../lecture/election/server.ts'
 import { election } from '../../service/election/declaration.ts'
+import { LECTURE_EVENTS } from './events.ts'
 
 declare module '../../../node/config/services.ts' {
   interface Services {
@@ -29,4 +31,6 @@ export const lecturePart: LabPart = {
     writes: ['services.election.directory', 'services.election.name'],
     harmless: ['services.election.nominates'],
   },
+  events: LECTURE_EVENTS,
+  players: async () => (await import('./players.ts')).PLAYERS,
 }

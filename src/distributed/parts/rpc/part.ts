@@ -4,6 +4,7 @@ import type { LabPart } from '../../../lab/part.ts'
 import { rpcmod } from '../../rpc/rpcmod.ts'
 import { rpcbind } from '../../service/rpcbind/declaration.ts'
 import type { RpcOptions } from './control-rpc.ts'
+import { RPC_EVENTS } from './events.ts'
 import type { RpcCallLine } from './rpc-calls.ts'
 
 declare module '../../../node/config/services.ts' {
@@ -42,4 +43,8 @@ export const rpcPart: LabPart = {
       return this.follow('POST', `/rpc${query}`, options, signal)
     },
   },
+  events: RPC_EVENTS,
+  players: async () => [(await import('./lab-calls.ts')).LabCalls],
+  // So that every node can be called.
+  simServices: { rpcbind: true },
 }

@@ -1,13 +1,12 @@
 /** Transactions across the stores of a simulated lab, and their outcome on each node. */
 
-import { cidrAddress } from '../../../lab/file/addressing.ts'
-import { nodeOf } from '../../../lab/file/topology.ts'
-import type { InprocLab } from '../../../lab/inproc/inproc-lab.ts'
 import { markProgram } from '../../../lab/sim/lab-programs.ts'
+import { Player, type PlayerReports, type Plays, type ResultLine } from '../../../lab/sim/player.ts'
 import { connectStore } from '../../store/client/remote.ts'
 import { commitAmong, commitTogether, type Share } from '../../store/commit/together.ts'
+import { COMMIT_PROTOCOLS } from './events.ts'
 
-export type CommitProtocol = 'two-phase' | 'e3pc' | 'three-phase'
+type CommitProtocol = (typeof COMMIT_PROTOCOLS)[number]
 
 export interface CommitReport {
   /** The commit's number, in event order. */
@@ -28,18 +27,22 @@ interface Begun {
 /** How long a change waits for an unresponsive store, in ms. */
 const TIMEOUT_MS = 10_000
 
-export class LabCommits {
-  private readonly lab: InprocLab
-  private readonly say: (text: string) => void
+declare module '../../../lab/sim/player.ts' {
+  interface PlayerReports {
+    readonly commits: readonly CommitReport[]
+  }
+}
+
+export class LabCommits extends Player {
+  override readonly order = 30
+  readonly plays: Plays = {
+    commit: ({ targets, options: { by = COMMIT_PROTOCOLS[0] } }) => this.begin(targets, by as CommitProtocol),
+  }
+  private outcomes: CommitReport[] = []
   private readonly begun: Begun[] = []
 
-  constructor(lab: InprocLab, say: (text: string) => void) {
-    this.lab = lab
-    this.say = say
-  }
-
   /** Starts a transaction from the first node that changes a key in the stores of all the named nodes. */
-  begin(names: readonly string[], protocol: CommitProtocol): void {
+  private begin(names: readonly string[], protocol: CommitProtocol): void {
     const commit = { number: this.begun.length + 1, protocol, names }
     this.begun.push(commit)
     const what = `commit ${commit.number} by ${protocol}`
@@ -58,7 +61,7 @@ export class LabCommits {
     const node = this.lab.node(names[0]!)
     const shares: Share[] = []
     for (const name of names) {
-      const address = cidrAddress(nodeOf(this.lab.topology, name).addresses[0]!)
+      const address = this.addressOf(name)
       const store = await connectStore(node, { address, timeoutMs: TIMEOUT_MS })
       const txn = store.begin()
       txn.put(keyOf(number), 'done')
@@ -72,15 +75,27 @@ export class LabCommits {
     }
   }
 
-  /** Reports the outcome of each commit, by checking each node's own store. */
-  async reports(): Promise<CommitReport[]> {
+  /** Finds the outcome of each commit, by checking each node's own store. */
+  override async ask(): Promise<void> {
     const reports: CommitReport[] = []
     for (const { names, ...commit } of this.begun) {
       const found = await Promise.all(names.map(name => this.look(name, keyOf(commit.number))))
       const named = (wanted: boolean | null): string[] => names.filter((_, at) => found[at] === wanted)
       reports.push({ ...commit, done: named(true), undone: named(false), unknown: named(null) })
     }
-    return reports
+    this.outcomes = reports
+  }
+
+  override summary(): ResultLine[] {
+    return this.outcomes.map(commitLine)
+  }
+
+  override lines(): ResultLine[] {
+    return this.summary()
+  }
+
+  override report(): Partial<PlayerReports> {
+    return { commits: this.outcomes }
   }
 
   /**
@@ -90,7 +105,7 @@ export class LabCommits {
   private async look(name: string, key: string): Promise<boolean | null> {
     if (!this.lab.names.includes(name)) return null
     try {
-      const address = cidrAddress(nodeOf(this.lab.topology, name).addresses[0]!)
+      const address = this.addressOf(name)
       const store = await connectStore(this.lab.node(name), { address, timeoutMs: TIMEOUT_MS })
       const value = await store.get(key)
       await store.close()
@@ -102,3 +117,14 @@ export class LabCommits {
 }
 
 const keyOf = (number: number): string => `commit/${number}`
+
+function commitLine({ number, protocol, done, undone, unknown }: CommitReport): ResultLine {
+  const parts = [
+    ...(done.length > 0 ? [`done on ${done.join(', ')}`] : []),
+    ...(undone.length > 0 ? [`not on ${undone.join(', ')}`] : []),
+    ...(unknown.length > 0 ? [`outcome unknown on ${unknown.join(', ')}`] : []),
+  ]
+  const isProblem = done.length > 0 && undone.length > 0
+  const text = `commit ${number} by ${protocol}: ${parts.join('; ')}${isProblem ? ' (half done!)' : ''}`
+  return { text, isProblem }
+}

@@ -1,9 +1,8 @@
-/** Replicated stores in a simulated lab: they are founded and used, and each leader announces itself. */
+/** Replicated stores in a simulated lab: they are founded and used. */
 
-import { cidrAddress } from '../../../lab/file/addressing.ts'
-import { nodeOf } from '../../../lab/file/topology.ts'
-import type { InprocLab } from '../../../lab/inproc/inproc-lab.ts'
-import { World } from '../../../lab/sim/world.ts'
+import { readTimeMs } from '../../../lab/file/events.ts'
+import { Player, type PlayerReports, type Plays, type ResultLine } from '../../../lab/sim/player.ts'
+import { counted } from '../../../stack/base/counted.ts'
 import { foundGroup, Group } from '../../store/client/group.ts'
 import { STORE_PORT } from '../../store/protocol/port.ts'
 import { Counter } from './lab-counters.ts'
@@ -26,39 +25,26 @@ interface Begun {
   readonly run: Promise<void>
 }
 
-const REPORTED: Readonly<Record<string, string>> = {
-  'store.leads': 'leads',
-  'store.follows': 'leads no more',
+declare module '../../../lab/sim/player.ts' {
+  interface PlayerReports {
+    /** Reports of programs that count in a store. */
+    readonly counts: readonly CountReport[]
+  }
 }
 
-/** Creates a world that reports each change of a store's leader, and each fault of TLS. */
-export function loggingWorld(seed: number, say: (text: string) => void): World {
-  const world: World = new World({
-    seed,
-    onEvent: (node, { name, text }) => {
-      const what = name.startsWith('tls.') ? 'logs' : (REPORTED[name] ?? null)
-      // A node that is stopping emits this event too: do not report that.
-      const isRunning = world.nodes.some(one => one.name === node)
-      if (what !== null && isRunning) say(`${(world.nowMs / 1_000).toFixed(3)} s: ${node} ${what}: ${text}`)
-    },
-  })
-  return world
-}
-
-export class LabGroups {
-  private readonly world: World
-  private readonly lab: InprocLab
-  private readonly say: (text: string) => void
+export class LabGroups extends Player {
+  override readonly order = 50
+  override readonly endingTurn = 3
+  readonly plays: Plays = {
+    found: ({ targets, options }) => this.found(targets, options['device']),
+    count: ({ targets, options: { every = '1s', majority } }) =>
+      this.count(targets[0]!, targets.slice(1), readTimeMs(every)!, majority !== 'no'),
+  }
+  private isOver = false
   private readonly begun: Begun[] = []
 
-  constructor(world: World, lab: InprocLab, say: (text: string) => void) {
-    this.world = world
-    this.lab = lab
-    this.say = say
-  }
-
   /** @param device - the node whose witness serves as the store's quorum device */
-  found(names: readonly string[], device?: string): void {
+  private found(names: readonly string[], device?: string): void {
     const places = names.map(name => ({ address: this.addressOf(name), port: STORE_PORT }))
     const [first, ...others] = places as [(typeof places)[0], ...typeof places]
     const node = this.lab.node(names[0]!)
@@ -75,24 +61,39 @@ export class LabGroups {
   }
 
   /** Starts a program that counts in a store. */
-  count(from: string, stores: readonly string[], everyMs: number, isShared: boolean): void {
+  private count(from: string, stores: readonly string[], everyMs: number, isShared: boolean): void {
     const { world, lab, say } = this
     const addresses = stores.map(name => this.addressOf(name))
     const counter = new Counter({ world, lab, from, addresses, isShared, everyMs, say })
     this.begun.push({ from, stores, counter, run: counter.run() })
   }
 
-  private addressOf(name: string): string {
-    return cidrAddress(nodeOf(this.lab.topology, name).addresses[0]!)
+  /** A number that came twice is shown at once. */
+  override findings(): (readonly [unknown, ResultLine])[] {
+    const wrong = this.isOver ? [] : this.reports().filter(({ twice }) => twice.length > 0)
+    return wrong.map(report => [report.stores.join(), countLine(report)])
   }
 
-  async end(): Promise<void> {
+  override async end(): Promise<void> {
     await Promise.all(this.begun.map(({ counter }) => counter.end()))
     await Promise.all(this.begun.map(({ run }) => run))
+    this.isOver = true
+  }
+
+  override summary(): ResultLine[] {
+    return this.reports().map(countLine)
+  }
+
+  override lines(): ResultLine[] {
+    return this.summary()
+  }
+
+  override report(): Partial<PlayerReports> {
+    return { counts: this.reports() }
   }
 
   /** One report for each group of programs that count in the same stores. */
-  reports(): CountReport[] {
+  private reports(): CountReport[] {
     const keyOf = ({ stores }: Begun): string => [...stores].sort().join(' ')
     return [...new Set(this.begun.map(keyOf))].map(key => {
       const those = this.begun.filter(one => keyOf(one) === key)
@@ -106,5 +107,14 @@ export class LabGroups {
         twice: [...twice].sort((a, b) => a - b),
       }
     })
+  }
+}
+
+function countLine({ by, stores, counted: numbers, twice }: CountReport): ResultLine {
+  const isProblem = twice.length > 0
+  const wrong = isProblem ? `${twice.length} of them twice: ${twice.join(', ')}` : 'none of them twice'
+  return {
+    text: `${by.join(', ')} counted in ${stores.join(', ')}: ${counted(numbers, 'number')}, ${wrong}`,
+    isProblem,
   }
 }

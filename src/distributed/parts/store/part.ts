@@ -1,9 +1,11 @@
 /** The store, its witness and its etcd port. */
+
 import type { LabPart } from '../../../lab/part.ts'
 import { etcd } from '../../service/etcd/declaration.ts'
 import { store } from '../../service/store/declaration.ts'
 import { witness } from '../../service/witness/declaration.ts'
 import { RAFT_RULE } from '../../store/protocol/port.ts'
+import { STORE_EVENTS } from './events.ts'
 import { storeInNode } from './in-node.ts'
 
 declare module '../../../node/config/services.ts' {
@@ -32,4 +34,10 @@ export const storePart: LabPart = {
     ],
     harmless: ['services.store.name'],
   },
+  events: STORE_EVENTS,
+  players: async () => (await import('./players.ts')).PLAYERS,
+  simLog: [
+    [/^store\.leads$/, 'leads'],
+    [/^store\.follows$/, 'leads no more'],
+  ],
 }

@@ -90,4 +90,5 @@ export const trustPart: LabPart = {
   ],
   programFacts: ({ config: { trust } }) => trust && { trust: { plain: trust.plain ?? [] } },
   ...trustInLab,
+  simLog: [[/^tls\./, 'logs']],
 }

@@ -9,7 +9,7 @@ import { previewChange, reconfigure } from '../../../lab/netns/reconfigure.ts'
 import { bringUp } from '../../../lab/netns/up.ts'
 import { RunningLab } from '../../../lab/running-lab.ts'
 import type { IperfReport } from '../../../lab/sim/lab-iperf.ts'
-import { beliefLine, commitLine, countLine, trafficLine } from '../../../lab/sim/lab-results.ts'
+import { trafficLine } from '../../../lab/sim/lab-traffic.ts'
 import { isHealthy, labStatus } from '../../../lab/status.ts'
 import { counted } from '../../../stack/base/counted.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
@@ -100,7 +100,9 @@ async function simulate(topology: Topology, { args, out, signal }: Invocation): 
   const say = (text: string): void => (out.json || out.quiet ? out.note(text) : out.line(text))
   const [seconds, secondsPerSecond] = [args.number('seconds'), args.number('pace')]
   if (secondsPerSecond !== undefined) await out.beginDaemon()
-  const options = { say, ...(seconds === undefined ? {} : { seconds }) }
+  const results: string[] = []
+  const onResult = (text: string): void => void results.push(text)
+  const options = { say, onResult, ...(seconds === undefined ? {} : { seconds }) }
   const report =
     secondsPerSecond === undefined
       ? await simulateLab(topology, options)
@@ -110,11 +112,7 @@ async function simulate(topology: Topology, { args, out, signal }: Invocation): 
   const lines = [
     ...report.traffic.map(one => trafficLine(one).text),
     ...report.iperf.map(iperfText),
-    ...[
-      ...report.commits.map(commitLine),
-      ...report.counts.map(countLine),
-      ...report.beliefs.map(beliefLine),
-    ].map(({ text }) => text),
+    ...results,
   ]
   if (report.commands.length > 0)
     lines.push('the commands, as events of the lab file:', ...report.commands.map(event => `  - ${event}`))

@@ -1,15 +1,14 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import { gunzipSync } from 'node:zlib'
-import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
+import { afterAll, describe, expect, it } from 'vitest'
 import { runLine } from '../../../../test/support/cli/run-line.ts'
-import { freePort } from '../../../../test/support/free-port.ts'
+import { showPage } from '../../../../test/support/cli/show-page.ts'
 import { until } from '../../../../test/support/until.ts'
 import { readJournal, summarize } from '../../../lab/journal.ts'
 import { titled } from '../../../stack/host/testing/requirements.ts'
-import type { LabAnswer, NowAnswer, WhyAnswer } from '../../timeline/answers.ts'
+import type { LabAnswer, NowAnswer } from '../../timeline/answers.ts'
 import type { CommandHost } from '../command-host.ts'
 import { COMMANDS, GROUPS } from '../commands.ts'
 import { openerOf } from './open-browser.ts'
@@ -19,30 +18,9 @@ const folder = mkdtempSync(join(tmpdir(), 'pn-view-'))
 const env = { PUTNEXT_STATE_DIR: join(folder, 's') }
 const lab = join(folder, 'lab.yaml')
 writeFileSync(lab, 'version: 1\nname: x\nnodes: {a: , b: }\nlinks: [a -- b]\nevents: [at 1s: cut a--b]\n')
-const LOST = `version: 1
-name: lost
-mode: sim
-nodes: {s: {services: {store: {directory: /s}}}, c: }
-links: [{endpoints: [c, s], impair: {delay: 10ms}}]
-events: [at 0s: backup s, at 1s: restore s for=100ms]`
 afterAll(() => rmSync(folder, { recursive: true }))
 
-/** Runs a command that serves the page. */
-async function show(line: string) {
-  const port = await freePort()
-  const interrupt = new AbortController()
-  const said = runLine(PROGRAM, `${line} --port ${port}`, { env, signal: interrupt.signal })
-  const stop = () => {
-    interrupt.abort()
-    return said
-  }
-  onTestFinished(async () => void (await stop()))
-  const ask = async <T>(path: string): Promise<T> =>
-    (await fetch(`http://127.0.0.1:${port}/api/${path}`)).json() as T
-  const when = (condition: (now: NowAnswer) => boolean) =>
-    until(() => delay(50).then(() => ask<NowAnswer>('now').then(condition, () => false)))
-  return { ask, when, stop, port }
-}
+const show = (line: string) => showPage(PROGRAM, line, env)
 
 const isCut = ({ moment }: NowAnswer): boolean => moment.links['a--b']!.isCut
 
@@ -70,21 +48,6 @@ describe('view', () => {
   it('opens no page after Ctrl-C', async () => {
     const said = await runLine(PROGRAM, `view ${lab}`, { env, signal: AbortSignal.abort() })
     expect(said).toMatchObject({ code: 130, stdout: '' })
-  })
-
-  it('shows the seed of a campaign that has lost data, at the first wrong answer', async () => {
-    const file = join(folder, 'lost.yaml')
-    writeFileSync(file, LOST)
-    expect((await runLine(PROGRAM, `sim run ${file} --seeds 1 --seconds 0.3`, { env })).code).toBe(3)
-    const page = await show('sim replay 1 --view')
-    await page.when(({ findings }) => findings.length > 0)
-    const { opening } = await page.ask<LabAnswer>('lab')
-    const why = await page.ask<WhyAnswer>(`why?q={"id":${opening.selected}}`)
-    expect(why.event).toMatchObject({ isProblem: true, key: opening.filter!.key })
-    expect(JSON.stringify(why)).toContain('restore s')
-    expect(why.event.text).not.toContain('undefined')
-    expect(why.causes[0]!.event.text).toMatch(/has done: read \S+ → null$/)
-    expect((await page.stop()).code).toBe(3)
   })
 
   it.each([

@@ -1,0 +1,15 @@
+/** Lab events: programs that share work in a cluster. */
+import type { LabActions } from '../../../lab/file/actions.ts'
+
+export const CLUSTER_EVENTS: LabActions = {
+  work: { targets: ['nodes', 1], options: { pieces: /^[1-9]\d{0,2}$/ }, isProgram: true, after: 'count' },
+  wordcount: {
+    targets: ['nodes', 2],
+    isProgram: true,
+    checkNodes(nodes) {
+      const stranger = nodes.find(({ services }) => !services['member'])
+      if (stranger !== undefined)
+        throw new RangeError(`wordcount: ${stranger.name} is in no cluster; write "services: [member]" there`)
+    },
+  },
+}

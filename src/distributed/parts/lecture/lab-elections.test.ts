@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest'
+import { readLab } from '../../../lab/file/lab-file.ts'
+import { simulateLab } from '../../../lab/sim/lab.ts'
+
+const example = (name: string): string => `docs/examples/labs/${name}.yaml`
+
+it('election.yaml: a node that hears nobody does not keep the others from electing one; who comes late hears of it', async () => {
+  const { elections } = await simulateLab(readLab(example('election')))
+  const of = (number: number, what: string): unknown[] =>
+    elections.flatMap(step => (step.election === number && step.what === what ? [step] : []))
+  expect(of(1, 'nominates').map(step => (step as { member: string }).member)).toEqual(['n1', 'n2', 'n3'])
+  expect(of(1, 'judges')).toMatchObject([
+    { member: 'n3', who: 'n3', by: 'n3' },
+    { member: 'n1', who: 'n3', by: 'n3' },
+    { member: 'n2', who: 'n3', by: 'n3' },
+  ])
+  expect(of(1, 'has-majority')).toMatchObject([{ member: 'n3', members: ['n1', 'n2', 'n3'] }])
+  expect(of(1, 'announces')).toMatchObject([{ member: 'n3', who: 'n3' }])
+  expect(of(1, 'has-quorum')).toMatchObject([{ who: 'n3', members: ['n1', 'n2', 'n3'] }])
+  expect(of(1, 'hears-winner')).toMatchObject([
+    { member: 'n1' },
+    { member: 'n2' },
+    { member: 'n5', who: 'n3' },
+    { member: 'n4', who: 'n3' },
+  ])
+  expect(of(2, 'has-quorum')).toMatchObject([{ who: 'n5' }])
+  expect(of(2, 'hears-winner')).toHaveLength(4)
+})

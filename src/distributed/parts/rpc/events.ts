@@ -1,0 +1,19 @@
+/** Lab events: calls to the rpcbind of a node. */
+
+import type { LabActions } from '../../../lab/file/actions.ts'
+import { parseAddress } from '../../../stack/base/address.ts'
+
+export const RPC_EVENTS: LabActions = {
+  call: {
+    targets: ['node', 2],
+    options: { every: /^/, at: /^/ },
+    undo: 'stop-call',
+    isProgram: true,
+    after: 'stop-ping',
+    check({ options: { at } }) {
+      if (at !== undefined && parseAddress(at) === null)
+        throw new RangeError(`"${at}" is not an address: write "at=10.77.2.100"`)
+    },
+  },
+  'stop-call': { targets: ['node', 2] },
+}

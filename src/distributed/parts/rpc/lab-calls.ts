@@ -1,0 +1,42 @@
+/** RPC calls between the nodes of a simulated lab. */
+import { type Requester, TIMEOUT_MS } from '../../../lab/sim/lab-traffic.ts'
+import { Player, type Plays, type Stage } from '../../../lab/sim/player.ts'
+import type { Node } from '../../../node/node.ts'
+import { RpcClient } from '../../rpc/client.ts'
+import { nullProcedure } from '../../rpc/client-call.ts'
+import { RPCBIND_PORT, RPCBIND_PROGRAM } from '../../rpc/rpcbind/well-known.ts'
+
+const NULL_CALL = { ...nullProcedure(RPCBIND_PROGRAM, 4), name: 'RPCBPROC_NULL' }
+
+function caller(address: string): Requester {
+  let client: RpcClient | null = null
+  /** The node on which the client was created. A restarted node needs a new client. */
+  let clientOf: Node | null = null
+  return {
+    async ask(node) {
+      if (clientOf !== node) {
+        client?.close()
+        clientOf = node
+        const place = { address, port: RPCBIND_PORT, transport: 'tcp' as const }
+        client = await RpcClient.connect(node, { ...place, lazy: true, timeoutMs: TIMEOUT_MS })
+      }
+      return client!.call(NULL_CALL, undefined).then(
+        () => true,
+        () => false,
+      )
+    },
+    close: () => client?.close(),
+  }
+}
+
+export class LabCalls extends Player {
+  readonly plays: Plays = {
+    call: event => this.stage.traffic.begin('call', event),
+    'stop-call': event => this.stage.traffic.stop('call', event),
+  }
+
+  constructor(stage: Stage) {
+    super(stage)
+    stage.traffic.kinds.set('call', caller)
+  }
+}

@@ -1,0 +1,52 @@
+/** Events that act on one machine of a simulated lab: on its clock, its disk, or its modules. */
+import { dirname, resolve } from 'node:path'
+import { StackError } from '../../stack/base/errors.ts'
+import type { LabEvent } from '../file/topology.ts'
+import type { VirtualMachine } from './machine.ts'
+import { skewClock, spoilDisk } from './machine-faults.ts'
+import type { Platter } from './platter.ts'
+import { Player, type Plays, type Stage } from './player.ts'
+
+export async function diskOfKilled({ lab, world }: Stage, name: string): Promise<VirtualMachine['disk']> {
+  await lab.killNode(name)
+  return world.machine(name).disk
+}
+
+export class LabMachines extends Player {
+  readonly plays: Plays = {
+    clock: event => skewClock(this.machineOf(event), event.options),
+    disk: event => spoilDisk(this.machineOf(event), event.options, this.stage.random),
+    'power-off': async ({ targets }) => (await diskOfKilled(this.stage, targets[0]!)).losePower(),
+    backup: event => this.backups.set(event.targets[0]!, this.machineOf(event).disk.platter.copy()),
+    restore: ({ targets }) => this.restore(targets[0]!),
+    reload: event => this.reload(event),
+  }
+  /** Backups of disks, by node. */
+  private readonly backups = new Map<string, Platter>()
+
+  private machineOf({ targets }: LabEvent): VirtualMachine {
+    return this.world.machine(targets[0]!)
+  }
+
+  private async restore(name: string): Promise<void> {
+    const backup = this.backups.get(name)
+    if (backup === undefined) throw new StackError('ERR_NOT_FOUND', `there is no backup of ${name}`)
+    const { platter } = await diskOfKilled(this.stage, name)
+    platter.restore(backup)
+  }
+
+  /** Replaces a node's running modules by those of a file. Virtual time stands still meanwhile. */
+  private async reload({ targets, options: { file = '' }, directory = '.' }: LabEvent): Promise<void> {
+    const node = this.lab.node(targets[0]!)
+    const path = resolve(directory, file)
+    const { disk } = this.world.machine(node.name)
+    // A node that runs only signed code writes the version to its disk.
+    disk.isInstant = true
+    const text = await this.world.still(node.reloadModules(path)).then(
+      () => `runs ${file}`,
+      error => `refuses ${file}: ${(error as Error).message.replaceAll(`${dirname(path)}/`, '')}`,
+    )
+    disk.isInstant = false
+    this.say(`${node.name} ${text}`)
+  }
+}

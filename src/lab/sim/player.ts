@@ -1,0 +1,94 @@
+/** What plays events in virtual time, and reports their results. */
+
+import type { Part } from '../../node/given-parts.ts'
+import type { Node } from '../../node/node.ts'
+import type { Random } from '../../stack/base/prng.ts'
+import type { LabAction } from '../file/actions.ts'
+import { cidrAddress } from '../file/addressing.ts'
+import { type LabEvent, type LabNode, nodeOf, type Topology } from '../file/topology.ts'
+import type { InprocLab } from '../inproc/inproc-lab.ts'
+import type { IperfReport } from './lab-iperf.ts'
+import type { LabTraffic, TrafficReport } from './lab-traffic.ts'
+import type { World } from './world.ts'
+
+export interface SimPart extends Part {
+  /** Loads its players. Each simulation makes one of each, before its nodes start. */
+  players?(): Promise<readonly (new (stage: Stage) => Player)[]>
+  /** Services that every simulated node has, unless its file says otherwise. */
+  readonly simServices?: LabNode['services']
+  /** The events of a node's log that a simulation prints, as `NODE VERB: TEXT`. */
+  readonly simLog?: readonly (readonly [event: RegExp, verb: string])[]
+}
+
+/** The simulation, as its players see it. */
+export interface Stage {
+  readonly topology: Topology
+  readonly world: World
+  /** There once the nodes have started. */
+  readonly lab: InprocLab
+  readonly traffic: LabTraffic
+  /** For faults. */
+  readonly random: Random
+  readonly say: (text: string) => void
+}
+
+/** The fields of a simulation's report that players give. Those of parts add their own. */
+export interface PlayerReports {
+  readonly traffic: readonly TrafficReport[]
+  readonly iperf: readonly IperfReport[]
+}
+
+export interface ResultLine {
+  readonly text: string
+  readonly isProblem: boolean
+}
+
+export type Plays = Readonly<Record<LabAction, (event: LabEvent) => unknown>>
+
+/** The members are in the order in which a simulation uses them. */
+export abstract class Player {
+  /** The place of its results among those of others, lowest first. */
+  readonly order: number = 100
+  /** Its turn to {@link end}, lowest first. */
+  readonly endingTurn: number = 0
+  protected readonly stage: Stage
+  protected readonly world: World
+
+  constructor(stage: Stage) {
+    this.stage = stage
+    this.world = stage.world
+  }
+
+  /** Loads what takes real time, before the nodes start. */
+  prepare?(): Promise<unknown>
+  /** Called each time a node starts. */
+  started?(node: Node): void
+  /** Its actions. Virtual time stands still until one is done. */
+  abstract readonly plays: Plays
+  /** The results so far. The timeline shows the first one of each key. */
+  findings?(): readonly (readonly [key: unknown, line: ResultLine])[]
+  /** The run goes on until this resolves. */
+  finish?(): Promise<unknown>
+  /** Asks the nodes for what its summary and its report need. */
+  ask?(): Promise<void>
+  /** Ends its programs. */
+  end?(): Promise<unknown> | undefined
+  /** Sums up the run on the timeline. */
+  summary?(): readonly ResultLine[]
+  report?(): Partial<PlayerReports>
+  /** What `lab up` prints at the end. */
+  lines?(): readonly ResultLine[]
+
+  protected get lab(): InprocLab {
+    return this.stage.lab
+  }
+
+  /** Prints a line with the time. */
+  protected readonly say = (text: string): void => this.stage.say(timed(this.world, text))
+
+  protected addressOf(name: string): string {
+    return cidrAddress(nodeOf(this.stage.topology, name).addresses[0]!)
+  }
+}
+
+export const timed = ({ nowMs }: World, text: string): string => `${(nowMs / 1_000).toFixed(3)} s: ${text}`
