@@ -114,10 +114,10 @@ const PACKAGES = {
   // The build puts these into the page's one script.
   'tools/page': ['preact', '@preact/signals'],
   'tools/view': ['valibot'],
-  'tools/bench': ['valibot'],
-  'tools/cli': ['yaml', 'valibot'],
   // gRPC is compared with where it is installed.
-  'tools/distributed': ['yaml', 'valibot', '@grpc/grpc-js'],
+  'tools/bench': ['valibot', '@grpc/grpc-js'],
+  'tools/cli': ['yaml', 'valibot'],
+  'tools/distributed': ['yaml', 'valibot'],
 }
 
 /** Folders that run compliance suites for the user, outside the tests, and the entry point that has them. */

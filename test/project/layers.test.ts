@@ -26,6 +26,7 @@ describe('scripts/check-layers', () => {
       }),
     ).toEqual([
       'src/stack/streams/a.ts:2: inner.ts is no door; use one that src/stack/base/doors.txt lists, or add it there',
+      'src/stack/base/doors.txt: opens 2 of 1 files, and may open a quarter',
       'src/stack/base/doors.txt: no other folder imports unused.ts; remove the line',
     ])
   })
